@@ -109,10 +109,7 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 		return nil
 	}
 	for name, field := range storedHeaderFields(&kept) {
-		*field = web.HeaderToUTF8(strings.Join(h.Values(name), ", "))
-		if name == "Content-Encoding" {
-			*field = stripAWSChunked(*field)
-		}
+		*field = StoredHeader(name, strings.Join(h.Values(name), ", "))
 		if err := add(name, *field); err != nil {
 			return kept, err
 		}

@@ -1,13 +1,17 @@
 package s3
 
 import (
+	"cmp"
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
+	"ringbin/api/web"
 	"ringbin/api/web/policy"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
@@ -24,61 +28,136 @@ func asClientError(err error) error {
 	return errors.New(strings.Replace(errorResponseFor(err).text, errorResponses[codeUnsupported].text+":", "ringbin does not support", 1))
 }
 
-// ParsePolicy returns the grants of another server's bucket policy. It refuses any other statement, because servers
-// differ in whom a Deny or a condition binds.
-func ParsePolicy(text []byte, bucket string) ([]meta.Grant, error) {
+// ParsePolicy returns a bucket that has only this name and this policy.
+func (l ImportLimits) ParsePolicy(text []byte, bucket string) (meta.Bucket, error) {
 	p, err := policy.ForBucket(text, bucket)
-	if err == nil && len(p.Statements) > 0 {
-		return nil, errors.New(`an import carries over no Deny, Condition or wildcard bucket: review the policy, and set it with "ringbin bucket policy"`)
+	if err == nil && len(p.Statements) > 0 && l.Level < meta.Level6 {
+		return meta.Bucket{}, errors.New("a Deny, Condition or wildcard bucket requires version 1.3.0 on all nodes")
 	}
-	return p.Grants, asClientError(err)
+	return meta.Bucket{Name: bucket, Grants: p.Grants, Policy: p.Statements}, asClientError(err)
 }
 
-// ParseLifecycle returns the rules of a lifecycle configuration.
-func (l ImportLimits) ParseLifecycle(ctx context.Context, text []byte) (rules []meta.ExpiryRule, err error) {
-	var in lifecycle
-	if err = decodeXML(ctx, text, &in); err == nil {
-		rules, err = in.toRules()
-	}
-	if err == nil {
-		err = objects.CheckUploadDays(rules, l.UploadDays)
-	}
-	if err == nil {
-		err = meta.CheckLifecycleRules(rules)
-	}
-	return rules, asClientError(err)
+// Setting is a parsed document of a bucket's configuration. Besides Stored, only the fields for its subresource are set.
+type Setting struct {
+	Stored string // the document that a bucket returns once it has this setting
+
+	Versioning meta.Versioning
+	Lock       meta.BucketLock
+	Rules      []meta.ExpiryRule
+	Events     []meta.EventRule
+	Tags       []meta.Tag
+	Ownership  meta.Ownership
+	Block      meta.BlockFlags
+	Encryption meta.BucketEncryption
+	Algorithm  string // of the default encryption, which may be one that ringbin lacks
 }
 
-// CheckSetting returns an error if the cluster would refuse a document for one of the subresources object-lock, cors,
-// tagging and notification. It cannot tell whether the webhooks of notifications exist.
-func (l ImportLimits) CheckSetting(ctx context.Context, subresource string, text []byte) (err error) {
-	switch subresource {
-	case "object-lock":
-		var in bucketLock
-		var lock meta.BucketLock
-		if err = decodeXML(ctx, text, &in); err == nil {
-			lock, err = in.toRecord()
+var settingParsers = map[string]func(text string, s *Setting) error{
+	"versioning": settingParser(func(in *versioning, s *Setting) (err error) {
+		s.Versioning, err = in.toRecord()
+		return err
+	}),
+	"object-lock": settingParser(func(in *bucketLock, s *Setting) (err error) {
+		s.Lock, err = in.toRecord()
+		*in = newBucketLock(s.Lock)
+		return err
+	}),
+	"lifecycle": settingParser(func(in *lifecycle, s *Setting) (err error) {
+		s.Rules, err = in.toRules()
+		*in = newLifecycle(s.Rules)
+		return cmp.Or(err, meta.CheckLifecycleRules(s.Rules))
+	}),
+	"cors": settingParser(func(in *corsRules, _ *Setting) error {
+		_, err := EncodeCORS(in.Rules)
+		return err
+	}),
+	"notification": settingParser(func(in *notification, s *Setting) (err error) {
+		s.Events, err = in.toRules()
+		return err
+	}),
+	"tagging": settingParser(func(in *tagging, s *Setting) error {
+		s.Tags = in.Set.Tags
+		_, err := encodeBucketTags(s.Tags)
+		return err
+	}),
+	"ownershipControls": settingParser(func(in *ownershipControls, s *Setting) (err error) {
+		s.Ownership, err = in.toRecord()
+		return err
+	}),
+	"publicAccessBlock": settingParser(func(in *publicBlock, s *Setting) error {
+		s.Block = in.flags()
+		return nil
+	}),
+	"encryption": settingParser(func(in *bucketEncryption, s *Setting) error {
+		for _, rule := range in.Rules {
+			if rule.Default != nil && rule.Default.Algorithm != "" {
+				s.Encryption.ByDefault, s.Algorithm = true, rule.Default.Algorithm
+			}
+			if rule.Blocked != nil && slices.Contains(rule.Blocked.Types, blocksClientKeys) {
+				s.Encryption.BlocksClientKeys = true
+			}
 		}
-		if err == nil && lock.Days > l.LockDays {
-			return l.lockTooLongError()
+		return nil
+	}),
+}
+
+// settingParser returns the parser for documents of the type T. `convert` leaves the document as a bucket returns it.
+func settingParser[T any](convert func(*T, *Setting) error) func(string, *Setting) error {
+	return func(text string, s *Setting) error {
+		in := new(T)
+		if err := decodeXML(context.Background(), []byte(text), in); err != nil { // no request waits for it
+			return err
 		}
-	case "cors":
-		var in corsRules
-		if err = decodeXML(ctx, text, &in); err == nil {
-			_, err = EncodeCORS(in.Rules)
+		if err := convert(in, s); err != nil {
+			return err
 		}
-	case "tagging":
-		var in tagging
-		if err = decodeXML(ctx, text, &in); err == nil {
-			_, err = encodeBucketTags(in.Set.Tags)
-		}
-	case "notification":
-		var in notification
-		if err = decodeXML(ctx, text, &in); err == nil {
-			_, err = in.toRules()
+		stored, err := xml.Marshal(in)
+		s.Stored = string(stored)
+		return err
+	}
+}
+
+// ParseSetting parses the document of a subresource. It returns an empty text, a policy and an ACL as they are.
+func ParseSetting(subresource, text string) (Setting, error) {
+	s := Setting{Stored: text}
+	if parse := settingParsers[subresource]; parse != nil && text != "" {
+		if err := parse(text, &s); err != nil {
+			return Setting{Stored: text}, asClientError(err)
 		}
 	}
-	return asClientError(err)
+	return s, nil
+}
+
+// PublicBlockDocument returns the public access block that has these flags.
+func PublicBlockDocument(flags meta.BlockFlags) string {
+	text, _ := xml.Marshal(newPublicBlock(meta.NewPublicBlock(flags))) // booleans never fail
+	return string(text)
+}
+
+// CheckSetting returns an error if the cluster would refuse a document that [ParseSetting] parses. Without l.Level, it
+// cannot tell whether the webhooks of notifications exist.
+func (l ImportLimits) CheckSetting(subresource, text string) error {
+	s, err := ParseSetting(subresource, text)
+	if err != nil {
+		return err
+	}
+	if s.Lock.Days > l.LockDays {
+		return l.lockTooLongError()
+	}
+	for _, rule := range s.Events {
+		if l.Level != 0 && !slices.Contains(l.Targets, rule.Target) {
+			return fmt.Errorf(`the account cannot use a webhook named %s: the operator can register it with "ringbin s3 target add"`, rule.Target)
+		}
+	}
+	return asClientError(objects.CheckUploadDays(s.Rules, l.UploadDays))
+}
+
+// StoredHeader returns the value that an object has for a header of its upload.
+func StoredHeader(name, value string) string {
+	if value = web.HeaderToUTF8(value); name == "Content-Encoding" {
+		return stripAWSChunked(value)
+	}
+	return value
 }
 
 // CheckObject returns an error if the cluster would refuse an upload with this key and these headers.

@@ -225,3 +225,69 @@ func TestImportExposesNoOldVersion(t *testing.T) { //nolint:paralleltest // whol
 	to.must("s3", "DELETE /files/intact?versionId="+to.ask("s3", "HEAD /files/intact", "").Header.Get("X-Amz-Version-Id"), "")
 	same(t, "the restored version", to.ask("", "GET /files/intact", "").Body, "withdrawn")
 }
+
+func TestImportKeepsChecksums(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	from.must("s3", "PUT /sums", "")
+	from.must("s3", "PUT /sums/single", "hello", "X-Amz-Checksum-Crc32", "NhCmhg==")
+	from.putInParts("/sums/composite", []int{1, 3}, "X-Amz-Checksum-Algorithm", "SHA256")
+	from.putInParts("/sums/whole", []int{1}, "X-Amz-Checksum-Algorithm", "CRC64NVME")
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	report, _ := to.imports(exitcode.OK, dir)
+	same(t, "remarks", report.Remarks, []string{})
+	for _, key := range []string{"single", "composite", "whole"} {
+		attributes := func(h *host) string {
+			return h.ask("s3", "GET /sums/"+key+"?attributes", "", "X-Amz-Object-Attributes", "ETag,Checksum").Body
+		}
+		contains(t, attributes(to), "<Checksum>")
+		same(t, key, attributes(to), attributes(from))
+	}
+}
+
+// TestImportFinishesThatOfARelease starts from a bucket as version 1.2.0 leaves it when it is killed within a key.
+func TestImportFinishesThatOfARelease(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	for _, h := range []*host{from, to} {
+		h.must("s3", "PUT /mail", "")
+		h.must("s3", "PUT /mail?versioning", enableVersions)
+	}
+	from.putInParts("/mail/a", []int{1})
+	from.must("s3", "PUT /mail/a", "second")
+	from.must("s3", "PUT /mail?versioning", suspendVersions)
+	from.must("s3", "PUT /mail?policy", publicMail)
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	to.must("s3", "PUT /mail?tagging", "<Tagging><TagSet><Tag><Key>ringbin-import-unfinished</Key><Value>true</Value></Tag></TagSet></Tagging>")
+	to.must("s3", "PUT /mail/a", "the end of /mail/a")
+
+	report, _ := to.imports(exitcode.OK, dir)
+	same(t, "copied, unchanged, left out", totals(report), [3]int{1, 2, 0})
+	same(t, "the public object", to.ask("", "GET /mail/a", "").Body, "second")
+	same(t, "tags", to.ask("s3", "GET /mail?tagging", "").Status, http.StatusNotFound)
+	contains(t, to.ask("s3", "GET /mail?versioning", "").Body, "Suspended")
+}
+
+func TestImportAcceptsLostFiles(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	from.must("s3", "PUT /mail", "")
+	from.must("s3", "PUT /mail?versioning", enableVersions)
+	from.must("s3", "PUT /mail?policy", strings.Replace(publicMail, `"*"`, `{"AWS":["*","`+from.account+`"]}`, 1))
+	for _, key := range []string{"a", "b"} {
+		from.must("s3", "PUT /mail/"+key, "first")
+		from.must("s3", "PUT /mail/"+key, "second")
+	}
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	for _, path := range []string{"versions/mail/a", "buckets/mail/b"} {
+		if err := os.RemoveAll(filepath.Join(dir, path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	predicted, _ := to.imports(exitcode.Failed, dir, "--dry-run")
+	report, _ := to.imports(exitcode.Failed, dir)
+	same(t, "the dry run", predicted.LeftOut, report.LeftOut)
+	for range 2 {
+		report, _ = to.imports(exitcode.OK, dir, "--accept-lost-versions", "--accept-lost-object=mail/b", "--accept-lost-setting=mail/policy")
+		same(t, "accepted losses", len(report.Accepted), 3)
+		same(t, "the current version", to.ask("", "GET /mail/a", "").Body, "second")
+		same(t, "the lost object", to.ask("s3", "GET /mail/b", "").Status, http.StatusNotFound)
+	}
+}

@@ -45,6 +45,17 @@ func addTransferFlags(cmd *cobra.Command, perMinute uint32) func(dir string, c *
 	}
 }
 
+// addLossFlags adds the options with which the user agrees to do without a part of a bucket.
+func addLossFlags(cmd *cobra.Command, l *transfer.Losses) {
+	f := cmd.Flags()
+	f.BoolVar(&l.Versions, "accept-lost-versions", false, "skip old versions that cannot be copied, and copy the later ones; they cannot be inserted afterwards")
+	f.StringArrayVar(&l.Objects, "accept-lost-object", nil, "do without the object `BUCKET/KEY` if it cannot be copied; a final * makes KEY a prefix (can be repeated)")
+	f.StringArrayVar(&l.Settings, "accept-lost-setting", nil, "do without what cannot be carried over of the setting `BUCKET/NAME`; BUCKET can be * (can be repeated)")
+	for _, name := range []string{"accept-lost-versions", "accept-lost-object", "accept-lost-setting"} {
+		ignoreEnvironment(f, name)
+	}
+}
+
 // printTransferResult prints the report of an export, fetch or import that ended with err. It also returns an
 // error if items were skipped, so that a script does not go on to delete the source.
 func printTransferResult(cmd *cobra.Command, r transfer.Report, err error) error {
@@ -78,16 +89,21 @@ func printTransferReport(cmd *cobra.Command, r transfer.Report) error {
 	})
 }
 
-// printTransferDetails prints the items that were left out, each after the label, and the remarks.
+// printTransferDetails prints the items that were left out, each after the label, the accepted losses and the remarks.
 func printTransferDetails(w io.Writer, r transfer.Report, label string) {
-	for _, l := range r.LeftOut[:min(len(r.LeftOut), leftOutShown)] {
-		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s: %s %s: %s", label, l.Kind, l.ID, l.Reason)))
-	}
-	if more := len(r.LeftOut) - leftOutShown; more > 0 {
-		_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
-	}
+	printLeftOut(w, r.LeftOut, label)
+	printLeftOut(w, r.Accepted, "accepted loss")
 	for _, remark := range r.Remarks {
 		_, _ = fmt.Fprintln(w, sanitizeForTerminal(remark))
+	}
+}
+
+func printLeftOut(w io.Writer, all []transfer.LeftOut, label string) {
+	for _, l := range all[:min(len(all), leftOutShown)] {
+		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf("%s: %s %s: %s", label, l.Kind, l.ID, l.Reason)))
+	}
+	if more := len(all) - leftOutShown; more > 0 {
+		_, _ = fmt.Fprintf(w, "and %d more, which --output json lists\n", more)
 	}
 }
 
@@ -118,7 +134,11 @@ func accountImportCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&in.AcceptEdits, "accept-edits", false, "import files that were edited after the export, instead of leaving them out as damaged")
 	ignoreEnvironment(cmd.Flags(), "dry-run")
 	ignoreEnvironment(cmd.Flags(), "accept-edits")
+	addLossFlags(cmd, &in.Accepted)
 	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+		if err := in.Accepted.Check(); err != nil {
+			return err
+		}
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
 			return err
 		}

@@ -36,7 +36,7 @@ func bucketImportCommand() *cobra.Command {
 			"The source is only read, and can stay in use: another run copies only what has changed, and resumes an interrupted one. " +
 			"It compares listings, so only --verify finds copies that ringbin cannot read: run that before you retire the source. " +
 			"Objects that clients have written in ringbin are never replaced or deleted. With the admin token as well as your key, " +
-			"the copies keep their Last-Modified. The exit status is 1 if anything was left out.",
+			"the copies keep their Last-Modified. The exit status is 1 if anything was left out, unless you have accepted its loss.",
 	}
 	o, options, f := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0), cmd.Flags()
 	f.StringVar(&from.url, "from", "", "URL of the source's S3 API, without a bucket (required)")
@@ -57,6 +57,7 @@ func bucketImportCommand() *cobra.Command {
 	for _, name := range []string{"from", "dry-run", "verify", "delete", "yes", "compare-tags-and-locks", "ignore-etags"} {
 		ignoreEnvironment(f, name)
 	}
+	addLossFlags(cmd, &in.Accepted)
 	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkImportOptions(&in, args); err != nil {
 			return err
@@ -95,7 +96,7 @@ func checkImportOptions(in *transfer.ServerOptions, args []string) error {
 		}
 		in.Buckets = append(in.Buckets, name)
 	}
-	return nil
+	return in.Accepted.Check()
 }
 
 // open returns the source. Its client has neither the keys nor the certificates of the user's own cluster.
@@ -172,6 +173,9 @@ func printImportResult(cmd *cobra.Command, in transfer.ServerOptions, r transfer
 		return err
 	}
 	if !in.DryRun && !in.Verify {
+		if err == nil && len(r.LeftOut) > 0 {
+			return fmt.Errorf("%w. To finish without an object or a setting, add --accept-lost-object BUCKET/KEY or --accept-lost-setting BUCKET/NAME", printTransferResult(cmd, r, nil))
+		}
 		return printTransferResult(cmd, r, err)
 	}
 	if err != nil && len(r.Kinds)+len(r.Plan) == 0 {

@@ -6,7 +6,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -212,7 +215,13 @@ func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest //
 // TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.
 // The next run must remove what the import has set, and keep what the owner has set.
 func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
-	m := startMigration(t)
+	checkRefusedSetting(t, meta.LevelNewest, exitcode.OK) // the record says that it was applied
+	checkRefusedSetting(t, meta.Level5, exitcode.Failed)
+}
+
+func checkRefusedSetting(t *testing.T, level meta.Level, ifUnreadable int) {
+	t.Helper()
+	m := startMigrationTo(t, level)
 	tag := func(h *host, bucket, value string) {
 		h.must("s3", "PUT /"+bucket+"?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>"+value+"</Value></Tag></TagSet></Tagging>")
 	}
@@ -230,9 +239,9 @@ func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // 
 	}{
 		{"applied", loseResponse, passOn, exitcode.OK, false},
 		{"applied-then-replaced", loseResponse, passOn, exitcode.OK, true},
-		{"applied-unreadable", loseResponse, refuse, exitcode.Failed, false},
-		{"applied-proxy-404", loseResponse, respondWith(http.StatusNotFound, "<html>Not Found</html>"), exitcode.Failed, false},
-		{"applied-bucket-404", loseResponse, respondWith(http.StatusNotFound, "<Error><Code>NoSuchBucket</Code></Error>"), exitcode.Failed, false},
+		{"applied-unreadable", loseResponse, refuse, ifUnreadable, false},
+		{"applied-proxy-404", loseResponse, respondWith(http.StatusNotFound, "<html>Not Found</html>"), ifUnreadable, false},
+		{"applied-bucket-404", loseResponse, respondWith(http.StatusNotFound, "<Error><Code>NoSuchBucket</Code></Error>"), ifUnreadable, false},
 		{"refused", refuse, passOn, exitcode.Failed, true},
 		{"refused-unreadable", refuse, refuse, exitcode.Failed, true},
 		{"retry-refused", loseRequest, passOn, exitcode.Failed, true},
@@ -287,13 +296,19 @@ func TestImportRemarksOnETagsAndRetention(t *testing.T) { //nolint:paralleltest 
 	until := time.Now().Add(10 * time.Second).UTC().Truncate(time.Second) // the upload must precede it, also on a busy machine
 	from.must("s3", "PUT /locked/a", "text", "X-Amz-Object-Lock-Mode", "COMPLIANCE", "X-Amz-Object-Lock-Retain-Until-Date", until.Format(time.RFC3339))
 	from.must("s3", "PUT /parts", "")
-	from.putInParts("/parts/a", []int{1})
+	from.putInParts("/parts/a", []int{1, 2})
 	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	asReleased := regexp.MustCompile(`,"part_sizes":\[.*?\]`).ReplaceAllString(tree(t, dir)["items.jsonl"], "")
+	if err := os.WriteFile(filepath.Join(dir, "items.jsonl"), []byte(asReleased), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	time.Sleep(time.Until(until))
 	for _, args := range [][]string{{"--dry-run"}, nil} {
 		r, _ := to.imports(exitcode.OK, dir, args...)
 		remarks := fmt.Sprint(r.Remarks)
-		expectParts(t, remarks, "bucket parts has objects that get another ETag", "bucket locked has objects that lose their retention")
-		same(t, "remarks on objects", strings.Count(remarks, "has objects that"), 2)
+		expectParts(t, remarks, `bucket parts: 1 version, such as "a": with another ETag`, `bucket locked: 1 version, such as "a": without their retention`)
+		same(t, "remarks on objects", strings.Count(remarks, "such as"), 2)
 	}
+	again, _ := to.imports(exitcode.OK, dir)
+	same(t, "a second import", totals(again), [3]int{0, 4, 0})
 }

@@ -25,6 +25,8 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node"
+	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -129,8 +131,16 @@ type migration struct {
 
 func startMigration(t *testing.T) *migration {
 	t.Helper()
-	start := func() *host { return hostOf(t, testcluster.Start(t, 1, testcluster.Options{}), 0) } // without a domain, paths can be public
-	m := &migration{t: t, from: start(), to: start(), dir: t.TempDir()}
+	return startMigrationTo(t, meta.LevelNewest)
+}
+
+// startMigrationTo starts a migration to a cluster with a level.
+func startMigrationTo(t *testing.T, level meta.Level) *migration {
+	t.Helper()
+	start := func(level meta.Level) *host { // without a domain, paths can be public
+		return hostOf(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = &level }}), 0)
+	}
+	m := &migration{t: t, from: start(meta.LevelNewest), to: start(level), dir: t.TempDir()}
 	for _, h := range []*host{m.from, m.to} {
 		h.keys["s3"] = h.operate("key", "create", "--account="+h.account, "--api=s3", "--name=root", "--scopes=read,write,bypass")
 	}
@@ -366,9 +376,10 @@ func TestBucketImportExposesNothing(t *testing.T) { //nolint:paralleltest // who
 	m.source.on(`\?policy`, rewriting(`\}\]`, `},{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::mail/a"}]`))
 	for _, mode := range []string{"--dry-run", "--dry-run=false"} {
 		_, message = m.run(exitcode.Failed, mode)
-		contains(t, message, "the bucket stays private, because ringbin cannot enforce it")
+		contains(t, message, "a Deny does not apply to the bucket's own account")
 	}
-	same(t, "public despite a Deny", isPublic("a") || isPublic("by-acl"), false)
+	same(t, "public under a Deny", []bool{isPublic("a"), isPublic("by-acl")}, []bool{false, true})
+	same(t, "a public ACL beside a Deny", strings.Contains(m.to.ask("s3", "GET /mail/by-acl?acl", "").Body, "AllUsers"), false)
 
 	m.source.on(`.`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) { // like an Amazon account that blocks public access
 		recorded := pass()

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -118,7 +117,7 @@ func TestAccountTransferKeepsEncryption(t *testing.T) { //nolint:paralleltest //
 	for _, want := range [][3]int{{4, 0, 0}, {0, 4, 0}} {
 		r, _ := to.imports(exitcode.OK, dir)
 		same(t, "copied, unchanged, left out", totals(r), want)
-		same(t, "remarks besides that on the multipart object", slices.DeleteFunc(r.Remarks, func(s string) bool { return strings.Contains(s, "another ETag") }), []string{})
+		same(t, "remarks", r.Remarks, []string{})
 		same(t, "with the setting on", to.encryptionOf("second"), "asked parts default block")
 	}
 }

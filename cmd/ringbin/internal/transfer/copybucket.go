@@ -7,9 +7,7 @@ import (
 	"iter"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,24 +20,34 @@ import (
 	"ringbin/storage/meta"
 )
 
-// publicKeysMax is how many objects are tried to find out whether the source's policy is in effect.
-const publicKeysMax = 3
-
-// bucketImport is the import of one bucket from another server.
+// bucketImport is the import of one bucket.
 type bucketImport struct {
-	*serverImport
+	*importRun
 
 	name string
 	// identity tells the source's bucket from others of the same name: its creation date, or else the source's URL.
-	identity            string
-	from, anonymous, to *remote
-	settings            sourceSettings
-	isAmazon            bool
-	readsACLs           atomic.Bool
+	identity  string
+	from      bucketSource
+	to        *remote
+	settings  sourceSettings
+	accounts  []string // those that its policy may name
+	accepted  bucketLosses
+	readsACLs atomic.Bool
 
-	exists   bool              // in ringbin, when the run began
-	had, has map[string]string // its settings there, then and now
-	record   importRecord
+	// The fields below are set if the source is a server.
+
+	url               string
+	server, anonymous *remote
+	isAmazon, isMinIO bool
+
+	exists        bool              // in ringbin, when the run began
+	had, has      map[string]string // its settings there, then and now
+	record        importRecord
+	recordChanged bool // and prepare must save it
+	frozen        bool // no setting may change; see claimSettings
+	lifted        bool // it has the interim policy only because its own hinders the import
+	prepared      bool // it is ready for its objects
+	blocksACLs    bool // it then refuses public ACLs
 
 	listing  *sortedListing
 	comparer comparer
@@ -49,9 +57,10 @@ type bucketImport struct {
 	incomplete  atomic.Bool            // an object was left out
 	outdated    atomic.Pointer[string] // a key of which ringbin has a state that the source no longer has
 
-	mu      sync.Mutex // protects the fields below
-	uploads map[uploadID][]upload
-	notes   map[string]*note
+	mu         sync.Mutex // protects the fields below
+	uploads    map[uploadID][]upload
+	notes      map[string]*note
+	otherETags map[version][2]string
 }
 
 // plan is what a comparison of a bucket's listings has found.
@@ -62,12 +71,15 @@ type plan struct {
 	imported int  // versions in ringbin that an import has written
 	matched  int  // those of them that the source still has
 	keptSize int64
+	changes  bool // versions must be added or revived
 
-	direct     int // keys that clients have written in ringbin, and that are not copies of the source's
-	directKey  string
-	sample     version  // any version at the source that has content
-	publicKeys []string // current objects that the policy makes public
-	overdueKey string   // a key with a version whose expiry is long past
+	direct         int // keys that clients have written in ringbin, and that are not copies of the source's
+	directKey      string
+	sample         version  // any version at the source that has content
+	publicKeys     []string // current objects that the policy makes public
+	conditionalKey string   // one that it makes public only for some clients
+	private        version  // one that it does not make public
+	overdueKey     string   // a key with a version whose expiry is long past
 }
 
 // note counts the versions that lose the same thing.
@@ -109,50 +121,54 @@ func (b *bucketImport) reportExpired(ctx context.Context, c change) error {
 
 func (b *bucketImport) isLocked() bool { return b.settings.want["object-lock"] != "" }
 
-// recordVersion counts a version in the report, as [run.recordOutcome] does.
-func (b *bucketImport) recordVersion(v version, copied bool, err error) error {
+func (b *bucketImport) isVersioned() bool { return b.settings.want["versioning"] != "" }
+
+// entryOf returns a version as reports name it.
+func (b *bucketImport) entryOf(v version) entry {
 	e := entry{Bucket: b.name}
 	e.Kind, e.ID = kindObject, v.Key
-	if b.from.versioned {
+	if b.isVersioned() {
 		e.OldVersion = v.ID
 	}
-	if err != nil {
+	return e
+}
+
+// recordVersion counts a version in the report, as [run.recordOutcome] does.
+func (b *bucketImport) recordVersion(v version, copied bool, err error) error {
+	switch {
+	case err == nil && !b.writes() && (copied || b.appends): // the plan has counted it
+		return nil
+	case err == nil:
+	case b.accepts(v, err):
+		b.acceptLoss(LeftOut{kindObject, b.entryOf(v).label(), err.Error()})
+		return nil
+	default:
 		b.incomplete.Store(true)
 	}
-	if err == nil && copied && !b.writes() { // the plan has counted it
-		return nil
-	}
-	return b.recordOutcome(e, copied, err)
+	return b.recordOutcome(b.entryOf(v), copied, err)
 }
 
 // inspect reads both sides, and plans the import. It changes nothing.
-func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own ownBucket) error {
+func (b *bucketImport) inspect(ctx context.Context) error {
 	if !meta.IsBucketName(b.name) {
 		return skipItemError("ringbin's bucket names have 3 to 63 lowercase letters, digits, dots and hyphens: copy its objects to a bucket with such a name")
 	}
-	b.identity, b.exists = b.From.Client.URL(), own.Name != ""
-	if !source.CreationDate.IsZero() {
-		b.identity = formatMillis(source.CreationDate.UnixMilli())
-	}
-	from, _, h, err := b.connect(ctx, b.name, "?max-keys=1")
-	if err != nil {
-		return err
-	}
-	b.from, b.anonymous = from, b.sourceBucket(b.name, "")
-	from.seaweedFS, b.isAmazon = strings.HasPrefix(h.Get("Server"), "SeaweedFS"), h.Get("Server") == "AmazonS3"
 	if err := b.readSourceSettings(ctx); err != nil {
 		return err
 	}
-	b.from.versioned = b.settings.want["versioning"] != ""
-	b.readsACLs.Store(b.settings.hasACLs)
+	if b.server != nil {
+		b.server.versioned = b.isVersioned()
+	}
+	b.readsACLs.Store(b.settings.hasACLs || b.appends) // objects can be appended to a public bucket
 	if err := b.inspectRingbin(ctx); err != nil {
 		return err
 	}
-	if err := b.checkIsNotItself(ctx, source, own); err != nil {
+	hasObjects, err := b.list(ctx)
+	if err != nil {
 		return err
 	}
-	if err := b.list(ctx); err != nil {
-		return err
+	if b.appends {
+		b.claimSettings(hasObjects)
 	}
 	var rules []meta.ExpiryRule
 	if b.isUnchangedAtSource("lifecycle", b.settings.want["lifecycle"]) && b.isImported("lifecycle") {
@@ -167,20 +183,7 @@ func (b *bucketImport) inspect(ctx context.Context, source listedBucket, own own
 	// Which objects need an ACL of their own depends on the bucket's, and on whether a policy restricts them.
 	aclsChanged := !b.isUnchangedAtSource("acl", b.settings.want["acl"]) || b.record.Restricted != b.settings.restricted || b.record.ACLsPending
 	b.comparesAll = b.CompareProperties || aclsChanged && b.settings.hasACLs && b.plan.imported > 0
-	// An empty data directory makes a server look as if everything had been deleted.
-	if b.record.Source != "" && b.record.Source != b.identity && b.plan.imported > 0 && b.plan.matched == 0 {
-		return skipItemError("it is not the bucket that was imported before: it has another creation date or URL, and none of the imported objects. " +
-			"Check --from and the source's data. To start again, delete the bucket in ringbin")
-	}
-	if b.plan.sample.Key == "" {
-		return nil
-	}
-	if b.from.seaweedFS && b.settings.grants == nil { // it does not show a public bucket ACL
-		if _, err := b.anonymous.listPage(ctx, url.Values{"max-keys": {"1"}}); err == nil {
-			b.addRemark("bucket %s is public at the source without a policy, and private in ringbin. To publish it, give it a policy", b.name)
-		}
-	}
-	return b.checkPermissions(ctx, b.plan.sample)
+	return nil
 }
 
 func (b *bucketImport) inspectRingbin(ctx context.Context) error {
@@ -188,6 +191,9 @@ func (b *bucketImport) inspectRingbin(ctx context.Context) error {
 		_, _, err := b.to.call(ctx, client.Request{Method: http.MethodHead, Path: b.to.path()})
 		switch httpStatusOf(err) {
 		case http.StatusNotFound:
+			if b.bucketCount++; b.bucketCount > meta.BucketsMax && !b.Verify {
+				return skipItemError("an account can have at most %d buckets: import it into another account", meta.BucketsMax)
+			}
 			return nil
 		case 0, http.StatusForbidden:
 			if err == nil || isItemError(err) {
@@ -196,7 +202,7 @@ func (b *bucketImport) inspectRingbin(ctx context.Context) error {
 		}
 		return err
 	}
-	if err := b.readRingbinSettings(ctx); err != nil {
+	if err := b.readRingbinSettings(ctx); err != nil || b.appends {
 		return err
 	}
 	if err := b.findUploads(ctx); err != nil || b.Verify {
@@ -205,27 +211,8 @@ func (b *bucketImport) inspectRingbin(ctx context.Context) error {
 	return b.checkOwnSettings()
 }
 
-// checkIsNotItself refuses a source that is this very bucket, as it is once the old server's name points to ringbin.
-func (b *bucketImport) checkIsNotItself(ctx context.Context, source listedBucket, own ownBucket) error {
-	if !b.exists || !b.settings.isRingbin || source.CreationDate.Unix() != own.Created.Unix() {
-		return nil
-	}
-	owners := map[string]bool{}
-	for _, side := range []*remote{b.from, b.to} {
-		text, _, err := side.call(ctx, client.Request{Path: side.path() + "?acl"})
-		if err != nil {
-			return err
-		}
-		owners[parseXML(string(text)).find("ID")] = true
-	}
-	if len(owners) == 1 {
-		return skipItemError("the source is this very bucket: give the old server's URL with --from")
-	}
-	return nil
-}
-
-// list sorts the listings of both sides into the spool.
-func (b *bucketImport) list(ctx context.Context) error {
+// list sorts the listings of both sides into the spool, and reports whether ringbin has any version.
+func (b *bucketImport) list(ctx context.Context) (hasObjects bool, err error) {
 	b.progress.begin("listing "+b.name, 0, 0)
 	b.listing = &sortedListing{spool: b.spool}
 	group, ctx := errgroup.WithContext(ctx)
@@ -236,25 +223,31 @@ func (b *bucketImport) list(ctx context.Context) error {
 		})
 	})
 	if b.exists {
-		group.Go(func() error { return b.to.listAll(ctx, func(v version) error { return b.listing.add(v, true) }) })
+		group.Go(func() error {
+			return b.to.listAll(ctx, func(v version) error {
+				hasObjects = true
+				return b.listing.add(v, true)
+			})
+		})
 	}
 	if err := group.Wait(); err != nil {
-		return err
+		return false, err
 	}
-	return b.listing.flush()
+	return hasObjects, b.listing.flush()
 }
 
-func (b *bucketImport) sortHistory(h history) history {
+func (b *bucketImport) sortHistory(ctx context.Context, h history) history {
 	if len(h.source) > historyMax || len(h.ringbin) > historyMax {
 		return h
 	}
 	h.source, h.ringbin = oldestFirst(h.source), oldestFirst(h.ringbin)
-	if last := len(h.source) - 1; b.from.seaweedFS && !b.isLocked() && last > 0 {
+	if last := len(h.source) - 1; b.server != nil && b.server.seaweedFS && !b.isLocked() && last > 0 {
 		placeNullVersion(h.source[:last])
 	}
 	for i := range h.source {
 		h.source[i].Latest = i == len(h.source)-1
 	}
+	b.addOtherETags(ctx, h)
 	return h
 }
 
@@ -262,7 +255,7 @@ func (b *bucketImport) sortHistory(h history) history {
 func (b *bucketImport) histories(ctx context.Context) iter.Seq2[history, error] {
 	return func(yield func(history, error) bool) {
 		for h, err := range b.listing.histories() {
-			if err = cmp.Or(err, context.Cause(ctx)); !yield(b.sortHistory(h), err) || err != nil {
+			if err = cmp.Or(err, context.Cause(ctx)); !yield(b.sortHistory(ctx, h), err) || err != nil {
 				return
 			}
 		}
@@ -271,14 +264,20 @@ func (b *bucketImport) histories(ctx context.Context) iter.Seq2[history, error] 
 
 // makePlan compares the listings. `rules` are the lifecycle rules that are in effect on both sides.
 func (b *bucketImport) makePlan(ctx context.Context, rules []meta.ExpiryRule) error {
-	b.comparer = comparer{keepsNull: b.from.versioned || b.has["versioning"] == "", rules: rules, now: time.Now()}
+	b.comparer = comparer{keepsNull: b.isVersioned() || b.has["versioning"] == "", rules: rules, now: time.Now()}
+	b.comparer.byContent, b.comparer.onlyCurrent, b.comparer.accepted = b.appends, !b.keepsVersions(), b.accepted
 	b.plan = plan{BucketPlan: BucketPlan{Bucket: b.name}}
 	for h, err := range b.histories(ctx) {
 		if err != nil {
 			return err
 		}
 		c := b.comparer.compare(h)
-		b.plan.addChange(h, c)
+		b.plan.addChange(c)
+		if c.foreign || !b.appends && slices.ContainsFunc(h.ringbin, version.isDirect) && len(c.kept) == 0 {
+			b.plan.direct, b.plan.directKey = b.plan.direct+1, cmp.Or(b.plan.directKey, h.key)
+		} else if !b.appends && len(h.ringbin) > 0 && !h.ringbin[0].isDirect() {
+			b.plan.imported += len(h.ringbin)
+		}
 		b.sampleKey(h)
 		if b.plan.overdueKey == "" && b.isOverdue(h.source) {
 			b.plan.overdueKey = h.key
@@ -309,9 +308,9 @@ func (b *bucketImport) creditUpload(ctx context.Context, v version) error {
 	return err
 }
 
-func (p *plan) addChange(h history, c change) {
+func (p *plan) addChange(c change) {
 	grow := func(v version, sign int64) {
-		p.growth.Items += sign * int64(max(1, partCount(v.ETag)))
+		p.growth.Items += sign * max(1, v.Items, int64(partCount(v.ETag)))
 		if v.Size > storage.InlineMax {
 			p.growth.Bytes += sign * v.Size
 		}
@@ -326,35 +325,13 @@ func (p *plan) addChange(h history, c change) {
 	for _, v := range c.deletions() {
 		p.Deletions, p.DeletedBytes = p.Deletions+1, p.DeletedBytes+v.Size
 	}
+	p.changes = p.changes || len(c.add) > 0 || c.unexpire != nil
 	p.Unchanged += len(c.kept)
 	for _, kept := range c.kept {
 		p.keptSize += kept.source.Size
 		if !kept.ringbin.isDirect() {
 			p.matched++
 		}
-	}
-	if slices.ContainsFunc(h.ringbin, version.isDirect) && len(c.kept) == 0 {
-		p.direct, p.directKey = p.direct+1, cmp.Or(p.directKey, h.key)
-	} else if len(h.ringbin) > 0 && !h.ringbin[0].isDirect() {
-		p.imported += len(h.ringbin)
-	}
-}
-
-// sampleKey remembers the objects with which the source's permissions and settings are tested.
-func (b *bucketImport) sampleKey(h history) {
-	if len(h.source) == 0 || h.source[len(h.source)-1].Marker && b.plan.sample.Key != "" {
-		return
-	}
-	if at := slices.IndexFunc(h.source, func(v version) bool { return !v.Marker }); at >= 0 && b.plan.sample.Key == "" {
-		b.plan.sample = h.source[at]
-	}
-	current := h.source[len(h.source)-1]
-	if current.Marker {
-		return
-	}
-	// ringbin serves a folder's index.html to anonymous clients, not its own object.
-	if len(b.plan.publicKeys) < publicKeysMax && !strings.HasSuffix(h.key, "/") && (meta.Bucket{Grants: b.settings.grants}).Allows("", meta.ActionGet, h.key) {
-		b.plan.publicKeys = append(b.plan.publicKeys, h.key)
 	}
 }
 
@@ -384,19 +361,19 @@ func (b *bucketImport) execute(ctx context.Context) error {
 			return err
 		}
 	}
+	b.prepared, b.blocksACLs = true, refusesPublicACLs(b.has)
 	b.beginProgress()
 	err := forEachOf(ctx, b.workers(serverWorkersMax), b.histories(ctx), func() func(context.Context, history) error { return work })
 	if err != nil {
 		return err
 	}
-	if err := b.finish(ctx); err != nil || !b.writes() {
+	if b.writes() {
+		for _, u := range slices.Concat(slices.Collect(maps.Values(b.uploads))...) {
+			b.abort(ctx, u)
+		}
+	}
+	if err := b.finish(ctx); err != nil || b.versionIDs == nil || !b.isVersioned() {
 		return err
-	}
-	for _, u := range slices.Concat(slices.Collect(maps.Values(b.uploads))...) {
-		b.abort(ctx, u)
-	}
-	if !b.from.versioned {
-		return nil
 	}
 	if err := b.writeVersionIDs(ctx); err != nil {
 		return errors.New(err.Error()) // it ends the run, whatever its cause
@@ -424,7 +401,7 @@ func (b *bucketImport) reportNotes() {
 		n := b.notes[loss]
 		b.addRemark("bucket %s: %s, such as %q: %s", b.name, english.Plural(n.count, "version", ""), n.example, loss)
 	}
-	if p := b.plan; p.direct > 0 {
+	if p := b.plan; p.direct > 0 && !b.appends {
 		b.addRemark("bucket %s keeps %s that clients have written in ringbin, such as %q", b.name, english.Plural(p.direct, "key", ""), p.directKey)
 	}
 	if p := b.plan; p.Deletions > 0 && !b.Delete && !b.Verify {

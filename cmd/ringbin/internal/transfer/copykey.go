@@ -25,15 +25,18 @@ type keyImport struct {
 	present  map[string]bool    // the origins that ringbin had when the run began, and whose properties it has not changed
 	approved map[[2]string]bool // the planned deletions by id and origin; true if the user has confirmed them
 
+	lost map[string]error // why versions were skipped with the user's consent, by origin
+
 	change  change
-	written int              // how many of change.add are in ringbin
+	written int              // how many of change.add are in ringbin, or lost
 	failed  map[string]error // of updates, by origin
 	blocked error            // why a deletion failed
 }
 
 // importKey copies what has changed of a key, and counts its versions in the report.
 func (b *bucketImport) importKey(ctx context.Context, h history) error {
-	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, approved: map[[2]string]bool{}, change: b.comparer.compare(h)}
+	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, approved: map[[2]string]bool{}, lost: map[string]error{}}
+	k.change = b.comparer.compare(h)
 	for _, v := range h.ringbin {
 		k.present[v.Origin] = true
 	}
@@ -56,18 +59,7 @@ func (b *bucketImport) importKey(ctx context.Context, h history) error {
 	if failed && len(k.ringbin)+k.written > 0 || undeleted {
 		b.outdated.Store(&k.key)
 	}
-	return cmp.Or(k.report(b.isolateSourceError(ctx, err)), b.reportExpired(ctx, k.change))
-}
-
-// isolateSourceError limits a failure to the current key if the source still answers otherwise. MinIO responds to every
-// read of a damaged object with 503.
-func (b *bucketImport) isolateSourceError(ctx context.Context, err error) error {
-	if _, atSource := errors.AsType[sourceError](err); atSource && httpStatusOf(err) == http.StatusServiceUnavailable {
-		if _, _, down := b.from.call(ctx, client.Request{Path: b.from.path() + "?max-keys=1"}); down == nil {
-			return itemError{error: err}
-		}
-	}
-	return err
+	return cmp.Or(k.report(b.isolateSourceError(ctx, err)), b.reportExpired(ctx, k.change), k.publishOldVersions(ctx))
 }
 
 func (k *keyImport) attempt(ctx context.Context, relist bool) error {
@@ -83,7 +75,7 @@ func (k *keyImport) attempt(ctx context.Context, relist bool) error {
 			return err
 		}
 	}
-	if err := k.addVersions(ctx); err != nil {
+	if err := k.addVersions(ctx); err != nil || k.appends {
 		return err
 	}
 	if err := k.updateKept(ctx); err != nil {
@@ -103,7 +95,7 @@ func (k *keyImport) relist(ctx context.Context) error {
 			return err
 		}
 	}
-	k.history = k.sortHistory(history{k.key, source, ringbin})
+	k.history = k.sortHistory(ctx, history{k.key, source, ringbin})
 	k.change, k.written = k.comparer.compare(k.history), 0
 	return nil
 }
@@ -114,21 +106,26 @@ func (k *keyImport) addVersions(ctx context.Context) error {
 	after, at := k.change.after, k.change.deletingMarker()
 	if at >= 0 && !k.isApproved(*k.change.replaced) {
 		for _, v := range k.change.add[at+1:] {
-			k.failed[v.origin()] = skipItemError("it follows a deletion: add --delete")
+			k.failed[v.origin()] = fixableError{skipItemError("it follows a deletion: add --delete")}
 		}
 		k.change.gaps, k.change.add = slices.Concat(k.change.gaps, k.change.add[at+1:]), k.change.add[:at]
 	}
+	served := k.change.unexpire != nil || len(k.ringbin) > 0 && !k.ringbin[len(k.ringbin)-1].Marker
 	for i, v := range k.change.add {
-		losses, err := k.copyVersion(ctx, v, after)
+		copied, err := k.copyOrSkip(ctx, v, after)
+		if copied {
+			after, served = v.origin(), !v.Marker
+		} else if err == nil && v.Latest && served {
+			err = k.hideEarlierState(ctx, v, after)
+		}
 		if err != nil {
 			return err
 		}
-		k.note(v.Key, losses...)
 		if i == at {
 			k.countDeletion()
 		}
 		k.progress.versions.Add(1)
-		k.written, after = i+1, v.origin()
+		k.written = i + 1
 	}
 	return nil
 }
@@ -208,17 +205,17 @@ var errStillAtSource = itemError{again: true, error: errors.New("not deleted, be
 func (k *keyImport) checkDeletedAtSource(ctx context.Context, v version) error {
 	overwritten := v.sourceID() == meta.VersionNull && (slices.ContainsFunc(k.change.add, version.isNull) ||
 		slices.ContainsFunc(k.change.kept, func(p pair) bool { return p.source.isNull() })) // and ringbin has the new one
-	if overwritten || v.Origin == meta.OriginExpiry {
+	if overwritten || v.Origin == meta.OriginExpiry || v.Origin == originLost {
 		return nil
 	}
-	request := k.from.versionRequest(http.MethodGet, version{Key: v.Key, ID: v.sourceID()}, "")
+	request := k.server.versionRequest(http.MethodGet, version{Key: v.Key, ID: v.sourceID()}, "")
 	request.Header["Range"] = "bytes=0-0" // only the response to GET has an error code
-	resp, err := k.from.open(ctx, request)
+	resp, err := k.server.open(ctx, request)
 	e, _ := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil:
-		_ = resp.Body.Close()                                                      // it is not needed
-		if k.from.seaweedFS && strings.HasSuffix(resp.Header.Get("Etag"), `-0"`) { // a directory that is not an object
+		_ = resp.Body.Close()                                                        // it is not needed
+		if k.server.seaweedFS && strings.HasSuffix(resp.Header.Get("Etag"), `-0"`) { // a directory that is not an object
 			return nil
 		}
 		return errStillAtSource
@@ -245,7 +242,9 @@ func (k *keyImport) erase(ctx context.Context, v version) error {
 func (k *keyImport) report(err error) error {
 	c := k.change
 	if err != nil && !isItemError(err) {
-		k.count(kindObject, func(count *Count) { count.Copied += k.written })
+		for _, v := range c.add[:k.written] {
+			_ = k.recordVersion(v, true, k.lost[v.origin()]) // it returns nil for an item's error
+		}
 		return k.recordVersion(version{Key: k.key}, false, err)
 	}
 	if c.refused != nil {
@@ -253,23 +252,23 @@ func (k *keyImport) report(err error) error {
 	}
 	reported := false
 	record := func(v version, copied bool, reason error) {
-		reported = reported || reason != nil
+		reported = reported || reason != nil && !k.accepts(v, reason)
 		_ = k.recordVersion(v, copied, reason) // it returns nil for an item's error
 	}
 	for _, p := range c.kept {
-		record(p.source, !p.ringbin.isDirect() && !k.present[p.source.origin()], k.failed[p.source.origin()])
+		record(p.source, !k.appends && !p.ringbin.isDirect() && !k.present[p.source.origin()], k.failed[p.source.origin()])
 	}
 	for _, v := range c.gaps {
-		record(v, false, cmp.Or(k.failed[v.origin()], errOutOfOrder))
+		record(v, false, missingError{cmp.Or(k.failed[v.origin()], k.lost[v.origin()], c.gapReason, errOutOfOrder)})
 	}
 	for i, v := range c.add {
 		switch {
 		case i < k.written:
-			record(v, true, nil)
+			record(v, true, k.lost[v.origin()])
 		case i == k.written:
-			record(v, false, err)
+			record(v, false, fixableError{err}) // else it would have been skipped
 		default:
-			record(v, false, skipItemError("an earlier version was left out, so ringbin has an older state of this key, or none"))
+			record(v, false, fixableError{skipItemError("an earlier version was left out, so ringbin has an older state of this key, or none. --accept-lost-versions skips that one")})
 		}
 	}
 	if k.blocked != nil {

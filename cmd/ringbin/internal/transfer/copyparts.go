@@ -22,6 +22,7 @@ import (
 
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
+	"ringbin/api/web"
 	"ringbin/node/service/objects"
 )
 
@@ -30,6 +31,12 @@ import (
 
 // partsAtOnce is how many parts of one object are copied concurrently.
 const partsAtOnce = 4
+
+// A range has partBytes, unless the object would then have more than partsMax parts.
+const (
+	partBytes = 16 << 20
+	partsMax  = 10_000
+)
 
 var errNoParts = errors.New("the source does not serve the object in its parts")
 
@@ -120,8 +127,17 @@ func (b *bucketImport) takeUpload(v version) upload {
 
 // abort removes an upload. If that fails, the next run does it, or the upload expires.
 func (b *bucketImport) abort(ctx context.Context, u upload) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeWithin+b.pace.gap)
+	defer cancel()
 	if u.id != "" {
 		_, _, _ = b.to.call(ctx, b.uploadRequest(http.MethodDelete, u, nil))
+	}
+}
+
+// abortUnlessResumable removes an upload that has failed with err, unless the next run will find it by its origin.
+func (b *bucketImport) abortUnlessResumable(ctx context.Context, u upload, err error) {
+	if err != nil && (b.appends || isItemError(err) || errors.Is(err, errNoParts)) {
+		b.abort(ctx, u)
 	}
 }
 
@@ -133,7 +149,9 @@ func (d *description) digest() string {
 func (b *bucketImport) begin(ctx context.Context, v version, d description) (upload, error) {
 	request := b.to.keyRequest(http.MethodPost, v.Key, url.Values{"uploads": {""}})
 	maps.Copy(request.Header, d.headers)
-	request.Header[s3api.OriginHeader] = v.origin() + " " + d.digest()
+	if !b.appends {
+		request.Header[s3api.OriginHeader] = v.origin() + " " + d.digest()
+	}
 	if d.checksum.Algorithm != "" {
 		request.Header[checksumPrefix+"Algorithm"], request.Header[checksumPrefix+"Type"] = strings.ToUpper(d.checksum.Algorithm), "COMPOSITE"
 		if d.whole {
@@ -183,11 +201,7 @@ func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *descri
 	} else {
 		u, err = b.begin(ctx, v, *d)
 	}
-	defer func() {
-		if isItemError(err) || errors.Is(err, errNoParts) {
-			b.abort(ctx, u)
-		}
-	}()
+	defer func() { b.abortUnlessResumable(ctx, u, err) }()
 	if err != nil {
 		return err
 	}
@@ -196,6 +210,9 @@ func (b *bucketImport) copySourceParts(ctx context.Context, v version, d *descri
 		return err
 	}
 	if b.etagDigest(v, *d) != nil && !strings.EqualFold(v.ETag, etagOfParts(parts)) {
+		if b.server == nil { // the source has verified the bytes, so the ETag is that of other parts
+			return errNoParts
+		}
 		return errMismatch
 	}
 	err = b.complete(ctx, v, d, u, parts, after)
@@ -244,30 +261,20 @@ func (b *bucketImport) copyEachPart(ctx context.Context, v version, u upload) ([
 
 // copyPart copies the part with a number, and returns it with its offset in the object.
 func (b *bucketImport) copyPart(ctx context.Context, v version, u upload, number int) (p copiedPart, offset int64, err error) {
-	query, count := b.from.versionQuery(v), partCount(v.ETag)
+	s, count := span{}, partCount(v.ETag)
 	if count > 1 {
-		query.Set("partNumber", strconv.Itoa(number))
+		s.part = number
 	}
-	request := b.from.keyRequest(http.MethodGet, v.Key, query)
-	content, err := b.openContent(ctx, v, request, v.Size/int64(count))
-	if status := httpStatusOf(err); status == http.StatusBadRequest || status == http.StatusRequestedRangeNotSatisfiable || status == http.StatusNotImplemented {
-		return p, 0, errNoParts
-	}
+	content, err := b.openContent(ctx, v, s, v.Size/int64(count))
 	if err != nil {
 		return p, 0, err
 	}
 	defer content.close()
-	var last int64
-	if _, err := fmt.Sscanf(content.header.Get("Content-Range"), "bytes %d-%d/", &offset, &last); err == nil {
-		content.size = last - offset + 1
-	} else if count > 1 {
-		return p, 0, errNoParts
-	}
-	if content.size < 0 || content.size > b.cluster.MaxUploadBytes {
+	if content.size > b.cluster.MaxUploadBytes {
 		return p, 0, errNoParts
 	}
 	p, err = b.uploadPart(ctx, content, u, number, nil)
-	return p, offset, err
+	return p, content.offset, err
 }
 
 func (b *bucketImport) uploadPart(ctx context.Context, content *sourceContent, u upload, number int, tee func() io.Writer) (copiedPart, error) {
@@ -284,18 +291,18 @@ func etagOfParts(parts []copiedPart) string {
 	return fmt.Sprintf("%x-%d", all.Sum(nil), len(parts))
 }
 
+func (b *bucketImport) rangeSize(v version) int64 {
+	return max(min(partBytes, b.cluster.MaxUploadBytes), v.Size/partsMax+1)
+}
+
 // copyRanges copies a version in consecutive ranges, so that it can compute the MD5 of the whole content.
 func (b *bucketImport) copyRanges(ctx context.Context, v version, d *description, after string) (err error) {
 	u, err := b.begin(ctx, v, *d)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if isItemError(err) {
-			b.abort(ctx, u)
-		}
-	}()
-	size := max(min(partBytes, b.cluster.MaxUploadBytes), v.Size/partsMax+1)
+	defer func() { b.abortUnlessResumable(ctx, u, err) }()
+	size := b.rangeSize(v)
 	var parts []copiedPart
 	sum := md5.New() //nolint:gosec // the checksum of S3
 	for offset := int64(0); offset < v.Size || parts == nil; offset += size {
@@ -309,7 +316,7 @@ func (b *bucketImport) copyRanges(ctx context.Context, v version, d *description
 	switch {
 	case digest != nil && partCount(v.ETag) == 0 && !bytes.Equal(digest, sum.Sum(nil)):
 		return errMismatch
-	case (digest == nil || partCount(v.ETag) > 0) && d.checksum.Value == "":
+	case (digest == nil || partCount(v.ETag) > 0) && d.checksum.Value == "" && b.server != nil:
 		d.losses = append(d.losses, lossUnverified)
 	}
 	return b.complete(ctx, v, d, u, parts, after)
@@ -317,11 +324,11 @@ func (b *bucketImport) copyRanges(ctx context.Context, v version, d *description
 
 // copyRange copies one range as the part p. It returns the part, and a hash that continues `before` with its bytes.
 func (b *bucketImport) copyRange(ctx context.Context, v version, u upload, p copiedPart, offset int64, before hash.Hash) (copiedPart, hash.Hash, error) {
-	request := b.from.versionRequest(http.MethodGet, v, "")
+	var s span
 	if p.Size < v.Size {
-		request.Header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+p.Size-1)
+		s = span{offset: offset, length: p.Size}
 	}
-	content, err := b.openContent(ctx, v, request, p.Size)
+	content, err := b.openContent(ctx, v, s, p.Size)
 	if err != nil {
 		return p, nil, err
 	}
@@ -329,11 +336,15 @@ func (b *bucketImport) copyRange(ctx context.Context, v version, u upload, p cop
 	if content.size != p.Size {
 		return p, nil, skipItemError("the source returned %d bytes for a range of %d", content.size, p.Size)
 	}
-	sum := before
+	sum, sent := before, md5.New() //nolint:gosec // the checksum of S3
 	p, err = b.uploadPart(ctx, content, u, p.PartNumber, func() io.Writer {
 		sum, _ = before.(hash.Cloner).Clone() //nolint:forcetypeassert,errcheck // MD5 can always be cloned
-		return sum
+		sent = md5.New()                      //nolint:gosec // the checksum of S3
+		return io.MultiWriter(sum, sent)
 	})
+	if err == nil && !web.MatchesETag([]string{p.ETag}, etagOf(sent.Sum(nil))) {
+		err = itemError{error: fixableError{errors.New("a part was damaged on its way to ringbin: run the import again")}, again: true}
+	}
 	return p, sum, err
 }
 
@@ -354,7 +365,11 @@ func (b *bucketImport) complete(ctx context.Context, v version, d *description, 
 		Part    []copiedPart
 	}{Part: parts})
 	request.Body = bodyOpener(text)
-	_, _, err := b.to.call(ctx, request)
+	var response struct{ Code, Message string }
+	err := b.to.callXML(ctx, request, &response)
+	if err == nil && response.Code != "" { // S3 can report an error with status 200
+		err = fixableError{skipItemError("%s (%s)", response.Message, response.Code)}
+	}
 	if err == nil && differs && !keepable {
 		d.losses = append(d.losses, lossETag)
 	}

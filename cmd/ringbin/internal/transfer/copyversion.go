@@ -58,24 +58,27 @@ func explainWriteError(err error) error {
 	case e == nil || errors.Is(err, client.ErrTimeout):
 		return err
 	case e.Status == http.StatusPreconditionFailed, e.Code() == "NoSuchUpload": // or its own first attempt has succeeded
-		return itemError{error: errors.New("it changed in ringbin while it was copied: run the import again"), again: true}
+		return itemError{error: fixableError{errors.New("it changed in ringbin while it was copied: run the import again")}, again: true}
 	case e.Code() == "BadDigest":
 		return errMismatch
 	case errors.Is(err, client.ErrChanged):
 		return errChanged
 	case e.Code() == "IncompleteBody" || e.Code() == "RequestTimeout": // the source was too slow
-		return itemError{error: err, again: true}
+		return itemError{error: fixableError{err}, again: true}
 	}
 	return err
 }
 
 // importHeaders returns the headers that make a write the next version of its key, after the one with the origin `after`.
 func (b *bucketImport) importHeaders(v version, after string) map[string]string {
+	if b.appends {
+		return appendHeaders(v, after)
+	}
 	h := map[string]string{s3api.OriginHeader: v.origin()}
 	if after != "" {
 		h[s3api.IfOriginHeader] = after
 	}
-	if v.ID == meta.VersionNull && b.from.versioned {
+	if v.ID == meta.VersionNull && b.isVersioned() {
 		h[s3api.NullHeader] = "true"
 	}
 	if b.backdates() && v.Modified > 0 {
@@ -94,20 +97,63 @@ func (b *bucketImport) copyVersion(ctx context.Context, v version, after string)
 		request.Header = b.importHeaders(v, after)
 		_, _, err := b.to.call(ctx, request)
 		return nil, explainWriteError(err)
-	case b.writes() && partCount(v.ETag) == 0 && v.Size <= b.cluster.MaxUploadBytes:
+	case !b.writes():
+		return b.predictCopy(ctx, v)
+	case partCount(v.ETag) == 0 && v.Size <= b.cluster.MaxUploadBytes:
 		return b.copyWhole(ctx, v, after)
 	}
 	d, err := b.head(ctx, b.from, v)
 	if err == nil {
-		err = b.checkObject(v, d)
+		err = b.adaptObject(v, &d)
 	}
-	if err != nil || !b.writes() {
-		return d.losses, err
+	if err != nil {
+		return nil, err
 	}
 	return b.copyInParts(ctx, v, d, after)
 }
 
-func (b *bucketImport) checkObject(v version, d description) error {
+// predictCopy is copyVersion for a dry run.
+func (b *bucketImport) predictCopy(ctx context.Context, v version) ([]string, error) {
+	h, err := probe(ctx, b.from, v)
+	if err != nil {
+		return nil, err
+	}
+	d, err := b.describe(ctx, b.from, v, h)
+	if err != nil {
+		return nil, err
+	}
+	if !b.appends && !b.backdates() && b.cluster.Level >= meta.Level6 && !d.isRetained() && parsedSetting(b.has, "object-lock").Lock.Mode != meta.LockNone {
+		return nil, fixableError{skipItemError("it lacks the bucket's default retention, so importing it requires the admin token")}
+	}
+	inRanges := partCount(v.ETag) == 0 && v.Size > b.cluster.MaxUploadBytes
+	if b.server == nil && partCount(v.ETag) > 1 {
+		part, err := b.from.read(ctx, v, span{part: 1})
+		if inRanges = errors.Is(err, errNoParts); err == nil {
+			_ = part.body.Close() // it is not needed
+		}
+	}
+	if inRanges {
+		d.losses = append(d.losses, lossETag)
+	}
+	err = b.adaptObject(v, &d)
+	return d.losses, err
+}
+
+// adaptObject removes the properties that a version can do without if the bucket refuses them, and returns an error if the
+// upload would still be refused.
+func (b *bucketImport) adaptObject(v version, d *description) error {
+	if b.blocksACLs && d.headers[aclHeader] == publicRead {
+		delete(d.headers, aclHeader)
+		d.losses = append(d.losses, "private despite their public ACL, which the bucket's own settings refuse")
+	}
+	if b.appends && d.headers[lockUntil] != "" && !d.isRetained() {
+		delete(d.headers, lockMode)
+		delete(d.headers, lockUntil)
+		d.losses = append(d.losses, "without their retention mode and date, because the date has passed")
+	}
+	if d.isLocked() && b.has["object-lock"] == "" {
+		return skipItemError("it is locked, and the bucket has no object lock in ringbin")
+	}
 	h := http.Header{}
 	for name, value := range d.headers {
 		h.Set(name, value)
@@ -120,14 +166,14 @@ func (b *bucketImport) checkObject(v version, d description) error {
 
 // copyWhole copies a version with one download and one upload. ringbin verifies the digests, and stores nothing if they differ.
 func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) ([]string, error) {
-	content, err := b.openContent(ctx, v, b.from.readRequest(http.MethodGet, v), v.Size)
+	content, err := b.openContent(ctx, v, span{}, v.Size)
 	if err != nil {
 		return nil, err
 	}
 	defer content.close()
 	d, err := b.describe(ctx, b.from, v, content.header)
 	if err == nil {
-		err = b.checkObject(v, d)
+		err = b.adaptObject(v, &d)
 	}
 	if err == nil && content.size != v.Size {
 		err = errChanged
@@ -160,48 +206,45 @@ func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) (
 
 // sourceContent is the response for a version or for one of its parts.
 type sourceContent struct {
+	extent // its body is nil once an upload has taken it
+
 	b       *bucketImport
 	version version
-	request client.Request
-	header  http.Header
-	size    int64
-	body    io.ReadCloser // nil once an upload has taken it
+	span    span
 	release func()
 }
 
 // openContent starts a download. Unless it is expected to be small, it first waits for its turn.
-func (b *bucketImport) openContent(ctx context.Context, v version, request client.Request, expected int64) (*sourceContent, error) {
-	c := &sourceContent{b: b, version: v, request: request, release: func() {}}
+func (b *bucketImport) openContent(ctx context.Context, v version, s span, expected int64) (_ *sourceContent, err error) {
+	c := &sourceContent{b: b, version: v, span: s, release: func() {}}
 	if expected > bufferedMax {
 		if err := b.streams.Acquire(ctx, 1); err != nil {
 			return nil, err
 		}
 		c.release = func() { b.streams.Release(1) }
 	}
-	resp, err := c.download(ctx) //nolint:bodyclose // close does
-	if err != nil {
+	if c.extent, err = c.download(ctx); err != nil {
 		c.release()
 		return nil, err
 	}
-	c.header, c.size, c.body = resp.Header, resp.ContentLength, resp.Body
 	if c.size < 0 { // a proxy sends it in chunks; the upload fails if it has another size
 		c.size = expected
 	}
 	return c, nil
 }
 
-// download sends the request. It compares the ETag itself, because SeaweedFS applies If-Match to the current version.
-func (c *sourceContent) download(ctx context.Context) (*http.Response, error) {
-	resp, err := c.b.from.open(ctx, c.request)
+// download starts to read. It compares the ETag itself, because SeaweedFS applies If-Match to the current version.
+func (c *sourceContent) download(ctx context.Context) (extent, error) {
+	e, err := c.b.from.read(ctx, c.version, c.span)
 	if err != nil {
-		return nil, explainReadError(err)
+		return extent{}, err
 	}
-	if c.version.wasOverwritten(resp.Header) {
-		_ = resp.Body.Close() // it is not needed
-		return nil, errChanged
+	if c.version.wasOverwritten(e.header) {
+		_ = e.body.Close() // it is not needed
+		return extent{}, errChanged
 	}
-	resp.Body = c.b.meter(ctx, resp.Body)
-	return resp, nil
+	e.body = c.b.meter(ctx, e.body)
+	return e, nil
 }
 
 func (c *sourceContent) close() {
@@ -218,7 +261,7 @@ func (c *sourceContent) upload(ctx context.Context, request client.Request, tee 
 	if c.size <= bufferedMax {
 		content, err := io.ReadAll(io.LimitReader(c.body, c.size+1))
 		if err != nil {
-			return nil, c.b.from.explain(err)
+			return nil, explainSourceError(err)
 		}
 		if int64(len(content)) != c.size {
 			return nil, errChanged
@@ -245,11 +288,8 @@ func (c *sourceContent) nextBody(ctx context.Context) (body io.ReadCloser, err e
 	if body, c.body = c.body, nil; body != nil {
 		return body, nil
 	}
-	resp, err := c.download(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Body, nil
+	e, err := c.download(ctx)
+	return e.body, err
 }
 
 type readCloser struct {
@@ -258,7 +298,7 @@ type readCloser struct {
 }
 
 // meter applies the bandwidth limit to a download from the source, and counts its bytes.
-func (im *serverImport) meter(ctx context.Context, body io.ReadCloser) io.ReadCloser {
+func (im *importRun) meter(ctx context.Context, body io.ReadCloser) io.ReadCloser {
 	return readCloser{readerFunc(func(p []byte) (int, error) {
 		if im.bandwidth != nil {
 			p = p[:min(len(p), im.bandwidth.Burst())]

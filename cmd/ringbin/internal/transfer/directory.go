@@ -1,7 +1,7 @@
 // Package transfer moves accounts between hosts, by way of a local directory of ordinary files. [Export] fills
 // the directory from a ringbin cluster, and [Fetch] fills it from a third-party service. [Import] uploads it
-// to an account. [ImportFromServer] copies buckets from another S3 server instead, without a directory. All are safe
-// to repeat, and report the items that they skipped.
+// to an account. [ImportFromServer] copies buckets from another S3 server instead, with the same engine (see
+// bucketSource). All are safe to repeat, and report the items that they skipped.
 package transfer
 
 import (
@@ -451,13 +451,12 @@ func (d *directory) saveFolder(e entry) error {
 	return d.addEntry(e)
 }
 
-// verifyFile returns an error unless an entry's file matches the entry's CID. It also copies the
-// bytes to the writers in the argument `also`.
-func (d *directory) verifyFile(e entry, also ...io.Writer) error {
+// verifyFile returns an error unless an entry's file matches the entry's CID.
+func (d *directory) verifyFile(e entry) error {
 	if e.Path == "" && e.CID.Size() == 0 {
 		return nil
 	}
-	cid, err := d.hashFile(e.Path, also...)
+	cid, err := d.hashFile(e.Path)
 	if err != nil {
 		return skipItemError("%w", err)
 	}

@@ -2,19 +2,17 @@ package transfer
 
 import (
 	"context"
-
-	"ringbin/api/client"
 )
 
 // dryRun reports the items that an import would leave out, as far as that is known without writing: damaged or
 // missing files, and conflicts with what the account has.
-func (im *importer) dryRun(ctx context.Context, s3 *client.Client, tasks []task) error {
+func (im *importer) dryRun(ctx context.Context, tasks []task) error {
 	for _, t := range tasks {
 		for i, e := range t.entries {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if refused := im.predictSkip(ctx, s3, e, t.had[min(i, len(t.had)):]); refused != nil {
+			if refused := im.predictSkip(e, t.had[min(i, len(t.had)):]); refused != nil {
 				if err := im.recordOutcome(e, false, refused); err != nil {
 					return err
 				}
@@ -26,23 +24,12 @@ func (im *importer) dryRun(ctx context.Context, s3 *client.Client, tasks []task)
 
 // predictSkip returns why an import would leave out e, or nil. If the account has that version, it is the first in
 // `had`.
-func (im *importer) predictSkip(ctx context.Context, s3 *client.Client, e entry, had []entry) error {
+func (im *importer) predictSkip(e entry, had []entry) error {
 	switch {
-	case len(had) == 0 && e.Kind == kindObject && !e.Deleted:
-		_, _, err := im.prepareObject(e)
-		return err
 	case len(had) == 0:
 		return im.dir.verifyFile(e)
 	case e.Kind == kindFile:
 		return checkFileMatches(e, had[0])
-	case e.Kind == kindObject:
-		return im.checkObjectMatches(e, had[0])
-	case e.Kind == kindBucket:
-		d, err := im.readExistingBucketSettings(ctx, s3, e)
-		if err != nil {
-			return err
-		}
-		return d.forEachSetting(func(string, string) error { return nil })
 	case !e.matchesExistingItem(had[0]):
 		return skipItemError("the account already has different content under this id")
 	}

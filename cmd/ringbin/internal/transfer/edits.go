@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"crypto/md5" //nolint:gosec // the checksum of S3
 	"errors"
 	"io"
 
@@ -22,11 +23,15 @@ func (im *importer) reindexEditedFiles(ctx context.Context, entries []entry) err
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		cid, err := im.dir.hashFile(e.Path)
+		sum := md5.New() //nolint:gosec // the checksum of S3
+		cid, err := im.dir.hashFile(e.Path, sum)
 		if err != nil || cid == e.CID { // verify reports a file that can't be read
 			continue
 		}
-		e.CID, e.Size, e.ETag = cid, cid.Size(), ""
+		if e.Checksum != nil {
+			im.addRemark("%s loses its checksum, because it was edited", e.Path)
+		}
+		e.CID, e.Size, e.ETag, e.Checksum, e.PartSizes = cid, cid.Size(), etagOf(sum.Sum(nil)), nil, nil
 		if e.Kind == transfer.Bin || e.Kind == transfer.Schema {
 			e.compactCID, e.invalid = im.dir.cidOfCompactedJSON(e.Path)
 		}

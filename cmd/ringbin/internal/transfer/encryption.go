@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -29,13 +30,7 @@ const (
 var errClientKey = itemError{error: errors.New(
 	"it is encrypted with a client's key (SSE-C), which an export does not have: download it with an S3 client and that key")}
 
-// parseEncryption reduces a bucket's encryption configuration to what ringbin has.
-func parseEncryption(text string) meta.BucketEncryption {
-	root := parseXML(text)
-	return meta.BucketEncryption{ByDefault: root.find("SSEAlgorithm") != "", BlocksClientKeys: root.find("EncryptionType") == "SSE-C"}
-}
-
-// encryptionDocument is the inverse of parseEncryption.
+// encryptionDocument returns the configuration for e, or "" for none.
 func encryptionDocument(e meta.BucketEncryption) string {
 	rule := ""
 	if e.ByDefault {
@@ -53,7 +48,7 @@ func encryptionDocument(e meta.BucketEncryption) string {
 // readClusterLimits returns the settings that matter to a transfer. `known` is false for a cluster that is too old to
 // tell them, and so to encrypt.
 func readClusterLimits(ctx context.Context, s3 *client.Client) (l s3api.ImportLimits, known bool, err error) {
-	l, err = callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.ImportResource})
+	l, err = callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.DetailsParameter + "=true&" + s3api.ImportResource})
 	if httpStatusOf(err) == http.StatusNotImplemented {
 		return l, false, nil
 	}
@@ -65,7 +60,8 @@ func readEncryption(ctx context.Context, s3 *client.Client, bucket string) (meta
 	if isUnset(err) || isUnsupported(err) {
 		err = nil
 	}
-	return parseEncryption(string(text)), err
+	s, invalid := s3api.ParseSetting(encryptionResource, string(text))
+	return s.Encryption, cmp.Or(err, invalid)
 }
 
 // addEncryption adds `want` to a bucket's encryption, and reports whether the bucket lacked any of it. It changes nothing
@@ -80,7 +76,7 @@ func addEncryption(ctx context.Context, s3 *client.Client, bucket string, want m
 	}
 	both := meta.BucketEncryption{ByDefault: has.ByDefault || want.ByDefault, BlocksClientKeys: has.BlocksClientKeys || want.BlocksClientKeys}
 	if write {
-		err = destination{name: bucket}.putSetting(ctx, s3, encryptionResource, encryptionDocument(both))
+		_, _, err = call(ctx, s3, settingRequest(bucket, encryptionResource, encryptionDocument(both)))
 	}
 	return both != has, err
 }
@@ -95,40 +91,12 @@ func (x bucketExport) exportEncryption(ctx context.Context, s3 *client.Client, b
 	return err
 }
 
-// adaptEncryption removes SSE-S3 from the entries if the cluster does not provide it, and says so.
-func (im *importer) adaptEncryption(ctx context.Context, s3 *client.Client, entries []entry) error {
-	var encrypted []entry
-	for _, e := range entries {
-		if e.Headers[sseHeader] != "" || parseEncryption(e.Settings[encryptionResource]).ByDefault {
-			encrypted = append(encrypted, e)
-		}
-	}
-	if encrypted == nil || s3 == nil {
-		return nil
-	}
-	cluster, _, err := readClusterLimits(ctx, s3)
-	if err != nil || cluster.Encryption.IsOn() {
-		return err
-	}
-	for _, e := range encrypted { // the copies share their maps with the entries
-		if e.Kind == kindBucket {
-			rest := parseEncryption(e.Settings[encryptionResource])
-			rest.ByDefault = false
-			e.Settings[encryptionResource] = encryptionDocument(rest)
-			im.addRemark("bucket %s does not get its default encryption, because %s", e.ID, encryptionOff)
-			continue
-		}
-		delete(e.Headers, sseHeader)
-		im.addRemarkOnce("bucket " + e.Bucket + " has objects that were " + lossEncryption + ", because " + encryptionOff)
-	}
-	return nil
-}
-
 // readSourceEncryption reads the part of the source bucket's encryption that the cluster can provide.
 func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
 	const refusal = "ringbin does not encrypt objects while " + encryptionOff + ". Turn it on, or encrypt the nodes' volumes and declare that with s3.encrypted_volumes"
-	text, _, err := b.readSourceSetting(ctx, encryptionResource)
-	want, algorithm := parseEncryption(text), parseXML(text).find("SSEAlgorithm")
+	text, _, err := b.from.readSetting(ctx, encryptionResource)
+	parsed, invalid := s3api.ParseSetting(encryptionResource, text)
+	want, algorithm := parsed.Encryption, parsed.Algorithm
 	switch {
 	case err != nil && !isItemError(err):
 		return err
@@ -136,6 +104,10 @@ func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
 		b.addRemark("bucket %s: the source does not tell this key whether it has default encryption, so none is carried over", b.name)
 	case err != nil && httpStatusOf(err) != http.StatusBadRequest: // some servers reject what they do not know
 		b.settings.drop(encryptionResource, "it cannot be read: %v", err)
+	case invalid != nil:
+		b.settings.drop(encryptionResource, "%v", invalid)
+	case b.appends && want.ByDefault && !b.cluster.Encryption.IsOn():
+		b.addRemark("bucket %s does not get its default encryption, because %s", b.name, encryptionOff)
 	case !want.ByDefault, algorithm == sseAlgorithm && (b.cluster.Encryption.IsOn() || b.cluster.EncryptedVolumes):
 	case b.cluster.Encryption.IsOn():
 		b.addRemark("bucket %s: new objects are %s", b.name, lossKMS)
@@ -172,7 +144,7 @@ func (b *bucketImport) keepEncryption(d *description, h http.Header) {
 		if d.headers[sseHeader] = sseAlgorithm; h.Get(sseHeader) != sseAlgorithm {
 			d.losses = append(d.losses, lossKMS)
 		}
-	case !b.cluster.EncryptedVolumes:
+	case !b.cluster.EncryptedVolumes || b.appends:
 		d.losses = append(d.losses, lossEncryption+", because "+encryptionOff)
 	}
 }

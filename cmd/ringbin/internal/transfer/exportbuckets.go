@@ -68,7 +68,7 @@ func (x bucketExport) exportBucket(ctx context.Context, s3 *client.Client, b ent
 	if err != nil {
 		return fmt.Errorf("bucket %s: %w", b.ID, err)
 	}
-	if strings.Contains(b.Settings["tagging"], unfinishedKey) {
+	if hasUnfinishedTag(b.Settings) {
 		delete(b.Settings, "tagging")
 	}
 	if err := x.saveMetadataOnly(b); err != nil {

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -73,30 +74,38 @@ type BucketPlan struct {
 	DeletedBytes int64  `json:"deleted_bytes"`
 }
 
-// serverImport holds the state of one import from another server.
-type serverImport struct {
+// importRun holds the state of one import of buckets, from any source.
+type importRun struct {
 	*run
 	ServerOptions
 
-	region     string // of the source
-	cluster    s3api.ImportLimits
-	spool      *spool
-	versionIDs *directory
-	streams    *semaphore.Weighted
-	bandwidth  *rate.Limiter // nil: no limit
-	progress   progress
+	appends      bool   // see appending.go
+	account      string // that gets the buckets
+	bucketCount  int    // of that account, with those that are planned
+	region       string // of the source
+	cluster      s3api.ImportLimits
+	keepsRecords bool // false before version 1.2.0
+	spool        *spool
+	versionIDs   *directory
+	streams      *semaphore.Weighted
+	bandwidth    *rate.Limiter // nil: no limit
+	progress     progress
 }
 
-func (im *serverImport) writes() bool    { return !im.DryRun && !im.Verify }
-func (im *serverImport) backdates() bool { return im.OperatorToken != "" }
+func newImportRun(r *run, o ServerOptions) *importRun {
+	return &importRun{run: r, ServerOptions: o, region: defaultRegion, streams: semaphore.NewWeighted(streamsMax)}
+}
+
+func (im *importRun) writes() bool    { return !im.DryRun && !im.Verify }
+func (im *importRun) backdates() bool { return im.OperatorToken != "" && !im.appends }
 
 // ImportFromServer copies buckets from another S3 server to the client's account. It copies only what has changed since an
 // earlier run, and never replaces what a client has written in ringbin. It stores nothing if a quota is too small. The
 // report is valid even if it returns an error.
 func ImportFromServer(ctx context.Context, o ServerOptions) (Report, error) {
 	o.Progress = nil // its own lines show more
-	im := &serverImport{run: newRun(o.Options), ServerOptions: o, region: defaultRegion, streams: semaphore.NewWeighted(streamsMax)}
-	im.overflow = func(l LeftOut) { o.Notify(fmt.Sprintf("left out: %s %s: %s", l.Kind, l.ID, l.Reason)) }
+	im := newImportRun(newRun(o.Options), o)
+	im.overflow = func(label string, l LeftOut) { o.Notify(fmt.Sprintf("%s: %s %s: %s", label, l.Kind, l.ID, l.Reason)) }
 	if o.Bandwidth > 0 {
 		im.bandwidth, im.streams = rate.NewLimiter(rate.Limit(o.Bandwidth), bandwidthBurst), semaphore.NewWeighted(min(streamsMax, 1+o.Bandwidth/streamRateMin))
 	}
@@ -110,12 +119,13 @@ func ImportFromServer(ctx context.Context, o ServerOptions) (Report, error) {
 	return im.finalReport(), err
 }
 
-func (im *serverImport) importAll(ctx context.Context) (err error) {
+func (im *importRun) importAll(ctx context.Context) (err error) {
 	c := im.rateLimitedClient(im.Client, nil)
 	limits, err := ReadLimits(ctx, c)
 	if err != nil {
 		return err
 	}
+	im.account = limits.Account
 	sources, err := im.selectBuckets(ctx)
 	if err != nil {
 		return err
@@ -148,7 +158,7 @@ func explainRejectedKey(ctx context.Context, c *client.Client, rejection error) 
 }
 
 // temporaryKey describes the key for this run. Its name identifies the buckets, so that it replaces the key of a killed run.
-func (im *serverImport) temporaryKey(account string) s3Key {
+func (im *importRun) temporaryKey(account string) s3Key {
 	sum := sha256.Sum256(fmt.Append(nil, im.From.Client.URL(), slices.Sorted(slices.Values(im.Buckets)), im.DryRun, im.Verify))
 	k := s3Key{name: fmt.Sprintf("Bucket import %x", sum[:4]), exclusive: true, scopes: []string{meta.S3Read}}
 	if im.writes() {
@@ -173,22 +183,31 @@ func listOwnBuckets(ctx context.Context, c *client.Client) ([]ownBucket, error) 
 	return response.Buckets, err
 }
 
-func (im *serverImport) importBuckets(ctx context.Context, c, s3 *client.Client, sources []listedBucket) (err error) {
-	var known bool
-	if im.cluster, known, err = readClusterLimits(ctx, s3); err != nil {
-		return err
+// inspectCluster reads the cluster's limits, and returns the account's buckets.
+func (im *importRun) inspectCluster(ctx context.Context, c, s3 *client.Client) (own []ownBucket, err error) {
+	switch im.cluster, im.keepsRecords, err = readClusterLimits(ctx, s3); {
+	case err != nil:
+		return nil, err
+	case im.keepsRecords:
+	case im.appends: // the cluster itself refuses what exceeds its limits
+		im.cluster = s3api.ImportLimits{MaxUploadBytes: partBytes, LockDays: math.MaxInt32, UploadDays: math.MaxInt32}
+	default:
+		return nil, exitcode.Attach(exitcode.Refused, errors.New("the cluster runs a version that cannot import from another server: upgrade all nodes first"))
 	}
-	if !known {
-		return exitcode.Attach(exitcode.Refused, errors.New("the cluster runs a version that cannot import from another server: upgrade all nodes first"))
-	}
-	own, err := listOwnBuckets(ctx, c)
+	own, err = listOwnBuckets(ctx, c)
+	im.bucketCount = len(own)
+	return own, err
+}
+
+func (im *importRun) importBuckets(ctx context.Context, c, s3 *client.Client, sources []listedBucket) (err error) {
+	own, err := im.inspectCluster(ctx, c, s3)
 	if err != nil {
 		return err
 	}
 	var buckets []*bucketImport
 	for _, source := range sources {
 		b := im.newBucketImport(s3, source.Name)
-		if err := b.inspect(ctx, source, findOwnBucket(own, b.name)); err == nil {
+		if err := b.inspectServer(ctx, source, findOwnBucket(own, b.name)); err == nil {
 			buckets, im.report.Plan = append(buckets, b), append(im.report.Plan, b.plan.BucketPlan)
 		} else if err := im.recordBucketError(b.name, err); err != nil {
 			return err
@@ -215,16 +234,17 @@ func (im *serverImport) importBuckets(ctx context.Context, c, s3 *client.Client,
 	return refused
 }
 
-func (im *serverImport) newBucketImport(s3 *client.Client, name string) *bucketImport {
+func (im *importRun) newBucketImport(s3 *client.Client, name string) *bucketImport {
 	return &bucketImport{
-		serverImport: im, name: name, to: newRemote(s3, name), has: map[string]string{},
+		importRun: im, name: name, to: newRemote(s3, name), has: map[string]string{},
 		record: importRecord{Settings: map[string]importedSetting{}}, uploads: map[uploadID][]upload{}, notes: map[string]*note{},
+		accepted: bucketLosses{im.Accepted, name}, otherETags: map[version][2]string{},
 	}
 }
 
 // reportVanishedBuckets names the buckets that were imported from this source, which no longer lists them. It deletes
 // none, because a server that has lost its disk looks the same.
-func (im *serverImport) reportVanishedBuckets(ctx context.Context, s3 *client.Client, sources []listedBucket, own []ownBucket) error {
+func (im *importRun) reportVanishedBuckets(ctx context.Context, s3 *client.Client, sources []listedBucket, own []ownBucket) error {
 	const kept = "the source no longer lists it, and ringbin keeps it with its objects and public access. An import deletes no bucket, so do that yourself"
 	for _, o := range own {
 		if im.Buckets != nil || slices.ContainsFunc(sources, func(s listedBucket) bool { return s.Name == o.Name }) {
@@ -252,11 +272,11 @@ func findOwnBucket(all []ownBucket, name string) ownBucket {
 }
 
 // recordBucketError reports a whole bucket as left out, or returns err if it ends the run. err may be nil.
-func (im *serverImport) recordBucketError(name string, err error) error {
+func (im *importRun) recordBucketError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Code() == "AccessDenied" && e.Node == im.From.Client.URL() {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Code() == "AccessDenied" && im.isFromSource(err) {
 		err = fmt.Errorf("%w. Use a key that can list the bucket, and read its objects and all of its configuration", err)
 	}
 	var e entry
@@ -266,9 +286,9 @@ func (im *serverImport) recordBucketError(name string, err error) error {
 
 // prepareRun does what must precede the first write: it asks for the confirmation of deletions, and opens the directory
 // for version ids.
-func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
+func (im *importRun) prepareRun(buckets []*bucketImport) (err error) {
 	for _, b := range buckets {
-		if !im.Verify && !im.backdates() && b.plan.Versions > 0 && strings.Contains(b.settings.want["object-lock"], "<Rule>") {
+		if !im.Verify && !im.backdates() && b.plan.Versions > 0 && parsedSetting(b.settings.want, "object-lock").Lock.Mode != meta.LockNone {
 			im.addRemark("%s has a default retention: without the admin token, ringbin may refuse its versions that are not locked", b.name)
 		}
 	}
@@ -287,20 +307,20 @@ func (im *serverImport) prepareRun(buckets []*bucketImport) (err error) {
 			return err
 		}
 	}
-	if slices.ContainsFunc(buckets, func(b *bucketImport) bool { return b.from.versioned }) {
+	if slices.ContainsFunc(buckets, func(b *bucketImport) bool { return b.isVersioned() }) {
 		im.versionIDs, err = openVersionIDs(im.Dir)
 	}
 	return exitcode.Attach(exitcode.Usage, err)
 }
 
-func (im *serverImport) closeVersionIDs() {
+func (im *importRun) closeVersionIDs() {
 	_ = im.versionIDs.root.Remove(partFolder) // unless another import is writing a file
 	im.versionIDs.close()
 }
 
 // checkRoom returns an error if the import would exceed a quota. It only warns about the nodes' disks, because
 // deduplication and compression can make the objects fit.
-func (im *serverImport) checkRoom(ctx context.Context, c *client.Client, buckets []*bucketImport, own []ownBucket) error {
+func (im *importRun) checkRoom(ctx context.Context, c *client.Client, buckets []*bucketImport, own []ownBucket) error {
 	if im.Verify {
 		return nil
 	}
@@ -337,7 +357,7 @@ func (im *serverImport) checkRoom(ctx context.Context, c *client.Client, buckets
 	return nil
 }
 
-func (im *serverImport) readFreeSpace(ctx context.Context, c *client.Client) (free int64, known bool) {
+func (im *importRun) readFreeSpace(ctx context.Context, c *client.Client) (free int64, known bool) {
 	if im.OperatorToken == "" {
 		return 0, false
 	}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -21,7 +22,7 @@ var (
 	errConflict    = skipItemError("conflict: a client has written or changed this key in ringbin, which was kept. " +
 		"To import the source's object instead, delete the key with all its versions in ringbin")
 	errOutOfOrder = skipItemError("conflict: ringbin has later versions of this key, and cannot insert one before them. " +
-		"To import it, delete the key with all its versions in ringbin")
+		"To import it, delete the key with all its versions in ringbin. To do without it, add --accept-lost-versions")
 )
 
 // history is the versions of one key on both sides.
@@ -77,7 +78,8 @@ func (v version) isNull() bool { return v.ID == meta.VersionNull }
 func (v version) isDirect() bool { return v.Origin == "" }
 
 func (v version) hasSameContent(other version) bool {
-	return v.Marker == other.Marker && v.Size == other.Size && v.ETag == other.ETag
+	sameETag := v.ETag == other.ETag || other.ETag != "" && slices.Contains(v.OtherETags[:], other.ETag)
+	return v.Marker == other.Marker && v.Size == other.Size && sameETag
 }
 
 // pair is a version that both sides have.
@@ -90,13 +92,15 @@ type change struct {
 	erase []version // in ringbin, oldest first; the source no longer lists them
 	// replaced is the version null in ringbin that one of `add` overwrites. If that is a delete marker, it is a deletion.
 	replaced *version
-	// unexpire is a delete marker from ringbin's lifecycle rules that must go, because the source's object lives on.
+	// unexpire is a delete marker from ringbin's lifecycle rules, or with originLost, that must go, because the source's object lives on.
 	unexpire *version
 	after    string // origin of the version in ringbin that add[0] follows
 
-	expired []version // versions that only the source still has, because ringbin's lifecycle rules have removed them
-	gaps    []version // at the source, and missing in ringbin for another reason
-	refused error     // why nothing can be done; the other fields are then empty
+	expired   []version // versions that only the source still has, because ringbin's lifecycle rules have removed them
+	gaps      []version // at the source, and missing in ringbin for another reason
+	gapReason error     // nil: errOutOfOrder
+	foreign   bool      // a comparison by content has found versions in ringbin that are not the source's
+	refused   error     // why nothing can be done; the other fields are then empty
 }
 
 // deletions returns the versions in ringbin that only --delete may remove.
@@ -122,6 +126,10 @@ type comparer struct {
 	keepsNull bool
 	rules     []meta.ExpiryRule // the source's lifecycle rules, if an earlier run has applied them
 	now       time.Time
+
+	byContent   bool // see compareContent, which the fields below are for
+	onlyCurrent bool // ringbin's bucket keeps no old versions
+	accepted    bucketLosses
 }
 
 // overdue returns for how long rules have expired a current version, or a negative time. It ignores rules with tags,
@@ -157,6 +165,8 @@ func (p comparer) compare(h history) change {
 	switch {
 	case len(h.source) > historyMax || len(h.ringbin) > historyMax:
 		return change{refused: errLongHistory}
+	case p.byContent:
+		return p.compareContent(h)
 	case slices.ContainsFunc(h.ringbin, version.isDirect):
 		return compareDirect(h)
 	case len(h.ringbin) == 0 && len(h.source) == 1 && h.source[0].ID == meta.VersionNull && overdue(p.rules, h.source[0], p.now) >= 0:
@@ -166,11 +176,11 @@ func (p comparer) compare(h history) change {
 	if last := len(h.ringbin) - 1; last >= 0 && len(h.source) > 0 && h.ringbin[last].Origin == meta.OriginExpiry {
 		expiry, h.ringbin = &h.ringbin[last], h.ringbin[:last]
 	}
-	c := p.match(h)
+	c := p.matchAroundLosses(h)
 	if expiry != nil && overdue(p.rules, h.source[len(h.source)-1], p.now) >= 0 && len(c.add) == 0 {
 		return c // the source has yet to expire it
 	}
-	c.unexpire = expiry
+	c.unexpire = cmp.Or(expiry, c.unexpire)
 	writes := len(c.add)+len(c.erase) > 0 || c.unexpire != nil
 	if writes && slices.ContainsFunc(h.ringbin, func(v version) bool { return v.Edited }) {
 		return change{refused: errConflict}

@@ -35,6 +35,7 @@ type ImportOptions struct {
 	OperatorToken string // "": items that must keep their ids, such as pastes, are left out
 	DryRun        bool   // only check the files, the quota and the balance
 	AcceptEdits   bool   // import files that have changed since the export, instead of leaving them out
+	Accepted      Losses // in buckets
 }
 
 // task is one item to import. Its entries are the item's versions, oldest first.
@@ -47,18 +48,20 @@ type task struct {
 type importer struct {
 	*run
 
-	token  string
-	limits Limits
-	began  time.Time
-	held   map[storage.CID]entry // the uploads that the account had when the import began
-	listed map[string]int        // the number of versions that each bucket had when the import began
+	token   string
+	limits  Limits
+	began   time.Time
+	held    map[storage.CID]entry // the uploads that the account had when the import began
+	buckets *importRun
 }
 
 // Import uploads an export directory to the client's account. It adds what the account lacks, and replaces
 // nothing. The account's balance pays for the files; the old account's balance is not carried over. Import
 // stores nothing if the quota or the balance is too small. The report is valid even if Import returns an error.
 func Import(ctx context.Context, o ImportOptions) (Report, error) {
-	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}, listed: map[string]int{}}
+	im := &importer{run: newRun(o.Options), token: o.OperatorToken, began: time.Now(), held: map[storage.CID]entry{}}
+	im.buckets = newImportRun(im.run, ServerOptions{ImportOptions: o})
+	im.buckets.appends = true
 	err := im.importAll(ctx, o)
 	return im.finalReport(), err
 }
@@ -85,53 +88,74 @@ func (im *importer) importAll(ctx context.Context, o ImportOptions) (err error) 
 			return err
 		}
 	}
-	work := func(s3 *client.Client) error {
-		if err := im.adaptEncryption(ctx, s3, entries); err != nil {
-			return err
-		}
-		tasks, err := im.planTasks(ctx, c, s3, entries)
-		if err != nil {
-			return err
-		}
-		if o.DryRun {
-			return cmp.Or(im.dryRun(ctx, s3, tasks), im.checkQuotaAndBalance(ctx, c, tasks, true))
-		}
-		if err := im.checkQuotaAndBalance(ctx, c, tasks, false); err != nil {
-			return err
-		}
-		if err := im.importItems(ctx, c, tasks); err != nil {
-			return err
-		}
-		return im.importBuckets(ctx, s3, tasks)
-	}
 	if !slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == kindBucket }) {
-		return work(nil)
+		return im.importEntries(ctx, c, nil, entries, o.DryRun)
 	}
-	return im.withS3Client(ctx, c, []string{"read", "write"}, work)
+	im.buckets.account = im.limits.Account
+	if im.buckets.spool, err = openSpool(); err != nil {
+		return err
+	}
+	defer im.buckets.spool.close()
+	return im.withS3Client(ctx, c, []string{"read", "write"}, func(s3 *client.Client) error {
+		if _, err := im.buckets.inspectCluster(ctx, c, s3); err != nil {
+			return err
+		}
+		return im.importEntries(ctx, c, s3, entries, o.DryRun)
+	})
+}
+
+// importEntries plans the import, and carries it out if it fits. s3 is nil if there are no buckets.
+func (im *importer) importEntries(ctx context.Context, c, s3 *client.Client, entries []entry, dryRun bool) error {
+	tasks, err := im.planTasks(ctx, c, entries)
+	if err != nil {
+		return err
+	}
+	buckets, err := im.inspectBuckets(ctx, c, s3, tasks)
+	if err != nil {
+		return err
+	}
+	tasks = slices.DeleteFunc(tasks, func(t task) bool { return t.entries[0].Kind == kindBucket || t.entries[0].Kind == kindObject })
+	var objects Load
+	for _, b := range buckets {
+		objects = Load{objects.Bytes + b.plan.growth.Bytes, objects.Items + b.plan.growth.Items}
+	}
+	if dryRun {
+		return cmp.Or(im.dryRun(ctx, tasks), im.importBuckets(ctx, buckets), im.checkQuotaAndBalance(ctx, c, tasks, objects, true))
+	}
+	if err := im.checkQuotaAndBalance(ctx, c, tasks, objects, false); err != nil {
+		return err
+	}
+	if err := im.importItems(ctx, c, tasks); err != nil {
+		return err
+	}
+	return im.importBuckets(ctx, buckets)
 }
 
 // reportSkipped reports entries as not imported, with the reason.
 func (im *importer) reportSkipped(entries []entry, reason string) {
 	for _, e := range entries {
+		if e.Kind == kindObject && (bucketLosses{im.buckets.Accepted, e.Bucket}).coversKey(e.ID) {
+			im.acceptLoss(LeftOut{e.Kind, e.label(), reason})
+			continue
+		}
 		_ = im.recordOutcome(e, false, skipItemError("%s", reason)) // record returns nil for an error from skipItemError
 	}
 }
 
 // planTasks returns one task for each item to import. A task lists the item's exported versions, and the versions that
 // the destination already has. It reports entries that can't be imported as skipped.
-func (im *importer) planTasks(ctx context.Context, c, s3 *client.Client, entries []entry) (tasks []task, err error) {
+func (im *importer) planTasks(ctx context.Context, c *client.Client, entries []entry) (tasks []task, err error) {
 	itemOf := func(e entry) identity {
 		e.Version, e.OldVersion = 0, ""
 		return e.identity()
 	}
-	present, err := listExistingItems(ctx, c, s3, entries)
+	present, err := listExistingItems(ctx, c, entries)
 	if err != nil {
 		return nil, err
 	}
 	had := map[identity][]entry{}
 	for _, e := range present {
 		had[itemOf(e)] = append(had[itemOf(e)], e)
-		im.listed[e.Bucket]++
 		if e.Kind == kindFile {
 			im.held[e.CID] = e
 		}
@@ -160,29 +184,19 @@ func (im *importer) planTasks(ctx context.Context, c, s3 *client.Client, entries
 	}), nil
 }
 
-// listExistingItems lists the account's existing items, but only for the kinds and buckets that occur
-// in `entries`. The entries must be sorted.
-func listExistingItems(ctx context.Context, c, s3 *client.Client, entries []entry) (all []entry, err error) {
-	own := map[string]bool{} // names of buckets
+// listExistingItems lists the account's existing items, but only for the kinds that occur in `entries`, and
+// no objects. The entries must be sorted.
+func listExistingItems(ctx context.Context, c *client.Client, entries []entry) (all []entry, err error) {
 	for i, e := range entries {
-		if i > 0 && entries[i-1].Kind == e.Kind && entries[i-1].Bucket == e.Bucket {
+		if i > 0 && entries[i-1].Kind == e.Kind {
 			continue
 		}
 		var some []entry
 		switch {
 		case e.Kind == kindBucket:
 			some, err = listBuckets(ctx, c)
-			for _, b := range some {
-				own[b.ID] = true
-			}
 		case e.Kind != kindObject:
 			some, err = listItems(ctx, c, e.Kind)
-		case own[e.Bucket]:
-			var versions []listedVersion
-			versions, err = listVersions(ctx, s3, e.Bucket)
-			for _, v := range versions {
-				some = append(some, v.entry)
-			}
 		}
 		if err != nil {
 			return nil, err
@@ -221,8 +235,8 @@ func (im *importer) uploadCostCents(e entry) int64 {
 }
 
 // checkQuotaAndBalance returns an error if the quota or the balance would stop the import.
-func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, tasks []task, dryRun bool) error {
-	var free, paid Load
+func (im *importer) checkQuotaAndBalance(ctx context.Context, c *client.Client, tasks []task, objects Load, dryRun bool) error {
+	free, paid := objects, Load{}
 	var cents int64
 	uploaded := map[storage.CID]bool{} // a file with several names is stored and paid for once
 	for _, t := range tasks {

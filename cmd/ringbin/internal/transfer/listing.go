@@ -32,6 +32,12 @@ type version struct {
 
 	Origin string // in ringbin: see [meta.ObjectOrigin]
 	Edited bool
+
+	// The fields below are for a source that is not a server.
+
+	Position   int       // by which the source finds it
+	Items      int64     // that it counts as in a quota; 0: unknown
+	OtherETags [2]string // that its content gets in other parts; see addOtherETags
 }
 
 // listingPage is a page of ListObjectVersions or ListObjectsV2, with decoded keys.

@@ -3,14 +3,15 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptrace"
-	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -33,8 +34,8 @@ type importRecord struct {
 // importedSetting has the digests of a setting as it was last imported. They show which side has changed it since.
 type importedSetting struct {
 	Source  string `json:"source,omitempty"`
-	Stored  string `json:"stored,omitempty"`  // as ringbin returned it
-	Pending bool   `json:"pending,omitempty"` // a run was about to change it
+	Stored  string `json:"stored,omitempty"`  // as ringbin returns it
+	Pending bool   `json:"pending,omitempty"` // a run was about to change it; see writeSettingInSteps
 }
 
 // exposingSettings decide who can read a bucket's objects, or when they are deleted. A bucket gets them last.
@@ -54,36 +55,74 @@ func (b *bucketImport) readRingbinSettings(ctx context.Context) error {
 		return err
 	}
 	b.had = maps.Clone(b.has)
-	return b.readRecord(ctx)
-}
-
-func (b *bucketImport) readRecord(ctx context.Context) error {
-	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
-	if isUnset(err) {
-		return nil
+	if err := b.readRecord(ctx); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("reading its record of earlier imports: %w", err)
-	}
-	if json.Unmarshal(text, &b.record) != nil || b.record.Settings == nil {
-		return skipItemError("its record of earlier imports is not valid")
+	for name, was := range b.record.Settings {
+		if want := b.settings.want[name]; was.Pending && b.hasSetting(name, want) {
+			b.record.Settings[name] = importedSetting{Source: settingDigest(want), Stored: settingDigest(b.has[name])}
+			b.recordChanged = true
+		}
 	}
 	return nil
 }
 
-func (b *bucketImport) saveRecord(ctx context.Context) error {
-	if !b.writes() {
+// readRecord reads the bucket's record. It ignores one of the other kind of import, whose settings are the owner's.
+func (b *bucketImport) readRecord(ctx context.Context) error {
+	if !b.keepsRecords {
 		return nil
 	}
-	text, _ := json.Marshal(b.record) // strings never fail
+	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
+	var record importRecord
+	switch {
+	case isUnset(err):
+	case err != nil:
+		return fmt.Errorf("reading its record of earlier imports: %w", err)
+	case json.Unmarshal(text, &record) != nil || record.Settings == nil:
+		return skipItemError("its record of earlier imports is not valid")
+	case b.appends == (record.Source == exportIdentity):
+		b.record = record
+	}
+	return nil
+}
+
+func (r importRecord) encode() []byte {
+	text, _ := json.Marshal(r) // strings never fail
+	return text
+}
+
+func (b *bucketImport) saveRecord(ctx context.Context) error {
+	return b.putRecord(ctx, b.record.encode())
+}
+
+// putRecord replaces the bucket's record, or removes it for nil.
+func (b *bucketImport) putRecord(ctx context.Context, text []byte) error {
+	if !b.writes() || b.frozen || !b.keepsRecords {
+		return nil
+	}
 	_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path() + "?" + s3api.ImportResource, Body: bodyOpener(text)})
 	return err
 }
 
-// isImported reports whether ringbin's setting is still the one that an import has left, which may be none.
+// hasSetting reports whether ringbin's bucket has this text for a setting, however it formats it.
+func (b *bucketImport) hasSetting(name, text string) bool {
+	parsed, _ := s3api.ParseSetting(name, text) // else Stored is the text
+	has := settingDigest(b.has[name])
+	return has == settingDigest(text) || has == settingDigest(parsed.Stored)
+}
+
+// isImported reports whether ringbin's setting is still the one that an import has left, which may be none. A pending one
+// could be a client's, so it counts only if replacing it can neither publish nor delete objects.
 func (b *bucketImport) isImported(name string) bool {
-	was := b.record.Settings[name]
-	return was.Pending || was.Stored == settingDigest(b.has[name])
+	switch was := b.record.Settings[name]; {
+	case !was.Pending:
+		return was.Stored == settingDigest(b.has[name])
+	case name == "publicAccessBlock":
+		return b.has[name] == "" || b.hasSetting(name, interimBlock(b.settings.want))
+	case name == "ownershipControls":
+		return b.has[name] == ""
+	}
+	return !slices.Contains(exposingSettings, name)
 }
 
 // isUnchangedAtSource reports whether an earlier run has imported this text for a setting.
@@ -98,7 +137,8 @@ func (b *bucketImport) checkOwnSettings() error {
 	for _, name := range exposingSettings {
 		want := b.settings.want[name]
 		decided := b.record.Source != "" && (b.isImported(name) || b.isUnchangedAtSource(name, want))
-		if !decided && b.has[name] != "" && settingDigest(b.has[name]) != settingDigest(want) {
+		decided = decided || b.record.Settings[name].Pending && b.accepted.coversSetting(name)
+		if !decided && b.has[name] != "" && !b.hasSetting(name, want) {
 			return skipItemError("it exists in ringbin with its own %s, which would apply to the imported objects: remove that, import, and set it again", name)
 		}
 	}
@@ -106,10 +146,11 @@ func (b *bucketImport) checkOwnSettings() error {
 }
 
 // withdrawOutdated removes the public access and the lifecycle rules that the source no longer has or does not enforce, so
-// that they never apply to the objects that this run copies.
+// that they never apply to the objects that this run copies. In place of a policy it sets the interim one, also if a Deny would
+// refuse this run's writes.
 func (b *bucketImport) withdrawOutdated(ctx context.Context) error {
 	for _, name := range exposingSettings {
-		if !b.isImported(name) || b.has[name] == "" && !b.record.Settings[name].Pending {
+		if !b.isImported(name) || b.has[name] == "" {
 			continue
 		}
 		outdated := !b.isUnchangedAtSource(name, b.settings.want[name]) || name == "lifecycle" && b.plan.overdueKey != ""
@@ -119,18 +160,32 @@ func (b *bucketImport) withdrawOutdated(ctx context.Context) error {
 				return err
 			}
 		}
-		if !outdated {
+		interim := ""
+		if name == "policy" {
+			b.lifted = !outdated && b.settings.hindersImport && b.hasWork()
+			interim, outdated = b.settings.interimPolicy, outdated || b.lifted
+		}
+		if !outdated || b.hasSetting(name, interim) {
 			continue
 		}
-		if err := b.mergeSetting(ctx, name, ""); err != nil {
+		if err := b.writeSetting(ctx, name, interim); err != nil {
 			return fmt.Errorf("removing its outdated %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
+// hasWork reports whether the run changes objects, or a setting that needs the right to delete them.
+func (b *bucketImport) hasWork() bool {
+	changed := func(name string) bool { return !b.isUnchangedAtSource(name, b.settings.want[name]) }
+	return b.plan.changes || b.Delete && b.plan.Deletions > 0 || b.comparesAll || changed("lifecycle") || changed("versioning")
+}
+
 // prepare creates the bucket, and applies the settings that must precede objects.
 func (b *bucketImport) prepare(ctx context.Context) error {
+	if b.frozen {
+		return nil
+	}
 	if !b.exists && b.writes() {
 		_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path()})
 		if e, ok := errors.AsType[*client.Error](err); err != nil && (!ok || e.Code() != "BucketAlreadyOwnedByYou") {
@@ -138,8 +193,8 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 		}
 	}
 	pending := b.record.ACLsPending || b.record.Restricted != b.settings.restricted
-	if at := b.From.Client.URL(); b.record.Source != b.identity || b.record.URL != at || b.record.ACLsPending != pending {
-		b.record.Source, b.record.URL, b.record.ACLsPending = b.identity, at, pending
+	if b.recordChanged || b.record.Source != b.identity || b.record.URL != b.url || b.record.ACLsPending != pending {
+		b.record.Source, b.record.URL, b.record.ACLsPending = b.identity, b.url, pending
 		if err := b.saveRecord(ctx); err != nil {
 			return err
 		}
@@ -147,27 +202,33 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 	if err := b.withdrawOutdated(ctx); err != nil {
 		return err
 	}
-	want := b.settings.want
-	block := want["publicAccessBlock"]
-	if b.plan.Versions > 0 || b.comparesAll || !b.isUnchangedAtSource("policy", want["policy"]) || !b.isUnchangedAtSource("acl", want["acl"]) {
-		block = interimBlock(want)
-	}
-	for _, first := range [][2]string{
-		{"versioning", want["versioning"]},
-		{"object-lock", want["object-lock"]},
-		{"ownershipControls", want["ownershipControls"]},
-		{"publicAccessBlock", block},
-	} {
-		err := b.mergeSetting(ctx, first[0], first[1])
-		essential := (first[0] == "versioning" || first[0] == "object-lock") && b.has[first[0]] == ""
+	for _, name := range []string{"versioning", "object-lock", "ownershipControls", "publicAccessBlock"} {
+		err := b.mergeSetting(ctx, name, b.interimSetting(name))
+		essential := (name == "versioning" || name == "object-lock") && b.has[name] == ""
 		if err != nil && (essential || !isItemError(err)) { // finish reports the others
-			return fmt.Errorf("its %s configuration: %w", first[0], err)
+			return fmt.Errorf("its %s configuration: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// finish applies the remaining settings, and returns an error that names all that are not carried over.
+// interimSetting returns the text that a setting has while the objects are copied.
+func (b *bucketImport) interimSetting(name string) string {
+	want, adds := b.settings.want, b.plan.Versions > 0
+	publishes := !b.isUnchangedAtSource("policy", want["policy"]) || !b.isUnchangedAtSource("acl", want["acl"])
+	switch {
+	case want[name] == "":
+	case name == "publicAccessBlock" && (adds || b.comparesAll || publishes):
+		return interimBlock(want)
+	case name == "versioning" && b.appends && adds:
+		return versionsEnabled
+	case name == "object-lock" && b.appends && adds: // the default retention would lock the versions
+		return lockEnabled
+	}
+	return want[name]
+}
+
+// finish applies the remaining settings, and reports all that are not carried over.
 func (b *bucketImport) finish(ctx context.Context) error {
 	if b.record.ACLsPending && (b.plan.imported == 0 || !b.incomplete.Load()) {
 		b.record.Restricted, b.record.ACLsPending = b.settings.restricted, false
@@ -183,44 +244,74 @@ func (b *bucketImport) finish(ctx context.Context) error {
 		problems[encryptionResource] = err.Error()
 	}
 	for _, name := range settings {
-		own := !b.isImported(name)
-		err := b.mergeSetting(ctx, name, b.settings.want[name])
-		switch {
-		case err != nil && !isItemError(err):
+		if err := b.finishSetting(ctx, name, problems); err != nil {
 			return err
-		case err != nil:
-			problems[name] = err.Error()
-		case !own || b.isImported(name):
-		case b.Verify:
-			problems[name] = "it was changed in ringbin"
-		default: // the owner has chosen a replacement for whatever could not be carried over
-			delete(problems, name)
-			b.addRemark("bucket %s keeps the %s setting that it got in ringbin", b.name, name)
 		}
 	}
-	b.reportSettings(problems, encrypted)
+	if complete := b.reportSettings(problems, encrypted); complete && b.appends && !b.incomplete.Load() {
+		return b.putRecord(ctx, nil)
+	}
 	return nil
 }
 
-// reportSettings counts the bucket in the report, with the problems of its settings. `encrypted` is true if it got more encryption.
-func (b *bucketImport) reportSettings(problems map[string]string, encrypted bool) {
-	for _, name := range slices.Sorted(maps.Keys(problems)) {
-		if b.had[name] != "" && b.has[name] == "" {
-			problems[name] += ". The one from an earlier run is removed"
-		}
-		b.leaveOut(LeftOut{kindBucket, b.name, fmt.Sprintf("only its setting %s: %s", name, problems[name])})
+// finishSetting applies a setting, and updates its entry in `problems`.
+func (b *bucketImport) finishSetting(ctx context.Context, name string, problems map[string]string) error {
+	own := !b.isImported(name)
+	if own && b.appends && b.hasSetting(name, b.settings.original[name]) {
+		delete(problems, name)
+		return nil
 	}
-	changed := !b.exists || encrypted || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
+	switch err := b.mergeSetting(ctx, name, b.settings.want[name]); {
+	case err != nil && !isItemError(err):
+		return err
+	case err != nil:
+		problems[name] = strings.TrimSuffix(err.Error()+"; "+problems[name], "; ")
+	case !own || b.isImported(name), b.appends && b.settings.want[name] == "":
+	case b.Verify:
+		problems[name] = "it was changed in ringbin"
+	default: // the owner has chosen a replacement for whatever could not be carried over
+		delete(problems, name)
+		b.addRemark("bucket %s keeps the %s setting that it got in ringbin", b.name, name)
+	}
+	return nil
+}
+
+// reportSettings counts the bucket in the report, with the problems of its settings, and returns false if one is not
+// accepted. `encrypted` is true if it got more encryption.
+func (b *bucketImport) reportSettings(problems map[string]string, encrypted bool) (complete bool) {
+	var reasons []string
+	for _, name := range slices.Sorted(maps.Keys(problems)) {
+		reason := fmt.Sprintf("only its setting %s: %s", name, problems[name])
+		if b.had[name] != "" && b.has[name] == "" {
+			reason += ". The one from an earlier run is removed"
+		}
+		if b.accepted.coversSetting(name) {
+			b.acceptLoss(LeftOut{kindBucket, b.name, reason})
+		} else {
+			reasons = append(reasons, reason)
+		}
+	}
+	if b.appends && reasons != nil { // the report of an account's import has one entry for each item
+		reasons = []string{strings.Join(reasons, "; ")}
+	}
+	for _, reason := range reasons {
+		b.leaveOut(LeftOut{kindBucket, b.name, reason})
+	}
+	if b.appends && b.DryRun && reasons == nil {
+		return true
+	}
+	changed := encrypted || slices.ContainsFunc(settings, func(name string) bool { return settingDigest(b.had[name]) != settingDigest(b.has[name]) })
 	b.count(kindBucket, func(c *Count) {
 		switch {
-		case len(problems) > 0:
+		case reasons != nil:
 			c.LeftOut++
-		case !changed:
+		case b.exists && (b.appends || !changed):
 			c.Unchanged++
 		case b.writes():
 			c.Copied++
 		}
 	})
+	return reasons == nil
 }
 
 // mergeSetting gives ringbin's bucket the text for a setting, or removes the setting for "". It does nothing if the source
@@ -232,18 +323,18 @@ func (b *bucketImport) mergeSetting(ctx context.Context, name, text string) erro
 		return nil
 	case b.settings.unreadable[name] && !slices.Contains(exposingSettings, name): // an error does not mean that it was removed
 		return nil
-	case settingDigest(text) == settingDigest(b.has[name]):
+	case b.hasSetting(name, text):
 	case b.Verify:
 		return skipItemError("it differs")
+	case !b.isImported(name) && b.record.Settings[name].Pending:
+		return skipItemError("not applied, because an interrupted run may have set it, and a client may have changed it since. Set it yourself if the bucket should have it")
 	case !b.isImported(name):
 		return skipItemError("conflict: ringbin has a different one that a client has set, which was kept")
 	default:
 		if err := b.checkMayApply(ctx, name, text); err != nil {
 			return err
 		}
-		if err := b.writeSetting(ctx, name, text); err != nil {
-			return err
-		}
+		return b.writeSetting(ctx, name, text)
 	}
 	b.record.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(b.has[name])}
 	return b.saveRecord(ctx)
@@ -252,12 +343,19 @@ func (b *bucketImport) mergeSetting(ctx context.Context, name, text string) erro
 // checkMayApply returns an error if a new setting could expose or delete more in ringbin than it does at the source.
 func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) error {
 	restricts := (name == "publicAccessBlock" || name == "ownershipControls") && b.has[name] == ""
+	shares := name == "acl" || name == "policy" && (len(b.settings.policy.Grants) > 0 || !b.settings.policy.Policy.OnlyDenies())
 	switch {
-	case text == "":
+	case text == "", name == "policy" && b.lifted:
 		return nil
+	case b.frozen:
+		return skipItemError("not applied, because it would also affect the objects that the bucket already had")
+	case name == "acl" && refusesPublicACLs(b.has), name == "policy" && b.settings.policy.HasPublicPolicy() && blocks(b.has, meta.BlockPublicPolicy):
+		return skipItemError("not applied, because the bucket's own settings block public access")
+	case shares && b.appends && b.outdated.Load() != nil:
+		return skipItemError("not applied, because it would publish an old version of %q, whose later versions were left out", *b.outdated.Load())
 	case b.plan.direct > 0 && (restricts || slices.Contains(exposingSettings, name)):
 		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q. Set it yourself if it should", b.plan.directKey)
-	case (name == "policy" || name == "acl") && b.outdated.Load() != nil:
+	case shares && b.outdated.Load() != nil:
 		return skipItemError("not applied, because it would publish what the source has deleted or changed, such as %q. Complete the import, with --delete", *b.outdated.Load())
 	case name == "lifecycle" && b.plan.overdueKey != "":
 		return skipItemError("not applied, because the source does not enforce it: ringbin would immediately delete objects such as %q", b.plan.overdueKey)
@@ -265,52 +363,61 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 		return skipItemError("not applied until all objects are imported")
 	case name == "policy":
 		return b.checkPolicyIsInEffect(ctx)
+	case name == "notification" && b.DryRun && b.cluster.Level == 0:
+		b.addRemark("bucket %s: a cluster before version 1.3.0 does not tell whether the webhooks of its notifications are registered", b.name)
 	}
 	return nil
 }
 
-// checkPolicyIsInEffect reads from the source without a key. S3 does not show everything that can override a policy, such
-// as the public access block of an Amazon account.
-func (b *bucketImport) checkPolicyIsInEffect(ctx context.Context) (err error) {
-	if b.settings.isRingbin { // it returns only what is in effect
-		return nil
+func (b *bucketImport) settingRequest(name, text string) client.Request {
+	request := settingRequest(b.name, name, text)
+	if size := b.settings.want[transitionSize]; name == "lifecycle" && text != "" && size != "" {
+		request.Header[transitionSize] = size
 	}
-	for _, key := range b.plan.publicKeys {
-		request := b.from.keyRequest(http.MethodHead, key, nil)
-		if _, _, err = b.anonymous.call(ctx, request); err == nil {
-			break
+	return request
+}
+
+// writeSetting changes a setting in ringbin together with the record. So whenever a run is killed, the next one can tell
+// the import's setting from a client's.
+func (b *bucketImport) writeSetting(ctx context.Context, name, text string) error {
+	if b.writes() && b.cluster.Level < meta.Level6 {
+		return b.writeSettingInSteps(ctx, name, text)
+	}
+	parsed, err := s3api.ParseSetting(name, text)
+	if err != nil {
+		return itemError{error: err}
+	}
+	next := b.record
+	next.Settings = maps.Clone(next.Settings)
+	next.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(parsed.Stored)}
+	if b.writes() {
+		request := b.settingRequest(name, parsed.Stored) // it has the ids that ringbin would otherwise invent for rules
+		request.Header[s3api.RecordHeader] = base64.StdEncoding.EncodeToString(next.encode())
+		_, _, err = b.to.call(ctx, request)
+	}
+	if isItemError(err) { // a refusal may answer the retry of a request that took effect
+		if unknown := b.readRecord(ctx); unknown != nil {
+			return errors.New(unknown.Error()) // it ends the run, which must not save an outdated record
 		}
-		if _, _, signedErr := b.from.call(ctx, request); httpStatusOf(signedErr) != http.StatusNotFound {
-			break
+		if b.record.Settings[name] == next.Settings[name] {
+			err = nil
 		}
-		err = nil // it was deleted meanwhile
 	}
-	if at := slices.IndexFunc(b.settings.grants, func(g meta.Grant) bool { return g.Acts&meta.ActionList != 0 }); at >= 0 && err == nil {
-		_, err = b.anonymous.listPage(ctx, url.Values{"prefix": {b.settings.grants[at].Prefix}, "max-keys": {"1"}})
-	}
-	if err != nil && isItemError(err) {
-		return skipItemError("the bucket stays private, because an anonymous request that the policy allows failed %w", err)
+	if err == nil {
+		b.record, b.has[name] = next, parsed.Stored
 	}
 	return err
 }
 
-// writeSetting changes a setting in ringbin. It first marks the setting as pending, so that the next run still takes the setting for
-// the import's if this one is killed.
-func (b *bucketImport) writeSetting(ctx context.Context, name, text string) error {
-	if !b.writes() {
-		b.has[name] = text
-		return nil
-	}
+// writeSettingInSteps is writeSetting for a cluster below level 6. The setting is pending until its outcome is known.
+func (b *bucketImport) writeSettingInSteps(ctx context.Context, name, text string) error {
 	was := b.record.Settings[name]
 	b.record.Settings[name] = importedSetting{Pending: true}
 	if err := b.saveRecord(ctx); err != nil {
 		return err
 	}
 	var sent atomic.Int64
-	counted := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Add(1) }})
-	err := b.to.retry(ctx, func(c *client.Client) error {
-		return destination{name: b.name, want: b.settings.want}.putSetting(counted, c, name, text)
-	})
+	_, _, err := b.to.call(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Add(1) }}), b.settingRequest(name, text))
 	refused := httpStatusOf(err) >= http.StatusBadRequest && httpStatusOf(err) < http.StatusInternalServerError
 	if err != nil && !refused {
 		return err
@@ -329,8 +436,9 @@ func (b *bucketImport) writeSetting(ctx context.Context, name, text string) erro
 		b.record.Settings[name] = was
 		return cmp.Or(b.saveRecord(ctx), err)
 	}
-	if b.has[name] = stored; settingDigest(stored) == settingDigest(text) {
-		return nil
+	if b.has[name] = stored; refused && !b.hasSetting(name, text) {
+		return err
 	}
-	return err
+	b.record.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(stored)}
+	return b.saveRecord(ctx)
 }

@@ -39,7 +39,7 @@ type description struct {
 }
 
 // errChanged means that the version is no longer as listed. The import lists its key again.
-var errChanged = itemError{error: errors.New("it changed at the source while it was copied: run the import again"), again: true}
+var errChanged = itemError{error: fixableError{errors.New("it changed at the source while it was copied: run the import again")}, again: true}
 
 // hasETagOf reports whether a response has the version's ETag, which a proxy may have changed.
 func (v version) hasETagOf(h http.Header) bool {
@@ -48,7 +48,11 @@ func (v version) hasETagOf(h http.Header) bool {
 
 // wasOverwritten reports whether a response has other content than the listed version. Only the version null can change.
 func (v version) wasOverwritten(h http.Header) bool {
-	return v.ID == meta.VersionNull && !v.hasETagOf(h)
+	if h.Get("Etag") != "" {
+		return v.isNull() && !v.hasETagOf(h)
+	}
+	modified, err := http.ParseTime(h.Get("Last-Modified")) // a CDN may remove the ETag
+	return v.isNull() && err == nil && modified.Unix() != v.Modified/1000
 }
 
 // readRequest returns the request for a version's content and headers.
@@ -58,28 +62,17 @@ func (r *remote) readRequest(method string, v version) client.Request {
 	return request
 }
 
-// explainReadError classifies the failure to read a version that was listed.
-func explainReadError(err error) error {
-	switch httpStatusOf(err) {
-	case http.StatusNotFound, http.StatusMethodNotAllowed: // the last is for a delete marker
-		return itemError{error: fmt.Errorf("it is listed, but cannot be read: %w", err), again: true}
-	case http.StatusBadRequest:
-		return skipItemError("%w. An import cannot read a version that is encrypted with a customer's key (SSE-C): save it with a client that has the key, and delete it at the source", err)
-	}
-	return err
-}
-
 // head describes a version without reading its content.
-func (b *bucketImport) head(ctx context.Context, side *remote, v version) (description, error) {
-	_, h, err := side.call(ctx, side.readRequest(http.MethodHead, v))
+func (b *bucketImport) head(ctx context.Context, side versionReader, v version) (description, error) {
+	h, err := side.stat(ctx, v)
 	if err != nil {
-		return description{}, explainReadError(err)
+		return description{}, err
 	}
 	return b.describe(ctx, side, v, h)
 }
 
 // describe returns the description of a version from the headers of its response. It requests its tags and ACL if necessary.
-func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h http.Header) (d description, err error) {
+func (b *bucketImport) describe(ctx context.Context, side versionReader, v version, h http.Header) (d description, err error) {
 	if v.wasOverwritten(h) {
 		return d, errChanged
 	}
@@ -96,24 +89,44 @@ func (b *bucketImport) describe(ctx context.Context, side *remote, v version, h 
 	if err := b.noteLosses(&d, h); err != nil {
 		return d, err
 	}
-	if count := h.Get("X-Amz-Tagging-Count"); count != "" && count != "0" {
-		text, _, err := side.call(ctx, side.versionRequest(http.MethodGet, v, "tagging"))
-		if err == nil {
-			d.headers[tagsHeader], err = tagsAsHeader(text)
-		}
-		if err != nil {
-			return d, explainReadError(err)
-		}
+	tags, err := side.readTags(ctx, v, h)
+	if err != nil {
+		return d, err
 	}
-	return d, b.readACL(ctx, side, v, &d)
+	d.keepTags(tags)
+	err = b.describeACL(ctx, side, v, &d)
+	return d, err
+}
+
+// keepTags adds those of the tags in a value of tagsHeader that ringbin accepts.
+func (d *description) keepTags(header string) {
+	all, err := url.ParseQuery(header)
+	if err != nil { // adaptObject refuses it
+		d.headers[tagsHeader] = header
+		return
+	}
+	var kept []meta.Tag
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if more := append(slices.Clip(kept), meta.Tag{Key: key, Value: all.Get(key)}); objects.CheckTags("transfer.keepTags", more, objects.ObjectTagsMax) == nil {
+			kept = more
+			continue
+		}
+		all.Del(key)
+		d.losses = append(d.losses, fmt.Sprintf("without their tag %q, which ringbin does not accept", key))
+	}
+	if len(all) > 0 {
+		d.headers[tagsHeader] = all.Encode()
+	}
 }
 
 func formatMillis(ms int64) string {
 	return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z")
 }
 
-func (d *description) isLocked() bool {
-	return d.headers[lockHold] != "" || d.headers[lockUntil] > formatMillis(time.Now().UnixMilli())
+func (d *description) isLocked() bool { return d.headers[lockHold] != "" || d.isRetained() }
+
+func (d *description) isRetained() bool {
+	return d.headers[lockUntil] > formatMillis(time.Now().UnixMilli())
 }
 
 func (d *description) readChecksum(h http.Header) {
@@ -144,41 +157,47 @@ func (b *bucketImport) noteLosses(d *description, h http.Header) error {
 	return nil
 }
 
-// readACL adds the ACL that a version needs in ringbin. Only a current version can be public there.
-func (b *bucketImport) readACL(ctx context.Context, side *remote, v version, d *description) error {
+// describeACL adds the ACL that a version needs in ringbin. Only a current version can be public there.
+func (b *bucketImport) describeACL(ctx context.Context, side versionReader, v version, d *description) error {
 	if !b.readsACLs.Load() {
 		return nil
 	}
-	text, _, err := side.call(ctx, onlyEffective(side.versionRequest(http.MethodGet, v, "acl")))
-	acl := parseACL(string(text))
-	public := acl.public
+	acl, err := side.readACL(ctx, v)
+	public, isSource := acl.public && b.settings.hasACLs, side != b.to
 	switch {
-	case isUnsupported(err) && side.isSource && !b.settings.isRingbin: // from ringbin, a private object would inherit the bucket's ACL
+	case isUnsupported(err) && isSource && !b.settings.isRingbin: // from ringbin, a private object would inherit the bucket's ACL
 		b.readsACLs.Store(false)
 	case httpStatusOf(err) == http.StatusForbidden:
 		d.losses = append(d.losses, "private, because the source's key cannot read their ACLs")
 	case err != nil:
-		return explainReadError(err)
+		return err
 	case acl.others:
 		d.losses = append(d.losses, "without their ACL grants to other users or groups")
 	}
-	if public && side.isSource {
+	if public && isSource {
 		if public, err = b.isPublicAtSource(ctx, v); err != nil {
 			return err
 		}
 		switch {
 		case b.settings.restricted:
-			d.losses = append(d.losses, "private despite their public ACL, because the bucket's policy or ACL is not carried over")
+			d.losses = append(d.losses, "private despite their public ACL, because the bucket's policy may restrict it, or its ACL is unknown")
+		case b.appends && !v.Latest: // see publishOldVersions
+			public = b.settings.want["acl"] == publicRead
 		case !public && (v.Latest || b.settings.want["acl"] == ""):
 			d.losses = append(d.losses, "private despite their public ACL, because the source does not serve them to anonymous clients")
 		}
 	}
-	if inherits := b.settings.want["acl"] == publicRead && (side.isSource || b.has["acl"] == publicRead); public && !inherits {
+	b.chooseACL(d, public, isSource)
+	return nil
+}
+
+// chooseACL gives a version an ACL of its own if the bucket's would not make it as public as it should be.
+func (b *bucketImport) chooseACL(d *description, public, isSource bool) {
+	if inherits := b.settings.want["acl"] == publicRead && (isSource || b.has["acl"] == publicRead); public && !inherits {
 		d.headers[aclHeader] = publicRead
-	} else if !public && inherits {
+	} else if !public && (inherits || b.appends && b.has["acl"] == publicRead) {
 		d.headers[aclHeader] = "private"
 	}
-	return nil
 }
 
 // isPublicAtSource reports whether a version with a public ACL can really be read without a key.
@@ -193,30 +212,12 @@ func (b *bucketImport) isPublicAtSource(ctx context.Context, v version) (bool, e
 	return err == nil, explainReadError(err)
 }
 
-// checkPermissions makes sure that the key can read the tags and locks of a version. Without that permission, servers omit
-// their headers without an error.
-func (b *bucketImport) checkPermissions(ctx context.Context, v version) error {
-	needed := []string{"tagging"}
-	if b.isLocked() {
-		needed = append(needed, "retention", "legal-hold")
-	}
-	for _, name := range needed {
-		_, _, err := b.from.call(ctx, b.from.versionRequest(http.MethodGet, v, name))
-		if httpStatusOf(err) == http.StatusForbidden {
-			return skipItemError("the %s of its objects would be lost, because the key cannot read it %w", name, err)
-		}
-		if err = b.isolateSourceError(ctx, err); err != nil && !isItemError(err) {
-			return err
-		}
-	}
-	return nil
-}
-
 // describePair describes a version on both sides.
 func (b *bucketImport) describePair(ctx context.Context, p pair) (source, ringbin description, err error) {
-	if source, err = b.head(ctx, b.from, p.source); err == nil {
-		ringbin, err = b.head(ctx, b.to, p.ringbin)
+	if source, err = b.head(ctx, b.from, p.source); err != nil {
+		return source, ringbin, missingError{err}
 	}
+	ringbin, err = b.head(ctx, b.to, p.ringbin)
 	return source, ringbin, err
 }
 
@@ -224,8 +225,8 @@ func (b *bucketImport) describePair(ctx context.Context, p pair) (source, ringbi
 func differingHeaders(source, ringbin description, v version) (names []string) {
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(source.headers)), slices.Collect(maps.Keys(ringbin.headers))) {
 		want, wanted := source.headers[name]
-		unknowable := name == aclHeader && !v.Latest || name == "Content-Type" && !wanted // ringbin returns a default type
-		if want != ringbin.headers[name] && !unknowable && name != sseHeader {            // ringbin may encrypt more than the source
+		unknowable := name == aclHeader && !v.Latest || name == "Content-Type" && !wanted                // ringbin returns a default type
+		if s3api.StoredHeader(name, want) != ringbin.headers[name] && !unknowable && name != sseHeader { // ringbin may encrypt more than the source
 			names = append(names, name)
 		}
 	}

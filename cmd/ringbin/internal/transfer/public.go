@@ -3,13 +3,12 @@ package transfer
 import (
 	"context"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"ringbin/api/client"
 	"ringbin/node/service/transfer"
+	"ringbin/storage/meta"
 )
 
 // A node without an S3 domain ignores the public ACLs and policies that ringbin 1.0.0 stored. An import would activate
@@ -66,50 +65,14 @@ func (im *importer) remarkUnverifiedAccess(entries []entry) {
 		}
 	}
 	for _, b := range entries {
-		byACL := (hasPublicObject[b.ID] || b.Settings["acl"] == publicRead) && !ignoresACLs(b.Settings)
-		byPolicy := strings.Contains(b.Settings["policy"], `"*"`) && !restrictsPolicy(b.Settings)
-		if b.Kind == kindBucket && (byACL || byPolicy) && !b.Effective {
+		if b.Kind != kindBucket || b.Effective {
+			continue
+		}
+		byACL := (hasPublicObject[b.ID] || b.Settings["acl"] == publicRead) && !blocks(b.Settings, meta.IgnorePublicACLs)
+		byPolicy := parseExportedPolicy(b.Settings["policy"], b.ID).HasPublicPolicy() && !blocks(b.Settings, meta.RestrictPublicBuckets)
+		if byACL || byPolicy {
 			im.addRemark("bucket %s has public ACLs or a public policy, which an import applies. If the source has no --s3-domain, they may have had "+
 				"no effect there: upgrade the source and export again to omit those", b.ID)
 		}
 	}
-}
-
-// publishVersion gives an imported version a public ACL. An empty id stands for the current version.
-func (im *importer) publishVersion(ctx context.Context, s3 *client.Client, e entry, id string) {
-	query := url.Values{"acl": {""}}
-	if id != "" {
-		query.Set("versionId", id)
-	}
-	if _, _, err := call(ctx, s3, client.Request{Method: http.MethodPut, Path: objectPath(e, query), Header: map[string]string{"X-Amz-Acl": publicRead}}); err != nil {
-		im.addRemark("object %s was public, and is private now: %v", e.label(), err)
-	}
-}
-
-// publishOldVersions sets the public ACLs of the old versions that this run has imported. An ACL opens only the current
-// version, so they were unreadable at the source, and must not get it until a later version hides them.
-func (im *importer) publishOldVersions(ctx context.Context, s3 *client.Client, d destination, objects []task) error {
-	wanted := map[identity]entry{}
-	for _, t := range objects {
-		for i, e := range t.entries {
-			if i >= len(t.had) && e.OldVersion != "" && d.needsPublicACL(e) {
-				wanted[identity{id: e.ID, version: int64(i)}] = e
-			}
-		}
-	}
-	if len(wanted) == 0 {
-		return nil
-	}
-	versions, err := listVersions(ctx, s3, d.name)
-	for _, v := range versions {
-		if e, ok := wanted[identity{id: v.ID, version: v.Version}]; ok && v.OldVersion != "" && im.checkObjectMatches(e, v.entry) == nil {
-			im.publishVersion(ctx, s3, e, v.versionID)
-		}
-	}
-	return err
-}
-
-// needsPublicACL reports whether an object was public at the source by an ACL of its own.
-func (d destination) needsPublicACL(e entry) bool {
-	return e.Privacy == transfer.Public && d.want["acl"] != publicRead && !ignoresACLs(d.want) && !d.denies
 }

@@ -83,12 +83,16 @@ type sourceError struct{ error }
 // Unwrap returns the cause.
 func (e sourceError) Unwrap() error { return e.error }
 
-// explain marks an error as coming from the source. Whatever the source refuses affects only that item, unless it no
-// longer accepts the key.
 func (r *remote) explain(err error) error {
-	if !r.isSource {
-		return err
+	if r.isSource {
+		return explainSourceError(err)
 	}
+	return err
+}
+
+// explainSourceError marks an error as coming from the source. Whatever the source refuses affects only that item, unless it no
+// longer accepts the key.
+func explainSourceError(err error) error {
 	err = fmt.Errorf("at the source: %w", err)
 	if status := httpStatusOf(err); isWorthRetrying(err) || status != 0 && status != http.StatusUnauthorized && !errors.Is(err, client.ErrTimeout) {
 		return itemError{error: err, again: isWorthRetrying(err)}

@@ -39,6 +39,7 @@ type Report struct {
 	LeftOut   []LeftOut `json:"left_out"`
 	CostCents int64     `json:"cost_cents"` // what an import was charged for files
 	Remarks   []string  `json:"remarks"`
+	Accepted  []LeftOut `json:"accepted,omitempty"` // what an import could not carry over, and the user has agreed to lose
 
 	// The fields below are only for an import from another server.
 
@@ -55,7 +56,8 @@ type Count struct {
 	Copied    int           `json:"copied"`
 	Unchanged int           `json:"unchanged"` // were there already
 	LeftOut   int           `json:"left_out"`
-	Deleted   int           `json:"deleted,omitempty"` // because the source has deleted them
+	Deleted   int           `json:"deleted,omitempty"`  // because the source has deleted them
+	Accepted  int           `json:"accepted,omitempty"` // lost with the user's consent
 }
 
 // LeftOut is an item that an export, fetch or import skipped, with the reason.
@@ -117,7 +119,7 @@ type run struct {
 	pace    *pacer
 	partial bool // the source could not list all items
 	// overflow, if not nil, gets the items that are left out beyond leftOutMax, so that the report does not grow with them.
-	overflow func(LeftOut)
+	overflow func(label string, l LeftOut)
 
 	mu       sync.Mutex // protects the fields below
 	counts   map[transfer.Kind]*Count
@@ -257,7 +259,7 @@ func (r *run) leaveOut(l LeftOut) {
 	defer r.mu.Unlock()
 	if r.overflow != nil && l.Kind == kindObject && len(r.report.LeftOut) >= leftOutMax {
 		r.report.Unlisted++
-		r.overflow(l)
+		r.overflow("left out", l)
 		return
 	}
 	r.report.LeftOut = append(r.report.LeftOut, l)
@@ -278,7 +280,9 @@ func (r *run) finalReport() Report {
 			report.Kinds = append(report.Kinds, *count)
 		}
 	}
-	slices.SortStableFunc(report.LeftOut, func(a, b LeftOut) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
+	for _, all := range [][]LeftOut{report.LeftOut, report.Accepted} {
+		slices.SortStableFunc(all, func(a, b LeftOut) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.ID, b.ID)) })
+	}
 	return report
 }
 

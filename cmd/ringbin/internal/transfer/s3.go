@@ -24,8 +24,7 @@ const (
 )
 
 // settings lists the bucket settings (S3 subresources) that are exported. An import applies them in this order:
-// what protects precedes what publishes, except that the public access block would reject it (see interimBlock). The
-// tags are last because they replace the tag unfinishedKey.
+// what protects precedes what publishes, except that the public access block would reject it (see interimBlock).
 var settings = []string{"versioning", "object-lock", "lifecycle", "cors", "notification", "ownershipControls", "policy", "acl", "publicAccessBlock", "tagging"}
 
 // transitionSize is a header of the lifecycle configuration. An export saves it as a setting of that name, unless it
@@ -126,7 +125,7 @@ func callXML[T any](ctx context.Context, s3 *client.Client, r client.Request) (v
 }
 
 // isPublicACL reports whether an ACL lets everybody read.
-func isPublicACL(acl []byte) bool { return strings.Contains(string(acl), "/groups/global/AllUsers<") }
+func isPublicACL(acl []byte) bool { return parseACL(string(acl)).public }
 
 // readBucketSettings returns the settings that a bucket has.
 func readBucketSettings(ctx context.Context, s3 *client.Client, bucket string) (map[string]string, error) {

@@ -46,7 +46,7 @@ func (t readOnly) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // sourceBucket returns a bucket at the source, or the service itself for "". Without a region, its requests are anonymous.
-func (im *serverImport) sourceBucket(name, region string) *remote {
+func (im *importRun) sourceBucket(name, region string) *remote {
 	var sign func(*http.Request) *http.Request
 	if region != "" {
 		sign = func(r *http.Request) *http.Request {
@@ -71,7 +71,7 @@ func regionOf(err error) string {
 
 // connect sends the first request for a bucket, or for the service if the name is "". It returns the bucket with the
 // region that the source asks for.
-func (im *serverImport) connect(ctx context.Context, name, query string) (r *remote, text []byte, h http.Header, err error) {
+func (im *importRun) connect(ctx context.Context, name, query string) (r *remote, text []byte, h http.Header, err error) {
 	region := im.region
 	for range 2 {
 		r = im.sourceBucket(name, region)
@@ -98,7 +98,7 @@ type listedBucket struct {
 }
 
 // listSourceBuckets returns the buckets that the key can list, sorted by name.
-func (im *serverImport) listSourceBuckets(ctx context.Context) (all []listedBucket, err error) {
+func (im *importRun) listSourceBuckets(ctx context.Context) (all []listedBucket, err error) {
 	for query := ""; len(all) <= meta.BucketsMax*100; {
 		_, text, _, err := im.connect(ctx, "", query)
 		if err != nil {
@@ -125,7 +125,7 @@ var errNotS3 = errors.New("not an S3 API")
 
 // selectBuckets returns the buckets that the user has named, or else all. A named bucket has no CreationDate if the key
 // cannot list it.
-func (im *serverImport) selectBuckets(ctx context.Context) ([]listedBucket, error) {
+func (im *importRun) selectBuckets(ctx context.Context) ([]listedBucket, error) {
 	all, err := im.listSourceBuckets(ctx)
 	e, _ := errors.AsType[*client.Error](err)
 	if denied := e != nil && e.Code() == "AccessDenied"; err != nil && (!denied || len(im.Buckets) == 0) {
@@ -149,7 +149,7 @@ func (im *serverImport) selectBuckets(ctx context.Context) ([]listedBucket, erro
 
 // explainFirstError names the option that can fix the failure of the first request. It does not wrap err, because the
 // usual advice would be about the options for ringbin's own nodes.
-func (im *serverImport) explainFirstError(ctx context.Context, err error) error {
+func (im *importRun) explainFirstError(ctx context.Context, err error) error {
 	at, status := im.From.Client.URL(), httpStatusOf(err)
 	e, _ := errors.AsType[*client.Error](err)
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)

@@ -2,16 +2,19 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
-	"ringbin/api/client"
 	s3api "ringbin/api/s3"
 	"ringbin/storage/meta"
 )
@@ -110,15 +113,18 @@ func settingDigest(text string) string {
 
 // sourceSettings is the part of a source bucket's configuration that ringbin can express.
 type sourceSettings struct {
-	want       map[string]string // documents by subresource
-	dropped    map[string]string // what is not carried over, by subresource
-	unreadable map[string]bool
-	encryption meta.BucketEncryption
+	original, want map[string]string // documents by subresource, before and after they were reduced
+	dropped        map[string]string // what is not carried over, by subresource
+	unreadable     map[string]bool
+	encryption     meta.BucketEncryption
 
 	rules  []meta.ExpiryRule // of want["lifecycle"]
-	grants []meta.Grant      // of want["policy"]
-	// restricted is true if the policy may forbid reads in ways that ringbin cannot enforce, or if the bucket's ACL is
-	// unknown. No ACL is public then.
+	policy meta.Bucket       // with want["policy"]
+	// interimPolicy has only the Deny statements of want["policy"], and exempts the owner from those that hinder the import.
+	interimPolicy string
+	hindersImport bool
+	// restricted is true if the policy may forbid reads, or if the bucket's ACL is unknown. No ACL is public then, because
+	// it would open what a Deny protects while the bucket lacks the policy.
 	restricted bool
 	isRingbin  bool // its ACLs mean the same as here, and it reports only those that are in effect
 	hasACLs    bool // objects can be public by their own ACL
@@ -133,33 +139,13 @@ func isUnsupported(err error) bool {
 	return httpStatusOf(err) == http.StatusNotImplemented || httpStatusOf(err) == http.StatusMethodNotAllowed
 }
 
-// readSourceSetting returns the document of a subresource, or "" if it is not set.
-func (b *bucketImport) readSourceSetting(ctx context.Context, name string) (string, http.Header, error) {
-	text, h, err := b.from.call(ctx, onlyEffective(client.Request{Path: b.from.path() + "?" + name}))
-	lacksCode := name == "cors" || name == "lifecycle" || name == "website" // Garage's 404 for these has no body
-	if isUnset(err) || isUnsupported(err) || lacksCode && httpStatusOf(err) == http.StatusNotFound {
-		return "", h, nil
-	}
-	root := parseXML(string(text))
-	switch {
-	case err != nil:
-		return "", h, err
-	case root.XMLName.Local == "ListBucketResult": // SeaweedFS ignores subresources that it does not know
-		b.from.seaweedFS = true
-		return "", h, nil
-	case name != "policy" && root.XMLName.Local != "" && !root.hasText() && (name != "notification" || len(root.Children) == 0): // EventBridge has no text
-		return "", h, nil
-	}
-	return strings.TrimSpace(string(text)), h, nil
-}
-
 // readSourceSettings reads the bucket's configuration, and reduces it to what ringbin can express. It fails if the
 // objects would lose their versions or locks.
 func (b *bucketImport) readSourceSettings(ctx context.Context) error {
 	s := &b.settings
 	*s = sourceSettings{want: map[string]string{}, dropped: map[string]string{}, unreadable: map[string]bool{}}
 	for _, name := range settings {
-		text, h, err := b.readSourceSetting(ctx, name)
+		text, h, err := b.from.readSetting(ctx, name)
 		switch {
 		case err != nil && (!isItemError(err) || name == "versioning" || name == "object-lock"):
 			return fmt.Errorf("reading its %s configuration: %w", name, err)
@@ -173,20 +159,22 @@ func (b *bucketImport) readSourceSettings(ctx context.Context) error {
 		}
 		s.want[name] = text
 	}
-	for _, name := range []string{"object-lock", "cors", "tagging", "notification"} {
-		if s.want[name] == "" {
-			continue
+	s.original = maps.Clone(s.want)
+	if err := b.cluster.CheckSetting("object-lock", s.want["object-lock"]); err != nil {
+		if !b.appends && !b.accepted.coversSetting("object-lock") {
+			return skipItemError("its object lock configuration: %w. To do without its default retention, add --accept-lost-setting %s/object-lock", err, b.name)
 		}
-		if err := b.cluster.CheckSetting(ctx, name, []byte(s.want[name])); err != nil && name == "object-lock" {
-			return skipItemError("its object lock configuration: %w", err)
-		} else if err != nil {
-			s.want[name] = ""
-			s.drop(name, "%v", err)
-		}
+		s.want["object-lock"] = lockEnabled
+		s.drop("object-lock", "%v", err)
 	}
 	s.reduceVersioning()
-	s.reduceLifecycle(ctx, b.cluster)
-	s.reducePolicy(b.name)
+	for _, name := range []string{"lifecycle", "cors", "tagging", "notification", "ownershipControls", "publicAccessBlock"} {
+		s.reduceEntries(name, func(text string) error { return b.checkSetting(name, text) })
+	}
+	if !b.appends { // appended versions get a new time, so their age at the source does not count
+		s.rules = parsedSetting(s.want, "lifecycle").Rules
+	}
+	b.reducePolicy()
 	s.reduceACL()
 	if err := b.readSourceEncryption(ctx); err != nil {
 		return err
@@ -195,6 +183,9 @@ func (b *bucketImport) readSourceSettings(ctx context.Context) error {
 }
 
 func (s *sourceSettings) reduceVersioning() {
+	if _, err := s3api.ParseSetting("versioning", s.want["versioning"]); err == nil {
+		return
+	}
 	root := parseXML(s.want["versioning"])
 	if root.find("MfaDelete") == "Enabled" {
 		s.drop("versioning", "ringbin does not require a second factor for deletions")
@@ -204,140 +195,89 @@ func (s *sourceSettings) reduceVersioning() {
 	}
 	s.want["versioning"] = ""
 	if status := root.find("Status"); status == "Enabled" || status == "Suspended" {
-		s.want["versioning"] = strings.Replace(versionsEnabled, "Enabled", status, 1)
+		s.want["versioning"] = "<VersioningConfiguration><Status>" + status + "</Status></VersioningConfiguration>"
 	}
 }
 
-// lifecycleActions are the elements that a rule can lose without deleting more. Any other could be a condition.
-var lifecycleActions = []string{
-	"AbortIncompleteMultipartUpload", "AllVersionsExpiration", "DelMarkerExpiration", "Expiration", "NoncurrentVersionExpiration",
-	"NoncurrentVersionTransition", "Transition",
+// separable names, by subresource, the elements that an entry can lose without doing more. Any other could be a condition.
+var separable = map[string][]string{
+	"notification": {"Event"},
+	"cors":         {"AllowedMethod"},
+	"lifecycle": {
+		"AbortIncompleteMultipartUpload", "AllVersionsExpiration", "DelMarkerExpiration", "Expiration", "NoncurrentVersionExpiration",
+		"NoncurrentVersionTransition", "Transition",
+	},
 }
 
-// reduceLifecycle keeps the actions of each rule that the cluster accepts.
-func (s *sourceSettings) reduceLifecycle(ctx context.Context, cluster s3api.ImportLimits) {
-	root := parseXML(s.want["lifecycle"])
-	if s.want["lifecycle"] != "" && root.XMLName.Local == "" {
-		s.drop("lifecycle", "it is not XML")
+// checkSetting returns an error if the import cannot give a bucket this document.
+func (b *bucketImport) checkSetting(name, text string) error {
+	if err := b.cluster.CheckSetting(name, text); err != nil || !b.appends {
+		return err
 	}
-	parse := func(rules ...xmlNode) (string, []meta.ExpiryRule, error) {
-		text := xmlNode{XMLName: xml.Name{Local: "LifecycleConfiguration"}, Children: rules}.String()
-		parsed, err := cluster.ParseLifecycle(ctx, []byte(text))
-		return text, parsed, err
+	s, err := s3api.ParseSetting(name, text)
+	if slices.ContainsFunc(s.Rules, func(r meta.ExpiryRule) bool { return !r.Disabled && r.Date != 0 && r.Date < time.Now().UnixMilli() }) {
+		return errors.New("its date has passed, so it would delete the imported objects immediately")
 	}
-	isAction := func(n xmlNode) bool { return slices.Contains(lifecycleActions, n.XMLName.Local) }
-	var kept []xmlNode
-	for _, rule := range slices.DeleteFunc(root.Children, func(n xmlNode) bool { return n.XMLName.Local != "Rule" }) {
-		conditions := slices.Clip(slices.DeleteFunc(slices.Clone(rule.Children), isAction))
-		rule.Children = slices.DeleteFunc(slices.Clone(rule.Children), func(n xmlNode) bool {
-			if !isAction(n) {
-				return false
-			}
-			_, _, err := parse(xmlNode{XMLName: rule.XMLName, Children: append(conditions, n)})
-			if err != nil {
-				s.drop("lifecycle", "%s of the rule %q: %v", n.XMLName.Local, rule.find("ID"), err)
-			}
-			return err != nil
-		})
-		if len(rule.Children) > len(conditions) {
-			kept = append(kept, rule)
-		}
-	}
-	s.want["lifecycle"] = ""
-	if text, rules, err := parse(kept...); err == nil {
-		s.want["lifecycle"], s.rules = text, rules
-	} else if len(kept) > 0 {
-		s.drop("lifecycle", "%v", err)
-	}
+	return err
 }
 
-// jsonObject is a JSON object whose members stay as they are.
-type jsonObject map[string]json.RawMessage
-
-// oneOrMany decodes a policy element that is a value or an array of values.
-func oneOrMany[T any](text json.RawMessage) (all []T, err error) {
-	if json.Unmarshal(text, &all) == nil {
-		return all, nil
-	}
-	all = make([]T, 1)
-	return all, json.Unmarshal(text, &all[0])
-}
-
-func encodeJSON[T []jsonObject | jsonObject | []string](v T) []byte {
-	text, _ := json.Marshal(v) // its members were decoded from JSON
-	return text
-}
-
-// reducePolicy keeps the actions that the policy allows anonymous clients and that ringbin supports. Dropping a permission is
-// safe. Dropping a Deny or a condition is not, so these make the whole bucket private.
-func (s *sourceSettings) reducePolicy(bucket string) {
-	text := s.want["policy"]
-	s.want["policy"], s.restricted = "", s.unreadable["policy"]
-	if text == "" {
+// reduceEntries keeps the entries of a setting, such as rules or tags, with which it passes a check.
+func (s *sourceSettings) reduceEntries(name string, check func(text string) error) {
+	refusal := check(s.want[name])
+	if refusal == nil {
 		return
 	}
-	var policy jsonObject
-	_ = json.Unmarshal([]byte(text), &policy) // else it has no statements
-	statements, err := oneOrMany[jsonObject](policy["Statement"])
-	var kept []jsonObject
-	dropped := map[string]error{} // by action
-	for i := 0; i < len(statements) && err == nil; i++ {
-		var reduced jsonObject
-		if reduced, err = reduceStatement(statements[i], bucket, dropped); reduced != nil {
-			kept = append(kept, reduced)
+	root := parseXML(s.want[name])
+	if name == "lifecycle" && root.XMLName.Local != "" { // servers differ in the root, and MinIO adds the time of the last change
+		root.XMLName.Local = "LifecycleConfiguration"
+		root.Children = slices.DeleteFunc(root.Children, func(n xmlNode) bool { return n.XMLName.Local != "Rule" })
+	}
+	list := &root
+	if name == "tagging" && len(root.Children) == 1 {
+		list = &root.Children[0]
+	}
+	entries := list.Children
+	if s.want[name] = ""; len(entries) == 0 {
+		s.drop(name, "%v", refusal)
+	}
+	var kept []xmlNode
+	checkNext := func(next xmlNode) error {
+		list.Children = append(slices.Clip(kept), next)
+		return check(root.String())
+	}
+	for i, e := range entries {
+		label := fmt.Sprintf("the %s %q", e.XMLName.Local, cmp.Or(e.find("ID"), e.find("Id"), e.find("Key"), e.find("Queue"), strconv.Itoa(i+1)))
+		if checkNext(e) != nil {
+			e = s.reduceEntry(name, label, e, checkNext)
 		}
-	}
-	if actions := slices.Sorted(maps.Keys(dropped)); actions != nil {
-		s.drop("policy", "it does not allow %s here: %v", strings.Join(actions, ", "), dropped[actions[len(actions)-1]])
-	}
-	if err == nil && len(kept) > 0 {
-		if len(dropped) > 0 {
-			policy["Statement"] = encodeJSON(kept)
-			text = string(encodeJSON(policy))
+		if err := checkNext(e); err != nil {
+			s.drop(name, "%s: %v", label, err)
+			continue
 		}
-		s.grants, err = s3api.ParsePolicy([]byte(text), bucket)
-	}
-	switch {
-	case err != nil:
-		s.restricted, s.grants, s.dropped["policy"] = true, nil, fmt.Sprintf("the bucket stays private, because ringbin cannot enforce it: %v", err)
-	case len(kept) > 0 && restrictsPolicy(s.want):
-		s.grants, s.dropped["policy"] = nil, "not applied, because the source's public access block suspends it"
-	case len(kept) > 0:
-		s.want["policy"] = text
+		kept, s.want[name] = list.Children, root.String()
 	}
 }
 
-// reduceStatement returns the statement with the actions that can be carried over, or nil, and adds the others to
-// `dropped`. It returns an error if the statement restricts access in a way that ringbin cannot.
-func reduceStatement(statement jsonObject, bucket string, dropped map[string]error) (jsonObject, error) {
-	parse := func() ([]meta.Grant, error) {
-		return s3api.ParsePolicy(encodeJSON(jsonObject{"Statement": encodeJSON(statement)}), bucket)
-	}
-	if _, err := parse(); err != nil && (string(statement["Effect"]) != `"Allow"` || statement["Condition"] != nil || statement["Action"] == nil) {
-		return nil, err
-	}
-	actions, err := oneOrMany[string](statement["Action"])
-	if err != nil {
-		return nil, err
-	}
-	var kept []string
-	for _, action := range actions {
-		statement["Action"] = encodeJSON([]string{action})
-		grants, err := parse()
-		if slices.ContainsFunc(grants, func(g meta.Grant) bool { return g.Account != "" }) {
-			err = fmt.Errorf("the principal %s is not an account of this cluster", statement["Principal"])
+// reduceEntry removes the separable elements with which an entry fails a check, unless none would remain.
+func (s *sourceSettings) reduceEntry(name, label string, e xmlNode, check func(xmlNode) error) xmlNode {
+	isSeparable := func(n xmlNode) bool { return slices.Contains(separable[name], n.XMLName.Local) }
+	others := slices.Clip(slices.DeleteFunc(slices.Clone(e.Children), isSeparable))
+	var losses []string
+	kept := slices.DeleteFunc(slices.Clone(e.Children), func(n xmlNode) bool {
+		if !isSeparable(n) {
+			return false
 		}
-		if err == nil {
-			kept = append(kept, action)
-		} else {
-			dropped[action] = err
+		err := check(xmlNode{XMLName: e.XMLName, Children: append(others, n)})
+		if err != nil {
+			losses = append(losses, fmt.Sprintf("%s of %s: %v", n.XMLName.Local, label, err))
 		}
+		return err != nil
+	})
+	if len(kept) > len(others) && losses != nil {
+		e.Children = kept
+		s.drop(name, "%s", strings.Join(losses, "; "))
 	}
-	if len(kept) == 0 {
-		return nil, nil
-	}
-	statement["Action"] = encodeJSON(kept)
-	return statement, nil
+	return e
 }
 
 // accessList is what an ACL grants.
@@ -348,6 +288,9 @@ type accessList struct {
 }
 
 func parseACL(text string) (l accessList) {
+	if text == publicRead {
+		return accessList{owned: true, public: true}
+	}
 	var acl struct {
 		Owner  string `xml:"Owner>ID"`
 		Grants []struct {
@@ -368,7 +311,7 @@ func parseACL(text string) (l accessList) {
 
 func (s *sourceSettings) reduceACL() {
 	acl := parseACL(s.want["acl"])
-	s.hasACLs = (s.unreadable["acl"] || acl.owned) && !ignoresACLs(s.want) && !strings.Contains(s.want["ownershipControls"], "BucketOwnerEnforced")
+	s.hasACLs = (s.unreadable["acl"] || acl.owned || s.isRingbin) && !blocks(s.original, meta.IgnorePublicACLs) && !disablesACLs(s.original)
 	// An object's ACL may then be inherited. As its own, it would keep the object public after the bucket has become private.
 	s.restricted = s.restricted || s.unreadable["acl"]
 	s.want["acl"] = ""
@@ -404,7 +347,7 @@ var otherSettings = []struct{ name, element, unset, loss string }{
 func (b *bucketImport) readOtherSettings(ctx context.Context) error {
 	var denied []string
 	for _, other := range otherSettings {
-		text, _, err := b.readSourceSetting(ctx, other.name)
+		text, _, err := b.from.readSetting(ctx, other.name)
 		value := parseXML(text).find(other.element)
 		switch {
 		case err != nil && !isItemError(err):

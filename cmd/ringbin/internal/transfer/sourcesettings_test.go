@@ -10,40 +10,46 @@ import (
 )
 
 func newSourceSettings(name, text string) *sourceSettings {
-	return &sourceSettings{want: map[string]string{name: text}, dropped: map[string]string{}}
+	return &sourceSettings{original: map[string]string{name: text}, want: map[string]string{name: text}, dropped: map[string]string{}}
 }
 
-func TestReducePolicy(t *testing.T) {
+func TestReduceEntries(t *testing.T) {
 	t.Parallel()
-	statement := func(effect, principal, action, more string) string {
-		return fmt.Sprintf(`{"Effect":%q,"Principal":%s,"Action":%s,"Resource":"arn:aws:s3:::pics/*"%s}`, effect, principal, action, more)
+	tag := func(key string) string { return "<Tag><Key>" + key + "</Key><Value>v</Value></Tag>" }
+	queue := func(target, events string) string {
+		return "<QueueConfiguration><Queue>arn:minio:sqs::" + target + ":webhook</Queue>" + events + "</QueueConfiguration>"
 	}
-	const get = `"s3:GetObject"`
-	reads := statement("Allow", `"*"`, get, "")
-	for name, test := range map[string]struct {
-		statements         string
-		public, restricted bool
-		dropped            string
-	}{
-		"download":      {reads, true, false, ""},
-		"upload too":    {statement("Allow", `{"AWS":["*"]}`, `["s3:PutObject","s3:GetObject"]`, ""), true, false, "does not allow s3:PutObject here"},
-		"a user":        {statement("Allow", `{"AWS":["alice"]}`, get, ""), false, false, "is not an account of this cluster"},
-		"a user too":    {reads + "," + statement("Allow", `{"AWS":"arn:aws:iam::1:user/bob"}`, `"s3:DeleteObject"`, ""), true, false, "s3:DeleteObject"},
-		"deny":          {reads + "," + statement("Deny", `"*"`, get, ""), false, true, "stays private"},
-		"a condition":   {statement("Allow", `"*"`, get, `,"Condition":{"IpAddress":{"aws:SourceIp":"192.0.2.0/24"}}`), false, true, "Condition"},
-		"NotAction":     {`{"Effect":"Allow","Principal":"*","NotAction":"s3:PutObject","Resource":"arn:aws:s3:::pics/*"}`, false, true, "NotAction"},
-		"not an object": {`7`, false, true, "stays private"},
+	const created, accessed = "<Event>s3:ObjectCreated:*</Event>", "<Event>s3:ObjectAccessed:*</Event>"
+	notification := "<NotificationConfiguration>%s" + queue("hook", created) + "</NotificationConfiguration>"
+	for _, test := range []struct{ name, document, entry, dropped string }{
+		{"tagging", "<Tagging><TagSet>%s" + tag("team") + "</TagSet></Tagging>", tag("aws:stack"), `the Tag "aws:stack"`},
+		{"notification", "<NotificationConfiguration>" + queue("hook", "%s"+created) + "</NotificationConfiguration>", accessed, "ObjectAccessed"},
+		{"notification", notification, queue("other", created), "ringbin s3 target add"},
+		{"notification", notification, "<EventBridgeConfiguration/>", "EventBridge"},
+		{
+			"cors", "<CORSConfiguration><CORSRule><AllowedOrigin>*</AllowedOrigin>%s<AllowedMethod>GET</AllowedMethod></CORSRule></CORSConfiguration>",
+			"<AllowedMethod>PATCH</AllowedMethod>", "AllowedMethod",
+		},
 	} {
-		text := `{"Version":"2012-10-17","Statement":[` + test.statements + `]}`
-		s := newSourceSettings("policy", text)
-		s.reducePolicy("pics")
-		grants, _ := s3api.ParsePolicy([]byte(s.want["policy"]), "pics")
-		public := meta.Bucket{Grants: grants}.Allows("", meta.ActionGet, "a")
-		if public != test.public || s.restricted != test.restricted || !strings.Contains(s.dropped["policy"], test.dropped) {
-			t.Errorf("%s: public %t, restricted %t, dropped %q", name, public, s.restricted, s.dropped["policy"])
+		s, cluster := newSourceSettings(test.name, fmt.Sprintf(test.document, test.entry)), s3api.ImportLimits{Level: meta.Level6, Targets: []string{"hook"}}
+		s.reduceEntries(test.name, func(text string) error { return cluster.CheckSetting(test.name, text) })
+		if s.want[test.name] != fmt.Sprintf(test.document, "") || !strings.Contains(s.dropped[test.name], test.dropped) {
+			t.Errorf("%s: kept %s, dropped %q", test.entry, s.want[test.name], s.dropped[test.name])
 		}
-		if test.dropped == "" && (s.want["policy"] != text || len(s.dropped) > 0) {
-			t.Errorf("%s: the policy is now %s: %v", name, s.want["policy"], s.dropped)
+	}
+}
+
+func TestBlockIsReadInAnySpelling(t *testing.T) {
+	t.Parallel()
+	for inside, want := range map[string]bool{
+		"<IgnorePublicAcls>\n TRUE\n</IgnorePublicAcls>":     true,
+		`<IgnorePublicAcls xmlns="s3">1</IgnorePublicAcls>`:  true,
+		"<IgnorePublicAcls>perhaps</IgnorePublicAcls>":       true,
+		"<!-- <IgnorePublicAcls>true</IgnorePublicAcls> -->": false,
+	} {
+		all := map[string]string{"publicAccessBlock": "<PublicAccessBlockConfiguration>" + inside + "</PublicAccessBlockConfiguration>"}
+		if got := blocks(all, meta.IgnorePublicACLs); got != want {
+			t.Errorf("%s: ignores ACLs: %t", inside, got)
 		}
 	}
 }
@@ -62,8 +68,8 @@ func TestReduceLifecycle(t *testing.T) {
 		"<Expiration><Days>9</Days><ExpiredObjectAllVersions>true</ExpiredObjectAllVersions></Expiration>":                         {0, "ExpiredObjectAllVersions"},
 	} {
 		s := newSourceSettings("lifecycle", "<LifecycleConfiguration>\n <Rule><ID>r</ID><Filter/><Status>Enabled</Status>"+rule+"</Rule>\n</LifecycleConfiguration>")
-		s.reduceLifecycle(t.Context(), s3api.ImportLimits{UploadDays: 7})
-		days := append(s.rules, meta.ExpiryRule{})[0].Days
+		s.reduceEntries("lifecycle", func(text string) error { return s3api.ImportLimits{UploadDays: 7}.CheckSetting("lifecycle", text) })
+		days := append(parsedSetting(s.want, "lifecycle").Rules, meta.ExpiryRule{})[0].Days
 		if dropped := s.dropped["lifecycle"]; days != want.days || !strings.Contains(dropped, want.dropped) || (dropped == "") != (want.dropped == "") {
 			t.Errorf("%s: %d days, dropped %q", rule, days, dropped)
 		}

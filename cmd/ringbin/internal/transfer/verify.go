@@ -29,7 +29,7 @@ func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
 			err = b.verifyVersion(ctx, p)
 		}
 		if _, ok := errors.AsType[unreadableError](err); ok {
-			err = skipItemError("ringbin cannot read it: %w. %s", err, repairAdvice)
+			err = fixableError{skipItemError("ringbin cannot read it: %w. %s", err, repairAdvice)}
 		}
 		b.progress.versions.Add(1)
 		if err := b.recordVersion(p.source, false, b.isolateSourceError(ctx, err)); err != nil {
@@ -41,7 +41,11 @@ func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
 			_ = b.recordVersion(v, false, skipItemError("%s", reason)) // it returns nil for an item's error
 		}
 	}
-	report("ringbin does not have it, or has an earlier state of it", append(c.gaps, c.add...)...)
+	const missing = "ringbin does not have it, or has an earlier state of it"
+	for _, v := range c.gaps {
+		_ = b.recordVersion(v, false, missingError{skipItemError(missing)}) // it returns nil for an item's error
+	}
+	report(missing, c.add...)
 	for _, v := range c.erase {
 		report("the source no longer has it", version{Key: v.Key, ID: v.sourceID()})
 	}
@@ -55,9 +59,9 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 	if p.source.Marker {
 		return nil
 	}
-	content, err := b.openContent(ctx, p.source, b.from.readRequest(http.MethodGet, p.source), p.source.Size)
+	content, err := b.openContent(ctx, p.source, span{}, p.source.Size)
 	if err != nil {
-		return err
+		return missingError{err}
 	}
 	defer content.close()
 	resp, err := b.openCopy(ctx, p.ringbin)
@@ -119,7 +123,7 @@ func compareBytes(source, ringbin io.Reader, size int64) error {
 			}
 		}
 		if !bytes.Equal(theirs[:counts[0]], ours[:counts[1]]) {
-			return skipItemError("the bytes differ: to import it again, delete the key with all its versions in ringbin")
+			return fixableError{skipItemError("the bytes differ: to import it again, delete the key with all its versions in ringbin")}
 		}
 		if counts[0] < len(theirs) {
 			return nil

@@ -43,7 +43,7 @@ func (b *bucketImport) writeVersionIDs(ctx context.Context) error {
 		buffer := bufio.NewWriter(w)
 		encoder := newJSONEncoder(buffer)
 		err := b.to.listAll(ctx, func(v version) error {
-			if v.isDirect() || v.Origin == meta.OriginExpiry {
+			if v.isDirect() || v.Origin == meta.OriginExpiry || v.Origin == originLost {
 				return nil
 			}
 			return encoder.Encode(versionIDLine{v.Key, v.sourceID(), v.ID})
