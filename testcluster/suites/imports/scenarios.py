@@ -17,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from botocore.exceptions import BotoCoreError, ClientError
 
 from compare import Server, compare, list_objects, optional
-from fill import Writer, fill
+from fill import Bucket, Writer, fill
 
 KILLS = 10
 
@@ -164,11 +164,49 @@ def busy_source():
     return f"{require_equal(buckets)} versions are equal after {writer.changes} changes and {KILLS} kills"
 
 
+def policies():
+    """Imports policies with a Deny or a condition twice, and sends the same anonymous requests to both servers."""
+    def statement(effect, action, resource, principal="*", **condition):
+        return {"Effect": effect, "Principal": {"AWS": [principal]}, "Action": [f"s3:{action}"], "Resource": [f"arn:aws:s3:::BUCKET{resource}"],
+                **({"Condition": condition} if condition else {})}
+
+    def reach(server, bucket):
+        return {f"list {prefix}" for prefix in ("", "open/", "secret/", "secret/a") if optional(server.anonymous.list_objects_v2, 403, Bucket=bucket, Prefix=prefix)} | \
+               {key for key in keys if optional(server.anonymous.head_object, 403, Bucket=bucket, Key=key)}
+
+    keys, public = ("open/a", "secret/a"), [statement("Allow", "GetObject", "/*"), statement("Allow", "ListBucket", "")]
+    exact = [
+        [*public, statement("Deny", "GetObject", "/secret/*")],
+        [*public, statement("Deny", "*", "/secret/*")],
+        [*public, statement("Deny", "*", "/*")],
+        [*public, statement("Deny", "ListBucket", "", StringLike={"s3:prefix": ["secret/*"]})],
+        [*public, statement("Deny", "*", "/*", Bool={"aws:SecureTransport": ["false"]})],
+        [*public, statement("Deny", "GetObject", "/*", StringNotLike={"aws:Referer": ["https://example.com/*"]})],
+        [statement("Allow", "GetObject", "/open/*", IpAddress={"aws:SourceIp": ["127.0.0.0/8"]})],
+        [statement("Allow", "GetObject", "/*", IpAddress={"aws:SourceIp": ["192.0.2.0/24"]})],
+    ]
+    reduced = [
+        [*public, statement("Deny", "GetObject", "/secret/*", StringEquals={"s3:ExistingObjectTag/a": ["b"]})],
+        [statement("Allow", "*", "/open/*"), statement("Allow", "GetObject", "/*", "alice")],
+    ]
+    for number, statements in enumerate(exact + reduced):
+        bucket = Bucket(source.s3, f"{name}-policy-{number}")
+        bucket.call("put_bucket_policy", Policy=json.dumps({"Version": "2012-10-17", "Statement": statements}).replace("BUCKET", bucket.name))
+        arguments = [bucket.name] + ["--accept-lost-setting=*/policy"] * (statements in reduced)
+        for key in keys:
+            bucket.put(key)
+            import_buckets(*arguments)
+        run(*import_command("--verify", *arguments))
+        before, after = reach(source, bucket.name), reach(target, bucket.name)
+        require(after == before or after < before and statements in reduced, f"{bucket.name} allowed {before}, and now allows {after}")
+    return f"{len(exact)} policies allow the same, and {len(reduced)} no more"
+
+
 name, source, target = sys.argv[1], Server(*sys.argv[2].split()), Server(*sys.argv[3].split())
 seed = int(os.environ.get("SEED") or random.randrange(10**6))
 wait_for(lambda: is_ready(source), name)
 status = 0
-for title, scenario in ("idle", idle_source), (f"busy, SEED={seed}", busy_source):
+for title, scenario in ("idle", idle_source), (f"busy, SEED={seed}", busy_source), *([("policies", policies)] if name == "minio" else []):
     start = time.monotonic()
     try:
         result = scenario()
