@@ -364,9 +364,10 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		source = t.objectUnlessExpired(from, source)
 	}
 	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
-	// Every copy of a multipart object is charged to the account that uploaded the parts. So it can't be copied into
-	// another account's bucket.
-	refuseIf(b.Account != from.Account && source.Upload != "" && c.Content == nil, storage.KindInvalid, "other_owner")
+	// All copies that share an upload are charged to one account, so a copy for another needs a twin of it. That writes a
+	// row for each part, and is offered only to teams.
+	needsTwin := b.Account != from.Account && source.Upload != "" && c.Content == nil
+	refuseIf(needsTwin && len(from.Members)+len(b.Members) == 0, storage.KindInvalid, "other_owner")
 	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption), storage.KindConflict, "source_changed")
 	if from.Transfer != nil && source.Upload != "" {
 		t.moveParts(from, source)
@@ -381,7 +382,12 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	replaced := t.assignVersionSequence(b, old, &o, nil)
 	t.queueObjectEvents(b, o, EventCopy)
 	if o.Upload != "" {
-		t.checkObjectQuota(b, t.completedUpload(o.Upload).Size, &o, replaced)
+		u := t.completedUpload(o.Upload)
+		t.checkObjectQuota(b, u.Size, &o, replaced)
+		if needsTwin {
+			o.Upload = t.retainTwin(u, b.Account)
+			return t.writeObject(b, old, replaced, o, c.Call, t.dropOverwritten)
+		}
 		return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) { t.retainUpload(o.Upload, was) })
 	}
 	content, known := readBlobRecord(t, o.CID)

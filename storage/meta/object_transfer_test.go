@@ -67,7 +67,7 @@ func (s *transferScript) change() {
 			s.pending = slices.Delete(s.pending, n-2, n-1)
 		}
 	case 5, 6, 7:
-		s.do(Header{}, CopyObject{FromBucket: from, FromKey: v.Key, FromVersion: v.ID, FromETag: v.ETag, FromModified: v.Modified, Bucket: to, Key: s.name()})
+		s.do(withKeyOf("eve"), CopyObject{FromBucket: from, FromKey: v.Key, FromVersion: v.ID, FromETag: v.ETag, FromModified: v.Modified, Bucket: to, Key: s.name()})
 	case 8:
 		s.do(Header{}, DeleteObjects{Bucket: from, Objects: []ObjectDeletion{{Key: v.Key, Version: []string{"", v.ID}[s.rng.IntN(2)]}}})
 	default:
@@ -84,6 +84,9 @@ func TestTransferKeepsChargesExact(t *testing.T) {
 		s := transferScript{world: w, rng: rand.New(rand.NewPCG(seed, 1))}
 		w.must(CreateBucket{Name: "two", Account: "ann"})
 		w.must(CreateBucket{Name: "three", Account: "bob"})
+		for _, bucket := range []string{"one", "two", "three"} {
+			w.must(SetMembers{bucket, []Member{{Account: "eve", Role: Writer}}})
+		}
 		w.must(SetBucketText{Bucket: "one", Kind: TextCORS, Text: make([]byte, 5000)})
 		for round, to := range []string{"bob", "ann", "bob"} {
 			if versioning := Versioning((round + int(seed)) % 3); versioning != VersionsNever {
@@ -152,4 +155,20 @@ func TestTransferLeavesNoRights(t *testing.T) {
 	equal(t, "roles", w.reaches("ann")+w.reaches("eve"), "write")
 	equal(t, "its upload", w.code(ann, w.part("u", 1, 100)), codeDenied)
 	equal(t, "members", w.bucketOne().Members, []Member{{Account: "eve", Role: Writer}})
+}
+
+func TestMemberKeepsItsCopyOfParts(t *testing.T) {
+	t.Parallel()
+	w, _ := newTeam(t)
+	w.must(SetMembers{"one", []Member{{Account: "bob", Role: Reader}}})
+	w.must(CreateBucket{Name: "bobs", Account: "bob"})
+	w.uploaded("big", 100, 200)
+	copied := w.copyOf("big", "copy")
+	copied.Bucket = "bobs"
+	w.mustAs(withKeyOf("bob"), copied)
+	w.mustAs(withKeyOf("bob"), copied)
+	w.purge("ann")
+	found, err := w.f.ObjectParts("bobs", "copy", "", w.now)
+	equal(t, "parts, error and usage", fmt.Sprint(len(found.Parts), err, w.account("bob").UsedBytes), "2 <nil> 300")
+	w.sound(t)
 }

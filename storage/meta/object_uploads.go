@@ -449,10 +449,13 @@ func (t *tx) adjustUploadRefCount(u Upload, n int64) {
 func (t *tx) retainUpload(id string, was *heldContent) {
 	u := t.completedUpload(id)
 	t.adjustUploadRefCount(u, 1)
-	if was == nil {
-		return
+	t.dropOverwritten(was)
+}
+
+func (t *tx) dropOverwritten(was *heldContent) {
+	if was != nil {
+		t.dropContentRef(*was)
 	}
-	t.dropContentRef(*was)
 }
 
 // releaseUpload decrements the number of objects that use the parts of an upload. When that number reaches zero, it

@@ -34,7 +34,7 @@ const copyTries = 5
 
 // Copy makes a new object with the source's content. The new object gets the source's HTTP headers unless replaceHeader
 // is set. If both have the same [meta.EncryptionMode] they share their blobs, so no bytes are copied. A multipart object
-// can't be shared with another account; Copy then returns the error code other_owner.
+// can be shared with another account only if one of the buckets has members. Otherwise the error code is other_owner.
 func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to Write, replaceHeader bool) (Object, error) {
 	const op = "objects.Copy"
 	if err := s.checkWrite(ctx, op, c, to); err != nil {
