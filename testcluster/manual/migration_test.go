@@ -1,9 +1,12 @@
 package manual
 
 import (
+	"archive/zip"
+	"errors"
 	"os/exec"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -24,6 +27,24 @@ bins() { curl -fsS -H "X-Master-Key: $MASTER" -H 'Content-Type: application/json
 	curl -fsS -H "Authorization: Bearer $T" -d content=hello http://127.0.0.1:8080/api/v1/paste_create.php | cut -d'"' -f10 >$READER/links.txt
 } >/dev/null 2>&1 && basename $(curl -fsS -H "Authorization: Bearer $P69" -T notes.txt http://127.0.0.1:8080/) .txt`
 
+func usersOfMinIO(t *testing.T) string {
+	t.Helper()
+	export := fstest.MapFS{}
+	for name, text := range map[string]string{
+		"users": `{"gallery":{"secretKey":"not-a-secret","status":"enabled"}}`, "user_mappings": `{"gallery":{"policy":"p"}}`,
+		"policies": `{"p":{"Statement":[{"Effect":"Allow","Action":["s3:PutObject"],"Resource":["arn:aws:s3:::photos/*"]}]}}`,
+		"groups":   "{}", "group_mappings": "{}", "svcaccts": "{}",
+	} {
+		export["iam-assets/"+name+".json"] = &fstest.MapFile{Data: []byte(text)}
+	}
+	var archive strings.Builder
+	w := zip.NewWriter(&archive)
+	if err := errors.Join(w.AddFS(export), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return archive.String()
+}
+
 // TestMigrationPage types docs/use/migration.md with a second cluster as the old host.
 func TestMigrationPage(t *testing.T) {
 	testenv.Long(t)
@@ -37,6 +58,7 @@ func TestMigrationPage(t *testing.T) {
 	old, reader := startDev(t, bin), startDev(t, bin)
 	old.writeFiles(t, files)
 	reader.writeFiles(t, files)
+	reader.writeFiles(t, map[string]string{"old-iam-info.zip": usersOfMinIO(t)})
 	paste, ok := old.run("READER=" + reader.home + "\n" + old.translate(oldHost))
 	if !ok {
 		t.Fatalf("filling the old host: %s", paste)
