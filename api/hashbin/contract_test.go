@@ -23,7 +23,7 @@ func TestDocument(t *testing.T) {
 		"LifecycleRule.expire_date", "LifecycleRule.noncurrent_days", "LifecycleRule.noncurrent_kept", "LifecycleRule.remove_delete_markers", "LifecycleRule.abort_upload_days",
 		"Credential.has_policy", "Policy.scopes", "Policy.expiring_buckets", "Policy.parent_policy", "Credential.imported",
 		"BucketDetails.shared", "BucketDetails.role", "BucketDetails.owner_email", "BucketDetails.people", "BucketDetails.transfer", "Group.accounts", "Group.buckets",
-		"Person.account_id", "Person.name", "Person.disabled", "Person.group_size", "Person.group_accounts",
+		"BucketDetails.owner_being_deleted", "Person.account_id", "Person.name", "Person.disabled", "Person.group_size", "Person.group_accounts",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "Coding.drives_tested", "Move.obstacle", "Held.accepted",
 		"SettingsPlan.erasure_coding", "SettingsPlan.encryption",

@@ -3904,6 +3904,7 @@ components:
         shared: {type: boolean, description: Only if it has members or its policy names other accounts}
         role: {type: string, enum: [read, write], description: Only for a member}
         owner_email: {type: string, description: Only for a member}
+        owner_being_deleted: {type: boolean, description: "Only for a member, who will lose the bucket"}
         people: {type: array, items: {$ref: '#/components/schemas/Person'}, description: Only when the owner or the operator reads a shared bucket}
         transfer: {$ref: '#/components/schemas/BucketTransfer'}
         object_ownership: {type: string, enum: [BucketOwnerEnforced, BucketOwnerPreferred, ObjectWriter], description: Only when a single bucket is read}

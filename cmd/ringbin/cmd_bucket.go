@@ -41,10 +41,11 @@ type bucket struct {
 	Expiring        bool   `json:"expiring"`
 	Shared          bool   `json:"shared,omitempty"`
 
-	Role       string          `json:"role,omitempty"`
-	OwnerEmail string          `json:"owner_email,omitempty"`
-	People     []person        `json:"people,omitempty"`
-	Transfer   *bucketTransfer `json:"transfer,omitempty"`
+	Role              string          `json:"role,omitempty"`
+	OwnerEmail        string          `json:"owner_email,omitempty"`
+	OwnerBeingDeleted bool            `json:"owner_being_deleted,omitempty"`
+	People            []person        `json:"people,omitempty"`
+	Transfer          *bucketTransfer `json:"transfer,omitempty"`
 
 	Rules     []lifecycleRule `json:"lifecycle_rules,omitempty"`
 	Block     []string        `json:"public_access_block,omitempty"`
@@ -158,6 +159,7 @@ func bucketListCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfDeletedOwners(cmd, list.Buckets...)
 		head, columns := []string{"NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "VERSIONING", "QUOTA", "STATE", "OWNER"}, 5
 		if operator || isLong() && slices.ContainsFunc(list.Buckets, func(b bucket) bool { return b.Role != "" }) {
 			columns = 8
@@ -220,6 +222,7 @@ func bucketShowCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "show BUCKET", Aliases: []string{"info"}, Short: "Show a bucket's size, quota and settings"}
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		return printResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, b bucket) {
+			warnOfDeletedOwners(cmd, b)
 			fields := [][2]string{
 				{"name", b.Name},
 				{"owner", strings.TrimSpace(b.AccountID + " " + cmp.Or(b.AccountEmail, b.OwnerEmail))},

@@ -37,6 +37,14 @@ func (p person) details() string {
 	return english.Plural(int(*p.Size), "account", "")
 }
 
+func warnOfDeletedOwners(cmd *cobra.Command, buckets ...bucket) {
+	for _, b := range buckets {
+		if b.OwnerBeingDeleted {
+			warn(cmd, "%s is being deleted with its owner's account. To keep the files, ask the operator to transfer the bucket", b.Name)
+		}
+	}
+}
+
 func bucketShareCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "share BUCKET", Short: "Show or change who has access to a bucket",

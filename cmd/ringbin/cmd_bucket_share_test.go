@@ -45,7 +45,12 @@ func workAsTeam(r userRig) {
 	fails(importKeys+export.write(r.t)+" --yes", "runner      ci+deploy  created", "--root-user root", "3 to 128 letters")
 	r.says("explain --access-key runner GetObjectVersion team/a"+ben, "allowed")
 	r.says("explain --access-key runner PutObject team/a"+ben, "The parent policy does not allow")
+	r.says("bucket create own")
+	fails("bucket transfer own ben@team.example"+operator, "2 keys from MinIO")
+	r.says("bucket share own --read ben@team.example")
+	r.says("key create --api s3 --name ben --access-key ben" + ben)
+	r.says("explain --access-key ben PutObject own/a"+ben, "has read access (member), which does not include this")
 	export["users.json"], export["svcaccts.json"] = `{"viewer":{"status":"disabled"}}`, "{}"
-	r.says(importKeys+export.write(r.t), "is now suspended", `key revoke": runner`)
+	r.says(importKeys+export.write(r.t), "is now suspended", `key revoke ACCOUNT ID": runner`)
 	fails("explain --access-key viewer GetObject team/a"+ben, "no valid S3 key")
 }

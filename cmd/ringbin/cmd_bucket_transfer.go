@@ -58,6 +58,13 @@ func bucketTransferCommand() *cobra.Command {
 			return err
 		}
 		if before.AccountID != to.ID {
+			imported, err := findImportedKeys(ctx, c, to.ID, nil)
+			if err != nil {
+				return err
+			}
+			if len(imported) > 0 {
+				warn(cmd, "%s has %s from MinIO. Those with a policy for all buckets will reach this one too", args[1], english.Plural(len(imported), "key", ""))
+			}
 			warn(cmd, "%s, with %s in %s, will belong to %s. The keys and links of %s will stop working for it", name, formatBytes(before.UsedBytes),
 				english.Plural(int(before.Objects), "object", ""), args[1], sanitizeForTerminal(cmp.Or(before.AccountEmail, before.AccountID)))
 			if err := confirm(cmd, *yes, "Transfer "+name+"?", "nothing was changed"); err != nil {

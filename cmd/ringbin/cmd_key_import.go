@@ -28,9 +28,10 @@ type keyImport struct {
 
 // keyImportReport is the result of a run.
 type keyImportReport struct {
+	DryRun   bool          `json:"dry_run,omitempty"`
 	Keys     []importedKey `json:"keys"`
 	External []string      `json:"external_users,omitempty"`
-	Absent   []string      `json:"not_in_export,omitempty"` // keys from earlier imports
+	Absent   []string      `json:"not_in_export,omitempty"` // keys from earlier imports; they stay, because they may be from another server
 }
 
 type importedKey struct {
@@ -50,7 +51,7 @@ const (
 func keyImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FILE", Short: "Import MinIO's users and service accounts as S3 keys", Args: cobra.ExactArgs(1),
-		Long: `Import the ZIP file that "mc admin cluster iam export" writes. Each user and service account becomes an S3 key of one account, ` +
+		Long: `Import the ZIP file that "mc admin cluster iam export" writes, or its unpacked directory. Each user and service account becomes an S3 key of one account, ` +
 			"with its secret and its policies, including those of its groups. This requires the admin token.\n\n" +
 			"No key can do more than it did at MinIO, and the report lists what each can no longer do. Another run updates the keys, " +
 			"and suspends those that are disabled at the source. The exit status is 1 if a credential was left out.",
@@ -74,14 +75,14 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	}
 	export, err := minioiam.Read(file)
 	if err != nil {
-		return exitcode.Usagef(`FILE: %v. Create the export with "mc admin cluster iam export ALIAS"`, err)
+		return exitcode.Usagef(`cannot read the export: %v. Create it with "mc admin cluster iam export ALIAS"`, err)
 	}
 	keys := export.Keys(r.rootUser, time.Now())
 	if err := r.confirmOtherBuckets(cmd, c, keys); err != nil {
 		return err
 	}
-	report := keyImportReport{Keys: []importedKey{}, External: export.ExternalNames()}
-	if report.Absent, err = r.findAbsent(cmd.Context(), c, keys); err != nil {
+	report := keyImportReport{DryRun: r.dryRun, Keys: []importedKey{}, External: export.ExternalNames()}
+	if report.Absent, err = findImportedKeys(cmd.Context(), c, r.account, keys); err != nil {
 		return err
 	}
 	for _, k := range keys {
@@ -93,9 +94,6 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	}
 	if err := printResult(cmd, report, report.print); err != nil {
 		return err
-	}
-	if r.dryRun {
-		printNotice(cmd, "this was a dry run, so nothing was changed")
 	}
 	if slices.ContainsFunc(report.Keys, func(k importedKey) bool { return k.Outcome == keyLeftOut }) {
 		return errors.New(`some credentials were left out. Resolve the causes, or give their holders new keys with "ringbin key create"`)
@@ -119,15 +117,14 @@ func (r *keyImport) confirmOtherBuckets(cmd *cobra.Command, c *client.Client, ke
 	return confirm(cmd, r.yes || r.dryRun, "Give the imported keys access to them?", "nothing was imported")
 }
 
-// findAbsent returns the imported keys that the export lacks. They stay, because they may be from another server.
-func (r *keyImport) findAbsent(ctx context.Context, c *client.Client, keys []minioiam.Key) (absent []string, err error) {
-	all, err := fetchAllPages[credential](ctx, c, accountPath(r.account)+"/credentials", "credentials")
+func findImportedKeys(ctx context.Context, c *client.Client, account string, except []minioiam.Key) (ids []string, err error) {
+	all, err := fetchAllPages[credential](ctx, c, accountPath(account)+"/credentials", "credentials")
 	for _, has := range all {
-		if has.Imported && !slices.ContainsFunc(keys, func(k minioiam.Key) bool { return k.AccessKey == has.ID }) {
-			absent = append(absent, has.ID)
+		if has.Imported && !slices.ContainsFunc(except, func(k minioiam.Key) bool { return k.AccessKey == has.ID }) {
+			ids = append(ids, has.ID)
 		}
 	}
-	return absent, err
+	return ids, err
 }
 
 // importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.
@@ -161,6 +158,9 @@ func (r *keyImport) send(ctx context.Context, c *client.Client, k minioiam.Key, 
 }
 
 func (r keyImportReport) print(w io.Writer) {
+	if r.DryRun {
+		_, _ = fmt.Fprint(w, "This is a dry run, which changes nothing. A real run would report:\n\n")
+	}
 	printTable(w, "ACCESS KEY\tOF USER\tRESULT", r.Keys, func(k importedKey) []any {
 		return []any{k.AccessKey, k.Parent, strings.TrimSuffix(k.Outcome+": "+k.Reason, ": ")}
 	})
@@ -182,6 +182,6 @@ func (r keyImportReport) print(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "\nThese users and groups from LDAP or OpenID Connect have no secret to import: %s\n", list(r.External))
 	}
 	if len(r.Absent) > 0 {
-		_, _ = fmt.Fprintf(w, "\nThese keys from an earlier import are not in this export, and still work. If MinIO has deleted them, use \"ringbin key revoke\": %s\n", list(r.Absent))
+		_, _ = fmt.Fprintf(w, "\nThese keys from an earlier import are not in this export, and still work. If MinIO has deleted them, use \"ringbin key revoke ACCOUNT ID\": %s\n", list(r.Absent))
 	}
 }

@@ -43,9 +43,10 @@ type BucketDetailsJSON struct {
 	Expiring        bool   `json:"expiring"`
 	Shared          bool   `json:"shared,omitempty"`
 
-	Role       string        `json:"role,omitempty"`        // only in another account's bucket
-	OwnerEmail string        `json:"owner_email,omitempty"` // only for its members
-	Transfer   *transferJSON `json:"transfer,omitempty"`
+	Role              string        `json:"role,omitempty"`                // only in another account's bucket
+	OwnerEmail        string        `json:"owner_email,omitempty"`         // only for its members
+	OwnerBeingDeleted bool          `json:"owner_being_deleted,omitempty"` // only for its members
+	Transfer          *transferJSON `json:"transfer,omitempty"`
 
 	BucketSettingsJSON // only in the response for a single bucket
 }
@@ -78,7 +79,7 @@ func RenderBucketDetails(s *node.Service, b meta.Bucket) BucketDetailsJSON {
 func RenderReached(s *node.Service, b objects.Reached) BucketDetailsJSON {
 	out := RenderBucketDetails(s, b.Bucket)
 	if !b.IsOwn() {
-		out.Role, out.OwnerEmail, out.Transfer = b.Role, b.Owner.Email, nil
+		out.Role, out.OwnerEmail, out.OwnerBeingDeleted, out.Transfer = b.Role, b.Owner.Email, b.Owner.BeingDeleted, nil
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -94,6 +95,9 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	for _, d := range decisions {
 		owns := subject.Account == b.Account && b.Account != "" || q.Actions&(access.ListBuckets|access.CreateBucket) != 0
 		reason := reasonJSON{Layer: d.Layer.String(), Text: describeDecision(d, key, owns)}
+		if d.Layer == access.BucketLayer && !d.Denied && !owns {
+			reason.Text = cmp.Or(p.describeMembership(ctx, subject, q.Bucket, d), reason.Text)
+		}
 		switch {
 		case d.Layer == access.KeyLayer:
 			reason.Number, reason.Statement = policy.Deciding([]byte(key.Policy.Text), "", subject.Client(), q, d)
@@ -120,4 +124,17 @@ func describeDecision(d access.Decision, key meta.Key, owns bool) string {
 		return "The key's account owns the bucket"
 	}
 	return "The bucket allows it by its members, its policy or a public ACL"
+}
+
+// describeMembership explains the bucket's decision about one of its members. For others it returns "".
+func (p policies) describeMembership(ctx context.Context, subject accounts.Caller, bucket string, d access.Decision) string {
+	b, err := objects.Enter(ctx, p.s.Objects, subject, bucket)
+	if err != nil || len(b.Through) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("The key's account has %s access (%s)", b.Role, strings.Join(b.Ways(), ", "))
+	if !d.Allowed {
+		text += `, which does not include this. The owner changes a member's access with "ringbin bucket share"`
+	}
+	return text
 }

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -58,11 +59,14 @@ func checkNotShared(b meta.Bucket, folders []string) error {
 	return nil
 }
 
+// namedAddress matches an address as mail programs copy it: Ada Smith <ada@example.com>.
+var namedAddress = regexp.MustCompile(`(?:^|[,;])\s*(?:"[^"]*"\s*|[^,;@:<>]*)<([^<>]+)>`)
+
 // addMembers gives a role to the people in the field "who", which may be a list.
 func (d *Dashboard) addMembers(v *forms.Visit) error {
 	role := map[string]meta.MemberRole{"read": meta.Reader, "write": meta.Writer}[v.Field("role")]
 	var changes []objects.MemberChange
-	for who := range strings.FieldsFuncSeq(v.Field("who"), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+	for who := range strings.FieldsFuncSeq(namedAddress.ReplaceAllString(v.Field("who"), " $1 "), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
 		changes = append(changes, objects.MemberChange{Who: who, Role: role})
 	}
 	if role == meta.NoRole || len(changes) == 0 {

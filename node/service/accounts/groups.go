@@ -15,6 +15,7 @@ import (
 type Person struct {
 	ID, Email, Name string
 	Disabled        bool
+	BeingDeleted    bool
 }
 
 // Label returns the text by which commands and forms name the person.
@@ -23,7 +24,7 @@ func (p Person) Label() string { return cmp.Or(p.Email, p.ID) }
 // PersonOf returns the account with an id. If that cannot be read, the result has only the id.
 func PersonOf(s *Service, id string) Person {
 	a, _ := s.ByID(id)
-	return Person{id, a.Email, a.Name, a.Disabled}
+	return Person{id, a.Email, a.Name, a.Disabled, a.IsBeingDeleted()}
 }
 
 // GroupMember is an account in a group.
@@ -72,7 +73,9 @@ func (s *Service) runGroupCommand(ctx context.Context, c Caller, name string, cm
 // CreateGroup makes a group, for the operator.
 func CreateGroup(ctx context.Context, s *Service, c Caller, g meta.Group) error {
 	if g.Role != "" && s.provider == nil {
-		return storage.Invalid("accounts.CreateGroup", "invalid_parameter", "role", "omitted, because this node has no single sign-on: set oidc-issuer first")
+		return &storage.Error{
+			Op: "accounts.CreateGroup", Kind: storage.KindInvalid, Text: "A group can follow a role only with single sign-on. Set oidc-issuer first, or omit the role",
+		}
 	}
 	return s.runGroupCommand(ctx, c, g.Name, meta.CreateGroup{Group: g})
 }

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/node/optionfile"
@@ -64,6 +65,9 @@ func Read(name string) (*Export, error) {
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a complete ZIP file", name)
+	}
+	for _, f := range archive.File {
+		f.Name = strings.ReplaceAll(f.Name, `\`, "/") // as PowerShell writes them
 	}
 	return readFiles(archive)
 }

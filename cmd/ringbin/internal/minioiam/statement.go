@@ -29,7 +29,7 @@ func (p *part) cannotExpress(what string) {
 	if p.denies() {
 		outcome = "that Deny is widened"
 	}
-	p.t.lose(fmt.Sprintf("%s: ringbin cannot express %s, so %s", p.from, what, outcome), withDependents(p.affected)...)
+	p.t.lose(fmt.Sprintf("%s: ringbin cannot express %s with the same meaning, so %s", p.from, what, outcome), withDependents(p.affected)...)
 }
 
 func (p *part) translate() {
@@ -61,7 +61,7 @@ func (p *part) actions() (all texts) {
 		case p.denies() && old != "" && s.names(old):
 			all, p.affected = append(all, old), append(p.affected, action)
 		case !p.denies() && s.mayApplyTo(action):
-			p.t.lose(p.from+": it is only implied by "+strings.Join(implying[action], ", "), withDependents([]string{action})...)
+			p.t.lose(p.from+": in ringbin, "+strings.Join(implying[action], ", ")+" does not include "+action, withDependents([]string{action})...)
 		}
 		if p.denies() && old != "" && action != deleteObject && s.names(action) != s.names(old) && (action == listBucket || s.names(old)) {
 			p.t.lose(fmt.Sprintf("%s: ringbin enforces a Deny of %s or %s that MinIO may ignore", p.from, action, old), lostByStricterDeny(action))
