@@ -291,3 +291,26 @@ func TestImportAcceptsLostFiles(t *testing.T) { //nolint:paralleltest // whole c
 		same(t, "the lost object", to.ask("s3", "GET /mail/b", "").Status, http.StatusNotFound)
 	}
 }
+
+func TestAcceptedLossHidesNoClientsObject(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	from, to, dir := startHost(t, 0), startHost(t, 0), t.TempDir()
+	for _, h := range []*host{from, to} {
+		h.must("s3", "PUT /mail", "")
+		h.must("s3", "PUT /mail?versioning", enableVersions)
+	}
+	own := map[string]string{"lost": "first", "restored": "second"}
+	for key, content := range own {
+		from.must("s3", "PUT /mail/"+key, "first")
+		from.must("s3", "PUT /mail/"+key, "second")
+		to.must("s3", "PUT /mail/"+key, content)
+	}
+	from.must("s3", "DELETE /mail/restored", "")
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+	if err := os.Remove(filepath.Join(dir, "buckets/mail/lost")); err != nil {
+		t.Fatal(err)
+	}
+	to.imports(exitcode.OK, dir, "--accept-lost-object=mail/*")
+	for key, content := range own {
+		same(t, key, to.ask("s3", "GET /mail/"+key, "").Body, content)
+	}
+}

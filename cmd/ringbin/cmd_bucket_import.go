@@ -174,7 +174,8 @@ func printImportResult(cmd *cobra.Command, in transfer.ServerOptions, r transfer
 	}
 	if !in.DryRun && !in.Verify {
 		if err == nil && len(r.LeftOut) > 0 {
-			return fmt.Errorf("%w. To finish without an object or a setting, add --accept-lost-object BUCKET/KEY or --accept-lost-setting BUCKET/NAME", printTransferResult(cmd, r, nil))
+			return fmt.Errorf("%w. To finish without an object or a setting, add --accept-lost-object BUCKET/KEY or --accept-lost-setting BUCKET/NAME. "+
+				"To skip a whole bucket, name the others as operands", printTransferResult(cmd, r, nil))
 		}
 		return printTransferResult(cmd, r, err)
 	}

@@ -449,7 +449,7 @@ func TestBucketImportFollowsPublicAccess(t *testing.T) { //nolint:paralleltest /
 	m.from.must("s3", "DELETE /mail/deleted", "")
 	m.from.must("s3", "PUT /mail?acl", "", "X-Amz-Acl", "public-read")
 	_, message := m.run(exitcode.Failed)
-	contains(t, message, `it would publish what the source has deleted or changed, such as "deleted"`)
+	contains(t, message, `it would publish an earlier state of "deleted"`)
 	same(t, "a deleted object is public", slices.Contains(public(), "deleted"), false)
 	m.run(exitcode.OK, "--delete", "--yes")
 	same(t, "public in a public bucket", public(), []string{"inherits"}) // the Deny has left the other with a private ACL

@@ -84,15 +84,19 @@ func (p comparer) compareContent(h history) (c change) {
 		}
 		c.gaps, c.gapReason, source, ringbin = slices.Clone(source[:old]), errOnlyCurrent, source[old:], ringbin[max(0, len(ringbin)-1):]
 	}
+	skipped := false
 	for len(source) > 0 && len(ringbin) > 0 {
 		switch v := source[0]; {
 		case v.hasSameContent(ringbin[0]):
 			c.kept, source, ringbin = append(c.kept, pair{v, ringbin[0]}), source[1:], ringbin[1:]
 		case !v.Latest && p.accepted.coversVersion(v): // an earlier run may have skipped it
-			c.gaps, source = append(c.gaps, v), source[1:]
+			c.gaps, source, skipped = append(c.gaps, v), source[1:], true
 		default:
 			c.gaps, c.gapReason, source = append(c.gaps, source...), errOtherObject, nil
 		}
+	}
+	if skipped && p.foreign && len(source) > 0 { // a client may have restored one of the old versions
+		c.gaps, c.gapReason, source = append(c.gaps, source...), errOtherObject, nil
 	}
 	c.add, c.foreign = source, slices.ContainsFunc(ringbin, func(v version) bool { return !v.Marker })
 	if len(h.ringbin) > 0 {

@@ -265,7 +265,7 @@ func (b *bucketImport) histories(ctx context.Context) iter.Seq2[history, error] 
 // makePlan compares the listings. `rules` are the lifecycle rules that are in effect on both sides.
 func (b *bucketImport) makePlan(ctx context.Context, rules []meta.ExpiryRule) error {
 	b.comparer = comparer{keepsNull: b.isVersioned() || b.has["versioning"] == "", rules: rules, now: time.Now()}
-	b.comparer.byContent, b.comparer.onlyCurrent, b.comparer.accepted = b.appends, !b.keepsVersions(), b.accepted
+	b.comparer.byContent, b.comparer.onlyCurrent, b.comparer.foreign, b.comparer.accepted = b.appends, !b.keepsVersions(), b.frozen, b.accepted
 	b.plan = plan{BucketPlan: BucketPlan{Bucket: b.name}}
 	for h, err := range b.histories(ctx) {
 		if err != nil {

@@ -238,6 +238,16 @@ func (k *keyImport) erase(ctx context.Context, v version) error {
 	return explainWriteError(err)
 }
 
+func (k *keyImport) reasonOfGap(v version) error {
+	switch {
+	case k.appends && k.comparer.onlyCurrent && !v.Latest:
+		return errOnlyCurrent
+	case k.change.gapReason == nil && k.accepted.coversVersion(v):
+		return skipItemError("ringbin has later versions of this key, and cannot insert one before them")
+	}
+	return cmp.Or(k.change.gapReason, errOutOfOrder)
+}
+
 // report counts the key's versions. err is the failure of the last attempt, which it returns if that ends the run.
 func (k *keyImport) report(err error) error {
 	c := k.change
@@ -259,7 +269,7 @@ func (k *keyImport) report(err error) error {
 		record(p.source, !k.appends && !p.ringbin.isDirect() && !k.present[p.source.origin()], k.failed[p.source.origin()])
 	}
 	for _, v := range c.gaps {
-		record(v, false, missingError{cmp.Or(k.failed[v.origin()], k.lost[v.origin()], c.gapReason, errOutOfOrder)})
+		record(v, false, missingError{cmp.Or(k.failed[v.origin()], k.lost[v.origin()], k.reasonOfGap(v))})
 	}
 	for i, v := range c.add {
 		switch {

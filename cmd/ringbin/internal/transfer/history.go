@@ -129,6 +129,7 @@ type comparer struct {
 
 	byContent   bool // see compareContent, which the fields below are for
 	onlyCurrent bool // ringbin's bucket keeps no old versions
+	foreign     bool // clients may have written its objects
 	accepted    bucketLosses
 }
 

@@ -111,12 +111,16 @@ func (k *keyImport) copyOrSkip(ctx context.Context, v version, after string) (co
 // originLost is the origin of a delete marker that stands in for a current version whose loss was accepted.
 const originLost = "ringbin-lost"
 
-// hideEarlierState keeps ringbin from serving an earlier version in place of the lost current version v.
+// hideEarlierState keeps ringbin from serving an earlier version in place of the lost current version v. It neither
+// erases one, nor hides what a client may have written.
 func (k *keyImport) hideEarlierState(ctx context.Context, v version, after string) error {
-	if k.has["versioning"] == "" {
+	if k.has["versioning"] == "" || k.frozen && len(k.ringbin) > 0 {
 		k.outdated.Store(&k.key)
-		k.note(k.key, "lost, and ringbin keeps an earlier state of them until you delete it")
+		k.note(k.key, "lost. Until you delete such a key in ringbin, it serves the earlier content, also publicly if that was public")
 		return nil
+	}
+	if k.appends { // a later run cannot tell this marker from a client's
+		k.note(k.key, "lost, and replaced by a delete marker. Remove that marker before you import a repaired export")
 	}
 	_, err := k.copyVersion(ctx, version{Key: v.Key, ID: originLost, Marker: true}, after)
 	return err

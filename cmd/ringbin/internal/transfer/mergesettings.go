@@ -356,7 +356,8 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 	case b.plan.direct > 0 && (restricts || slices.Contains(exposingSettings, name)):
 		return skipItemError("not applied, because it would also affect the objects that clients have written in ringbin, such as %q. Set it yourself if it should", b.plan.directKey)
 	case shares && b.outdated.Load() != nil:
-		return skipItemError("not applied, because it would publish what the source has deleted or changed, such as %q. Complete the import, with --delete", *b.outdated.Load())
+		return skipItemError("not applied, because it would publish an earlier state of %q. "+
+			"Resolve what the report lists for that key, or add --delete if the source has deleted it", *b.outdated.Load())
 	case name == "lifecycle" && b.plan.overdueKey != "":
 		return skipItemError("not applied, because the source does not enforce it: ringbin would immediately delete objects such as %q", b.plan.overdueKey)
 	case name == "lifecycle" && b.incomplete.Load():

@@ -173,7 +173,7 @@ func (im *importRun) explainFirstError(ctx context.Context, err error) error {
 	case e != nil && e.Code() == "RequestTimeTooSkewed":
 		return explain(exitcode.Denied, "Correct the clock of this machine or of the source")
 	case e != nil && isTokenError(e.Code()):
-		return explain(exitcode.Denied, "Obtain new temporary credentials, and give their token with --from-session-token-file")
+		return explain(exitcode.Denied, "Give the token of the temporary credentials with --from-session-token-file, and renew them if they have expired")
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return explain(exitcode.Denied, "Check --from-access-key and the secret; temporary credentials also need --from-session-token-file. If the key cannot list buckets, name them as operands")
 	case errors.Is(err, errNotS3) || status == http.StatusNotFound:
