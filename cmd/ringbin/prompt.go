@@ -7,10 +7,10 @@ import (
 	"io"
 	"os"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
-
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // promptHidden prints a prompt to w and reads a line from a terminal, without echo.

@@ -28,7 +28,7 @@ const (
 	putTagging    = "s3:PutObjectTagging"
 	putObject     = "s3:PutObject"
 	putLegalHold  = "s3:PutObjectLegalHold"
-	bypass        = "s3:BypassGovernanceRetention"
+	bypass        = "s3:BypassGovernanceRetention" //nolint:gosec // an action, not a password
 	deleteObject  = "s3:DeleteObject"
 	deleteVersion = "s3:DeleteObjectVersion"
 	listBucket    = "s3:ListBucket"

@@ -87,13 +87,14 @@ func (e *Export) ExternalNames() []string {
 
 // rightsOf translates the policies of a user, of its groups, and of further groups.
 func (e *Export) rightsOf(name string, moreGroups []string) (t *translation, inactive string) {
-	names := e.userPolicies[name].Policy
+	names := strings.Split(e.userPolicies[name].Policy, ",")
 	for _, groupName := range slices.Sorted(maps.Keys(e.groups)) {
 		g := e.groups[groupName]
 		if !slices.Contains(g.Members, name) && !slices.Contains(moreGroups, groupName) {
 			continue
 		}
-		if names += "," + e.groupPolicies[groupName].Policy; g.Status != enabled {
+		names = append(names, strings.Split(e.groupPolicies[groupName].Policy, ",")...)
+		if g.Status != enabled {
 			inactive = "MinIO gives no rights to the members of the disabled group " + groupName
 		}
 	}
@@ -101,7 +102,7 @@ func (e *Export) rightsOf(name string, moreGroups []string) (t *translation, ina
 		inactive = "the user " + name + " is disabled"
 	}
 	t = newTranslation(name)
-	for _, policyName := range slices.Compact(slices.Sorted(strings.SplitSeq(names, ","))) {
+	for _, policyName := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		t.add("policy "+policyName, e.policies[strings.TrimSpace(policyName)])
 	}
 	return t, inactive
