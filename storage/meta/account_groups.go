@@ -16,7 +16,7 @@ type Group struct {
 	Role string `cbor:"2,keyasint,omitempty"`
 }
 
-// Membership says that an account is in a group.
+// Membership records that an account is in a group.
 type Membership struct {
 	Account string `cbor:"1,keyasint"`
 	Group   string `cbor:"2,keyasint"`

@@ -40,7 +40,7 @@ const (
 	CodeParentRevoked  = "parent_revoked"
 )
 
-// IsImportOf reports whether an import has made the key for this account, and it is not revoked.
+// IsImportOf reports whether an import has created the key for this account, and it is not revoked.
 func (k Key) IsImportOf(account string) bool {
 	return k.Imported != nil && k.Account == account && k.Revoked == 0
 }

@@ -18,7 +18,7 @@ type Member struct {
 	Role    MemberRole `cbor:"3,keyasint,omitempty"`
 }
 
-// MemberRole says what a [Member] may do. Each role includes the lower ones.
+// MemberRole determines what a [Member] may do. Each role includes the lower ones.
 type MemberRole uint8
 
 // The roles of members.

@@ -22,7 +22,7 @@ func (d *Dashboard) enterBucket(v *forms.Visit) (objects.Reached, error) {
 // HasSize reports whether the visitor may know how much the bucket contains.
 func (b bucket) HasSize() bool { return b.Role != objects.RolePolicy }
 
-// controls says which forms a page offers. Each request is still decided on its own.
+// controls lists the forms that a page offers. Each request is still decided on its own.
 type controls struct{ MayUpload, MayDelete, MayErase, MayListVersions bool }
 
 // controlsIn returns what the visitor may do in a folder. The owner gets all forms, whose refusals name any Deny.

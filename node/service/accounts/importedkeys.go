@@ -19,7 +19,7 @@ type KeyImport struct {
 	Suspend, DryRun                 bool
 }
 
-// ImportOutcome says what an import has done to a key.
+// ImportOutcome reports what an import has done to a key.
 type ImportOutcome string
 
 // The outcomes of an import.

@@ -148,7 +148,7 @@ func (s *Service) newS3Key(c Caller, account string, k NewKey) (cmd meta.CreateS
 	return cmd, secret, nil
 }
 
-// createS3Key makes a key for S3. Its id is the access key id. Anybody who can create keys can choose an unused id.
+// createS3Key creates a key for S3. Its id is the access key id. Anybody who can create keys can choose an unused id.
 // The operator can also choose the id of a revoked key, so that no user can block an id.
 func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createS3Key"
