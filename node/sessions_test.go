@@ -85,7 +85,7 @@ func TestSessionScopes(t *testing.T) {
 	}
 	for name, secret := range map[string]string{
 		"a strange text": "x", "an unknown key": "p69_" + access.Key, "an unknown token": "pw_0123456789012345678901234567890123456789abc",
-		"an unknown key of jsonbin": access.Key[:len(access.Key)-1] + ".",
+		"an unknown key of jsonbin": access.Key[:len(access.Key)-12] + "0123456789ab",
 	} {
 		_, _, err := r.s(1).Accounts.OpenSession(ctx, secret)
 		wantCode(t, name, err, storage.KindUnauthenticated, "auth_invalid")
