@@ -147,6 +147,24 @@ func TestRetriesDoNotScan(t *testing.T) {
 	})
 }
 
+func TestRoutinePassWaitsForRebalance(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		c.run()
+		c.mustHaveScanned(1)
+		c.r.rebalancer.left.blobs.Store(1)
+		time.Sleep(3 * reconcileEvery)
+		c.mustHaveScanned(1)
+		c.r.OnCommit(nil)
+		time.Sleep(time.Second)
+		c.mustHaveScanned(2)
+		c.r.rebalancer.left.finishPass(errBroke)
+		time.Sleep(reconcileEvery)
+		c.mustHaveScanned(3)
+	})
+}
+
 // TestLongReplayCausesOnePass overflows the queue of commits for as long as the node is behind.
 func TestLongReplayCausesOnePass(t *testing.T) {
 	t.Parallel()

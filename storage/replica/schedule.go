@@ -64,6 +64,8 @@ type repairSchedule struct {
 	wholeAt time.Time // of the next routine pass
 	retryAt time.Time // of the next attempt for unrestored copies; wholeAt if there are none
 	rested  time.Time // before this, no failure or overflow starts another whole pass
+
+	overflowed bool // a queue has dropped CIDs since the last whole pass began
 }
 
 // needsWholePass reports whether a retry must cover all blobs. Only such a pass allows removing a replaced database.
@@ -77,6 +79,7 @@ func (s *repairSchedule) runPass(ctx context.Context, whole bool) {
 	if whole = whole || s.needsWholePass(); whole {
 		drain(r.kick)
 		drain(r.overflow)
+		s.overflowed = false
 	}
 	st, err := r.reconcile(ctx, whole)
 	if err != nil && ctx.Err() == nil {
@@ -108,6 +111,14 @@ func (s *repairSchedule) retryAfterBackoff() {
 	}
 }
 
+// postponeRoutinePass keeps a routine pass out of a rebalance that makes progress, because the new ring causes a pass anyway.
+func (s *repairSchedule) postponeRoutinePass() {
+	left := s.r.RebalanceLeft()
+	if due := !time.Now().Before(s.wholeAt); due && !s.overflowed && left.Blobs > 0 && left.Fault == "" {
+		s.wholeAt = time.Now().Add(reconcileEvery)
+	}
+}
+
 // awaitNext returns when the next pass is due, or when ctx ends.
 func (s *repairSchedule) awaitNext(ctx context.Context) (whole bool) {
 	r := s.r
@@ -122,10 +133,11 @@ func (s *repairSchedule) awaitNext(ctx context.Context) (whole bool) {
 		case <-r.recheck:
 			return false
 		case <-time.After(time.Until(earlier(s.retryAt, s.wholeAt))):
+			s.postponeRoutinePass()
 			return !time.Now().Before(s.wholeAt)
 		case <-r.overflow:
 			r.awaitFreshMetadata(ctx) // a node that replays a long log overflows its queues again and again
-			s.wholeAt = earlier(s.wholeAt, s.rested)
+			s.wholeAt, s.overflowed = earlier(s.wholeAt, s.rested), true
 		case <-r.again:
 			s.retryAfterBackoff()
 		case <-lostCheck.C:
