@@ -26,6 +26,7 @@ import (
 //	manifest.json           a copy of the manifest of the newest complete backup; written last
 //	snapshots/NAME.json     the manifest of each backup that is kept; see catalog.go for names
 //	snapshots/NAME-SUM.snap the metadata of that backup; SUM is the beginning of its SHA-256
+//	chunks/PPP/CID          the parts of those snapshots that are only an index; see chunks.go
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
 //	LOCK, tmp/, locks/      used while a backup is made or read
 //
@@ -37,6 +38,7 @@ import (
 const (
 	manifestFile = "manifest.json"
 	snapshotsDir = "snapshots"
+	chunksDir    = "chunks"
 	archiveBlobs = "blobs"
 	archiveTmp   = "tmp"
 )
@@ -55,7 +57,7 @@ const (
 
 // Manifest describes one backup.
 type Manifest struct {
-	Format         int         `json:"format"` // as in node.json
+	Format         int         `json:"format"` // as in node.json, or formatChunked
 	Name           string      `json:"name"`   // unique at its target
 	Cluster        string      `json:"cluster_id"`
 	Index          uint64      `json:"index"` // of the last log entry that it contains
@@ -212,12 +214,14 @@ func (a *archive) storedSize(content int64) int64 {
 	return a.key.encryptedSize(content)
 }
 
-func (a *archive) blobName(cid storage.CID) string {
+func (a *archive) blobName(cid storage.CID) string { return a.contentName(archiveBlobs, cid) }
+
+func (a *archive) contentName(folder string, cid storage.CID) string {
 	if a.key == nil {
-		return fmt.Sprintf("%s/%03x/%s", archiveBlobs, cid.Partition(), cid)
+		return fmt.Sprintf("%s/%03x/%s", folder, cid.Partition(), cid)
 	}
 	hidden := a.key.hashedName(cid.String())
-	return fmt.Sprintf("%s/%s/%s", archiveBlobs, hidden[:3], hidden)
+	return fmt.Sprintf("%s/%s/%s", folder, hidden[:3], hidden)
 }
 
 func (m Manifest) snapshotName() string { return snapshotsDir + "/" + m.Snapshot }

@@ -195,6 +195,15 @@ func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	return objectBody{body, func(err error) error { return b.wrapS3Error(ctx, "backup.open", err) }}, nil
 }
 
+func (b *bucket) size(ctx context.Context, name string) (int64, error) {
+	info, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	// S3 denies a missing object to a key that may list only a prefix. The write that follows reports a real denial.
+	if err = b.wrapS3Error(ctx, "backup.size", err); storage.KindOf(err) == storage.KindNotFound || storage.KindOf(err) == storage.KindForbidden {
+		return -1, nil
+	}
+	return info.Size, err
+}
+
 // objectBody wraps the body of an S3 download. It reports read errors as failures of the
 // S3 store, not as damaged files.
 type objectBody struct {

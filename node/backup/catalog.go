@@ -94,10 +94,10 @@ func (a *archive) readManifest(ctx context.Context, file string) (Listed, error)
 	if err := a.readJSON(ctx, file, &m); err != nil {
 		return Listed{}, err
 	}
-	if m.Format > datadir.FormatLeveled {
+	if m.Format > formatChunked {
 		return Listed{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict,
-			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, a.address, m.Format, datadir.FormatLeveled),
+			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, a.address, m.Format, formatChunked),
 		}
 	}
 	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
 )
@@ -49,6 +51,7 @@ func createdByRelease(t *testing.T, dir string, source fixedSource) Manifest {
 	t.Helper()
 	m := created(t, CreateOptions{Dir: t.TempDir(), Source: source}).Manifest
 	m.Name, m.Snapshot = "", fmt.Sprintf("%d.snap", m.Index)
+	m.Format, m.SnapshotBytes, m.SnapshotSHA256 = datadir.FormatLeveled, int64(len(source.state)), fmt.Sprintf("%x", sha256.Sum256(source.state))
 	writeManifest(t, dir, m, manifestName(strconv.FormatUint(m.Index, 10)), manifestFile)
 	if err := os.WriteFile(filepath.Join(dir, m.snapshotName()), source.state, 0o600); err != nil {
 		t.Fatal(err)

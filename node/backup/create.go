@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -15,6 +16,7 @@ import (
 
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -223,6 +225,20 @@ func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, siz
 		m.BlobBytes += blob.CID.Size()
 		return nil
 	})
+}
+
+// replaceSnapshotByIndex stores the chunks of the local snapshot, and replaces that file by their index.
+func (b *backup) replaceSnapshotByIndex(ctx context.Context, fsm *meta.FSM) error {
+	index, err := b.storeChunks(ctx, fsm)
+	if err != nil {
+		return err
+	}
+	m, sum := &b.report.Manifest, sha256.Sum256(index)
+	m.Format, m.SnapshotSHA256 = formatChunked, hex.EncodeToString(sum[:])
+	if m.SnapshotBytes, err = writeFile(b.localSnapshotPath(), bytes.NewReader(index)); err != nil {
+		return blob.DiskError("backup.replaceSnapshotByIndex", err)
+	}
+	return nil
 }
 
 // OtherClusterError returns the error for a backup location that belongs to a different cluster. `was` is the cluster

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -52,29 +53,46 @@ func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) 
 }
 
 func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
-	path, tmp := d.localPath(name), d.localPath(archiveTmp+"/"+rand.Text())
-	folder := filepath.Dir(path)
-	err := os.MkdirAll(folder, 0o700)
+	file, tmp := d.localPath(name), d.localPath(archiveTmp+"/"+rand.Text())
+	err := os.MkdirAll(filepath.Dir(file), 0o700)
 	if err == nil {
 		_, err = writeFile(tmp, body)
 	}
 	if err == nil {
-		err = os.Rename(tmp, path)
+		err = os.Rename(tmp, file)
 	}
 	if err != nil {
 		_ = os.Remove(tmp) // hold removes the whole folder later
 		return blob.DiskError("backup.put", err)
 	}
+	d.touch(name)
+	return nil
+}
+
+// touch marks the folders above a file for the next sync. Any of them may be new.
+func (d *directory) touch(name string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.touched[folder] = true
-	return nil
+	for name != "." {
+		name = path.Dir(name)
+		d.touched[d.localPath(name)] = true
+	}
+}
+
+func (d *directory) size(_ context.Context, name string) (int64, error) {
+	info, err := os.Stat(d.localPath(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return -1, nil
+	} else if err != nil {
+		return 0, blob.DiskError("backup.size", err)
+	}
+	d.touch(name)
+	return info.Size(), nil
 }
 
 func (d *directory) sync() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.touched[d.localPath(archiveBlobs)] = true // it may have new folders
 	for folder := range d.touched {
 		if err := durable.SyncDir(vfs.Default, folder); err != nil {
 			return blob.DiskError("backup.sync", err)
@@ -115,6 +133,7 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 		if err := os.Remove(d.localPath(name)); err != nil {
 			return storage.E("backup.removeAll", storage.KindInternal, err)
 		}
+		d.touch(name)
 		removed++
 		return nil
 	})

@@ -33,7 +33,9 @@ type files interface {
 	open(ctx context.Context, name string) (io.ReadCloser, error)
 	// put writes size bytes from body to a file. The write is atomic: the file appears only if all bytes could be read.
 	put(ctx context.Context, name string, body io.Reader, size int64) error
-	// sync returns once all files that were put survive power loss.
+	// size returns the size of a file, or -1 if there is none. The next sync covers that file, whoever has written it.
+	size(ctx context.Context, name string) (int64, error)
+	// sync returns once all files that were put, and all removals, survive power loss.
 	sync() error
 	// list calls `each` for every file below a folder.
 	list(ctx context.Context, folder string, each func(name string, size int64) error) error

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 )
 
 // keepSlack delays pruning until the oldest snapshot's age exceeds the retention period by 25 % (1/keepSlack).
-// Pruning reads every snapshot that stays, which is too expensive to do after each backup.
+// Pruning lists every file of the target, which is too expensive to do after each backup.
 const keepSlack = 4
 
 // prune removes the backups that have expired, and then all files that no other backup needs. It removes
@@ -49,17 +50,27 @@ func (b *backup) prune(ctx context.Context) error {
 	}{
 		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
 		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
-		{archiveBlobs, func(name string) bool { isBlob, _ := classifyBlobFile(name); return isBlob }},
+		{chunksDir, isContentFile},
+		{archiveBlobs, isContentFile},
 	} {
 		removed, err := b.files.removeAll(ctx, step.folder, func(name string) (bool, error) {
 			file, err := needed.get(name)
 			return file.size < 0 && step.takes(name), err
 		})
-		if b.report.Pruned += removed; err != nil {
+		if step.folder != chunksDir { // a snapshot counts as one file
+			b.report.Pruned += removed
+		}
+		// Without the sync, a power loss could bring back a manifest whose files the next step has removed.
+		if err = cmp.Or(err, b.files.sync()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func isContentFile(name string) bool {
+	is, _ := classifyBlobFile(name)
+	return is
 }
 
 // backupsToKeep returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
@@ -101,6 +112,9 @@ func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) er
 	if err := errors.Join(add(manifestName(l.Name)), add(l.snapshotName())); err != nil {
 		return err
 	}
+	if l.Format >= formatChunked {
+		return b.markChunkedSnapshot(ctx, l.Manifest, to)
+	}
 	if err := b.copySnapshot(ctx, l.Manifest); err != nil {
 		return err
 	}
@@ -110,4 +124,37 @@ func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) er
 	}
 	err = stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error { return add(b.blobName(blob.CID)) })
 	return errors.Join(err, fsm.Close())
+}
+
+// markChunkedSnapshot adds a snapshot's chunks and blobs to an inventory. It reads only those chunks of the list of blobs
+// that no earlier call has read.
+func (a *archive) markChunkedSnapshot(ctx context.Context, m Manifest, to inventory) error {
+	state, lists, err := a.readChunkIndex(ctx, m)
+	if err != nil {
+		return err
+	}
+	var unread []storage.CID
+	for _, cid := range lists {
+		name := a.storedName(a.contentName(chunksDir, cid))
+		file, err := to.get(name)
+		if err = cmp.Or(err, to.set(name, fileInfo{state: fileChecked})); err != nil {
+			return err
+		}
+		if file.state != fileChecked {
+			unread = append(unread, cid)
+		}
+	}
+	return cmp.Or(a.markContent(to, chunksDir, state), readInOrder(ctx, unread, fetchersMax, a.readChunk, func(list []byte) error {
+		blobs, err := packedCIDs(list).unpack()
+		return cmp.Or(err, a.markContent(to, archiveBlobs, blobs))
+	}))
+}
+
+func (a *archive) markContent(to inventory, folder string, cids []storage.CID) error {
+	for _, cid := range cids {
+		if err := to.set(a.storedName(a.contentName(folder, cid)), fileInfo{}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

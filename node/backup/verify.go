@@ -103,6 +103,9 @@ func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport
 
 // copySnapshot copies the snapshot of a manifest to this machine, and checks it.
 func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
+	if m.Format >= formatChunked {
+		return a.joinChunks(ctx, m)
+	}
 	return a.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
 		f, err := os.OpenFile(a.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
@@ -187,7 +190,11 @@ func randomLiveBlobs(ctx context.Context, fsm *meta.FSM, count int) ([]storage.C
 
 // checkBlob checks the bytes of a blob's file against the CID.
 func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
-	return a.readFile(ctx, a.blobName(cid), func(r io.Reader) error {
+	return a.checkFile(ctx, a.blobName(cid), cid)
+}
+
+func (a *archive) checkFile(ctx context.Context, name string, cid storage.CID) error {
+	return a.readFile(ctx, name, func(r io.Reader) error {
 		h := storage.NewHasher()
 		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // a.read reports the errors of r
 		if got, err := h.CID(); err != nil || got != cid {
