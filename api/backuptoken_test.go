@@ -35,7 +35,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 	for _, route := range rt.Routes() {
 		path := strings.NewReplacer(":cid", cid, ":id", d.account, ":credential", "key_x").Replace(route.Pattern)
 		for _, header := range [][]string{{"X-Admin-Token", token}, {"Authorization", "Bearer " + token}} {
-			a := request(t, route.Method, d.base+path, "{}", header...)
+			a := request(t, route.Method, d.base+path, `{"name": "a", "log": "b", "index": 1}`, header...)
 			switch {
 			case strings.HasPrefix(path, "/api/admin/backup/"):
 				opened++
@@ -49,7 +49,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 			}
 		}
 	}
-	if opened != 6 || refused < 30 {
+	if opened != 10 || refused < 30 {
 		t.Errorf("%d requests for backups, %d others", opened, refused)
 	}
 	if a := d.post("/admin/login", url.Values{"token": {token}}.Encode(), ""); a.status != http.StatusForbidden || a.header.Get("Set-Cookie") != "" {

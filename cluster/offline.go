@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -208,9 +209,20 @@ func (noTransport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte {
 // ApplyOffline applies one command to an FSM at the given index and term, without a log. The error
 // is KindCorrupt if the FSM returned an error.
 func ApplyOffline(fsm raft.BatchingFSM, index, term uint64, command []byte) error {
-	for _, a := range fsm.ApplyBatch([]*raft.Log{{Index: index, Term: term, Type: raft.LogCommand, Data: command}}) {
-		if err, ok := a.(error); ok && err != nil {
-			return storage.E("cluster.ApplyOffline", storage.KindCorrupt, err)
+	return ApplyEntries(fsm, []Entry{{index, term, command}})
+}
+
+// ApplyEntries is like [ApplyOffline], for several entries with commands.
+func ApplyEntries(fsm raft.BatchingFSM, entries []Entry) error {
+	for some := range slices.Chunk(entries, replayBatch) {
+		batch := make([]*raft.Log, len(some))
+		for i, e := range some {
+			batch[i] = &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogCommand, Data: e.Data}
+		}
+		for _, a := range fsm.ApplyBatch(batch) {
+			if err, ok := a.(error); ok && err != nil {
+				return storage.E("cluster.ApplyEntries", storage.KindCorrupt, err)
+			}
 		}
 	}
 	return nil

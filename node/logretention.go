@@ -14,7 +14,10 @@ func (l logRetention) MayArchive() bool { return l.mon.fsm.Level() >= meta.Level
 
 func (l logRetention) SyncFSM() (uint64, error) { return l.mon.fsm.Sync() }
 
-// Readers returns the other members. One that has not been asked yet counts as needing the whole log.
+// followerPatience is how much longer than a member a follower may be silent, because a snapshot cannot close its gap.
+const followerPatience = 24 * time.Hour
+
+// Readers returns the followers and the other members. A member that has not been asked yet counts as needing the whole log.
 func (l logRetention) Readers() (readers []cluster.LogReader) {
 	statuses := l.mon.lastStatuses()
 	for _, id := range l.mon.otherMembers() {
@@ -23,6 +26,10 @@ func (l logRetention) Readers() (readers []cluster.LogReader) {
 			reader.Silent = time.Since(since)
 		}
 		readers = append(readers, reader)
+	}
+	for _, f := range l.mon.followers() {
+		silent := time.Duration(l.mon.fsm.Now()-f.Reported) * time.Millisecond
+		readers = append(readers, cluster.LogReader{Applied: f.Last.Index, Silent: silent - followerPatience})
 	}
 	return readers
 }

@@ -236,7 +236,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.nowForExpiry())...)
 	}
-	reasons = append(reasons, mon.backups.healthReasons(time.Now())...)
+	reasons = slices.Concat(reasons, mon.backups.healthReasons(time.Now()), health.FollowerReasons(mon.followers(), mon.clock.nowForExpiry()))
 	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
 	add(health.CodeSecretIgnored, int64(boolToInt(mon.cfg.IgnoredSecret != "")), "this node uses "+PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)

@@ -63,4 +63,17 @@ const (
 
 	BugFormStaysPlain   Bug = "form-stays-plain"  // a form upload reports the encryption that it asks for, but is stored without
 	BugTruncationSealed Bug = "truncation-sealed" // an upload that breaks off is encrypted as if it were complete
+
+	BugFeedUncommitted   Bug = "feed-uncommitted"    // the feed has entries that are not committed
+	BugFeedOmitsParts    Bug = "feed-omits-parts"    // the feed does not name the content of multipart uploads
+	BugFeedSplicesForks  Bug = "feed-splices-forks"  // the feed trusts a follower's index
+	BugSilentGap         Bug = "silent-gap"          // a backup's ranges ignore missing segments
+	BugSegmentUnsynced   Bug = "segment-unsynced"    // a segment is written before its blobs are durable
+	BugLostBlobStalls    Bug = "lost-blob-stalls"    // a follower waits for content that the cluster no longer has
+	BugPruneIgnoresLog   Bug = "prune-ignores-log"   // pruning removes blobs that only segments name
+	BugPruneRacesLog     Bug = "prune-races-log"     // pruning removes blobs that are uploaded again while it runs
+	BugPastRevives       Bug = "past-revives"        // a restore to a time ignores later revocations, burns and takedowns
+	BugPastExpiresAgain  Bug = "past-expires-again"  // a restore to a time leaves lifecycle rules enabled
+	BugFirstMatchingTime Bug = "first-matching-time" // a restore picks one of several points that have the same time
+	BugLogInOldFormat    Bug = "log-in-old-format"   // a target with segments has manifests that older versions accept
 )

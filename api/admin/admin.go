@@ -80,6 +80,9 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.requireBackupToken(d.getSnapshot))
 	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.requireBackupToken(d.getStoredBlob))
 	rt.Handle(http.MethodPost, "/api/admin/backup/finished", web.NoBody, d.requireBackupToken(d.finishBackup))
+	rt.Handle(http.MethodGet, "/api/admin/backup/log", web.NoBody, d.requireBackupToken(d.getLog))
+	rt.Handle(http.MethodPost, "/api/admin/backup/progress", web.SmallBody, d.requireBackupToken(d.reportProgress))
+	rt.Handle(http.MethodDelete, "/api/admin/cluster/followers", web.NoBody, d.requireOperator(d.removeFollower))
 }
 
 // importBodyLimit allows the description and the content of the largest kind of item.

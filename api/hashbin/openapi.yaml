@@ -2061,7 +2061,7 @@ paths:
           description: The group is deleted
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/DeletedGroup'}
+              schema: {$ref: '#/components/schemas/Removal'}
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -3228,6 +3228,92 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/backup/log:
+    get:
+      operationId: getLog
+      tags: [operator]
+      summary: "The committed log entries after a position, for a continuous backup"
+      security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
+      parameters:
+        - {name: after, in: query, description: "The index of the last entry that the follower has; 0: none", schema: {type: integer, minimum: 0}}
+        - {name: digest, in: query, description: "The SHA-256 of that entry, in hexadecimal", schema: {type: string}}
+      responses:
+        "200":
+          description: "CBOR with the entries and the CIDs of their content, or with the newest position after a gap or a fork. Needs cluster level 6"
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/backup/progress:
+    post:
+      operationId: reportProgress
+      tags: [operator]
+      summary: Record how far a follower has stored the log
+      security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/FollowerProgress'}
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Recorded'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/followers:
+    delete:
+      operationId: removeFollower
+      tags: [operator]
+      summary: Forget a follower that has stopped
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Removal'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/backup/blobs/{cid}:
     get:
       operationId: getStoredBlob
@@ -3851,7 +3937,7 @@ components:
       properties:
         add: {type: array, items: {type: string}}
         remove: {type: array, items: {type: string}}
-    DeletedGroup:
+    Removal:
       type: object
       required: [deleted]
       additionalProperties: false
@@ -4656,6 +4742,7 @@ components:
         newest_level: {type: integer, format: int64, minimum: 0, description: "The highest level that the responding node supports"}
         behind: {type: array, items: {type: string}, description: "The members that hold the cluster below newest_level, and why"}
         last_backup: {$ref: '#/components/schemas/LastBackup'}
+        followers: {type: array, items: {$ref: '#/components/schemas/Follower'}}
         move: {$ref: '#/components/schemas/Move'}
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
@@ -4806,6 +4893,25 @@ components:
         drives: {type: integer, format: int64, minimum: 0}
         drives_after_zones: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the zones"}
         drives_after_nodes: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the nodes"}
+    FollowerProgress:
+      type: object
+      required: [name, log, index]
+      properties:
+        name: {type: string}
+        log: {type: string, description: "Identifies the follower if its name changes"}
+        index: {type: integer, minimum: 1}
+        reaches_ms: {type: integer, description: "The date of that entry; 0 while it cannot be restored"}
+        problem: {type: string, description: "Describes a new gap"}
+    Follower:
+      type: object
+      required: [name, index, reported, lag_seconds]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        index: {type: integer}
+        reaches: {type: string, format: date-time, description: "The last second that it can restore"}
+        reported: {type: string, format: date-time}
+        lag_seconds: {type: integer}
     LastBackup:
       type: object
       required: [at, node]

@@ -87,6 +87,8 @@ func clusterTarget(cmd meta.Command) Target {
 	switch c := cmd.(type) {
 	case meta.DrainNode:
 		return Target{Action: Update, Kind: Member, ID: string(c.ID)}
+	case meta.RemoveFollower:
+		return Target{Action: Delete, Kind: Follower, ID: c.Name}
 	case meta.SetWebhook:
 		return Target{Action: Update, Kind: Webhook, ID: c.Name}
 	case meta.RemoveWebhook:

@@ -68,6 +68,7 @@ const (
 	Group      Kind = "group"
 	Setting    Kind = "setting"
 	Member     Kind = "member"
+	Follower   Kind = "follower"
 	Webhook    Kind = "event_target"
 )
 

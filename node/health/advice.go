@@ -220,6 +220,16 @@ var clusterAdvice = []reasonInfo{
 		do:      "Correct the cause that the leader's health report and log show. All nodes need the same backup options. The leader retries automatically.",
 	},
 	{
+		code: CodeFollowerBehind, severity: SeverityWarning,
+		meaning: "A continuous backup is more than five minutes behind, so it cannot restore the latest writes.",
+		do:      "Start it again, or correct the cause that its log shows. If you have stopped it for good, run \"ringbin backup unfollow NAME\".",
+	},
+	{
+		code: CodeBackupGap, severity: SeverityWarning,
+		meaning: "A continuous backup has missed log entries or content, so it cannot restore some moments of the last day. Later moments are not affected.",
+		do:      "Run \"ringbin backup list DIR\" to see which. If content was erased before it was copied, raise deletion_grace_seconds. The warning ends after a day.",
+	},
+	{
 		code: CodeEventsPaused, severity: SeverityWarning,
 		meaning: "This cluster was restored from a backup, so it delivers no S3 events to the original cluster's webhooks.",
 		do:      "If this cluster replaces the original one, run \"ringbin s3 target resume\". If it is a copy, leave the targets paused or remove them.",

@@ -77,10 +77,14 @@ const (
 	CodeBackup        = "backup_old"           // no backup for a week
 	CodeBackupMissed  = "backup_missed"        // a backup of the schedule is late, or fails
 	CodeNotPruned     = "backup_not_pruned"    // the leader could not remove expired backups
-	CodeEventsPaused  = "events_paused"        // S3 events are not delivered since a restore
-	CodeKeysRefused   = "keys_refused"         // S3 keys of unknown age were refused for lack of the scope lock or publish
-	CodeDriveOut      = "drive_out"            // a drive is missing or has failed
-	CodeDriveForeign  = "drive_foreign"        // a listed drive belongs to another node or cluster
+
+	CodeFollowerBehind = "follower_behind" // a continuous backup lags or has stopped
+	CodeBackupGap      = "backup_gap"      // a continuous backup has missed entries or content in the last day
+
+	CodeEventsPaused  = "events_paused" // S3 events are not delivered since a restore
+	CodeKeysRefused   = "keys_refused"  // S3 keys of unknown age were refused for lack of the scope lock or publish
+	CodeDriveOut      = "drive_out"     // a drive is missing or has failed
+	CodeDriveForeign  = "drive_foreign" // a listed drive belongs to another node or cluster
 	CodeDriveFull     = "drive_full"
 	CodeDriveUnlisted = "drive_unlisted" // a node uses a drive that is not among its options
 	CodeDriveStuck    = "drive_removal_stuck"

@@ -204,7 +204,7 @@ func goldenValues() []any {
 }
 
 func allGoldenCommands() []Command {
-	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands(), goldenIdentityCommands(), goldenTeamCommands())
+	return slices.Concat(goldenCommands(), goldenBinCommands(), goldenNoteCommands(), goldenReportCommands(), goldenObjectCommands(), goldenActivityCommands(), goldenIdentityCommands(), goldenTeamCommands(), goldenFollowerCommands())
 }
 
 // TestGoldenValues checks the stored form of answers, and that it can be read.

@@ -130,6 +130,9 @@ var specs = indexSpecsByType(
 	defineCommand(183, "SetMembers", (*tx).setMembers).withMinLevel(Level6),
 	defineCommand(184, "TransferBucket", (*tx).transferBucket).withMinLevel(Level6),
 	defineCommand(185, "ImportS3Key", (*tx).importS3Key).withMinLevel(Level6),
+
+	defineCommand(190, "ReportFollower", (*tx).reportFollower).withMinLevel(Level6),
+	defineCommand(191, "RemoveFollower", (*tx).removeFollower).withMinLevel(Level6),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -69,6 +69,7 @@ func (t *tx) fenceEpoch(_ Header, c FenceEpoch) none {
 // of the original cluster do not cover it.
 func (t *tx) forgetBackups(date int64) {
 	t.Del(singletonKey(singleBackup))
+	t.Del(singletonKey(singleFollowers))
 	if o, known := table.Get[Observed](t, singletonKey(singleObserved)); known {
 		o.Since = date
 		table.Put(t, singletonKey(singleObserved), o)

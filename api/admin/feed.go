@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"cmp"
+	"encoding/hex"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/internal/rest"
+	"ringbin/api/web"
+	"ringbin/node"
+	"ringbin/node/feed"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// getLog sends a follower the committed entries after its position.
+func (d *dialect) getLog(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	after, err := parsePosition(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	batch, err := node.ReadFeed(r.Context(), d.s, c, after)
+	if err != nil {
+		return err
+	}
+	body, err := batch.Encode()
+	if err != nil {
+		return err
+	}
+	h := w.Header()
+	h.Set("Content-Type", "application/octet-stream")
+	h.Set("Content-Length", strconv.Itoa(len(body)))
+	h.Set("Cache-Control", "no-store")
+	_, _ = w.Write(body) // the follower notices a short body
+	return nil
+}
+
+func parsePosition(query url.Values) (p feed.Position, err error) {
+	const op = "admin.parsePosition"
+	if p.Index, err = strconv.ParseUint(cmp.Or(query.Get("after"), "0"), 10, 64); err != nil {
+		return p, storage.Invalid(op, "invalid_parameter", "after", "the index of a log entry")
+	}
+	digest, err := hex.DecodeString(query.Get("digest"))
+	if err != nil || p.Index != 0 && len(digest) != len(p.Digest) {
+		return p, storage.Invalid(op, "invalid_parameter", "digest", "the SHA-256 of that entry, in hexadecimal")
+	}
+	copy(p.Digest[:], digest)
+	return p, nil
+}
+
+func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	text := func(name string) string { return rest.ValueOr(in.StringMember(name), "") }
+	index := rest.ValueOr(in.IntMember("index"), 0)
+	p := feed.Progress{Name: text("name"), Log: text("log"), Problem: text("problem"), Reaches: rest.ValueOr(in.IntMember("reaches_ms"), 0)}
+	if err := in.Err(); err != nil { // unknown members are allowed, because followers are upgraded first
+		return err
+	}
+	if index <= 0 {
+		return storage.Invalid("admin.reportProgress", "invalid_parameter", "index", "the index of a log entry")
+	}
+	p.Index = uint64(index)
+	if err := node.ReportProgress(r.Context(), d.s, c, p); err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"recorded": true})
+}
+
+func (d *dialect) removeFollower(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	if err := node.RemoveFollower(r.Context(), d.s, c, r.URL.Query().Get("name")); err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"deleted": true})
+}

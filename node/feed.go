@@ -1,0 +1,174 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/backup"
+	"ringbin/node/feed"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// ReadFeed returns the committed entries after a position. Unless it reaches a limit, the batch includes every write that
+// was acknowledged before the call.
+func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Position) (feed.Batch, error) {
+	const op = "node.ReadFeed"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
+		return feed.Batch{}, err
+	}
+	if err := s.n.reads.catchUp(ctx); err != nil {
+		return feed.Batch{}, err
+	}
+	raft, ok := s.n.raft()
+	if !ok || s.n.fsm.Level() < meta.Level6 || s.n.clusterID() == "" {
+		return feed.Batch{}, &storage.Error{
+			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished, Text: "Following the log needs version 1.3.0 on all nodes: finish the upgrade",
+		}
+	}
+	applied, hash, err := s.n.fsm.StateHash()
+	epoch, epochErr := s.n.fsm.Epoch()
+	if err = errors.Join(err, epochErr); err != nil {
+		return feed.Batch{}, err
+	}
+	times := s.n.fsm.Times()
+	r := feedReader{raft: raft, applied: applied, clocksAhead: times.Clocks - times.Running}
+	b := feed.Batch{Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:]}
+	if b.Break, err = r.findBreak(after); err == nil && b.Break == "" {
+		err = r.fill(&b, after.Index)
+	}
+	if storage.KindOf(err) == storage.KindGone {
+		b.Break = feed.Gap
+	}
+	if b.Break != "" {
+		b.Head, err = r.head()
+	}
+	return b, err
+}
+
+// feedReader reads this node's log up to one applied index.
+type feedReader struct {
+	raft        *cluster.Raft
+	applied     uint64
+	clocksAhead int64 // of the running time; it dates the entries whose voters disagreed about the date
+}
+
+// read returns an entry. It has no Data if it is one of Raft's own.
+func (r feedReader) read(index uint64) (e feed.Entry, changes bool, err error) {
+	stored, err := r.raft.CommittedEntry(index)
+	if err != nil || stored.Data == nil {
+		return e, false, err
+	}
+	s, err := meta.SummarizeEntry(stored.Data)
+	if s.Stamp.Date == 0 {
+		s.Stamp.Date = s.Stamp.Running + r.clocksAhead
+	}
+	return feed.Entry{Index: index, Term: stored.Term, Date: s.Stamp.Date, Data: stored.Data, Blobs: s.Blobs, Burnable: s.Burnable}, s.Changes, err
+}
+
+func (r feedReader) findBreak(after feed.Position) (feed.Break, error) {
+	switch {
+	case after.Index == 0:
+		return feed.Start, nil
+	case after.Index > r.applied:
+		return feed.Fork, nil
+	}
+	e, _, err := r.read(after.Index)
+	if err == nil && e.Position().Digest != after.Digest && !storage.BugEnabled(storage.BugFeedSplicesForks) {
+		return feed.Fork, nil
+	}
+	return "", err
+}
+
+// fill adds the entries after an index. It fails only if it has none.
+func (r feedReader) fill(b *feed.Batch, after uint64) error {
+	var data, content int64
+	for i := after + 1; i <= r.applied; i++ {
+		e, changes, err := r.read(i)
+		switch {
+		case err != nil && len(b.Entries) == 0:
+			return err
+		case err != nil, len(b.Entries) == feed.EntriesMax, data >= feed.DataMax, content >= feed.BlobBytesMax:
+			b.StateHash = nil
+			return nil
+		case e.Data == nil:
+			continue
+		}
+		b.Entries, b.Changes, data = append(b.Entries, e), b.Changes || changes, data+int64(len(e.Data))
+		for _, cid := range e.Blobs {
+			content += cid.Size()
+		}
+	}
+	return nil
+}
+
+func (r feedReader) head() (feed.Position, error) {
+	for i := r.applied; ; i-- {
+		switch e, _, err := r.read(i); {
+		case err != nil: // as after the installation of a snapshot, until the next command
+			return feed.Position{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: "no_leader", Err: err}
+		case e.Data != nil:
+			return e.Position(), nil
+		}
+	}
+}
+
+// ReportProgress records how far a follower is. The nodes keep their logs from there, and report its lag.
+func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.Progress) error {
+	const op = "node.ReportProgress"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
+		return err
+	}
+	if backup.MayHaveCredentials(p.Name) {
+		return storage.Invalid(op, "invalid_parameter", "name", "a path, or a URL without @, ? and #")
+	}
+	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
+	err := s.state.RunCommand(ctx, meta.ReportFollower(p))
+	if storage.KindOf(err) == storage.KindConflict {
+		text := fmt.Sprintf(`The cluster already has %d followers: stop one, and remove it with "ringbin backup unfollow"`, meta.FollowersMax)
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: text}
+	}
+	return err
+}
+
+// RemoveFollower makes the cluster forget a follower. One that is still running returns with its next report.
+func RemoveFollower(ctx context.Context, s *Service, c accounts.Caller, name string) error {
+	const op = "node.RemoveFollower"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return err
+	}
+	err := s.state.RunCommand(ctx, meta.RemoveFollower{Name: name})
+	if storage.KindOf(err) == storage.KindNotFound {
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No follower has this name: "ringbin cluster status" lists them`}
+	}
+	return err
+}
+
+// FollowerStatus is the progress of a follower of the log, such as a continuous backup.
+type FollowerStatus struct {
+	Name       string     `json:"name"`
+	Index      uint64     `json:"index"`
+	Reaches    *time.Time `json:"reaches,omitempty"` // the last second that it can restore; nil before its first snapshot
+	Reported   time.Time  `json:"reported"`
+	LagSeconds int64      `json:"lag_seconds"`
+}
+
+func (v *localView) followers() []meta.Follower {
+	all, _ := v.fsm.Followers() // after an error the node halts
+	return all
+}
+
+func describeFollowers(followers []meta.Follower, now int64) (all []FollowerStatus) {
+	for _, f := range followers {
+		s := FollowerStatus{Name: f.Last.Name, Index: f.Last.Index, Reported: time.Unix(f.Reported/1000, 0).UTC(), LagSeconds: f.Lag(now) / 1000}
+		if f.Last.Reaches != 0 {
+			s.Reaches = new(time.Unix(f.Last.Reaches/1000, 0).UTC())
+		}
+		all = append(all, s)
+	}
+	return all
+}

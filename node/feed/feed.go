@@ -1,0 +1,104 @@
+// Package feed describes the stream of committed log entries that a node serves to followers, such as a continuous
+// backup. A follower is not a member: no write waits for it.
+package feed
+
+import (
+	"context"
+	"crypto/sha256"
+	"io"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// A batch ends with the entry that reaches one of these limits.
+const (
+	EntriesMax   = 1 << 14
+	DataMax      = 4 << 20
+	BlobBytesMax = 1 << 30
+
+	// EncodedMax bounds the encoded form of a batch, and leaves room for the largest entry.
+	EncodedMax = 128 << 20
+)
+
+// Position identifies an entry. The index alone does not, because a recovery or a rollback of disks repeats indexes.
+// The digest does, because every command has a random request id.
+type Position struct {
+	Index  uint64            `cbor:"1,keyasint"`
+	Digest [sha256.Size]byte `cbor:"2,keyasint"`
+	Date   int64             `cbor:"3,keyasint"` // by the voters' clocks, in Unix milliseconds
+}
+
+// Entry is a log entry with commands. Raft's own entries change no state and are left out, so indexes can skip.
+// Backups store this type: its fields never change.
+type Entry struct {
+	Index uint64 `cbor:"1,keyasint"`
+	Term  uint64 `cbor:"2,keyasint"`
+	Date  int64  `cbor:"3,keyasint"`
+	Data  []byte `cbor:"4,keyasint"`
+	// Blobs has all content that may get its first reference here. Burnable is the part that belongs to burn-after-read notes.
+	Blobs    []storage.CID `cbor:"5,keyasint,omitempty"`
+	Burnable []storage.CID `cbor:"6,keyasint,omitempty"`
+}
+
+// Position returns the position of the entry.
+func (e Entry) Position() Position { return Position{e.Index, sha256.Sum256(e.Data), e.Date} }
+
+// Break is why a node cannot continue at a follower's position.
+type Break string
+
+// The kinds of Break.
+const (
+	Start Break = "start" // the follower has named no position
+	Gap   Break = "gap"   // the node no longer has the entries
+	Fork  Break = "fork"  // the position is not in the cluster's history
+)
+
+// Batch is a node's response to a follower.
+type Batch struct {
+	Cluster string  `cbor:"1,keyasint"`
+	Epoch   uint64  `cbor:"2,keyasint"`
+	Entries []Entry `cbor:"3,keyasint,omitempty"`
+	// StateHash is that of the state after the entries. It is set only if they include every acknowledged write.
+	StateHash []byte `cbor:"4,keyasint,omitempty"`
+	// Changes is false if the entries only advance the clock and record the progress of followers.
+	Changes bool `cbor:"5,keyasint,omitempty"`
+	// After a Break there are no entries, and Head is the newest position, at which the follower can begin again.
+	Break Break    `cbor:"6,keyasint,omitempty"`
+	Head  Position `cbor:"7,keyasint,omitzero"`
+}
+
+// Encode returns the batch as CBOR.
+func (b Batch) Encode() ([]byte, error) { return table.Marshal(b) }
+
+// Decode reads the result of [Batch.Encode], and verifies the checksums of its entries.
+func Decode(r io.Reader) (b Batch, err error) {
+	data, err := io.ReadAll(io.LimitReader(r, EncodedMax))
+	if err == nil {
+		err = table.Unmarshal(data, &b)
+	}
+	for i := 0; err == nil && i < len(b.Entries); i++ {
+		err = table.VerifyChecksum(b.Entries[i].Data)
+	}
+	if err != nil {
+		return b, storage.E("feed.Decode", storage.KindUnavailable, err)
+	}
+	return b, nil
+}
+
+// Progress is what a follower reports to the cluster.
+type Progress struct {
+	Name    string `json:"name"`
+	Log     string `json:"log"`        // identifies the follower even if its name changes
+	Index   uint64 `json:"index"`      // of the last entry that it has stored durably
+	Reaches int64  `json:"reaches_ms"` // date of that entry; 0: it cannot be restored yet
+	Problem string `json:"problem"`    // describes a new gap
+}
+
+// Source is a cluster as its followers see it.
+type Source interface {
+	// Log returns the entries after a position.
+	Log(ctx context.Context, after Position) (Batch, error)
+	// Report commits an entry with a follower's progress. It returns KindConflict if there are too many followers.
+	Report(ctx context.Context, p Progress) error
+}

@@ -1,0 +1,75 @@
+package meta
+
+import (
+	"fmt"
+	"reflect"
+	"testing"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+func goldenFollowerCommands() []Command {
+	return []Command{ReportFollower{"nas:/saved", "1-a", 7, testStart, "a gap"}, RemoveFollower{"nas:/saved"}}
+}
+
+func TestGoldenFollowers(t *testing.T) {
+	t.Parallel()
+	b, err := table.Marshal([]Follower{{ReportFollower{Name: "a"}, 1, 2, 3}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "followers", b)
+}
+
+func TestFollowers(t *testing.T) {
+	t.Parallel()
+	w, _ := newTeam(t)
+	for i := range FollowersMax {
+		w.must(ReportFollower{Name: fmt.Sprint("f", i), Log: fmt.Sprint(i), Index: 1, Reaches: 5, Problem: "a gap"})
+	}
+	w.refused(Header{}, ReportFollower{Name: "more", Log: "more"}, storage.KindConflict, "conflict")
+	w.must(ReportFollower{Name: "another host", Log: "0", Index: 2})
+	w.must(RemoveFollower{"f1"})
+	w.refused(Header{}, RemoveFollower{"f0"}, storage.KindNotFound, "not_found")
+	if all, err := w.f.Followers(); err != nil || len(all) != FollowersMax-1 || all[0].Last != (ReportFollower{"another host", "0", 2, 5, "a gap"}) {
+		t.Errorf("%+v: %v", all, err)
+	}
+}
+
+// TestFeedNamesAllNewContent fills in each place where a command can have receipts.
+func TestFeedNamesAllNewContent(t *testing.T) {
+	t.Parallel()
+	receipts, places := []storage.Receipt{{CID: sized(100, 'x')}}, 0
+	var visit func(command, v reflect.Value)
+	visit = func(command, v reflect.Value) {
+		switch {
+		case !v.CanSet():
+		case v.Type() == reflect.TypeFor[[]storage.Receipt]():
+			v.Set(reflect.ValueOf(receipts))
+			if cid, _ := newContentOf(command.Interface()); cid != receipts[0].CID {
+				t.Errorf("a backup would omit the content of %v", command.Type())
+			}
+			v.SetZero()
+			places++
+		case v.Kind() == reflect.Pointer:
+			v.Set(reflect.New(v.Type().Elem()))
+			visit(command, v.Elem())
+		case v.Kind() == reflect.Slice:
+			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			visit(command, v.Index(0))
+		case v.Kind() == reflect.Struct:
+			for _, field := range v.Fields() {
+				visit(command, field)
+			}
+		}
+	}
+	for typ := range byCommand {
+		if command := reflect.New(typ).Elem(); typ != reflect.TypeFor[SetForm]() {
+			visit(command, command)
+		}
+	}
+	if places < 11 {
+		t.Errorf("only %d places", places)
+	}
+}
