@@ -37,12 +37,16 @@ func (t *tx) burnNote(h Header, c BurnNote) Burn {
 	if n.Burned != 0 || !n.Burn || n.Revision != c.Revision || n.Expired(t.now.Date) {
 		return Burn{Note: n.redacted(), Won: n.Burned != 0 && n.BurnedBy == h.ID}
 	}
+	return Burn{Note: t.burn(n, h.ID), Won: true}
+}
+
+func (t *tx) burn(n Note, by RequestID) Note {
 	t.dropRef(n.refID(), n.toRefRecord())
 	n = n.redacted()
-	n.Burned, n.BurnedBy = t.now.Date, h.ID
+	n.Burned, n.BurnedBy = t.now.Date, by
 	n.Views++
 	table.Put(t, noteKey(n.Hash), n)
-	return Burn{Note: n, Won: true}
+	return n
 }
 
 // resealNote replaces the encrypted content key of a note. It does so even if the note is taken
