@@ -28,7 +28,7 @@ import (
 //	snapshots/NAME-SUM.snap the metadata of that backup; SUM is the beginning of its SHA-256
 //	chunks/PPP/CID          the parts of those snapshots that are only an index; see chunks.go
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
-//	LOCK, tmp/, locks/      used while a backup is made or read
+//	LOCK, READERS, tmp*/, locks/ used while a backup is made or read
 //
 // A blob's file gets its final name only after its bytes were hashed and synced. So a
 // file of the right size need not be fetched again.
@@ -117,13 +117,13 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 }
 
 // withLockAndWorkDir locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside
-// `parent`. If `parent` is empty, an unencrypted local backup uses its own tmp/, and all others use the system's. That
+// `parent`. If `parent` is empty, an unencrypted local backup uses its own directory, and all others use the system's. That
 // keeps unencrypted metadata out of the directory of an encrypted backup.
 func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
-	if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
-		parent = d.localPath(archiveTmp)
-	}
 	return a.files.withLock(ctx, u, func(ctx context.Context) (err error) {
+		if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
+			parent = d.workParent(u)
+		}
 		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
 			return blob.DiskError("backup.withLockAndWorkDir", err)
 		}

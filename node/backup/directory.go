@@ -15,7 +15,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/durable"
@@ -114,7 +113,9 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 			return errors.Join(err, ctx.Err())
 		}
 		info, err := e.Info()
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) { // another process is pruning
+			return nil
+		} else if err != nil {
 			return err
 		}
 		return each(name, info.Size())
@@ -138,31 +139,6 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 		return nil
 	})
 	return removed, err
-}
-
-// withLock runs `work` under an exclusive lock on the backup. Even readers need that lock, because all processes share
-// one temporary folder. For pruning, the caller already holds the lock.
-func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.Context) error) error {
-	const op = "backup.withLock"
-	if u == pruning {
-		return work(ctx)
-	}
-	if u == adding {
-		for _, folder := range []string{"", snapshotsDir, archiveBlobs} {
-			if err := durable.MkdirAll(vfs.Default, d.localPath(folder)); err != nil {
-				return storage.E(op, storage.KindInternal, err)
-			}
-		}
-	}
-	lock, err := vfs.Default.Lock(d.localPath(datadir.LockFile))
-	if err != nil {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", d.path), Err: err}
-	}
-	tmp := d.localPath(archiveTmp)
-	if err = storage.Wrap(op, storage.KindInternal, errors.Join(os.RemoveAll(tmp), os.MkdirAll(tmp, 0o700))); err == nil {
-		err = work(ctx)
-	}
-	return errors.Join(err, os.RemoveAll(tmp), lock.Close())
 }
 
 func (*directory) close() {}
