@@ -28,6 +28,7 @@ import (
 //	snapshots/NAME-SUM.snap the metadata of that backup; SUM is the beginning of its SHA-256
 //	chunks/PPP/CID          the parts of those snapshots that are only an index; see chunks.go
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
+//	log/                    the entries of a continuous backup; see segments.go
 //	LOCK, READERS, tmp*/, locks/ used while a backup is made or read
 //
 // A blob's file gets its final name only after its bytes were hashed and synced. So a
@@ -77,6 +78,21 @@ type Manifest struct {
 	Missing []storage.CID `json:"missing"`
 	// Secrets are the cluster secrets that its encrypted objects (SSE-S3) need.
 	Secrets SecretNumbers `json:"needed_secrets,omitempty"`
+
+	// The fields below are set for a snapshot of a continuous backup.
+	Log     string    `json:"log,omitempty"`
+	LogTime time.Time `json:"log_time,omitzero"` // the date that the log gives its last entry
+	// LogProblem is why the log does not lead from its previous snapshot to this one.
+	LogProblem string `json:"log_problem,omitempty"`
+	// Burned is the sorted content of the notes that were burned before it could be copied. A restore burns them too.
+	Burned []storage.CID `json:"burned,omitempty"`
+}
+
+func (m Manifest) date() int64 {
+	if m.Log != "" {
+		return m.LogTime.UnixMilli()
+	}
+	return m.Time.UnixMilli()
 }
 
 // cover is the unencrypted manifest.json of an encrypted backup. It identifies the key. It is written
@@ -129,6 +145,16 @@ func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, 
 		}
 		return errors.Join(work(ctx), os.RemoveAll(a.work))
 	})
+}
+
+// inFolder returns the archive with an empty folder of its work directory as the work directory.
+func (a *archive) inFolder(name string) (*archive, error) {
+	inner := *a
+	inner.work = filepath.Join(a.work, name)
+	if err := errors.Join(os.RemoveAll(inner.work), os.Mkdir(inner.work, 0o700)); err != nil {
+		return nil, blob.DiskError("backup.inFolder", err)
+	}
+	return &inner, nil
 }
 
 // withArchiveForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.

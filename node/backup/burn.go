@@ -2,18 +2,16 @@ package backup
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"io"
+	"maps"
 	"os"
+	"slices"
 
-	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/storage/blob"
-	"ringbin/storage/clock"
 	"ringbin/storage/meta"
-	"ringbin/storage/table"
 )
 
 // burnsMax is the largest number of notes that a backup burns in its copy of the metadata.
@@ -29,32 +27,22 @@ func (b *backup) markDeletedNotesBurned(ctx context.Context, fsm *meta.FSM, dele
 	if len(deleted) == 0 || len(deleted) > burnsMax {
 		return nil
 	}
-	var commands [][]byte
-	err := fsm.ForEachSealedNote(func(n meta.Note) error {
-		if !deleted[n.CID] {
-			return nil
-		}
-		var h meta.Header
-		_, _ = rand.Read(h.ID[:]) // never fails
-		command, err := meta.EncodeCommand(h, meta.BurnNote{Hash: n.Hash, Revision: n.Revision})
-		commands = append(commands, command)
-		return err
-	})
-	if err != nil || len(commands) < len(deleted) { // other content is gone too, so a newer snapshot is needed anyway
-		return err
+	if burned, err := fsm.BurnNotesWithout(deleted); err != nil || len(burned) < len(deleted) {
+		return err // other content is gone too, so a newer snapshot is needed anyway
 	}
-	entry := table.EncodeEntry(clock.Stamp{Running: fsm.Times().Running}, commands)
-	if err := cluster.ApplyOffline(fsm, fsm.AppliedIndex()+1, fsm.AppliedTerm(), entry); err != nil {
-		return err
-	}
-	for cid := range deleted {
+	cids := slices.SortedFunc(maps.Keys(deleted), storage.CID.Compare)
+	for _, cid := range cids {
 		record, _, err := fsm.Blob(cid, fsm.Times().Settled)
 		if err != nil {
 			return err
 		}
-		if !record.Alive { // a note that was taken down can't be burned
+		if !record.Alive {
 			delete(deleted, cid)
 		}
+	}
+	if b.shipper != nil { // the log continues the snapshot as the cluster had it
+		b.report.Burned = cids
+		return nil
 	}
 	return b.rewriteSnapshot(ctx, fsm)
 }

@@ -218,8 +218,8 @@ func compareLogPositions(x, y Manifest) int {
 
 // newBackupName returns the name for a new backup. The catalog must have been read before the backup's snapshot was
 // taken, so that a higher index in the catalog proves that the cluster's history was rewound.
-func (c catalog) newBackupName(m Manifest) (string, error) {
-	generation := m.Epoch + 1
+func (c catalog) newBackupName(m Manifest, leastGeneration uint64) (string, error) {
+	generation := max(m.Epoch+1, leastGeneration)
 	for _, l := range c {
 		continued := l.Index < m.Index || l.Index == m.Index && l.StateHash == m.StateHash
 		if continued && (l.Epoch == m.Epoch || l.err != nil) {
@@ -237,6 +237,24 @@ func (c catalog) newBackupName(m Manifest) (string, error) {
 // defaultIndex returns the position of the default backup, or -1 if no manifest can be read.
 func (c catalog) defaultIndex() int {
 	return slices.IndexFunc(c, func(l Listed) bool { return l.Default })
+}
+
+// cluster returns the id of the cluster that the target belongs to, or "".
+func (c catalog) cluster() string {
+	if at := c.defaultIndex(); at >= 0 {
+		return c[at].Cluster
+	}
+	return ""
+}
+
+// baseFor returns a log's last snapshot up to an index.
+func (c catalog) baseFor(log string, index uint64) (base Listed, found bool) {
+	for _, l := range slices.Backward(c) {
+		if log != "" && l.Log == log && l.Index <= index {
+			return l, true
+		}
+	}
+	return base, false
 }
 
 // selection selects a backup by its name or its Raft index. The zero value selects the default backup.

@@ -37,7 +37,7 @@ func (b *backup) copySnapshotAndBlobs(ctx context.Context) error {
 		if _, err = fsm.Audit(ctx); err == nil {
 			err = b.checkBlobs(ctx, fsm, sampleBlobs, sampleBytes, &v)
 		}
-		if err == nil && len(v.Problems) == 0 && v.Level >= meta.Level6 {
+		if err == nil && len(v.Problems) == 0 && v.Level >= meta.Level6 && !storage.BugEnabled(storage.BugLogInOldFormat) {
 			err = b.replaceSnapshotByIndex(ctx, fsm)
 		}
 		if err = errors.Join(err, fsm.Close()); err != nil {
@@ -172,7 +172,7 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 			return 0, false, err
 		}
 	}
-	if result, err = r.copyBlob(ctx, cid); err != nil {
+	if result, err = r.copyBlob(ctx, r.o.Source, cid); err != nil {
 		return 0, false, err
 	}
 	if result != blobFetched {
@@ -182,10 +182,10 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 }
 
 // copyBlob copies a blob from the source into the backup.
-func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome, err error) {
+func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (result outcome, err error) {
 	for range fetchTriesMax {
 		var body io.ReadCloser
-		if body, err = b.o.Source.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
+		if body, err = from.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
 			break
 		}
 		if storage.KindOf(err) == storage.KindGone {
@@ -195,7 +195,7 @@ func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome,
 			return 0, err
 		}
 		checked := newBlobReader(body, cid)
-		err = b.writeFile(ctx, b.blobName(cid), checked, cid.Size())
+		err = a.writeFile(ctx, a.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
 		if checked.err == nil {
 			return blobFetched, err
@@ -205,7 +205,7 @@ func (b *backup) copyBlob(ctx context.Context, cid storage.CID) (result outcome,
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
 	}
-	b.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", err)
+	a.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", err)
 	return blobMissing, nil
 }
 

@@ -73,28 +73,36 @@ type CreateReport struct {
 // metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
 // the next call reuses the blobs that were fetched.
 func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
+	b := &backup{o: o}
+	err := withArchiveForAdding(ctx, o, func(ctx context.Context, a *archive) error {
+		b.archive = a
+		return b.run(ctx)
+	})
+	return b.report, err
+}
+
+func withArchiveForAdding(ctx context.Context, o CreateOptions, work func(context.Context, *archive) error) error {
 	if want := InvalidTargetReason(o.Dir, ""); want != "" {
-		return CreateReport{}, badOptionError(theAddress, "%s", want)
+		return badOptionError(theAddress, "%s", want)
 	}
 	a, err := openArchive(o.Dir, o.Access, o.Logger)
 	if err != nil {
-		return CreateReport{}, err
+		return err
 	}
 	defer a.files.close()
 	if path := driveContaining(o.Dir); path != "" { // released versions accept such a target
 		a.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
 	}
-	b := &backup{archive: a, o: o}
-	err = a.withLockAndWorkDir(ctx, adding, o.WorkDir, b.run)
-	return b.report, err
+	return a.withLockAndWorkDir(ctx, adding, o.WorkDir, func(ctx context.Context) error { return work(ctx, a) })
 }
 
 // backup is a backup that is being made.
 type backup struct {
 	*archive
 
-	o      CreateOptions
-	report CreateReport
+	o       CreateOptions
+	report  CreateReport
+	shipper *shipper // nil unless the backup is continuous
 
 	earlier catalog   // the backups that were finished before this run took its snapshot
 	cluster string    // id of the cluster that the target belongs to; "" until the first snapshot of a new target
@@ -109,14 +117,16 @@ func (b *backup) run(ctx context.Context) error {
 	if b.earlier, err = b.readCatalog(ctx); err != nil {
 		return err
 	}
-	if at := b.earlier.defaultIndex(); at >= 0 {
-		b.cluster = b.earlier[at].Cluster
+	b.cluster = b.earlier.cluster()
+	for _, step := range []func(context.Context) error{b.copySnapshotAndBlobs, b.verifyLog, b.publishManifest} {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
-	if err := b.copySnapshotAndBlobs(ctx); err != nil {
-		return err
-	}
-	if err := b.publishManifest(ctx); err != nil {
-		return err
+	if b.shipper != nil {
+		if err := b.shipper.onPublished(ctx, b.report.Manifest); err != nil {
+			return err
+		}
 	}
 	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
 		if err := b.files.withLock(ctx, pruning, b.prune); err != nil {
@@ -206,6 +216,9 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	if err = b.rejectSelfHostedTarget(fsm); err == nil {
 		err = b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
+	if err == nil && b.shipper != nil {
+		err = b.shipper.attach(ctx, fsm, &b.report.Manifest)
+	}
 	if err != nil {
 		return nil, errors.Join(err, fsm.Close())
 	}
@@ -276,8 +289,11 @@ func (b *backup) rejectSelfHostedTarget(fsm *meta.FSM) error {
 func (b *backup) publishManifest(ctx context.Context) (err error) {
 	const sumDigits = 16
 	m := &b.report.Manifest
-	if m.Name, err = b.earlier.newBackupName(*m); err != nil {
+	if m.Name, err = b.earlier.newBackupName(*m, logGeneration(m.Log)); err != nil {
 		return err
+	}
+	if at := slices.IndexFunc(b.earlier, func(l Listed) bool { return l.Name == m.Name }); at >= 0 && m.Log == "" { // the same state
+		m.Log, m.LogTime, m.LogProblem = b.earlier[at].Log, b.earlier[at].LogTime, b.earlier[at].LogProblem
 	}
 	// With the checksum in its name, the file never replaces a different one that a manifest describes.
 	m.Snapshot = m.Name + "-" + m.SnapshotSHA256[:sumDigits] + ".snap"

@@ -73,12 +73,7 @@ func (r *Refiller) Close() { r.a.files.close() }
 func (r *Refiller) Refill(ctx context.Context, cids []storage.CID, upload Upload) (map[storage.CID]Outcome, error) {
 	var mu sync.Mutex // protects outcomes
 	outcomes := map[storage.CID]Outcome{}
-	err := forEachBlobParallel(ctx, func(_ context.Context, start func(storage.CID) error) (err error) {
-		for i := 0; err == nil && i < len(cids); i++ {
-			err = start(cids[i])
-		}
-		return err
-	}, func(ctx context.Context, cid storage.CID) error {
+	err := forEachOfBlobsParallel(ctx, cids, func(ctx context.Context, cid storage.CID) error {
 		outcome, err := r.refillBlob(ctx, cid, upload)
 		if err != nil {
 			return err

@@ -134,7 +134,8 @@ func (m Manifest) checkSnapshot(r io.Reader) error {
 func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
 	var mu sync.Mutex // protects r
 	check := func(ctx context.Context, cid storage.CID) error {
-		if _, missing := slices.BinarySearchFunc(r.Missing, cid, storage.CID.Compare); missing {
+		_, burned := slices.BinarySearchFunc(r.Burned, cid, storage.CID.Compare)
+		if _, missing := slices.BinarySearchFunc(r.Missing, cid, storage.CID.Compare); missing || burned {
 			return nil
 		}
 		err := a.checkBlob(ctx, cid)
@@ -215,6 +216,16 @@ func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(conte
 			}
 			return start(b.CID)
 		})
+	}, each)
+}
+
+// forEachOfBlobsParallel is [forEachBlobParallel] for a list.
+func forEachOfBlobsParallel(ctx context.Context, cids []storage.CID, each func(context.Context, storage.CID) error) error {
+	return forEachBlobParallel(ctx, func(_ context.Context, start func(storage.CID) error) (err error) {
+		for i := 0; err == nil && i < len(cids); i++ {
+			err = start(cids[i])
+		}
+		return err
 	}, each)
 }
 

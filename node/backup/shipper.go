@@ -1,0 +1,319 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringbin/node/feed"
+	"ringbin/storage"
+	"ringbin/storage/clock"
+	"ringbin/storage/meta"
+)
+
+const (
+	// silenceMax is more than a running cluster waits between two entries. After a longer time it was off, or its clocks jumped.
+	silenceMax = 5 * time.Minute
+	retriesMax = 10_000 // unreadable blobs that are tried again; the next snapshot tries the others
+)
+
+// errLogBroken ends a log that the cluster cannot continue.
+var errLogBroken = errors.New("the cluster cannot continue the backup's log")
+
+// shipper appends the cluster's entries to one log.
+type shipper struct {
+	*archive
+
+	o            FollowOptions
+	cluster, log string
+	unreadable   chan storage.CID
+	// checked is set once a snapshot has shown that the target is not one of the cluster's own buckets, where every
+	// write would cause another.
+	checked atomic.Bool
+
+	turn       chan struct{} // has an element during a round; protects the fields below
+	tail       feed.Position
+	segments   segmentList // since the last snapshot was taken
+	written    time.Time
+	restorable bool   // a snapshot leads to tail
+	problem    string // for the next report
+}
+
+// newShipper continues the target's newest log if the cluster confirms its end, and otherwise begins another.
+func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*shipper, error) {
+	all, err := a.listLogs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	log := all.newest()
+	s := &shipper{archive: a, o: o, log: log.end().log, cluster: c.cluster(), unreadable: make(chan storage.CID, retriesMax), turn: make(chan struct{}, 1)}
+	if log != nil {
+		if last, err := a.readSegment(ctx, log.end()); err == nil {
+			s.tail, s.cluster = last.end(), cmp.Or(s.cluster, last.Cluster)
+		} else if !isMissingOrCorrupt(err) {
+			return nil, err
+		}
+	}
+	batch, err := s.readFeed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s.cluster = batch.Cluster; batch.Break != "" {
+		return s, s.beginLog(c, log.end(), batch)
+	}
+	base, found := c.baseFor(s.log, s.tail.Index)
+	s.segments, s.restorable = segmentList{log.end()}, found && max(base.Index, log.following(base.Index).end().last) == s.tail.Index
+	s.checked.Store(found)
+	return s, nil
+}
+
+func (s *shipper) readFeed(ctx context.Context) (feed.Batch, error) {
+	batch, err := s.o.Feed.Log(ctx, s.tail)
+	if err == nil && s.cluster != "" && batch.Cluster != s.cluster {
+		err = OtherClusterError(s.cluster, batch.Cluster)
+	}
+	return batch, err
+}
+
+// beginLog names a log that begins at the cluster's head. `end` is the last segment of the previous one, if any.
+func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
+	generation, why := logGeneration(end.log), "the cluster no longer had the next entries"
+	switch {
+	case batch.Break == feed.Fork, batch.Head.Index < end.last:
+		generation, why = generation+1, "the cluster's history was rewound"
+	case batch.Break == feed.Start:
+		why = "the last segment is damaged"
+	}
+	number, err := c.newBackupName(Manifest{Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}, generation)
+	if s.log, s.tail = number+"-"+strings.ToLower(rand.Text()[:8]), batch.Head; end.log != "" {
+		s.recordProblem(fmt.Sprintf("a gap begins at %s, because %s", formatDate(end.to), why))
+	}
+	return err
+}
+
+func (s *shipper) recordProblem(text string) {
+	if text != "" {
+		s.problem = text
+		s.logger.Warn("some moments cannot be restored", "to", s.address, "why", text)
+	}
+}
+
+// inTurn calls work while no round is under way.
+func (s *shipper) inTurn(ctx context.Context, work func() error) error {
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+		return work()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// report tells the cluster how far the log is durable. Unless it is refused, a failure is only logged: a cluster that
+// cannot write needs its last entries saved all the more.
+func (s *shipper) report(ctx context.Context) error {
+	p := feed.Progress{Name: s.o.Name, Log: s.log, Index: s.tail.Index, Problem: s.problem}
+	if s.restorable {
+		p.Reaches = s.tail.Date
+	}
+	switch err := s.o.Feed.Report(ctx, p); {
+	case err == nil:
+		s.problem = ""
+	case storage.KindOf(err) == storage.KindConflict || ctx.Err() != nil:
+		return err
+	default:
+		s.logger.Warn("the cluster has not recorded the backup's progress", "err", ErrorMessage(err))
+	}
+	return nil
+}
+
+// shipBatch is one round. Unless it is forced, it leaves entries that change nothing for a later one.
+func (s *shipper) shipBatch(ctx context.Context, forced bool) (caughtUp bool, err error) {
+	if forced { // the report's own entry proves that nothing else has happened until now
+		if err := s.report(ctx); err != nil {
+			return false, err
+		}
+	}
+	batch, err := s.readFeed(ctx)
+	switch caughtUp = batch.StateHash != nil; {
+	case err != nil:
+		return false, err
+	case batch.Break != "":
+		return false, errLogBroken
+	case len(batch.Entries) == 0, caughtUp && !batch.Changes && !forced:
+		return true, nil
+	}
+	if err := s.checkTailExists(ctx); err != nil {
+		return false, err
+	}
+	for rest := batch.Entries; len(rest) > 0; {
+		next := segment{Cluster: s.cluster, After: s.tail}
+		if next.Entries, rest = cutAtJump(s.tail.Date, rest); len(rest) == 0 {
+			next.StateHash = batch.StateHash
+		}
+		if err := s.store(ctx, next); err != nil {
+			return false, err
+		}
+	}
+	return caughtUp, s.report(ctx)
+}
+
+// checkTailExists notices a target that was emptied or replaced.
+func (s *shipper) checkTailExists(ctx context.Context) error {
+	if s.segments == nil {
+		return nil
+	}
+	size, err := s.files.size(ctx, s.storedName(s.segments.end().name()))
+	if err == nil && size < 0 {
+		return errLogBroken
+	}
+	return err
+}
+
+func isJump(from, to int64) bool {
+	return to < from-clock.SkewMax.Milliseconds() || to > from+silenceMax.Milliseconds()
+}
+
+// cutAtJump returns the entries before the next jump of the clocks, and the others. It raises the dates that fall only
+// because the clocks of two leaders differ slightly.
+func cutAtJump(date int64, entries []feed.Entry) (steady, rest []feed.Entry) {
+	for i := range entries {
+		switch e := &entries[i]; {
+		case !isJump(date, e.Date):
+			e.Date = max(e.Date, date)
+		case i > 0:
+			return entries[:i], entries[i:]
+		}
+		date = entries[i].Date
+	}
+	return entries, nil
+}
+
+// store writes the blobs of a segment, and then the segment.
+func (s *shipper) store(ctx context.Context, next segment) error {
+	if err := s.copyBlobs(ctx, &next); err != nil {
+		return err
+	}
+	if !storage.BugEnabled(storage.BugSegmentUnsynced) {
+		if err := s.files.sync(); err != nil {
+			return err
+		}
+	}
+	end := next.end()
+	f := segmentFile{log: s.log, after: s.tail.Index, last: end.Index, from: s.tail.Date, to: end.Date, missing: len(next.Missing)}
+	if first := next.Entries[0].Date; isJump(f.from, first) {
+		f.from = first
+	}
+	if err := s.writeSegment(ctx, f, next); err != nil {
+		return err
+	}
+	if s.tail, s.segments, s.written = end, append(s.segments, f), time.Now(); f.missing > 0 {
+		s.recordProblem(fmt.Sprintf("%d blobs that were written after %s were already erased or could not be read", f.missing, formatDate(f.from)))
+	}
+	return nil
+}
+
+// copyBlobs copies the blobs of a segment that the target lacks, and lists those in it that the cluster lacks too. Waiting
+// for them could stop the backup for ever.
+func (s *shipper) copyBlobs(ctx context.Context, next *segment) error {
+	burnable := map[storage.CID]bool{}
+	for _, e := range next.Entries {
+		for _, cid := range e.Burnable {
+			burnable[cid] = true
+		}
+	}
+	var mu sync.Mutex // protects next
+	return forEachOfBlobsParallel(ctx, next.blobs(), func(ctx context.Context, cid storage.CID) error {
+		result, err := s.ensureBlob(ctx, cid)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err != nil, result == blobKept, result == blobFetched:
+		case storage.BugEnabled(storage.BugLostBlobStalls):
+			return fmt.Errorf("blob %s is missing", cid)
+		case result == blobDeleted && burnable[cid]:
+			next.Burned = append(next.Burned, cid)
+		default:
+			next.Missing = append(next.Missing, cid)
+		}
+		return err
+	})
+}
+
+func (s *shipper) ensureBlob(ctx context.Context, cid storage.CID) (outcome, error) {
+	if size, err := s.files.size(ctx, s.storedName(s.blobName(cid))); err != nil || size == s.storedSize(cid.Size()) {
+		return blobKept, err
+	}
+	result, err := s.copyBlob(ctx, s.o.Source, cid)
+	if result == blobMissing {
+		s.retryLater(cid)
+	}
+	return result, err
+}
+
+func (s *shipper) retryLater(cid storage.CID) {
+	select {
+	case s.unreadable <- cid:
+	default:
+	}
+}
+
+// retryUnreadable asks again for the blobs that the cluster could not read, for example because a node was down.
+func (s *shipper) retryUnreadable(ctx context.Context) error {
+	cids := make([]storage.CID, len(s.unreadable))
+	for i := range cids {
+		cids[i] = <-s.unreadable
+	}
+	return forEachOfBlobsParallel(ctx, cids, func(ctx context.Context, cid storage.CID) error {
+		if _, err := s.ensureBlob(ctx, cid); err != nil {
+			s.retryLater(cid)
+		}
+		return nil
+	})
+}
+
+// attach makes a new snapshot part of the log. It ships the entries up to the snapshot, and checks that both have the
+// same history, because the cluster's disks may have been rolled back between two requests.
+func (s *shipper) attach(ctx context.Context, fsm *meta.FSM, m *Manifest) error {
+	s.checked.Store(true)
+	return s.inTurn(ctx, func() (err error) {
+		for caughtUp := false; !caughtUp && s.tail.Index <= m.Index; {
+			if caughtUp, err = s.shipBatch(ctx, true); err != nil {
+				return err
+			}
+		}
+		for i, f := range slices.Backward(s.segments.through(m.Index)) {
+			stored, err := s.readSegment(ctx, f)
+			if err != nil {
+				return err
+			}
+			entries := slices.DeleteFunc(stored.Entries, func(e feed.Entry) bool { return e.Index > m.Index })
+			if len(entries) == 0 {
+				continue
+			}
+			if last := entries[len(entries)-1]; s.tail.Index >= m.Index && fsm.HasJustApplied(last.Data) {
+				m.Log, m.LogTime, s.segments = s.log, time.UnixMilli(last.Date).UTC(), s.segments[i:]
+				return nil
+			}
+			break
+		}
+		return &storage.Error{Op: "backup.attach", Kind: storage.KindUnavailable, Text: "the snapshot is not part of the log that the cluster has sent: the next attempt takes another"}
+	})
+}
+
+// onPublished reports that a snapshot of the log is durable.
+func (s *shipper) onPublished(ctx context.Context, m Manifest) error {
+	return s.inTurn(ctx, func() error {
+		s.restorable = true
+		s.recordProblem(m.LogProblem)
+		return s.report(ctx)
+	})
+}
