@@ -16,44 +16,73 @@ import (
 // Pruning lists every file of the target, which is too expensive to do after each backup.
 const keepSlack = 4
 
-// prune removes the backups that have expired, and then all files that no other backup needs. It removes
-// manifests first, so that an interruption leaves no backup with missing files.
+// prune removes the backups that have expired, and then all files that no other backup needs.
 func (b *backup) prune(ctx context.Context) error {
-	c, err := b.rereadCatalog(ctx) // another process may have finished a backup after this one
-	if err != nil {
-		return err
-	}
-	kept, due := b.backupsToKeep(c)
-	if !due {
-		return nil
-	}
 	needed, err := b.newInventory()
 	if err != nil {
 		return err
 	}
 	defer func() { _ = needed.close() }() // it is thrown away
+	var tail segmentFile
+	if b.shipper != nil { // before the listing, so that every segment is either listed or spared
+		defer b.shipper.stopSparing()
+		if tail, err = b.shipper.startSparing(ctx, needed); err != nil {
+			return err
+		}
+	}
+	c, err := b.rereadCatalog(ctx) // another process may have finished a backup after this one
+	if err != nil {
+		return err
+	}
+	all, err := b.listLogs(ctx)
+	if err != nil {
+		return err
+	}
+	kept, due := b.backupsToKeep(c, all)
+	if !due {
+		return nil
+	}
 	for _, l := range kept {
 		if err := b.markNeededFiles(ctx, l, needed); err != nil {
-			text := fmt.Sprintf("backup %s: %s", l.Name, ErrorMessage(err))
-			if isMissingOrCorrupt(err) {
-				text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.storedName(manifestName(l.Name)))
-			}
-			return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
+			return b.blockedBy(l, err)
 		}
+	}
+	if err := b.markNeededLogs(ctx, kept, all, tail, needed); err != nil {
+		return err
 	}
 	if err := b.writeLatestManifest(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there
 		return err
 	}
+	return b.removeUnneeded(ctx, kept, needed)
+}
+
+// blockedBy explains that it is unknown which files a backup needs.
+func (b *backup) blockedBy(l Listed, err error) error {
+	text := fmt.Sprintf("backup %s: %s", l.Name, ErrorMessage(err))
+	if isMissingOrCorrupt(err) {
+		text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.storedName(manifestName(l.Name)))
+	}
+	return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
+}
+
+// removeUnneeded removes each kind of file before those that it names, so that an interruption leaves no backup with
+// missing files.
+func (b *backup) removeUnneeded(ctx context.Context, kept catalog, needed inventory) error {
 	for _, step := range []struct {
 		folder string
 		takes  func(name string) bool
 	}{
 		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
 		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
+		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, kept) }},
 		{chunksDir, isContentFile},
 		{archiveBlobs, isContentFile},
 	} {
-		removed, err := b.files.removeAll(ctx, step.folder, func(name string) (bool, error) {
+		remove := b.files.removeAll
+		if step.folder == archiveBlobs && b.shipper != nil {
+			remove = b.shipper.removeBetweenRounds
+		}
+		removed, err := remove(ctx, step.folder, func(name string) (bool, error) {
 			file, err := needed.get(name)
 			return file.size < 0 && step.takes(name), err
 		})
@@ -68,6 +97,12 @@ func (b *backup) prune(ctx context.Context) error {
 	return nil
 }
 
+// age returns the age of something with two dates. A single wrong clock must not delete backups, so it is the lower one
+// by this machine's clock, and by the cluster's clock that ignores recent jumps.
+func (b *backup) age(own, cluster time.Time) time.Duration {
+	return min(b.report.Created.Sub(own), b.settled.Sub(cluster))
+}
+
 func isContentFile(name string) bool {
 	is, _ := classifyBlobFile(name)
 	return is
@@ -75,7 +110,7 @@ func isContentFile(name string) bool {
 
 // backupsToKeep returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
 // this run took its snapshot can expire, so a run never removes the result of a run that overlapped it.
-func (b *backup) backupsToKeep(c catalog) (kept catalog, due bool) {
+func (b *backup) backupsToKeep(c catalog, all logs) (kept catalog, due bool) {
 	earlier := map[string]bool{}
 	for _, l := range b.earlier {
 		earlier[l.Name] = true
@@ -84,9 +119,7 @@ func (b *backup) backupsToKeep(c catalog) (kept catalog, due bool) {
 	removable := func(l Listed) bool {
 		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isMissingOrCorrupt(l.err))
 	}
-	// A single wrong clock must not delete backups. So measure the age twice and take the lower value: by this
-	// machine's clock, and by the cluster's clock that ignores recent jumps (b.settled).
-	age := func(l Listed) time.Duration { return min(b.report.Created.Sub(l.Created), b.settled.Sub(l.Time)) }
+	age := func(l Listed) time.Duration { return min(b.age(l.Created, l.Time), b.ageOfLogAfter(l, c, all)) }
 	var oldest time.Duration
 	var lastExpired uint64 // a damaged manifest has no date, so it expires with the first backup after it
 	for _, l := range c {

@@ -43,8 +43,10 @@ type shipper struct {
 	tail       feed.Position
 	segments   segmentList // since the last snapshot was taken
 	written    time.Time
-	restorable bool   // a snapshot leads to tail
-	problem    string // for the next report
+	restorable bool       // a snapshot leads to tail
+	problem    string     // for the next report
+	spared     *inventory // see startSparing
+	lastBlobs  []storage.CID
 }
 
 // newShipper continues the target's newest log if the cluster confirms its end, and otherwise begins another.
@@ -199,6 +201,9 @@ func cutAtJump(date int64, entries []feed.Entry) (steady, rest []feed.Entry) {
 
 // store writes the blobs of a segment, and then the segment.
 func (s *shipper) store(ctx context.Context, next segment) error {
+	if err := s.spare(next.blobs()); err != nil {
+		return err
+	}
 	if err := s.copyBlobs(ctx, &next); err != nil {
 		return err
 	}

@@ -1,0 +1,121 @@
+package backup
+
+import (
+	"context"
+	"maps"
+	"math"
+	"path"
+	"slices"
+	"time"
+
+	"ringbin/storage"
+)
+
+// Every moment of the retention period must stay restorable. That takes the last snapshot before the period, all
+// segments after that snapshot, and all blobs that these name.
+
+// ageOfLogAfter returns the age of the newest moment that is restored from a snapshot.
+func (b *backup) ageOfLogAfter(base Listed, c catalog, all logs) time.Duration {
+	age, segments := time.Duration(math.MaxInt64), all[base.Log]
+	if at := slices.IndexFunc(c, func(l Listed) bool { return base.Log != "" && l.Log == base.Log && l.Index > base.Index }); at >= 0 {
+		return b.age(c[at].Created, c[at].Time)
+	}
+	for _, f := range segments {
+		if f.last > base.Index {
+			age = min(age, b.ageOfSegment(f))
+		}
+	}
+	return age
+}
+
+func (b *backup) ageOfSegment(f segmentFile) time.Duration {
+	return b.age(time.UnixMilli(f.to), time.UnixMilli(f.to))
+}
+
+// hasExpired reports whether a segment may be removed. It is not enough that no snapshot leads to it, because a manifest
+// can be missing from a listing.
+func (b *backup) hasExpired(f segmentFile, kept catalog) bool {
+	_, follows := kept.baseFor(f.log, f.last)
+	return !follows && (b.o.Keep == 0 || b.ageOfSegment(f) > b.o.Keep)
+}
+
+// markNeededLogs adds the blobs of all segments that stay to an inventory. It fails if a segment that a kept snapshot
+// leads to is missing or damaged, because its blobs are then unknown. `tail` is the last one that this process has written.
+func (b *backup) markNeededLogs(ctx context.Context, kept catalog, all logs, tail segmentFile, to inventory) error {
+	ends := map[string]uint64{tail.log: tail.last} // how far each log is known to go
+	for _, l := range slices.Backward(kept) {
+		log := all[l.Log]
+		ends[l.Log] = max(ends[l.Log], l.Index, log.end().last)
+		if reached := max(l.Index, log.following(l.Index).end().last); l.Log != "" && reached < ends[l.Log] {
+			return blockedByLog(replayError("the segment after index %d of log %s is missing", reached, l.Log))
+		}
+	}
+	if storage.BugEnabled(storage.BugPruneIgnoresLog) {
+		return nil
+	}
+	for _, log := range all {
+		staying := slices.DeleteFunc(slices.Clone(log), func(f segmentFile) bool { return b.hasExpired(f, kept) })
+		err := readInOrder(ctx, staying, segmentsAtOnce, b.readSegment, func(s *segment) error { return b.markContent(to, archiveBlobs, s.blobs()) })
+		if err != nil {
+			return blockedByLog(err)
+		}
+	}
+	return nil
+}
+
+func blockedByLog(err error) error {
+	if !isMissingOrCorrupt(err) {
+		return err
+	}
+	return &storage.Error{Op: "backup.prune", Kind: storage.KindCorrupt, Text: ErrorMessage(err) + ". Pruning resumes when that part of the log expires"}
+}
+
+// Shipping continues during pruning, and may rely on an expired blob because a client has uploaded the same content again.
+// So each round first adds its blobs to the needed files, and blobs are removed only between rounds.
+
+// startSparing makes the rounds add their blobs to `needed`, and returns the last segment before those.
+func (s *shipper) startSparing(ctx context.Context, needed inventory) (tail segmentFile, err error) {
+	err = s.inTurn(ctx, func() error {
+		s.spared, tail = &needed, s.segments.end()
+		return s.spare(s.lastBlobs) // the store may still carry out a write that has failed
+	})
+	return tail, err
+}
+
+func (s *shipper) stopSparing() {
+	s.turn <- struct{}{} // also after a cancellation, because the inventory is closed next
+	s.spared = nil
+	<-s.turn
+}
+
+// spare protects the blobs of the next segment from pruning. The caller has the turn.
+func (s *shipper) spare(blobs []storage.CID) error {
+	if s.lastBlobs = blobs; s.spared == nil || storage.BugEnabled(storage.BugPruneRacesLog) {
+		return nil
+	}
+	return s.markContent(*s.spared, archiveBlobs, blobs)
+}
+
+// removeBetweenRounds is files.removeAll for the blobs. It takes the turn for one subfolder at a time, and decides about
+// each file again while it has the turn.
+func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (total int64, err error) {
+	folders := map[string]bool{}
+	err = s.files.list(ctx, folder, func(name string, _ int64) error {
+		goes, err := unneeded(name)
+		if goes {
+			folders[path.Dir(name)] = true
+		}
+		return err
+	})
+	for _, subfolder := range slices.Sorted(maps.Keys(folders)) {
+		if err != nil {
+			break
+		}
+		err = s.inTurn(ctx, func() error {
+			removed, err := s.files.removeAll(ctx, subfolder, unneeded)
+			total += removed
+			return err
+		})
+	}
+	return total, err
+}
