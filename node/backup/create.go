@@ -233,6 +233,10 @@ func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, siz
 	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)
 	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum)
 	b.settled = time.UnixMilli(fsm.Times().Settled)
+	return countBlobs(ctx, fsm, m)
+}
+
+func countBlobs(ctx context.Context, fsm *meta.FSM, m *Manifest) error {
 	return stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error {
 		m.Blobs++
 		m.BlobBytes += blob.CID.Size()

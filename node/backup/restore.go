@@ -25,10 +25,13 @@ import (
 
 // RestoreOptions are the options of [Restore].
 type RestoreOptions struct {
-	Dir     string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
-	Access  Access
-	Name    string // of the backup to restore; without Name and Index, the newest complete one is restored
-	Index   uint64 // selects the backup by its Raft index
+	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
+	Access Access
+	Name   string // of the backup to restore; without Name and Index, the newest complete one is restored
+	Index  uint64 // selects the backup by its Raft index
+	// At selects a moment instead: a time, [Latest], or the name of a backup or a [Point]. The state then keeps the
+	// protections of the target's newest one.
+	At      string
 	DataDir string // of the new node; it must be empty or not exist
 	// Drives receive the large blobs. Each must have a marker that no node has claimed. Intact files that
 	// they already have are reused.
@@ -68,6 +71,9 @@ type RestoreReport struct {
 	LostSecrets SecretNumbers `json:"lost_secrets,omitempty"`
 	// PendingDeletions are the accounts whose deletion the new cluster resumes after a new grace period.
 	PendingDeletions []PendingDeletion `json:"pending_deletions,omitempty"`
+	// Point is the moment that At has selected. Without At, HasLog is true if a log continues the restored snapshot.
+	Point  *Point `json:"point,omitempty"`
+	HasLog bool   `json:"has_log,omitempty"`
 }
 
 // PendingDeletion is an account that was being deleted at the time of the backup.
@@ -140,7 +146,7 @@ type restore struct {
 func (r *restore) run(ctx context.Context) error {
 	const op = "backup.run"
 	var v VerifyReport
-	fsm, err := r.openMetadata(ctx, selection{r.o.Name, r.o.Index}, &v)
+	fsm, past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, r.o.At, &v)
 	if err != nil {
 		return err
 	}
@@ -152,6 +158,13 @@ func (r *restore) run(ctx context.Context) error {
 		return errors.Join(&storage.Error{Op: op, Kind: storage.KindCorrupt, Text: text}, err)
 	}
 	lostSecrets, err := r.o.checkMasterKeys(fsm.MasterKeys())
+	switch {
+	case err != nil:
+	case past != nil:
+		err = past.protect(ctx)
+	case v.Burned != nil:
+		_, err = fsm.BurnNotesWithout(r.newReplay(fsm, v.Manifest).burned)
+	}
 	if err != nil {
 		return errors.Join(err, fsm.Close())
 	}
@@ -161,7 +174,7 @@ func (r *restore) run(ctx context.Context) error {
 	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
-		Skipped: v.Skipped, PausedWebhooks: []string{}, LostSecrets: lostSecrets,
+		Skipped: v.Skipped, PausedWebhooks: []string{}, LostSecrets: lostSecrets, Point: v.Point, HasLog: v.Log != "",
 	}
 	r.missing = v.Missing
 	err = r.writeDataDir(ctx, fsm, self)
@@ -185,7 +198,7 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 	}
 	reason := fmt.Sprintf("restored from a backup of cluster %s at index %d", r.report.From, r.report.Index)
 	begin := meta.NewEpoch{Node: self, Reason: reason, Former: r.report.From}
-	_, epoch, err := stores.NewEpochEntry(fsm, begin, r.report.Index+1, fsm.AppliedTerm())
+	_, epoch, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm())
 	if err != nil {
 		return err
 	}
@@ -218,7 +231,7 @@ func (r *restore) restoreBlobs(ctx context.Context, fsm *meta.FSM) error {
 		return err
 	}
 	store.ExpectRename(datadir.PathForMarkers(vfs.Default, r.o.DataDir))
-	mark := blob.Mark{Generation: r.report.Index + 1, Time: fsm.Times().Running}
+	mark := blob.Mark{Generation: fsm.AppliedIndex() + 1, Time: fsm.Times().Running}
 	if err := r.prepareDrives(ctx, store, fsm, mark); err != nil {
 		return errors.Join(err, store.Close())
 	}

@@ -13,10 +13,12 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"ringbin/node/feed"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -32,6 +34,7 @@ type VerifyOptions struct {
 	Access Access
 	Name   string // of the backup to check; without Name and Index, the newest complete one is checked
 	Index  uint64 // selects the backup by its Raft index
+	At     string // selects a moment instead; see [RestoreOptions]
 	Sample int    // number of blobs to choose at random, up to SampleMax; 0: all are read
 	Logger *slog.Logger
 }
@@ -45,6 +48,9 @@ type VerifyReport struct {
 	Problems     []string `json:"problems"`
 	// Skipped describes the newer backups that were passed over because they are incomplete or damaged.
 	Skipped []string `json:"skipped,omitempty"`
+	// Point is the moment that At has selected. Without At, LogReaches is how far the log after the snapshot was verified.
+	Point      *Point    `json:"point,omitempty"`
+	LogReaches time.Time `json:"log_reaches,omitzero"`
 }
 
 func (r *VerifyReport) addProblem(format string, args ...any) {
@@ -59,13 +65,41 @@ func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 		return r, badOptionError("sample", "%d is not between 0 and %d", o.Sample, SampleMax)
 	}
 	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		fsm, err := a.openMetadata(ctx, selection{o.Name, o.Index}, &r)
+		fsm, _, err := a.openSelected(ctx, selection{o.Name, o.Index}, o.At, &r)
 		if err != nil || fsm == nil {
 			return err
 		}
-		return errors.Join(a.checkBlobs(ctx, fsm, o.Sample, math.MaxInt64, &r), fsm.Close())
+		if err = a.checkBlobs(ctx, fsm, o.Sample, math.MaxInt64, &r); err == nil && r.Log != "" {
+			err = a.checkLog(ctx, fsm, o.Sample == 0, &r)
+		}
+		return errors.Join(err, fsm.Close())
 	})
 	return r, err
+}
+
+// checkLog replays all segments after the snapshot that r describes, and hashes their blobs if asked to.
+func (a *archive) checkLog(ctx context.Context, fsm *meta.FSM, withBlobs bool, r *VerifyReport) error {
+	all, err := a.listLogs(ctx)
+	if err != nil {
+		return err
+	}
+	log, replayed := all[r.Log], a.newReplay(fsm, r.Manifest)
+	err = readInOrder(ctx, log.following(r.Index), segmentsAtOnce, a.readSegment, func(s *segment) error {
+		if err := replayed.apply(s, math.MaxUint64); err != nil || !withBlobs {
+			return err
+		}
+		s.Entries = slices.DeleteFunc(s.Entries, func(e feed.Entry) bool { return e.Index <= r.Index })
+		needed := slices.DeleteFunc(s.blobs(), func(cid storage.CID) bool { return replayed.burned[cid] })
+		return forEachOfBlobsParallel(ctx, needed, a.blobChecker(r))
+	})
+	if err == nil {
+		err = replayed.advance(ctx, log, max(r.Index, log.end().last)) // it reports a hole
+	}
+	if r.LogReaches = toTime(replayed.last.Date); isMissingOrCorrupt(err) {
+		r.addProblem("log: %s", ErrorMessage(err))
+		return nil
+	}
+	return err
 }
 
 // openMetadata loads a backup's metadata and checks it against the backup's manifest. If the metadata is
@@ -129,11 +163,10 @@ func (m Manifest) checkSnapshot(r io.Reader) error {
 	return nil
 }
 
-// checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. If count is above 0,
-// it checks only that many random blobs, and stops early once their total size reaches the argument `bytes`.
-func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
+// blobChecker returns a function that hashes a blob and adds the result to r. It may be called concurrently.
+func (a *archive) blobChecker(r *VerifyReport) func(context.Context, storage.CID) error {
 	var mu sync.Mutex // protects r
-	check := func(ctx context.Context, cid storage.CID) error {
+	return func(ctx context.Context, cid storage.CID) error {
 		_, burned := slices.BinarySearchFunc(r.Burned, cid, storage.CID.Compare)
 		if _, missing := slices.BinarySearchFunc(r.Missing, cid, storage.CID.Compare); missing || burned {
 			return nil
@@ -151,6 +184,12 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 		}
 		return nil
 	}
+}
+
+// checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. If count is above 0,
+// it checks only that many random blobs, and stops early once their total size reaches the argument `bytes`.
+func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
+	check := a.blobChecker(r)
 	defer func() { slices.Sort(r.Problems) }()
 	if count == 0 {
 		return forEachLiveBlobParallel(ctx, fsm, check)

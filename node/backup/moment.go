@@ -1,0 +1,159 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringbin/storage"
+)
+
+// Latest selects the last moment that a target can restore.
+const Latest = "latest"
+
+// moment is the parsed value of the option --at. The zero value is Latest.
+type moment struct {
+	time  time.Time
+	name  string // of a snapshot
+	index uint64 // up to which its log is applied
+}
+
+func parseMoment(text string) (m moment, err error) {
+	if text = strings.TrimSpace(text); text == Latest {
+		return m, nil
+	}
+	name, index, _ := strings.Cut(text, "@")
+	if number, err := strconv.ParseUint(name, 10, 64); err == nil {
+		if m.index, err = strconv.ParseUint(cmp.Or(index, strconv.FormatUint(number%generationUnit, 10)), 10, 64); err == nil {
+			m.name = name
+			return m, nil
+		}
+	}
+	date := strings.ReplaceAll(strings.Replace(strings.ToUpper(text), " ", "T", 1), " ", "")
+	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		for _, zone := range []string{"Z07:00", "Z0700", "UTC"} {
+			if m.time, err = time.Parse(layout+zone, date); err == nil && m.time.Unix() > 0 {
+				return m, nil
+			}
+		}
+		if local, err := time.ParseInLocation(layout, date, time.Local); err == nil { //nolint:gosmopolitan // only a suggestion
+			return m, badOptionError("at", "%q has no time zone. For this machine's, use --at %s", text, local.Format(time.RFC3339))
+		}
+	}
+	return m, badOptionError("at", `expected a time such as 2026-12-30T14:00:00Z, %q, or a name from "ringbin backup list", but got %q`, Latest, text)
+}
+
+// locate returns the place that a moment selects.
+func (a *archive) locate(ctx context.Context, t *Timeline, m moment) (place, error) {
+	switch ends := t.ends(); {
+	case ends == nil:
+		return place{}, a.noBackupError()
+	case m.name != "":
+		return t.locateName(m)
+	case m.time.IsZero():
+		return ends[len(ends)-1], nil
+	}
+	var found []place
+	var choices []string
+	for _, r := range t.Ranges {
+		if m.time.Before(r.From) || m.time.After(r.To) {
+			continue
+		}
+		index, err := a.lastIndexAt(ctx, r, m.time.UnixMilli())
+		if err != nil {
+			return place{}, err
+		}
+		p := t.placeIn(r.log, index)
+		if !slices.ContainsFunc(found, func(o place) bool { return o.base.generation == p.base.generation && o.index == p.index }) {
+			found = append(found, p)
+			choices = append(choices, fmt.Sprintf("--at %v (in the range from %s to %s)", p, r.From.Format(time.RFC3339), r.To.Format(time.RFC3339)))
+		}
+	}
+	switch {
+	case found == nil:
+		return t.locateSnapshot(m.time)
+	case len(found) > 1 && !storage.BugEnabled(storage.BugFirstMatchingTime):
+		return place{}, ambiguousError(m.time, choices)
+	}
+	return found[0], nil
+}
+
+func ambiguousError(at time.Time, choices []string) error {
+	return badOptionError("at", "%s is ambiguous, because the cluster's clocks or its history went back. Use one of these, oldest first: %s", formatDate(at.UnixMilli()), strings.Join(choices, ", "))
+}
+
+func (t *Timeline) locateName(m moment) (place, error) {
+	at := slices.IndexFunc(t.backups, func(l Listed) bool { return l.Name == m.name })
+	if at < 0 {
+		return place{}, badOptionError("at", `no backup is named %s: use a time such as 2026-12-30T14:00:00Z, or a name from "ringbin backup list"`, m.name)
+	}
+	end := t.endOf(t.backups[at])
+	if m.index < end.base.Index || m.index > end.index {
+		return place{}, badOptionError("at", "backup %s leads only to the indexes %d to %d", m.name, end.base.Index, end.index)
+	}
+	return place{end.base, m.index}, nil
+}
+
+// lastIndexAt returns the last entry of a range that is dated at or before a date.
+func (a *archive) lastIndexAt(ctx context.Context, r Range, date int64) (uint64, error) {
+	at := slices.IndexFunc(r.segments, func(f segmentFile) bool { return f.to > date })
+	if at < 0 {
+		return r.last, nil
+	}
+	f := r.segments[at]
+	index := max(r.first, f.after)
+	s, err := a.readSegment(ctx, f)
+	if isMissingOrCorrupt(err) {
+		return 0, replayError("%s. Choose a time before %s, or after the next snapshot", ErrorMessage(err), formatDate(f.from))
+	}
+	for _, e := range s.Entries {
+		if e.Date <= date {
+			index = max(index, e.Index)
+		}
+	}
+	return index, err
+}
+
+// locateSnapshot is for a time outside all ranges. If the backup was not continuous then, it returns the last snapshot
+// before that time. Otherwise the time is in a gap, and the error names the nearest places.
+func (t *Timeline) locateSnapshot(at time.Time) (place, error) {
+	type edge struct {
+		time  time.Time
+		name  string
+		plain *Listed // nil: it is an end of a range
+	}
+	var edges []edge // of the snapshots without a log, in the order of the cluster's history, and then of the ranges
+	for _, l := range t.backups {
+		if l.Log == "" {
+			edges = append(edges, edge{l.Time.Truncate(time.Second), l.Name, &l})
+		}
+	}
+	describe := func(e edge) string { return fmt.Sprintf("--at %s (%s)", e.name, e.time.Format(time.RFC3339)) }
+	var choices []string
+	for i, e := range edges {
+		if !e.time.After(at) && (i+1 == len(edges) || edges[i+1].time.After(at)) {
+			choices = append(choices, describe(e))
+		}
+	}
+	for _, r := range t.Ranges {
+		edges = append(edges, edge{r.From, r.First, nil}, edge{r.To, r.Last, nil})
+	}
+	slices.SortStableFunc(edges, func(x, y edge) int { return x.time.Compare(y.time) })
+	switch next, asked := sort.Search(len(edges), func(i int) bool { return edges[i].time.After(at) }), formatDate(at.UnixMilli()); {
+	case next == 0:
+		return place{}, badOptionError("at", "%s is before the oldest backup. The earliest moment is %s", asked, describe(edges[0]))
+	case edges[next-1].plain != nil && len(choices) > 1:
+		return place{}, ambiguousError(at, choices)
+	case edges[next-1].plain != nil:
+		return place{*edges[next-1].plain, edges[next-1].plain.Index}, nil
+	case next == len(edges):
+		return place{}, badOptionError("at", "the backup does not reach %s. If it is running, try again in a minute. Its last moment is %s", asked, describe(edges[next-1]))
+	default:
+		return place{}, badOptionError("at", "%s is in a gap of the backup. The nearest moments are %s and %s", asked, describe(edges[next-1]), describe(edges[next]))
+	}
+}

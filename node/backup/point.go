@@ -1,0 +1,192 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"ringbin/node/internal/stores"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Point describes the past state that the option --at has selected.
+type Point struct {
+	Name      string    `json:"name"` // as --at accepts it
+	Time      time.Time `json:"time"` // of its last entry
+	Index     uint64    `json:"index"`
+	StateHash string    `json:"state_hash"` // as the cluster had it, before any correction
+	// ProtectedUntil is the date of the newest state with which it was compared. Later revocations, burns and takedowns are unknown.
+	ProtectedUntil time.Time         `json:"protected_until,omitzero"`
+	Corrections    []meta.Correction `json:"corrections,omitempty"`
+	Warnings       []string          `json:"warnings,omitempty"`
+}
+
+// pastState is the metadata at a Point. The caller must close its fsm.
+type pastState struct {
+	*replay
+
+	timeline *Timeline
+	at       place
+	point    *Point
+}
+
+// openPoint loads the state that the option --at selects.
+func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) {
+	m, err := parseMoment(at)
+	if err != nil {
+		return nil, err
+	}
+	p := &pastState{}
+	if p.timeline, err = a.readTimeline(ctx); err != nil {
+		return nil, err
+	}
+	if p.at, err = a.locate(ctx, p.timeline, m); err != nil {
+		return nil, err
+	}
+	if p.replay, err = a.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
+		return nil, p.explainDamagedBase(err)
+	}
+	if err = p.advance(ctx, p.timeline.logs[p.at.base.Log], p.at.index); isMissingOrCorrupt(err) {
+		err = replayError("%s. Choose a time before %s, or after the next snapshot", ErrorMessage(err), formatDate(p.last.Date))
+	}
+	if err != nil {
+		return nil, errors.Join(err, p.close())
+	}
+	p.point = &Point{Name: p.at.String(), Time: toTime(p.last.Date), Index: p.fsm.AppliedIndex(), StateHash: p.stateHash()}
+	if p.at.base.Log == "" && m.time.Sub(p.point.Time) >= time.Second {
+		p.warn("the backup was not continuous at %s, so this is the last snapshot before that time", formatDate(m.time.UnixMilli()))
+	}
+	if ends := p.timeline.ends(); p.timeline.continuesAfter(ends[len(ends)-1]) {
+		p.warn(`the newest part of the backup cannot be used, because a file is damaged or missing, or its snapshot is unfinished: see "ringbin backup list"`)
+	}
+	return p, nil
+}
+
+func (p *pastState) explainDamagedBase(err error) error {
+	if !isMissingOrCorrupt(err) {
+		return err
+	}
+	advice := `Select another moment from "ringbin backup list"`
+	if older, found := p.timeline.backups.baseFor(p.at.base.Log, p.at.base.Index-1); found && p.timeline.endOf(older).index >= p.at.index {
+		advice = fmt.Sprintf("The snapshot before it leads to the same moment: use --at %v", place{older, p.at.index})
+	}
+	return replayError("snapshot %s is damaged: %s. %s", p.at.base.Name, ErrorMessage(err), advice)
+}
+
+func (p *pastState) warn(format string, args ...any) {
+	p.point.Warnings = append(p.point.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (p *pastState) addCorrections(found []meta.Correction, err error) error {
+	for _, c := range found {
+		if c.Changed || !slices.Contains(p.point.Corrections, c) { // each later state repeats the warnings
+			p.point.Corrections = append(p.point.Corrections, c)
+		}
+	}
+	return err
+}
+
+// protect corrects the state so that it undoes no later protection, and expires no object again.
+func (p *pastState) protect(ctx context.Context) error {
+	p.point.ProtectedUntil = p.point.Time
+	for _, end := range p.timeline.ends() {
+		later := cmp.Or(cmp.Compare(end.base.generation, p.at.base.generation), cmp.Compare(end.index, p.at.index)) > 0
+		if !later || storage.BugEnabled(storage.BugPastRevives) {
+			continue
+		}
+		if err := p.keepProtectionsOf(ctx, end); err != nil {
+			return err
+		}
+	}
+	if err := p.addCorrections(p.fsm.BurnNotesWithout(p.burned)); err != nil || storage.BugEnabled(storage.BugPastExpiresAgain) {
+		return err
+	}
+	return p.addCorrections(p.fsm.DisableLifecycleRules())
+}
+
+// keepProtectionsOf compares the state with a later one. Damage after the point must not prevent its restore, so it then
+// uses as much as it can read, and warns.
+func (p *pastState) keepProtectionsOf(ctx context.Context, end place) error {
+	const damaged = "the latest revocations, burns and takedowns may be missing, because the backup is damaged: %s"
+	later, err := p.openLater(ctx, end.base)
+	if isMissingOrCorrupt(err) {
+		p.warn(damaged, ErrorMessage(err))
+		at := slices.IndexFunc(p.timeline.backups, func(l Listed) bool { return l.Name == end.base.Name })
+		if at == 0 || end.base.Name == p.at.base.Name {
+			return nil
+		}
+		if older := p.timeline.endOf(p.timeline.backups[at-1]); older.base.generation == end.base.generation {
+			return p.keepProtectionsOf(ctx, older)
+		}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err = later.advance(ctx, p.timeline.logs[end.base.Log], end.index); isMissingOrCorrupt(err) {
+		p.warn(damaged, ErrorMessage(err))
+		err = nil
+	}
+	if err == nil && (end.base.generation > p.at.base.generation || later.fsm.AppliedIndex() > p.at.index) {
+		p.point.ProtectedUntil = toTime(later.last.Date)
+		err = p.addCorrections(p.fsm.KeepProtections(later.fsm))
+	}
+	return errors.Join(err, later.close())
+}
+
+// openLater loads a snapshot beside the state. If the state itself came from it, a copy is much faster.
+func (p *pastState) openLater(ctx context.Context, base Listed) (*replay, error) {
+	if base.Name != p.at.base.Name || p.fsm.AppliedIndex() != p.point.Index {
+		return p.openReplay(ctx, "later", base.Manifest)
+	}
+	a, err := p.inFolder("later")
+	if err == nil {
+		err = p.fsm.CopyTo(a.work)
+	}
+	if err != nil {
+		return nil, err
+	}
+	fsm, err := stores.OpenMeta(a.work, a.logger)
+	if err != nil {
+		return nil, err
+	}
+	later := a.newReplay(fsm, base.Manifest)
+	later.last = p.last
+	return later, nil
+}
+
+// describe fills a report as if the state were a snapshot, and audits it.
+func (p *pastState) describe(ctx context.Context, r *VerifyReport) error {
+	m := manifestFromMetadata(p.fsm)
+	m.Format, m.Name, m.Cluster, m.Created = p.at.base.Format, p.at.base.Name, p.at.base.Cluster, p.at.base.Created
+	m.Burned = slices.SortedFunc(maps.Keys(p.burned), storage.CID.Compare)
+	r.Manifest, r.Point, r.Problems = m, p.point, []string{}
+	if _, err := p.fsm.Audit(ctx); err != nil {
+		r.addProblem("the state at %s: %v", p.point.Name, err)
+	}
+	return countBlobs(ctx, p.fsm, &r.Manifest)
+}
+
+// openSelected is [archive.openMetadata], or loads the moment `at` if that is not "". It then also returns that state.
+func (a *archive) openSelected(ctx context.Context, s selection, at string, r *VerifyReport) (*meta.FSM, *pastState, error) {
+	if at == "" {
+		fsm, err := a.openMetadata(ctx, s, r)
+		return fsm, nil, err
+	}
+	if s != (selection{}) {
+		return nil, nil, badOptionError("at", "cannot be combined with --backup-name or --index: it accepts the name of a backup itself")
+	}
+	p, err := a.openPoint(ctx, at)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := p.describe(ctx, r); err != nil {
+		return nil, nil, errors.Join(err, p.close())
+	}
+	return p.fsm, p, nil
+}

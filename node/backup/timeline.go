@@ -1,0 +1,176 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringbin/storage/clock"
+)
+
+// Timeline has the times to which a target can be restored.
+type Timeline struct {
+	Ranges []Range `json:"ranges,omitempty"` // in the order of the cluster's history
+	Gaps   []Gap   `json:"gaps,omitempty"`
+
+	backups    catalog // the readable ones
+	unreadable catalog
+	logs       logs
+}
+
+// Range is a period in which every moment can be restored, and the clocks did not go back.
+type Range struct {
+	From  time.Time `json:"from"`
+	To    time.Time `json:"to"`
+	First string    `json:"first_point"`
+	Last  string    `json:"last_point"`
+	// Problems describe the parts for which a restore may fail, or need AllowLost.
+	Problems []string `json:"problems,omitempty"`
+
+	log         string
+	first, last uint64
+	segments    segmentList
+}
+
+// Gap is the time between two ranges.
+type Gap struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// place is a state that can be restored: a snapshot, advanced through its log.
+type place struct {
+	base  Listed
+	index uint64
+}
+
+// String returns the name of the place, as the option --at accepts it.
+func (p place) String() string { return fmt.Sprintf("%s@%d", p.base.Name, p.index) }
+
+func toTime(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
+
+// ReadTimeline returns the timeline of the target at an address. It reads only manifests and the names of files.
+func ReadTimeline(ctx context.Context, address string, access Access) (*Timeline, error) {
+	a, err := openArchive(address, access, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer a.files.close()
+	return a.readTimeline(ctx)
+}
+
+func (a *archive) readTimeline(ctx context.Context) (*Timeline, error) {
+	c, err := a.readCatalog(ctx) // first, because the segments that lead to a snapshot are older than its manifest
+	if err != nil {
+		return nil, err
+	}
+	all, err := a.listLogs(ctx)
+	return newTimeline(c, all), err
+}
+
+func newTimeline(c catalog, all logs) *Timeline {
+	t := &Timeline{logs: all}
+	for _, l := range c {
+		if l.err == nil {
+			t.backups = append(t.backups, l)
+		} else {
+			t.unreadable = append(t.unreadable, l)
+		}
+	}
+	covered := map[string]uint64{}
+	for _, l := range t.backups {
+		if l.Log != "" && l.Index > covered[l.Log] {
+			t.addRangesFrom(l)
+			covered[l.Log] = t.endOf(l).index
+		}
+	}
+	var reached time.Time
+	for _, r := range slices.SortedFunc(slices.Values(t.Ranges), func(x, y Range) int { return x.From.Compare(y.From) }) {
+		if !reached.IsZero() && r.From.After(reached) {
+			t.Gaps = append(t.Gaps, Gap{reached, r.From})
+		}
+		if r.To.After(reached) {
+			reached = r.To
+		}
+	}
+	return t
+}
+
+// endOf returns the last place that a snapshot leads to.
+func (t *Timeline) endOf(base Listed) place {
+	return place{base, max(base.Index, t.logs[base.Log].following(base.Index).end().last)}
+}
+
+func (t *Timeline) placeIn(log string, index uint64) place {
+	base, _ := t.backups.baseFor(log, index) // a range begins at a snapshot
+	return place{base, index}
+}
+
+// addRangesFrom adds the ranges from a snapshot to the next hole in its log. A range ends where the clocks jump back. It
+// continues where they jump ahead, as after downtime, unless a later jump back shows that they were wrong.
+func (t *Timeline) addRangesFrom(base Listed) {
+	segments, skew := t.logs[base.Log].following(base.Index), clock.SkewMax.Milliseconds()
+	r := Range{log: base.Log, first: base.Index, last: base.Index, From: base.LogTime, To: base.LogTime}
+	for i, f := range segments {
+		date, adjoins := r.To.UnixMilli(), f.after >= r.last
+		back := f.to < date-skew || adjoins && f.from < date-skew
+		undone := adjoins && isJump(date, f.from) && slices.ContainsFunc(segments[i:], func(later segmentFile) bool { return later.from < f.from-skew })
+		if back || undone {
+			t.addRange(r)
+			r = Range{log: base.Log, first: r.last + 1, From: toTime(f.from)}
+		}
+		r.last, r.To, r.segments = f.last, toTime(f.to), append(r.segments, f)
+	}
+	t.addRange(r)
+}
+
+func (t *Timeline) addRange(r Range) {
+	r.First, r.Last = t.placeIn(r.log, r.first).String(), t.placeIn(r.log, r.last).String()
+	var lacking segmentFile
+	for _, f := range r.segments {
+		if f.missing > 0 {
+			lacking = segmentFile{from: cmp.Or(lacking.from, f.from), to: f.to, missing: lacking.missing + f.missing}
+		}
+	}
+	if lacking.missing > 0 {
+		r.Problems = append(r.Problems, fmt.Sprintf("%d blobs that were written from %s to %s could not be copied in time: a moment at which they existed may need --allow-lost",
+			lacking.missing, formatDate(lacking.from), formatDate(lacking.to)))
+	}
+	for _, l := range t.backups {
+		if l.Log != r.log || l.Index < r.first || l.Index > r.last {
+			continue
+		}
+		if l.LogProblem != "" && l.Index > r.first {
+			r.Problems = append(r.Problems, l.LogProblem)
+		}
+		if len(l.Missing) > 0 {
+			r.Problems = append(r.Problems, fmt.Sprintf("the snapshot of %s is %s", formatDate(l.date()), l.IncompleteReason()))
+		}
+	}
+	t.Ranges = append(t.Ranges, r)
+}
+
+// ends returns the last place of each generation, oldest first. A later generation can lack the end of an earlier one.
+func (t *Timeline) ends() (ends []place) {
+	for _, l := range t.backups {
+		switch end, last := t.endOf(l), len(ends)-1; {
+		case last < 0 || ends[last].base.generation != l.generation:
+			ends = append(ends, end)
+		case end.index >= ends[last].index || l.generation == 0: // there, only the catalog knows the order
+			ends[last] = end
+		}
+	}
+	return ends
+}
+
+// continuesAfter reports whether the target has entries or a snapshot after a place, although they cannot be restored.
+func (t *Timeline) continuesAfter(p place) bool {
+	isLater := func(generation, index uint64) bool {
+		return cmp.Or(cmp.Compare(generation, p.base.generation), cmp.Compare(index, p.index)) > 0
+	}
+	end := t.logs.newest().end()
+	return isLater(logGeneration(end.log), end.last) || t.logs[p.base.Log].end().last > p.index ||
+		slices.ContainsFunc(t.unreadable, func(l Listed) bool { return isLater(l.generation, l.Index) })
+}
