@@ -4,21 +4,18 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"time"
 
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
-	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/pathcheck"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // BackupSchedule makes a node back up the cluster while it is the leader. It is a node option and not a
@@ -28,6 +25,7 @@ type BackupSchedule struct {
 	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
 	Keep   time.Duration // older backups are removed; 0: all are kept
 	Access backup.Access
+	Follow bool // also store the log continuously, so that any moment can be restored
 }
 
 // Intervals and limits of scheduled backups. A period is the configured time between two backups.
@@ -51,6 +49,8 @@ func (b BackupSchedule) invalidOption(dataDir string) (field, want string) {
 	switch wrong := backup.InvalidTargetReason(b.To, dataDir); {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
+	case b.To == "" && b.Follow:
+		return "backup-follow", "needs backup-to"
 	case every < minBackupInterval:
 		return "backup-every", "at least " + minBackupInterval.String()
 	case b.Keep != 0 && b.Keep < every:
@@ -102,13 +102,10 @@ func (s *scheduledBackups) checkInterval() time.Duration {
 	return min(s.Every/backupChecks, backupCheckMax)
 }
 
-// isDue reports whether the current period has no backup yet. A backup dated in the future was made
-// with a wrong clock and does not count.
 func (s *scheduledBackups) isDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	return s.last.Before(now.Truncate(s.Every)) || s.last.After(now.Add(s.Every))
+	return backup.IsDue(s.last, s.Every)
 }
 
 func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
@@ -116,18 +113,26 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
 	leads := raft.IsLeader()
-	if !s.isDue() || leads && time.Now().Before(s.retry) {
+	follows := leads && s.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
+	if !follows && (!s.isDue() || leads && time.Now().Before(s.retry)) {
 		return
 	}
-	err := s.loadLastBackupTime(ctx)
-	if leads && s.isDue() {
-		if err = runWhileLeader(ctx, raft, s.create); !raft.IsLeader() {
+	work, err := s.create, s.loadLastBackupTime(ctx)
+	if follows {
+		work = s.follow
+	}
+	if follows || leads && s.isDue() {
+		if err = runWhileLeader(ctx, raft, work); !raft.IsLeader() {
 			return // the next leader goes on
 		}
 	}
-	if ctx.Err() != nil {
-		return
+	if ctx.Err() == nil {
+		s.recordAttempt(leads, err)
 	}
+}
+
+// recordAttempt records the outcome of an access to the target for the health report, and schedules the next after a failure.
+func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	var unusable error // no retry can succeed until the operator acts
 	if err != nil && backup.IsDirectory(s.To) {
 		unusable = cmp.Or(pathcheck.Lasting(s.To), pathcheck.Writable(s.To))
@@ -192,25 +197,55 @@ func runWhileLeader(ctx context.Context, raft *cluster.Raft, work func(context.C
 	return work(ctx)
 }
 
-func (s *scheduledBackups) create(ctx context.Context) error {
-	if full := s.full(); full != "" {
-		return errors.New("the leader has too little free space for a copy of the metadata: " + full)
+// prepare returns the options of a run, or an error if the target would not last.
+func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
+	if s.locked = true; backup.IsDirectory(s.To) {
+		err = pathcheck.Lasting(s.To)
 	}
-	if backup.IsDirectory(s.To) {
-		if err := pathcheck.Lasting(s.To); err != nil {
-			return err
-		}
+	return backup.CreateOptions{
+		Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger,
+		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
+	}, err
+}
+
+func (s *scheduledBackups) create(ctx context.Context) error {
+	o, err := s.prepare()
+	if err != nil {
+		return err
 	}
 	s.logger.Info("backup begins", "to", s.To)
-	s.locked = true
-	r, err := backup.Create(ctx, backup.CreateOptions{
-		Dir: s.To, Access: s.Access, Source: ownSource{s.service}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger,
-		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
-	})
-	if err == nil {
-		err = s.setLastBackupTime(r.Manifest)
-	}
+	r, err := backup.Create(ctx, o)
 	if err != nil {
+		return err
+	}
+	return s.recordFinished(ctx, r)
+}
+
+// follow runs the continuous backup until it fails. Its name has no host, because every leader continues it.
+func (s *scheduledBackups) follow(ctx context.Context) error {
+	o, err := s.prepare()
+	if err != nil {
+		return err
+	}
+	return backup.Follow(ctx, backup.FollowOptions{
+		CreateOptions: o, Feed: ownSource{s: s.service}, Name: s.To, Every: s.Every,
+		OnStart: func(last backup.Manifest) {
+			if s.logger.Info("continuous backup begins", "to", s.To); last.Log != "" {
+				s.recordAttempt(true, nil)
+			}
+		},
+		OnSnapshot: func(ctx context.Context, r backup.CreateReport, err error) {
+			if err == nil {
+				err = s.recordFinished(ctx, r)
+			}
+			s.recordAttempt(true, err)
+		},
+	})
+}
+
+// recordFinished logs a new backup, and records it for the schedule and the cluster. It fails if that is incomplete.
+func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateReport) error {
+	if err := s.setLastBackupTime(r.Manifest); err != nil {
 		return err
 	}
 	s.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
@@ -269,59 +304,4 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 		text += ": " + s.cause
 	}
 	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text})
-}
-
-// backupCaller is the identity under which a node makes its own backups.
-var backupCaller = accounts.Caller{Backups: true}
-
-// ownSource is the backup.Source that reads metadata and blobs through this node's own Service.
-type ownSource struct{ s *Service }
-
-// closingReader is a reader with a function that closes it.
-type closingReader struct {
-	io.Reader
-
-	close func() error
-}
-
-func (c closingReader) Close() error { return c.close() }
-
-// Snapshot implements backup.Source.
-func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
-	snapshot, err := o.s.Snapshot(ctx, backupCaller)
-	if err != nil {
-		return nil, "", err
-	}
-	r, w := io.Pipe()
-	stop := context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) }) // never fails
-	var writing sync.WaitGroup
-	writing.Go(func() {
-		defer snapshot.Close()
-		_ = w.CloseWithError(snapshot.Write(w)) // never fails
-	})
-	return closingReader{r, func() error {
-		defer writing.Wait()
-		stop()
-		return r.Close()
-	}}, snapshot.Cluster, nil
-}
-
-// Blob implements backup.Source. It retries for a few seconds, in case the nodes with the blob are restarting.
-func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
-	for try := 1; ; try++ {
-		content, err := o.s.StoredBlob(ctx, backupCaller, cid)
-		switch {
-		case err == nil:
-			return content, nil
-		case storage.CodeOf(err) == errcode.ContentNotFound:
-			return nil, storage.E("node.Blob", storage.KindGone, err)
-		case ctx.Err() == nil && try == blobTries:
-			return nil, storage.E("node.Blob", storage.KindNotFound, err)
-		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(blobRetryPause):
-		}
-	}
 }

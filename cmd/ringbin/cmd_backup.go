@@ -6,22 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
 	"ringbin/node/backup"
-	"ringbin/storage"
 )
 
 func backupCommand() *cobra.Command {
@@ -30,7 +26,7 @@ func backupCommand() *cobra.Command {
 
 Pass it to "ringbin backup create" with --admin-token-file, so that the backup
 machine needs neither the cluster secret nor the admin token.`
-	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupRefillCommand(), backupKeyCommand(), token)
+	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupRefillCommand(), backupUnfollowCommand(), backupKeyCommand(), token)
 }
 
 // addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
@@ -47,6 +43,7 @@ func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "destination for scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
 	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
 	option.DurationVar(f, &s.Keep, "backup-keep", 0, "remove backups older than this duration; 0: keep all")
+	f.BoolVar(&s.Follow, "backup-follow", false, "also store every change between the scheduled backups, so that any moment can be restored")
 	addBackupAccessFlags(f, &s.Access)
 }
 
@@ -90,73 +87,6 @@ const blobTimeout = 15 * time.Second
 // some content.
 var errBackupIncomplete = errors.New("the backup is incomplete, because some content has no readable replica or too few shards: see the manifest for a list")
 
-// nodeSource fetches the data of a backup from the cluster's API, at any node that
-// answers.
-type nodeSource struct {
-	o *clientOptions
-
-	mu   sync.Mutex       // protects free
-	free []*client.Client // a client serves one call at a time
-}
-
-func (s *nodeSource) acquireClient() (*client.Client, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if n := len(s.free); n > 0 {
-		c := s.free[n-1]
-		s.free = s.free[:n-1]
-		return c, nil
-	}
-	return s.o.operatorClient()
-}
-
-func (s *nodeSource) releaseClient(c *client.Client) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.free = append(s.free, c)
-}
-
-func (s *nodeSource) get(ctx context.Context, path string, within time.Duration) (*http.Response, error) {
-	c, err := s.acquireClient()
-	if err != nil {
-		return nil, err
-	}
-	defer s.releaseClient(c)
-	c.Timeout = within
-	for range c.Nodes() {
-		var resp *http.Response
-		resp, err = c.Do(ctx, client.Request{Method: http.MethodGet, Path: path})
-		if e, ok := errors.AsType[*client.Error](err); !ok || e.Status != http.StatusUnauthorized {
-			return resp, err
-		}
-		c.Skip() // nodes of an older version don't know the backup token
-	}
-	return nil, err
-}
-
-// Snapshot implements node.BackupSource.
-func (s *nodeSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
-	resp, err := s.get(ctx, "/api/admin/backup/snapshot", s.o.timeout)
-	if err != nil {
-		return nil, "", err
-	}
-	return resp.Body, resp.Header.Get("X-Cluster-Id"), nil
-}
-
-// Blob implements node.BackupSource.
-func (s *nodeSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
-	resp, err := s.get(ctx, "/api/admin/backup/blobs/"+cid.String(), min(s.o.timeout, blobTimeout))
-	switch e, responded := errors.AsType[*client.Error](err); {
-	case err == nil:
-		return resp.Body, nil
-	case responded && e.Code() == "content_not_found":
-		return nil, storage.E("backup", storage.KindGone, err)
-	case responded && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
-		return nil, storage.E("backup", storage.KindNotFound, err)
-	}
-	return nil, err
-}
-
 func backupCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create DIR", Short: "Create or update a backup", Args: cobra.ExactArgs(1),
@@ -164,58 +94,76 @@ func backupCreateCommand() *cobra.Command {
 
 Backups are incremental: only content that is missing from DIR is copied, so an
 interrupted run resumes where it stopped. The previous backup remains valid
-until the new one is complete and a sample of it has been verified.` + aboutLocations,
+until the new one is complete and a sample of it has been verified.
+
+With --follow, the command keeps running and stores every change within seconds.
+DIR then holds everything that was written during the period of --keep, even if
+it was deleted again.` + aboutLocations,
 	}
 	o := addOperatorFlags(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\", or with the admin token"
-	var b backup.CreateOptions
+	var b backup.FollowOptions
+	var follow bool
+	addRetentionFlags(cmd.Flags(), &b, &follow)
 	addBackupAccessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "also verify the content already in the backup, and replace damaged files")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older backups and any content that is no longer referenced")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkRetentionFlags(cmd, b, follow); err != nil {
+			return err
+		}
 		source := &nodeSource{o: o}
 		c, err := source.acquireClient() // reports wrong options before any file is created
 		if err != nil {
 			return err
 		}
-		b.Dir, b.Source, b.Logger = args[0], source, offlineLogger(cmd)
-		r, err := backup.Create(cmd.Context(), b)
+		source.releaseClient(c)
+		b.Dir, b.Source, b.Logger, b.Prune = args[0], source, offlineLogger(cmd), b.Prune || b.Keep > 0
+		if follow {
+			return followCluster(cmd, o, b)
+		}
+		r, err := backup.Create(cmd.Context(), b.CreateOptions)
 		if err != nil {
 			return err
 		}
-		if len(r.Missing) == 0 {
-			// Report the finished backup to the cluster. A failure does not harm the backup; older
-			// nodes refuse the call.
-			finished := "/api/admin/backup/finished?target=" + url.QueryEscape(backup.TargetName(b.Dir))
-			if err := c.Call(cmd.Context(), http.MethodPost, finished, nil, nil); err != nil {
-				b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
-			}
-		}
-		if err := printResult(cmd, r, func(w io.Writer) {
-			printManifest(w, r.Manifest)
-			_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
-			if r.Damaged > 0 {
-				_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
-			}
-			_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
-			if b.Prune {
-				_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
-			}
-			if r.VersionsKept != "" {
-				_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
-			}
-		}); err != nil {
-			return err
-		}
-		if len(r.Missing) > 0 {
-			return errBackupIncomplete
-		}
-		if r.NotPruned != "" {
-			return errors.New("the backup is complete, but pruning failed: " + r.NotPruned)
-		}
-		return nil
+		return reportBackup(cmd.Context(), cmd, source, b.CreateOptions, r)
 	}
 	return cmd
+}
+
+// reportBackup tells the cluster and the user about a new backup. It returns an error if something was left undone.
+func reportBackup(ctx context.Context, cmd *cobra.Command, source *nodeSource, b backup.CreateOptions, r backup.CreateReport) error {
+	if len(r.Missing) == 0 {
+		// Report the finished backup to the cluster. A failure does not harm the backup; older
+		// nodes refuse the call.
+		finished := "/api/admin/backup/finished?target=" + url.QueryEscape(backup.TargetName(b.Dir))
+		if err := source.call(ctx, finished, nil); err != nil {
+			b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
+		}
+	}
+	if err := printResult(cmd, r, func(w io.Writer) {
+		printManifest(w, r.Manifest)
+		_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
+		if r.Damaged > 0 {
+			_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
+		}
+		_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
+		if b.Prune {
+			_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
+		}
+		if r.VersionsKept != "" {
+			_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
+		}
+	}); err != nil {
+		return err
+	}
+	if len(r.Missing) > 0 {
+		return errBackupIncomplete
+	}
+	if r.NotPruned != "" {
+		return errors.New("the backup is complete, but pruning failed: " + r.NotPruned)
+	}
+	return nil
 }
 
 func printManifest(w io.Writer, m backup.Manifest) {
@@ -233,7 +181,9 @@ func printManifest(w io.Writer, m backup.Manifest) {
 }
 
 // addBackupSelectionFlags adds the options that select one of the backups at a target.
-func addBackupSelectionFlags(f *pflag.FlagSet, name *string, index *uint64) {
+func addBackupSelectionFlags(f *pflag.FlagSet, name *string, index *uint64, at *string) {
+	f.StringVar(at, "at", "", "select a moment: "+atUsage)
+	ignoreEnvironment(f, "at")
 	f.StringVar(name, "backup-name", "", "select a backup by its name in \"ringbin backup list\"; default: the newest complete backup")
 	f.Uint64Var(index, "index", 0, "select a backup by its Raft index; default: the newest complete backup")
 }
@@ -251,7 +201,8 @@ func backupListCommand() *cobra.Command {
 		Long: `List the backups in DIR, oldest first.
 
 The "verify" and "restore" commands use the backup marked as the default, unless
-you select another one with --backup-name or --index.` + aboutLocations,
+you select another one with --backup-name or --index. For a continuous backup,
+the list also shows the ranges of time that --at can select, and their gaps.` + aboutLocations,
 	}
 	var access backup.Access
 	addBackupAccessFlags(cmd.Flags(), &access)
@@ -260,7 +211,16 @@ you select another one with --backup-name or --index.` + aboutLocations,
 		if err != nil {
 			return err
 		}
-		return printResult(cmd, map[string][]backup.Listed{"backups": backups}, func(w io.Writer) {
+		timeline, err := backup.ReadTimeline(cmd.Context(), args[0], access)
+		if err != nil {
+			return err
+		}
+		result := struct {
+			*backup.Timeline
+
+			Backups []backup.Listed `json:"backups"`
+		}{timeline, backups}
+		return printResult(cmd, result, func(w io.Writer) {
 			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
 			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
 			for _, l := range backups {
@@ -274,6 +234,7 @@ you select another one with --backup-name or --index.` + aboutLocations,
 				}
 				_, _ = fmt.Fprintf(w, row, l.Name, l.Created.Format(time.RFC3339), l.Epoch, l.Index, l.Blobs, state)
 			}
+			printTimeline(w, timeline)
 		})
 	}
 	return cmd
@@ -288,9 +249,12 @@ content.` + aboutLocations,
 	}
 	var o backup.VerifyOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
-	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
+	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "verify only this many randomly chosen blobs; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := refuseEmptyAt(cmd); err != nil {
+			return err
+		}
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
 		r, err := backup.Verify(cmd.Context(), o)
 		if err != nil {
@@ -299,6 +263,9 @@ content.` + aboutLocations,
 		if err := printResult(cmd, r, func(w io.Writer) {
 			printManifest(w, r.Manifest)
 			printSkippedBackups(w, r.Skipped)
+			if printPoint(w, r.Point); !r.LogReaches.IsZero() {
+				_, _ = fmt.Fprintf(w, "log       replayed up to %s\n", r.LogReaches.Format(time.RFC3339))
+			}
 			for _, p := range r.Problems {
 				_, _ = fmt.Fprintln(w, "PROBLEM  ", p)
 			}
@@ -327,6 +294,10 @@ accounts, keys, balances and content as the backup. Start it with "ringbin
 serve" and the original cluster secret, then add more nodes. Content is
 replicated to them automatically.
 
+With --at, the result is the cluster as it was at that moment, except that later
+revocations, burns and takedowns stay in effect, and lifecycle rules are
+disabled. Use --at latest to get all that a continuous backup has.
+
 If s3.encryption has ever been on, the restore needs the cluster secret from the
 time of the backup, and checks it before it writes anything.
 
@@ -337,13 +308,16 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
-	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index)
+	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
 	var secret string
 	addSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret that encrypted objects need; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; objects encrypted with SSE-S3 stay unreadable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := refuseEmptyAt(cmd); err != nil {
+			return err
+		}
 		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), offlineLogger(cmd)
 		r, err := backup.Restore(cmd.Context(), o)
 		if err != nil {
@@ -369,6 +343,9 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 			if len(r.PausedWebhooks) > 0 {
 				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
 					strings.Join(r.PausedWebhooks, ", "))
+			}
+			if printPoint(w, r.Point); r.HasLog {
+				_, _ = fmt.Fprintln(w, "warning   this is only a snapshot of a continuous backup. To include the writes after it, restore again with --at latest")
 			}
 			printPendingDeletions(w, r.PendingDeletions)
 		})

@@ -88,6 +88,13 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 			_, _ = fmt.Fprintf(w, "  stored in %s\n", sanitizeForTerminal(s.LastBackup.Target))
 		}
 	}
+	for _, f := range s.Followers {
+		state := "has not finished its first snapshot"
+		if f.Reaches != nil {
+			state = fmt.Sprintf("reaches %s, %s ago", f.Reaches.Format(time.RFC3339), time.Duration(f.LagSeconds)*time.Second)
+		}
+		_, _ = fmt.Fprintf(w, "continuous backup %s %s\n", sanitizeForTerminal(f.Name), state)
+	}
 }
 
 // printMembers prints the table of members. It has a column for zones only if a member is in one.

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/backup"
+	"ringbin/storage"
+	"ringbin/storage/quantity"
+)
+
+// addRetentionFlags adds the options of "backup create" for a continuous backup, and for the retention period.
+func addRetentionFlags(f *pflag.FlagSet, o *backup.FollowOptions, follow *bool) {
+	f.BoolVar(follow, "follow", false, "keep running and store every change, so that any moment can be restored")
+	option.DurationVar(f, &o.Every, "every", 24*time.Hour, "with --follow: interval between snapshots")
+	option.DurationVar(f, &o.Keep, "keep", 0, "remove what is older than this duration, such as 30d; 0: keep all")
+	for _, name := range []string{"follow", "every", "keep"} {
+		ignoreEnvironment(f, name)
+	}
+}
+
+func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool) error {
+	switch {
+	case o.Keep < 0:
+		return exitcode.Usagef("keep: a positive duration, such as 30d")
+	case o.Prune && (follow || cmd.Flags().Changed("keep")):
+		return exitcode.Usagef("prune: removes all earlier backups, so it cannot be combined with --follow or --keep. Use --keep alone to set a retention period")
+	case !follow && cmd.Flags().Changed("every"):
+		return exitcode.Usagef("every: needs --follow")
+	case o.Every < time.Second:
+		return exitcode.Usagef("every: at least 1s")
+	case follow && o.Keep != 0 && o.Keep < o.Every:
+		return exitcode.Usagef("keep: at least as long as --every, which is %s", quantity.FormatDuration(o.Every))
+	}
+	return nil
+}
+
+// followCluster runs a continuous backup until the command is interrupted. It gives up only if it has never worked, or if
+// the target is invalid. Each attempt reads the token and the credentials again.
+func followCluster(cmd *cobra.Command, c *clientOptions, o backup.FollowOptions) error {
+	ctx, started := cmd.Context(), false
+	o.Name, o.Logger = backup.TargetName(o.Dir), slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	o.OnStart = func(backup.Manifest) {
+		if started = true; !isFlagTrue(cmd, "quiet") {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "following the cluster into %s\n", o.Name)
+		}
+	}
+	for {
+		source := &nodeSource{o: c}
+		o.Source, o.Feed = source, source
+		o.OnSnapshot = func(ctx context.Context, r backup.CreateReport, err error) {
+			if err == nil {
+				err = reportBackup(ctx, cmd, source, o.CreateOptions, r)
+			}
+			if err != nil {
+				o.Logger.Warn("the snapshot had a problem", "err", errorLine(err))
+			}
+		}
+		err := backup.Follow(ctx, o)
+		if ctx.Err() == nil {
+			if !started || storage.KindOf(err) == storage.KindInvalid {
+				return err
+			}
+			o.Logger.Warn("the backup has failed, and starts again", "err", errorLine(err))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(o.Interval()):
+		}
+	}
+}
+
+func backupUnfollowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "unfollow NAME", Short: "Stop monitoring a continuous backup that has ended", Args: cobra.ExactArgs(1),
+		Long: `Make the cluster forget a continuous backup that you have stopped for good. The
+nodes then neither report its lag nor keep their logs for it. Its files are not
+affected. "ringbin cluster status" shows the NAME.`,
+	}
+	o := addOperatorFlags(cmd)
+	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		return printResponse(cmd, c, http.MethodDelete, "/api/admin/cluster/followers?name="+url.QueryEscape(args[0]), nil, func(w io.Writer, _ map[string]bool) {
+			_, _ = fmt.Fprintf(w, "removed the follower %s\n", sanitizeForTerminal(args[0]))
+		})
+	})
+	return cmd
+}
+
+const atUsage = `a time such as 2026-12-30T14:00:00Z, "latest", or a name from "ringbin backup list"`
+
+// refuseEmptyAt keeps a script with an unset variable from restoring another moment than it meant.
+func refuseEmptyAt(cmd *cobra.Command) error {
+	if at := cmd.Flags().Lookup("at"); at.Changed && at.Value.String() == "" {
+		return exitcode.Usagef("at: must not be empty: give %s", atUsage)
+	}
+	return nil
+}
+
+// printTimeline prints the ranges with times that --at accepts, so it rounds them inward.
+func printTimeline(w io.Writer, t *backup.Timeline) {
+	if len(t.Ranges) > 0 {
+		_, _ = fmt.Fprintln(w)
+	}
+	for _, r := range t.Ranges {
+		if at := slices.IndexFunc(t.Gaps, func(g backup.Gap) bool { return g.To.Equal(r.From) }); at >= 0 {
+			_, _ = fmt.Fprintf(w, "gap         %s to %s\n", t.Gaps[at].From.Format(time.RFC3339), r.From.Format(time.RFC3339))
+		}
+		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
+		if from.After(to) {
+			from, to = r.From, r.To
+		}
+		_, _ = fmt.Fprintf(w, "restorable  %s to %s\n", from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano))
+		for _, problem := range r.Problems {
+			_, _ = fmt.Fprintln(w, "warning    ", problem)
+		}
+	}
+}
+
+// printPoint prints the moment that --at has selected, if any, and how it was corrected.
+func printPoint(w io.Writer, p *backup.Point) {
+	if p == nil {
+		return
+	}
+	_, _ = fmt.Fprintf(w, "moment    %s (--at %s)\n", p.Time.Format(time.RFC3339), p.Name)
+	if !p.ProtectedUntil.IsZero() {
+		_, _ = fmt.Fprintf(w, "kept      the revocations, burns and takedowns up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
+	}
+	for _, c := range p.Corrections {
+		label := "check    "
+		if c.Changed {
+			label = "changed  "
+		}
+		_, _ = fmt.Fprintln(w, label, sanitizeForTerminal(c.Kind+" "+c.ID+": "+c.Text))
+	}
+	for _, text := range p.Warnings {
+		_, _ = fmt.Fprintln(w, "warning  ", text)
+	}
+}

@@ -1,0 +1,85 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"ringbin/node/errcode"
+	"ringbin/node/feed"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+)
+
+// backupCaller is the identity under which a node makes its own backups.
+var backupCaller = accounts.Caller{Backups: true}
+
+// ownSource is the backup.Source that reads metadata and blobs through this node's own Service.
+type ownSource struct {
+	s    *Service
+	full func() string // see Node.Full
+}
+
+// closingReader is a reader with a function that closes it.
+type closingReader struct {
+	io.Reader
+
+	close func() error
+}
+
+func (c closingReader) Close() error { return c.close() }
+
+// Snapshot implements backup.Source.
+func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
+	if full := o.full(); full != "" {
+		return nil, "", errors.New("the leader has too little free space for a copy of the metadata: " + full)
+	}
+	snapshot, err := o.s.Snapshot(ctx, backupCaller)
+	if err != nil {
+		return nil, "", err
+	}
+	r, w := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) }) // never fails
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		defer snapshot.Close()
+		_ = w.CloseWithError(snapshot.Write(w)) // never fails
+	})
+	return closingReader{r, func() error {
+		defer writing.Wait()
+		stop()
+		return r.Close()
+	}}, snapshot.Cluster, nil
+}
+
+// Blob implements backup.Source. It retries for a few seconds, in case the nodes with the blob are restarting.
+func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
+	for try := 1; ; try++ {
+		content, err := o.s.StoredBlob(ctx, backupCaller, cid)
+		switch {
+		case err == nil:
+			return content, nil
+		case storage.CodeOf(err) == errcode.ContentNotFound:
+			return nil, storage.E("node.Blob", storage.KindGone, err)
+		case ctx.Err() == nil && try == blobTries:
+			return nil, storage.E("node.Blob", storage.KindNotFound, err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-time.After(blobRetryPause):
+		}
+	}
+}
+
+// Log implements feed.Source.
+func (o ownSource) Log(ctx context.Context, after feed.Position) (feed.Batch, error) {
+	return ReadFeed(ctx, o.s, backupCaller, after)
+}
+
+// Report implements feed.Source.
+func (o ownSource) Report(ctx context.Context, p feed.Progress) error {
+	return ReportProgress(ctx, o.s, backupCaller, p)
+}
