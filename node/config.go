@@ -21,6 +21,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/audit"
+	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
@@ -97,6 +98,8 @@ type Config struct {
 
 	Backup BackupSchedule
 	Init   InitConfig
+
+	past *backup.Past // see OpenPast
 
 	Logger  *slog.Logger
 	Version string

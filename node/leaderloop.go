@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	"ringbin/cluster"
@@ -58,9 +57,6 @@ func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft
 	defer stopChanges()
 	timer := time.NewTicker(leaderLoopEvery)
 	defer timer.Stop()
-	var cleaning sync.WaitGroup
-	defer cleaning.Wait()
-	cleaning.Go(func() { newJanitor(l.localView, raft, l.state, l.clock).runCleanupWhileLeader(ctx) })
 	for {
 		l.clock.estimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {

@@ -436,11 +436,15 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() {
 			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.updateCaughtUp(ctx, raft) })
 		})
+		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
+		if n.cfg.past != nil {
+			return
+		}
+		n.wg.Go(func() { newJanitor(n.localView, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
 		if n.cfg.Init.isSet() {
 			n.wg.Go(func() { n.initFromOptions(n.ctx) })
 		}
 		n.wg.Go(func() { n.relay.monitorLeaderReachability(n.ctx, raft) })
-		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
 		n.wg.Go(func() { n.drives.run(n.ctx) })
 		n.wg.Go(func() { n.recordDriveEvents(n.ctx) })

@@ -66,9 +66,11 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock),
 	})
-	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.requestReceipt, content.Resources{
-		Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records,
-	})
+	resources := content.Resources{Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records}
+	if n.cfg.past != nil {
+		resources.OpenBlob = n.cfg.past.OpenBlob
+	}
+	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.requestReceipt, resources)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.sealer, n.trust)

@@ -111,13 +111,25 @@ func accountExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export DIR", Short: "Export your account to a directory", Args: cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
-			"A second run downloads only what is new. The exit status is 1 if any item was skipped.",
+			"A second run downloads only what is new. The exit status is 1 if any item was skipped.\n\n" +
+			"With --from-backup, write an account as it was at a past moment, without its buckets. That needs neither a key nor a running cluster.",
 	}
 	o, options := addClientFlags(cmd), addTransferFlags(cmd, 0)
-	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	past := addPastFlags(o)
+	past.addFlag(&past.Account, "account", "id or email address of the account (required)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if fromBackup, err := past.isChosen(); err != nil {
+			return err
+		} else if fromBackup {
+			return past.exportAccount(options(args[0], nil))
+		}
+		c, err := o.accountClient()
+		if err != nil {
+			return err
+		}
 		report, err := transfer.Export(cmd.Context(), options(args[0], c))
 		return printTransferResult(cmd, report, err)
-	})
+	}
 	return cmd
 }
 

@@ -31,16 +31,17 @@ func bucketImportCommand() *cobra.Command {
 	var dir string
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "import [BUCKET...]", Short: "Copy buckets from another S3 server", Args: cobra.ArbitraryArgs,
+		Use: "import [BUCKET...]", Short: "Copy buckets from another S3 server or from a backup", Args: cobra.ArbitraryArgs,
 		Long: "Copy the named buckets, or all, from another S3 server into your account, with their versions, metadata, tags, locks and configuration. " +
 			"The source is only read, and can stay in use: another run copies only what has changed, and resumes an interrupted one. " +
 			"It compares listings, so only --verify finds copies that ringbin cannot read: run that before you retire the source. " +
 			"Objects that clients have written in ringbin are never replaced or deleted. With the admin token as well as your key, " +
-			"the copies keep their Last-Modified. The exit status is 1 if anything was left out, unless you have accepted its loss.",
+			"the copies keep their Last-Modified. The exit status is 1 if anything was left out, unless you have accepted its loss.\n\n" +
+			"With --from-backup, copy one bucket as it was at a past moment into a new, private bucket without lifecycle rules.",
 	}
 	o, options, f := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0), cmd.Flags()
-	f.StringVar(&from.url, "from", "", "URL of the source's S3 API, without a bucket (required)")
-	f.StringVar(&from.accessKey, "from-access-key", "", "access key id at the source (required)")
+	f.StringVar(&from.url, "from", "", "URL of the source's S3 API, without a bucket (required, or --from-backup)")
+	f.StringVar(&from.accessKey, "from-access-key", "", "access key id at the source (required with --from)")
 	addSecretOption(f, &from.secret, "from-secret", "from-secret-file", "the secret access key at the source")
 	f.StringVar(&from.secretFile, "from-secret-file", "", "file with the secret access key at the source; RINGBIN_FROM_SECRET can hold the secret itself")
 	addSecretOption(f, &from.token, "from-session-token", "from-session-token-file", "the session token at the source")
@@ -58,11 +59,19 @@ func bucketImportCommand() *cobra.Command {
 		ignoreEnvironment(f, name)
 	}
 	addLossFlags(cmd, &in.Accepted)
+	past := addPastFlags(o)
+	past.addFlag(&past.as, "as", "name of the new bucket; default: its name in the backup")
+	past.addFlag(&past.prefix, "prefix", "copy only the keys that begin with this text")
+	f.BoolVar(&past.AllowLostSecret, "allow-lost-secret", false, "with --from-backup: continue without the cluster secret of that time, and leave out the objects that need it")
 	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := checkImportOptions(&in, args); err != nil {
 			return err
 		}
-		if in.From, err = from.open(o); err != nil {
+		fromBackup, err := past.isChosen()
+		if err == nil && !fromBackup {
+			in.From, err = from.open(o)
+		}
+		if err != nil {
 			return err
 		}
 		if in.OperatorToken, err = o.operatorToken(); err != nil && !errors.Is(err, errNoSecret) {
@@ -74,6 +83,9 @@ func bucketImportCommand() *cobra.Command {
 			if !isFlagTrue(cmd, "quiet") {
 				o.progress().printAbove(func() { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), sanitizeForTerminal(line)) })
 			}
+		}
+		if fromBackup {
+			return past.importBucket(in)
 		}
 		report, err := transfer.ImportFromServer(cmd.Context(), in)
 		return printImportResult(cmd, in, report, err)
@@ -92,7 +104,7 @@ func checkImportOptions(in *transfer.ServerOptions, args []string) error {
 	for _, arg := range args {
 		name, err := bucketName(arg)
 		if err != nil {
-			return exitcode.Usagef("BUCKET: expected the name of a bucket at the source, such as photos. An import copies whole buckets under the same names")
+			return exitcode.Usagef("BUCKET: expected the name of a bucket at the source, such as photos. Only --from-backup can copy a --prefix, or use another name")
 		}
 		in.Buckets = append(in.Buckets, name)
 	}

@@ -171,7 +171,7 @@ func (r *restore) run(ctx context.Context) error {
 	if err := errors.Join(os.RemoveAll(r.dir), durable.MkdirAll(vfs.Default, r.dir)); err != nil {
 		return errors.Join(storage.E(op, storage.KindInternal, err), fsm.Close())
 	}
-	self := meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
+	self := newFirstNode()
 	r.report = RestoreReport{
 		Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
 		Skipped: v.Skipped, PausedWebhooks: []string{}, LostSecrets: lostSecrets, Point: v.Point, HasLog: v.Log != "",
@@ -182,6 +182,10 @@ func (r *restore) run(ctx context.Context) error {
 		return err
 	}
 	return r.finalizeDataDir()
+}
+
+func newFirstNode() meta.Node {
+	return meta.Node{ID: datadir.NewNodeID(), Incarnation: 1, Capacity: storage.DefaultCapacity}
 }
 
 // writeDataDir writes all files of the new data directory except node.json.
@@ -196,6 +200,12 @@ func (r *restore) writeDataDir(ctx context.Context, fsm *meta.FSM, self meta.Nod
 			Text: fmt.Sprintf("%d blobs of the backup are missing or corrupt, starting with %s: use --allow-lost to restore the rest", len(r.report.Lost), r.report.Lost[0]),
 		}
 	}
+	return r.writeRaftLog(fsm, self)
+}
+
+// writeRaftLog makes the state that of a new cluster, and stores it as the first snapshot of its node.
+func (r *restore) writeRaftLog(fsm *meta.FSM, self meta.Node) error {
+	const op = "backup.writeRaftLog"
 	reason := fmt.Sprintf("restored from a backup of cluster %s at index %d", r.report.From, r.report.Index)
 	begin := meta.NewEpoch{Node: self, Reason: reason, Former: r.report.From}
 	_, epoch, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm())

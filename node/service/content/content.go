@@ -99,7 +99,7 @@ func (s *Service) openPart(ctx context.Context, part storage.CID, offset, length
 	if part.Inline() {
 		return &inlineReader{part.Content()[offset : offset+length]}, nil
 	}
-	return s.replicas.Open(ctx, part, offset, length)
+	return s.openBlob(ctx, part, offset, length)
 }
 
 // inlineReader reads content so small that it is embedded in its CID instead of being stored as a blob.

@@ -27,6 +27,7 @@ type Service struct {
 	accounts  *accounts.Service
 	limits    *limits.Service
 	replicas  *replica.Replicator
+	openBlob  BlobOpener
 	confirmAt Confirm
 	inUse     blobsInUse
 	spool     *spool.Spool
@@ -44,14 +45,22 @@ type Resources struct {
 	UploadSlots int64
 	// RecordBytes is the memory for all requests that hold a whole JSON document, schema, note, listing or page.
 	RecordBytes int64
+	// OpenBlob reads stored content; nil: from the replicas.
+	OpenBlob BlobOpener
 }
+
+// BlobOpener opens a range of stored content.
+type BlobOpener func(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error)
 
 const uploadsWait = 5 * time.Second // longest wait for an upload slot
 
 // New returns a Service.
 func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, r Resources) *Service {
+	if r.OpenBlob == nil {
+		r.OpenBlob = replicas.Open
+	}
 	return &Service{
 		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: r.Spool, pending: pendingBytes{bytes: map[string]int64{}},
-		uploads: fairshare.New(r.UploadSlots, r.UploadSlots/2), records: fairshare.New(r.RecordBytes, r.RecordBytes/2),
+		uploads: fairshare.New(r.UploadSlots, r.UploadSlots/2), records: fairshare.New(r.RecordBytes, r.RecordBytes/2), openBlob: r.OpenBlob,
 	}
 }

@@ -247,6 +247,10 @@ func reopenExportDir(dir string, h *header) (*directory, error) {
 		d.close()
 		return nil, exitcode.Usagef("%s contains an export of another account (%s at %s): choose a new directory", dir, was.Service, was.URL)
 	}
+	if was.URL != h.URL && len(d.entries) > 0 && (strings.HasPrefix(was.URL, backupScheme) || strings.HasPrefix(h.URL, backupScheme)) {
+		d.close()
+		return nil, exitcode.Usagef("%s contains the account as of another moment (%s): choose a new directory", dir, was.URL)
+	}
 	if h.Pass = was.Pass; !was.Finished.IsZero() {
 		h.Pass++
 	}

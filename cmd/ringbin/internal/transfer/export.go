@@ -20,19 +20,24 @@ import (
 // directory already has. The report is valid even if Export returns an error.
 func Export(ctx context.Context, o Options) (Report, error) {
 	r := newRun(o)
-	c := r.rateLimitedClient(o.Client, nil)
+	return r.export(ctx, "", r.exportBuckets)
+}
+
+// export records `source` in place of the cluster's URL, unless it is "".
+func (r *run) export(ctx context.Context, source string, buckets func(context.Context, *client.Client) error) (Report, error) {
+	c := r.rateLimitedClient(r.Client, nil)
 	session, err := getJSON[struct {
 		User struct{ ID, Email, Name string }
 	}](ctx, c, "/api/auth/session")
 	if err != nil {
 		return r.finalReport(), err
 	}
-	h := header{Service: "ringbin", URL: stripURLCredentials(c.URL()), Account: session.User.ID, Email: session.User.Email, Name: session.User.Name}
+	h := header{Service: "ringbin", URL: cmp.Or(source, stripURLCredentials(c.URL())), Account: session.User.ID, Email: session.User.Email, Name: session.User.Name}
 	if h.BalanceCents, err = fetchBalance(ctx, c); err != nil {
 		return r.finalReport(), err
 	}
 	return r.exportIntoDir(h, true, func() error {
-		for _, part := range []func(context.Context, *client.Client) error{r.exportLedger, r.exportFiles, r.exportItems, r.exportBuckets} {
+		for _, part := range []func(context.Context, *client.Client) error{r.exportLedger, r.exportFiles, r.exportItems, buckets} {
 			if err := part(ctx, c); err != nil {
 				return err
 			}

@@ -48,7 +48,8 @@ type ServerOptions struct {
 	ImportOptions // Dir gets the files of version ids; OperatorToken preserves timestamps
 
 	From    Source
-	Buckets []string // nil: all
+	Buckets []string      // nil: all
+	Backup  *BackupSource // nil unless From serves a backup; there is one bucket then
 
 	Verify            bool // only compare both sides
 	CompareProperties bool // also update the tags, locks and ACLs of versions that were copied before
@@ -159,7 +160,11 @@ func explainRejectedKey(ctx context.Context, c *client.Client, rejection error) 
 
 // temporaryKey describes the key for this run. Its name identifies the buckets, so that it replaces the key of a killed run.
 func (im *importRun) temporaryKey(account string) s3Key {
-	sum := sha256.Sum256(fmt.Append(nil, im.From.Client.URL(), slices.Sorted(slices.Values(im.Buckets)), im.DryRun, im.Verify))
+	source := im.From.Client.URL()
+	if im.Backup != nil {
+		source = backupURL(im.Backup.As)
+	}
+	sum := sha256.Sum256(fmt.Append(nil, source, slices.Sorted(slices.Values(im.Buckets)), im.DryRun, im.Verify))
 	k := s3Key{name: fmt.Sprintf("Bucket import %x", sum[:4]), exclusive: true, scopes: []string{meta.S3Read}}
 	if im.writes() {
 		k.scopes = append(k.scopes, meta.S3Write, meta.S3Bypass) // the source may have shortened a lock or lifted a hold
@@ -206,8 +211,12 @@ func (im *importRun) importBuckets(ctx context.Context, c, s3 *client.Client, so
 	}
 	var buckets []*bucketImport
 	for _, source := range sources {
-		b := im.newBucketImport(s3, source.Name)
-		if err := b.inspectServer(ctx, source, findOwnBucket(own, b.name)); err == nil {
+		name, inspect := source.Name, (*bucketImport).inspectServer
+		if im.Backup != nil {
+			name, inspect = im.Backup.As, (*bucketImport).inspectBackup
+		}
+		b := im.newBucketImport(s3, name)
+		if err := inspect(b, ctx, source, findOwnBucket(own, b.name)); err == nil {
 			buckets, im.report.Plan = append(buckets, b), append(im.report.Plan, b.plan.BucketPlan)
 		} else if err := im.recordBucketError(b.name, err); err != nil {
 			return err

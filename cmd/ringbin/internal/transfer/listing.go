@@ -148,7 +148,7 @@ func (r *remote) listAll(ctx context.Context, visit func(version) error) error {
 		return r.listSeaweedFS(ctx, visit)
 	}
 	for next := (url.Values{}); next != nil; {
-		page, err := r.listPage(ctx, next)
+		page, err := r.listPage(ctx, url.Values{"prefix": {r.prefix}}, next)
 		if err == nil {
 			err = visitEach(page.versions, visit)
 		}

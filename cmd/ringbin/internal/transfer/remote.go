@@ -20,7 +20,8 @@ const retryPause = 200 * time.Millisecond
 type remote struct {
 	client    atomic.Pointer[client.Client] // is only cloned; it knows the node that answered last
 	bucket    string
-	versioned bool // requests name versions; always true for ringbin
+	prefix    string // of the keys that listAll visits
+	versioned bool   // requests name versions; always true for ringbin
 	isSource  bool
 	seaweedFS bool
 }

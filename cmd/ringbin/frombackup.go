@@ -1,0 +1,168 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"fmt"
+	"net/http"
+	"time"
+
+	"ringbin/api"
+	"ringbin/api/client"
+	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node"
+	"ringbin/node/backup"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
+)
+
+// pastSource has the options with which a command reads from a backup instead of from a server.
+type pastSource struct {
+	backup.PastOptions
+
+	o          *clientOptions
+	as, prefix string
+	ownFlags   []string // those that need --from-backup
+}
+
+func addPastFlags(o *clientOptions) *pastSource {
+	s, f := &pastSource{o: o}, o.cmd.Flags()
+	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX")
+	ignoreEnvironment(f, "from-backup")
+	s.addFlag(&s.At, "at", atUsage+"; default: latest")
+	addBackupAccessFlags(f, &s.Access)
+	return s
+}
+
+func (s *pastSource) addFlag(value *string, name, usage string) {
+	s.o.cmd.Flags().StringVar(value, name, "", "with --from-backup: "+usage)
+	ignoreEnvironment(s.o.cmd.Flags(), name)
+	s.ownFlags = append(s.ownFlags, name)
+}
+
+// isChosen reports whether the command reads from a backup, and refuses the options that would otherwise be ignored.
+func (s *pastSource) isChosen() (bool, error) {
+	f := s.o.cmd.Flags()
+	for _, name := range s.ownFlags {
+		if f.Changed(name) && !f.Changed("from-backup") {
+			return false, exitcode.Usagef("%s: needs --from-backup", name)
+		}
+	}
+	return f.Changed("from-backup"), refuseEmptyAt(s.o.cmd)
+}
+
+// pastNode is a temporary node, with a new key of the account that is read.
+type pastNode struct {
+	backup.Point
+
+	client        *client.Client // without a key
+	keyID, secret string
+}
+
+// withNode serves the chosen moment during the call of `use`.
+func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pastNode) error) error {
+	cmd := s.o.cmd
+	s.At, s.Secret, s.SecretFile, s.Logger = cmp.Or(s.At, backup.Latest), []byte(s.o.secret), s.o.secretFile, offlineLogger(cmd)
+	cfg := node.Config{Secret: s.Secret, SecretFile: s.SecretFile}
+	if s.o.secret+s.o.secretFile == "" {
+		cfg.Secret = []byte(cluster.NewSecret())
+	}
+	return backup.WithPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
+		if !isFlagTrue(cmd, "quiet") {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s)\n", past.Time.Format(time.RFC3339), past.Name)
+		}
+		for _, text := range past.Warnings {
+			warn(cmd, "%s", text)
+		}
+		pass := privatePass(rand.Text())
+		n, err := node.OpenPast(ctx, cfg, past, func(s *node.Service) node.Handlers { return node.Handlers{Public: pass.guard(api.New(s).Public)} })
+		if err != nil {
+			return err
+		}
+		defer func() {
+			ended, cancel := context.WithCancel(ctx)
+			cancel()
+			_ = n.Close(ended) // its directory is deleted next
+		}()
+		if err := n.WaitReady(ctx); err != nil {
+			return err
+		}
+		key.Name = "Reading a backup"
+		made, secret, err := n.Service().Accounts.CreateKey(ctx, accounts.Caller{Operator: true}, past.Account, key)
+		if err != nil {
+			return err
+		}
+		c, err := client.New([]string{"http://" + n.Addresses().HTTP}, "", s.o.timeout)
+		if err != nil {
+			return err
+		}
+		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return withPass{next, pass} })
+		return use(ctx, pastNode{past.Point, c, made.ID, secret})
+	})
+}
+
+// privatePass keeps the other users of this machine from a temporary node, which would serve them deleted content.
+type privatePass string
+
+const passHeader = "X-Ringbin-Temporary-Node" //nolint:gosec // the name of a header
+
+func (p privatePass) guard(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if subtle.ConstantTimeCompare([]byte(r.Header.Get(passHeader)), []byte(p)) != 1 {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+type withPass struct {
+	next http.RoundTripper
+	pass privatePass
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t withPass) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set(passHeader, string(t.pass))
+	return t.next.RoundTrip(r)
+}
+
+// importBucket copies one bucket of the backup into a new one.
+func (s *pastSource) importBucket(in transfer.ServerOptions) error {
+	switch {
+	case s.o.cmd.Flags().Changed("from"):
+		return exitcode.Usagef("from-backup: cannot be combined with --from")
+	case in.Delete:
+		return exitcode.Usagef("delete: cannot be combined with --from-backup, which changes nothing that exists")
+	case len(in.Buckets) != 1:
+		return exitcode.Usagef("BUCKET: --from-backup needs the name of exactly one bucket")
+	case s.as != "" && !meta.IsBucketName(s.as):
+		return exitcode.Usagef("as: expected 3 to 63 lowercase letters, digits, dots and hyphens, but got %q", s.as)
+	}
+	if _, err := transfer.ReadLimits(s.o.cmd.Context(), in.Client); err != nil { // a wrong key must not cost the time to load a backup
+		return err
+	}
+	s.Bucket = in.Buckets[0]
+	return s.withNode(accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}, func(ctx context.Context, n pastNode) error {
+		in.From = transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
+		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
+		report, err := transfer.ImportFromServer(ctx, in)
+		return printImportResult(s.o.cmd, in, report, err)
+	})
+}
+
+func (s *pastSource) exportAccount(o transfer.Options) error {
+	if s.Account == "" {
+		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account")
+	}
+	return s.withNode(accounts.NewKey{API: accounts.APIHashBin}, func(ctx context.Context, n pastNode) error {
+		o.Client, n.client.Key = n.client, n.secret
+		report, err := transfer.ExportFromBackup(ctx, o, n.Name)
+		return printTransferResult(s.o.cmd, report, err)
+	})
+}

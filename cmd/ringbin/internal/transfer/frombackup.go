@@ -1,0 +1,80 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// BackupSource says that the source of an import is a node that serves a past moment from a backup.
+type BackupSource struct {
+	Point     string // its name, as --at accepts it
+	StateHash string
+	As        string // the name of the new bucket
+	Prefix    string // only the keys that begin with it are copied
+}
+
+// backupURL takes the place of a URL in the record of an import, and in the header of an export.
+func backupURL(point string) string { return backupScheme + point }
+
+const backupScheme = "backup:"
+
+// pastBucket is a bucket in a backup, without the settings that would publish its copy, delete from it or send events.
+type pastBucket struct{ *remote }
+
+func (p pastBucket) readSetting(ctx context.Context, name string) (string, http.Header, error) {
+	if name == "notification" || slices.Contains(exposingSettings, name) {
+		return "", http.Header{effectiveHeader: {"true"}}, nil
+	}
+	return p.remote.readSetting(ctx, name)
+}
+
+func (pastBucket) readACL(context.Context, version) (accessList, error) { return accessList{}, nil }
+
+// inspectBackup is [bucketImport.inspect] for a bucket in a backup. It refuses every existing bucket, except the one
+// that an earlier run of the same import has created.
+func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, own ownBucket) (err error) {
+	from := b.Backup
+	b.identity, b.url, b.exists = shortDigest(from.StateHash+source.Name+"/"+from.Prefix), backupURL(from.Point), own.Name != ""
+	if b.exists {
+		if err := b.readRecord(ctx); err != nil {
+			return err
+		}
+	}
+	if b.exists && b.record.Source != b.identity {
+		text := fmt.Sprintf("bucket %s exists, and an import from a backup changes no existing bucket: give a new name with --as", b.name)
+		if point, ok := strings.CutPrefix(b.record.URL, backupScheme); ok {
+			text += ". To resume the import that created it, use the same bucket and prefix, and --at " + point
+		}
+		return exitcode.Attach(exitcode.Refused, errors.New(text))
+	}
+	b.server = b.sourceBucket(source.Name, b.region)
+	b.server.prefix, b.from = from.Prefix, pastBucket{b.server}
+	if err := b.inspect(ctx); err != nil {
+		return err
+	}
+	if !b.exists && b.plan.Versions == 0 {
+		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s/%s had no objects at that moment: check --prefix, or give an earlier time with --at", source.Name, from.Prefix))
+	}
+	b.addRemark("bucket %s is private: it gets no policy, ACLs, members, lifecycle rules or notifications from the backup", b.name)
+	return nil
+}
+
+// ExportFromBackup is [Export] from a node that serves a past moment. It leaves the buckets to [ImportFromServer], which
+// keeps more of them, and does not store them decrypted.
+func ExportFromBackup(ctx context.Context, o Options, point string) (Report, error) {
+	r := newRun(o)
+	return r.export(ctx, backupURL(point), func(ctx context.Context, c *client.Client) error {
+		buckets, err := listBuckets(ctx, c)
+		for _, b := range buckets {
+			r.addRemark(`bucket %s is not exported: get it back with "ringbin bucket import %[1]s --from-backup"`, b.ID)
+		}
+		return err
+	})
+}

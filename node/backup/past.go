@@ -1,0 +1,150 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/storage"
+)
+
+// PastOptions are the options of [WithPast].
+type PastOptions struct {
+	RestoreOptions // without Name, Index, DataDir, Drives and AllowLost
+
+	// Either a bucket is read, or an account's other items. The account is an id or an email address.
+	Bucket, Account string
+}
+
+// Past is a temporary data directory with the metadata of a past moment. Its content stays in the backup.
+type Past struct {
+	Point
+
+	DataDir string
+	Clock   time.Time // what the cluster's clocks showed
+	Account string    // the one that was asked for, or the bucket's owner; a new key can read all its data
+
+	a *archive
+}
+
+// WithPast prepares a Past, calls `use`, and deletes it.
+func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Past) error) error {
+	return withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
+		state, err := a.openPoint(ctx, o.At)
+		if err != nil {
+			return err
+		}
+		p := &Past{a: a, DataDir: filepath.Join(a.work, "node"), Clock: time.UnixMilli(state.fsm.Times().Clocks)}
+		if p.Account, err = state.findAccount(o); err == nil {
+			err = p.writeDataDir(ctx, state)
+		}
+		if err = errors.Join(err, state.close()); err != nil {
+			return err
+		}
+		p.Point = *state.point
+		return use(ctx, p)
+	})
+}
+
+// findAccount returns the account whose data is asked for, or an error if that data cannot be read.
+func (p *pastState) findAccount(o PastOptions) (string, error) {
+	absent := func(what string) error {
+		text := fmt.Sprintf("the cluster had no %s at %s: check the name, or give a time at which it existed with --at", what, formatDate(p.last.Date))
+		return &storage.Error{Op: "backup.WithPast", Kind: storage.KindNotFound, Text: text}
+	}
+	if o.Bucket != "" {
+		b, found, err := p.fsm.Bucket(o.Bucket)
+		if !found {
+			return "", cmp.Or(err, absent("bucket "+o.Bucket))
+		}
+		_, err = o.checkMasterKeys(p.fsm.MasterKeys())
+		return b.Account, err
+	}
+	find := p.fsm.Account
+	if strings.Contains(o.Account, "@") {
+		find = p.fsm.AccountByEmail
+	}
+	a, found, err := find(o.Account)
+	if !found || a.IsDeleted() {
+		return "", cmp.Or(err, absent("account "+o.Account))
+	}
+	return a.ID, nil
+}
+
+func (p *Past) writeDataDir(ctx context.Context, state *pastState) error {
+	if a, _, _ := state.fsm.Account(p.Account); a.Deletion.Started { // the next read reports an error
+		state.warn("the account's data was already being removed: an earlier moment may have more of it")
+	}
+	if err := cmp.Or(state.protect(ctx), state.fsm.UnlockAccount(p.Account)); err != nil {
+		return err
+	}
+	self := newFirstNode()
+	r := &restore{archive: p.a, o: RestoreOptions{DataDir: p.DataDir}, dir: p.DataDir + restoring}
+	r.report = RestoreReport{Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: state.at.base.Cluster, Index: state.point.Index}
+	if err := r.writeRaftLog(state.fsm, self); err != nil {
+		return err
+	}
+	if err := state.fsm.CopyTo(filepath.Join(r.dir, datadir.Meta)); err != nil { // so that the node need not load its snapshot
+		return err
+	}
+	return r.finalizeDataDir()
+}
+
+// OpenBlob reads a range of a blob from the backup. A file can only be verified as a whole, so it reads all of it, and
+// withholds the end of the range if it is damaged.
+func (p *Past) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	body, err := p.a.openBlob(ctx, cid)
+	if err != nil {
+		return nil, explainUnreadable(err)
+	}
+	r := &blobRange{Closer: body, from: body, skip: offset, left: length, buffer: make([]byte, min(length, storage.PieceBytes))}
+	r.Pieces = storage.NewPieces(r.nextPiece)
+	if err := r.LoadIfEmpty(); err != nil && length > 0 {
+		return nil, errors.Join(err, body.Close())
+	}
+	return r, nil
+}
+
+type blobRange struct {
+	*storage.Pieces
+	io.Closer
+
+	from       io.Reader
+	skip, left int64
+	buffer     []byte
+}
+
+func (r *blobRange) nextPiece() ([]byte, error) {
+	if r.left == 0 {
+		return nil, io.EOF
+	}
+	piece := r.buffer[:min(r.left, int64(len(r.buffer)))]
+	_, err := io.CopyN(io.Discard, r.from, r.skip)
+	if r.skip = 0; err == nil {
+		_, err = io.ReadFull(r.from, piece)
+	}
+	if err == nil && r.left == int64(len(piece)) {
+		_, err = io.Copy(io.Discard, r.from)
+	}
+	if err != nil {
+		return nil, explainUnreadable(err)
+	}
+	r.left -= int64(len(piece))
+	return piece, nil
+}
+
+// explainUnreadable returns an error that a client repeats only if the backup's store has failed.
+func explainUnreadable(err error) error {
+	const op = "backup.OpenBlob"
+	if source, ok := errors.AsType[sourceError](err); ok && isMissingOrCorrupt(source.error) {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "Its content is missing or damaged in the backup", Err: err}
+	}
+	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: err}
+}
