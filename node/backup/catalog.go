@@ -239,6 +239,10 @@ func (c catalog) defaultIndex() int {
 	return slices.IndexFunc(c, func(l Listed) bool { return l.Default })
 }
 
+func (c catalog) has(number uint64) bool {
+	return slices.ContainsFunc(c, func(l Listed) bool { return l.number == number })
+}
+
 // cluster returns the id of the cluster that the target belongs to, or "".
 func (c catalog) cluster() string {
 	if at := c.defaultIndex(); at >= 0 {

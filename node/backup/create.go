@@ -129,7 +129,7 @@ func (b *backup) run(ctx context.Context) error {
 		}
 	}
 	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
-		if err := b.files.withLock(ctx, pruning, b.prune); err != nil {
+		if err := b.pruneUnderLock(ctx); err != nil {
 			b.report.NotPruned = ErrorMessage(err)
 		}
 		if in, remote := b.files.(*bucket); remote {
@@ -296,9 +296,6 @@ func (b *backup) publishManifest(ctx context.Context) (err error) {
 	if m.Name, err = b.earlier.newBackupName(*m, logGeneration(m.Log)); err != nil {
 		return err
 	}
-	if at := slices.IndexFunc(b.earlier, func(l Listed) bool { return l.Name == m.Name }); at >= 0 && m.Log == "" { // the same state
-		m.Log, m.LogTime, m.LogProblem = b.earlier[at].Log, b.earlier[at].LogTime, b.earlier[at].LogProblem
-	}
 	// With the checksum in its name, the file never replaces a different one that a manifest describes.
 	m.Snapshot = m.Name + "-" + m.SnapshotSHA256[:sumDigits] + ".snap"
 	f, err := os.Open(b.localSnapshotPath())
@@ -314,6 +311,10 @@ func (b *backup) publishManifest(ctx context.Context) (err error) {
 	}
 	if err := b.readFile(ctx, m.snapshotName(), m.checkSnapshot); err != nil {
 		return err
+	}
+	// A follower may have published the same state, and its log must not lose that snapshot.
+	if same, err := b.readManifest(ctx, manifestName(m.Name)); err == nil && m.Log == "" && same.StateHash == m.StateHash {
+		m.Log, m.LogTime, m.LogProblem = same.Log, same.LogTime, same.LogProblem
 	}
 	if err := b.writeJSON(ctx, manifestName(m.Name), m); err != nil {
 		return err

@@ -61,8 +61,8 @@ func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) 
 	if p.at.base.Log == "" && m.time.Sub(p.point.Time) >= time.Second {
 		p.warn("the backup was not continuous at %s, so this is the last snapshot before that time", formatDate(m.time.UnixMilli()))
 	}
-	if ends := p.timeline.ends(); p.timeline.continuesAfter(ends[len(ends)-1]) {
-		p.warn(`the newest part of the backup cannot be used, because a file is damaged or missing, or its snapshot is unfinished: see "ringbin backup list"`)
+	if p.timeline.hasUnusableEnd(cmp.Or(logGeneration(p.at.base.Log), p.at.base.generation)) {
+		p.warn(`a later part of the backup is damaged or has no snapshot yet, so its writes, revocations, burns and takedowns are unknown: see "ringbin backup list"`)
 	}
 	return p, nil
 }

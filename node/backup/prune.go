@@ -16,6 +16,44 @@ import (
 // Pruning lists every file of the target, which is too expensive to do after each backup.
 const keepSlack = 4
 
+// pruningPlan is what a target has, and what of it stays.
+type pruningPlan struct {
+	all, kept catalog
+	logs      logs
+	due       bool
+}
+
+func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
+	if p.all, err = b.rereadCatalog(ctx); err != nil { // another process may have finished a backup after this one
+		return p, err
+	}
+	for _, l := range b.earlier {
+		if !p.all.has(l.number) {
+			return p, unsteadyError(l.number)
+		}
+	}
+	if p.logs, err = b.listLogs(ctx); err == nil && len(p.logs) > 0 && b.o.Keep == 0 {
+		return p, badOptionError("prune", "it would remove the whole history of a continuous backup: use --keep, or first delete the folder %s", logsDir)
+	}
+	p.kept, p.due = b.backupsToKeep(p.all, p.logs)
+	return p, err
+}
+
+// unsteadyError is for a manifest that only some listings have. Its absence must not cost the files that it names.
+func unsteadyError(number uint64) error {
+	return &storage.Error{Op: "backup.prune", Kind: storage.KindUnavailable, Text: fmt.Sprintf("backup %d has appeared or vanished during this run: the next one tries again", number)}
+}
+
+// pruneUnderLock is prune. A follower takes the lock only if there is work, because its successor would have to wait for it.
+func (b *backup) pruneUnderLock(ctx context.Context) error {
+	if b.shipper != nil {
+		if p, err := b.planPruning(ctx); err != nil || !p.due {
+			return err
+		}
+	}
+	return b.files.withLock(ctx, pruning, b.prune)
+}
+
 // prune removes the backups that have expired, and then all files that no other backup needs.
 func (b *backup) prune(ctx context.Context) error {
 	needed, err := b.newInventory()
@@ -30,30 +68,22 @@ func (b *backup) prune(ctx context.Context) error {
 			return err
 		}
 	}
-	c, err := b.rereadCatalog(ctx) // another process may have finished a backup after this one
-	if err != nil {
+	p, err := b.planPruning(ctx)
+	if err != nil || !p.due {
 		return err
 	}
-	all, err := b.listLogs(ctx)
-	if err != nil {
-		return err
-	}
-	kept, due := b.backupsToKeep(c, all)
-	if !due {
-		return nil
-	}
-	for _, l := range kept {
-		if err := b.markNeededFiles(ctx, l, needed); err != nil {
+	for _, l := range p.kept {
+		if err := cmp.Or(b.markNeededFiles(ctx, l, needed), b.checkNewOldestBase(ctx, p, l)); err != nil {
 			return b.blockedBy(l, err)
 		}
 	}
-	if err := b.markNeededLogs(ctx, kept, all, tail, needed); err != nil {
+	if err := b.markNeededLogs(ctx, p.kept, p.logs, tail, needed); err != nil {
 		return err
 	}
-	if err := b.writeLatestManifest(ctx, c); err != nil { // an overlapping run may have left the name of an expired backup there
+	if err := b.writeLatestManifest(ctx, p.all); err != nil { // an overlapping run may have left the name of an expired backup there
 		return err
 	}
-	return b.removeUnneeded(ctx, kept, needed)
+	return b.removeUnneeded(ctx, p, needed)
 }
 
 // blockedBy explains that it is unknown which files a backup needs.
@@ -67,14 +97,14 @@ func (b *backup) blockedBy(l Listed, err error) error {
 
 // removeUnneeded removes each kind of file before those that it names, so that an interruption leaves no backup with
 // missing files.
-func (b *backup) removeUnneeded(ctx context.Context, kept catalog, needed inventory) error {
+func (b *backup) removeUnneeded(ctx context.Context, p pruningPlan, needed inventory) error {
 	for _, step := range []struct {
 		folder string
 		takes  func(name string) bool
 	}{
 		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
 		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
-		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, kept) }},
+		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, p.kept) }},
 		{chunksDir, isContentFile},
 		{archiveBlobs, isContentFile},
 	} {
@@ -83,6 +113,9 @@ func (b *backup) removeUnneeded(ctx context.Context, kept catalog, needed invent
 			remove = b.shipper.removeBetweenRounds
 		}
 		removed, err := remove(ctx, step.folder, func(name string) (bool, error) {
+			if number, isManifest, ours := b.parseSnapshotName(name); ours && isManifest && !p.all.has(number) {
+				return false, unsteadyError(number)
+			}
 			file, err := needed.get(name)
 			return file.size < 0 && step.takes(name), err
 		})
@@ -119,7 +152,7 @@ func (b *backup) backupsToKeep(c catalog, all logs) (kept catalog, due bool) {
 	removable := func(l Listed) bool {
 		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isMissingOrCorrupt(l.err))
 	}
-	age := func(l Listed) time.Duration { return min(b.age(l.Created, l.Time), b.ageOfLogAfter(l, c, all)) }
+	age := func(l Listed) time.Duration { return b.ageOfLastMoment(l, c, all) }
 	var oldest time.Duration
 	var lastExpired uint64 // a damaged manifest has no date, so it expires with the first backup after it
 	for _, l := range c {

@@ -1,9 +1,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"maps"
-	"math"
 	"path"
 	"slices"
 	"time"
@@ -14,18 +14,35 @@ import (
 // Every moment of the retention period must stay restorable. That takes the last snapshot before the period, all
 // segments after that snapshot, and all blobs that these name.
 
-// ageOfLogAfter returns the age of the newest moment that is restored from a snapshot.
-func (b *backup) ageOfLogAfter(base Listed, c catalog, all logs) time.Duration {
-	age, segments := time.Duration(math.MaxInt64), all[base.Log]
-	if at := slices.IndexFunc(c, func(l Listed) bool { return base.Log != "" && l.Log == base.Log && l.Index > base.Index }); at >= 0 {
-		return b.age(c[at].Created, c[at].Time)
+// ageOfLastMoment returns the age of the newest moment that is restored from a snapshot. That moment is older than every
+// later snapshot of the log, so one of them that is dated in the future does not hold back the rest.
+func (b *backup) ageOfLastMoment(base Listed, c catalog, all logs) time.Duration {
+	var later []time.Duration
+	for _, l := range c {
+		if base.Log != "" && l.Log == base.Log && l.Index > base.Index {
+			later = append(later, b.age(l.Created, l.Time))
+		}
 	}
-	for _, f := range segments {
+	if later != nil {
+		return slices.Max(later)
+	}
+	age := b.age(base.Created, base.Time)
+	for _, f := range all[base.Log] {
 		if f.last > base.Index {
 			age = min(age, b.ageOfSegment(f))
 		}
 	}
 	return age
+}
+
+// checkNewOldestBase reads the chunks of a snapshot whose predecessor in its log is about to go. Until then, that one can
+// stand in for it.
+func (b *backup) checkNewOldestBase(ctx context.Context, p pruningPlan, l Listed) error {
+	if before, found := p.all.baseFor(l.Log, l.Index-1); !found || p.kept.has(before.number) {
+		return nil
+	}
+	state, _, err := b.readChunkIndex(ctx, l.Manifest)
+	return cmp.Or(err, readInOrder(ctx, state, fetchersMax, b.readChunk, func([]byte) error { return nil }))
 }
 
 func (b *backup) ageOfSegment(f segmentFile) time.Duration {
@@ -36,7 +53,7 @@ func (b *backup) ageOfSegment(f segmentFile) time.Duration {
 // can be missing from a listing.
 func (b *backup) hasExpired(f segmentFile, kept catalog) bool {
 	_, follows := kept.baseFor(f.log, f.last)
-	return !follows && (b.o.Keep == 0 || b.ageOfSegment(f) > b.o.Keep)
+	return !follows && b.o.Keep > 0 && b.ageOfSegment(f) > b.o.Keep
 }
 
 // markNeededLogs adds the blobs of all segments that stay to an inventory. It fails if a segment that a kept snapshot
@@ -96,7 +113,7 @@ func (s *shipper) spare(blobs []storage.CID) error {
 	return s.markContent(*s.spared, archiveBlobs, blobs)
 }
 
-// removeBetweenRounds is files.removeAll for the blobs. It takes the turn for one subfolder at a time, and decides about
+// removeBetweenRounds is files.removeAll for the blobs. It takes the turn for a few seconds at a time, and decides about
 // each file again while it has the turn.
 func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (total int64, err error) {
 	folders := map[string]bool{}
@@ -107,14 +124,15 @@ func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneed
 		}
 		return err
 	})
-	for _, subfolder := range slices.Sorted(maps.Keys(folders)) {
-		if err != nil {
-			break
-		}
+	for left := slices.Sorted(maps.Keys(folders)); len(left) > 0 && err == nil; {
 		err = s.inTurn(ctx, func() error {
-			removed, err := s.files.removeAll(ctx, subfolder, unneeded)
-			total += removed
-			return err
+			for began := time.Now(); len(left) > 0 && time.Since(began) < segmentEvery/2; left = left[1:] {
+				removed, err := s.files.removeAll(ctx, left[0], unneeded)
+				if total += removed; err != nil {
+					return err
+				}
+			}
+			return nil
 		})
 	}
 	return total, err

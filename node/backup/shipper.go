@@ -241,6 +241,8 @@ func (s *shipper) copyBlobs(ctx context.Context, next *segment) error {
 		mu.Lock()
 		defer mu.Unlock()
 		switch {
+		case err == nil && result == blobKept && len(s.unreadable) < retriesMax/2:
+			s.retryLater(cid) // a store can carry out a deletion after its request has timed out
 		case err != nil, result == blobKept, result == blobFetched:
 		case storage.BugEnabled(storage.BugLostBlobStalls):
 			return fmt.Errorf("blob %s is missing", cid)
@@ -272,6 +274,7 @@ func (s *shipper) retryLater(cid storage.CID) {
 }
 
 // retryUnreadable asks again for the blobs that the cluster could not read, for example because a node was down.
+// It also checks once more that the target has those that a round found there.
 func (s *shipper) retryUnreadable(ctx context.Context) error {
 	cids := make([]storage.CID, len(s.unreadable))
 	for i := range cids {

@@ -109,15 +109,17 @@ func (t *Timeline) placeIn(log string, index uint64) place {
 }
 
 // addRangesFrom adds the ranges from a snapshot to the next hole in its log. A range ends where the clocks jump back. It
-// continues where they jump ahead, as after downtime, unless a later jump back shows that they were wrong.
+// continues where they jump ahead, as after downtime, unless a jump back before or after it shows that they were wrong.
 func (t *Timeline) addRangesFrom(base Listed) {
 	segments, skew := t.logs[base.Log].following(base.Index), clock.SkewMax.Milliseconds()
 	r := Range{log: base.Log, first: base.Index, last: base.Index, From: base.LogTime, To: base.LogTime}
+	highest := base.Time.UnixMilli() // unlike LogTime, it ignores clocks that are behind
 	for i, f := range segments {
 		date, adjoins := r.To.UnixMilli(), f.after >= r.last
 		back := f.to < date-skew || adjoins && f.from < date-skew
-		undone := adjoins && isJump(date, f.from) && slices.ContainsFunc(segments[i:], func(later segmentFile) bool { return later.from < f.from-skew })
-		if back || undone {
+		ahead, wasBehind := adjoins && isJump(date, f.from), date < highest-skew
+		undone := ahead && slices.ContainsFunc(segments[i:], func(later segmentFile) bool { return date-skew <= later.from && later.from < f.from-skew })
+		if highest = max(highest, f.to); back || undone || ahead && wasBehind {
 			t.addRange(r)
 			r = Range{log: base.Log, first: r.last + 1, From: toTime(f.from)}
 		}
@@ -165,12 +167,20 @@ func (t *Timeline) ends() (ends []place) {
 	return ends
 }
 
-// continuesAfter reports whether the target has entries or a snapshot after a place, although they cannot be restored.
-func (t *Timeline) continuesAfter(p place) bool {
-	isLater := func(generation, index uint64) bool {
-		return cmp.Or(cmp.Compare(generation, p.base.generation), cmp.Compare(index, p.index)) > 0
+// hasUnusableEnd reports whether a generation from `first` on has entries or a snapshot after its last restorable place.
+func (t *Timeline) hasUnusableEnd(first uint64) bool {
+	reached := map[uint64]uint64{}
+	for _, end := range t.ends() {
+		// A log continues into the next generation after a recovery that has lost no entry.
+		for _, generation := range []uint64{end.base.generation, cmp.Or(logGeneration(end.base.Log), end.base.generation)} {
+			reached[generation] = max(reached[generation], end.index)
+		}
 	}
-	end := t.logs.newest().end()
-	return isLater(logGeneration(end.log), end.last) || t.logs[p.base.Log].end().last > p.index ||
-		slices.ContainsFunc(t.unreadable, func(l Listed) bool { return isLater(l.generation, l.Index) })
+	isLater := func(generation, index uint64) bool { return generation >= first && index > reached[generation] }
+	for log, segments := range t.logs {
+		if isLater(logGeneration(log), segments.end().last) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.unreadable, func(l Listed) bool { return isLater(l.generation, l.Index) })
 }

@@ -210,6 +210,8 @@ func (a *amendment) keepBuckets() {
 		switch {
 		case b.HasPublicAccess() && (!exists || !later.HasPublicAccess()):
 			a.warn("bucket", b.Name, "it is public again")
+		case !exists && (len(b.Members) > 0 || b.HasPolicy()):
+			a.warn("bucket", b.Name, "it was deleted later, and returns with its members and its policy")
 		case exists && (!reflect.DeepEqual(b.Grants, later.Grants) || !reflect.DeepEqual(b.Policy, later.Policy) || b.Block != later.Block):
 			a.warn("bucket", b.Name, "its policy or public access block was changed later")
 		}
