@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // fillAccount gives an account records of every kind. All accounts get the same content.
@@ -99,6 +100,7 @@ func (w *world) tablesWithAccount(id string) []byte {
 }
 
 func TestDeletingAnAccountRemovesAllOfItAndNothingElse(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, limit := range []int{1, 7, sweepMax} {
 		w := newDeletionWorld(t)

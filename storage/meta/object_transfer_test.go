@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // transferScript changes the buckets "one", which is transferred, and "two" and "three", which stay with ann and bob.
@@ -78,6 +79,7 @@ func (s *transferScript) change() {
 // TestTransferKeepsChargesExact moves a bucket back and forth in tiny steps between other commands. A crash can leave
 // only a state between two commands, and the audit checks each of those.
 func TestTransferKeepsChargesExact(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for seed := range uint64(6) {
 		w, _ := newTeam(t)
