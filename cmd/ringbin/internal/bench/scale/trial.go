@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -25,17 +26,21 @@ const (
 
 // trial measures one size.
 type trial struct {
-	o       *options
-	objects int
-	servers *bench.Servers
-	results *table
+	o        *options
+	objects  int
+	servers  *bench.Servers
+	results  *table
+	nodeArgs []string // that the nodes get after the fill
 
 	target bench.Options
 	client *client
 }
 
 func (t *trial) measure(ctx context.Context) error {
-	steps := []func(context.Context) error{t.startFilled, t.measureRequests, t.awaitQuiet, t.measureIdle}
+	if t.o.follow > 0 {
+		return t.measureFollowing(ctx)
+	}
+	steps := []func(context.Context) error{t.startFilled, t.measureRequests, t.measureIdle}
 	if t.o.events {
 		steps = append(steps, t.measureRestart, t.measureReplacement, t.measureBackup)
 	}
@@ -77,7 +82,7 @@ func (t *trial) startFilled(ctx context.Context) (err error) {
 	snapshotBytes, err := fill(ctx, dirs, t.target.S3.Bucket, t.objects)
 	debug.FreeOSMemory()
 	for node := 0; err == nil && node < nodes; node++ {
-		err = t.servers.Restart(ctx, node)
+		err = t.servers.Restart(ctx, node, t.nodeArgs...)
 	}
 	if err != nil {
 		return err
@@ -161,13 +166,21 @@ func (t *trial) report(row string, c cost, pids []int) {
 }
 
 // measureIdle scales a short time up to an hour. The routine passes are too rare to fall into it, so it adds their share.
+// It takes the quieter of two samples, because a node verifies its snapshot once, ten minutes after its start.
 func (t *trial) measureIdle(ctx context.Context) error {
-	pids, began := t.servers.PIDs(), time.Now()
-	before := costOf(pids)
-	if err := t.await(ctx, pollEvery, func() bool { return time.Since(began) >= t.o.idle }); err != nil {
-		return err
+	pids, hour := t.servers.PIDs(), cost{cpu: math.Inf(1)}
+	for range 2 {
+		if err := t.awaitQuiet(ctx); err != nil {
+			return err
+		}
+		before, began := costOf(pids), time.Now()
+		if err := t.await(ctx, pollEvery, func() bool { return time.Since(began) >= t.o.idle }); err != nil {
+			return err
+		}
+		if sample := costOf(pids).since(before).times(1 / time.Since(began).Hours()); sample.cpu < hour.cpu {
+			hour = sample
+		}
 	}
-	hour := costOf(pids).since(before).times(1 / time.Since(began).Hours())
 	for node := range nodes {
 		hour.cpu += t.metrics(ctx, node)["ringbin_replica_routine_load_ratio"] * time.Hour.Seconds()
 	}
