@@ -156,6 +156,15 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} has no recent backup."}
+      - alert: RingbinBackupBehind
+        expr: min by (job) (ringbin_follower_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."}
+      - alert: RingbinBackupGap
+        expr: max by (job) (ringbin_health_reason{code="backup_gap"}) > 0
+        labels: {severity: warning}
+        annotations: {summary: "A continuous backup of {{ $labels.job }} cannot restore some moments of the last day."}
       - alert: RingbinBackupNotPruned
         expr: max by (job) (ringbin_health_reason{code="backup_not_pruned"}) > 0
         for: 1h

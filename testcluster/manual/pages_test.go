@@ -45,6 +45,8 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/teams.md", "", "it needs an identity provider and several people; TestOneKeyIsEnough and TestTeamInBrowser do the same"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
+	{"docs/operate/backup.md", "ringbin bucket import", "it needs a past; TestBucketFromBackup runs it"},
+	{"docs/operate/backup.md", "ringbin account export", "it needs a past; TestAccountFromBackup runs it"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
 	{"docs/operate/erasure-coding.md", "cd /srv/ringbin", "it needs spare disks"},
 	{"docs/operate/encryption.md", "s3() { aws", "the client may not be installed"},

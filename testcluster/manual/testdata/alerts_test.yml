@@ -36,6 +36,8 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="log_full"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_not_pruned"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="events_paused"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_gap"}'}
+      - {values: 0+60x1500, series: 'ringbin_follower_lag_seconds{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coded_no_margin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="shards_share_drive"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coding_stalled"}'}
@@ -73,6 +75,8 @@ tests:
           - {value: 1, labels: '{alertname="RingbinBackupNotPruned"}'}
           - {value: 1, labels: '{alertname="RingbinEventsLost"}'}
           - {value: 1, labels: '{alertname="RingbinEventsPaused"}'}
+          - {value: 1, labels: '{alertname="RingbinBackupGap"}'}
+          - {value: 1, labels: '{alertname="RingbinBackupBehind"}'}
           - {value: 1, labels: '{alertname="RingbinCodedContentAtRisk"}'}
           - {value: 1, labels: '{alertname="RingbinShardsShareDrive"}'}
           - {value: 1, labels: '{alertname="RingbinCodingStalled"}'}
