@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -75,7 +75,7 @@ precompile: export GOGC := 300
 precompile: ## fills the build cache for the targets that compile with other flags or from other sources
 	$(GO) list -export ./cmd/ringbin >/dev/null
 	for release in $(RELEASES); do $(WITH_RELEASE) $$release true; done
-	$(GO) list -export -test -tags=$(TAGS),mutants ./testcluster ./cmd/ringbin ./cluster ./storage/meta ./storage/blob >/dev/null
+	$(GO) list -export -test -tags=$(TAGS),mutants ./testcluster ./cmd/ringbin ./cluster ./storage/meta ./storage/blob ./node/backup >/dev/null
 	$(GO) list -export -test $(RACE_QUICK) >/dev/null
 
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
@@ -118,6 +118,12 @@ POWER_CUTS ?= 100
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; and at least POWER_CUTS cuts during erasure coding
 	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
+
+FOLLOW_RUNS ?= 100
+
+moments: ## restores 20 random moments of a journal and of a restic repository, and follows FOLLOW_RUNS simulated clusters through faults
+	RINGBIN_MOMENTS=20 $(GO) test -vet=off -count=1 -v -timeout 30m -run 'TestRestoredMomentsMatchJournal|TestResticAtAnyMoment' ./cmd/ringbin
+	RINGBIN_FOLLOW_RUNS=$(FOLLOW_RUNS) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimFollowing$$' ./testcluster
 
 screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of api/paste69/pages and api/pastewizard
 	RINGBIN_SCREENS=1 $(GO) test -vet=off -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"sync"
 	"time"
 
@@ -202,10 +203,12 @@ func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
 	if s.locked = true; backup.IsDirectory(s.To) {
 		err = pathcheck.Lasting(s.To)
 	}
-	return backup.CreateOptions{
-		Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger,
-		WorkDir: s.dir.Path(datadir.Spool), // each start empties it
-	}, err
+	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger}
+	spool := s.dir.Path(datadir.Spool)              // each start empties it
+	if _, absent := os.Stat(spool); absent == nil { // the data directory of a simulation is not on the disk
+		o.WorkDir = spool
+	}
+	return o, err
 }
 
 func (s *scheduledBackups) create(ctx context.Context) error {

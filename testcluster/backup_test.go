@@ -29,7 +29,8 @@ type source struct {
 	asked atomic.Int64
 	blobs atomic.Int64 // that were asked for, several at a time
 	// stop, when above 0, is the number of blobs after which the source fails.
-	stop int64
+	stop     int64
+	snapshot atomic.Pointer[[]byte] // the last one that it has sent
 }
 
 var errStopped = errors.New("the power went")
@@ -44,6 +45,7 @@ func (s *source) get(path string) (testcluster.Answer, error) {
 
 func (s *source) Snapshot(context.Context) (io.ReadCloser, string, error) {
 	a, err := s.get("/api/admin/backup/snapshot")
+	s.snapshot.Store(&a.Body)
 	return io.NopCloser(bytes.NewReader(a.Body)), a.Header.Get("X-Cluster-Id"), err
 }
 
@@ -127,7 +129,8 @@ func TestBackupAndRestore(t *testing.T) {
 	if v := verify(t, dir); v.Index != first.Index || len(v.Problems) != 0 || v.Checked != stored {
 		t.Errorf("after an interrupted one: %+v", v)
 	}
-	second := makeBackup(t, dir, &source{c: c})
+	original := &source{c: c}
+	second := makeBackup(t, dir, original)
 	if second.Blobs != stored+2 || second.Kept < stored || second.Index <= first.Index {
 		t.Errorf("second: %+v", second)
 	}
@@ -146,9 +149,9 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 	}})
 	c2.WaitConverged()
-	again := filepath.Join(t.TempDir(), "again") // before the key is used, because the time of its last use is stored
-	makeBackup(t, again, &source{c: c2})
-	comparePairs(t, pairs(t, dir, second.Snapshot), pairs(t, again, verify(t, again).Snapshot))
+	again := &source{c: c2} // before the key is used, because the time of its last use is stored
+	makeBackup(t, t.TempDir(), again)
+	comparePairs(t, pairs(t, *original.snapshot.Load()), pairs(t, *again.snapshot.Load()))
 	compareClusters(t, c, c2, account, key, cids)
 	if s := clusterStatus(t, c2, 0); s.R != 3 || copies(s) != 3*second.Blobs {
 		t.Errorf("R %d, %d copies of %d blobs", s.R, copies(s), second.Blobs)
@@ -206,14 +209,9 @@ var notRestored = []byte{0x0f, 0x10, 0x13, 0x14, 0x15, 0xf0}
 
 // pairs returns the key-value pairs of a snapshot, without the tables that are
 // not restored.
-func pairs(t *testing.T, dir, name string) map[string]string {
+func pairs(t *testing.T, snapshot []byte) map[string]string {
 	t.Helper()
-	f, err := os.Open(filepath.Join(dir, "snapshots", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = f.Close() }()
-	r := bufio.NewReader(f)
+	r := bufio.NewReader(bytes.NewReader(snapshot))
 	if _, err := r.ReadString('\n'); err != nil {
 		t.Fatal(err)
 	}

@@ -99,6 +99,19 @@ var mutants = []mutant{
 
 	{storage.BugFormStaysPlain, "cmd/ringbin", "TestNoPlaintextAtRest", `the content of \S+/form\S* is in`, formCluster},
 	{storage.BugTruncationSealed, "node/internal/encryption", "TestBrokenPlaintextIsNotSealed", `cut after \d+ bytes: the ciphertext is complete`, formUnit},
+
+	{storage.BugFeedUncommitted, "cluster", "TestUncommittedTailIsNotServed", `a follower would get "never`, formRaft},
+	{storage.BugFeedOmitsParts, "storage/meta", "TestFeedNamesAllNewContent", `would omit the content of meta.PutPart`, formFSM},
+	{storage.BugFeedSplicesForks, "", "TestSimFollowingNoticesRollback", `two histories were spliced`, formSim},
+	{storage.BugSilentGap, "node/backup", "TestGapsAreRefused", `is not refused with "in a gap"`, formUnit},
+	{storage.BugSegmentUnsynced, "node/backup", "TestPowerCutsWhileFollowing", `is listed, but lacks a blob`, formUnit},
+	{storage.BugLostBlobStalls, "node/backup", "TestFollowingOutlivesMissingContent", `following has stopped`, formUnit},
+	{storage.BugPruneIgnoresLog, "node/backup", "TestPowerCutsWhileFollowing", `is listed, but lacks a blob`, formUnit},
+	{storage.BugPruneRacesLog, "node/backup", "TestUploadDuringPruning", `is listed, but lacks a blob`, formUnit},
+	{storage.BugPastRevives, "node/backup", "TestPastKeepsLaterProtections", `the past has revived`, formUnit},
+	{storage.BugPastExpiresAgain, "node/backup", "TestPastDoesNotExpireAgain", `expires again`, formUnit},
+	{storage.BugFirstMatchingTime, "node/backup", "TestClockJumps", `is not refused with "ambiguous"`, formUnit},
+	{storage.BugLogInOldFormat, "node/backup", "TestOlderVersionsRefuseLogs", `an older version would prune`, formUnit},
 }
 
 // mistakesFeatures has the features that each bug of TestOperatorMistakes needs. Sequences with only those find it sooner.

@@ -173,14 +173,10 @@ var contentAdviceCases = []adviceCase{
 		follow: func(o *operator) { o.told("Nothing, if the machines were off") },
 	},
 	{
-		code: health.CodeBackup,
-		configure: func(o *operator, _ int, c *node.Config) {
-			c.Monotonic = func() time.Time { return time.Now().Add(time.Duration(o.skipped.Load())) }
-		},
+		code: health.CodeBackup, configure: skippingTime,
 		provoke: func(o *operator) {
 			o.WaitFor("the first event, from which backups count", func() bool { return o.cli("cluster", "events", "--output=json") != "[]\n" })
-			o.skipped.Store(int64(8 * day))
-			o.setClocks(8 * day)
+			o.skip(8 * day)
 		},
 		follow: func(o *operator) { o.run("backup create", "DIR", o.path("backup")) },
 	},
@@ -221,6 +217,33 @@ var contentAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeFollowerBehind, configure: skippingTime,
+		provoke: func(o *operator) {
+			o.followInto(o.path("backup"))
+			o.restartWith(0, func(c *node.Config) { c.Backup = node.BackupSchedule{} })
+			o.WaitReady()
+			o.skip(time.Hour)
+		},
+		follow: func(o *operator) { o.run("backup unfollow", "NAME", o.path("backup")) },
+	},
+	{
+		code: health.CodeBackupGap, configure: skippingTime,
+		provoke: func(o *operator) {
+			o.followInto(o.path("backup"))
+			o.Stop(0)
+			segments, _ := filepath.Glob(o.path("backup/log/*/*"))
+			for _, file := range segments {
+				o.write(file, "damaged")
+			}
+			o.Restart(0)
+		},
+		follow: func(o *operator) {
+			o.WaitFor("the gap in the list", func() bool { return strings.Contains(o.run("backup list", "DIR", o.path("backup")), "\ngap ") })
+			o.told("ends after a day")
+			o.skip(day)
+		},
+	},
+	{
 		code: health.CodeEventsPaused, realTime: true,
 		provoke: func(o *operator) {
 			o.cli("s3", "target", "add", "hook", "http://"+o.Addr(0)+"/hook") // no bucket sends events to it
@@ -244,4 +267,20 @@ func (o *operator) setClocks(ahead time.Duration) {
 	for i := range o.Len() {
 		o.SetClock(i, ahead)
 	}
+}
+
+func skippingTime(o *operator, _ int, c *node.Config) {
+	c.Monotonic = func() time.Time { return time.Now().Add(time.Duration(o.skipped.Load())) }
+}
+
+// skip lets time pass for a cluster that is configured by skippingTime.
+func (o *operator) skip(d time.Duration) {
+	o.skipped.Store(int64(d))
+	o.setClocks(d)
+}
+
+func (o *operator) followInto(dir string) {
+	o.restartWith(0, func(c *node.Config) { c.Backup = node.BackupSchedule{To: dir, Follow: true} })
+	o.WaitReady()
+	o.WaitFor("a continuous backup", func() bool { return strings.Contains(o.cli("cluster", "status"), dir+" reaches ") })
 }

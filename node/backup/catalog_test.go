@@ -82,8 +82,8 @@ func TestRepeatedIndex(t *testing.T) {
 func TestLateBackupOfOldEpoch(t *testing.T) {
 	t.Parallel()
 	before := catalog{{Manifest: Manifest{Index: 100}, number: generationUnit + 100, generation: 1}}
-	late, lateErr := before.newBackupName(Manifest{Index: 200})
-	recovered, err := before.newBackupName(Manifest{Epoch: 1, Index: 150})
+	late, lateErr := before.newBackupName(Manifest{Index: 200}, 0)
+	recovered, err := before.newBackupName(Manifest{Epoch: 1, Index: 150}, 0)
 	if err = errors.Join(err, lateErr); err != nil || late != "1000000000000200" || recovered != "2000000000000150" {
 		t.Errorf("%s, %s: %v", late, recovered, err)
 	}

@@ -1,0 +1,58 @@
+package meta
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+func TestKeepProtections(t *testing.T) {
+	t.Parallel()
+	w, _ := newTeam(t)
+	narrowed, deleted := w.must(w.newAccessKey(1)).(Key), w.must(w.newAccessKey(2)).(Key) //nolint:forcetypeassert // see CreateAccessKey
+	note := w.burning("blocked", "ann", sized(100, 'n'))
+	for _, c := range []Command{
+		note, w.newToken("ann", 3), w.newSession("token3", 4), CreateGroup{Group{Name: "staff"}}, ChangeGroup{Name: "staff", Add: []string{"bob"}},
+		SetMembers{"one", []Member{{Account: "bob", Role: Writer}, {Account: "eve", Role: Reader}}}, UpdateAccount{ID: "eve", Admin: new(true)},
+		UpdateBucket{Name: "one", Public: new(true)}, UpdateAccount{ID: "bob", Disabled: new(true)},
+	} {
+		w.must(c)
+	}
+	past := newWorld(t)
+	if err := restore(past.f, snapshotOf(t, w.f)); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []Command{
+		UpdateAccessKey{Account: "ann", ID: narrowed.ID, Scopes: &[]string{ScopeRead, ScopeDelete}}, DeleteAccessKey{"ann", deleted.ID}, CloseSession{secret(4)},
+		BurnNote{"blocked", 1}, BlockContent{CID: note.CID, Block: true}, BlockContent{CID: sized(200, 'a'), Block: true}, BlockContent{CID: sized(200, 'a')},
+		BlockDestination{Target: "https://bad.example", Block: true}, ChangeGroup{Name: "staff", Remove: []string{"bob"}},
+		SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve"}}}, UpdateAccount{ID: "eve", Admin: new(false)},
+		UpdateBucket{Name: "one", Public: new(false)}, Deposit{"e1", "ann", 500, "r1"}, UpdateAccount{ID: "bob", Disabled: new(false), Admin: new(true)},
+	} {
+		w.must(c)
+	}
+	keep := func() (texts []string) {
+		found, err := past.f.KeepProtections(w.f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range found {
+			texts = append(texts, fmt.Sprintf("%s %.20s", c.Kind, c.Text))
+		}
+		return texts
+	}
+	want := []string{
+		"account its balance lacks 50", "account no longer an adminis", "key restricted to its la", `key revoked ("k2" of acc`, "logins ended, including lin", "note burned",
+		"content taken down", "destination taken down", "bucket it is public again", "bucket only readable for bo", "bucket no longer shared wit", "group without account bob",
+	}
+	if got := keep(); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+	if again := keep(); len(again) != 2 {
+		t.Errorf("only the warnings must remain: %q", again)
+	}
+	past.sound(t)
+	if k, _, _ := past.f.Key(narrowed.ID); !slices.Equal(k.Scopes, []string{ScopeRead}) || past.account("bob").Admin || !past.account("bob").Disabled {
+		t.Errorf("the later state has granted something: %q, %+v", k.Scopes, past.account("bob"))
+	}
+}
