@@ -39,6 +39,15 @@ func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
 	return p, err
 }
 
+func (b *backup) checkNoOtherManifest(ctx context.Context, known catalog) error {
+	return b.files.list(ctx, snapshotsDir, func(name string, _ int64) error {
+		if number, isManifest, ours := b.parseSnapshotName(name); ours && isManifest && !known.has(number) {
+			return unsteadyError(number)
+		}
+		return nil
+	})
+}
+
 // unsteadyError is for a manifest that only some listings have. Its absence must not cost the files that it names.
 func unsteadyError(number uint64) error {
 	return &storage.Error{Op: "backup.prune", Kind: storage.KindUnavailable, Text: fmt.Sprintf("backup %d has appeared or vanished during this run: the next one tries again", number)}
@@ -80,6 +89,9 @@ func (b *backup) prune(ctx context.Context) error {
 	if err := b.markNeededLogs(ctx, p.kept, p.logs, tail, needed); err != nil {
 		return err
 	}
+	if err := b.checkNoOtherManifest(ctx, p.all); err != nil {
+		return err
+	}
 	if err := b.writeLatestManifest(ctx, p.all); err != nil { // an overlapping run may have left the name of an expired backup there
 		return err
 	}
@@ -113,9 +125,6 @@ func (b *backup) removeUnneeded(ctx context.Context, p pruningPlan, needed inven
 			remove = b.shipper.removeBetweenRounds
 		}
 		removed, err := remove(ctx, step.folder, func(name string) (bool, error) {
-			if number, isManifest, ours := b.parseSnapshotName(name); ours && isManifest && !p.all.has(number) {
-				return false, unsteadyError(number)
-			}
 			file, err := needed.get(name)
 			return file.size < 0 && step.takes(name), err
 		})

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,8 +20,8 @@ func TestFixtureBackupsAsSources(t *testing.T) {
 	t.Parallel()
 	bin, r := testcluster.Build(t), data.NewFixture(t, func(*node.Config) {})
 	operator := []string{"--url=http://" + r.Node.Addresses().HTTP, "--admin-token=" + r.Node.AdminToken()}
-	account := run(t, bin, append([]string{"account", "create", "--email=past@example.com"}, operator...)...)
-	key := run(t, bin, append([]string{"key", "create", "--name=past", "--account=" + account}, operator...)...)
+	account := strings.TrimSpace(run(t, bin, append([]string{"account", "create", "--email=past@example.com"}, operator...)...))
+	key := strings.TrimSpace(run(t, bin, append([]string{"key", "create", "--name=past", "--account=" + account}, operator...)...))
 	for _, f := range loadFixtures(t, "testdata/*/bolt.json") {
 		release := filepath.Base(filepath.Dir(f.path))
 		copies := func(kind string, args ...string) {
@@ -29,7 +30,6 @@ func TestFixtureBackupsAsSources(t *testing.T) {
 			if !regexp.MustCompile(`(?m)^`+kind+` +[1-9]`).Match(out) || bytes.Contains(out, []byte("in the backup")) {
 				t.Errorf("%s: %s", release, out)
 			}
-			t.Logf("%s: %s", release, out)
 		}
 		copies("bin", "account", "export", t.TempDir(), "--account=ann@example.com")
 		if release != "0239ac2" { // it has no S3
