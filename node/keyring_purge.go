@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
@@ -22,6 +24,7 @@ func (kr *keyring) purgeRetired(ctx context.Context, masters []meta.MasterKey) e
 	if err := kr.state.RunCommand(ctx, meta.Tick{}); err != nil { // the log must keep a command, and this one has no secret
 		return err
 	}
+	kr.awaitFollowers(ctx, through)
 	if err := raft.Purge(ctx, through); err != nil {
 		return err
 	}
@@ -31,6 +34,20 @@ func (kr *keyring) purgeRetired(ctx context.Context, masters []meta.MasterKey) e
 	kr.purgedWith.Store(&masters)
 	kr.logger.Info("compacted the log after a rotation of the cluster secret", "index", through)
 	return nil
+}
+
+// purgeDelayMax is enough for a follower of an idle cluster to report.
+const purgeDelayMax = 90 * time.Second
+
+// awaitFollowers gives the followers a short time to get past an index, so that a purge leaves no gap in their logs.
+func (kr *keyring) awaitFollowers(ctx context.Context, index uint64) {
+	ctx, stop := context.WithTimeout(ctx, purgeDelayMax)
+	defer stop()
+	periodic.Repeat(ctx, followEvery, kr.fsm.Watch, func(context.Context) {
+		if !slices.ContainsFunc(kr.followers(), func(f meta.Follower) bool { return f.Last.Index <= index }) {
+			stop()
+		}
+	})
 }
 
 // isPurged reports whether the last purge still holds. During a rotation, a leader that prefers the old secret seals

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,8 +19,10 @@ import (
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/feed"
+	nodehealth "ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -210,6 +213,50 @@ func TestSimFollowingNoticesRollback(t *testing.T) {
 			t.Fatalf("two histories were spliced: %+v", c.timeline().Ranges)
 		}
 		c.checkRanges()
+	})
+}
+
+// TestSimFollowingThroughUpgradeAndRotation restores a moment on each side of both, each with the secret of its time.
+func TestSimFollowingThroughUpgradeAndRotation(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
+		t.Helper()
+		c := &followedRig{t: t, target: node.BackupSchedule{To: filepath.Join(t.TempDir(), "backup"), Follow: true}, hashes: map[uint64]string{}}
+		c.Cluster = testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Backup, cfg.Level = c.target, new(meta.Level5) }})
+		old, next := string(c.Config(0).Secret), numberedSecret(2, cluster.NewSecret())
+		secrets := map[time.Time]string{}
+		restart := func(change func(*node.Config)) {
+			time.Sleep(time.Second)
+			secrets[time.Now()] = old
+			time.Sleep(time.Second)
+			c.Stop(0)
+			c.Reconfigure(0, change)
+			c.Restart(0)
+			c.WaitReady()
+		}
+		c.WaitFor("a snapshot in the old format", func() bool { return c.Status(0).LastBackup != nil })
+		restart(func(cfg *node.Config) { cfg.Level = nil })
+		c.Configure(`{"s3":{"encryption":"always"}}`)
+		c.key = newBucketKey(t, c.Cluster)
+		c.key.put(t, c.Cluster, 0, "/photos", "", nil)
+		c.write(0, 100)
+		c.awaitShipped()
+		restart(setSecrets([]string{next, old}))
+		c.WaitFor("the end of the rotation", func() bool {
+			time.Sleep(time.Second)
+			return slices.ContainsFunc(c.Status(0).Findings, func(f nodehealth.Finding) bool { return f.Code == nodehealth.CodeSecretRetired })
+		})
+		secrets[time.Now()] = next
+		time.Sleep(time.Minute)
+		if c.awaitShipped(); c.timeline().Gaps != nil {
+			t.Errorf("the rotation has left a gap: %+v", c.timeline().Gaps)
+		}
+		for at, secret := range secrets {
+			o := backup.RestoreOptions{Dir: c.target.To, At: at.Format(time.RFC3339Nano), DataDir: filepath.Join(t.TempDir(), "data"), Secret: []byte(secret)}
+			if _, err := backup.Restore(t.Context(), o); err != nil {
+				t.Errorf("%s: %v", o.At, err)
+			}
+		}
 	})
 }
 

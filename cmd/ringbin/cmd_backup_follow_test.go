@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"ringbin/api"
+	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/backup"
@@ -109,7 +110,9 @@ func TestBucketFromBackup(t *testing.T) { //nolint:paralleltest // a whole clust
 	h.must("s3", "PUT /photos/lost", long("lost"))
 	was := strings.ReplaceAll(strings.Join(h.bucketState("kept"), "\n"), "anonymous 200", "anonymous 403")
 	h.must("s3", "PUT /kept?policy", `{"Statement":[{"Effect":"Deny","Principal":"*","Action":"s3:GetObject*","Resource":"arn:aws:s3:::kept/*"}]}`)
+	h.must("s3", "PUT /photos/illegal", long("illegal"))
 	at := momentNow()
+	h.must("", "DELETE /api/admin/content/"+storage.SumCID([]byte(long("illegal"))).String(), `{"reason":"test"}`, "X-Admin-Token", h.token, "Content-Type", "application/json")
 	h.must("s3", "DELETE /kept/tagged", "")
 	h.must("s3", "DELETE /photos/a/b", "")
 	h.must("s3", "DELETE /photos/lost", "")
@@ -130,6 +133,10 @@ func TestBucketFromBackup(t *testing.T) { //nolint:paralleltest // a whole clust
 		t.Fatal(err)
 	}
 	h.importsBucket(exitcode.Failed, "damaged in the backup", "photos", at, "--as=damaged")
+	h.importsBucket(exitcode.Failed, "it was taken down", "photos", at, "--as=damaged")
+	other := "--cluster-secret-file=" + h.fileWith(cluster.NewSecret())
+	h.importsBucket(exitcode.Denied, "--admin-token-file", "kept", at, "--as=plain", other, "--allow-lost-secret")
+	h.importsBucket(exitcode.Failed, "previous secret", "kept", at, "--as=plain", other, "--allow-lost-secret", "--admin-token="+h.token, "--timeout=1h")
 	h.importsBucket(exitcode.NotFound, "had no bucket", "never")
 	h.importsBucket(exitcode.Usage, "must not be empty", "photos", "--at=")
 	h.expect(exitcode.Usage, "needs --from-backup", append([]string{"bucket", "import", "photos", "--as=other"}, h.user...)...)

@@ -104,7 +104,7 @@ func checkImportOptions(in *transfer.ServerOptions, args []string) error {
 	for _, arg := range args {
 		name, err := bucketName(arg)
 		if err != nil {
-			return exitcode.Usagef("BUCKET: expected the name of a bucket at the source, such as photos. Only --from-backup can copy a --prefix, or use another name")
+			return exitcode.Usagef("BUCKET: expected the name of a bucket at the source, such as photos. An import from a server copies whole buckets under the same names")
 		}
 		in.Buckets = append(in.Buckets, name)
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"ringbin/api"
@@ -73,7 +75,8 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 	}
 	return backup.WithPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
 		if !isFlagTrue(cmd, "quiet") {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s)\n", past.Time.Format(time.RFC3339), past.Name)
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s), without what was burned or taken down until %s\n",
+				past.Time.Format(time.RFC3339), past.Name, past.ProtectedUntil.Format(time.RFC3339))
 		}
 		for _, text := range past.Warnings {
 			warn(cmd, "%s", text)
@@ -100,7 +103,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 		if err != nil {
 			return err
 		}
-		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return withPass{next, pass} })
+		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
 		return use(ctx, pastNode{past.Point, c, made.ID, secret})
 	})
 }
@@ -120,16 +123,22 @@ func (p privatePass) guard(next http.Handler) http.Handler {
 	})
 }
 
-type withPass struct {
-	next http.RoundTripper
-	pass privatePass
+// pastTransport leads to a temporary node.
+type pastTransport struct {
+	next       http.RoundTripper
+	pass       privatePass
+	lostSecret bool
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t withPass) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t pastTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set(passHeader, string(t.pass))
-	return t.next.RoundTrip(r)
+	resp, err := t.next.RoundTrip(r)
+	if err == nil && t.lostSecret && resp.StatusCode == http.StatusServiceUnavailable { // this node will never get the secret
+		resp.StatusCode = http.StatusBadRequest
+	}
+	return resp, err
 }
 
 // importBucket copies one bucket of the backup into a new one.
@@ -152,6 +161,9 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		in.From = transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
 		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
 		report, err := transfer.ImportFromServer(ctx, in)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.o.adminToken+s.o.adminTokenFile == "" {
+			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))
+		}
 		return printImportResult(s.o.cmd, in, report, err)
 	})
 }
@@ -163,6 +175,11 @@ func (s *pastSource) exportAccount(o transfer.Options) error {
 	return s.withNode(accounts.NewKey{API: accounts.APIHashBin}, func(ctx context.Context, n pastNode) error {
 		o.Client, n.client.Key = n.client, n.secret
 		report, err := transfer.ExportFromBackup(ctx, o, n.Name)
+		for _, c := range n.Corrections {
+			if c.Changed && slices.Contains([]string{"note", "content", "destination"}, c.Kind) {
+				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported, if the account had it: %s %s was %s later", c.Kind, c.ID, c.Text))
+			}
+		}
 		return printTransferResult(s.o.cmd, report, err)
 	})
 }

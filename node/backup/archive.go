@@ -29,7 +29,8 @@ import (
 //	chunks/PPP/CID          the parts of those snapshots that are only an index; see chunks.go
 //	blobs/PPP/CID           bytes of blobs, by partition in hexadecimal; shared by all backups
 //	log/                    the entries of a continuous backup; see segments.go
-//	LOCK, READERS, tmp*/, locks/ used while a backup is made or read
+//	LOCK, READERS, locks/   locks; see directorylock.go and bucketlock.go
+//	tmp/, ringbin-backup-*/ used while a backup is made or read
 //
 // A blob's file gets its final name only after its bytes were hashed and synced. So a
 // file of the right size need not be fetched again.
@@ -136,14 +137,14 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 // `parent`. If `parent` is empty, an unencrypted local backup uses its own directory, and all others use the system's. That
 // keeps unencrypted metadata out of the directory of an encrypted backup.
 func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
-	return a.files.withLock(ctx, u, func(ctx context.Context) (err error) {
+	return a.files.withLock(ctx, u, func(ctx context.Context) error {
 		if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
 			parent = d.workParent(u)
 		}
-		if a.work, err = os.MkdirTemp(parent, "ringbin-backup-"); err != nil {
-			return blob.DiskError("backup.withLockAndWorkDir", err)
-		}
-		return errors.Join(work(ctx), os.RemoveAll(a.work))
+		return withWorkDir(parent, func(dir string) error {
+			a.work = dir
+			return work(ctx)
+		})
 	})
 }
 

@@ -21,7 +21,6 @@ import (
 // READERS. Only writers create that file, so that it never belongs to a user whose files they cannot open.
 const (
 	readersFile    = "READERS"
-	readersTmp     = "tmp-readers"
 	readerLockPoll = 100 * time.Millisecond
 )
 
@@ -39,7 +38,8 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		}
 	}
 	return d.withWriteLock(ctx, func(ctx context.Context) error {
-		_ = d.withoutReaders(d.removeReadersFiles) // otherwise a later run does
+		_ = d.withoutReaders(func() error { return nil }) // it creates READERS; without that file, readers take LOCK
+		removeAbandonedWorkDirs(d.path)
 		return work(ctx)
 	})
 }
@@ -81,19 +81,13 @@ func (d *directory) withoutReaders(work func() error) error {
 	return errors.Join(work(), lock.Close())
 }
 
-// removeReadersFiles removes the copies of the metadata that killed readers have left.
-func (d *directory) removeReadersFiles() error {
-	return os.RemoveAll(d.localPath(readersTmp))
-}
-
 // workParent returns the folder for copies of the metadata, or "" if a reader may not write here.
 func (d *directory) workParent(u use) string {
 	if u != reading {
 		return d.localPath(archiveTmp)
 	}
-	folder := d.localPath(readersTmp)
-	if os.MkdirAll(folder, 0o700) != nil || pathcheck.Writable(folder) != nil {
+	if pathcheck.Writable(d.path) != nil {
 		return ""
 	}
-	return folder
+	return d.path
 }

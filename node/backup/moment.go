@@ -133,7 +133,7 @@ func (t *Timeline) locateSnapshot(at time.Time) (place, error) {
 			edges = append(edges, edge{l.Time.Truncate(time.Second), l.Name, &l})
 		}
 	}
-	describe := func(e edge) string { return fmt.Sprintf("--at %s (%s)", e.name, e.time.Format(time.RFC3339)) }
+	describe := func(e edge) string { return fmt.Sprintf("--at %s (%s)", e.name, e.time.Format(time.RFC3339Nano)) }
 	var choices []string
 	for i, e := range edges {
 		if !e.time.After(at) && (i+1 == len(edges) || edges[i+1].time.After(at)) {

@@ -37,6 +37,28 @@ func (p pastBucket) readSetting(ctx context.Context, name string) (string, http.
 
 func (pastBucket) readACL(context.Context, version) (accessList, error) { return accessList{}, nil }
 
+func (p pastBucket) stat(ctx context.Context, v version) (http.Header, error) {
+	h, err := p.remote.stat(ctx, v)
+	return h, explainPastError(err)
+}
+
+func (p pastBucket) read(ctx context.Context, v version, s span) (extent, error) {
+	e, err := p.remote.read(ctx, v, s)
+	return e, explainPastError(err)
+}
+
+// explainPastError replaces the advice that is meant for another server.
+func explainPastError(err error) error {
+	switch e, ok := errors.AsType[*client.Error](err); {
+	case !ok:
+	case e.Code() == "AccessDenied": // the key may read everything else
+		return skipItemError("it was taken down")
+	case e.Code() == "InvalidRequest":
+		return skipItemError(`it is encrypted with a client's key (SSE-C), so only "ringbin backup restore" brings it back`)
+	}
+	return err
+}
+
 // inspectBackup is [bucketImport.inspect] for a bucket in a backup. It refuses every existing bucket, except the one
 // that an earlier run of the same import has created.
 func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, own ownBucket) (err error) {
@@ -48,7 +70,7 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 		}
 	}
 	if b.exists && b.record.Source != b.identity {
-		text := fmt.Sprintf("bucket %s exists, and an import from a backup changes no existing bucket: give a new name with --as", b.name)
+		text := "it exists, and an import from a backup changes no existing bucket: give a new name with --as"
 		if point, ok := strings.CutPrefix(b.record.URL, backupScheme); ok {
 			text += ". To resume the import that created it, use the same bucket and prefix, and --at " + point
 		}
