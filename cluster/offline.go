@@ -56,6 +56,11 @@ func OpenOfflineLog(dir string, logger *slog.Logger) (*OfflineLog, error) {
 // Close closes the log.
 func (l *OfflineLog) Close() error { return l.log.Close() }
 
+// ReadEntry reads an entry from the database or the archive, or returns raft.ErrLogNotFound.
+func (l *OfflineLog) ReadEntry(index uint64, e *raft.Log) error {
+	return l.log.entries.GetLog(index, e)
+}
+
 // Replay applies the rest of the log to an FSM that has already applied the entries up to fsmIndex.
 // It returns the end of the log. It applies every entry as if it were committed. Whether the last
 // entries really were committed is unknown, because the other members are lost. The error is

@@ -7,15 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
+	"ringbin/cluster"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/simdisk"
 )
@@ -73,15 +71,12 @@ type runLog struct {
 
 func readLog(dir string, upTo uint64) (runLog, error) {
 	var l runLog
-	bolt, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, "raft.db"), MsgpackUseNewTimeFormat: true,
-		BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: time.Second},
-	})
+	log, err := cluster.OpenOfflineLog(dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return l, err
 	}
-	defer func() { _ = bolt.Close() }()
-	if l.entries, err = contiguousEntries(bolt, upTo); err != nil {
+	defer func() { _ = log.Close() }()
+	if l.entries, err = contiguousEntries(log, upTo); err != nil {
 		return l, err
 	}
 	first := upTo + 1 - uint64(len(l.entries))
@@ -106,11 +101,11 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 
 // contiguousEntries returns the longest run of consecutive log entries that ends at the index upTo. A log can have a
 // gap: when a node receives a snapshot, Raft keeps the older entries and continues after the snapshot's index.
-func contiguousEntries(log raft.LogStore, upTo uint64) ([]*raft.Log, error) {
+func contiguousEntries(log *cluster.OfflineLog, upTo uint64) ([]*raft.Log, error) {
 	var entries []*raft.Log
 	for at := upTo; at > 0; at-- {
 		entry := new(raft.Log)
-		err := log.GetLog(at, entry)
+		err := log.ReadEntry(at, entry)
 		if errors.Is(err, raft.ErrLogNotFound) {
 			break
 		}
