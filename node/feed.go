@@ -94,7 +94,7 @@ func (r feedReader) fill(b *feed.Batch, after uint64) error {
 			return err
 		case err != nil, len(b.Entries) == feed.EntriesMax, data >= feed.DataMax, content >= feed.BlobBytesMax:
 			b.StateHash = nil
-			return nil
+			return nil //nolint:nilerr // the follower's next request begins with this entry
 		case e.Data == nil:
 			continue
 		}

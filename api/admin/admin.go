@@ -77,6 +77,10 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPut, "/api/admin/cluster/lost/:cid", web.FixedLimit(storage.ContentMax), d.requireOperator(d.refill))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/repair", web.NoBody, d.requireOperator(d.scheduleRepair))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/moves", web.SmallBody, d.requireOperator(d.pauseOrResumeRebalance))
+	d.addBackupRoutes(rt)
+}
+
+func (d *dialect) addBackupRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/backup/snapshot", web.NoBody, d.requireBackupToken(d.getSnapshot))
 	rt.Handle(http.MethodGet, "/api/admin/backup/blobs/:cid", web.NoBody, d.requireBackupToken(d.getStoredBlob))
 	rt.Handle(http.MethodPost, "/api/admin/backup/finished", web.NoBody, d.requireBackupToken(d.finishBackup))

@@ -28,9 +28,9 @@ type directory struct {
 	touched map[string]bool // folders with entries that are not synced yet
 }
 
-func newDirectory(path string) *directory {
+func newDirectory(root string) *directory {
 	// Without Clean, listings would resolve "link/.." through the link, and the paths of files would not.
-	return &directory{path: filepath.Clean(path), touched: map[string]bool{}}
+	return &directory{path: filepath.Clean(root), touched: map[string]bool{}}
 }
 
 func (d *directory) localPath(name string) string {
@@ -144,8 +144,8 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 func (*directory) close() {}
 
 // writeFile writes a file, syncs it and returns its size in bytes.
-func writeFile(path string, from io.Reader) (int64, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+func writeFile(name string, from io.Reader) (int64, error) {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return 0, err
 	}

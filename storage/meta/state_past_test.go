@@ -9,12 +9,16 @@ import (
 func TestKeepProtections(t *testing.T) {
 	t.Parallel()
 	w, _ := newTeam(t)
-	narrowed, deleted := w.must(w.newAccessKey(1)).(Key), w.must(w.newAccessKey(2)).(Key) //nolint:forcetypeassert // see CreateAccessKey
+	narrowed, deleted := mustBe[Key](w, w.newAccessKey(1)), mustBe[Key](w, w.newAccessKey(2))
 	note := w.burning("blocked", "ann", sized(100, 'n'))
 	for _, c := range []Command{
-		note, w.newToken("ann", 3), w.newSession("token3", 4), CreateGroup{Group{Name: "staff"}}, ChangeGroup{Name: "staff", Add: []string{"bob"}},
-		SetMembers{"one", []Member{{Account: "bob", Role: Writer}, {Account: "eve", Role: Reader}}}, UpdateAccount{ID: "eve", Admin: new(true)},
-		UpdateBucket{Name: "one", Public: new(true)}, UpdateAccount{ID: "bob", Disabled: new(true)},
+		note, w.newToken("ann", 3), w.newSession("token3", 4),
+		CreateGroup{Group{Name: "staff"}},
+		ChangeGroup{Name: "staff", Add: []string{"bob"}},
+		SetMembers{"one", []Member{{Account: "bob", Role: Writer}, {Account: "eve", Role: Reader}}},
+		UpdateAccount{ID: "eve", Admin: new(true)},
+		UpdateBucket{Name: "one", Public: new(true)},
+		UpdateAccount{ID: "bob", Disabled: new(true)},
 	} {
 		w.must(c)
 	}
@@ -23,11 +27,20 @@ func TestKeepProtections(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []Command{
-		UpdateAccessKey{Account: "ann", ID: narrowed.ID, Scopes: &[]string{ScopeRead, ScopeDelete}}, DeleteAccessKey{"ann", deleted.ID}, CloseSession{secret(4)},
-		BurnNote{"blocked", 1}, BlockContent{CID: note.CID, Block: true}, BlockContent{CID: sized(200, 'a'), Block: true}, BlockContent{CID: sized(200, 'a')},
-		BlockDestination{Target: "https://bad.example", Block: true}, ChangeGroup{Name: "staff", Remove: []string{"bob"}},
-		SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve"}}}, UpdateAccount{ID: "eve", Admin: new(false)},
-		UpdateBucket{Name: "one", Public: new(false)}, Deposit{"e1", "ann", 500, "r1"}, UpdateAccount{ID: "bob", Disabled: new(false), Admin: new(true)},
+		UpdateAccessKey{Account: "ann", ID: narrowed.ID, Scopes: &[]string{ScopeRead, ScopeDelete}},
+		DeleteAccessKey{"ann", deleted.ID},
+		CloseSession{secret(4)},
+		BurnNote{"blocked", 1},
+		BlockContent{CID: note.CID, Block: true},
+		BlockContent{CID: sized(200, 'a'), Block: true},
+		BlockContent{CID: sized(200, 'a')},
+		BlockDestination{Target: "https://bad.example", Block: true},
+		ChangeGroup{Name: "staff", Remove: []string{"bob"}},
+		SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve"}}},
+		UpdateAccount{ID: "eve", Admin: new(false)},
+		UpdateBucket{Name: "one", Public: new(false)},
+		Deposit{"e1", "ann", 500, "r1"},
+		UpdateAccount{ID: "bob", Disabled: new(false), Admin: new(true)},
 	} {
 		w.must(c)
 	}
