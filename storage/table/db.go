@@ -211,10 +211,15 @@ func (d *DB) Begin() *Tx {
 	}
 }
 
+// Hash returns the hash that the state would have after the batch.
+func (t *Tx) Hash() [32]byte {
+	t.flushRows()
+	return t.hashes.combine()
+}
+
 // RecordHashCheckpoint records the hash of the state after the entry at index, and returns it.
 func (t *Tx) RecordHashCheckpoint(index uint64) (hash [32]byte) {
-	t.flushRows()
-	hash = t.hashes.combine()
+	hash = t.Hash()
 	abortIfUnreadable(t.b.Set(binary.BigEndian.AppendUint64(slices.Clip(historyKey), index), hash[:], nil))
 	return hash
 }

@@ -450,6 +450,10 @@ func (d *DB) CopyTo(dir string) error {
 	if err := durable.MkdirAll(fs, dir); err != nil {
 		return err
 	}
+	// After some crashes, Pebble opens without writing its manifest. Until a flush does, a checkpoint would get an empty one.
+	if err := pebbledb.Unwrap(d.db).Flush(); err != nil {
+		return fmt.Errorf("copy metadata: %w", err)
+	}
 	if err := pebbledb.Unwrap(d.db).Checkpoint(fs.PathJoin(dir, dbPrefix+"1"), pebble.WithFlushedWAL()); err != nil {
 		return fmt.Errorf("copy metadata: %w", err)
 	}
