@@ -99,7 +99,8 @@ func (c *compactor) measureTail() logTail {
 	snapshot, _ := log.snapshots.newest() // without one, the next is due early, and reports the error
 	return logTail{
 		entries: last - min(last, snapshot.Index), bytes: log.disk.stored.Load() - log.inSnapshot.Load(), snapshot: snapshot.Size,
-		archived: c.r.opts.Retention.MayArchive(), damaged: log.snapshots.isUnreadable(snapshot.ID) || log.archive.isDamagedAfter(snapshot.Index),
+		archived: c.r.opts.Retention.MayArchive(),
+		damaged:  isPlaceholder(snapshot) || log.snapshots.isUnreadable(snapshot.ID) || log.archive.isDamagedAfter(snapshot.Index),
 	}
 }
 

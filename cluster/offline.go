@@ -38,15 +38,20 @@ type LogEnd struct {
 
 // OpenOfflineLog opens the Raft log in dir. The error is KindNotFound if there is no log.
 func OpenOfflineLog(dir string, logger *slog.Logger) (*OfflineLog, error) {
-	const op = "cluster.OpenOfflineLog"
-	kind, err := detectLogKind(vfs.Default, dir)
+	return OpenOfflineLogIn(vfs.Default, dir, logger)
+}
+
+// OpenOfflineLogIn is [OpenOfflineLog] for any file system.
+func OpenOfflineLogIn(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error) {
+	const op = "cluster.OpenOfflineLogIn"
+	kind, err := detectLogKind(fs, dir)
 	if err == nil && kind == "" {
 		return nil, storage.E(op, storage.KindNotFound, errNoLog)
 	}
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	log, err := openStores(LogOptions{FS: vfs.Default, Dir: dir, Kind: kind, Logger: logger})
+	log, err := openStores(LogOptions{FS: fs, Dir: dir, Kind: kind, Logger: logger})
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
@@ -172,17 +177,34 @@ func configurationOf(voters ...storage.NodeID) (c raft.Configuration) {
 
 // BootstrapFromState creates the Raft directory of a new cluster that begins with an
 // existing state. The log is empty, and a snapshot of the state replaces all earlier entries. The
-// directory must be blank. Of the options, it uses Dir, Kind and Logger.
+// directory must be blank. Of the options, it uses FS, Dir, Kind and Logger.
 func BootstrapFromState(o LogOptions, voters []storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	const op = "cluster.BootstrapFromState"
-	if err := durable.MkdirAll(vfs.Default, o.Dir); err != nil {
+	fs := cmp.Or(o.FS, vfs.Default)
+	if err := durable.MkdirAll(fs, o.Dir); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
-	log, err := openStores(LogOptions{FS: vfs.Default, Dir: o.Dir, Kind: cmp.Or(o.Kind, LogBolt), Logger: o.Logger})
+	log, err := openStores(LogOptions{FS: fs, Dir: o.Dir, Kind: cmp.Or(o.Kind, LogBolt), Logger: o.Logger})
 	if err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	return storage.Wrap(op, storage.KindInternal, errors.Join(log.writeInitialSnapshot(voters, index, term, state), log.Close()))
+}
+
+// Placeholder is the state for [BootstrapFromState] if the only voter's FSM already has the real one, durably. It takes no
+// time to write. The node treats it as a damaged snapshot, and replaces it soon after its start.
+type Placeholder struct{}
+
+// Persist implements raft.FSMSnapshot.
+func (Placeholder) Persist(sink raft.SnapshotSink) error { return sink.Close() }
+
+// Release implements raft.FSMSnapshot.
+func (Placeholder) Release() {}
+
+var errPlaceholder = errors.New("the node has not written its first snapshot yet")
+
+func isPlaceholder(m raft.SnapshotMeta) bool {
+	return m.ID != "" && m.Size == 0 && m.ConfigurationIndex == m.Index
 }
 
 // writeInitialSnapshot writes the given FSM state into a blank Raft log as its first snapshot.

@@ -53,6 +53,9 @@ func (s *snapshotStore) newest() (raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore. Both stores verify the whole snapshot first.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, from, err := s.SnapshotStore.Open(id)
+	if err == nil && isPlaceholder(*meta) {
+		err = errors.Join(errPlaceholder, from.Close())
+	}
 	if err != nil {
 		s.unreadable.Store(&id)
 		return nil, nil, err
