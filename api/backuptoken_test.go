@@ -35,8 +35,12 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 	for _, route := range rt.Routes() {
 		path := strings.NewReplacer(":cid", cid, ":id", d.account, ":credential", "key_x").Replace(route.Pattern)
 		for _, header := range [][]string{{"X-Admin-Token", token}, {"Authorization", "Bearer " + token}} {
-			a := request(t, route.Method, d.base+path, `{"name": "a", "log": "b", "index": 1}`, header...)
+			a := request(t, route.Method, d.base+path, `{"name": "a", "log": "b", "index": 1, "cluster_id": "c"}`, header...)
 			switch {
+			case strings.HasSuffix(path, "/backup/takeover"):
+				if a.status != http.StatusConflict {
+					t.Errorf("a takeover without a handover: %d %s", a.status, a.body)
+				}
 			case strings.HasPrefix(path, "/api/admin/backup/"):
 				opened++
 				if a.status != http.StatusOK || strings.HasSuffix(path, cid) && a.body != content {
@@ -49,7 +53,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 			}
 		}
 	}
-	if opened != 10 || refused < 30 {
+	if opened != 12 || refused < 30 {
 		t.Errorf("%d requests for backups, %d others", opened, refused)
 	}
 	if a := d.post("/admin/login", url.Values{"token": {token}}.Encode(), ""); a.status != http.StatusForbidden || a.header.Get("Set-Cookie") != "" {

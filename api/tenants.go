@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/s3"
 	"ringbin/api/site"
+	"ringbin/api/site/operator"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/fairshare"
@@ -34,6 +35,11 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 	account, isOperator := c.findKnownKey(r)
 	if !isOperator { // who may need to find out why the cluster does not form
 		if err := node.AwaitInit(r.Context(), c.s); err != nil {
+			return r, nil, err
+		}
+	}
+	if !c.isForOperators(r) {
+		if err := node.CheckNotHandedOver(r.Context(), c.s); err != nil {
 			return r, nil, err
 		}
 	}
@@ -157,4 +163,9 @@ func isServedFromMemory(s *node.Service) func(r *http.Request) bool {
 	return func(r *http.Request) bool {
 		return isMinIOHealth(r) || (isHealthPath(r.URL.Path) || site.IsAsset(r.URL.Path)) && r.Method != http.MethodPut && !isS3Request(r, s.Config().S3Domain)
 	}
+}
+
+// isForOperators reports whether a request is one of the admin API or the admin pages.
+func (c *tenants) isForOperators(r *http.Request) bool {
+	return (strings.HasPrefix(r.URL.Path, "/api/admin/") || operator.IsPage(r.URL.Path)) && !isS3Request(r, c.s.Config().S3Domain)
 }

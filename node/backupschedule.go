@@ -113,7 +113,7 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 	if s.locked { // also on a former leader, whose lock would hold up the next one
 		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
 	}
-	leads := raft.IsLeader()
+	leads := s.isInCharge(raft)
 	follows := leads && s.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
 	if !follows && (!s.isDue() || leads && time.Now().Before(s.retry)) {
 		return
@@ -123,7 +123,7 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 		work = s.follow
 	}
 	if follows || leads && s.isDue() {
-		if err = runWhileLeader(ctx, raft, work); !raft.IsLeader() {
+		if err = s.runWhileInCharge(ctx, raft, work); !s.isInCharge(raft) {
 			return // the next leader goes on
 		}
 	}
@@ -182,15 +182,20 @@ func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 	return nil
 }
 
-// runWhileLeader calls the function `work` with a context that ends when this node stops being the leader.
-func runWhileLeader(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
+// isInCharge reports whether this node makes the backups. A cluster that was handed over leaves the target to its successor.
+func (s *scheduledBackups) isInCharge(raft *cluster.Raft) bool {
+	return raft.IsLeader() && s.fsm.Handover().Successor == ""
+}
+
+// runWhileInCharge calls the function `work` with a context that ends when this node stops being in charge.
+func (s *scheduledBackups) runWhileInCharge(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
-		periodic.Repeat(ctx, backupCheckMax, raft.WatchLeadership, func(context.Context) {
-			if !raft.IsLeader() {
+		periodic.Repeat(ctx, leaderLoopEvery, raft.WatchLeadership, func(context.Context) {
+			if !s.isInCharge(raft) {
 				cancel()
 			}
 		})

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"sync"
 	"time"
 
 	"ringbin/cluster"
@@ -21,6 +23,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return feed.Batch{}, err
 	}
+	now := s.n.clock.nowForExpiry()
 	if err := s.n.reads.catchUp(ctx); err != nil {
 		return feed.Batch{}, err
 	}
@@ -37,7 +40,10 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	}
 	times := s.n.fsm.Times()
 	r := feedReader{raft: raft, applied: applied, clocksAhead: times.Clocks - times.Running}
-	b := feed.Batch{Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:]}
+	b := feed.Batch{
+		Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:],
+		Now: now, Former: epoch.FormerClusters, Secrets: s.n.trust.Fingerprints(), HandedTo: s.n.fsm.Handover().Log,
+	}
 	if b.Break, err = r.findBreak(after); err == nil && b.Break == "" {
 		err = r.fill(&b, after.Index)
 	}
@@ -45,9 +51,50 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 		b.Break = feed.Gap
 	}
 	if b.Break != "" {
+		b.Reported = map[string]uint64{}
+		for _, f := range s.n.followers() {
+			b.Reported[f.Last.Log] = f.Last.Index
+		}
 		b.Head, err = r.head()
 	}
 	return b, err
+}
+
+// Limits of [ReadBundle]. The follower asks singly for the blobs that it leaves out.
+const (
+	bundleReaders = 4
+	bundleTimeMax = 10 * time.Second
+)
+
+// ReadBundle is [Service.StoredBlob] for many small blobs, which saves a distant follower a round trip for each.
+func ReadBundle(ctx context.Context, s *Service, c accounts.Caller, cids []storage.CID) (feed.Bundle, error) {
+	const op = "node.ReadBundle"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
+		return nil, err
+	}
+	var size int64
+	for _, cid := range cids {
+		size += cid.Size()
+	}
+	if len(cids) > storage.BundleBlobsMax || size > storage.FetchBytesMax {
+		return nil, storage.Invalid(op, "invalid_parameter", "cids", fmt.Sprintf("at most %d, of %d bytes in total", storage.BundleBlobsMax, storage.FetchBytesMax))
+	}
+	ctx, cancel := context.WithTimeout(ctx, bundleTimeMax)
+	defer cancel()
+	bundle := make(feed.Bundle, len(cids))
+	var readers sync.WaitGroup
+	for first := range bundleReaders {
+		readers.Go(func() {
+			for i := first; i < len(cids) && ctx.Err() == nil; i += bundleReaders {
+				stored, content := s.Content.Open(ctx, cids[i], ""), make([]byte, cids[i].Size())
+				if _, err := io.ReadFull(stored, content); errors.Join(err, stored.Close()) == nil {
+					bundle[i] = content
+				}
+			}
+		})
+	}
+	readers.Wait()
+	return bundle, nil
 }
 
 // feedReader reads this node's log up to one applied index.
@@ -148,13 +195,14 @@ func RemoveFollower(ctx context.Context, s *Service, c accounts.Caller, name str
 	return err
 }
 
-// FollowerStatus is the progress of a follower of the log, such as a continuous backup.
+// FollowerStatus is the progress of a follower of the log: a continuous backup or a standby.
 type FollowerStatus struct {
 	Name       string     `json:"name"`
 	Index      uint64     `json:"index"`
 	Reaches    *time.Time `json:"reaches,omitempty"` // the last second that it can restore; nil before its first snapshot
 	Reported   time.Time  `json:"reported"`
 	LagSeconds int64      `json:"lag_seconds"`
+	Standby    bool       `json:"standby,omitempty"`
 }
 
 func (v *localView) followers() []meta.Follower {
@@ -164,7 +212,7 @@ func (v *localView) followers() []meta.Follower {
 
 func describeFollowers(followers []meta.Follower, now int64) (all []FollowerStatus) {
 	for _, f := range followers {
-		s := FollowerStatus{Name: f.Last.Name, Index: f.Last.Index, Reported: time.Unix(f.Reported/1000, 0).UTC(), LagSeconds: f.Lag(now) / 1000}
+		s := FollowerStatus{Name: f.Last.Name, Index: f.Last.Index, Reported: time.Unix(f.Reported/1000, 0).UTC(), LagSeconds: f.Lag(now) / 1000, Standby: f.Last.Standby}
 		if f.Last.Reaches != 0 {
 			s.Reaches = new(time.Unix(f.Last.Reaches/1000, 0).UTC())
 		}

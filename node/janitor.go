@@ -49,7 +49,7 @@ func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
 		grace := time.Duration(j.fsm.Settings().DeletionGraceSeconds) * time.Second
 		more := time.Since(j.checked) >= min(sweepEvery, grace/10)
-		for more && ctx.Err() == nil && j.raft.IsLeader() {
+		for more && ctx.Err() == nil && j.raft.IsLeader() && j.fsm.Handover().Index == 0 {
 			j.checked = time.Now()
 			more = j.runTasksOnce(ctx)
 		}

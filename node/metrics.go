@@ -41,7 +41,7 @@ func (n *Node) registerMetrics() {
 	gauge("fsm_applied_index", "Index of the last log entry that the metadata has applied.", func() float64 { return float64(n.fsm.AppliedIndex()) })
 	gauge("cluster_level", "Cluster level: the feature level that all members support.", func() float64 { return float64(n.fsm.Level()) })
 	gauge("known_level", "Highest cluster level that this node's version supports.", func() float64 { return float64(n.fsm.KnownLevel()) })
-	gauge("follower_lag_seconds", "How far the slowest continuous backup is behind the cluster; 0 if there is none.", func() (lag float64) {
+	gauge("follower_lag_seconds", "How far the slowest continuous backup or standby is behind the cluster; 0 if there is none.", func() (lag float64) {
 		for _, f := range n.followers() {
 			lag = max(lag, float64(f.Lag(n.clock.nowForExpiry()))/1000)
 		}

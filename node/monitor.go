@@ -318,6 +318,9 @@ func (mon *monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Statu
 func (mon *monitor) currentHealth() health.Health {
 	reasons := mon.notReadyReasons()
 	out := health.Health{Status: "ok", Ready: len(reasons) == 0}
+	if h := mon.fsm.Handover(); h.Index != 0 && h.Successor == "" {
+		reasons = append(reasons, health.HandoverReason(h))
+	}
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	reasons = append(reasons, mon.margins...)
@@ -504,6 +507,9 @@ func (mon *monitor) notServingReasons() []health.Reason {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock differs from those of the other nodes", Count: skew})
 	}
 	add(mon.proposer.IsFrozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
+	if h := mon.fsm.Handover(); h.Successor != "" { // until then, the standby may need the load balancer to reach a node
+		reasons = append(reasons, health.HandoverReason(h))
+	}
 	return reasons
 }
 

@@ -37,6 +37,7 @@ type ClusterStatus struct {
 	Coding   *CodingStatus   `json:"coding,omitempty"`   // nil: coding is off, no content is coded, and the ring has no places for shards
 
 	Followers []FollowerStatus `json:"followers,omitempty"`
+	Handover  *HandoverStatus  `json:"handover,omitempty"`
 
 	// Findings are the answering node's health reasons with their advice, the most severe first.
 	Findings []health.Finding `json:"findings,omitempty"`
@@ -134,7 +135,7 @@ func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	out.Findings = health.Diagnose(n.monitor.currentHealth().Reasons)
-	out.Followers = describeFollowers(n.followers(), n.clock.nowForExpiry())
+	out.Followers, out.Handover = describeFollowers(n.followers(), n.clock.nowForExpiry()), describeHandover(n.fsm.Handover())
 	_, last, err := n.fsm.LastObservation()
 	if err != nil {
 		return out, err

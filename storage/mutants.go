@@ -76,4 +76,16 @@ const (
 	BugPastExpiresAgain  Bug = "past-expires-again"  // a restore to a time leaves lifecycle rules enabled
 	BugFirstMatchingTime Bug = "first-matching-time" // a restore picks one of several points that have the same time
 	BugLogInOldFormat    Bug = "log-in-old-format"   // a target with segments has manifests that older versions accept
+
+	BugHandoverAllowsWrites Bug = "handover-allows-writes" // a write that is under way commits after the handover
+	BugCancelAfterPromotion Bug = "cancel-after-promotion" // a handover can be cancelled although the standby has taken over
+	BugStandbyIgnoresHash   Bug = "standby-ignores-hash"   // a standby applies entries that lead to another state
+	BugStandbyFollowsFork   Bug = "standby-follows-fork"   // a standby replaces its state by that of a rewound primary
+	BugStandbySkipsContent  Bug = "standby-skips-content"  // a standby's state refers to content that the primary had erased
+	BugStandbyUnsynced      Bug = "standby-unsynced"       // a standby erases and reports before its state is durable
+	BugStandbyErasesCoded   Bug = "standby-erases-coded"   // a standby erases its replica once the primary has shards
+	BugStandbyErasesPending Bug = "standby-erases-pending" // a standby erases content that its next entries refer to again
+	BugStandbyServed        Bug = "standby-served"         // a node starts on a standby's data directory
+	BugReuseErases          Bug = "reuse-erases"           // a former primary erases the writes that only it has
+	BugPromoteAnySecret     Bug = "promote-any-secret"     // a promotion accepts another cluster secret
 )

@@ -87,6 +87,10 @@ func (d *dialect) addBackupRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/backup/log", web.NoBody, d.requireBackupToken(d.getLog))
 	rt.Handle(http.MethodPost, "/api/admin/backup/progress", web.SmallBody, d.requireBackupToken(d.reportProgress))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/followers", web.NoBody, d.requireOperator(d.removeFollower))
+	rt.Handle(http.MethodPost, "/api/admin/backup/bundle", web.SmallBody, d.requireBackupToken(d.getBundle))
+	rt.Handle(http.MethodPost, "/api/admin/backup/takeover", web.SmallBody, d.requireBackupToken(d.completeHandover))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/handover", web.SmallBody, d.requireOperator(d.beginHandover))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/handover/cancel", web.SmallBody, d.requireOperator(d.cancelHandover))
 }
 
 // importBodyLimit allows the description and the content of the largest kind of item.

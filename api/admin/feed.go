@@ -27,7 +27,34 @@ func (d *dialect) getLog(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err != nil {
 		return err
 	}
-	body, err := batch.Encode()
+	return respondEncoded(w, batch.Encode)
+}
+
+func (d *dialect) getBundle(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	web.RecordOf(r).Unchanged = true
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	texts := rest.ValueOr(in.StringListMember("cids"), nil)
+	if err := in.Err(); err != nil {
+		return err
+	}
+	cids := make([]storage.CID, len(texts))
+	for i, text := range texts {
+		if cids[i], err = storage.ParseCID(text); err != nil {
+			return storage.Invalid("admin.getBundle", "invalid_parameter", "cids", "a list of CIDs")
+		}
+	}
+	bundle, err := node.ReadBundle(r.Context(), d.s, c, cids)
+	if err != nil {
+		return err
+	}
+	return respondEncoded(w, bundle.Encode)
+}
+
+func respondEncoded(w http.ResponseWriter, encode func() ([]byte, error)) error {
+	body, err := encode()
 	if err != nil {
 		return err
 	}
@@ -60,6 +87,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 	text := func(name string) string { return rest.ValueOr(in.StringMember(name), "") }
 	index := rest.ValueOr(in.IntMember("index"), 0)
 	p := feed.Progress{Name: text("name"), Log: text("log"), Problem: text("problem"), Reaches: rest.ValueOr(in.IntMember("reaches_ms"), 0)}
+	p.Standby, web.RecordOf(r).Unchanged = rest.ValueOr(in.BoolMember("standby"), false), true
 	if err := in.Err(); err != nil { // unknown members are allowed, because followers are upgraded first
 		return err
 	}

@@ -13,7 +13,8 @@ import (
 func TestDocument(t *testing.T) {
 	t.Parallel()
 	optional := []string{
-		"Entry.cid", "Cluster.last_backup", "Cluster.followers", "Follower.reaches", "LastBackup.target", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
+		"Entry.cid", "Cluster.last_backup", "Cluster.followers", "Follower.reaches", "Follower.standby", "Cluster.handover", "Handover.successor",
+		"LastBackup.target", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking",
 		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",

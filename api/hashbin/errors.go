@@ -46,6 +46,7 @@ var messages = map[string]string{
 	"idempotency_conflict":    "The Idempotency-Key or reference was already used for a different request",
 	"rate_limited":            "Too many requests",
 	"internal_error":          "Internal server error",
+	"handed_over":             "This cluster was handed over to its standby: retry, or use the new address",
 	"no_leader":               "This node cannot reach a quorum of the cluster",
 	"outcome_unknown":         "The outcome of the request is unknown: retry with the same Idempotency-Key",
 	"not_enough_replicas":     "Too few nodes are available to store the content",

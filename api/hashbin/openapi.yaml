@@ -3288,6 +3288,136 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/backup/bundle:
+    post:
+      operationId: getBundle
+      tags: [operator]
+      summary: Many small blobs, for a standby
+      security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BundleRequest'}
+      responses:
+        "200":
+          description: "A CBOR array with the content of each blob, or null for one that must be requested singly"
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/backup/takeover:
+    post:
+      operationId: completeHandover
+      tags: [operator]
+      summary: Complete the handover to the standby that sends this request
+      security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Takeover'}
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Recorded'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/handover:
+    post:
+      operationId: beginHandover
+      tags: [operator]
+      summary: "Stop serving clients, so that a standby can take over"
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/NewHandover'}
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Handover'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/handover/cancel:
+    post:
+      operationId: cancelHandover
+      tags: [operator]
+      summary: Serve clients again
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/HandoverCancellation'}
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Removal'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/followers:
     delete:
       operationId: removeFollower
@@ -3601,7 +3731,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [no_leader, outcome_unknown, not_enough_replicas, content_unavailable, overloaded, shutting_down, upgrade_unfinished]}
+        code: {type: string, enum: [no_leader, handed_over, outcome_unknown, not_enough_replicas, content_unavailable, overloaded, shutting_down, upgrade_unfinished]}
         details:
           type: object
           required: [outcome]
@@ -4743,6 +4873,7 @@ components:
         behind: {type: array, items: {type: string}, description: "The members that hold the cluster below newest_level, and why"}
         last_backup: {$ref: '#/components/schemas/LastBackup'}
         followers: {type: array, items: {$ref: '#/components/schemas/Follower'}}
+        handover: {$ref: '#/components/schemas/Handover'}
         move: {$ref: '#/components/schemas/Move'}
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
@@ -4893,6 +5024,42 @@ components:
         drives: {type: integer, format: int64, minimum: 0}
         drives_after_zones: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the zones"}
         drives_after_nodes: {type: integer, format: int64, minimum: 0, description: "Drives that may be lost in addition to the nodes"}
+    BundleRequest:
+      type: object
+      required: [cids]
+      additionalProperties: false
+      properties:
+        cids: {type: array, maxItems: 256, items: {type: string}, description: "Of at most 4 MiB in total"}
+    Takeover:
+      type: object
+      required: [log, index, cluster_id]
+      additionalProperties: false
+      properties:
+        log: {type: string}
+        index: {type: integer}
+        cluster_id: {type: string}
+        copy: {type: string, description: "Only a request with the same value can be repeated"}
+        forced: {type: boolean, description: "Although the standby lacks the last writes"}
+    NewHandover:
+      type: object
+      required: [to]
+      additionalProperties: false
+      properties:
+        to: {type: string}
+        force: {type: boolean, description: "Even if the standby is behind or has a problem"}
+    HandoverCancellation:
+      type: object
+      additionalProperties: false
+      properties:
+        force: {type: boolean, description: "Even if the standby was promoted"}
+    Handover:
+      type: object
+      required: [to, since]
+      additionalProperties: false
+      properties:
+        to: {type: string}
+        since: {type: string, format: date-time}
+        successor: {type: string, description: "The id of the promoted cluster"}
     FollowerProgress:
       type: object
       required: [name, log, index]
@@ -4901,7 +5068,8 @@ components:
         log: {type: string, description: "Identifies the follower if its name changes"}
         index: {type: integer, minimum: 1}
         reaches_ms: {type: integer, description: "The date of that entry; 0 while it cannot be restored"}
-        problem: {type: string, description: "Describes a new gap"}
+        problem: {type: string, description: "Describes a backup's new gap, or a standby's present problem"}
+        standby: {type: boolean}
     Follower:
       type: object
       required: [name, index, reported, lag_seconds]
@@ -4912,6 +5080,7 @@ components:
         reaches: {type: string, format: date-time, description: "The last second that it can restore"}
         reported: {type: string, format: date-time}
         lag_seconds: {type: integer}
+        standby: {type: boolean}
     LastBackup:
       type: object
       required: [at, node]

@@ -32,6 +32,7 @@ var errorResponses = map[string]errorResponse{
 	codeUnsupported:             {501, "NotImplemented", "This server does not have this function"},
 	codeNotConfigured:           {404, "NoSuchConfiguration", "The bucket or object has no such configuration"},
 	"upgrade_unfinished":        {501, "NotImplemented", "upgrade_unfinished: this feature is unavailable until all nodes of the cluster are upgraded"},
+	"handed_over":               {503, "ServiceUnavailable", "This cluster was handed over to its standby: retry, or use the new address"},
 	"no_such_version":           {404, "NoSuchVersion", "The specified version does not exist"},
 	codeInvalidVersion:          {400, "InvalidArgument", "versionId must be a version id from a response or a listing"},
 	codeIsMarker:                {405, "MethodNotAllowed", "This version is a delete marker, which can only be deleted"},

@@ -87,6 +87,12 @@ func clusterTarget(cmd meta.Command) Target {
 	switch c := cmd.(type) {
 	case meta.DrainNode:
 		return Target{Action: Update, Kind: Member, ID: string(c.ID)}
+	case meta.BeginHandover:
+		return Target{Action: Create, Kind: Handover, ID: c.Name}
+	case meta.CompleteHandover:
+		return Target{Action: Update, Kind: Handover, ID: c.Successor}
+	case meta.CancelHandover:
+		return Target{Action: Delete, Kind: Handover}
 	case meta.RemoveFollower:
 		return Target{Action: Delete, Kind: Follower, ID: c.Name}
 	case meta.SetWebhook:

@@ -69,6 +69,7 @@ const (
 	Setting    Kind = "setting"
 	Member     Kind = "member"
 	Follower   Kind = "follower"
+	Handover   Kind = "handover"
 	Webhook    Kind = "event_target"
 )
 

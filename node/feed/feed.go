@@ -1,5 +1,5 @@
-// Package feed describes the stream of committed log entries that a node serves to followers, such as a continuous
-// backup. A follower is not a member: no write waits for it.
+// Package feed describes the stream of committed log entries that a node serves to followers, which are continuous
+// backups and standbys. A follower is not a member: no write waits for it.
 package feed
 
 import (
@@ -66,6 +66,13 @@ type Batch struct {
 	// After a Break there are no entries, and Head is the newest position, at which the follower can begin again.
 	Break Break    `cbor:"6,keyasint,omitempty"`
 	Head  Position `cbor:"7,keyasint,omitzero"`
+
+	// The remaining fields describe the cluster to a standby.
+	Now      int64             `cbor:"8,keyasint,omitempty"`  // with StateHash, the entries include every write before this date
+	Former   []string          `cbor:"9,keyasint,omitempty"`  // the clusters from which it was restored or promoted
+	Secrets  []string          `cbor:"10,keyasint,omitempty"` // fingerprints of the cluster secrets
+	HandedTo string            `cbor:"11,keyasint,omitempty"` // the Log of the standby for which it has stopped writes
+	Reported map[string]uint64 `cbor:"12,keyasint,omitempty"` // after a Break, the index that each Log has last reported
 }
 
 // Encode returns the batch as CBOR.
@@ -92,7 +99,33 @@ type Progress struct {
 	Log     string `json:"log"`        // identifies the follower even if its name changes
 	Index   uint64 `json:"index"`      // of the last entry that it has stored durably
 	Reaches int64  `json:"reaches_ms"` // date of that entry; 0: it cannot be restored yet
-	Problem string `json:"problem"`    // describes a new gap
+	Problem string `json:"problem"`    // describes a backup's new gap, or a standby's present problem
+	Standby bool   `json:"standby,omitempty"`
+}
+
+// Takeover is a standby's request to complete the handover to it.
+type Takeover struct {
+	Log       string `json:"log"`
+	Applied   uint64 `json:"index"`
+	Successor string `json:"cluster_id"`
+	Copy      string `json:"copy"`
+	Forced    bool   `json:"forced"`
+}
+
+// Bundle has the content of small blobs in the order of the request, and nil for those that a node has not read.
+// A request names up to [storage.BundleBlobsMax] blobs, with up to [storage.FetchBytesMax] in total.
+type Bundle [][]byte
+
+// Encode returns the bundle as CBOR.
+func (b Bundle) Encode() ([]byte, error) { return table.Marshal(b) }
+
+// DecodeBundle reads the result of [Bundle.Encode]. It does not verify the content.
+func DecodeBundle(r io.Reader) (b Bundle, err error) {
+	data, err := io.ReadAll(io.LimitReader(r, 2*storage.FetchBytesMax))
+	if err == nil {
+		err = table.Unmarshal(data, &b)
+	}
+	return b, storage.Wrap("feed.DecodeBundle", storage.KindUnavailable, err)
 }
 
 // Source is a cluster as its followers see it.

@@ -99,6 +99,11 @@ var clusterAdvice = []reasonInfo{
 		do:      "Remove other files or file system snapshots from the volume, enlarge it, or raise its quota. Do not delete files in the data directory. The node recovers automatically.",
 	},
 	{
+		code: CodeHandedOver, severity: SeverityOutage,
+		meaning: "The operator has handed this cluster over to a standby, so it serves no clients.",
+		do:      "Promote the standby, send the clients there, and stop this cluster. Until the promotion, \"ringbin cluster handover --cancel\" resumes service here.",
+	},
+	{
 		code: CodeNoLeader, severity: SeverityOutage,
 		meaning: "This node cannot reach a quorum of voters. Writes fail, and so do reads that need the current state: S3, bins, lists, balances and requests with a key. Content that this node stores is still served by its CID.",
 		do:      "Start the members that are down, or repair the network. " + AdviceQuorumLost,
@@ -230,8 +235,18 @@ var clusterAdvice = []reasonInfo{
 		do:      "Run \"ringbin backup list DIR\" to see which. If content was erased before it was copied, raise deletion_grace_seconds. The warning ends after a day.",
 	},
 	{
+		code: CodeStandbyBehind, severity: SeverityWarning,
+		meaning: "A standby is more than three minutes behind, so it would lack the latest writes after a disaster.",
+		do:      "Start it again, or correct the cause that its log shows. If you have stopped it for good, run \"ringbin backup unfollow NAME\".",
+	},
+	{
+		code: CodeStandbyProblem, severity: SeverityWarning,
+		meaning: "A standby has stopped following, lacks content or disk space, or keeps writes that the primary does not have.",
+		do:      "On the standby's machine, take the step that the reason names.",
+	},
+	{
 		code: CodeEventsPaused, severity: SeverityWarning,
-		meaning: "This cluster was restored from a backup, so it delivers no S3 events to the original cluster's webhooks.",
+		meaning: "This cluster was restored from a backup or promoted from a standby, so it delivers no S3 events to the original cluster's webhooks.",
 		do:      "If this cluster replaces the original one, run \"ringbin s3 target resume\". If it is a copy, leave the targets paused or remove them.",
 	},
 	{

@@ -1,6 +1,9 @@
 package health
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -8,33 +11,47 @@ import (
 )
 
 const (
+	// StandbyLagMax is lower than a backup's, so that an alert fires within five minutes of a standby's last report.
+	StandbyLagMax  = 3 * time.Minute
 	followerLagMax = 5 * time.Minute
 	gapShownFor    = 24 * time.Hour
 )
 
+func formatDate(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+
 // FollowerReasons returns the health reasons of the log's followers at a date, in Unix milliseconds.
 func FollowerReasons(followers []meta.Follower, now int64) (reasons []Reason) {
-	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
-	var behind, gaps []string
+	texts := map[string][]string{}
 	for _, f := range followers {
-		switch name := f.Last.Name; {
-		case f.Lag(now) < followerLagMax.Milliseconds():
-		case now-f.Reported >= followerLagMax.Milliseconds():
-			behind = append(behind, name+" has not reported since "+date(f.Reported))
+		behind, problem, lagMax := CodeFollowerBehind, CodeBackupGap, followerLagMax.Milliseconds()
+		if f.Last.Standby {
+			behind, problem, lagMax = CodeStandbyBehind, CodeStandbyProblem, StandbyLagMax.Milliseconds()
+		}
+		add := func(code, text string) { texts[code] = append(texts[code], f.Last.Name+text) }
+		switch {
+		case f.Lag(now) < lagMax:
+		case now-f.Reported >= lagMax:
+			add(behind, " has not reported since "+formatDate(f.Reported))
 		case f.Last.Reaches == 0:
-			behind = append(behind, name+" has not finished its first snapshot")
+			add(behind, " has not finished its first snapshot")
 		default:
-			behind = append(behind, name+" reaches only to "+date(f.Last.Reaches))
+			add(behind, " reaches only to "+formatDate(f.Last.Reaches))
 		}
-		if f.ProblemAt != 0 && now-f.ProblemAt < gapShownFor.Milliseconds() {
-			gaps = append(gaps, f.Last.Name+": "+f.Last.Problem)
+		if f.Last.Problem != "" && now-f.ProblemAt < gapShownFor.Milliseconds() {
+			add(problem, ": "+f.Last.Problem)
 		}
 	}
-	if behind != nil {
-		reasons = append(reasons, Reason{Code: CodeFollowerBehind, Count: int64(len(behind)), Text: strings.Join(behind, "; ")})
-	}
-	if gaps != nil {
-		reasons = append(reasons, Reason{Code: CodeBackupGap, Count: int64(len(gaps)), Text: strings.Join(gaps, "; ")})
+	for _, code := range slices.Sorted(maps.Keys(texts)) {
+		reasons = append(reasons, Reason{Code: code, Count: int64(len(texts[code])), Text: strings.Join(texts[code], "; ")})
 	}
 	return reasons
+}
+
+// HandoverReason describes a handover.
+func HandoverReason(h meta.SiteHandover) Reason {
+	state := "is not promoted yet"
+	if h.Successor != "" {
+		state = "is now cluster " + h.Successor
+	}
+	return Reason{Code: CodeHandedOver, Count: 1, Text: fmt.Sprintf("clients are refused since %s; the standby %s %s", formatDate(h.Date), h.Name, state)}
 }

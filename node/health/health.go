@@ -113,6 +113,10 @@ const (
 	CodeMemberBehind  = "member_behind"  // a member is installing a snapshot, or replaying the log
 	CodeMemberStalled = "member_stalled" // it is not catching up
 
+	CodeStandbyBehind  = "standby_behind"
+	CodeStandbyProblem = "standby_problem"
+	CodeHandedOver     = "handed_over"
+
 	CodeRoundTrip       = "round_trip_long"  // Raft's timeouts are too short for a failover
 	CodePagesDownloaded = "pages_downloaded" // a public site is in a bucket that is named like one of the site's own paths
 )

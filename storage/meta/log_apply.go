@@ -74,6 +74,7 @@ func (t *tx) executeCommand(d decoded) Result {
 		if d.spec.requiredLevel(d.body) > t.level() {
 			table.AbortOnError(setRefusalOp(opCarryOut, refusalError(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
 		}
+		t.checkNotHandedOver(d.body)
 		t.checkIdempotencyQuota(d.header)
 		value = d.spec.apply(t, d.header, d.body)
 	})

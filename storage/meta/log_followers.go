@@ -27,6 +27,7 @@ type ReportFollower struct {
 	Index   uint64 `cbor:"3,keyasint"`
 	Reaches int64  `cbor:"4,keyasint,omitempty"`
 	Problem string `cbor:"5,keyasint,omitempty"`
+	Standby bool   `cbor:"6,keyasint,omitempty"` // each of its reports replaces Reaches and Problem
 }
 
 // RemoveFollower deletes the record of a follower. Applying it returns nothing.
@@ -61,7 +62,9 @@ func (t *tx) reportFollower(_ Header, c ReportFollower) none {
 	if c.Problem != "" {
 		f.ProblemAt = t.now.Date
 	}
-	c.Reaches, c.Problem = cmp.Or(c.Reaches, f.Last.Reaches), cmp.Or(c.Problem, f.Last.Problem)
+	if !c.Standby {
+		c.Reaches, c.Problem = cmp.Or(c.Reaches, f.Last.Reaches), cmp.Or(c.Problem, f.Last.Problem)
+	}
 	f.Last, f.Reported = c, t.now.Date
 	all = append(all, f)
 	slices.SortFunc(all, func(a, b Follower) int { return cmp.Compare(a.Last.Name, b.Last.Name) })

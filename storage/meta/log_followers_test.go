@@ -10,7 +10,13 @@ import (
 )
 
 func goldenFollowerCommands() []Command {
-	return []Command{ReportFollower{"nas:/saved", "1-a", 7, testStart, "a gap"}, RemoveFollower{"nas:/saved"}}
+	return []Command{
+		ReportFollower{"nas:/saved", "1-a", 7, testStart, "a gap", true},
+		RemoveFollower{"nas:/saved"},
+		BeginHandover{"b"},
+		CancelHandover{true},
+		CompleteHandover{"1-a", 7, "next", "x", true},
+	}
 }
 
 func TestGoldenFollowers(t *testing.T) {
@@ -20,6 +26,7 @@ func TestGoldenFollowers(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "followers", b)
+	goldenRecord(t, "handover", SiteHandover{"b", "1-a", 7, testStart, "next", "x", true})
 }
 
 func TestFollowers(t *testing.T) {
@@ -32,7 +39,7 @@ func TestFollowers(t *testing.T) {
 	w.must(ReportFollower{Name: "another host", Log: "0", Index: 2})
 	w.must(RemoveFollower{"f1"})
 	w.refused(Header{}, RemoveFollower{"f0"}, storage.KindNotFound, "not_found")
-	if all, err := w.f.Followers(); err != nil || len(all) != FollowersMax-1 || all[0].Last != (ReportFollower{"another host", "0", 2, 5, "a gap"}) {
+	if all, err := w.f.Followers(); err != nil || len(all) != FollowersMax-1 || all[0].Last != (ReportFollower{"another host", "0", 2, 5, "a gap", false}) {
 		t.Errorf("%+v: %v", all, err)
 	}
 }
@@ -72,4 +79,30 @@ func TestFeedNamesAllNewContent(t *testing.T) {
 	if places < 11 {
 		t.Errorf("only %d places", places)
 	}
+}
+
+func TestHandover(t *testing.T) {
+	t.Parallel()
+	w, _ := newTeam(t)
+	conflicts := func(c Command) { t.Helper(); w.refused(Header{}, c, storage.KindConflict, "conflict") }
+	for _, name := range []string{"b", "c", "backup"} {
+		w.must(ReportFollower{Name: name, Log: name, Standby: name != "backup"})
+	}
+	w.refused(Header{}, BeginHandover{"backup"}, storage.KindNotFound, "not_found")
+	conflicts(CompleteHandover{Successor: "next"})
+	w.must(BeginHandover{"b"})
+	at := w.f.Handover().Index
+	w.refused(Header{}, Deposit{"e1", "ann", 500, "r1"}, storage.KindUnavailable, CodeHandedOver)
+	w.refused(Header{}, Sweep{Limit: 1}, storage.KindUnavailable, CodeHandedOver)
+	conflicts(BeginHandover{"c"})
+	conflicts(CompleteHandover{"c", at, "next", "x", false})
+	conflicts(CompleteHandover{"b", at - 1, "next", "x", false})
+	for range 2 {
+		w.must(BeginHandover{"b"})
+		w.must(CompleteHandover{"b", at, "next", "x", false})
+		conflicts(CancelHandover{})
+		conflicts(CompleteHandover{"b", at, "next", "a clone", false})
+	}
+	w.must(CancelHandover{Force: true})
+	w.must(Deposit{"e1", "ann", 500, "r1"})
 }

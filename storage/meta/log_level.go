@@ -77,7 +77,7 @@ const (
 	// locks its drives nor checks a ring before it proposes it. Bucket quotas limit items and outlive their bucket, a
 	// [Bin] has the time of its last change, an account that is being deleted loses nothing to other clients, and
 	// the event log has all of the operator's changes. It also adds policies with Deny, members, groups, the transfer of
-	// buckets, imported keys, and the [Follower].
+	// buckets, imported keys, the [Follower] and the [SiteHandover].
 	Level6 Level = 6
 
 	// LevelNewest is the highest feature level that this program supports.

@@ -133,6 +133,9 @@ var specs = indexSpecsByType(
 
 	defineCommand(190, "ReportFollower", (*tx).reportFollower).withMinLevel(Level6),
 	defineCommand(191, "RemoveFollower", (*tx).removeFollower).withMinLevel(Level6),
+	defineCommand(192, "BeginHandover", (*tx).beginHandover).withMinLevel(Level6),
+	defineCommand(193, "CancelHandover", (*tx).cancelHandover).withMinLevel(Level6),
+	defineCommand(194, "CompleteHandover", (*tx).completeHandover).withMinLevel(Level6),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -76,6 +76,7 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 		FormerClusters: was.FormerClusters, Floor: was.Floor, EventOffset: was.EventOffset,
 	}
 	if c.Former != "" {
+		t.Del(singletonKey(singleHandover))
 		e.FormerClusters = append([]string{c.Former}, was.FormerClusters[:min(len(was.FormerClusters), formersMax-1)]...)
 	}
 	table.Put(t, singletonKey(singleEpoch), e)

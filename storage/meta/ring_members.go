@@ -18,6 +18,7 @@ type cached struct {
 	draining   map[storage.NodeID]Drain
 	replaced   map[storage.NodeID]storage.NodeID // a dead member -> its replacement
 	counters   *counters
+	handover   SiteHandover
 
 	graceSince int64  // running time when the deletion grace last changed
 	epoch      Epoch  // zero in the first epoch
@@ -46,6 +47,7 @@ func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	c.graceSince, _ = table.Get[int64](r, singletonKey(singleGraceSince))
 	c.scopeUpgrade, _ = table.Get[scopeUpgrade](r, singletonKey(singleScopeUpgrade))
 	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
+	c.handover, _ = table.Get[SiteHandover](r, singletonKey(singleHandover))
 	coding, _ := readCodingRecord(r)
 	c.restores = coding.Restores
 	c.masterKeys, _ = table.Get[[]MasterKey](r, singletonKey(singleMasterKeys))

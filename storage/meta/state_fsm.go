@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -158,7 +159,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	results := make([]any, len(logs))
 	err := f.halted
 	if err == nil {
-		err = f.applyBatch(logs)
+		err = f.applyBatch(logs, nil)
 	}
 	if err == nil {
 		return results
@@ -173,7 +174,19 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	return results
 }
 
-func (f *FSM) applyBatch(logs []*raft.Log) error {
+// ErrOtherHash means that entries have led to another state than on the node that sent them.
+var ErrOtherHash = errors.New("the state hash differs")
+
+// ApplyIfHash applies all of the entries or none. Unless `want` is nil, they must lead to that state hash. After an error
+// the stored state is unchanged, but must be opened again before it applies more.
+func (f *FSM) ApplyIfHash(logs []*raft.Log, want []byte) error {
+	if f.halted == nil {
+		f.halted = f.applyBatch(logs, want)
+	}
+	return f.halted
+}
+
+func (f *FSM) applyBatch(logs []*raft.Log, want []byte) error {
 	defer f.db.HoldOpen()()
 	was := f.state.Load()
 	t := f.newTx(was)
@@ -194,6 +207,7 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 				check = Checkpoint{Index: l.Index, Hash: t.RecordHashCheckpoint(l.Index)}
 			}
 		}
+		t.requireHash(want)
 	})
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", at.Index, err)
@@ -218,6 +232,15 @@ func (f *FSM) applyBatch(logs []*raft.Log) error {
 		f.watch.Notify()
 	}
 	return nil
+}
+
+func (t *tx) requireHash(want []byte) {
+	if want == nil || storage.BugEnabled(storage.BugStandbyIgnoresHash) {
+		return
+	}
+	if hash := t.Hash(); !bytes.Equal(hash[:], want) {
+		table.AbortOnError(ErrOtherHash)
+	}
 }
 
 // commit writes the batch to the database and publishes the new state.

@@ -453,6 +453,7 @@ var messages = web.Messages{Codes: map[string]string{
 	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
 	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",
 	"account_deleted":      "This account is being deleted, or has been deleted",
+	"handed_over":          "This cluster was handed over to its standby",
 	"no_leader":            "The cluster has no quorum",
 }, Kinds: map[storage.Kind]string{
 	storage.KindInvalid:         "The form contains an invalid value",

@@ -1,0 +1,98 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"ringbin/node/feed"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// handoverLagMax is the lag above which a handover would keep clients waiting for long.
+const handoverLagMax = time.Minute
+
+// HandoverStatus describes a planned switch to a standby.
+type HandoverStatus struct {
+	To        string    `json:"to"`
+	Since     time.Time `json:"since"`
+	Successor string    `json:"successor,omitempty"` // id of the standby's cluster, once it was promoted
+}
+
+func describeHandover(h meta.SiteHandover) *HandoverStatus {
+	if h.Index == 0 {
+		return nil
+	}
+	return &HandoverStatus{h.Name, time.Unix(h.Date/1000, 0).UTC(), h.Successor}
+}
+
+// CheckNotHandedOver returns the error that clients get during a handover. Reads are refused too, because they may be outdated.
+func CheckNotHandedOver(ctx context.Context, s *Service) error {
+	if s.n.fsm.Handover().Index != 0 {
+		_ = s.n.reads.catchUp(ctx) // another node may have acknowledged a cancellation
+	}
+	if s.n.fsm.Handover().Index == 0 {
+		return nil
+	}
+	return &storage.Error{Op: "node.CheckNotHandedOver", Kind: storage.KindUnavailable, Code: meta.CodeHandedOver}
+}
+
+func handoverConflict(format string, args ...any) error {
+	return &storage.Error{Op: "node.handoverConflict", Kind: storage.KindConflict, Code: "conflict", Text: fmt.Sprintf(format, args...)}
+}
+
+// BeginHandover stops serving clients, so that a standby can take over without a loss. Unless it is forced, it first
+// checks that the standby is ready.
+func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string, force bool) (*HandoverStatus, error) {
+	const op = "node.BeginHandover"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return nil, err
+	}
+	if err := s.n.reads.catchUp(ctx); err != nil {
+		return nil, err
+	}
+	for _, f := range s.n.followers() {
+		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
+		case force, !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
+		case f.Last.Problem != "":
+			return nil, handoverConflict("The standby has a problem: %s. To stop serving clients anyway, add --force", f.Last.Problem)
+		case f.Last.Reaches == 0, lag > handoverLagMax:
+			return nil, handoverConflict(`The standby has not caught up: wait until "ringbin cluster status" shows that it has, or add --force`)
+		}
+	}
+	err := s.state.RunCommand(ctx, meta.BeginHandover{Name: to})
+	if storage.KindOf(err) == storage.KindNotFound {
+		err = &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No standby has this name: "ringbin cluster status" lists them`}
+	} else if storage.KindOf(err) == storage.KindConflict {
+		err = handoverConflict(`The cluster is handed over to another standby: first run "ringbin cluster handover --cancel"`)
+	}
+	return describeHandover(s.n.fsm.Handover()), err
+}
+
+// CancelHandover serves clients again. Once the standby has taken over, it must be forced.
+func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bool) error {
+	if err := accounts.RequireOperator("node.CancelHandover", c); err != nil {
+		return err
+	}
+	err := s.state.RunCommand(ctx, meta.CancelHandover{Force: force})
+	if storage.KindOf(err) == storage.KindConflict {
+		return handoverConflict(`The standby was already promoted. To switch back, make a node of this cluster its standby with "ringbin standby follow --reuse". ` +
+			"Only if the promoted cluster is lost, add --force, which gives up its writes")
+	}
+	return err
+}
+
+// CompleteHandover allows a standby to accept writes.
+func CompleteHandover(ctx context.Context, s *Service, c accounts.Caller, t feed.Takeover) error {
+	if err := accounts.RequireBackupAccess("node.CompleteHandover", c); err != nil {
+		return err
+	}
+	t.Successor = printable(t.Successor)
+	err := s.state.RunCommand(ctx, meta.CompleteHandover(t))
+	if storage.KindOf(err) == storage.KindConflict {
+		return handoverConflict(`The cluster is not handed over to this standby, or a copy of it was promoted: see "ringbin cluster status" at the primary`)
+	}
+	return err
+}
