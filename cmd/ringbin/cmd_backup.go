@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"ringbin/api/client"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
@@ -79,10 +79,6 @@ restored.`,
 	return cmd
 }
 
-// blobTimeout is how long a backup tries to fetch one blob. Blobs that no node can read
-// must not delay the rest of the backup.
-const blobTimeout = 15 * time.Second
-
 // errBackupIncomplete makes the command exit with a failure status when a backup lacks
 // some content.
 var errBackupIncomplete = errors.New("the backup is incomplete, because some content has no readable replica or too few shards: see the manifest for a list")
@@ -108,19 +104,19 @@ it was deleted again.` + aboutLocations,
 	addBackupAccessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "also verify the content already in the backup, and replace damaged files")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older backups and any content that is no longer referenced")
+	cmd.Flags().BoolVar(&b.Adopt, "adopt", false, "take DIR over from the cluster from which this one was promoted or restored; needed only once")
+	ignoreEnvironment(cmd.Flags(), "adopt")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkRetentionFlags(cmd, b, follow); err != nil {
 			return err
 		}
-		source := &nodeSource{o: o}
-		c, err := source.acquireClient() // reports wrong options before any file is created
+		source, err := client.NewSource(o.operatorClient) // reports wrong options before any file is created
 		if err != nil {
 			return err
 		}
-		source.releaseClient(c)
 		b.Dir, b.Source, b.Logger, b.Prune = args[0], source, offlineLogger(cmd), b.Prune || b.Keep > 0
 		if follow {
-			return followCluster(cmd, o, b)
+			return followCluster(cmd, source, b)
 		}
 		r, err := backup.Create(cmd.Context(), b.CreateOptions)
 		if err != nil {
@@ -132,12 +128,11 @@ it was deleted again.` + aboutLocations,
 }
 
 // reportBackup tells the cluster and the user about a new backup. It returns an error if something was left undone.
-func reportBackup(ctx context.Context, cmd *cobra.Command, source *nodeSource, b backup.CreateOptions, r backup.CreateReport) error {
+func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source, b backup.CreateOptions, r backup.CreateReport) error {
 	if len(r.Missing) == 0 {
 		// Report the finished backup to the cluster. A failure does not harm the backup; older
 		// nodes refuse the call.
-		finished := "/api/admin/backup/finished?target=" + url.QueryEscape(backup.TargetName(b.Dir))
-		if err := source.call(ctx, finished, nil); err != nil {
+		if err := source.FinishBackup(ctx, backup.TargetName(b.Dir)); err != nil {
 			b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 		}
 	}

@@ -37,6 +37,8 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 		return exitcode.Usagef("keep: a positive duration, such as 30d")
 	case o.Prune && (follow || cmd.Flags().Changed("keep")):
 		return exitcode.Usagef("prune: removes all earlier backups, so it cannot be combined with --follow or --keep. Use --keep alone to set a retention period")
+	case o.Adopt && (follow || o.Prune || o.Keep != 0):
+		return exitcode.Usagef("adopt: run it once without --follow, --prune and --keep; later backups do not need it")
 	case !follow && cmd.Flags().Changed("every"):
 		return exitcode.Usagef("every: needs --follow")
 	case o.Every < time.Second:
@@ -48,8 +50,8 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 }
 
 // followCluster runs a continuous backup until the command is interrupted. It gives up only if it has never worked, or if
-// the target is invalid. Each attempt reads the token and the credentials again.
-func followCluster(cmd *cobra.Command, c *clientOptions, o backup.FollowOptions) error {
+// the target is invalid. Each attempt reads the credentials again.
+func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOptions) error {
 	ctx, started := cmd.Context(), false
 	o.Name, o.Logger = backup.TargetName(o.Dir), slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	o.OnStart = func(backup.Manifest) {
@@ -57,17 +59,16 @@ func followCluster(cmd *cobra.Command, c *clientOptions, o backup.FollowOptions)
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "following the cluster into %s\n", o.Name)
 		}
 	}
-	for {
-		source := &nodeSource{o: c}
-		o.Source, o.Feed = source, source
-		o.OnSnapshot = func(ctx context.Context, r backup.CreateReport, err error) {
-			if err == nil {
-				err = reportBackup(ctx, cmd, source, o.CreateOptions, r)
-			}
-			if err != nil {
-				o.Logger.Warn("the snapshot had a problem", "err", errorLine(err))
-			}
+	o.Feed = source
+	o.OnSnapshot = func(ctx context.Context, r backup.CreateReport, err error) {
+		if err == nil {
+			err = reportBackup(ctx, cmd, source, o.CreateOptions, r)
 		}
+		if err != nil {
+			o.Logger.Warn("the snapshot had a problem", "err", errorLine(err))
+		}
+	}
+	for {
 		err := backup.Follow(ctx, o)
 		if ctx.Err() == nil {
 			if !started || storage.KindOf(err) == storage.KindInvalid {
@@ -85,10 +86,10 @@ func followCluster(cmd *cobra.Command, c *clientOptions, o backup.FollowOptions)
 
 func backupUnfollowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "unfollow NAME", Short: "Stop monitoring a continuous backup that has ended", Args: cobra.ExactArgs(1),
-		Long: `Make the cluster forget a continuous backup that you have stopped for good. The
-nodes then neither report its lag nor keep their logs for it. Its files are not
-affected. "ringbin cluster status" shows the NAME.`,
+		Use: "unfollow NAME", Short: "Stop monitoring a continuous backup or a standby that has ended", Args: cobra.ExactArgs(1),
+		Long: `Make the cluster forget a continuous backup or a standby that you have stopped
+for good. The nodes then neither report its lag nor keep their logs for it. Its
+files are not affected. "ringbin cluster status" shows the NAME.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -44,6 +45,9 @@ type CreateOptions struct {
 	// Keep is the retention period for pruning. A snapshot and its blobs are kept if it was taken at
 	// most Keep before the new snapshot.
 	Keep time.Duration
+	// Adopt accepts a target of the cluster from which this one was restored or promoted. The target then refuses that
+	// cluster. It must be explicit, because a restore for a test is such a successor too. It also undoes such a mistake.
+	Adopt bool
 	// WorkDir is a directory with room for two copies of the metadata. The default is the backup's own
 	// directory. For a backup that is encrypted or in a bucket, it is the system's temporary directory.
 	WorkDir string
@@ -205,15 +209,11 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	if err = errors.Join(err, body.Close()); err != nil {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot transfer was interrupted: %w", err))
 	}
-	if b.cluster != "" && b.cluster != clusterID {
-		return nil, OtherClusterError(b.cluster, clusterID)
-	}
-	b.cluster = clusterID
 	fsm, err := b.openLocalSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	if err = b.rejectSelfHostedTarget(fsm); err == nil {
+	if err = cmp.Or(b.acceptCluster(clusterID, fsm), b.rejectSelfHostedTarget(fsm)); err == nil {
 		err = b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err == nil && b.shipper != nil {
@@ -258,12 +258,29 @@ func (b *backup) replaceSnapshotByIndex(ctx context.Context, fsm *meta.FSM) erro
 	return nil
 }
 
+// acceptCluster checks that the target may hold the backups of a cluster.
+func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
+	epoch, err := fsm.Epoch()
+	switch {
+	case err != nil:
+		return err
+	case b.cluster == "", b.cluster == id:
+	case !b.o.Adopt:
+		return OtherClusterError(b.cluster, id)
+	case !slices.ContainsFunc(b.earlier, func(l Listed) bool { return l.Cluster == id || slices.Contains(epoch.FormerClusters, l.Cluster) }):
+		return badOptionError("adopt", "this backup belongs to cluster %s, from which %s was neither promoted nor restored: use another location", b.cluster, id)
+	}
+	b.cluster = id
+	return nil
+}
+
 // OtherClusterError returns the error for a backup location that belongs to a different cluster. `was` is the cluster
 // id in the existing backup, and `is` is the id of the cluster being backed up.
 func OtherClusterError(was, is string) error {
 	return &storage.Error{
 		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster", was, is),
+		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster. "+
+			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once`, was, is),
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"path/filepath"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // PastOptions are the options of [WithPast].
@@ -31,7 +33,7 @@ type Past struct {
 	Clock   time.Time // what the cluster's clocks showed
 	Account string    // the one that was asked for, or the bucket's owner; a new key can read all its data
 
-	a *archive
+	OpenBlob func(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error)
 }
 
 // WithPast prepares a Past, calls `use`, and deletes it.
@@ -41,35 +43,37 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 		if err != nil {
 			return err
 		}
-		p := &Past{a: a, DataDir: filepath.Join(a.work, "node"), Clock: time.UnixMilli(state.fsm.Times().Clocks)}
-		if p.Account, err = state.findAccount(o); err == nil {
-			err = p.writeDataDir(ctx, state)
+		p := &Past{DataDir: filepath.Join(a.work, "node"), OpenBlob: a.openRange}
+		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {
+			err = state.protectFor(ctx, p.Account)
+		}
+		if p.Point = *state.point; err == nil {
+			err = p.WriteDataDir(state.fsm, state.at.base.Cluster, a.logger)
 		}
 		if err = errors.Join(err, state.close()); err != nil {
 			return err
 		}
-		p.Point = *state.point
 		return use(ctx, p)
 	})
 }
 
-// findAccount returns the account whose data is asked for, or an error if that data cannot be read.
-func (p *pastState) findAccount(o PastOptions) (string, error) {
+// FindAccount returns the account whose data is asked for, or an error if that data cannot be read.
+func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 	absent := func(what string) error {
-		text := fmt.Sprintf("the cluster had no %s at %s: check the name, or give a time at which it existed with --at", what, formatDate(p.last.Date))
+		text := fmt.Sprintf("the cluster had no %s at %s: check the name, or give a time at which it existed with --at", what, formatDate(at.UnixMilli()))
 		return &storage.Error{Op: "backup.WithPast", Kind: storage.KindNotFound, Text: text}
 	}
 	if o.Bucket != "" {
-		b, found, err := p.fsm.Bucket(o.Bucket)
+		b, found, err := fsm.Bucket(o.Bucket)
 		if !found {
 			return "", cmp.Or(err, absent("bucket "+o.Bucket))
 		}
-		_, err = o.checkMasterKeys(p.fsm.MasterKeys())
+		_, err = o.checkMasterKeys(fsm.MasterKeys())
 		return b.Account, err
 	}
-	find := p.fsm.Account
+	find := fsm.Account
 	if strings.Contains(o.Account, "@") {
-		find = p.fsm.AccountByEmail
+		find = fsm.AccountByEmail
 	}
 	a, found, err := find(o.Account)
 	if !found || a.IsDeleted() {
@@ -78,29 +82,35 @@ func (p *pastState) findAccount(o PastOptions) (string, error) {
 	return a.ID, nil
 }
 
-func (p *Past) writeDataDir(ctx context.Context, state *pastState) error {
-	if a, _, _ := state.fsm.Account(p.Account); a.Deletion.Started { // the next read reports an error
-		state.warn("the account's data was already being removed: an earlier moment may have more of it")
+func (p *pastState) protectFor(ctx context.Context, account string) error {
+	if a, _, _ := p.fsm.Account(account); a.Deletion.Started { // the next read reports an error
+		p.warn("the account's data was already being removed: an earlier moment may have more of it")
 	}
-	if err := cmp.Or(state.protect(ctx), state.fsm.UnlockAccount(p.Account)); err != nil {
+	return p.protect(ctx)
+}
+
+// WriteDataDir fills p.DataDir from a state of the cluster with the id `from`, which it changes.
+func (p *Past) WriteDataDir(fsm *meta.FSM, from string, logger *slog.Logger) error {
+	p.Clock = time.UnixMilli(fsm.Times().Clocks)
+	if err := fsm.UnlockAccount(p.Account); err != nil {
 		return err
 	}
 	self := newFirstNode()
-	r := &restore{archive: p.a, o: RestoreOptions{DataDir: p.DataDir}, dir: p.DataDir + restoring}
-	r.report = RestoreReport{Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: state.at.base.Cluster, Index: state.point.Index}
-	if err := r.writeRaftLog(state.fsm, self); err != nil {
+	r := &restore{archive: &archive{logger: logger}, o: RestoreOptions{DataDir: p.DataDir}, dir: p.DataDir + restoring}
+	r.report = RestoreReport{Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: from, Index: p.Index}
+	if err := r.writeRaftLog(fsm, self); err != nil {
 		return err
 	}
-	if err := state.fsm.CopyTo(filepath.Join(r.dir, datadir.Meta)); err != nil { // so that the node need not load its snapshot
+	if err := fsm.CopyTo(filepath.Join(r.dir, datadir.Meta)); err != nil { // so that the node need not load its snapshot
 		return err
 	}
 	return r.finalizeDataDir()
 }
 
-// OpenBlob reads a range of a blob from the backup. A file can only be verified as a whole, so it reads all of it, and
+// openRange reads a range of a blob from the backup. A file can only be verified as a whole, so it reads all of it, and
 // withholds the end of the range if it is damaged.
-func (p *Past) OpenBlob(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
-	body, err := p.a.openBlob(ctx, cid)
+func (a *archive) openRange(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	body, err := a.openBlob(ctx, cid)
 	if err != nil {
 		return nil, explainUnreadable(err)
 	}
@@ -142,7 +152,7 @@ func (r *blobRange) nextPiece() ([]byte, error) {
 
 // explainUnreadable returns an error that a client repeats only if the backup's store has failed.
 func explainUnreadable(err error) error {
-	const op = "backup.OpenBlob"
+	const op = "backup.openRange"
 	if source, ok := errors.AsType[sourceError](err); ok && isMissingOrCorrupt(source.error) {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "Its content is missing or damaged in the backup", Err: err}
 	}

@@ -1,0 +1,205 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"ringbin/node/feed"
+	"ringbin/storage"
+)
+
+const (
+	// blobTimeout is how long a Source tries to fetch one blob, so that blobs that no node can read do not delay the rest.
+	blobTimeout = 15 * time.Second
+	// stallMax is how long a response may send nothing.
+	stallMax = 2 * time.Minute
+)
+
+// Source fetches the data of a backup or a standby from any node that responds. Several goroutines may use it.
+type Source struct {
+	connect func() (*Client, error)
+
+	mu   sync.Mutex // protects free, and serializes the calls of connect
+	free []*Client  // a client serves one call at a time
+}
+
+// NewSource returns a Source, or the error of its first call of connect. It calls that function again after a node has
+// refused the token, so a new token in its file takes effect.
+func NewSource(connect func() (*Client, error)) (*Source, error) {
+	c, err := connect()
+	return &Source{connect: connect, free: []*Client{c}}, err
+}
+
+func (s *Source) withClient(use func(*Client) error) (err error) {
+	var c *Client
+	s.mu.Lock()
+	if n := len(s.free); n > 0 {
+		c, s.free = s.free[n-1], s.free[:n-1]
+	} else {
+		c, err = s.connect()
+	}
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	for range c.Nodes() {
+		if err = use(c); statusOf(err) != http.StatusUnauthorized {
+			break
+		}
+		c.Skip() // nodes of an older version don't know the backup token
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.free = append(s.free, c); statusOf(err) == http.StatusUnauthorized {
+		s.free = nil
+	}
+	return err
+}
+
+// statusOf returns the status of the response that an error stands for, or 0.
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Status
+	}
+	return 0
+}
+
+// download is [Client.Do] with a body whose reads fail if it stalls. Closing it releases the request's context.
+func (c *Client) download(ctx context.Context, r Request) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	resp, err := c.Do(ctx, r)
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	resp.Body = watchedBody{resp.Body, cancel}
+	return resp, nil
+}
+
+type watchedBody struct {
+	body   io.ReadCloser
+	cancel context.CancelCauseFunc
+}
+
+var errStalled = errors.New("the node has stopped sending")
+
+// Read implements io.Reader.
+func (b watchedBody) Read(p []byte) (int, error) {
+	defer time.AfterFunc(stallMax, func() { b.cancel(errStalled) }).Stop()
+	return b.body.Read(p)
+}
+
+// Close implements io.Closer.
+func (b watchedBody) Close() error {
+	defer b.cancel(nil)
+	return b.body.Close()
+}
+
+// Snapshot opens the cluster's metadata, and returns its id.
+func (s *Source) Snapshot(ctx context.Context) (body io.ReadCloser, cluster string, err error) {
+	err = s.withClient(func(c *Client) error {
+		resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: "/api/admin/backup/snapshot"}) //nolint:bodyclose // the caller does
+		if err == nil {
+			body, cluster = resp.Body, resp.Header.Get("X-Cluster-Id")
+		}
+		return err
+	})
+	return body, cluster, err
+}
+
+// Blob opens a blob. The error is KindGone if the cluster has erased it, and KindNotFound if it cannot read it.
+func (s *Source) Blob(ctx context.Context, cid storage.CID) (body io.ReadCloser, err error) {
+	const op = "client.Blob"
+	err = s.withClient(func(c *Client) error {
+		defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
+		c.Timeout = min(c.Timeout, blobTimeout)
+		resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: "/api/admin/backup/blobs/" + cid.String()}) //nolint:bodyclose // the caller does
+		if err == nil {
+			body = resp.Body
+		}
+		return err
+	})
+	switch e, responded := errors.AsType[*Error](err); {
+	case responded && e.Code() == "content_not_found":
+		return nil, storage.E(op, storage.KindGone, err)
+	case responded && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
+		return nil, storage.E(op, storage.KindNotFound, err)
+	}
+	return body, err
+}
+
+// Bundle fetches many small blobs.
+func (s *Source) Bundle(ctx context.Context, cids []storage.CID) (bundle feed.Bundle, err error) {
+	list, err := json.Marshal(map[string][]storage.CID{"cids": cids})
+	if err != nil {
+		return nil, err
+	}
+	body := func() (io.ReadCloser, int64, error) {
+		return io.NopCloser(bytes.NewReader(list)), int64(len(list)), nil
+	}
+	err = s.withClient(func(c *Client) error {
+		resp, err := c.download(ctx, Request{Method: http.MethodPost, Path: "/api/admin/backup/bundle", Body: body})
+		if err != nil {
+			return err
+		}
+		bundle, err = feed.DecodeBundle(resp.Body)
+		return errors.Join(err, resp.Body.Close())
+	})
+	return bundle, err
+}
+
+// Log implements feed.Source. It accepts a gap only from all nodes, because a new one has a shorter log.
+func (s *Source) Log(ctx context.Context, after feed.Position) (batch feed.Batch, err error) {
+	err = s.withClient(func(c *Client) error {
+		for range c.Nodes() {
+			resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: fmt.Sprintf("/api/admin/backup/log?after=%d&digest=%x", after.Index, after.Digest)})
+			if err != nil {
+				return err
+			}
+			batch, err = feed.Decode(resp.Body)
+			if _ = resp.Body.Close(); err != nil || batch.Break != feed.Gap { // it was only read
+				return err
+			}
+			c.Skip()
+		}
+		return nil
+	})
+	if statusOf(err) == http.StatusNotFound {
+		err = fmt.Errorf("%w. Following needs version 1.3.0 on all nodes, and a port with the admin API", err)
+	}
+	return batch, err
+}
+
+// post sends JSON, unless `in` is nil, and returns a conflict as KindConflict.
+func (s *Source) post(ctx context.Context, path string, in any) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err := s.withClient(func(c *Client) error { return c.Call(ctx, http.MethodPost, path, in, nil) })
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusConflict {
+		return &storage.Error{Op: "client.post", Kind: storage.KindConflict, Text: e.message}
+	}
+	return err
+}
+
+// Report implements feed.Source.
+func (s *Source) Report(ctx context.Context, p feed.Progress) error {
+	return s.post(ctx, "/api/admin/backup/progress", p)
+}
+
+// TakeOver completes the handover to a standby.
+func (s *Source) TakeOver(ctx context.Context, t feed.Takeover) error {
+	return s.post(ctx, "/api/admin/backup/takeover", t)
+}
+
+// FinishBackup records a complete backup in the cluster's events.
+func (s *Source) FinishBackup(ctx context.Context, target string) error {
+	return s.post(ctx, "/api/admin/backup/finished?target="+url.QueryEscape(target), nil)
+}
