@@ -341,6 +341,11 @@ func (n *Node) keepSecret(created []byte) error {
 			Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file",
 			Text: "this cluster has used s3.encryption, so its secret is the key to the data: start the node with --cluster-secret-file",
 		}
+	case created != nil && n.dir.Identity().Promoted:
+		return &storage.Error{
+			Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file",
+			Text: "this node was a standby, so the clients' keys need the old primary's secret: start it with --cluster-secret-file",
+		}
 	case created != nil:
 		if epoch, err := n.fsm.Epoch(); err == nil && len(epoch.FormerClusters) > 0 {
 			n.logger.Warn("generated a new cluster secret for a restored cluster: S3 keys and other stored secrets from the backup need the original one",

@@ -39,11 +39,13 @@ const (
 	Logs         = "logs"
 	Spool        = "spool"
 	Ballast      = "ballast"
+	States       = "standby" // the metadata of a standby
 
 	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
 	// first release lacks. That release accepts only FormatReleased, so it then refuses to start.
 	FormatReleased = 1
 	FormatLeveled  = 2 // the cluster's feature level was raised
+	FormatStandby  = 3 // no node may start: it would delete the metadata, and then the content
 )
 
 // FormatForLevel returns the format of node.json for a node whose cluster is at the given feature
@@ -82,6 +84,10 @@ type Identity struct {
 	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
 	// leader, see [cluster.Trust.Fingerprints]. The list is empty if an older version ran here last.
 	SecretMarks []string `json:"secret_marks,omitempty"`
+	// Standby is set in FormatStandby. Node and Cluster are then the ids that a promotion will use.
+	Standby Standby `json:"standby,omitzero"`
+	// Promoted is set if the node was a standby whose promotion has checked the cluster secret.
+	Promoted bool `json:"promoted,omitempty"`
 }
 
 // Dir is the data directory of a node, locked for one process.
@@ -99,7 +105,9 @@ type Dir struct {
 // KindConflict (data_dir_in_use) if another process uses the directory, KindForbidden
 // (data_dir_access) if this process has no access to it, and KindCorrupt
 // (identity_damaged) if node.json is damaged.
-func Open(fs vfs.FS, path string) (*Dir, error) {
+func Open(fs vfs.FS, path string) (*Dir, error) { return open(fs, path, (*Dir).loadOrCreateIdentity) }
+
+func open(fs vfs.FS, path string, load func(*Dir) error) (*Dir, error) {
 	const op = "datadir.Open"
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
@@ -113,7 +121,7 @@ func Open(fs vfs.FS, path string) (*Dir, error) {
 	}
 	d := &Dir{fs: fs, path: path, lock: lock}
 	_ = d.RestrictPermissions() // the node calls RestrictPermissions again after it has started, and logs the error
-	if err := d.loadOrCreateIdentity(); err != nil {
+	if err := load(d); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -134,7 +142,7 @@ func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 }
 
 func (d *Dir) loadOrCreateIdentity() error {
-	err := d.readIdentity()
+	err := d.readMemberIdentity()
 	if isNotExist(err) {
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1}
 		return d.saveIdentity()
@@ -319,7 +327,7 @@ func OpenExisting(path string) (*Dir, error) {
 		return nil, err
 	}
 	d.lock = lock
-	if err := d.readIdentity(); err != nil {
+	if err := d.readMemberIdentity(); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -415,8 +423,8 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
 		}
 	}
-	if id.Format < FormatReleased || id.Format > FormatLeveled {
-		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatLeveled))
+	if id.Format < FormatReleased || id.Format > FormatStandby {
+		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatStandby))
 	}
 	return id, nil
 }
