@@ -38,8 +38,8 @@ type Erased struct {
 
 // collector erases the copies that this node does not need to keep any more.
 type collector struct {
-	// running lets awaitErasures wait for the erasures in progress. Each erasure holds one unit from
-	// before it reads the copy's metadata until it ends; awaitErasures takes all of them. So no copy is
+	// running lets AwaitErasures wait for the erasures in progress. Each erasure holds one unit from
+	// before it reads the copy's metadata until it ends; AwaitErasures takes all of them. So no copy is
 	// erased because of stale metadata after this node has reported having it for a ring change.
 	running *semaphore.Weighted
 
@@ -92,9 +92,9 @@ func (r *Replicator) ErasedTotals(f storage.Fate) Erased {
 	return Erased{Blobs: r.collector.blobs[f].Load(), Bytes: r.collector.bytes[f].Load()}
 }
 
-// awaitErasures waits until the erasures in progress have finished, because they may rest on outdated
+// AwaitErasures waits until the erasures in progress have finished, because they may rest on outdated
 // metadata. Any later erasure sees metadata that is at least as new as what the caller has read.
-func (r *Replicator) awaitErasures() {
+func (r *Replicator) AwaitErasures() {
 	_ = r.collector.running.Acquire(context.Background(), erasuresAll) // fails only if the context ends
 	r.collector.running.Release(erasuresAll)
 }

@@ -184,7 +184,7 @@ func (b *rebalancer) scan(ctx context.Context, version uint64, partitions []int)
 	for _, p := range partitions {
 		plan.scanned[p] = true
 	}
-	r.awaitErasures() // so that copies found now are not erased before the report
+	r.AwaitErasures() // so that copies found now are not erased before the report
 	_, next := r.o.Placement.Rings()
 	if next == nil || next.Version != version {
 		return errRingChanged

@@ -73,7 +73,7 @@ func (r *Replicator) Reconcile(ctx context.Context) (Status, error) { return r.r
 // reconcile is Reconcile. Unless `whole` is set, it covers only the unrestored copies, if it knows them all.
 func (r *Replicator) reconcile(ctx context.Context, whole bool) (Status, error) {
 	cur, _ := r.o.Placement.Rings()
-	r.awaitErasures() // else an erasure based on older metadata could remove a copy that this pass finds
+	r.AwaitErasures() // else an erasure based on older metadata could remove a copy that this pass finds
 	known, complete := r.unrestored.take()
 	whole = whole || !complete || cur == nil || cur.Version != r.checkedRing.Load()
 	pass := &pass{

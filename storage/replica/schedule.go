@@ -29,7 +29,7 @@ func (r *Replicator) Run(ctx context.Context) {
 	wg.Go(func() { r.commits.run(ctx, r.checkNewlyCommittedBlobs) })
 	wg.Go(func() { r.lacking.run(ctx, r.fetchLacking) })
 	wg.Go(func() { r.rebalancer.run(ctx) })
-	wg.Go(func() { r.runScrub(ctx) })
+	wg.Go(func() { r.RunScrub(ctx) })
 	for range wantsWork {
 		wg.Go(func() { r.runRepairQueue(ctx) })
 	}

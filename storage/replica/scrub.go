@@ -104,9 +104,9 @@ type scrubCursor struct {
 	Found    int64     `json:"found"`
 }
 
-// runScrub reads and verifies all copies on this node, over and over, until ctx ends. The data directory
+// RunScrub reads and verifies all copies on this node, over and over, until ctx ends. The data directory
 // and each drive have their own scrub, so a slow or hanging drive delays no other.
-func (r *Replicator) runScrub(ctx context.Context) {
+func (r *Replicator) RunScrub(ctx context.Context) {
 	if r.ScrubInterval() == 0 {
 		return
 	}

@@ -1,0 +1,143 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"ringbin/storage"
+	"ringbin/storage/blob"
+)
+
+// fetchersMax limits the concurrent requests for content.
+const fetchersMax = 8
+
+// thoroughness is what it takes for a stored blob to count as present.
+type thoroughness int
+
+const (
+	indexed  thoroughness = iota // touches no drive
+	existing                     // its file exists
+	hashed
+)
+
+// selectAbsent returns those of the blobs of which the store has no good copy.
+func (s *site) selectAbsent(ctx context.Context, cids []storage.CID, how thoroughness) []storage.CID {
+	return slices.DeleteFunc(slices.Clone(cids), func(cid storage.CID) bool {
+		stat := s.store.Stat
+		switch how {
+		case hashed:
+			intact, _ := s.store.Verify(ctx, cid) // a copy that cannot be read is fetched again
+			return intact
+		case existing:
+			stat = s.store.CheckCopy
+		case indexed:
+		}
+		info, found, err := stat(cid)
+		return err == nil && found && !info.Corrupt
+	})
+}
+
+// shortfall is the content that the primary has not sent.
+type shortfall struct{ erased, unreadable []storage.CID }
+
+// download copies blobs from the primary into the store.
+type download struct {
+	from  Source
+	store *blob.Store
+	mark  blob.Mark
+
+	mu     sync.Mutex // protects the fields below
+	singly []storage.CID
+	short  shortfall
+}
+
+// fetch stores blobs durably, except for those that it returns.
+func (s *site) fetch(ctx context.Context, from Source, cids []storage.CID, mark blob.Mark) (shortfall, error) {
+	d := &download{from: from, store: s.store, mark: mark}
+	err := forEachParallel(ctx, d.packBundles(cids), d.fetchBundle)
+	if err == nil {
+		err = forEachParallel(ctx, d.singly, d.fetchSingly)
+	}
+	return d.short, cmp.Or(err, context.Cause(ctx))
+}
+
+func forEachParallel[T any](ctx context.Context, all []T, each func(context.Context, T) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(fetchersMax)
+	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
+		g.Go(func() error { return each(ctx, all[i]) })
+	}
+	return g.Wait()
+}
+
+// packBundles groups the small blobs, and leaves the others to be fetched singly.
+func (d *download) packBundles(cids []storage.CID) (bundles [][]storage.CID) {
+	var size int64
+	for _, cid := range cids {
+		if cid.Size() > storage.BundledMax {
+			d.singly = append(d.singly, cid)
+			continue
+		}
+		if size += cid.Size(); bundles == nil || size > storage.FetchBytesMax || len(bundles[len(bundles)-1]) == storage.BundleBlobsMax {
+			bundles, size = append(bundles, nil), cid.Size()
+		}
+		bundles[len(bundles)-1] = append(bundles[len(bundles)-1], cid)
+	}
+	return bundles
+}
+
+func (d *download) note(list *[]storage.CID, cid storage.CID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	*list = append(*list, cid)
+}
+
+func (d *download) fetchBundle(ctx context.Context, cids []storage.CID) error {
+	bundle, err := d.from.Bundle(ctx, cids)
+	if err != nil {
+		return err
+	}
+	if len(bundle) != len(cids) {
+		return fmt.Errorf("the primary has sent %d blobs instead of %d", len(bundle), len(cids))
+	}
+	var verified []storage.VerifiedBlob
+	for i, cid := range cids {
+		if v, err := storage.VerifyBlob(cid, bundle[i]); err == nil {
+			verified = append(verified, v)
+		} else {
+			d.note(&d.singly, cid)
+		}
+	}
+	for _, result := range d.store.PutAll(ctx, verified, d.mark) {
+		err = cmp.Or(err, result.Err)
+	}
+	return err
+}
+
+func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
+	body, err := d.from.Blob(ctx, cid)
+	switch {
+	case storage.KindOf(err) == storage.KindGone:
+		d.note(&d.short.erased, cid)
+		return nil
+	case storage.KindOf(err) == storage.KindNotFound:
+		d.note(&d.short.unreadable, cid)
+		return nil
+	case err != nil:
+		return err
+	}
+	defer func() { _ = body.Close() }() // it was only read
+	// A node ends its response early at damage that it cannot repair. A broken link causes other errors.
+	if _, err = d.store.Put(ctx, cid, body, d.mark); errors.Is(err, io.ErrUnexpectedEOF) || storage.CodeOf(err) == "hash_mismatch" {
+		d.note(&d.short.unreadable, cid)
+		return nil
+	}
+	return err
+}

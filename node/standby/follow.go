@@ -1,0 +1,150 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/node/internal/periodic"
+	"ringbin/storage"
+)
+
+const (
+	pollEvery       = time.Second
+	retryPauseMax   = 15 * time.Second
+	reportEvery     = 10 * time.Second
+	driveCheckEvery = 10 * time.Second
+	nameMax         = 100
+)
+
+// FollowOptions are the options of [Follow].
+type FollowOptions struct {
+	Options
+	datadir.Link
+
+	Source Source
+	Reuse  bool // the directory is that of a member of the cluster which the primary has replaced
+	Resync bool // replace the state by the primary's, and keep the old one until [Reclaim]
+
+	FreeFloorBytes int64 // as for a node
+	// These intervals are a node's if they are 0.
+	ScrubEvery, CollectEvery, AuditEvery time.Duration
+	// OnStart gets a function for the standby's status, which stays valid until Follow returns.
+	OnStart func(status func() Status)
+}
+
+// Follow keeps a data directory and its drives current until ctx ends, and then returns nil. A primary that is
+// unreachable, a full disk and a stop show in the status, and do not end it.
+func Follow(ctx context.Context, o FollowOptions) error {
+	const op = "standby.Follow"
+	if o.Name == "" || len(o.Name) > nameMax || strings.ContainsFunc(o.Name, isUnusualInName) {
+		return storage.Invalid(op, "", "name", "1 to 100 letters, digits, dots, hyphens and underscores")
+	}
+	if why := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); why != "" {
+		return storage.Invalid(op, "", "drive", why)
+	}
+	err := withSite(ctx, o.Options, func(ctx context.Context, s *site) error {
+		if err := s.prepare(ctx, o); err != nil {
+			return err
+		}
+		if err := s.open(ctx, o.FreeFloorBytes); err != nil {
+			return err
+		}
+		if s.damage != nil && !s.record().Resync {
+			return s.damage
+		}
+		if why := s.describeBadDrive(); why != "" && s.current == nil {
+			return refusal("%s", why)
+		}
+		f := newFollower(s, o.Source, &o)
+		return errors.Join(f.run(ctx, o.OnStart), f.close())
+	})
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
+		return nil
+	}
+	return err
+}
+
+func isUnusualInName(r rune) bool {
+	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(".-_", r)
+}
+
+// prepare records the options in node.json. An existing standby starts without its primary; all else first asks that.
+func (s *site) prepare(ctx context.Context, o FollowOptions) error {
+	id := s.dir.Identity()
+	r, isStandby, isNew := id.Standby, id.Format == datadir.FormatStandby, id.Format == 0
+	switch {
+	case isStandby && !o.Resync:
+		return s.save(func(r *datadir.Standby) { r.Link = o.Link })
+	case isNew && (o.Reuse || o.Resync):
+		return refusal("%s has no data: check --data-dir, or omit --reuse and --resync for a new standby", s.DataDir)
+	case !isStandby && !isNew && !o.Reuse:
+		return refusal("%s belongs to a node: use an empty directory, or add --reuse if a standby has replaced its cluster", s.DataDir)
+	case r.Former.Exists():
+		return refusal("%s", describeFormer(r))
+	}
+	b, err := o.Source.Log(ctx, feed.Position{})
+	switch {
+	case err != nil:
+		return err
+	case isStandby:
+		if err := checkCluster(r.State.Cluster, b, true); err != nil {
+			return refusal("%s", err)
+		}
+	case !isNew:
+		if r.State, err = s.copyMemberState(b); err != nil {
+			return err
+		}
+	}
+	return s.dir.UpdateIdentity(func(id *datadir.Identity) {
+		if node := datadir.NewNodeID(); !isStandby {
+			*id = datadir.Identity{Format: datadir.FormatStandby, Node: node, Incarnation: 1, Cluster: cluster.DeriveID([]storage.NodeID{node})}
+		}
+		id.Standby = datadir.Standby{Link: o.Link, State: r.State, Resync: r.State.Exists()}
+	})
+}
+
+// newFollower returns a follower that erases and repairs nothing if `o` is nil.
+func newFollower(s *site, source Source, o *FollowOptions) *follower {
+	return &follower{site: s, source: source, view: &view{started: time.Now()}, upkeep: newUpkeep(s, o)}
+}
+
+func (f *follower) close() error {
+	f.upkeep.stop()
+	f.upkeep.replicas.Close()
+	return errors.Join(f.upkeep.saveSuspicion(), f.next.close())
+}
+
+func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
+	if err := f.tidy(); err != nil {
+		return err
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { periodic.Repeat(ctx, driveCheckEvery, nil, f.attachDrives) })
+	wg.Go(func() { f.runReports(ctx) })
+	f.upkeep.start(ctx)
+	onStart(f.status)
+	for backoff := pollEvery; ; {
+		began := time.Now()
+		caughtUp, err := f.step(ctx)
+		var pause time.Duration
+		if err != nil {
+			pause, backoff = backoff, min(2*backoff, retryPauseMax)
+		} else if backoff = pollEvery; caughtUp {
+			pause = pollEvery - time.Since(began)
+		}
+		if ctx.Err() == nil {
+			f.recordOutcome(err)
+		}
+		if !sleep(ctx, pause) {
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/backup"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// After a disaster, the old primary may have the only copy of its last writes, and after a rollback of the primary the
+// standby may. Such a state is kept with all its blobs until the operator gives it up.
+
+// copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's files.
+func (s *site) copyMemberState(b feed.Batch) (known datadir.StandbyState, err error) {
+	id := s.dir.Identity()
+	if !slices.Contains(b.Former, id.Cluster) {
+		return known, refusal("reuse: %s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url, or use an empty directory",
+			s.DataDir, cmp.Or(id.Cluster, "none"), b.Cluster)
+	}
+	known = datadir.StandbyState{Folder: newFolder(), Cluster: id.Cluster, Secrets: id.SecretMarks, Incomplete: true} // other members had the rest
+	own, err := s.openMeta(s.dir.Path(datadir.Meta))
+	if err != nil {
+		return known, err
+	}
+	if err := errors.Join(own.CopyTo(s.statePath(known.Folder)), own.Close()); err != nil {
+		return known, err
+	}
+	st, err := s.openState(known)
+	if err != nil {
+		return known, err
+	}
+	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
+	if err == nil {
+		_, err = log.Replay(st.fsm, st.fsm.AppliedIndex())
+		err = errors.Join(err, log.Close())
+	}
+	known.Index, known.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
+	return known, errors.Join(err, st.close())
+}
+
+// endProtection lets the store erase on the drives that a former member has brought along.
+func (s *site) endProtection(former datadir.StandbyState) (err error) {
+	for _, d := range s.store.Drives() {
+		if d.ProtectedFor == "cluster "+former.Cluster && d.State.InService() && slices.Contains(s.record().Link.Drives, d.Path) {
+			err = errors.Join(err, s.store.EndProtection(d.Path))
+		}
+	}
+	return err
+}
+
+// Former describes the state that a standby keeps beside the primary's.
+type Former struct {
+	Cluster string    `json:"cluster_id"`
+	Reaches time.Time `json:"reaches"`
+	Members int       `json:"members"` // any other of them may have later writes
+	// Items counts the items and parts whose content the primary's state does not have: it has never got them, or has
+	// deleted them since. Other changes, and content that fits into its CID, are not counted.
+	Items   int64              `json:"items"`
+	Bytes   int64              `json:"bytes"`
+	Listed  []meta.ContentUser `json:"listed"`            // the first of them
+	Problem string             `json:"problem,omitempty"` // why they are unknown
+}
+
+const listedMax = 1000
+
+var errNoFormer = refusal("this standby keeps no former state. After --reuse or --resync, wait until it has caught up; a planned switch leaves none")
+
+// Reclaim gives up the former state if `confirm` returns nil. The standby then erases the content that only that state has.
+func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
+	return withStopped(ctx, o, func(ctx context.Context, s *site) error {
+		known := s.record().Former
+		if !known.Exists() {
+			return errNoFormer
+		}
+		f := Former{Cluster: known.Cluster, Reaches: toTime(known.Reaches), Listed: []meta.ContentUser{}}
+		st, err := s.openState(known)
+		if err = cmp.Or(err, s.damage); err == nil {
+			f.Members, err = len(st.fsm.Nodes()), f.compare(ctx, st, s.current)
+		}
+		if err = errors.Join(err, st.close()); err != nil { // a damaged state must not stay for ever
+			f.Problem = describe(err)
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := confirm(f); err != nil {
+			return err
+		}
+		if err := s.endProtection(known); err != nil {
+			return err
+		}
+		return s.saveAndTidy(func(r *datadir.Standby) { r.Former = datadir.StandbyState{} })
+	})
+}
+
+// Swap exchanges the former state and the current one, and stops the standby. It undoes a mistaken Reuse or Resync: after
+// [Reclaim], the former state can be promoted.
+func Swap(ctx context.Context, o Options) error {
+	return withStopped(ctx, o, func(_ context.Context, s *site) error {
+		if !s.record().Former.Exists() {
+			return errNoFormer
+		}
+		return s.save(func(r *datadir.Standby) {
+			r.State, r.Former = r.Former, r.State
+			r.State.Incomplete, r.Stopped = true, `stopped, because its states were swapped. Run "ringbin standby reclaim", and then promote it or use --resync`
+		})
+	})
+}
+
+func (f *Former) compare(ctx context.Context, former, current *state) error {
+	for cursor := ""; ctx.Err() == nil; {
+		uses, next, err := former.fsm.ContentUses(cursor, blobsPerPage, former.fsm.Times().Settled)
+		for _, use := range uses {
+			if len(current.selectLive([]storage.CID{use.CID})) > 0 {
+				continue
+			}
+			if f.Items, f.Bytes = f.Items+1, f.Bytes+use.CID.Size(); len(f.Listed) < listedMax {
+				f.Listed = slices.Compact(append(f.Listed, use.ContentUser))
+			}
+		}
+		if cursor = next; err != nil || next == "" {
+			return err
+		}
+	}
+	return nil
+}
+
+// WithFormer is [backup.WithPast] for the former state of the standby in o.Dir.
+func WithFormer(ctx context.Context, o backup.PastOptions, use func(context.Context, *backup.Past) error) error {
+	return withStopped(ctx, Options{DataDir: o.Dir, Logger: o.Logger}, func(ctx context.Context, s *site) error {
+		p, err := s.prepareFormer(o)
+		if err == nil {
+			err = use(ctx, p)
+		}
+		return errors.Join(err, s.tidy())
+	})
+}
+
+func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
+	known := s.record().Former
+	name := fmt.Sprint("former@", known.Index)
+	switch {
+	case !known.Exists():
+		return nil, errNoFormer
+	case o.At != backup.Latest && o.At != name:
+		return nil, storage.Invalid("standby.WithFormer", "", "at", "a standby keeps only one former state: omit this option")
+	}
+	original, err := s.openState(known)
+	if err != nil {
+		return nil, err
+	}
+	st, err := s.copyState(original)
+	defer func() { err = errors.Join(err, original.close(), st.close()) }()
+	if err != nil {
+		return nil, err
+	}
+	index, hash, _ := st.fsm.StateHash() // never fails
+	at := toTime(known.Reaches)
+	p := &backup.Past{
+		Point:   backup.Point{Name: name, Time: at, Index: index, StateHash: hex.EncodeToString(hash[:]), ProtectedUntil: at},
+		DataDir: s.statePath(newFolder()), OpenBlob: s.openRange,
+	}
+	if p.Account, err = o.FindAccount(st.fsm, at); err != nil {
+		return nil, err
+	}
+	if _, err := st.fsm.DisableLifecycleRules(); err != nil {
+		return nil, err
+	}
+	return p, p.WriteDataDir(st.fsm, known.Cluster, s.Logger)
+}
+
+func (s *site) openRange(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	r, err := s.store.Open(ctx, cid, offset, length)
+	if err != nil {
+		const text = "This machine has no whole copy of its content, but the other nodes of the old cluster may have one"
+		return nil, &storage.Error{Op: "standby.openRange", Kind: storage.KindConflict, Code: "conflict", Text: text, Err: err}
+	}
+	return r, nil
+}

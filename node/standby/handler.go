@@ -1,0 +1,41 @@
+package standby
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"ringbin/node/health"
+)
+
+// Handler serves a standby's /healthz and /metrics. The metrics have the names of a node's, so the same alerts work at both sites.
+func Handler(status func() Status) http.Handler {
+	registry := prometheus.NewRegistry()
+	gauge := func(name, help string, labels prometheus.Labels, value func(Status) float64) {
+		options := prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help, ConstLabels: labels}
+		registry.MustRegister(prometheus.NewGaugeFunc(options, func() float64 { return value(status()) }))
+	}
+	gauge("follower_lag_seconds", "How far the standby is behind its primary.", nil, func(s Status) float64 { return s.LagSeconds })
+	gauge("scrub_age_seconds", "Time since the last complete scrub.", nil, func(s Status) float64 { return s.ScrubAgeSeconds })
+	for _, code := range []string{health.CodeStandbyBehind, health.CodeStandbyProblem} {
+		gauge("health_reason", "1 while the standby's health report has the reason.", prometheus.Labels{"code": code}, func(s Status) float64 {
+			return float64(len(slices.DeleteFunc(s.Reasons, func(r health.Reason) bool { return r.Code != code })))
+		})
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		s := status()
+		w.Header().Set("Content-Type", "application/json")
+		if w.Header().Set("Cache-Control", "no-store"); !s.Ready {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		if json.NewEncoder(w).Encode(s) != nil {
+			panic(http.ErrAbortHandler)
+		}
+	})
+	return mux
+}

@@ -1,0 +1,189 @@
+// Package standby keeps a copy of a cluster at another site, and promotes it to a cluster of its own.
+//
+// A standby reads the feed of committed entries, and is no member. It has two invariants:
+//
+//   - The state that node.json names is one that the primary had, and its content is stored. Whatever cannot be applied to
+//     that state directly is prepared beside it, and replaces it with one write of node.json.
+//   - A blob is erased only by [storage.Standing.Fate], on the durable part of that state, and while no other state needs it.
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/cluster"
+	"ringbin/node/backup"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/node/internal/disk"
+	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/pebbledb"
+)
+
+// Source is the primary's API. Its methods are called from several goroutines.
+type Source interface {
+	feed.Source
+	Snapshot(ctx context.Context) (body io.ReadCloser, clusterID string, err error)
+	// Blob returns KindGone if the primary has erased the content, and KindNotFound if it cannot read it.
+	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
+	Bundle(ctx context.Context, cids []storage.CID) (feed.Bundle, error)
+	// TakeOver returns KindConflict unless the primary is handed over to this standby.
+	TakeOver(ctx context.Context, t feed.Takeover) error
+}
+
+// Options locate a standby.
+type Options struct {
+	DataDir string
+	Logger  *slog.Logger
+	FS      vfs.FS          // default: the operating system's
+	RaftLog cluster.LogKind // of the promoted node; "": bolt
+}
+
+// site is a standby's open data directory.
+type site struct {
+	Options
+
+	dir        *datadir.Dir
+	store      *blob.Store
+	current    *state // nil before the first copy is complete, and after damage
+	damage     error  // why the current state is not open
+	wanted     *wanted
+	condemned  func([]storage.CID) // gets the blobs that a state has made erasable
+	sawCorrupt atomic.Bool         // since the last change of the current state
+	// fail ends the context of all work after a fault of a database.
+	fail context.CancelCauseFunc
+}
+
+func refusal(format string, args ...any) error {
+	return &storage.Error{Op: "standby.refusal", Kind: storage.KindConflict, Text: fmt.Sprintf(format, args...)}
+}
+
+func (o Options) withDefaults() Options {
+	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return o
+}
+
+// withSite locks a data directory, calls work, and closes whatever that has opened.
+func withSite(ctx context.Context, o Options, work func(context.Context, *site) error) (err error) {
+	s := &site{Options: o.withDefaults(), wanted: newWanted(), condemned: func([]storage.CID) {}}
+	if info, err := s.FS.Stat(s.FS.PathJoin(s.DataDir, datadir.IdentityFile)); err == nil && os.Geteuid() == 0 {
+		if uid, _ := disk.FileOwner(info); uid != 0 {
+			return refusal(`%s belongs to another user, who could not use the files that root writes: run the command with "sudo -u '#%d'"`, s.DataDir, uid)
+		}
+	}
+	if s.dir, err = datadir.OpenForStandby(s.FS, s.DataDir); err != nil {
+		return err
+	}
+	ctx, s.fail = context.WithCancelCause(ctx)
+	defer s.fail(nil)
+	if err = s.checkIdentityIsCurrent(); err == nil {
+		err = work(ctx, s)
+	}
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	if err = errors.Join(err, s.current.close()); s.store != nil {
+		s.store.CloseDrives()
+		err = errors.Join(err, s.store.Close())
+	}
+	return datadir.ExplainAccessError(s.DataDir, errors.Join(err, s.dir.Close()))
+}
+
+// withStopped is withSite for an existing standby that is not following. It also opens the store and the state.
+func withStopped(ctx context.Context, o Options, work func(context.Context, *site) error) error {
+	o = o.withDefaults()
+	if _, err := o.FS.Stat(o.FS.PathJoin(o.DataDir, datadir.IdentityFile)); errors.Is(err, os.ErrNotExist) && o.DataDir != "" {
+		return refusal("%s is not a standby's data directory: check --data-dir", o.DataDir)
+	}
+	err := withSite(ctx, o, func(ctx context.Context, s *site) error {
+		if id := s.dir.Identity(); id.Format != datadir.FormatStandby {
+			return refusal(`%s is not a standby, but a node of cluster %s: start it with "ringbin serve"`, o.DataDir, id.Cluster)
+		}
+		if err := s.open(ctx, -1); err != nil { // the space that a standby keeps free is meant for its promotion
+			return err
+		}
+		return work(ctx, s)
+	})
+	if storage.CodeOf(err) == codeInUse {
+		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: codeInUse, Text: o.DataDir + ` is in use: first stop "ringbin standby follow"`}
+	}
+	return err
+}
+
+const codeInUse = "data_dir_in_use"
+
+func (s *site) record() datadir.Standby { return s.dir.Identity().Standby }
+
+func (s *site) save(change func(*datadir.Standby)) error {
+	return s.dir.UpdateIdentity(func(id *datadir.Identity) { change(&id.Standby) })
+}
+
+func (s *site) markIncomplete(incomplete bool) error {
+	if st := s.record().State; st.Incomplete == incomplete || !st.Exists() {
+		return nil
+	}
+	return s.save(func(r *datadir.Standby) { r.State.Incomplete = incomplete })
+}
+
+// open opens the state and the store.
+func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
+	r := s.record()
+	if r.State.Exists() {
+		if s.current, err = s.openState(r.State); err != nil {
+			s.damage = refusal(`the standby's metadata cannot be opened (%s): if it is damaged, run "ringbin standby follow --resync"`, describe(err))
+		}
+	}
+	exists, err := blob.HasStore(s.FS, s.dir.Path(datadir.Blobs))
+	if err == nil && !exists {
+		err = s.markIncomplete(true)
+	}
+	if err != nil {
+		return err
+	}
+	s.store, err = blob.Open(s.dir.Path(datadir.Blobs), blob.Options{
+		FS: s.FS, Logger: s.Logger, FreeFloorBytes: freeFloor,
+		Drives: r.Link.Drives, Node: s.dir.Identity().Node, DataDir: datadir.PathForMarkers(s.FS, s.DataDir),
+		OnCorrupt: func(cid storage.CID, _ error) { s.sawCorrupt.Store(true); s.wanted.add(cid) }, OnDriveChange: s.wanted.addAll, OnFatal: s.fail,
+		OnDamaged: func() { s.fail(errors.New("a blob database is damaged: start the standby again to rebuild it")) },
+	})
+	if corrupt, ok := errors.AsType[*pebbledb.CorruptError](err); ok {
+		return refusal("the blob store is damaged: move %s away, and start the standby again to fetch its content", corrupt.Path)
+	}
+	if err == nil {
+		err = s.store.EnableIndex()
+	}
+	if err == nil {
+		s.attachDrives(ctx)
+	}
+	return err
+}
+
+func (s *site) attachDrives(ctx context.Context) {
+	id := s.dir.Identity()
+	s.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: id.Cluster, Node: id.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+}
+
+// describeBadDrive returns "" if all listed drives are in service.
+func (s *site) describeBadDrive() string {
+	for _, d := range s.store.Drives() {
+		if !d.State.InService() && !d.Displaced && slices.Contains(s.record().Link.Drives, d.Path) {
+			return fmt.Sprintf(`drive %s is %s: mount it, prepare a new one with "ringbin drive add", or omit its --drive`, d.Path, d.StateText())
+		}
+	}
+	return ""
+}
+
+func describe(err error) string { return backup.ErrorMessage(err) }
+
+func toTime(ms int64) time.Time { return time.UnixMilli(ms).UTC().Truncate(time.Second) }

@@ -1,0 +1,175 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/node/health"
+	"ringbin/storage"
+)
+
+// Status describes a running standby. It is ready if it has a state to promote.
+type Status struct {
+	health.Health
+
+	Name            string    `json:"name"`
+	Cluster         string    `json:"cluster_id"` // of the primary
+	Index           uint64    `json:"index"`
+	Reaches         time.Time `json:"reaches,omitzero"`
+	LagSeconds      float64   `json:"lag_seconds"`
+	MissingBlobs    int64     `json:"missing_blobs"`
+	ScrubAgeSeconds float64   `json:"scrub_age_seconds"`
+	Problem         string    `json:"problem,omitempty"` // that needs the operator
+}
+
+// view is what other goroutines know of a follower's rounds.
+type view struct {
+	started time.Time
+
+	mu        sync.Mutex // protects the fields below
+	reporting bool       // the last response was from the right cluster, and its history is checked
+	needs     uint64     // the log is needed from this index on
+	// The last round that has caught up began at `proven` by this machine's clock, and at `reaches` by the primary's.
+	proven  time.Time
+	reaches int64
+	failure string // of the last round
+	lasting bool   // that failure needs the operator
+	refused string // why the primary does not accept the reports
+}
+
+func (v *view) setReporting(on bool, needs uint64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.reporting, v.needs = on, needs
+}
+
+func (v *view) setCaughtUp(began time.Time, reaches int64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.proven, v.reaches = began, reaches
+}
+
+// recordOutcome shows the result of a round in the status, and logs it if it differs from the last one.
+func (f *follower) recordOutcome(err error) {
+	text, full := "", storage.KindOf(err) == storage.KindFull
+	if full {
+		text = "waiting, because the disk or the drives are full: free some space, or add a --drive"
+	} else if err != nil {
+		text = describe(err)
+	}
+	v := f.view
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch text {
+	case v.failure:
+	case "":
+		f.Logger.Info("the standby follows again")
+	default:
+		f.Logger.Warn("the standby does not follow", "err", text)
+	}
+	v.failure, v.lasting = text, full || f.halted != nil || errors.Is(err, errOtherCluster)
+}
+
+func describeFormer(r datadir.Standby) string {
+	if !r.Former.Exists() {
+		return ""
+	}
+	return fmt.Sprintf(`this directory keeps the state of %s, which may have writes that the primary lacks: `+
+		`"ringbin standby reclaim" lists them and gives them up`, toTime(r.Former.Reaches).Format(time.RFC3339))
+}
+
+// status may be called from any goroutine.
+func (f *follower) status() Status {
+	r, v, now := f.record(), f.view, time.Now()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	s := Status{
+		Health: health.Health{Status: "unavailable", Ready: r.State.Exists() && !r.Resync, Reasons: []health.Reason{}},
+		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index,
+		MissingBlobs: f.upkeep.missing.Load(), ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
+	}
+	since, behind := v.started, "the first copy is not complete"
+	if s.Ready {
+		if s.Reaches, since = time.UnixMilli(v.reaches).UTC(), v.proven; r.State.Reaches > v.reaches {
+			s.Reaches, since = time.UnixMilli(r.State.Reaches).UTC(), time.UnixMilli(r.State.Reaches)
+		}
+		behind = "the standby reaches only to " + s.Reaches.Format(time.RFC3339)
+	}
+	if s.LagSeconds = max(now.Sub(since).Seconds(), 0); v.failure != "" {
+		behind += ": " + v.failure
+	}
+	if s.Problem = cmp.Or(r.Stopped, f.describeProblem(), v.refused, describeFormer(r)); s.Problem != "" {
+		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyProblem, Count: 1, Text: s.Problem, Since: since})
+	}
+	if !s.Ready || now.Sub(since) >= health.StandbyLagMax {
+		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyBehind, Count: 1, Text: behind, Since: since})
+	}
+	if len(s.Reasons) == 0 {
+		s.Status = "ok"
+	} else if s.Ready {
+		s.Status = "degraded"
+	}
+	return s
+}
+
+// describeProblem needs the lock of the view.
+func (f *follower) describeProblem() string {
+	if f.view.lasting {
+		return f.view.failure
+	}
+	if n := f.upkeep.missing.Load(); n > 0 {
+		return cmp.Or(f.describeBadDrive(), fmt.Sprintf(`%d blobs are missing: check the standby's log, and run "ringbin cluster lost" at the primary`, n))
+	}
+	return f.describeBadDrive()
+}
+
+// runReports reports regularly, and soon after a change, also while a round takes long.
+func (f *follower) runReports(ctx context.Context) {
+	var last Status
+	for sent := (time.Time{}); sleep(ctx, pollEvery); {
+		if err := f.upkeep.saveSuspicion(); err != nil {
+			f.Logger.Warn("corrupt content is not recorded", "err", err)
+		}
+		s := f.status()
+		if time.Since(sent) < reportEvery && s.Ready == last.Ready && s.Problem == last.Problem {
+			continue
+		}
+		if err := f.report(ctx); !errors.Is(err, errNotReporting) { // a round shows the other failures
+			last, sent = s, time.Now()
+		}
+	}
+}
+
+var errNotReporting = errors.New("the primary's history is not checked")
+
+// report tells the primary how far the standby is. It may be called from any goroutine.
+func (f *follower) report(ctx context.Context) error {
+	s, v := f.status(), f.view
+	v.mu.Lock()
+	p, reporting := feed.Progress{Name: s.Name, Log: string(f.dir.Identity().Node), Index: max(v.needs, 1), Problem: s.Problem, Standby: true}, v.reporting
+	v.mu.Unlock()
+	if !reporting {
+		return errNotReporting
+	}
+	if s.Ready {
+		p.Index, p.Reaches = max(p.Index, s.Index), s.Reaches.UnixMilli()
+	}
+	sending, cancel := context.WithTimeout(ctx, reportEvery) // or it would reach a primary that has restarted unchecked
+	defer cancel()
+	err := f.source.Report(sending, p)
+	v.mu.Lock()
+	if v.refused = ""; storage.KindOf(err) == storage.KindConflict {
+		v.refused = describe(err)
+	}
+	v.mu.Unlock()
+	if err != nil || !s.Ready {
+		return err
+	}
+	return f.save(func(r *datadir.Standby) { r.Reported = s.Index })
+}

@@ -1,0 +1,128 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringbin/node/internal/periodic"
+	"ringbin/storage"
+	"ringbin/storage/replica"
+)
+
+const auditEvery = 24 * time.Hour
+
+// upkeep erases, scrubs, repairs and audits for the current state, as a node does for its own.
+type upkeep struct {
+	*site
+
+	o        *FollowOptions // nil: nothing runs
+	replicas *replica.Replicator
+	missing  atomic.Int64 // blobs that the last repair has not restored
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+
+	turn     chan struct{}        // has an element while the state is changed or judged; protects the fields below
+	incoming map[storage.CID]bool // the next entries refer to them
+	spareAll bool
+}
+
+func newUpkeep(s *site, o *FollowOptions) *upkeep {
+	u := &upkeep{site: s, o: o, cancel: func() {}, turn: make(chan struct{}, 1)}
+	options := replica.Options{Owner: replica.NewOwner("", s.store, nil), Standings: u.standings, Logger: s.Logger}
+	if o != nil {
+		options.CollectEvery, options.ScrubEvery = o.CollectEvery, o.ScrubEvery
+	}
+	u.replicas = replica.New(options)
+	s.condemned = u.replicas.OnCondemn
+	return u
+}
+
+// start begins the work, unless the state is about to be replaced. The current state must stay the same until stop returns.
+func (u *upkeep) start(ctx context.Context) {
+	if u.o == nil || u.current == nil || u.record().Resync {
+		return
+	}
+	ctx, u.cancel = context.WithCancel(ctx)
+	u.wanted.addAll()
+	u.wg.Go(func() { u.replicas.RunGarbageCollection(ctx) })
+	u.wg.Go(func() { u.replicas.RunScrub(ctx) })
+	u.wg.Go(func() { periodic.Repeat(ctx, pollEvery, nil, (&repair{upkeep: u}).runIfDue) })
+	u.wg.Go(func() { u.runAudits(ctx) })
+}
+
+func (u *upkeep) stop() {
+	u.cancel()
+	u.wg.Wait()
+}
+
+func (u *upkeep) takeTurn() (end func()) {
+	u.turn <- struct{}{}
+	return func() { <-u.turn }
+}
+
+// spare keeps some blobs, or all, from being erased until the state has changed. The caller may then rely on those that exist.
+func (u *upkeep) spare(blobs map[storage.CID]bool, all bool) {
+	end := u.takeTurn()
+	u.incoming, u.spareAll = blobs, all
+	end()
+	u.replicas.AwaitErasures()
+}
+
+// whileChanging calls a function that changes the state and makes it durable. No erasure sees the state in between, nor
+// after a failure, because a crash could bring back references to the erased blobs.
+func (u *upkeep) whileChanging(change func() error) error {
+	defer u.takeTurn()()
+	err := change()
+	u.incoming, u.spareAll = nil, err != nil
+	return err
+}
+
+// mayErase reports whether the current state can be trusted, and is the only one that needs blobs. The caller has the turn.
+func (u *upkeep) mayErase() bool {
+	r := u.record()
+	return !u.spareAll && !r.Former.Exists() && r.Stopped == "" && !r.State.Unverified
+}
+
+// standings gives the deletion rule its facts. A standby owns every blob of referenced content, whatever its form is at the primary.
+func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
+	defer u.takeTurn()()
+	mayErase := u.mayErase()
+	all, err := u.current.fsm.Standings("", cids)
+	for i := range all {
+		s := &all[i]
+		if s.Replaced && storage.BugEnabled(storage.BugStandbyErasesCoded) {
+			s.Referenced = false
+		}
+		s.Owned, s.Replaced = true, false
+		incoming := u.incoming[cids[i]] && !storage.BugEnabled(storage.BugStandbyErasesPending)
+		s.Waiting = s.Waiting || incoming || !mayErase
+	}
+	return all, err
+}
+
+func (u *upkeep) runAudits(ctx context.Context) {
+	var pace periodic.Pace
+	for sleep(ctx, cmp.Or(u.o.AuditEvery, auditEvery)) {
+		if !pace.IsDue() {
+			continue
+		}
+		began := time.Now()
+		if _, err := u.current.fsm.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt {
+			u.Logger.Error("metadata audit failed", "err", err, "standby", u.recordStop("its metadata has failed the audit"))
+			return
+		}
+		pace.Rest(began)
+	}
+}
+
+// sleep reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}
