@@ -1,0 +1,254 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/node/internal/stores"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// probeTimeout is how long a forced promotion looks for a primary that is still running.
+const probeTimeout = 3 * time.Second
+
+// PromoteOptions are the options of [Promote].
+type PromoteOptions struct {
+	Options
+
+	Source Source         // nil: the primary is not asked, which needs Force
+	Trust  *cluster.Trust // the cluster secret, or nil
+
+	Force           bool // without a handover
+	DryRun          bool
+	AllowLost       bool
+	AllowLostSecret bool
+}
+
+// Promotion describes the new cluster, or after a dry run the one that a promotion would create.
+type Promotion struct {
+	Node    storage.NodeID `json:"node"`
+	Cluster string         `json:"cluster_id"`
+	From    string         `json:"from_cluster_id"`
+	Index   uint64         `json:"index"`
+	Reaches time.Time      `json:"reaches"` // it has all writes before this second
+	Planned bool           `json:"planned"` // and there were no later ones
+	Drives  []string       `json:"drives,omitempty"`
+	// Checked counts the blobs that were looked up. That is done only in a dry run, or if some may be missing.
+	Checked        int64    `json:"checked_blobs"`
+	Lost           int64    `json:"lost_blobs"`
+	LostSecret     bool     `json:"lost_secret"`
+	PausedWebhooks []string `json:"paused_targets,omitempty"`
+	Warnings       []string `json:"warnings,omitempty"`
+	Done           bool     `json:"done"`
+}
+
+// promotion is a promotion in progress.
+type promotion struct {
+	*site
+
+	o          PromoteOptions
+	report     Promotion
+	handedOver bool
+}
+
+// Promote turns a standby that is not following into the only node of a new cluster. It writes the node's files beside
+// the standby's, and takes effect with one write of node.json. Its time does not depend on the amount of data.
+func Promote(ctx context.Context, o PromoteOptions) (Promotion, error) {
+	p := &promotion{o: o}
+	err := withStopped(ctx, o.Options, func(ctx context.Context, s *site) error {
+		if p.site = s; s.damage != nil {
+			return s.damage
+		}
+		if err := p.run(ctx); err != nil || o.DryRun {
+			return errors.Join(err, p.tidy())
+		}
+		return p.commit()
+	})
+	if id := datadir.PeekIdentity(o.DataDir); o.DryRun && storage.CodeOf(err) == codeInUse && id.Format == datadir.FormatStandby {
+		p.warn("the standby is running, so its content was not checked")
+		if err = p.checkRecord(id); err == nil && id.Standby.State.Incomplete && !o.AllowLost {
+			err = refusal("the standby lacks some content: its health report has the cause")
+		}
+	}
+	return p.report, err
+}
+
+func (p *promotion) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(p.report.Warnings, text) {
+		p.report.Warnings = append(p.report.Warnings, text)
+	}
+}
+
+func (p *promotion) run(ctx context.Context) error {
+	checkRecord := func(context.Context) error { return p.checkRecord(p.dir.Identity()) }
+	for _, step := range []func(context.Context) error{checkRecord, p.meetPrimary, checkRecord, p.checkContent, p.writeNodeFiles} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	if !p.handedOver {
+		return nil
+	}
+	if err := p.save(func(r *datadir.Standby) { r.Copy = cmp.Or(r.Copy, rand.Text()) }); err != nil {
+		return err
+	}
+	return p.o.Source.TakeOver(ctx, feed.Takeover{
+		Log: string(p.report.Node), Applied: p.report.Index, Successor: p.report.Cluster, Copy: p.record().Copy, Forced: !p.report.Planned,
+	})
+}
+
+// checkRecord checks all that node.json shows, and copies it into the report.
+func (p *promotion) checkRecord(id datadir.Identity) error {
+	r, out := id.Standby, &p.report
+	out.Node, out.Cluster, out.Drives = id.Node, id.Cluster, r.Link.Drives
+	out.From, out.Index, out.Reaches = r.State.Cluster, r.State.Index, toTime(r.State.Reaches)
+	out.LostSecret = p.o.Trust == nil || slices.ContainsFunc(r.State.Secrets, func(mark string) bool { return !slices.Contains(p.o.Trust.Fingerprints(), mark) })
+	if r.Stopped != "" {
+		why, _, _ := strings.Cut(r.Stopped, ". ")
+		p.warn("the standby had %s", why)
+	}
+	if r.Stopped != "" && r.State.Unverified {
+		p.warn("it was catching up, so its last entries were not compared with the primary's state hash")
+	}
+	switch {
+	case !r.State.Exists():
+		return refusal(`the first copy is not complete, so there is nothing to promote: run "ringbin standby follow"`)
+	case r.Former.Exists():
+		return refusal("%s. A node would erase them", describeFormer(r))
+	case out.LostSecret && !p.o.AllowLostSecret && !storage.BugEnabled(storage.BugPromoteAnySecret):
+		return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: "cluster-secret-file: S3 keys and encrypted objects need the primary's " +
+			"cluster secret, and during a rotation all of them: give a copy of its file. If that is lost, --allow-lost-secret promotes without them"}
+	}
+	return nil
+}
+
+// meetPrimary fetches the last writes if the primary is handed over to this standby. Otherwise it must be gone.
+func (p *promotion) meetPrimary(ctx context.Context) error {
+	if p.o.DryRun {
+		return nil
+	}
+	b, err := p.askPrimary(ctx)
+	switch {
+	case err != nil && p.o.Force:
+		p.warn("the primary is taken for lost: %s", describe(err))
+		return context.Cause(ctx)
+	case err != nil:
+		return refusal("the primary has not confirmed a handover (%s). If it is lost, make sure that it stays off, and add --force", describe(err))
+	case b.HandedTo != string(p.report.Node):
+		return refusal(`the primary is running, so there would be two clusters: run "ringbin cluster handover --to %s" there, or stop all its nodes and add --force`, p.record().Link.Name)
+	}
+	p.handedOver = true
+	f := newFollower(p.site, p.o.Source, nil)
+	for err == nil && !p.report.Planned {
+		p.report.Planned, err = f.step(ctx)
+	}
+	switch err = errors.Join(err, f.close(), context.Cause(ctx)); {
+	case err == nil:
+	case p.o.Force && ctx.Err() == nil:
+		p.warn("the last writes were not fetched: %s", describe(err))
+	default:
+		return refusal(`the last writes were not fetched (%s): try again, or run "ringbin cluster handover --cancel" at the primary`, describe(err))
+	}
+	return nil
+}
+
+func (p *promotion) askPrimary(ctx context.Context) (feed.Batch, error) {
+	if p.o.Source == nil {
+		return feed.Batch{}, errors.New("there is no token to ask it")
+	}
+	if p.o.Force {
+		limited, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		ctx = limited
+	}
+	b, err := p.o.Source.Log(ctx, feed.Position{})
+	return b, cmp.Or(err, checkCluster(p.report.From, b, true))
+}
+
+func (p *promotion) checkContent(ctx context.Context) error {
+	if !p.o.DryRun && !p.record().State.Incomplete && !p.store.HasAbsentCopies() && !p.store.Rebuilding() {
+		return nil
+	}
+	err := p.store.IndexDriveFiles(ctx, p.current.mark())
+	if err == nil {
+		err = p.current.forEachPage(ctx, new(storage.CID), func(cids []storage.CID) error {
+			p.report.Checked += int64(len(cids))
+			p.report.Lost += int64(len(p.selectLacking(ctx, cids, existing)))
+			return nil
+		})
+	}
+	if err != nil || p.report.Lost == 0 {
+		return err
+	}
+	if err := p.markIncomplete(true); err != nil || p.o.AllowLost {
+		return err
+	}
+	return refusal("%d of %d blobs are missing or corrupt; %s. To promote without them, add --allow-lost",
+		p.report.Lost, p.report.Checked, cmp.Or(p.describeBadDrive(), `"ringbin standby follow" fetches them again`))
+}
+
+// writeNodeFiles writes the metadata and the Raft log of the new cluster.
+func (p *promotion) writeNodeFiles(context.Context) error {
+	path := p.dir.Path(datadir.Meta)
+	p.report.Index = p.current.fsm.AppliedIndex()
+	if err := p.tidy(); err != nil {
+		return err
+	}
+	if err := p.current.fsm.CopyTo(path); err != nil {
+		return err
+	}
+	fsm, err := p.openMeta(path)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(p.beginEpoch(fsm), fsm.Close()); err != nil {
+		return err
+	}
+	log := cluster.LogOptions{FS: p.FS, Dir: p.dir.Path(datadir.Raft), Kind: p.RaftLog, Logger: p.Logger}
+	return cluster.BootstrapFromState(log, []storage.NodeID{p.report.Node}, fsm.AppliedIndex(), fsm.AppliedTerm(), cluster.Placeholder{})
+}
+
+func (p *promotion) beginEpoch(fsm *meta.FSM) error {
+	burned := map[storage.CID]bool{}
+	if addAll(burned, p.current.selectLive(p.current.Burned)); len(burned) > 0 {
+		if _, err := fsm.BurnNotesWithout(burned); err != nil {
+			return err
+		}
+	}
+	begin := meta.NewEpoch{
+		Node: meta.Node{ID: p.report.Node, Incarnation: 1, Capacity: storage.DefaultCapacity}, Former: p.report.From,
+		Reason: fmt.Sprintf("promoted from a standby of cluster %s at index %d", p.report.From, p.report.Index),
+	}
+	if _, _, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm()); err != nil {
+		return err
+	}
+	webhooks, err := fsm.Webhooks()
+	for _, w := range webhooks {
+		p.report.PausedWebhooks = append(p.report.PausedWebhooks, w.Name)
+	}
+	return err
+}
+
+func (p *promotion) commit() error {
+	err := p.dir.UpdateIdentity(func(id *datadir.Identity) {
+		id.Format, id.Standby, id.Join, id.Promoted = datadir.FormatLeveled, datadir.Standby{}, new(string), !p.report.LostSecret
+	})
+	if err != nil {
+		return err
+	}
+	err, p.current, p.report.Done = p.current.close(), nil, true
+	if err = errors.Join(err, p.FS.RemoveAll(p.dir.Path(datadir.States))); err != nil {
+		p.warn("delete %s, which is no longer needed: %v", p.dir.Path(datadir.States), err)
+	}
+	return nil
+}
