@@ -27,13 +27,14 @@ const objectsMin, objectsMax = 1000, 1_000_000_000
 
 // options are the command's flags.
 type options struct {
-	ringbin, dir string
-	sizes        []int
-	requests     int
-	writeRate    float64
-	idle, backup time.Duration
-	follow       time.Duration
-	events       bool
+	ringbin, dir    string
+	sizes           []int
+	requests        int
+	writeRate       float64
+	idle, backup    time.Duration
+	follow, standby time.Duration
+	disasters       int
+	events          bool
 }
 
 func main() {
@@ -54,10 +55,12 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	f.StringVar(&o.ringbin, "ringbin", "bin/ringbin", "the ringbin `program`, built from the same source")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure")
 	f.IntVar(&o.requests, "requests", 10_000, "number of uploads, and of downloads")
-	f.Float64Var(&o.writeRate, "write-rate", 50, "uploads per second during the restart, the replacement and -follow")
+	f.Float64Var(&o.writeRate, "write-rate", 50, "uploads per second during the restart, the replacement, -follow and -standby")
 	f.DurationVar(&o.idle, "idle", 30*time.Second, "how long to watch the idle nodes")
 	f.DurationVar(&o.backup, "backup", 10*time.Second, "how long the backup may copy content")
 	f.DurationVar(&o.follow, "follow", 0, "measure only a continuous backup, for so long")
+	f.DurationVar(&o.standby, "standby", 0, "measure only a standby: its lag for so long, then disasters, a planned switch and the way back")
+	f.IntVar(&o.disasters, "disasters", 20, "with -standby: how often the primary is killed")
 	f.BoolVar(&o.events, "events", true, "also measure the restart, the replacement and the backup")
 	if err := f.Parse(args); err != nil {
 		return nil, err

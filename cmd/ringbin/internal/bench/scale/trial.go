@@ -37,6 +37,9 @@ type trial struct {
 }
 
 func (t *trial) measure(ctx context.Context) error {
+	if t.o.standby > 0 {
+		return t.measureStandby(ctx)
+	}
 	if t.o.follow > 0 {
 		return t.measureFollowing(ctx)
 	}

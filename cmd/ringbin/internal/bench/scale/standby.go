@@ -1,0 +1,224 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	api "ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/node/optionfile"
+)
+
+// standbyTrial has a cluster and its standby. After a promotion, the second site serves as node number `nodes`.
+type standbyTrial struct {
+	*trial
+
+	link    distantLink
+	journal journal
+	addrs   []string // the second site's public, RPC and gossip addresses, and that of a standby's status
+	urls    []string // of each node, across the link
+	process int      // of the standby
+}
+
+func (t *trial) measureStandby(ctx context.Context) error {
+	s := &standbyTrial{trial: t}
+	defer s.link.wg.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	for _, step := range []func(context.Context) error{t.startFilled, s.connect, s.measureLag, s.measureDisasters, s.measureSwitches} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *standbyTrial) connect(ctx context.Context) (err error) {
+	if s.addrs, err = bench.FreeAddresses(ctx, 4); err != nil {
+		return err
+	}
+	both := s.target.S3
+	s.target.URLs = slices.Concat(s.target.URLs, []string{"http://" + s.addrs[0]})
+	both.URLs = s.target.URLs
+	for _, url := range both.URLs {
+		if url, err = s.link.relay(ctx, strings.TrimPrefix(url, "http://")); err != nil {
+			return err
+		}
+		s.urls = append(s.urls, url)
+	}
+	s.journal.client, err = newClient(both, s.objects)
+	return err
+}
+
+func (s *standbyTrial) commandLine(args ...string) []string {
+	return slices.Concat([]string{s.o.ringbin}, args, []string{"--cluster-secret-file", filepath.Join(s.servers.Dir, "secret")})
+}
+
+func (s *standbyTrial) run(ctx context.Context, args ...string) error {
+	cmd := exec.CommandContext(ctx, s.o.ringbin, s.commandLine(args...)[1:]...)
+	cmd.Env = bench.Environment(s.servers.Dir)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", args, err, out)
+	}
+	return nil
+}
+
+func (s *standbyTrial) readLag(ctx context.Context) (float64, bool) {
+	m, _ := bench.ScrapeMetrics(ctx, "http://"+s.addrs[3]+"/metrics")
+	lag, known := m["ringbin_follower_lag_seconds"]
+	return lag, known
+}
+
+// follow starts a standby in a node's directory, and waits until it has caught up.
+func (s *standbyTrial) follow(ctx context.Context, node int, urls []string, more ...string) error {
+	s.process = len(s.servers.PIDs())
+	args := s.commandLine("standby", "follow", "--name=other", "--data-dir", s.dataDir(node), "--url", strings.Join(urls, ","), "--admin", s.addrs[3])
+	if err := s.servers.Start(ctx, "standby", nil, append(args, more...)...); err != nil {
+		return err
+	}
+	return s.await(ctx, pollEvery/5, func() bool {
+		lag, known := s.readLag(ctx)
+		return known && lag < 1 && bench.Responds("http://"+s.addrs[3]+"/healthz")(ctx) == nil
+	})
+}
+
+// promote promotes a directory, and serves it at the second site's address as the last of the processes.
+func (s *standbyTrial) promote(ctx context.Context, dir string, more ...string) error {
+	err := s.run(ctx, append([]string{"standby", "promote", "--data-dir", dir}, more...)...)
+	if err == nil {
+		err = s.servers.Start(ctx, "promoted", nil, s.commandLine("serve", "--data-dir", dir, "--http", s.addrs[0], "--rpc", s.addrs[1], "--gossip", s.addrs[2], "--admin=")...)
+	}
+	if err != nil {
+		return err
+	}
+	return s.awaitReady(ctx, nodes)
+}
+
+func (s *standbyTrial) measureLag(ctx context.Context) error {
+	began := time.Now()
+	if err := s.follow(ctx, nodes, s.urls[:nodes]); err != nil {
+		return err
+	}
+	s.results.add("First copy", formatSeconds(time.Since(began).Seconds()))
+	return s.compareWithoutFollower(ctx, s.o.standby, func(*trial) (float64, bool) { return s.readLag(ctx) })
+}
+
+func (s *standbyTrial) killPrimary() (err error) {
+	for node := range nodes {
+		err = errors.Join(err, s.servers.Stop(node, os.Kill))
+	}
+	return err
+}
+
+func (s *standbyTrial) measureDisasters(ctx context.Context) error {
+	var slowest time.Duration
+	var most int64
+	for range s.o.disasters {
+		took, lost, err := s.surviveDisaster(ctx)
+		for node := 0; err == nil && node < nodes; node++ {
+			err = s.servers.Restart(ctx, node)
+		}
+		if err == nil {
+			err = cmp.Or(s.awaitReady(ctx, 0), s.follow(ctx, nodes, s.urls[:nodes]))
+		}
+		if err != nil {
+			return err
+		}
+		slowest, most = max(slowest, took), max(most, lost)
+	}
+	s.results.add("Disasters; slowest promotion until ready; most writes lost", fmt.Sprintf("%d; %s; %d", s.o.disasters, formatSeconds(slowest.Seconds()), most))
+	return nil
+}
+
+// surviveDisaster kills the primary at a random moment, and promotes a copy of the standby.
+func (s *standbyTrial) surviveDisaster(ctx context.Context) (took time.Duration, lost int64, err error) {
+	_, err = s.journal.whileWriting(ctx, s.o.writeRate, func() error {
+		time.Sleep(rand.N(3 * time.Second))
+		return s.killPrimary()
+	})
+	dir := filepath.Join(s.servers.Dir, "copy")
+	if err := cmp.Or(err, s.servers.Stop(s.process, os.Kill), replaceByClone(s.dataDir(nodes), dir)); err != nil {
+		return 0, 0, err
+	}
+	began := time.Now()
+	if err := s.promote(ctx, dir, "--force"); err != nil {
+		return 0, 0, err
+	}
+	took = time.Since(began)
+	lost, err = s.journal.check(ctx, nodes)
+	return took, lost, cmp.Or(err, s.run(ctx, "cluster", "lost", "--url", s.target.URLs[nodes]), s.servers.Stop(len(s.servers.PIDs())-1, os.Kill))
+}
+
+// switchSites hands a cluster over while the journal is written, calls `promote`, and checks the node that then serves.
+func (s *standbyTrial) switchSites(ctx context.Context, from, to int, promote func() error) (time.Duration, error) {
+	awaitWrites := func() error {
+		enough := s.journal.acknowledged.Load() + int64(10*s.o.writeRate)
+		return s.await(ctx, pollEvery/10, func() bool { return s.journal.acknowledged.Load() > enough })
+	}
+	pause, err := s.journal.whileWriting(ctx, s.o.writeRate, func() error {
+		err := cmp.Or(awaitWrites(), s.run(ctx, "cluster", "handover", "--to=other", "--url", s.target.URLs[from]), s.servers.Stop(s.process, syscall.SIGTERM), promote())
+		if err != nil {
+			return err
+		}
+		return awaitWrites()
+	})
+	if err != nil {
+		return 0, err
+	}
+	lost, err := s.journal.check(ctx, to)
+	if lost > 0 {
+		err = fmt.Errorf("the switch has lost %d acknowledged writes", lost)
+	}
+	return pause, err
+}
+
+func (s *standbyTrial) measureSwitches(ctx context.Context) error {
+	var shared int64
+	there, err := s.switchSites(ctx, 0, nodes, func() error {
+		shared = s.journal.acknowledged.Load()
+		return s.promote(ctx, s.dataDir(nodes))
+	})
+	if err != nil {
+		return err
+	}
+	snapshot, err := s.measureSnapshot(ctx)
+	before, missing := s.link.received.Load(), (s.journal.acknowledged.Load()-shared)*journalBytes
+	if err := cmp.Or(err, s.killPrimary(), s.follow(ctx, 0, s.urls[nodes:], "--reuse")); err != nil {
+		return err
+	}
+	s.results.add("Way back: transfer besides one snapshot, relative to the missing content", fmt.Sprintf("%.3f", float64(s.link.received.Load()-before-snapshot)/float64(missing)))
+	back, err := s.switchSites(ctx, nodes, 0, func() error {
+		return cmp.Or(s.run(ctx, "standby", "promote", "--data-dir", s.dataDir(0)), s.servers.Restart(ctx, 0))
+	})
+	s.results.add("Pause of a planned switch; of the switch back", formatSeconds(there.Seconds())+"; "+formatSeconds(back.Seconds()))
+	return err
+}
+
+// measureSnapshot returns the size of the promoted node's snapshot.
+func (s *standbyTrial) measureSnapshot(ctx context.Context) (int64, error) {
+	trust, err := optionfile.LoadClusterSecret(nil, filepath.Join(s.servers.Dir, "secret"))
+	if err != nil {
+		return 0, err
+	}
+	source, err := api.NewSource(func() (*api.Client, error) { return api.New(s.target.URLs[nodes:], trust.BackupToken(), time.Minute) })
+	if err != nil {
+		return 0, err
+	}
+	body, _, err := source.Snapshot(ctx)
+	if err != nil {
+		return 0, err
+	}
+	size, err := io.Copy(io.Discard, body)
+	return size, errors.Join(err, body.Close())
+}
