@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -244,6 +245,30 @@ var contentAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeStandbyBehind, configure: skippingTime, realTime: true,
+		provoke: func(o *operator) {
+			o.runStandby("-1")
+			o.skip(time.Hour)
+		},
+		follow: func(o *operator) { o.run("backup unfollow", "NAME", "b") },
+	},
+	{
+		code: health.CodeStandbyProblem, realTime: true,
+		provoke: func(o *operator) { o.runStandby("1000TiB") },
+		follow: func(o *operator) {
+			o.told("the step that the reason names")
+			o.runStandby("-1")
+		},
+	},
+	{
+		code: health.CodeHandedOver, realTime: true,
+		provoke: func(o *operator) {
+			o.runStandby("-1")
+			o.cli("cluster", "handover", "--to", "b")
+		},
+		follow: func(o *operator) { o.run("cluster handover --cancel") },
+	},
+	{
 		code: health.CodeEventsPaused, realTime: true,
 		provoke: func(o *operator) {
 			o.cli("s3", "target", "add", "hook", "http://"+o.Addr(0)+"/hook") // no bucket sends events to it
@@ -283,4 +308,17 @@ func (o *operator) followInto(dir string) {
 	o.restartWith(0, func(c *node.Config) { c.Backup = node.BackupSchedule{To: dir, Follow: true} })
 	o.WaitReady()
 	o.WaitFor("a continuous backup", func() bool { return strings.Contains(o.cli("cluster", "status"), dir+" reaches ") })
+}
+
+// runStandby runs a standby with this minimum of free space until it has reported its copy, or that it has no room for one.
+func (o *operator) runStandby(floor string) {
+	defer runInBackground(o.t.Context(), o.t, "standby", "follow", "--name=b", "--data-dir="+o.path("standby"), "--free-floor-bytes="+floor,
+		"--admin=", "--url=http://"+o.Addr(0), "--admin-token="+o.AdminToken())()
+	o.WaitFor("the standby's report", func() bool {
+		s := o.Status(0)
+		if floor != "-1" {
+			return strings.Contains(fmt.Sprint(s.Findings), "free some space")
+		}
+		return len(s.Followers) == 1 && s.Followers[0].Reaches != nil
+	})
 }

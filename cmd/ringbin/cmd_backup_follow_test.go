@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -17,7 +16,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -62,14 +60,7 @@ func startFollowedHost(t *testing.T, inBucket bool) *followedHost {
 		h.target = "s3:" + store.url + "/backups/main"
 		h.access = append(h.access, "--backup-key-file="+h.fileWith(key), "--backup-credentials-file="+h.fileWith(store.keys["s3"]))
 	}
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	running.Go(func() {
-		args := append([]string{"backup", "create", h.target, "--follow", "--every=4s", "--keep=1h", "--url=" + h.url}, h.access...)
-		if code := execute(t.Context(), streams{out: io.Discard, err: t.Output()}, args); code != 0 {
-			t.Errorf("following exits with %d", code)
-		}
-	})
+	runInBackground(t.Context(), t, append([]string{"backup", "create", h.target, "--follow", "--every=4s", "--keep=1h", "--url=" + h.url}, h.access...)...)
 	h.awaitBackup()
 	return h
 }

@@ -22,7 +22,7 @@ import (
 
 func clusterCommand() *cobra.Command {
 	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
-		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand())
+		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand(), clusterHandoverCommand())
 }
 
 func clusterStatusCommand() *cobra.Command {
@@ -93,7 +93,14 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 		if f.Reaches != nil {
 			state = fmt.Sprintf("reaches %s, %s ago", f.Reaches.Format(time.RFC3339), time.Duration(f.LagSeconds)*time.Second)
 		}
-		_, _ = fmt.Fprintf(w, "continuous backup %s %s\n", sanitizeForTerminal(f.Name), state)
+		kind := "continuous backup"
+		if f.Standby {
+			kind = "standby"
+		}
+		_, _ = fmt.Fprintln(w, kind, sanitizeForTerminal(f.Name), state)
+	}
+	if s.Handover != nil {
+		printHandover(w, *s.Handover)
 	}
 }
 

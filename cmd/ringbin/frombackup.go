@@ -18,7 +18,9 @@ import (
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
+	"ringbin/node/standby"
 	"ringbin/storage/meta"
 )
 
@@ -33,7 +35,7 @@ type pastSource struct {
 
 func addPastFlags(o *clientOptions) *pastSource {
 	s, f := &pastSource{o: o}, o.cmd.Flags()
-	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX")
+	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
 	ignoreEnvironment(f, "from-backup")
 	s.addFlag(&s.At, "at", atUsage+"; default: latest")
 	addBackupAccessFlags(f, &s.Access)
@@ -73,7 +75,11 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 	if s.o.secret+s.o.secretFile == "" {
 		cfg.Secret = []byte(cluster.NewSecret())
 	}
-	return backup.WithPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
+	withPast := backup.WithPast
+	if datadir.PeekIdentity(s.Dir).Format == datadir.FormatStandby {
+		withPast = standby.WithFormer
+	}
+	return withPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
 		if !isFlagTrue(cmd, "quiet") {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s), without what was burned or taken down until %s\n",
 				past.Time.Format(time.RFC3339), past.Name, past.ProtectedUntil.Format(time.RFC3339))

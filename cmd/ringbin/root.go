@@ -45,7 +45,7 @@ func newRootCommand(s streams) *cobra.Command {
 	}
 	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), rmCommand(), cidCommand(), pasteCommand(), shortenCommand())
 	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
-	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), benchCommand())
+	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(), benchCommand())
 	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
 	finishCommandTree(root)

@@ -13,7 +13,9 @@ install -d "$to/bin" "$to/lib/systemd/system" "$to/share/ringbin" "$to/share/man
 install -m 755 "$program" "$to/bin/"
 install -m 755 $package/setup.sh "$to/share/ringbin/"
 install -m 644 $package/ringbin.toml "$to/share/ringbin/"
-sed "s|/usr/bin/ringbin|$prefix/bin/ringbin|" $package/ringbin.service >"$to/lib/systemd/system/ringbin.service"
+for unit in ringbin.service ringbin-standby.service; do
+	sed "s|/usr/bin/ringbin|$prefix/bin/ringbin|" $package/$unit >"$to/lib/systemd/system/$unit"
+done
 # The manual keeps the folders of the source, so that its links work.
 find README.md CHANGELOG.md SECURITY.md LICENSE docs -type f | while IFS= read -r file; do
 	install -d "$to/share/doc/ringbin/$(dirname "$file")"

@@ -21,6 +21,7 @@ overrides:
 contents:
   - {src: "${STAGE}/usr/bin/ringbin", dst: /usr/bin/ringbin, expand: true}
   - {src: "${STAGE}/usr/lib/systemd/system/ringbin.service", dst: /usr/lib/systemd/system/ringbin.service, expand: true}
+  - {src: "${STAGE}/usr/lib/systemd/system/ringbin-standby.service", dst: /usr/lib/systemd/system/ringbin-standby.service, expand: true}
   - {src: "${STAGE}/usr/share/ringbin/", dst: /usr/share/ringbin/, expand: true}
   - {src: "${STAGE}/usr/share/man/man1/", dst: /usr/share/man/man1/, expand: true}
   - {src: "${STAGE}/usr/share/bash-completion/completions/ringbin", dst: /usr/share/bash-completion/completions/ringbin, expand: true}

@@ -11,4 +11,6 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
 	[ -z "$restart" ] || systemctl $restart ringbin.service ||
 		echo 'ringbin: the package is installed, but the service did not restart. "systemctl status ringbin" shows why.' >&2
+	[ ! -e /etc/ringbin/standby.toml ] || systemctl try-restart ringbin-standby.service ||
+		echo 'ringbin: the package is installed, but the standby did not restart. "systemctl status ringbin-standby" shows why.' >&2
 fi

@@ -7,4 +7,5 @@ upgrade | 1) exit 0 ;;
 esac
 if [ -d /run/systemd/system ]; then
 	systemctl disable --now ringbin.service
+	[ ! -e /etc/ringbin/standby.toml ] || systemctl disable --now ringbin-standby.service
 fi

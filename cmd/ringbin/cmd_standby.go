@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/httpserver"
+	"ringbin/node/standby"
+)
+
+func standbyCommand() *cobra.Command {
+	return groupCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)", standbyFollowCommand(), standbyPromoteCommand(), standbyReclaimCommand())
+}
+
+func addStandbyDirFlag(cmd *cobra.Command, o *standby.Options) {
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "the standby's data directory (required)")
+}
+
+// addDecisionFlag adds an option that only the command line can set, so that no file repeats the decision.
+func addDecisionFlag(cmd *cobra.Command, value *bool, name, usage string) {
+	cmd.Flags().BoolVar(value, name, false, usage)
+	ignoreEnvironment(cmd.Flags(), name)
+}
+
+func standbyFollowCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "follow", Short: "Keep a data directory current with the cluster at --url", Args: cobra.NoArgs,
+		Long: `Copy the cluster at --url into a data directory and its drives, and keep them
+current until SIGTERM or Ctrl-C. A standby needs only the backup token and
+outgoing connections. It serves no clients until you promote it.
+
+A standby repeats deletions, so it does not replace a backup.`,
+	}
+	c, f := addOperatorFlags(cmd), cmd.Flags()
+	f.Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\""
+	var o standby.FollowOptions
+	addStandbyDirFlag(cmd, &o.Options)
+	f.StringVar(&o.Name, "name", "", "name under which the primary lists this standby; default: the host name")
+	option.AbsolutePathsVar(f, &o.Drives, "drive", "directory for large blobs, prepared with \"ringbin drive add\"; repeat for several")
+	option.SizeVar(f, &o.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which the standby waits; 0: 5 % or 2 GiB, -1: no minimum")
+	option.DurationVar(f, &o.ScrubEvery, "scrub-every", 0, "interval within which every blob is read and hashed; 0: 14 days (14d), -1s: never")
+	admin := f.String("admin", defaultAdmin, "address of /healthz and /metrics; empty: off")
+	format, level := f.String("log-format", "text", "text or json"), f.String("log-level", "info", "debug, info, warn or error")
+	addDecisionFlag(cmd, &o.Reuse, "reuse", "convert a stopped node of the old primary, and keep its blobs and its last writes; needed only once")
+	addDecisionFlag(cmd, &o.Resync, "resync", "continue after a stop: copy the primary's state, and keep the standby's own; needed only once")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if o.Logger, err = newLogger(cmd.ErrOrStderr(), *format, logLevel(cmd, *level)); err != nil {
+			return err
+		}
+		if o.Source, err = client.NewSource(func() (*client.Client, error) { return withoutNotices(c.operatorClient()) }); err != nil {
+			return err
+		}
+		if o.URLs = c.urls; c.caFile != "" {
+			if o.CAFile, err = filepath.Abs(c.caFile); err != nil {
+				return err
+			}
+		}
+		if o.Name == "" {
+			o.Name, _ = os.Hostname() // without one, Follow asks for the option
+		}
+		return followWithStatusPort(cmd.Context(), o, *admin)
+	}
+	return cmd
+}
+
+// withoutNotices keeps a client from advising the user to start a node while it retries.
+func withoutNotices(c *client.Client, err error) (*client.Client, error) {
+	if err == nil {
+		c.Waiting = nil
+	}
+	return c, err
+}
+
+func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string) error {
+	o.Logger.Info("standby", "version", programVersion(), "name", o.Name, "data", o.DataDir, "admin", address)
+	if o.OnStart = func(func() standby.Status) {}; address == "" {
+		return standby.Follow(ctx, o)
+	}
+	if slices.Contains(o.URLs, "http://"+dialableAddress(address)) { // as a file with data-dir and without url selects
+		return exitcode.Usagef("url: %s is this standby's own --admin address: give the URL of the primary, or another --admin", address)
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return fmt.Errorf("admin: %w. Stop the node or standby that uses this address, or choose another one", err)
+	}
+	var serving sync.WaitGroup
+	server := httpserver.NewServer(ctx, nil, o.Logger)
+	o.OnStart = func(status func() standby.Status) {
+		server.Handler = standby.Handler(status)
+		serving.Go(func() { _ = server.Serve(listener) }) // it ends with Close
+	}
+	err = standby.Follow(ctx, o)
+	_, _ = server.Close(), listener.Close() // the second has an effect only if the server has not started
+	serving.Wait()
+	return err
+}
+
+func standbyReclaimCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "reclaim", Short: "Give up the writes that only this standby has", Args: cobra.NoArgs,
+		Long: `After --reuse or --resync, a standby keeps its former state and erases nothing.
+This command lists the items whose content only that state has, and gives them
+up if you confirm. Stop the standby first.
+
+To retrieve them, pass the data directory as --from-backup to "ringbin bucket
+import" or "ringbin account export".`,
+	}
+	var o standby.Options
+	var yes, swap bool
+	addStandbyDirFlag(cmd, &o)
+	addDecisionFlag(cmd, &yes, "yes", "do not ask for confirmation")
+	addDecisionFlag(cmd, &swap, "swap", "give up nothing, but exchange the two states, so that the former one can be promoted")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if o.Logger = offlineLogger(cmd); swap {
+			if err := standby.Swap(cmd.Context(), o); err != nil {
+				return err
+			}
+			return printResult(cmd, map[string]bool{"swapped": true}, func(w io.Writer) {
+				_, _ = fmt.Fprintln(w, "swapped   run the command without --swap to give up the other state, and then promote with --force")
+			})
+		}
+		err := standby.Reclaim(cmd.Context(), o, func(f standby.Former) error {
+			if err := printResult(cmd, f, func(w io.Writer) { printFormer(w, f) }); err != nil {
+				return err
+			}
+			return confirm(cmd, yes, "Give up this state for ever?", "the state is kept")
+		})
+		if err == nil && !wantsJSON(cmd) {
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "done      start the standby again, which frees the space")
+		}
+		return err
+	}
+	return cmd
+}
+
+func printFormer(w io.Writer, f standby.Former) {
+	line := func(format string, args ...any) {
+		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf(format, args...)))
+	}
+	line("former    cluster %s at %s", f.Cluster, f.Reaches.Format(time.RFC3339))
+	for _, item := range f.Listed {
+		line("%-9s %s", item.Kind, (&lostItem{ContentUser: item}).name())
+	}
+	if f.Problem != "" {
+		line("warning   the states cannot be compared: %s", f.Problem)
+	}
+	if f.Members > 1 {
+		line("warning   that cluster had %d nodes, and the others may have later writes", f.Members)
+	}
+	line("only here %d items or parts (%d bytes) that the primary has not got or has deleted since", f.Items, f.Bytes)
+	line("unlisted  content of up to 64 bytes, copies, links, deposits, keys and settings may differ too")
+}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/node/datadir"
+	"ringbin/node/standby"
+)
+
+func standbyPromoteCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "promote", Short: "Make a standby the first node of a new cluster",
+		Long: `Turn a stopped standby into a single-node cluster with the same keys, balances
+and content. Then start it with "ringbin serve" and the same cluster secret.
+
+After "ringbin cluster handover", the promotion fetches the last writes, and
+nothing is lost. After a disaster, use --force, and keep the old primary off:
+the writes of two clusters cannot be merged.`,
+	}
+	c := addOperatorFlags(cmd)
+	cmd.Args = c.withTypedFlags(cobra.NoArgs)
+	delete(cmd.Annotations, annotationLogin)
+	url := cmd.Flags().Lookup("url")
+	url.Usage, url.DefValue = "the primary's URLs; default: those that the standby has followed", "[]"
+	cmd.Flags().Lookup("cluster-secret-file").Usage = "file with the primary's cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself"
+	var o standby.PromoteOptions
+	addStandbyDirFlag(cmd, &o.Options)
+	addDecisionFlag(cmd, &o.Force, "force", "promote without a handover, because the primary is lost")
+	addDecisionFlag(cmd, &o.AllowLost, "allow-lost", "continue even if some content is missing or damaged")
+	addDecisionFlag(cmd, &o.AllowLostSecret, "allow-lost-secret", "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that a promotion would work; also while the standby runs")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := connectToPrimary(c, &o); err != nil {
+			return err
+		}
+		o.Logger = offlineLogger(cmd)
+		p, err := standby.Promote(cmd.Context(), o)
+		if err != nil {
+			return err
+		}
+		return printResult(cmd, p, func(w io.Writer) { printPromotion(w, p) })
+	}
+	return cmd
+}
+
+// connectToPrimary sets the secret and the source of a promotion. A URL from a file is ignored, because it may be this machine's.
+func connectToPrimary(c *clientOptions, o *standby.PromoteOptions) error {
+	link := datadir.PeekIdentity(o.DataDir).Standby.Link
+	if !c.onCommandLine["url"] {
+		c.urls = link.URLs
+	}
+	if !c.onCommandLine["ca-file"] {
+		c.caFile = link.CAFile
+	}
+	token, err := secretOrFile(c.adminToken, "admin-token-file", c.adminTokenFile)
+	if c.secret+c.secretFile != "" {
+		if o.Trust, err = c.loadTrust(); err == nil && token == "" {
+			token = o.Trust.BackupToken()
+		}
+	}
+	if err == nil && token != "" && c.urls != nil {
+		o.Source, err = client.NewSource(func() (*client.Client, error) { return withoutNotices(c.clientWithKey(c.urls, token)) })
+	}
+	return err
+}
+
+func printPromotion(w io.Writer, p standby.Promotion) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	line("from      cluster %s at index %d", p.From, p.Index)
+	if p.Planned {
+		line("has       every write that the primary has acknowledged")
+	} else {
+		line("has       the writes before %s", p.Reaches.Format(time.RFC3339))
+	}
+	if p.LostSecret {
+		line("warning   S3 keys and objects encrypted with SSE-S3 are unusable without the primary's cluster secret")
+	} else {
+		line("secret    is the primary's")
+	}
+	if p.Checked > 0 {
+		line("content   %d blobs, of which %d are missing", p.Checked, p.Lost)
+	}
+	for _, text := range p.Warnings {
+		line("warning   %s", sanitizeForTerminal(text))
+	}
+	if !p.Done {
+		line("dry run   a promotion would succeed; nothing was changed")
+		return
+	}
+	if len(p.Drives) > 0 {
+		line("drives    start the node with --drive %s", strings.Join(p.Drives, ","))
+	}
+	if len(p.PausedWebhooks) > 0 {
+		line(`events    are paused for %s until you run "ringbin s3 target resume"`, strings.Join(p.PausedWebhooks, ", "))
+	}
+	line("promoted  node %s is the first of cluster %s: start it, and keep the old primary off", p.Node, p.Cluster)
+}
