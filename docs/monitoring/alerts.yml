@@ -160,7 +160,11 @@ groups:
         expr: min by (job) (ringbin_follower_lag_seconds) > 300
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "A continuous backup of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."}
+        annotations: {summary: "A continuous backup or a standby of {{ $labels.job }} is {{ $value | humanizeDuration }} behind."}
+      - alert: RingbinStandby
+        expr: max by (job) (ringbin_health_reason{code=~"standby_behind|standby_problem"}) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} reports a standby that is behind or needs the operator."}
       - alert: RingbinBackupGap
         expr: max by (job) (ringbin_health_reason{code="backup_gap"}) > 0
         labels: {severity: warning}

@@ -40,7 +40,7 @@ var machinePages = []string{
 }
 
 // ownMachines are the pages whose commands for machines have a test of their own.
-var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage}
+var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage}
 
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
