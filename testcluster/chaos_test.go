@@ -5,11 +5,13 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"ringbin/node"
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/testenv"
 )
 
@@ -51,7 +53,10 @@ func TestChaos(t *testing.T) {
 		t.Fatalf("RINGBIN_CHAOS_NODES: %v", err)
 	}
 	o.Coding = nodes >= 3
-	rep := testcluster.Start(t, nodes, options).RunChaos(o)
+	c := testcluster.Start(t, nodes, options)
+	checkStandby := startChaosStandby(t, c, o)
+	rep := c.RunChaos(o)
+	checkStandby()
 	rep.Print(t.Output())
 	if x := rep.Coding; o.Coding && o.Time >= chaosWhole && (x.Coded == 0 || x.Erased == 0) {
 		t.Errorf("nothing was coded, or no replaced blob was erased, during the faults: %+v", x)
@@ -75,4 +80,39 @@ func drivesOfMost(i int) []int64 {
 		return nil
 	}
 	return []int64{16 << 30, 24 << 30}
+}
+
+// chaosStandbyCuts is the number of times that the standby loses power. Each is followed by a promotion of its copy.
+const chaosStandbyCuts = 6
+
+// startChaosStandby lets a standby follow through the faults. The result waits until it has caught up, and checks it.
+func startChaosStandby(t *testing.T, c *testcluster.Cluster, o testcluster.Chaos) (check func()) {
+	t.Helper()
+	site := secondsite.New(t, c, o.Seed, 1)
+	site.Options.Source, site.Options.CollectEvery = site.Source(), 0
+	if err := site.Start(); err != nil {
+		t.Fatal(err)
+	}
+	var cutting sync.WaitGroup
+	t.Cleanup(cutting.Wait)
+	cutting.Go(func() {
+		for i := 0; i < chaosStandbyCuts && !t.Failed(); i++ {
+			time.Sleep(o.Time / chaosStandbyCuts)
+			site.PowerLoss()
+			if err := site.Start(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	return func() {
+		if cutting.Wait(); t.Failed() {
+			return
+		}
+		site.Await("the standby to catch up", secondsite.CaughtUp())
+		index := site.Status().Index
+		if site.Stop(); site.Check() > 0 {
+			t.Error("the standby lacks content")
+		}
+		t.Logf("the standby was promotable after %d power cuts, and at index %d", chaosStandbyCuts, index)
+	}
 }

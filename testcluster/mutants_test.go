@@ -112,6 +112,18 @@ var mutants = []mutant{
 	{storage.BugPastExpiresAgain, "node/backup", "TestPastDoesNotExpireAgain", `expires again`, formUnit},
 	{storage.BugFirstMatchingTime, "node/backup", "TestClockJumps", `is not refused with "ambiguous"`, formUnit},
 	{storage.BugLogInOldFormat, "node/backup", "TestOlderVersionsRefuseLogs", `an older version would prune`, formUnit},
+
+	{storage.BugHandoverAllowsWrites, "", "TestSimOnlyOneSideAcknowledges", `both sides acknowledge writes: status 20`, formSim},
+	{storage.BugCancelAfterPromotion, "", "TestSimOnlyOneSideAcknowledges", `both sides acknowledge writes after`, formSim},
+	{storage.BugStandbyIgnoresHash, "", "TestSimStandbyStopsAtWrongEntries", `has not stopped`, formSim},
+	{storage.BugStandbyFollowsFork, "", "TestSimStandbyStopsAtRewind", `has not stopped`, formSim},
+	{storage.BugStandbySkipsContent, "", "TestSimStandbyMissesErasedContent", `is not promotable`, formSim},
+	{storage.BugStandbyUnsynced, "", "TestSimStandbySurvivesPowerCuts", `is not promotable`, formSim},
+	{storage.BugStandbyErasesCoded, "", "TestSimStandbyKeepsItsCopy", `is not promotable`, formSim},
+	{storage.BugStandbyErasesPending, "", "TestSimStandbyKeepsContentThatReturns", `is not promotable`, formSim},
+	{storage.BugStandbyServed, "", "TestSimStandbyKeepsItsCopy", `a node starts on`, formSim},
+	{storage.BugReuseErases, "", "TestSimOldPrimaryKeepsItsLastWrites", `the last writes are erased`, formSim},
+	{storage.BugPromoteAnySecret, "", "TestSimPromotionNeedsTheSecret", `was not refused`, formSim},
 }
 
 // mistakesFeatures has the features that each bug of TestOperatorMistakes needs. Sequences with only those find it sooner.

@@ -57,6 +57,11 @@ func features() []feature {
 			repertoire: repertoire{incidents: []step{{15, (*sequence).rollBackCluster}, {5, (*sequence).rollBackMember}}},
 		},
 		{name: "backup", percent: 20, repertoire: repertoire{incidents: []step{{15, (*sequence).restoreBackup}}}},
+		{
+			name: "standby", percent: 25, setUp: (*sequence).setUpStandby, finish: (*sequence).finishStandby,
+			normalReasons: []string{health.CodeStandbyBehind, health.CodeStandbyProblem},
+			repertoire:    repertoire{work: []step{{10, (*sequence).cutStandbyPower}}},
+		},
 	}
 }
 

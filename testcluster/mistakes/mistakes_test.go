@@ -14,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/testenv"
 )
 
@@ -136,6 +137,7 @@ type sequence struct {
 	drives    map[*testcluster.Drive]*driveRecord
 	undos     []func() // of the mistakes that are in effect
 	secrets   secretFile
+	standby   *secondsite.Site
 
 	histories     []*history
 	tables        map[table]string // as the last look has found them
