@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -182,9 +183,12 @@ func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 	return nil
 }
 
-// isInCharge reports whether this node makes the backups. A cluster that was handed over leaves the target to its successor.
+// isInCharge reports whether this node makes the backups. A cluster that was handed over stores its last writes, and then
+// leaves the target to its successor.
 func (s *scheduledBackups) isInCharge(raft *cluster.Raft) bool {
-	return raft.IsLeader() && s.fsm.Handover().Successor == ""
+	h := s.fsm.Handover()
+	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.To && f.Last.Index < h.Index }
+	return raft.IsLeader() && (h.Successor == "" || s.Follow && slices.ContainsFunc(s.followers(), isBehind))
 }
 
 // runWhileInCharge calls the function `work` with a context that ends when this node stops being in charge.

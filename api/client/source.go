@@ -172,8 +172,13 @@ func (s *Source) Log(ctx context.Context, after feed.Position) (batch feed.Batch
 		}
 		return nil
 	})
-	if statusOf(err) == http.StatusNotFound {
+	switch statusOf(err) {
+	case http.StatusNotFound:
 		err = fmt.Errorf("%w. Following needs version 1.3.0 on all nodes, and a port with the admin API", err)
+	case http.StatusForbidden:
+		err = fmt.Errorf("%w. Give the URL of a node's public port or admin port, without a path", err)
+	case http.StatusUnauthorized:
+		err = fmt.Errorf(`%w. Put the output of "ringbin backup token" into the --admin-token-file`, err)
 	}
 	return batch, err
 }

@@ -2,13 +2,16 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +19,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/standby"
 )
@@ -59,7 +63,7 @@ A standby repeats deletions, so it does not replace a backup.`,
 		if o.Logger, err = newLogger(cmd.ErrOrStderr(), *format, logLevel(cmd, *level)); err != nil {
 			return err
 		}
-		if o.Source, err = client.NewSource(func() (*client.Client, error) { return withoutNotices(c.operatorClient()) }); err != nil {
+		if o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.operatorClient()) }); err != nil {
 			return err
 		}
 		if o.URLs = c.urls; c.caFile != "" {
@@ -75,12 +79,14 @@ A standby repeats deletions, so it does not replace a backup.`,
 	return cmd
 }
 
-// withoutNotices keeps a client from advising the user to start a node while it retries.
-func withoutNotices(c *client.Client, err error) (*client.Client, error) {
-	if err == nil {
-		c.Waiting = nil
+// logRetries makes a new client log why it waits, instead of advising the user to start a node.
+func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client, error) {
+	return func(c *client.Client, err error) (*client.Client, error) {
+		if err == nil {
+			c.Waiting = func(last error, _ time.Duration) { logger.Warn("waiting for the primary", "err", errorLine(last)) }
+		}
+		return c, err
 	}
-	return c, err
 }
 
 func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string) error {
@@ -95,16 +101,16 @@ func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address 
 	if err != nil {
 		return fmt.Errorf("admin: %w. Stop the node or standby that uses this address, or choose another one", err)
 	}
+	var status atomic.Pointer[func() standby.Status]
+	o.OnStart = func(current func() standby.Status) { status.Store(&current) }
+	o.OnStart(func() standby.Status {
+		return standby.Status{Health: health.Health{Status: "unavailable"}, Name: o.Name}
+	})
+	server := httpserver.NewServer(ctx, standby.Handler(func() standby.Status { return (*status.Load())() }), o.Logger)
 	var serving sync.WaitGroup
-	server := httpserver.NewServer(ctx, nil, o.Logger)
-	o.OnStart = func(status func() standby.Status) {
-		server.Handler = standby.Handler(status)
-		serving.Go(func() { _ = server.Serve(listener) }) // it ends with Close
-	}
-	err = standby.Follow(ctx, o)
-	_, _ = server.Close(), listener.Close() // the second has an effect only if the server has not started
-	serving.Wait()
-	return err
+	defer serving.Wait()
+	serving.Go(func() { _ = server.Serve(listener) }) // it ends with Close
+	return errors.Join(standby.Follow(ctx, o), server.Close())
 }
 
 func standbyReclaimCommand() *cobra.Command {
@@ -138,7 +144,7 @@ import" or "ringbin account export".`,
 			return confirm(cmd, yes, "Give up this state for ever?", "the state is kept")
 		})
 		if err == nil && !wantsJSON(cmd) {
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "done      start the standby again, which frees the space")
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "done      follow or promote, which frees the space")
 		}
 		return err
 	}

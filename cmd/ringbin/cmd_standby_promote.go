@@ -36,10 +36,10 @@ the writes of two clusters cannot be merged.`,
 	addDecisionFlag(cmd, &o.AllowLostSecret, "allow-lost-secret", "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that a promotion would work; also while the standby runs")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o.Logger = offlineLogger(cmd)
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
-		o.Logger = offlineLogger(cmd)
 		p, err := standby.Promote(cmd.Context(), o)
 		if err != nil {
 			return err
@@ -59,13 +59,16 @@ func connectToPrimary(c *clientOptions, o *standby.PromoteOptions) error {
 		c.caFile = link.CAFile
 	}
 	token, err := secretOrFile(c.adminToken, "admin-token-file", c.adminTokenFile)
-	if c.secret+c.secretFile != "" {
+	if err == nil && c.secret+c.secretFile == "" { // a token hides the configured secret, but does not replace it here
+		c.secret, c.secretFile, err = configuredSecret(c.cmd)
+	}
+	if err == nil && c.secret+c.secretFile != "" {
 		if o.Trust, err = c.loadTrust(); err == nil && token == "" {
 			token = o.Trust.BackupToken()
 		}
 	}
 	if err == nil && token != "" && c.urls != nil {
-		o.Source, err = client.NewSource(func() (*client.Client, error) { return withoutNotices(c.clientWithKey(c.urls, token)) })
+		o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.clientWithKey(c.urls, token)) })
 	}
 	return err
 }
@@ -90,7 +93,7 @@ func printPromotion(w io.Writer, p standby.Promotion) {
 		line("warning   %s", sanitizeForTerminal(text))
 	}
 	if !p.Done {
-		line("dry run   a promotion would succeed; nothing was changed")
+		line("dry run   a promotion would succeed once the primary is handed over or off")
 		return
 	}
 	if len(p.Drives) > 0 {

@@ -118,7 +118,8 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.operate("backup", "create", saved)
 
 	stop := s.follow("b")
-	s.expect(0, "a promotion would succeed", "standby", "promote", s.dataDir("b"), s.secret, "--dry-run")
+	s.expect(0, "a promotion would succeed", "standby", "promote", s.dataDir("b"), "--dry-run", "--admin-token-file="+s.tokenFile,
+		"--config="+s.fileWith(fmt.Sprintf("cluster-secret = %q", s.c.Config(0).Secret)))
 	s.expect(exitcode.Denied, "--allow-lost-secret", "standby", "promote", s.dataDir("b"), "--cluster-secret-file="+s.fileWith(cluster.NewSecret()), "--dry-run")
 	s.expect(exitcode.Refused, "first stop", "standby", "promote", s.dataDir("b"), s.secret)
 	stop()

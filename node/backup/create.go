@@ -280,7 +280,7 @@ func OtherClusterError(was, is string) error {
 	return &storage.Error{
 		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
 		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster. "+
-			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once`, was, is),
+			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once; a schedule then resumes by itself`, was, is),
 	}
 }
 

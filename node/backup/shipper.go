@@ -94,6 +94,9 @@ func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
 	case batch.Break == feed.Start:
 		why = "the last segment is damaged"
 	}
+	if base, found := c.baseFor(end.log, end.last); found && base.Cluster != batch.Cluster {
+		why = "another cluster has adopted the target"
+	}
 	number, err := c.newBackupName(Manifest{Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}, generation)
 	if s.log, s.tail = number+"-"+strings.ToLower(rand.Text()[:8]), batch.Head; end.log != "" {
 		s.recordProblem(fmt.Sprintf("a gap begins at %s, because %s", formatDate(end.to), why))

@@ -22,6 +22,8 @@ type Standby struct {
 	Stopped string `json:"stopped,omitempty"`
 	// Reported is an index that the primary has recorded for this standby. No later report is lower.
 	Reported uint64 `json:"reported,omitempty"`
+	// Released has the drives of a state that was given up, by id, with the protection that ends when they are in service.
+	Released map[string]string `json:"released,omitempty"`
 	// Copy is random, and is set by the first attempt to complete a handover.
 	Copy string `json:"copy,omitempty"`
 }
@@ -79,7 +81,7 @@ func (d *Dir) readMemberIdentity() error {
 	}
 	return &storage.Error{
 		Op: "datadir.readMemberIdentity", Kind: storage.KindInvalid,
-		Text: fmt.Sprintf(`%s belongs to a standby: run "ringbin standby follow" to keep it current, or "ringbin standby promote" to make it a node`, d.path),
+		Text: fmt.Sprintf(`%s belongs to a standby: run "ringbin standby follow" to keep it current, or "ringbin standby promote" to make it a node. To join a cluster, use an empty directory`, d.path),
 	}
 }
 

@@ -303,15 +303,13 @@ func (f *follower) switchToNext(ctx context.Context) error {
 	}
 	old, was := f.current, f.record()
 	keep := was.Resync && !f.hasAllWritesOf(old) && !storage.BugEnabled(storage.BugReuseErases)
-	if was.Resync && !keep {
-		if err := f.endProtection(was.State); err != nil {
-			return err
-		}
-	}
+	released := f.drivesReleasedBy(was.State)
 	f.upkeep.stop()
 	err := f.save(func(r *datadir.Standby) {
 		if keep {
 			r.Former = r.State
+		} else if r.Resync {
+			r.Released = released
 		}
 		f.next.Incomplete = f.next.Incomplete || (f.sawCorrupt.Swap(false) || r.State.Incomplete) && !r.Resync
 		r.State, r.Resync = f.next.StandbyState, false

@@ -48,14 +48,25 @@ func (s *site) copyMemberState(b feed.Batch) (known datadir.StandbyState, err er
 	return known, errors.Join(err, st.close())
 }
 
-// endProtection lets the store erase on the drives that a former member has brought along.
-func (s *site) endProtection(former datadir.StandbyState) (err error) {
+// drivesReleasedBy returns the value of Released once a state is given up. A former member's drives are protected for its cluster.
+func (s *site) drivesReleasedBy(former datadir.StandbyState) map[string]string {
+	released := map[string]string{}
 	for _, d := range s.store.Drives() {
-		if d.ProtectedFor == "cluster "+former.Cluster && d.State.InService() && slices.Contains(s.record().Link.Drives, d.Path) {
-			err = errors.Join(err, s.store.EndProtection(d.Path))
+		released[d.ID] = "cluster " + former.Cluster
+	}
+	return released
+}
+
+func (s *site) endProtections() {
+	r := s.record()
+	for _, d := range s.store.Drives() {
+		if d.ProtectedFor == "" || d.ProtectedFor != r.Released[d.ID] || !d.State.InService() || !slices.Contains(r.Link.Drives, d.Path) {
+			continue
+		}
+		if err := s.store.EndProtection(d.Path); err != nil {
+			s.Logger.Warn("a drive is still protected", "drive", d.Path, "err", err)
 		}
 	}
-	return err
 }
 
 // Former describes the state that a standby keeps beside the primary's.
@@ -96,10 +107,8 @@ func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
 		if err := confirm(f); err != nil {
 			return err
 		}
-		if err := s.endProtection(known); err != nil {
-			return err
-		}
-		return s.saveAndTidy(func(r *datadir.Standby) { r.Former = datadir.StandbyState{} })
+		released := s.drivesReleasedBy(known)
+		return s.saveAndTidy(func(r *datadir.Standby) { r.Former, r.Released = datadir.StandbyState{}, released })
 	})
 }
 

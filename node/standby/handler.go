@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"ringbin/node/health"
@@ -14,6 +15,7 @@ import (
 // Handler serves a standby's /healthz and /metrics. The metrics have the names of a node's, so the same alerts work at both sites.
 func Handler(status func() Status) http.Handler {
 	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	gauge := func(name, help string, labels prometheus.Labels, value func(Status) float64) {
 		options := prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help, ConstLabels: labels}
 		registry.MustRegister(prometheus.NewGaugeFunc(options, func() float64 { return value(status()) }))

@@ -18,8 +18,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// probeTimeout is how long a forced promotion looks for a primary that is still running.
-const probeTimeout = 3 * time.Second
+// How long a promotion looks for the primary. A forced one does not expect to find it.
+const probeTimeout, forcedProbeTimeout = 15 * time.Second, 3 * time.Second
 
 // PromoteOptions are the options of [Promote].
 type PromoteOptions struct {
@@ -126,7 +126,11 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 	case r.Former.Exists():
 		return refusal("%s. A node would erase them", describeFormer(r))
 	case out.LostSecret && !p.o.AllowLostSecret && !storage.BugEnabled(storage.BugPromoteAnySecret):
-		return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: "cluster-secret-file: S3 keys and encrypted objects need the primary's " +
+		fault := "this secret is another cluster's, or outdated"
+		if p.o.Trust == nil {
+			fault = "required"
+		}
+		return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: "cluster-secret-file: " + fault + ". S3 keys and encrypted objects need the primary's " +
 			"cluster secret, and during a rotation all of them: give a copy of its file. If that is lost, --allow-lost-secret promotes without them"}
 	}
 	return nil
@@ -166,11 +170,12 @@ func (p *promotion) askPrimary(ctx context.Context) (feed.Batch, error) {
 	if p.o.Source == nil {
 		return feed.Batch{}, errors.New("there is no token to ask it")
 	}
+	limit := probeTimeout
 	if p.o.Force {
-		limited, cancel := context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
-		ctx = limited
+		limit = forcedProbeTimeout
 	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
+	defer cancel()
 	b, err := p.o.Source.Log(ctx, feed.Position{})
 	return b, cmp.Or(err, checkCluster(p.report.From, b, true))
 }

@@ -172,6 +172,7 @@ func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
 func (s *site) attachDrives(ctx context.Context) {
 	id := s.dir.Identity()
 	s.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: id.Cluster, Node: id.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+	s.endProtections()
 }
 
 // describeBadDrive returns "" if all listed drives are in service.

@@ -26,6 +26,7 @@ type Status struct {
 	MissingBlobs    int64     `json:"missing_blobs"`
 	ScrubAgeSeconds float64   `json:"scrub_age_seconds"`
 	Problem         string    `json:"problem,omitempty"` // that needs the operator
+	LastError       string    `json:"last_error,omitempty"`
 }
 
 // view is what other goroutines know of a follower's rounds.
@@ -91,7 +92,7 @@ func (f *follower) status() Status {
 	defer v.mu.Unlock()
 	s := Status{
 		Health: health.Health{Status: "unavailable", Ready: r.State.Exists() && !r.Resync, Reasons: []health.Reason{}},
-		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index,
+		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index, LastError: v.failure,
 		MissingBlobs: f.upkeep.missing.Load(), ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
 	}
 	since, behind := v.started, "the first copy is not complete"
