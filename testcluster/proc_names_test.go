@@ -255,7 +255,7 @@ func manualLines(t *testing.T, page, heading string) []string {
 func manualOnMachines(t *testing.T, bin string) {
 	t.Helper()
 	m := newMachines(t, bin, 3, "a.example", "b.example", "c.example", "d.example")
-	lines := manualLines(t, "README.md", "## Run a cluster")
+	lines := manualLines(t, "docs/start/cluster.md", "## Without the package")
 	at := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "ringbin serve ") })
 	if at != len(lines)-1 || !strings.Contains(lines[at], " --bootstrap-expect 3 ") {
 		t.Fatalf("the manual has other lines: %q", lines)

@@ -141,7 +141,7 @@ import" or "ringbin account export".`,
 			if err := printResult(cmd, f, func(w io.Writer) { printFormer(w, f) }); err != nil {
 				return err
 			}
-			return confirm(cmd, yes, "Give up this state for ever?", "the state is kept")
+			return confirm(cmd, yes, "Give up this state permanently?", "the state is kept")
 		})
 		if err == nil && !wantsJSON(cmd) {
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "done      follow or promote, which frees the space")

@@ -40,7 +40,7 @@ var machinePages = []string{
 }
 
 // ownMachines are the pages whose commands for machines have a test of their own.
-var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage}
+var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage, "README.md"}
 
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
@@ -61,37 +61,7 @@ func TestThreeMachines(t *testing.T) {
 			}
 		}
 	}
-	var steps []step
-	on := map[step][]*shell{}
-	for _, page := range machinePages {
-		for _, b := range blocks(t, page) {
-			m := machineComment.FindStringSubmatch(b.text)
-			if m == nil {
-				continue
-			}
-			for _, s := range b.steps() {
-				steps = append(steps, s)
-				for _, h := range all {
-					if h.name == m[1] || m[1] == "each machine" && founds(h) {
-						on[s] = append(on[s], h.shell)
-					}
-				}
-			}
-		}
-	}
-	// scp puts files into /srv/shared/to/HOST, and fetches them from /srv/shared/from/HOST.
-	deliver := func(s step) []*shell {
-		for _, m := range all {
-			if strings.Contains(s.command, "cluster recover") && !slices.Contains(on[s], m.shell) {
-				m.must("systemctl stop ringbin") // the page is about the day on which all others are lost
-			}
-			m.must(`from="/srv/shared/from/` + m.name + `/etc" to="/srv/shared/to/` + m.name + `"
-				if [ -d "$to" ]; then cp -r "$to/." / && rm -r "$to"; fi
-				mkdir -p "$from" && cp -r /etc/ringbin "$from/"`)
-		}
-		return on[s]
-	}
-	tryAll(t, steps, deliver, func(text string) string { return text })
+	typePagesWithCopies(t, all, machinePages...)
 
 	user := all[len(all)-1]
 	user.must("</dev/tcp/a.example/443")
@@ -230,4 +200,60 @@ func startMachines(t *testing.T, bin string, some []machine) []machine {
 		all[i].shell = startShell(t, cmd, scripts, "/srv/shared/"+filepath.Base(scripts))
 	}
 	return all
+}
+
+// typePagesWithCopies runs the pages' commands for machines, and carries the files of scp between them.
+func typePagesWithCopies(t *testing.T, all []machine, pages ...string) {
+	t.Helper()
+	var steps []step
+	on := map[step][]*shell{}
+	for _, page := range pages {
+		for _, b := range blocks(t, page) {
+			m := machineComment.FindStringSubmatch(b.text)
+			if m == nil {
+				continue
+			}
+			for _, s := range b.steps() {
+				steps = append(steps, s)
+				for _, h := range all {
+					if h.name == m[1] || m[1] == "each machine" && founds(h) {
+						on[s] = append(on[s], h.shell)
+					}
+				}
+			}
+		}
+	}
+	// scp puts files into /srv/shared/to/HOST, and fetches them from /srv/shared/from/HOST.
+	deliver := func(s step) []*shell {
+		for _, m := range all {
+			if strings.Contains(s.command, "cluster recover") && !slices.Contains(on[s], m.shell) {
+				m.must("systemctl stop ringbin") // the page is about the day on which all others are lost
+			}
+			m.must(`from="/srv/shared/from/` + m.name + `/etc" to="/srv/shared/to/` + m.name + `"
+				if [ -d "$to" ]; then cp -r "$to/." / && rm -r "$to"; fi
+				mkdir -p "$from" && cp -r /etc/ringbin "$from/"`)
+		}
+		return on[s]
+	}
+	tryAll(t, steps, deliver, func(text string) string { return text })
+}
+
+// startInstalledMachines starts machines that have the package and know each other's names.
+func startInstalledMachines(t *testing.T, some []machine) []machine {
+	t.Helper()
+	all := startMachines(t, processes.Build(t), some)
+	for _, m := range all {
+		m.must("/usr/share/ringbin/setup.sh")
+		for _, h := range all {
+			m.must("echo " + h.addr + " " + h.name + " >>/etc/hosts")
+		}
+	}
+	return all
+}
+
+func TestReadmeOnMachines(t *testing.T) {
+	needMachines(t)
+	all := startInstalledMachines(t, hosts[:3])
+	typePagesWithCopies(t, all, "README.md")
+	all[2].eventually("[ $(ringbin cluster status | grep -c ' up ') = 3 ]")
 }
