@@ -87,5 +87,5 @@ const (
 	BugStandbyErasesPending Bug = "standby-erases-pending" // a standby erases content that its next entries refer to again
 	BugStandbyServed        Bug = "standby-served"         // a node starts on a standby's data directory
 	BugReuseErases          Bug = "reuse-erases"           // a former primary erases the writes that only it has
-	BugPromoteAnySecret     Bug = "promote-any-secret"     // a promotion accepts another cluster secret
+	BugPromoteUnchecked     Bug = "promote-unchecked"      // a promotion accepts another cluster secret
 )

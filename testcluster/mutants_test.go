@@ -123,7 +123,7 @@ var mutants = []mutant{
 	{storage.BugStandbyErasesPending, "", "TestSimStandbyKeepsContentThatReturns", `is not promotable`, formSim},
 	{storage.BugStandbyServed, "", "TestSimStandbyKeepsItsCopy", `a node starts on`, formSim},
 	{storage.BugReuseErases, "", "TestSimOldPrimaryKeepsItsLastWrites", `the last writes are erased`, formSim},
-	{storage.BugPromoteAnySecret, "", "TestSimPromotionNeedsTheSecret", `was not refused`, formSim},
+	{storage.BugPromoteUnchecked, "", "TestSimPromotionNeedsTheSecret", `was not refused`, formSim},
 }
 
 // mistakesFeatures has the features that each bug of TestOperatorMistakes needs. Sequences with only those find it sooner.

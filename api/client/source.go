@@ -142,11 +142,12 @@ func (s *Source) Bundle(ctx context.Context, cids []storage.CID) (bundle feed.Bu
 	if err != nil {
 		return nil, err
 	}
-	body := func() (io.ReadCloser, int64, error) {
+	r := Request{Method: http.MethodPost, Path: "/api/admin/backup/bundle"}
+	r.Body = func() (io.ReadCloser, int64, error) {
 		return io.NopCloser(bytes.NewReader(list)), int64(len(list)), nil
 	}
 	err = s.withClient(func(c *Client) error {
-		resp, err := c.download(ctx, Request{Method: http.MethodPost, Path: "/api/admin/backup/bundle", Body: body})
+		resp, err := c.download(ctx, r)
 		if err != nil {
 			return err
 		}

@@ -125,7 +125,7 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 		return refusal(`the first copy is not complete, so there is nothing to promote: run "ringbin standby follow"`)
 	case r.Former.Exists():
 		return refusal("%s. A node would erase them", describeFormer(r))
-	case out.LostSecret && !p.o.AllowLostSecret && !storage.BugEnabled(storage.BugPromoteAnySecret):
+	case out.LostSecret && !p.o.AllowLostSecret && !storage.BugEnabled(storage.BugPromoteUnchecked):
 		fault := "this secret is another cluster's, or outdated"
 		if p.o.Trust == nil {
 			fault = "required"
