@@ -20,6 +20,7 @@ for top in $root/*/; do
 	*) mount -t tmpfs tmpfs "$top" ;;
 	esac
 done
+rm -rf $root/var/lib/ringbin $root/etc/ringbin # only the layer changes: it hides a node of the real system
 mount -t proc proc $root/proc
 mount --rbind /dev $root/dev
 mkdir -p $root/run/systemd/system # the packages' scripts then call systemctl
