@@ -3265,7 +3265,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/FollowerProgress'}
+            schema: {$ref: '#/components/schemas/FollowerWish'}
       responses:
         "200":
           description: Done
@@ -3329,7 +3329,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/Takeover'}
+            schema: {$ref: '#/components/schemas/TakeoverWish'}
       responses:
         "200":
           description: Done
@@ -3362,7 +3362,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/NewHandover'}
+            schema: {$ref: '#/components/schemas/HandoverWish'}
       responses:
         "200":
           description: Done
@@ -3395,7 +3395,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/HandoverCancellation'}
+            schema: {$ref: '#/components/schemas/CancellationWish'}
       responses:
         "200":
           description: Done
@@ -5030,7 +5030,7 @@ components:
       additionalProperties: false
       properties:
         cids: {type: array, maxItems: 256, items: {type: string}, description: "Of at most 4 MiB in total"}
-    Takeover:
+    TakeoverWish:
       type: object
       required: [log, index, cluster_id]
       additionalProperties: false
@@ -5040,14 +5040,14 @@ components:
         cluster_id: {type: string}
         copy: {type: string, description: "Only a request with the same value can be repeated"}
         forced: {type: boolean, description: "Although the standby lacks the last writes"}
-    NewHandover:
+    HandoverWish:
       type: object
       required: [to]
       additionalProperties: false
       properties:
         to: {type: string}
         force: {type: boolean, description: "Even if the standby is behind or has a problem"}
-    HandoverCancellation:
+    CancellationWish:
       type: object
       additionalProperties: false
       properties:
@@ -5060,7 +5060,7 @@ components:
         to: {type: string}
         since: {type: string, format: date-time}
         successor: {type: string, description: "The id of the promoted cluster"}
-    FollowerProgress:
+    FollowerWish:
       type: object
       required: [name, log, index]
       properties:

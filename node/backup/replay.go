@@ -55,7 +55,7 @@ func (a *archive) openReplay(ctx context.Context, folder string, base Manifest) 
 func (r *replay) close() error { return errors.Join(r.fsm.Close(), os.RemoveAll(r.work)) }
 
 func replayError(format string, args ...any) error {
-	return &storage.Error{Op: "backup.replay", Kind: storage.KindCorrupt, Text: fmt.Sprintf(format, args...)}
+	return &storage.Error{Op: "backup.replayError", Kind: storage.KindCorrupt, Text: fmt.Sprintf(format, args...)}
 }
 
 func (r *replay) stateHash() string { return manifestFromMetadata(r.fsm).StateHash }
