@@ -180,7 +180,9 @@ func (f *follower) copyContent(ctx context.Context) error {
 	if err == nil {
 		err = f.next.forEachPage(ctx, f.copying, func(cids []storage.CID) error {
 			short, err := f.fetchFor(ctx, f.next, f.selectAbsent(ctx, cids, how))
-			f.next.Incomplete = f.next.Incomplete || err == nil && short.unreadable != nil
+			if err == nil && short.unreadable != nil {
+				f.next.Incomplete = true
+			}
 			if time.Since(logged) >= time.Minute {
 				logged = time.Now()
 				f.Logger.Info("copying content", "stored_blobs", f.store.Stats().Blobs, "of_about", f.next.fsm.RecordCounts().Blobs)
@@ -311,7 +313,10 @@ func (f *follower) switchToNext(ctx context.Context) error {
 		} else if r.Resync {
 			r.Released = released
 		}
-		f.next.Incomplete = f.next.Incomplete || (f.sawCorrupt.Swap(false) || r.State.Incomplete) && !r.Resync
+		if !f.next.Incomplete {
+			sawCorrupt := f.sawCorrupt.Swap(false)
+			f.next.Incomplete = !r.Resync && (sawCorrupt || r.State.Incomplete)
+		}
 		r.State, r.Resync = f.next.StandbyState, false
 	})
 	if err != nil { // the file may name either state

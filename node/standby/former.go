@@ -60,7 +60,9 @@ func (s *site) drivesReleasedBy(former datadir.StandbyState) map[string]string {
 func (s *site) endProtections() {
 	r := s.record()
 	for _, d := range s.store.Drives() {
-		if d.ProtectedFor == "" || d.ProtectedFor != r.Released[d.ID] || !d.State.InService() || !slices.Contains(r.Link.Drives, d.Path) {
+		released := d.ProtectedFor != "" && d.ProtectedFor == r.Released[d.ID]
+		inUse := d.State.InService() && slices.Contains(r.Link.Drives, d.Path)
+		if !released || !inUse {
 			continue
 		}
 		if err := s.store.EndProtection(d.Path); err != nil {
@@ -96,7 +98,8 @@ func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
 		f := Former{Cluster: known.Cluster, Reaches: toTime(known.Reaches), Listed: []meta.ContentUser{}}
 		st, err := s.openState(known)
 		if err = cmp.Or(err, s.damage); err == nil {
-			f.Members, err = len(st.fsm.Nodes()), f.compare(ctx, st, s.current)
+			f.Members = len(st.fsm.Nodes())
+			err = f.compare(ctx, st, s.current)
 		}
 		if err = errors.Join(err, st.close()); err != nil { // a damaged state must not stay for ever
 			f.Problem = describe(err)
@@ -133,11 +136,14 @@ func (f *Former) compare(ctx context.Context, former, current *state) error {
 			if len(current.selectLive([]storage.CID{use.CID})) > 0 {
 				continue
 			}
-			if f.Items, f.Bytes = f.Items+1, f.Bytes+use.CID.Size(); len(f.Listed) < listedMax {
+			f.Items++
+			f.Bytes += use.CID.Size()
+			if len(f.Listed) < listedMax {
 				f.Listed = slices.Compact(append(f.Listed, use.ContentUser))
 			}
 		}
-		if cursor = next; err != nil || next == "" {
+		cursor = next
+		if err != nil || next == "" {
 			return err
 		}
 	}

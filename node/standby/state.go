@@ -133,7 +133,14 @@ const filledFile = "filled"
 func (s *site) checkIdentityIsCurrent() error {
 	has := func(name string) bool { return s.dir.Exists(s.FS.PathJoin(datadir.States, name)) }
 	id := s.dir.Identity()
-	if st := id.Standby.State; id.Format != datadir.FormatStandby || st.Exists() && has(st.Folder) || !has(filledFile) && !s.dir.Exists(datadir.Raft) {
+	if id.Format != datadir.FormatStandby {
+		return nil
+	}
+	if st := id.Standby.State; st.Exists() && has(st.Folder) {
+		return nil
+	}
+	hadMetadata := has(filledFile) || s.dir.Exists(datadir.Raft)
+	if !hadMetadata {
 		return nil
 	}
 	return refusal("%s does not match the metadata beside it: restore a newer copy of that file, or use an empty directory", s.dir.Path(datadir.IdentityFile))
@@ -174,11 +181,13 @@ func (st *state) newEntries(b feed.Batch) ([]feed.Entry, bool) {
 		if old == len(b.Entries) && b.StateHash == nil && last.Index < applied {
 			return nil, true // a later batch decides
 		}
-		if confirmed = last.Index; !st.fsm.HasJustApplied(last.Data) {
+		confirmed = last.Index
+		if !st.fsm.HasJustApplied(last.Data) {
 			return nil, false
 		}
 	}
-	return b.Entries[old:], confirmed == applied || confirmed < applied && applied == st.Snapshot
+	stillAtSnapshot := confirmed < applied && applied == st.Snapshot
+	return b.Entries[old:], confirmed == applied || stillAtSnapshot
 }
 
 // apply applies entries and makes them durable. Unless `hash` is nil, they must lead to it.
