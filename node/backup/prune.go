@@ -32,11 +32,14 @@ func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
 			return p, unsteadyError(l.number)
 		}
 	}
-	if p.logs, err = b.listLogs(ctx); err == nil && len(p.logs) > 0 && b.o.Keep == 0 {
+	if p.logs, err = b.listLogs(ctx); err != nil {
+		return p, err
+	}
+	if len(p.logs) > 0 && b.o.Keep == 0 {
 		return p, badOptionError("prune", "it would remove the whole history of a continuous backup: use --keep, or first delete the folder %s", logsDir)
 	}
 	p.kept, p.due = b.backupsToKeep(p.all, p.logs)
-	return p, err
+	return p, nil
 }
 
 func (b *backup) checkNoOtherManifest(ctx context.Context, known catalog) error {

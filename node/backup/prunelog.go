@@ -107,7 +107,8 @@ func (s *shipper) stopSparing() {
 
 // spare protects the blobs of the next segment from pruning. The caller has the turn.
 func (s *shipper) spare(blobs []storage.CID) error {
-	if s.lastBlobs = blobs; s.spared == nil || storage.BugEnabled(storage.BugPruneRacesLog) {
+	s.lastBlobs = blobs
+	if s.spared == nil || storage.BugEnabled(storage.BugPruneRacesLog) {
 		return nil
 	}
 	return s.markContent(*s.spared, archiveBlobs, blobs)
@@ -128,7 +129,8 @@ func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneed
 		err = s.inTurn(ctx, func() error {
 			for began := time.Now(); len(left) > 0 && time.Since(began) < segmentEvery/2; left = left[1:] {
 				removed, err := s.files.removeAll(ctx, left[0], unneeded)
-				if total += removed; err != nil {
+				total += removed
+				if err != nil {
 					return err
 				}
 			}

@@ -75,7 +75,10 @@ func (f segmentFile) name() string {
 func (a *archive) parseSegmentName(name string) (f segmentFile, ours bool) {
 	f.log = unique.Make(path.Base(path.Dir(name))).Value()
 	_, err := fmt.Sscanf(path.Base(name), segmentForm, &f.after, &f.last, &f.from, &f.to, &f.missing)
-	return f, err == nil && logNumber(f.log) != 0 && f.after < f.last && a.storedName(f.name()) == name
+	if err != nil || logNumber(f.log) == 0 || f.after >= f.last {
+		return f, false
+	}
+	return f, a.storedName(f.name()) == name
 }
 
 func logNumber(log string) uint64 {
