@@ -148,7 +148,8 @@ func (w chunkWriter) addBlobList(ctx context.Context, list *packedCIDs, fsm *met
 	err := stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) (err error) {
 		chunk = chunk.with(b.CID)
 		if binary.BigEndian.Uint16(chunk[len(chunk)-2:])%chunkCIDs == 0 || len(chunk) > chunkMax/2 {
-			err, chunk = w.add(ctx, list, chunk), nil
+			err = w.add(ctx, list, chunk)
+			chunk = nil
 		}
 		return err
 	})

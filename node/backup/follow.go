@@ -114,7 +114,8 @@ func (s *shipper) runShipping(ctx context.Context) error {
 			}
 			return err
 		})
-		switch failures++; {
+		failures++
+		switch {
 		case err == nil:
 			failures = 0
 		case errors.Is(err, errLogBroken), ctx.Err() != nil, failures == shipFailuresMax:
@@ -138,10 +139,12 @@ func (s *shipper) runSnapshots(ctx context.Context, last Manifest) error {
 			if err != nil && (errors.Is(err, errLogBroken) || ctx.Err() != nil || !s.checked.Load()) {
 				return err
 			}
-			if s.o.OnSnapshot(ctx, report, err); err == nil {
+			s.o.OnSnapshot(ctx, report, err)
+			if err == nil {
 				last = report.Manifest
 			}
-			if wait = min(2*wait, s.o.Every/attemptsPerPeriod); err == nil && len(last.Missing) == 0 {
+			wait = min(2*wait, s.o.Every/attemptsPerPeriod)
+			if err == nil && len(last.Missing) == 0 {
 				wait = s.o.Interval()
 			}
 		}

@@ -47,7 +47,8 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {
 			err = state.protectFor(ctx, p.Account)
 		}
-		if p.Point = *state.point; err == nil {
+		p.Point = *state.point
+		if err == nil {
 			err = p.WriteDataDir(state.fsm, state.at.base.Cluster, a.logger)
 		}
 		if err = errors.Join(err, state.close()); err != nil {
@@ -137,7 +138,8 @@ func (r *blobRange) nextPiece() ([]byte, error) {
 	}
 	piece := r.buffer[:min(r.left, int64(len(r.buffer)))]
 	_, err := io.CopyN(io.Discard, r.from, r.skip)
-	if r.skip = 0; err == nil {
+	r.skip = 0
+	if err == nil {
 		_, err = io.ReadFull(r.from, piece)
 	}
 	if err == nil && r.left == int64(len(piece)) {

@@ -68,11 +68,16 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 	if err != nil {
 		return nil, err
 	}
-	if s.cluster = batch.Cluster; batch.Break != "" {
+	s.cluster = batch.Cluster
+	if batch.Break != "" {
 		return s, s.beginLog(c, log.end(), batch)
 	}
 	base, found := c.baseFor(s.log, s.tail.Index)
-	s.segments, s.restorable = segmentList{log.end()}, found && max(base.Index, log.following(base.Index).end().last) == s.tail.Index
+	s.segments = segmentList{log.end()}
+	if found {
+		reached := max(base.Index, log.following(base.Index).end().last)
+		s.restorable = reached == s.tail.Index
+	}
 	s.checked.Store(found)
 	return s, nil
 }
@@ -98,7 +103,9 @@ func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
 		why = "another cluster has adopted the target"
 	}
 	number, err := c.newBackupName(Manifest{Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}, generation)
-	if s.log, s.tail = number+"-"+strings.ToLower(rand.Text()[:8]), batch.Head; end.log != "" {
+	s.log = number + "-" + strings.ToLower(rand.Text()[:8])
+	s.tail = batch.Head
+	if end.log != "" {
 		s.recordProblem(fmt.Sprintf("a gap begins at %s, because %s", formatDate(end.to), why))
 	}
 	return err
@@ -148,7 +155,8 @@ func (s *shipper) shipBatch(ctx context.Context, forced bool) (caughtUp bool, er
 		}
 	}
 	batch, err := s.readFeed(ctx)
-	switch caughtUp = batch.StateHash != nil; {
+	caughtUp = batch.StateHash != nil
+	switch {
 	case err != nil:
 		return false, err
 	case batch.Break != "":
@@ -223,7 +231,9 @@ func (s *shipper) store(ctx context.Context, next segment) error {
 	if err := s.writeSegment(ctx, f, next); err != nil {
 		return err
 	}
-	if s.tail, s.segments, s.written = end, append(s.segments, f), time.Now(); f.missing > 0 {
+	s.segments = append(s.segments, f)
+	s.tail, s.written = end, time.Now()
+	if f.missing > 0 {
 		s.recordProblem(fmt.Sprintf("%d blobs that were written after %s were already erased or could not be read", f.missing, formatDate(f.from)))
 	}
 	return nil
@@ -311,7 +321,8 @@ func (s *shipper) attach(ctx context.Context, fsm *meta.FSM, m *Manifest) error 
 				continue
 			}
 			if last := entries[len(entries)-1]; s.tail.Index >= m.Index && fsm.HasJustApplied(last.Data) {
-				m.Log, m.LogTime, s.segments = s.log, time.UnixMilli(last.Date).UTC(), s.segments[i:]
+				m.Log, m.LogTime = s.log, time.UnixMilli(last.Date).UTC()
+				s.segments = s.segments[i:]
 				return nil
 			}
 			break

@@ -119,7 +119,9 @@ func (t *Timeline) addRangesFrom(base Listed) {
 		back := f.to < date-skew || adjoins && f.from < date-skew
 		ahead, wasBehind := adjoins && isJump(date, f.from), date < highest-skew
 		undone := ahead && slices.ContainsFunc(segments[i:], func(later segmentFile) bool { return date-skew <= later.from && later.from < f.from-skew })
-		if highest = max(highest, f.to); back || undone || ahead && wasBehind {
+		corrected := ahead && wasBehind
+		highest = max(highest, f.to)
+		if back || undone || corrected {
 			t.addRange(r)
 			r = Range{log: base.Log, first: r.last + 1, From: toTime(f.from)}
 		}

@@ -95,7 +95,8 @@ func (a *archive) checkLog(ctx context.Context, fsm *meta.FSM, withBlobs bool, r
 	if err == nil {
 		err = replayed.advance(ctx, log, max(r.Index, log.end().last)) // it reports a hole
 	}
-	if r.LogReaches = toTime(replayed.last.Date); isMissingOrCorrupt(err) {
+	r.LogReaches = toTime(replayed.last.Date)
+	if isMissingOrCorrupt(err) {
 		r.addProblem("log: %s", ErrorMessage(err))
 		return nil
 	}

@@ -32,7 +32,8 @@ func Handler(status func() Status) http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s := status()
 		w.Header().Set("Content-Type", "application/json")
-		if w.Header().Set("Cache-Control", "no-store"); !s.Ready {
+		w.Header().Set("Cache-Control", "no-store")
+		if !s.Ready {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		if json.NewEncoder(w).Encode(s) != nil {

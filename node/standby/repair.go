@@ -78,7 +78,8 @@ func (r *repair) runIfDue(ctx context.Context) {
 		r.failure = err
 		r.wanted.addAll()
 	}
-	if r.missing.Store(r.left); ctx.Err() == nil && (r.failure != nil || r.left > 0) {
+	r.missing.Store(r.left)
+	if ctx.Err() == nil && (r.failure != nil || r.left > 0) {
 		r.Logger.Warn("content is not repaired yet", "missing_blobs", r.left, "err", r.failure)
 		r.notBefore = time.Now().Add(min(max(repairRetry, repairPauseFactor*time.Since(began)), time.Hour))
 	}

@@ -93,7 +93,8 @@ func withSite(ctx context.Context, o Options, work func(context.Context, *site) 
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	if err = errors.Join(err, s.current.close()); s.store != nil {
+	err = errors.Join(err, s.current.close())
+	if s.store != nil {
 		s.store.CloseDrives()
 		err = errors.Join(err, s.store.Close())
 	}

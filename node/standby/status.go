@@ -97,12 +97,14 @@ func (f *follower) status() Status {
 	}
 	since, behind := v.started, "the first copy is not complete"
 	if s.Ready {
-		if s.Reaches, since = time.UnixMilli(v.reaches).UTC(), v.proven; r.State.Reaches > v.reaches {
+		s.Reaches, since = time.UnixMilli(v.reaches).UTC(), v.proven
+		if r.State.Reaches > v.reaches {
 			s.Reaches, since = time.UnixMilli(r.State.Reaches).UTC(), time.UnixMilli(r.State.Reaches)
 		}
 		behind = "the standby reaches only to " + s.Reaches.Format(time.RFC3339)
 	}
-	if s.LagSeconds = max(now.Sub(since).Seconds(), 0); v.failure != "" {
+	s.LagSeconds = max(now.Sub(since).Seconds(), 0)
+	if v.failure != "" {
 		behind += ": " + v.failure
 	}
 	if s.Problem = cmp.Or(r.Stopped, f.describeProblem(), v.refused, describeFormer(r)); s.Problem != "" {
@@ -165,7 +167,8 @@ func (f *follower) report(ctx context.Context) error {
 	defer cancel()
 	err := f.source.Report(sending, p)
 	v.mu.Lock()
-	if v.refused = ""; storage.KindOf(err) == storage.KindConflict {
+	v.refused = ""
+	if storage.KindOf(err) == storage.KindConflict {
 		v.refused = describe(err)
 	}
 	v.mu.Unlock()

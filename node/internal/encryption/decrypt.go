@@ -186,7 +186,8 @@ func (r *Reader) fill() error {
 	}
 	n, err := storage.ReadUntilFull(r.stream, r.buffer[:room])
 	if int64(n) != min(left, r.chunk) || err != nil && err != io.EOF { //nolint:errorlint // the library does not wrap it
-		if r.stream = nil; r.unchecked {
+		r.stream = nil
+		if r.unchecked {
 			r.distrusts = true
 			return r.fill()
 		}
