@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/node/feed"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 )
 
@@ -59,18 +60,10 @@ func (a *archive) follow(ctx context.Context, o FollowOptions) error {
 		if err := a.followOneLog(ctx, o); !errors.Is(err, errLogBroken) {
 			return err
 		}
-		if err := pause(ctx, o.Interval()); err != nil {
+		if err := periodic.Sleep(ctx, o.Interval()); err != nil {
 			return err
 		}
 	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return context.Cause(ctx)
 }
 
 func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
@@ -98,7 +91,7 @@ func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
 	g.Go(func() (err error) {
 		for err == nil {
-			err = cmp.Or(s.retryUnreadable(ctx), pause(ctx, idleRounds*o.Interval()))
+			err = cmp.Or(s.retryUnreadable(ctx), periodic.Sleep(ctx, idleRounds*o.Interval()))
 		}
 		return err
 	})
@@ -124,7 +117,7 @@ func (s *shipper) runShipping(ctx context.Context) error {
 			s.logger.Warn("the backup failed to store new entries, and tries again", "to", s.address, "err", ErrorMessage(err))
 		}
 		if caughtUp || err != nil {
-			if err := pause(ctx, s.o.Interval()-time.Since(began)); err != nil {
+			if err := periodic.Sleep(ctx, s.o.Interval()-time.Since(began)); err != nil {
 				return err
 			}
 		}
@@ -148,7 +141,7 @@ func (s *shipper) runSnapshots(ctx context.Context, last Manifest) error {
 				wait = s.o.Interval()
 			}
 		}
-		if err := pause(ctx, wait); err != nil {
+		if err := periodic.Sleep(ctx, wait); err != nil {
 			return err
 		}
 	}

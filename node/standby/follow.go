@@ -143,8 +143,8 @@ func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
 		if ctx.Err() == nil {
 			f.recordOutcome(err)
 		}
-		if !sleep(ctx, pause) {
-			return context.Cause(ctx)
+		if err := periodic.Sleep(ctx, pause); err != nil {
+			return err
 		}
 	}
 }

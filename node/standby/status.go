@@ -11,6 +11,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
 	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 )
 
@@ -135,7 +136,7 @@ func (f *follower) describeProblem() string {
 // runReports reports regularly, and soon after a change, also while a round takes long.
 func (f *follower) runReports(ctx context.Context) {
 	var last Status
-	for sent := (time.Time{}); sleep(ctx, pollEvery); {
+	for sent := (time.Time{}); periodic.Sleep(ctx, pollEvery) == nil; {
 		if err := f.upkeep.saveSuspicion(); err != nil {
 			f.Logger.Warn("corrupt content is not recorded", "err", err)
 		}

@@ -105,7 +105,7 @@ func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 
 func (u *upkeep) runAudits(ctx context.Context) {
 	var pace periodic.Pace
-	for sleep(ctx, cmp.Or(u.o.AuditEvery, auditEvery)) {
+	for periodic.Sleep(ctx, cmp.Or(u.o.AuditEvery, auditEvery)) == nil {
 		if !pace.IsDue() {
 			continue
 		}
@@ -116,13 +116,4 @@ func (u *upkeep) runAudits(ctx context.Context) {
 		}
 		pace.Rest(began)
 	}
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

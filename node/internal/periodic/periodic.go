@@ -29,6 +29,15 @@ func Repeat(ctx context.Context, every time.Duration, watch func() (ticks <-chan
 	}
 }
 
+// Sleep waits for d or until ctx ends, and returns the cause if ctx has ended.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return context.Cause(ctx)
+}
+
 // pauseFactor keeps a [Pace] at a thousandth of the time. pauseMax applies after work that was stalled.
 const pauseFactor, pauseMax = 1000, 30 * 24 * time.Hour
 
