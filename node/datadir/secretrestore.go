@@ -51,7 +51,8 @@ func giveToOwnerOf(f *os.File, dir string) error {
 	}
 	owner, known := disk.FileOwner(file)
 	user, _ := disk.FileOwner(of)
-	if !known || owner != 0 || user == 0 || file.Mode().Perm()&0o044 != 0 {
+	onlyRootReads := known && owner == 0 && file.Mode().Perm()&0o044 == 0
+	if !onlyRootReads || user == 0 {
 		return nil
 	}
 	return f.Chown(user, -1)

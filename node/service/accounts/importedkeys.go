@@ -48,9 +48,10 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 		return "", err
 	}
 	outcome := importOutcome(cmd, old, s.state.ClusterTime())
+	hasNewParent := parent.IsImportOf(account) && old.CreatedWith != parent.ID
 	if code := cmd.Conflict(old, parent); code != "" {
 		err = &storage.Error{Op: "accounts.ImportKey", Kind: storage.KindConflict, Code: code}
-	} else if !in.DryRun && (outcome != KeyUnchanged || parent.IsImportOf(account) && old.CreatedWith != parent.ID) {
+	} else if !in.DryRun && (outcome != KeyUnchanged || hasNewParent) {
 		err = s.state.RunCommandFor(ctx, c, cmd)
 	}
 	return outcome, state.Explain(explainKeyPolicyError(err), importTexts)

@@ -205,9 +205,11 @@ func (o *Object) withhold(c meta.Client, b meta.Bucket, n Name) {
 	}
 	denies := func(a access.Actions) bool {
 		d := c.Decide(&b, n.request(a))
-		return d.Denied || !d.Allowed && c.Imported != nil
+		needsAllow := c.Imported != nil
+		return d.Denied || (needsAllow && !d.Allowed)
 	}
-	if o.Withheld = denies(access.SeeTags); denies(access.GetRetention) {
+	o.Withheld = denies(access.SeeTags)
+	if denies(access.GetRetention) {
 		o.Withheld, o.Traits.Lock = true, meta.ObjectLock{Hold: o.Traits.Lock.Hold}
 	}
 	if denies(access.GetLegalHold) {

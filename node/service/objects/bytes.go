@@ -68,7 +68,8 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 	if err != nil {
 		return incoming{}, err
 	}
-	if in.Received, in.rest = received, gate.rest; in.rest != nil {
+	in.Received, in.rest = received, gate.rest
+	if in.rest != nil {
 		return in, nil
 	}
 	if body.size >= 0 && received.CID.Size() != key.mode().StoredSize(body.size) {

@@ -79,7 +79,10 @@ func preconditionError(op string) error {
 // Check returns precondition_failed unless the source object o meets the conditions of the copy.
 func (s Source) Check(o meta.Object) error {
 	modified := state.TruncateToSecond(o.Modified)
-	if s.ModifiedSince != nil && modified <= *s.ModifiedSince || s.Unmodified != 0 && modified > s.Unmodified || s.NoneMatch != "" && s.NoneMatch == o.ETag {
+	tooOld := s.ModifiedSince != nil && modified <= *s.ModifiedSince
+	tooNew := s.Unmodified != 0 && modified > s.Unmodified
+	excluded := s.NoneMatch != "" && s.NoneMatch == o.ETag
+	if tooOld || tooNew || excluded {
 		return preconditionError("objects.Check")
 	}
 	return s.Match.Check(meta.ObjectState{Object: o, Found: true})

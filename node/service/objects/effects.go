@@ -58,15 +58,21 @@ func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, buck
 		return nil
 	}
 	b, _, err := s.state.Applied.Bucket(bucket)
-	client, q := c.Client(), access.To(access.Remove, bucket, key)
-	if err != nil || b.Account == c.Account && client.Decide(nil, q).Allowed {
+	if err != nil {
 		return err
+	}
+	client, q := c.Client(), access.To(access.Remove, bucket, key)
+	if b.Account == c.Account && client.Decide(nil, q).Allowed {
+		return nil
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	if b, _, err = s.state.Applied.Bucket(bucket); err != nil || !client.Decide(&b, q.For(access.PutObject|access.DeleteObject)).Allowed {
-		return err // Apply rejects the write, with a message that reveals nothing about the bucket
+	if b, _, err = s.state.Applied.Bucket(bucket); err != nil {
+		return err
+	}
+	if !client.Decide(&b, q.For(access.PutObject|access.DeleteObject)).Allowed {
+		return nil // Apply rejects the write, with a message that reveals nothing about the bucket
 	}
 	return s.state.Applied.CheckMayOverwrite(bucket, meta.NewVersion{Client: client, Key: key, Marker: marker})
 }

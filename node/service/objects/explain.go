@@ -32,7 +32,9 @@ func Explain(ctx context.Context, s *Service, subject accounts.Caller, q access.
 	}
 	c := subject.Client()
 	d := s.decide(c, found.Bucket, found.Object.Traits, q)
-	if change := changeOf(q.Actions); d.Allowed && found.Found && change != 0 && !c.Decide(nil, q.For(change)).Allowed {
+	change := changeOf(q.Actions)
+	changesExisting := found.Found && change != 0
+	if d.Allowed && changesExisting && !c.Decide(nil, q.For(change)).Allowed {
 		d = access.Decision{Actions: q.Actions, Version: q.Version, Layer: access.ScopeLayer}
 	}
 	if !d.Allowed || c.KeyPolicy == nil || c.KeyPolicy.OnlyDenies() {

@@ -40,7 +40,8 @@ func Share(ctx context.Context, s *Service, c accounts.Caller, bucket string, ch
 	cmd := meta.SetMembers{Bucket: bucket}
 	for _, change := range changes {
 		m, err := s.findMember(c, b, strings.TrimSpace(change.Who))
-		switch m.Role = change.Role; {
+		m.Role = change.Role
+		switch {
 		case err != nil:
 			return err
 		case slices.ContainsFunc(cmd.Members, m.Is):
@@ -76,7 +77,8 @@ func (s *Service) findMember(c accounts.Caller, b meta.Bucket, who string) (meta
 	}
 	a, found, err := s.state.Applied.Account(who)
 	m := meta.Member{Account: a.ID}
-	if mayUseID := c.Operator || a.Email == "" || slices.ContainsFunc(b.Members, m.Is); err == nil && (!found || !mayUseID) {
+	mayUseID := c.Operator || a.Email == "" || slices.ContainsFunc(b.Members, m.Is)
+	if err == nil && (!found || !mayUseID) {
 		err = memberError(storage.KindInvalid, "%.254q must be an email address, group:NAME, or the ID of an account that has no address", who)
 	}
 	return m, err

@@ -104,11 +104,14 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	}
 	q = q.OfVersion(s.versionForCommand(found.Bucket, n.Version))
 	read := s.decide(client, found.Bucket, found.Object.Traits, q)
+	mayList := func() bool {
+		return s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed
+	}
 	switch {
 	case err != nil:
 	case found.Bucket.Name == "" && c.Account != "":
 		err = missingError(op, errcode.NoSuchBucket)
-	case !found.Found && n.Version == "" && !read.Denied && s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed: // a list shows that too
+	case !found.Found && n.Version == "" && !read.Denied && mayList(): // a list shows that too
 		err = notFoundError(op, n, found)
 	case !read.Allowed: // callers without access get the same error if there is no bucket
 		err = refusalError(op, c, read)

@@ -64,10 +64,14 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 		return 0, io.EOF
 	}
 	n, err := g.body.Read(p)
-	if n == 0 || err != nil && err != io.EOF || g.check() == nil { // an error that only wraps io.EOF means that the body was cut off
+	if err != nil && err != io.EOF { // an error that only wraps io.EOF means that the body was cut off
 		return n, err
 	}
-	if g.rest = bytes.NewReader(bytes.Clone(p[:n])); err == nil {
+	if n == 0 || g.check() == nil {
+		return n, err
+	}
+	g.rest = bytes.NewReader(bytes.Clone(p[:n]))
+	if err == nil {
 		g.rest = io.MultiReader(g.rest, g.body)
 	}
 	return 0, io.EOF

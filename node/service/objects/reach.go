@@ -68,7 +68,8 @@ func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Rea
 	b, err := Locate(ctx, s, c, access.Enter, name)
 	client := c.Client()
 	shared := b.SharedWith(c.Account, client.IsAmong)
-	if err != nil || b.Account == c.Account || shared.Role == meta.NoRole && !shared.ByPolicy {
+	isMemberOrGuest := shared.Role != meta.NoRole || shared.ByPolicy
+	if err != nil || b.Account == c.Account || !isMemberOrGuest {
 		return Reached{}, refusal
 	}
 	if d := client.Decide(&b, access.To(access.Locate, name, "")); d.Denied {
