@@ -83,7 +83,11 @@ func matches(patterns texts, action string) bool {
 
 // names reports whether the statement applies to an action by its patterns.
 func (s *statement) names(action string) bool {
-	return (matches(s.Action, action) || len(s.Action) == 0 && len(s.NotAction) > 0) && !matches(s.NotAction, action)
+	if matches(s.NotAction, action) {
+		return false
+	}
+	namesAllOthers := len(s.Action) == 0 && len(s.NotAction) > 0
+	return namesAllOthers || matches(s.Action, action)
 }
 
 // mayApplyTo reports whether the statement applies to any use of an action, in any release of MinIO.

@@ -128,7 +128,11 @@ func (e *Export) serviceKey(id, rootUser string, now time.Time) Key {
 	if s.Status != "on" && s.Status != enabled {
 		k.Inactive = "it is disabled"
 	}
-	if p := s.SessionPolicy; p == nil || len(p.Statement) == 0 && (p.Version == "" || s.Claims.Kind == "inherited-policy") {
+	inherits := true
+	if p := s.SessionPolicy; p != nil {
+		inherits = len(p.Statement) == 0 && (p.Version == "" || s.Claims.Kind == "inherited-policy")
+	}
+	if inherits {
 		k.Policy = json.RawMessage(`{"Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`)
 		k.ParentPolicy = k.finish(parent, parent)
 		return k

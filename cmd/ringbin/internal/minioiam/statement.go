@@ -63,12 +63,24 @@ func (p *part) actions() (all texts) {
 		case !p.denies() && s.mayApplyTo(action):
 			p.t.lose(p.from+": in ringbin, "+strings.Join(implying[action], ", ")+" does not include "+action, withDependents([]string{action})...)
 		}
-		if p.denies() && old != "" && action != deleteObject && s.names(action) != s.names(old) && (action == listBucket || s.names(old)) {
+		if p.isStricterDeny(action, old) {
 			p.t.lose(fmt.Sprintf("%s: ringbin enforces a Deny of %s or %s that MinIO may ignore", p.from, action, old), lostByStricterDeny(action))
 		}
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// isStricterDeny reports whether MinIO may ignore a Deny that names only one of an action and its form for old versions.
+func (p *part) isStricterDeny(action, old string) bool {
+	if !p.denies() || old == "" || action == deleteObject {
+		return false
+	}
+	namesCurrent, namesOld := p.source.names(action), p.source.names(old)
+	if action == listBucket {
+		return namesCurrent != namesOld
+	}
+	return namesOld && !namesCurrent
 }
 
 func lostByStricterDeny(action string) string {
@@ -89,7 +101,8 @@ var inexact = regexp.MustCompile(`\$\{[^}]*\}?|\?`)
 func (p *part) resources() (all texts) {
 	names := p.source.Resource
 	if len(p.source.NotResource) > 0 || len(names) == 0 {
-		if p.cannotExpress("NotResource, or a statement without Resource"); !p.denies() {
+		p.cannotExpress("NotResource, or a statement without Resource")
+		if !p.denies() {
 			return nil
 		}
 		names = texts{"*"}
@@ -100,7 +113,8 @@ func (p *part) resources() (all texts) {
 			continue
 		}
 		if inexact.MatchString(pattern) {
-			if p.cannotExpress("the resource " + name); !p.denies() {
+			p.cannotExpress("the resource " + name)
+			if !p.denies() {
 				continue
 			}
 			pattern = inexact.ReplaceAllString(pattern, "*")
@@ -119,10 +133,14 @@ func (p *part) resources() (all texts) {
 func (p *part) patterns(pattern string) []string {
 	bucket, key, hasKey := strings.Cut(pattern, "/")
 	isLiteral := !strings.Contains(pattern, "*")
-	matchesBuckets := hasKey && strings.Trim(key, "*") == "" || !hasKey && (isLiteral || strings.HasSuffix(pattern, "*"))
+	matchesBuckets := isLiteral || strings.HasSuffix(pattern, "*")
+	if hasKey {
+		matchesBuckets = strings.Trim(key, "*") == ""
+	}
 	switch {
 	case p.level == onObjects && hasKey && key == "" && !isLiteral: // the names of folders, which ringbin's parser takes for a mistake
-		if p.cannotExpress("the resource " + pattern); p.denies() {
+		p.cannotExpress("the resource " + pattern)
+		if p.denies() {
 			return []string{pattern + "*"}
 		}
 	case p.level == onObjects && isLiteral && key != "" && p.denies(): // MinIO ignores a slash at the end of a name

@@ -437,7 +437,8 @@ func (b *bucketImport) writeSettingInSteps(ctx context.Context, name, text strin
 		b.record.Settings[name] = was
 		return cmp.Or(b.saveRecord(ctx), err)
 	}
-	if b.has[name] = stored; refused && !b.hasSetting(name, text) {
+	b.has[name] = stored
+	if refused && !b.hasSetting(name, text) {
 		return err
 	}
 	b.record.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(stored)}

@@ -193,9 +193,12 @@ func (b *bucketImport) describeACL(ctx context.Context, side versionReader, v ve
 
 // chooseACL gives a version an ACL of its own if the bucket's would not make it as public as it should be.
 func (b *bucketImport) chooseACL(d *description, public, isSource bool) {
-	if inherits := b.settings.want["acl"] == publicRead && (isSource || b.has["acl"] == publicRead); public && !inherits {
+	bucketIsPublic := b.has["acl"] == publicRead
+	inherits := b.settings.want["acl"] == publicRead && (isSource || bucketIsPublic)
+	exposed := inherits || (b.appends && bucketIsPublic)
+	if public && !inherits {
 		d.headers[aclHeader] = publicRead
-	} else if !public && (inherits || b.appends && b.has["acl"] == publicRead) {
+	} else if !public && exposed {
 		d.headers[aclHeader] = "private"
 	}
 }

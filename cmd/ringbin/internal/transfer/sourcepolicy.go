@@ -282,7 +282,8 @@ func (r *policyReducer) addDeny(deny jsonObject) error {
 	const advice = `After the last run, review the policy with "ringbin bucket policy"`
 	switch {
 	case r.isMinIO:
-		if deny = r.onlyAnonymous(deny); refusal != nil {
+		deny = r.onlyAnonymous(deny)
+		if refusal != nil {
 			r.lose("a Deny applies to more anonymous requests than at the source: %v", refusal)
 		}
 	case refusal != nil: // the wider one could lock out the owner's applications
