@@ -66,7 +66,8 @@ func (b *bucketImport) isInterim(name string) bool {
 
 // keepsVersions reports whether the bucket has versioning enabled while versions are appended.
 func (b *bucketImport) keepsVersions() bool {
-	return b.isVersioned() && !b.frozen && b.isImported("versioning") || parsedSetting(b.has, "versioning").Versioning == meta.VersionsEnabled
+	willEnable := b.isVersioned() && !b.frozen && b.isImported("versioning")
+	return willEnable || parsedSetting(b.has, "versioning").Versioning == meta.VersionsEnabled
 }
 
 var (

@@ -273,7 +273,8 @@ func (b *bucketImport) makePlan(ctx context.Context, rules []meta.ExpiryRule) er
 		}
 		c := b.comparer.compare(h)
 		b.plan.addChange(c)
-		if c.foreign || !b.appends && slices.ContainsFunc(h.ringbin, version.isDirect) && len(c.kept) == 0 {
+		writtenByClient := !b.appends && slices.ContainsFunc(h.ringbin, version.isDirect) && len(c.kept) == 0
+		if c.foreign || writtenByClient {
 			b.plan.direct, b.plan.directKey = b.plan.direct+1, cmp.Or(b.plan.directKey, h.key)
 		} else if !b.appends && len(h.ringbin) > 0 && !h.ringbin[0].isDirect() {
 			b.plan.imported += len(h.ringbin)

@@ -77,8 +77,9 @@ func (b *bucketImport) accepts(v version, err error) bool {
 	_, fixable := errors.AsType[fixableError](err)
 	_, missing := errors.AsType[missingError](err)
 	inRingbin := httpStatusOf(err) != 0 && !b.isFromSource(err)
+	ringbinFailed := inRingbin && httpStatusOf(err) == http.StatusInternalServerError
 	switch {
-	case !isItemError(err) || fixable || inRingbin && httpStatusOf(err) == http.StatusInternalServerError:
+	case !isItemError(err), fixable, ringbinFailed:
 		return false
 	case missing && !inRingbin:
 		return b.accepted.coversVersion(v)

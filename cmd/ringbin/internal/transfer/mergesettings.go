@@ -137,8 +137,11 @@ func (b *bucketImport) checkOwnSettings() error {
 	for _, name := range exposingSettings {
 		want := b.settings.want[name]
 		decided := b.record.Source != "" && (b.isImported(name) || b.isUnchangedAtSource(name, want))
-		decided = decided || b.record.Settings[name].Pending && b.accepted.coversSetting(name)
-		if !decided && b.has[name] != "" && !b.hasSetting(name, want) {
+		lossAccepted := b.record.Settings[name].Pending && b.accepted.coversSetting(name)
+		if decided || lossAccepted {
+			continue
+		}
+		if b.has[name] != "" && !b.hasSetting(name, want) {
 			return skipItemError("it exists in ringbin with its own %s, which would apply to the imported objects: remove that, import, and set it again", name)
 		}
 	}
@@ -178,7 +181,9 @@ func (b *bucketImport) withdrawOutdated(ctx context.Context) error {
 // hasWork reports whether the run changes objects, or a setting that needs the right to delete them.
 func (b *bucketImport) hasWork() bool {
 	changed := func(name string) bool { return !b.isUnchangedAtSource(name, b.settings.want[name]) }
-	return b.plan.changes || b.Delete && b.plan.Deletions > 0 || b.comparesAll || changed("lifecycle") || changed("versioning")
+	deletes := b.Delete && b.plan.Deletions > 0
+	changesObjects := b.plan.changes || deletes || b.comparesAll
+	return changesObjects || changed("lifecycle") || changed("versioning")
 }
 
 // prepare creates the bucket, and applies the settings that must precede objects.

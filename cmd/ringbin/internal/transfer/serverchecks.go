@@ -106,7 +106,9 @@ func (b *bucketImport) sourceResponds(ctx context.Context) bool {
 // isolateSourceError limits a failure to the current key if the source still answers otherwise. MinIO responds to every
 // read of a damaged object with 503.
 func (b *bucketImport) isolateSourceError(ctx context.Context, err error) error {
-	if _, atSource := errors.AsType[sourceError](err); atSource && !isItemError(err) && httpStatusOf(err) == http.StatusServiceUnavailable && b.sourceResponds(ctx) {
+	_, atSource := errors.AsType[sourceError](err)
+	unavailable := atSource && !isItemError(err) && httpStatusOf(err) == http.StatusServiceUnavailable
+	if unavailable && b.sourceResponds(ctx) {
 		return itemError{error: err}
 	}
 	return err
