@@ -58,10 +58,15 @@ type Condition struct {
 
 // holds reports whether c is satisfied in a statement that denies or allows.
 func (c *Condition) holds(p *Principal, q *Request, deny bool) bool {
+	testsEncryption := c.Key == ClusterKeyAlgorithm || c.Key == ClientKeyAlgorithm
 	switch {
-	case c.Key.isFact() && p.Facts.Any, q.Encryption == NotChosen && (c.Key == ClusterKeyAlgorithm || c.Key == ClientKeyAlgorithm):
+	case c.Key.isFact() && p.Facts.Any:
 		return !deny
-	case c.Key.isFact() && !p.Facts.Known, c.Key == SourceAddress && p.Facts.Address == [16]byte{}:
+	case testsEncryption && q.Encryption == NotChosen:
+		return !deny
+	case c.Key.isFact() && !p.Facts.Known:
+		return deny
+	case c.Key == SourceAddress && p.Facts.Address == [16]byte{}:
 		return deny
 	case c.Key == SourceAddress:
 		return isInNetworks(netip.AddrFrom16(p.Facts.Address).Unmap(), c.Values) != c.Negated

@@ -130,7 +130,8 @@ type Decision struct {
 
 // RefusedByPolicy reports whether a Deny, or the policy of a credential, has refused the request.
 func (d Decision) RefusedByPolicy() bool {
-	return d.Denied || !d.Allowed && (d.Layer == KeyLayer || d.Layer == SessionLayer || d.Layer == ParentLayer)
+	ofCredential := d.Layer == KeyLayer || d.Layer == SessionLayer || d.Layer == ParentLayer
+	return d.Denied || !d.Allowed && ofCredential
 }
 
 // Decide reports whether one of the request's actions is allowed by all layers, and denied by none. Without layers,
@@ -157,7 +158,8 @@ func Decide(p Principal, q Request, layers []Layer) (d Decision) {
 			if allowed == 0 {
 				return Decision{Actions: q.Actions, Version: q.Version, Layer: l.Kind}
 			}
-			q.Actions, d = allowed, Decision{Allowed: true, Actions: allowed, Version: q.Version, Layer: l.Kind, Statement: number}
+			q.Actions = allowed // the next layer can only narrow them
+			d = Decision{Allowed: true, Actions: allowed, Version: q.Version, Layer: l.Kind, Statement: number}
 		}
 	}
 	return d

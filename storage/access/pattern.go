@@ -32,7 +32,11 @@ func MayMatchIn(pattern, bucket string) (itself, objects bool) {
 	head, _, open := strings.Cut(pattern, "*")
 	objects = open || len(head) > len(bucket)+1
 	for i := 0; i < len(head) && i <= len(bucket) && objects; i++ {
-		objects = head[i] == '?' || i < len(bucket) && head[i] == bucket[i] || i == len(bucket) && head[i] == '/'
+		want := byte('/')
+		if i < len(bucket) {
+			want = bucket[i]
+		}
+		objects = head[i] == '?' || head[i] == want
 	}
 	return matchPattern(pattern, bucket), objects
 }

@@ -26,7 +26,8 @@ func (s Statement) IsPublic() bool { return !s.Deny && slices.Contains(s.Account
 
 // match returns those of the wanted actions to which s applies. `path` is BUCKET/KEY.
 func (s *Statement) match(p *Principal, q *Request, path string, wanted Actions) Actions {
-	if !slices.Contains(s.Accounts, Everybody) && (p.Account == "" || !slices.Contains(s.Accounts, p.Account)) {
+	isNamed := p.Account != "" && slices.Contains(s.Accounts, p.Account)
+	if !isNamed && !slices.Contains(s.Accounts, Everybody) {
 		return 0
 	}
 	actions := s.Actions & wanted

@@ -29,7 +29,8 @@ func (r Refusal) Error() string {
 // Explain adds the decision to the error that it has led to. Only refusals by policies get a new text, because
 // programs may compare those of scopes and grants.
 func (d Decision) Explain(e *storage.Error) *storage.Error {
-	if e.Err = (Refusal{d}); d.RefusedByPolicy() {
+	e.Err = Refusal{d}
+	if d.RefusedByPolicy() {
 		e.Text = cmp.Or(e.Text, e.Err.Error())
 	}
 	return e

@@ -56,12 +56,18 @@ func (r *Right) match(q *Request) Actions {
 }
 
 func isWithin(places []string, bucket, name string) (inBucket, within bool) {
+	if len(places) == 0 {
+		return true, true
+	}
 	for _, place := range places {
 		if in, prefix, _ := strings.Cut(place, "/"); in == bucket {
-			inBucket, within = true, within || strings.HasPrefix(name, prefix)
+			if strings.HasPrefix(name, prefix) {
+				return true, true
+			}
+			inBucket = true
 		}
 	}
-	return inBucket || len(places) == 0, within || len(places) == 0
+	return inBucket, false
 }
 
 func (r *Right) covers(name string) bool {
