@@ -65,8 +65,12 @@ func (t *tx) cancelHandover(_ Header, c CancelHandover) none {
 func (t *tx) completeHandover(_ Header, c CompleteHandover) none {
 	refuseInvalidIf(c.Successor == "" || len(c.Successor)+len(c.Copy) > formerBytesMax, "cluster_id", "the id of a cluster")
 	h := t.cache.handover
-	refuseIf(h.Index == 0 || h.Log != c.Log || c.Applied < h.Index && !c.Forced, storage.KindConflict, "conflict")
-	refuseIf(h.Successor != "" && (h.Successor != c.Successor || h.Copy != c.Copy), storage.KindConflict, "conflict")
+	isChosen := h.Index != 0 && h.Log == c.Log
+	refuseIf(!isChosen, storage.KindConflict, "conflict")
+	lacksWrites := c.Applied < h.Index
+	refuseIf(lacksWrites && !c.Forced, storage.KindConflict, "conflict")
+	isRepeated := h.Successor == c.Successor && h.Copy == c.Copy
+	refuseIf(h.Successor != "" && !isRepeated, storage.KindConflict, "conflict")
 	h.Successor, h.Copy, h.Forced = c.Successor, c.Copy, c.Forced
 	return t.putHandover(h)
 }

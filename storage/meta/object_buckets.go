@@ -314,7 +314,8 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	if c.Rules != nil {
 		t.setLifecycleRules(&b, *c.Rules)
 	}
-	if b.HasExpiry() && (c.Rules != nil || c.Versioning != nil && *c.Versioning == VersionsSuspended) {
+	suspends := c.Versioning != nil && *c.Versioning == VersionsSuspended
+	if b.HasExpiry() && (c.Rules != nil || suspends) {
 		requireNotDenied(t.client(h).DecideErasure(b))
 	}
 	if c.Versioning != nil {

@@ -73,7 +73,9 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 // CheckImportedLock returns an error if an imported version with this lock would escape the bucket's default retention
 // without ActionBackdate. Applying the default instead would irreversibly lock what is not locked at the source.
 func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) error {
-	if b.Level < Level6 || b.Lock.Mode == LockNone || lock.Mode != LockNone && lock.Until > now || r.may(access.Backdate, b.Name, "") {
+	needsRetention := b.Level >= Level6 && b.Lock.Mode != LockNone
+	hasRetention := lock.Mode != LockNone && lock.Until > now
+	if !needsRetention || hasRetention || r.may(access.Backdate, b.Name, "") {
 		return nil
 	}
 	return setRefusalOp(opCheckProperties, &storage.Error{

@@ -79,7 +79,8 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	if c.Kind == TextPolicy {
 		t.checkGrants(b, c.Grants)
 		t.checkBucketPolicy(b, c.Policy)
-		if b.Grants, b.Policy = c.Grants, c.Policy; b.letsOthers(access.DeleteObject | access.PutObject) { // an upload can replace the version null
+		b.Grants, b.Policy = c.Grants, c.Policy
+		if b.letsOthers(access.DeleteObject | access.PutObject) { // an upload can replace the version null
 			requireNotDenied(t.client(h).DecideErasure(Bucket{Name: b.Name}))
 		}
 		b.admitForeignWriters()

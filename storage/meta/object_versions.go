@@ -455,7 +455,10 @@ const codeLocked = "object_locked"
 // requireNotLocked refuses a client's deletion of a locked version, unless the client bypasses a lock in governance
 // mode.
 func (t *tx) requireNotLocked(h Header, b Bucket, o Object, bypass bool) {
-	free := !o.Traits.Lock.isInForce(t.now.Settled) ||
-		!o.Traits.Lock.Hold && o.Traits.Lock.Mode == LockGovernance && bypass && t.mayBypassGovernance(h, b, o.Key)
-	refuseIf(!free, storage.KindForbidden, codeLocked)
+	lock := o.Traits.Lock
+	if !lock.isInForce(t.now.Settled) {
+		return
+	}
+	refuseIf(lock.Hold || lock.Mode != LockGovernance, storage.KindForbidden, codeLocked)
+	refuseIf(!bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
 }
