@@ -45,6 +45,10 @@ func (k Key) IsImportOf(account string) bool {
 	return k.Imported != nil && k.Account == account && k.Revoked == 0
 }
 
+func (k Key) isRevokedImportOf(account string) bool {
+	return k.Imported != nil && k.Account == account && k.Revoked != 0
+}
+
 // Conflict returns the code with which the command is refused, or "". The keys with its id and with that of its parent
 // are zero if there are none. An import never undoes a revocation, whose reason may be a leak of the same secret.
 func (c ImportS3Key) Conflict(old, parent Key) string {
@@ -52,9 +56,9 @@ func (c ImportS3Key) Conflict(old, parent Key) string {
 	case c.Suspend:
 	case old.ID != "" && old.Revoked == 0 && !old.IsImportOf(c.Key.Account):
 		return CodeKeyNotImported
-	case old.Imported != nil && old.Revoked != 0 && old.Account == c.Key.Account && old.Hash == c.Key.Hash:
+	case old.isRevokedImportOf(c.Key.Account) && old.Hash == c.Key.Hash:
 		return CodeKeyRevoked
-	case parent.Imported != nil && parent.Revoked != 0 && parent.Account == c.Key.Account:
+	case parent.isRevokedImportOf(c.Key.Account):
 		return CodeParentRevoked
 	}
 	return ""
@@ -75,10 +79,12 @@ func (t *tx) importS3Key(h Header, c ImportS3Key) none {
 		k = t.createS3Key(h, c.Key)
 	} else if k.Hash != c.Key.Hash {
 		t.requireRowAbsent(key(tableKeyHashes).raw(c.Key.Hash[:]))
-		k.Hash, k.Sealed, k.Index = c.Key.Hash, c.Key.Sealed, t.newKeyIndex() // which ends its temporary credentials
+		k.Hash, k.Sealed = c.Key.Hash, c.Key.Sealed
+		k.Index = t.newKeyIndex() // which ends its temporary credentials
 	}
 	k.Policy, k.Imported, k.Expires, k.CreatedWith = c.Key.Policy, &c.Imported, c.Expires, ""
-	if k.checkPolicy(); c.Imported.Inherited != nil {
+	k.checkPolicy()
+	if c.Imported.Inherited != nil {
 		Key{Policy: c.Imported.Inherited}.checkPolicy()
 		if parent.IsImportOf(k.Account) && parent.Imported.Inherited == nil && parent.ID != k.ID {
 			k.CreatedWith = parent.ID

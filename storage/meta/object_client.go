@@ -78,7 +78,8 @@ var allRights = []access.Right{{Actions: access.All, Versions: access.All}}
 // bindingPolicy returns the statements of b that count for a request. A public access block never suspends a Deny.
 func (c *Client) bindingPolicy(b *Bucket, q access.Request) access.Policy {
 	const repair = access.GetPolicy | access.PutPolicy | access.DeletePolicy
-	if len(b.Policy) == 0 || c.InPerson && c.Account == b.Account && q.Actions&^repair == 0 {
+	ownerRepairs := c.InPerson && c.Account == b.Account && q.Actions&^repair == 0
+	if len(b.Policy) == 0 || ownerRepairs {
 		return nil
 	}
 	public, named := b.policyInEffect()
@@ -186,7 +187,9 @@ func (b *Bucket) appendRights(rights []access.Right, c *Client, publicACL bool) 
 	}
 	public, named := b.policyInEffect()
 	for _, g := range b.Grants {
-		if g.isPublic() && public || !g.isPublic() && named && g.Account == c.Account {
+		forEverybody := public && g.isPublic()
+		forClient := named && !g.isPublic() && g.Account == c.Account
+		if forEverybody || forClient {
 			rights = append(rights, g.statement())
 		}
 	}
@@ -196,8 +199,11 @@ func (b *Bucket) appendRights(rights []access.Right, c *Client, publicACL bool) 
 // policyInEffect reports whether the public access block leaves what the policy allows everybody, and named accounts.
 // Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
 func (b *Bucket) policyInEffect() (public, named bool) {
-	public = !b.Block.Has(RestrictPublicBuckets)
-	return public, public || !b.Block.IsPartial() || !b.HasPublicPolicy()
+	if !b.Block.Has(RestrictPublicBuckets) {
+		return true, true
+	}
+	suspendsAll := b.Block.IsPartial() && b.HasPublicPolicy()
+	return false, !suspendsAll
 }
 
 // statement returns what g allows. Public access opens only the content, and not the tags.

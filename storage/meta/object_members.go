@@ -159,7 +159,8 @@ func (t *tx) setMembers(h Header, c SetMembers) none {
 		if !slices.ContainsFunc(b.Members, m.Is) {
 			t.checkNewMember(b, m)
 		}
-		if b = b.withoutMember(m); m.Role != NoRole {
+		b = b.withoutMember(m)
+		if m.Role != NoRole {
 			b.Members = append(b.Members, m)
 		}
 	}
@@ -172,7 +173,8 @@ func (t *tx) setMembers(h Header, c SetMembers) none {
 func (t *tx) checkNewMember(b Bucket, m Member) {
 	refuseIf(m.Role == NoRole, storage.KindConflict, CodeNotMember)
 	refuseIf(hasRows(t, m.bucketsPrefix(), BucketsMax), storage.KindConflict, CodeTooManyShares)
-	if t.requireLiveAccount(b.Account); m.Group != "" {
+	t.requireLiveAccount(b.Account)
+	if m.Group != "" {
 		t.requireGroup(m.Group)
 	} else {
 		t.requireLiveAccount(m.Account)

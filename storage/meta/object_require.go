@@ -17,7 +17,8 @@ const (
 // client returns the sender of a command. It reads the key once for each command.
 func (t *tx) client(h Header) Client {
 	c := clientOfActor(h.Actor)
-	if c.Rights, c.Groups = OwnerRights, t; c.Key == "" {
+	c.Rights, c.Groups = OwnerRights, t
+	if c.Key == "" {
 		return c
 	}
 	if t.sender.Key == c.Key {
@@ -27,7 +28,8 @@ func (t *tx) client(h Header) Client {
 	if k.API == APIS3 {
 		c.Rights, c.KeyPolicy, c.Imported = t.cache.scopeUpgrade.keyRights(k, t.level()), k.Policy.Parsed(), k.Imported
 	}
-	if c.InPerson = k.API != APIS3 && h.Temporary == nil; h.Temporary != nil {
+	c.InPerson = k.API != APIS3 && h.Temporary == nil
+	if h.Temporary != nil {
 		c.SessionPolicy = h.Temporary.Policy
 	}
 	if h.Facts != nil {

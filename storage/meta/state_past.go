@@ -55,10 +55,10 @@ func (f *FSM) amend(op string, change func(*amendment)) ([]Correction, error) {
 	return a.found, wrapInternalError(op, err)
 }
 
-// selectRecords returns the records of a table that match, or all for nil, so that the caller can change the table afterwards.
+// selectRecords returns the records of a table that match, so that the caller can change the table afterwards.
 func selectRecords[T any](r table.Reader, letter byte, matches func(T) bool) (all []T) {
 	countRecords(r, letter, func(v T) {
-		if matches == nil || matches(v) {
+		if matches(v) {
 			all = append(all, v)
 		}
 	})
@@ -84,7 +84,7 @@ func (a *amendment) laterAccount(id string) (Account, bool) {
 }
 
 func (a *amendment) keepAccounts() {
-	for _, was := range selectRecords[Account](a, tableAccounts, nil) {
+	for _, was := range readRecords[Account](a, key(tableAccounts)) {
 		later, known := a.laterAccount(was.ID)
 		if later.Disabled && !was.Disabled {
 			a.updateAccount(Header{}, UpdateAccount{ID: was.ID, Disabled: new(true)})
@@ -110,12 +110,15 @@ func (a *amendment) keepKeys() {
 		scopes := slices.DeleteFunc(slices.Clone(k.Scopes), func(s string) bool { return !slices.Contains(later.Scopes, s) })
 		narrower, shorter := len(scopes) < len(k.Scopes), later.revokedOrExpiresAt() < k.revokedOrExpiresAt()
 		owner := fmt.Sprintf(" (%q of account %s)", k.Name, k.Account)
-		if later.Hash != k.Hash || later.Account != k.Account || later.Revoked != 0 || narrower && len(scopes) == 0 {
+		isSameKey := later.Hash == k.Hash && later.Account == k.Account
+		lostAllScopes := narrower && len(scopes) == 0
+		if !isSameKey || later.Revoked != 0 || lostAllScopes {
 			a.revokeKeyAndSessions(k)
 			a.changed("key", k.ID, "revoked"+owner)
 			continue
 		}
-		if k.Scopes = scopes; shorter {
+		k.Scopes = scopes
+		if shorter {
 			k.Expires = later.Expires
 		}
 		if narrower || shorter {
@@ -204,7 +207,7 @@ func (a *amendment) keepTakedowns() {
 }
 
 func (a *amendment) keepBuckets() {
-	for _, b := range selectRecords[Bucket](a, tableBuckets, nil) {
+	for _, b := range readRecords[Bucket](a, key(tableBuckets)) {
 		later, _ := buckets.Get(a.later, b.Name)
 		exists := later.Number == b.Number
 		switch {
@@ -234,8 +237,11 @@ func (a *amendment) keepMembers(b, later Bucket) {
 			continue
 		}
 		text := "no longer shared with "
-		if b, m.Role = b.withoutMember(m), role; role != NoRole {
-			b.Members, text = append(b.Members, m), "only readable for "
+		b = b.withoutMember(m)
+		if role != NoRole {
+			m.Role = role
+			b.Members = append(b.Members, m)
+			text = "only readable for "
 		}
 		buckets.put(a.tx, b)
 		a.changed("bucket", b.Name, text+m.Account+m.Group)
