@@ -269,7 +269,8 @@ func (s *Store) recordAttempt(a *attempt) {
 		a.fail(d.Err())
 	}
 	v := a.verdict
-	if slot.checking = false; !v.state.InService() {
+	slot.checking = false
+	if !v.state.InService() {
 		d.Unlock()
 	}
 	if slot.state == storage.DriveRemoved && (v.state == storage.DriveMissing || v.state == storage.DriveFailed || v.conflict == storage.ConflictClone) {

@@ -53,7 +53,9 @@ func (s *Store) findUnindexedFiles(d *drive.Drive, kept []string) (files []strin
 			if s.lay.sizeClass(cid.Size()) != classLarge {
 				continue
 			}
-			if row, err := s.readIndexRow(cid); (err != nil || row.place != d.ID()) && !slices.Contains(files, cid.String()) {
+			row, err := s.readIndexRow(cid)
+			indexedHere := err == nil && row.place == d.ID()
+			if !indexedHere && !slices.Contains(files, cid.String()) {
 				files = append(files, cid.String())
 			}
 			if len(files) > crashLeftoversMax {
@@ -75,7 +77,10 @@ func (s *Store) mustStayUnstamped(d *drive.Drive) bool {
 // of all drives, because each of them can prove that the others are another copy's.
 func (s *Store) applyFirstStamps(attempts []*attempt) {
 	for _, a := range attempts {
-		if d := a.drive; a.verdict.state.InService() && a.verdict.writable && isUnstamped(d) && !s.mustStayUnstamped(d) {
+		if !a.verdict.state.InService() || !a.verdict.writable {
+			continue
+		}
+		if d := a.drive; isUnstamped(d) && !s.mustStayUnstamped(d) {
 			if err := s.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
 				s.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
 			}
