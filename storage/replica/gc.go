@@ -125,7 +125,8 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 			drain(r.collector.kick)
 			err := r.CollectGarbage(ctx)
 			ended = time.Now()
-			if next = ended.Add(r.collectionPause()); err != nil && ctx.Err() == nil {
+			next = ended.Add(r.collectionPause())
+			if err != nil && ctx.Err() == nil {
 				r.o.Logger.Warn("garbage collection failed", "err", err)
 				next = ended.Add(listing.pause(pendingPauseFactor, every))
 			}

@@ -219,7 +219,8 @@ func (b *rebalancer) fetchAndReport(ctx context.Context, partitions []int) error
 	close(a.complete)
 	reportErr := reports.Wait()
 	b.plan.backlog.close()
-	if b.plan.backlog = a.failed; err != nil {
+	b.plan.backlog = a.failed
+	if err != nil {
 		b.dropPlan() // the new backlog lacks the blobs that were not tried
 	}
 	return cmp.Or(err, a.failure, reportErr)
@@ -251,7 +252,8 @@ func (a *rebalanceAttempt) fetchWindow(ctx context.Context, cids []storage.CID) 
 	bundling, stop := context.WithCancel(ctx)
 	defer stop()
 	window := r.pullSmall(bundling, missingCopiesOf(cids), func(l *missingCopy) {
-		if a.countDone(l); a.isOutdated(a.plan) {
+		a.countDone(l)
+		if a.isOutdated(a.plan) {
 			stop()
 		}
 	})
@@ -271,7 +273,8 @@ func (a *rebalanceAttempt) fetchWindow(ctx context.Context, cids []storage.CID) 
 	}
 	_ = g.Wait() // errs has the results
 	for i, err := range errs {
-		if a.failure = cmp.Or(a.failure, err); err != nil {
+		if err != nil {
+			a.failure = cmp.Or(a.failure, err)
 			if err := a.failed.add(window[i].cid); err != nil {
 				return err
 			}
@@ -327,7 +330,9 @@ func (b *rebalancer) reportSyncedPartitions(ctx context.Context, complete <-chan
 			return
 		}
 		slices.Sort(batch)
-		if reportErr = errRingChanged; !b.isOutdated(b.plan) {
+		if b.isOutdated(b.plan) {
+			reportErr = errRingChanged
+		} else {
 			reportErr = b.r.o.RingChanges.ReportComplete(ctx, b.plan.version, batch)
 		}
 		batch = nil

@@ -102,7 +102,8 @@ func (r *Replicator) reconcile(ctx context.Context, whole bool) (Status, error) 
 	if err != nil || cur == nil {
 		return st, err
 	}
-	if r.checkedRing.Store(cur.Version); st.Missing == 0 {
+	r.checkedRing.Store(cur.Version)
+	if st.Missing == 0 {
 		r.synced.Store(cur.Version)
 	}
 	if !whole && !pass.obsolete {

@@ -53,8 +53,7 @@ func (m *remains) silentNodes() []storage.NodeID {
 			ids = append(ids, l.silent...)
 		}
 	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	return sortedSet(ids)
 }
 
 // firstMissing returns the first blob of the content's form that has no good copy. Its first owner counts the content

@@ -50,7 +50,8 @@ func (r *Replicator) awaitFreshMetadata(ctx context.Context) {
 			sleep(waiting, startPause)
 		}
 		current := waiting.Err() == nil
-		if cancel(); current || applied == r.currentMark().Generation {
+		cancel()
+		if current || applied == r.currentMark().Generation {
 			return
 		}
 	}
@@ -91,7 +92,8 @@ func (s *repairSchedule) runPass(ctx context.Context, whole bool) {
 			s.rested = now.Add(urgentPauseFactor * now.Sub(began))
 		}
 	}
-	switch s.retryAt = s.wholeAt; {
+	s.retryAt = s.wholeAt
+	switch {
 	case err != nil || st.Missing > 0 || r.IsRebuilding():
 		s.retryAfterBackoff()
 	case st.Lost > 0:
