@@ -139,7 +139,8 @@ func (l *Log) archiveSegment(through, entriesMax uint64) (moved bool, err error)
 			l.archive.damaged.Store(i)
 			return false, fmt.Errorf("archive entry %d: %w", i, err)
 		}
-		if end.Index, end.Term = i, e.Term; e.Type == raft.LogConfiguration {
+		end.Index, end.Term = i, e.Term
+		if e.Type == raft.LogConfiguration {
 			end.ConfigurationIndex, end.Configuration = i, e.Data
 		}
 		entries, bytes = append(entries, e), bytes+len(e.Data)

@@ -149,7 +149,8 @@ func (c *compactor) takeSnapshot(ctx context.Context) error {
 	if errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return nil
 	}
-	if c.failing.Store(err != nil); err != nil {
+	c.failing.Store(err != nil)
+	if err != nil {
 		c.retryAt = time.Now().Add(failurePauseFactor * time.Since(began))
 		return err
 	}
@@ -163,7 +164,11 @@ func (c *compactor) takeSnapshot(ctx context.Context) error {
 func (c *compactor) archiveLog(ctx context.Context) error {
 	r := c.r
 	stored, stay := r.log.disk.stored.Load(), min(c.trailingMax, logCacheEntries)
-	if !r.opts.Retention.MayArchive() || r.countEntriesInDatabase() < c.threshold+stay && stored-c.archivedAt < segmentBytesMax {
+	if !r.opts.Retention.MayArchive() {
+		return nil
+	}
+	mayFillSegment := r.countEntriesInDatabase() >= c.threshold+stay || stored-c.archivedAt >= segmentBytesMax
+	if !mayFillSegment {
 		return nil
 	}
 	// During the installation of a snapshot, only Raft's own index stays below the entries that were never committed.

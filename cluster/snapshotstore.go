@@ -138,8 +138,10 @@ func (w *pacedSink) Write(p []byte) (int, error) {
 	}
 	n, err := w.SnapshotSink.Write(p)
 	w.store.written.Add(int64(n))
-	if w.unsynced += n; err == nil && w.unsynced >= snapshotSyncBytes {
-		w.unsynced, err = 0, w.sync()
+	w.unsynced += n
+	if err == nil && w.unsynced >= snapshotSyncBytes {
+		err = w.sync()
+		w.unsynced = 0
 	}
 	return n, err
 }
