@@ -87,7 +87,8 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 	text := func(name string) string { return rest.ValueOr(in.StringMember(name), "") }
 	index := rest.ValueOr(in.IntMember("index"), 0)
 	p := feed.Progress{Name: text("name"), Log: text("log"), Problem: text("problem"), Reaches: rest.ValueOr(in.IntMember("reaches_ms"), 0)}
-	p.Standby, web.RecordOf(r).Unchanged = rest.ValueOr(in.BoolMember("standby"), false), true
+	p.Standby = rest.ValueOr(in.BoolMember("standby"), false)
+	web.RecordOf(r).Unchanged = true
 	if err := in.Err(); err != nil { // unknown members are allowed, because followers are upgraded first
 		return err
 	}

@@ -21,7 +21,10 @@ func UnmodifiedSince(h http.Header) time.Time {
 // changes, so that the check needs no transaction.
 func CheckConditions(h http.Header, etag string, created time.Time) error {
 	match, since := h.Values("If-Match"), UnmodifiedSince(h)
-	if ParseETags(match...) != nil && !MatchesETag(match, etag) || MatchesETag(h.Values("If-None-Match"), etag) || !since.IsZero() && created.Unix() > since.Unix() {
+	unmatched := ParseETags(match...) != nil && !MatchesETag(match, etag)
+	excluded := MatchesETag(h.Values("If-None-Match"), etag)
+	tooNew := !since.IsZero() && created.Unix() > since.Unix()
+	if unmatched || excluded || tooNew {
 		return &storage.Error{Op: "web.CheckConditions", Kind: storage.KindPrecondition, Code: CodePreconditionFailed}
 	}
 	return nil

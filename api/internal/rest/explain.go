@@ -79,7 +79,8 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	}
 	b, text, err := objects.PolicyOf(ctx, p.s.Objects, c, q.Bucket)
 	foreign := storage.KindOf(err) == storage.KindForbidden
-	switch subject.Facts = facts; {
+	subject.Facts = facts
+	switch {
 	case foreign && query.Get("from") != "": // the answers would reveal the networks in the policy
 		return invalidQuestionError("from", "omitted for another account's bucket")
 	case foreign:

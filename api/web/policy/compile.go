@@ -142,7 +142,8 @@ func (s statement) compileResources() (patterns []string, covered access.Actions
 		case !inS3 && name != "*", !itself && !objects, !bucketPattern.MatchString(strings.ReplaceAll(bucket, access.KeyID, "id")):
 			return nil, 0, s.resourceError(name)
 		}
-		if patterns = append(patterns, pattern); itself {
+		patterns = append(patterns, pattern)
+		if itself {
 			covered |= access.OnBuckets
 		}
 		if objects {
@@ -173,11 +174,13 @@ func (s statement) compilePattern(element, text string, wildcards bool) (string,
 		if !wildcards {
 			before = access.Quote(before)
 		}
-		if pattern.WriteString(before); !found {
+		pattern.WriteString(before)
+		if !found {
 			return pattern.String(), nil
 		}
 		variable, rest, closed := strings.Cut(rest, "}")
-		switch text = rest; {
+		text = rest
+		switch {
 		case !closed:
 			return "", malformedError(element, "has ${ without }: write ${$} for a dollar sign")
 		case variable == "*" || variable == "?" || variable == "$":

@@ -175,7 +175,8 @@ func parsePrincipals(v value, ofBucket bool) ([]string, error) {
 	for i, name := range all {
 		account, arn := strings.CutPrefix(name, "arn:aws:iam::")
 		account, root := strings.CutSuffix(account, ":root")
-		if name != access.Everybody && (arn != root || account == "" || strings.ContainsAny(account, ":*/\x00")) {
+		isAccount := arn == root && account != "" && !strings.ContainsAny(account, ":*/\x00")
+		if name != access.Everybody && !isAccount {
 			return nil, malformedError("Principal", want)
 		}
 		if strings.Contains(account, "@") {
