@@ -136,7 +136,7 @@ func drivesOf(members []node.MemberStatus) []memberDrive {
 func addMemberFlag(cmd *cobra.Command, o *clientOptions, member *string, usage string) {
 	cmd.Flags().StringVar(member, "node", "", usage)
 	ignoreEnvironment(cmd.Flags(), "node")
-	_ = cmd.RegisterFlagCompletionFunc("node", o.remoteCompletion(o.operatorClient, true, completeMemberNames)) // it fails only for an unknown flag
+	completeFlag(cmd, "node", o.remoteCompletion(o.operatorClient, true, completeMemberNames))
 }
 
 // fetchMembers returns the member with the given id or name, or all members if ref is empty.

@@ -99,7 +99,7 @@ operator can set --rate-limit or grant the PasteWizard scope admin.`,
 	o := addOwnOrOperatorFlags(cmd, 0, "account")
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "ID or email address of the account; requires the admin token")
-	_ = cmd.RegisterFlagCompletionFunc("account", o.remoteCompletion(o.operatorClient, false, completeAccountNames)) // the flag exists
+	completeFlag(cmd, "account", o.remoteCompletion(o.operatorClient, false, completeAccountNames))
 	f.StringVar(&in.Name, "name", "", "name of the key (required, except for jsonbin and pastewizard)")
 	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
 	f.StringVar(&in.API, "api", accounts.APIHashBin, "kind of key: hashbin, s3, paste69, pastewizard, jsonbin or jsonbin-access")

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -36,6 +37,14 @@ var flagValues = map[string][]string{
 	"workloads":  bench.WorkloadNames(),
 }
 
+// completeFlag registers a flag's completion if a shell is asking for one. Cobra stores it in a global
+// map, which would otherwise keep every command tree of the process alive.
+func completeFlag(cmd *cobra.Command, flag string, values cobra.CompletionFunc) {
+	if slices.Contains(os.Args, cobra.ShellCompRequestCmd) || slices.Contains(os.Args, cobra.ShellCompNoDescRequestCmd) {
+		_ = cmd.RegisterFlagCompletionFunc(flag, values) // fails only for an unknown or already registered flag
+	}
+}
+
 // registerFlagCompletions registers shell completion for the values of a command's flags.
 func registerFlagCompletions(cmd *cobra.Command) {
 	complete := func(f *pflag.Flag) {
@@ -48,7 +57,7 @@ func registerFlagCompletions(cmd *cobra.Command) {
 		case isDirectoryFlag(f):
 			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
-		_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // fails only for an unknown or already registered flag
+		completeFlag(cmd, f.Name, values)
 	}
 	cmd.NonInheritedFlags().VisitAll(complete)
 	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {

@@ -126,6 +126,7 @@ func (o *memoryOptions) runGCPacer(ctx context.Context) {
 	if o.gcPercent != 0 || os.Getenv("GOGC") != "" {
 		return
 	}
+	defer debug.SetGCPercent(100) // Go's default
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var pace collectorPace
 	was := 0
