@@ -18,6 +18,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -169,18 +170,54 @@ func (e *Error) Error() string {
 	case e.code == "":
 		return fmt.Sprintf("the server answered %d: %s", e.Status, e.message)
 	}
-	var details strings.Builder
+	parts := []string{fmt.Sprintf("%s (%s, %d)", e.message, e.code, e.Status)}
+	for name, value := range e.eachDetail {
+		parts = append(parts, name+": "+value)
+	}
+	return strings.Join(parts, "; ")
+}
+
+// Plain describes the error for a person: without codes, and with only the details that the message lacks.
+func (e *Error) Plain() string {
+	if e.code == "" && (e.foreign || e.Status >= http.StatusInternalServerError) {
+		return e.Error() // the status may be all that a proxy says
+	}
+	var facts []string
+	for name, value := range e.eachDetail {
+		isCode := name == "reason" && e.code != "invalid_parameter" // there, a detail has the name of its parameter
+		if !isCode && !containsWords(e.message, value) {
+			facts = append(facts, name+": "+value)
+		}
+	}
+	switch {
+	case len(facts) == 0:
+		return e.message
+	case strings.HasPrefix(e.message, "Missing or invalid parameter"):
+		return "Missing or invalid " + strings.Join(facts, "; ")
+	}
+	return e.message + " (" + strings.Join(facts, "; ") + ")"
+}
+
+// containsWords is like strings.Contains, but does not find 12 in 120.
+func containsWords(text, part string) bool {
+	found, _ := regexp.MatchString(`(^|\W)`+regexp.QuoteMeta(part)+`($|\W)`, text) // the part is quoted
+	return found
+}
+
+// eachDetail yields the details in the order of their names.
+func (e *Error) eachDetail(yield func(name, value string) bool) {
 	for _, name := range slices.Sorted(maps.Keys(e.details)) {
-		if field, ok := e.details[name].(string); ok && e.details[field] != nil {
+		value := e.details[name]
+		if field, ok := value.(string); ok && e.details[field] != nil {
 			continue // the value is only the name of another detail
 		}
-		value := e.details[name]
 		if n, ok := value.(float64); ok {
 			value = strconv.FormatFloat(n, 'f', -1, 64) // without an exponent
 		}
-		_, _ = fmt.Fprintf(&details, "; %s: %v", name, value) // never fails
+		if !yield(name, fmt.Sprint(value)) {
+			return
+		}
 	}
-	return fmt.Sprintf("%s (%s, %d)%s", e.message, e.code, e.Status, details.String())
 }
 
 // isRetryable reports whether the same request may succeed later or through another node.

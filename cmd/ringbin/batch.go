@@ -80,7 +80,7 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 			continue
 		}
 		first = cmp.Or(first, err)
-		b.progress.printAbove(func() { warn(b.cmd, "%s", errorLine(err)) })
+		b.progress.printAbove(func() { warn(b.cmd, "%s", errorLineFor(b.cmd.ErrOrStderr(), err)) })
 	}
 	left := len(files) - succeeded
 	switch {

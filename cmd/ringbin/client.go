@@ -186,7 +186,7 @@ func transportFor(ctx context.Context, own http.RoundTripper) http.RoundTripper 
 // printRetryReason prints why a command keeps retrying, and what the user can do.
 func printRetryReason(w io.Writer, urls []string, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
-		_, _ = fmt.Fprintf(w, "ringbin: %s responded: %s. Trying for another %s\n", e.Node, errorLine(e), quantity.FormatDuration(left))
+		printErrorLine(w, fmt.Errorf("%s responded: %w. Trying for another %s", e.Node, e, quantity.FormatDuration(left)))
 		return
 	}
 	_, _ = fmt.Fprintf(w, "ringbin: no node is reachable at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or give the address of a running one with --url\n",

@@ -72,7 +72,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 }
 
 func printErrorLine(w io.Writer, err error) {
-	_, _ = fmt.Fprintln(w, "ringbin: "+errorLine(err)) // an error here can't be reported anywhere
+	_, _ = fmt.Fprintln(w, "ringbin: "+errorLineFor(w, err)) // an error here can't be reported anywhere
 }
 
 // errorLine returns an error as one line. If the error has a text for users, it returns

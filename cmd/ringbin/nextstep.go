@@ -1,0 +1,52 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"strings"
+
+	"ringbin/api/client"
+)
+
+const (
+	stepLogin  = `Check the key or token, or store another one with "ringbin login"`
+	stepDoctor = `Try again, and run "ringbin doctor" if that fails`
+)
+
+// nextSteps completes the responses that name no next step, by their reason, code or message.
+var nextSteps = map[string]string{
+	"account_disabled":    "Ask the operator to enable it",
+	"auth_expired":        stepLogin,
+	"auth_invalid":        stepLogin,
+	"auth_revoked":        stepLogin,
+	"bucket_owned":        "Use it, or choose another name",
+	"no_such_bucket":      `"ringbin bucket list" shows the buckets`,
+	"content_not_found":   `It may have expired; "ringbin ls" shows your uploads`,
+	"content_unavailable": stepDoctor,
+	"email_taken":         "Choose another one",
+	"no_leader":           stepDoctor,
+	"not_enough_replicas": stepDoctor,
+	"Key not found":       `"ringbin key list" shows the keys`,
+	"Member not found":    `"ringbin cluster status" shows the members`,
+}
+
+// errorLineFor is [errorLine] for a stream. Scripts match the codes in a server's response,
+// so only a terminal gets the next step in their place.
+func errorLineFor(w io.Writer, err error) string {
+	line := errorLine(err)
+	e, responded := errors.AsType[*client.Error](err)
+	if !responded || e.Status == 0 || !isTerminal(w) {
+		return line
+	}
+	before, advice, quoted := strings.Cut(line, errorLine(e))
+	if !quoted {
+		return line
+	}
+	plain := errorLine(errors.New(e.Plain()))
+	reason, _ := e.Detail("reason").(string)
+	if step := cmp.Or(nextSteps[reason], nextSteps[e.Code()], nextSteps[plain]); step != "" && advice == "" {
+		advice = ". " + step
+	}
+	return before + plain + advice
+}
