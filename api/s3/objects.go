@@ -136,7 +136,7 @@ func (c *call) getObject() error {
 	}
 	setStoredHeaders(h, o.Header)
 	applyResponseOverrides(h, c.query)
-	if client := c.caller.Client(); o.Conditional || client.KeyPolicy.TestsFacts() || client.SessionPolicy.TestsFacts() {
+	if o.Conditional || c.caller.Client().TestsFacts() {
 		c.forbidSharedCaches(h)
 	}
 	c.setVersionHeader(o.Version)

@@ -3,7 +3,10 @@ package meta
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"testing"
+
+	"ringbin/storage/access"
 )
 
 func TestServiceAccountFollowsItsUser(t *testing.T) {
@@ -51,4 +54,26 @@ func TestKeyLimitIsASetting(t *testing.T) {
 	equal(t, "for the owner", create(withKeyOf("ann")), "key_limit_reached")
 	w.must(SetSettings{Patch: SettingsPatch{KeysMax: new(int64(32))}})
 	equal(t, "with the setting", []string{create(withKeyOf("ann")), create(withKeyOf("ann"))}, []string{"", "key_limit_reached"})
+}
+
+// TestInheritedPolicyCounts checks the places that must treat it like a key's own policy.
+func TestInheritedPolicyCounts(t *testing.T) {
+	t.Parallel()
+	local := &KeyPolicy{Statements: access.Policy{{Conditions: []access.Condition{{Key: access.SourceAddress}}}}}
+	equal(t, "tests facts", Client{Imported: &ImportedKey{Inherited: local}}.TestsFacts(), true)
+
+	w, _ := newTeam(t)
+	writes := &KeyPolicy{Statements: ScopePolicy(S3Write)}
+	service := ImportS3Key{Key: CreateS3Key{ID: "service", Account: "ann", Hash: secret(51), Sealed: []byte{1}, Reassign: true, Policy: writes}}
+	service.Imported.Inherited = writes
+	w.must(service)
+	past := newWorld(t)
+	if err := restore(past.f, snapshotOf(t, w.f)); err != nil {
+		t.Fatal(err)
+	}
+	service.Imported.Inherited = &KeyPolicy{Statements: ScopePolicy(S3Read)}
+	w.must(service)
+	if found, err := past.f.KeepProtections(w.f); err != nil || !strings.Contains(fmt.Sprint(found), "its policy was changed later") {
+		t.Errorf("a restore reports %v, %v", found, err)
+	}
 }

@@ -221,3 +221,13 @@ func (g Grant) statement() access.Right {
 	}
 	return r
 }
+
+func (c Client) credentialPolicies() [3]access.Policy {
+	return [...]access.Policy{c.KeyPolicy, c.Imported.ParentPolicy(), c.SessionPolicy}
+}
+
+// TestsFacts reports whether a policy of the client's credentials depends on the [access.Facts].
+func (c Client) TestsFacts() bool {
+	all := c.credentialPolicies()
+	return slices.ContainsFunc(all[:], access.Policy.TestsFacts)
+}

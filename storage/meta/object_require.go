@@ -35,9 +35,9 @@ func (t *tx) client(h Header) Client {
 	if h.Facts != nil {
 		c.Facts = *h.Facts
 	}
-	h.requireFactsFor(c.KeyPolicy)
-	h.requireFactsFor(c.Imported.ParentPolicy())
-	h.requireFactsFor(c.SessionPolicy)
+	for _, p := range c.credentialPolicies() {
+		h.requireFactsFor(p)
+	}
 	t.sender = c
 	return c
 }

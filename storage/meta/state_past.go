@@ -125,7 +125,8 @@ func (a *amendment) keepKeys() {
 			keys.put(a.tx, k)
 			a.changed("key", k.ID, "restricted to its later scopes and expiry"+owner)
 		}
-		if !reflect.DeepEqual(k.Policy, later.Policy) || !slices.Equal(k.Buckets, later.Buckets) {
+		samePolicies := reflect.DeepEqual(k.Policy, later.Policy) && reflect.DeepEqual(k.Imported, later.Imported)
+		if !samePolicies || !slices.Equal(k.Buckets, later.Buckets) {
 			a.warn("key", k.ID, "its policy was changed later"+owner)
 		}
 	}
