@@ -109,7 +109,10 @@ func ChangeGroup(ctx context.Context, s *Service, c Caller, name string, add, re
 
 // Groups returns all groups, for the operator.
 func Groups(ctx context.Context, s *Service, c Caller) ([]meta.Group, error) {
-	if err := cmp.Or(RequireOperator("accounts.Groups", c), s.state.CatchUp(ctx)); err != nil {
+	if err := RequireOperator("accounts.Groups", c); err != nil {
+		return nil, err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	return s.state.Applied.Groups()

@@ -190,6 +190,7 @@ func (s *Service) Object(ctx context.Context, c accounts.Caller, n Name) (Object
 	}
 	o, err := objectWithKey(found)
 	o.TagsHidden = !s.decideTags(c, found.Bucket, n).Allowed
+	n.Version = s.versionForCommand(found.Bucket, n.Version)
 	o.withhold(c.Client(), found.Bucket, n)
 	return o, err
 }
@@ -205,6 +206,7 @@ func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, 
 	if err != nil {
 		return Object{}, nil, err
 	}
+	n.Version = s.versionForCommand(found.Bucket, n.Version)
 	o.withhold(c.Client(), found.Bucket, n)
 	bytes, err := s.openContent(ctx, found)
 	return o, bytes, err

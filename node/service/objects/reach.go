@@ -66,6 +66,9 @@ func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Rea
 		return Reached{Bucket: b, Role: RoleOwner}, refusal
 	}
 	b, err := Locate(ctx, s, c, access.Enter, name)
+	if storage.KindOf(err) == storage.KindUnavailable {
+		return Reached{}, err
+	}
 	client := c.Client()
 	shared := b.SharedWith(c.Account, client.IsAmong)
 	isMemberOrGuest := shared.Role != meta.NoRole || shared.ByPolicy

@@ -170,7 +170,12 @@ func (k *keyImport) publishOldVersions(ctx context.Context) error {
 	}
 	wanted := map[string]bool{}
 	for _, v := range k.change.add[:k.written] {
-		if acl, err := k.from.readACL(ctx, v); err == nil && acl.public && !v.Latest {
+		if v.Latest || v.Marker {
+			continue
+		}
+		if acl, err := k.from.readACL(ctx, v); err != nil {
+			k.note(k.key, "private, because the ACL of an old version could not be read: "+err.Error())
+		} else if acl.public {
 			wanted[v.ID] = true
 		}
 	}
