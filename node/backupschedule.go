@@ -116,7 +116,8 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 	}
 	leads := s.isInCharge(raft)
 	follows := leads && s.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
-	if !follows && (!s.isDue() || leads && time.Now().Before(s.retry)) {
+	backsOff := leads && time.Now().Before(s.retry)
+	if !follows && (!s.isDue() || backsOff) {
 		return
 	}
 	work, err := s.create, s.loadLastBackupTime(ctx)
@@ -124,7 +125,8 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 		work = s.follow
 	}
 	if follows || leads && s.isDue() {
-		if err = s.runWhileInCharge(ctx, raft, work); !s.isInCharge(raft) {
+		err = s.runWhileInCharge(ctx, raft, work)
+		if !s.isInCharge(raft) {
 			return // the next leader goes on
 		}
 	}
@@ -188,7 +190,10 @@ func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 func (s *scheduledBackups) isInCharge(raft *cluster.Raft) bool {
 	h := s.fsm.Handover()
 	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.To && f.Last.Index < h.Index }
-	return raft.IsLeader() && (h.Successor == "" || s.Follow && slices.ContainsFunc(s.followers(), isBehind))
+	if h.Successor == "" {
+		return raft.IsLeader()
+	}
+	return raft.IsLeader() && s.Follow && slices.ContainsFunc(s.followers(), isBehind)
 }
 
 // runWhileInCharge calls the function `work` with a context that ends when this node stops being in charge.
@@ -209,7 +214,8 @@ func (s *scheduledBackups) runWhileInCharge(ctx context.Context, raft *cluster.R
 
 // prepare returns the options of a run, or an error if the target would not last.
 func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
-	if s.locked = true; backup.IsDirectory(s.To) {
+	s.locked = true
+	if backup.IsDirectory(s.To) {
 		err = pathcheck.Lasting(s.To)
 	}
 	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger}

@@ -96,7 +96,8 @@ func (kr *keyring) findSecretFile(cfg Config, credentials, original string) secr
 		return secretFile{}
 	}
 	info, err := os.Stat(cfg.SecretFile)
-	if err == nil && !info.Mode().IsRegular() || cfg.SecretFile == "/dev/stdin" || strings.HasPrefix(cfg.SecretFile, "/dev/fd/") {
+	special := err == nil && !info.Mode().IsRegular()
+	if special || cfg.SecretFile == "/dev/stdin" || strings.HasPrefix(cfg.SecretFile, "/dev/fd/") {
 		return secretFile{} // it can be read only once
 	}
 	return at(cfg.SecretFile)
@@ -161,7 +162,9 @@ func (kr *keyring) lostByRestart(next *cluster.Trust) string {
 	}
 	// The advice for a node with the wrong secret is to replace its file and restart it.
 	hasOther := slices.ContainsFunc(kept, func(mark string) bool { return !slices.Contains(running, mark) })
-	if hasOther && kr.mayHaveWrongSecret() || missing > 0 && kr.resealed.Load() {
+	mayBeCorrection := hasOther && kr.mayHaveWrongSecret()
+	noLongerNeeded := missing > 0 && kr.resealed.Load()
+	if mayBeCorrection || noLongerNeeded {
 		return ""
 	}
 	return fmt.Sprintf("lacks secret number %d, which the node needs", kr.trust.Numbers()[missing])
@@ -170,7 +173,9 @@ func (kr *keyring) lostByRestart(next *cluster.Trust) string {
 // mayHaveWrongSecret reports whether the node's secret fails to decrypt stored secrets, or has never reached a leader.
 func (kr *keyring) mayHaveWrongSecret() bool {
 	proven := kr.dir.Identity().SecretMarks
-	return kr.unreadable.Load() != nil || !kr.secretProven.Load() && (len(proven) == 0 || wasSecretReplaced(proven, kr.trust.Fingerprints()))
+	provenBefore := len(proven) > 0 && !wasSecretReplaced(proven, kr.trust.Fingerprints())
+	unproven := !provenBefore && !kr.secretProven.Load()
+	return unproven || kr.unreadable.Load() != nil
 }
 
 // losesMasterKey reports whether the secrets in use unseal a master key that the secrets `next` do not.

@@ -40,9 +40,15 @@ func countStorageNodes(nodes []storage.RingNode) (count int) {
 
 // needsRing reports whether a ring can be computed, and would differ from the current one.
 func (q ringRequest) needsRing() bool {
-	coding := q.parity > 0
-	return q.copies > 0 && (q.cur == nil || q.mixed || q.cur.R != q.copies || !sameRingMembers(q.cur.Nodes, q.nodes) ||
-		q.cur.HasShardPlaces() != coding || coding && !layout.KeepsShardLimits(q.cur, q.parity))
+	switch {
+	case q.copies <= 0:
+		return false
+	case q.cur == nil, q.mixed, q.cur.R != q.copies, !sameRingMembers(q.cur.Nodes, q.nodes):
+		return true
+	case q.parity > 0:
+		return !q.cur.HasShardPlaces() || !layout.KeepsShardLimits(q.cur, q.parity)
+	}
+	return q.cur.HasShardPlaces()
 }
 
 // equals reports whether two requests that have a current ring give the same result.
@@ -70,7 +76,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 		return err
 	case next != nil:
 		return l.superviseRingChange(ctx, next, q.nodes, q.parity > 0)
-	case l.fsm.RingChange().Held || q.parity > 0 && l.awaitsSuccessor() || !q.needsRing():
+	case l.fsm.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.needsRing():
 		return nil
 	case q.cur != nil:
 		verdict, err = l.guard.decide(ctx, q)

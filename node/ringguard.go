@@ -103,8 +103,13 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 	departs, changes := false, false
 	for _, n := range planned.Nodes {
 		was, _ := coding.Ring.Node(n.ID)
-		departs = departs || n.Capacity == 0 && coding.Ring.Stores(n.ID)
-		changes = changes || n.Capacity > 0 && was.Capacity > 0 && (n.Zone != was.Zone || n.Capacity != was.Capacity)
+		if n.Capacity == 0 && coding.Ring.Stores(n.ID) {
+			departs = true
+		}
+		stays := n.Capacity > 0 && was.Capacity > 0
+		if stays && (n.Zone != was.Zone || n.Capacity != was.Capacity) {
+			changes = true
+		}
 	}
 	if departs && !changes {
 		o.Weaker = ""
@@ -166,8 +171,10 @@ func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepte
 	n.monitor.measureCoding(ctx)
 	q, next, err := n.requestedRing()
 	switch {
-	case err != nil || q.cur == nil || !q.needsRing() || next != nil && sameRingMembers(next.Nodes, q.nodes) && next.R == q.copies:
+	case err != nil || q.cur == nil || !q.needsRing():
 		return "", err
+	case next != nil && sameRingMembers(next.Nodes, q.nodes) && next.R == q.copies:
+		return "", nil
 	case next != nil:
 		return "", &storage.Error{Op: op, Kind: storage.KindConflict, Text: `another rebalance is in progress: try again when "ringbin cluster status" shows that it has finished`}
 	}

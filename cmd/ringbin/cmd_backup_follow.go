@@ -88,7 +88,7 @@ func backupUnfollowCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "unfollow NAME", Short: "Stop monitoring a continuous backup or a standby that has ended", Args: cobra.ExactArgs(1),
 		Long: `Make the cluster forget a continuous backup or a standby that you have stopped
-for good. The nodes then neither report its lag nor keep their logs for it. Its
+permanently. The nodes then neither report its lag nor keep their logs for it. Its
 files are not affected. "ringbin cluster status" shows the NAME.`,
 	}
 	o := addOperatorFlags(cmd)

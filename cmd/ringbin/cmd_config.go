@@ -140,7 +140,8 @@ func checkConfigFile(cmd *cobra.Command, file map[string]any) (ofNode bool, err 
 	if err := cmp.Or(err, applyEnvAndConfig(serve, file, os.LookupEnv)); err != nil {
 		return true, err
 	}
-	if err = serve.RunE(serve, nil); asService {
+	err = serve.RunE(serve, nil)
+	if asService {
 		err = cmp.Or(testRequiredPaths(serve.Flags()), err)
 	}
 	return true, err

@@ -110,7 +110,8 @@ func (r *keyImport) confirmOtherBuckets(cmd *cobra.Command, c *client.Client, ke
 			others = append(others, b.Name)
 		}
 	}
-	if others = minioiam.Reached(keys, others); err != nil || len(others) == 0 {
+	others = minioiam.Reached(keys, others)
+	if err != nil || len(others) == 0 {
 		return err
 	}
 	warn(cmd, `the policies also cover these buckets, which "ringbin bucket import" has not copied into this account: %s`, strings.Join(others, ", "))
@@ -140,7 +141,8 @@ func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.
 	if outcome == string(accounts.KeySuspended) {
 		done.Reason += "; its key from an earlier import is now suspended"
 	}
-	if done.Outcome = keyLeftOut; k.Inactive != "" {
+	done.Outcome = keyLeftOut
+	if k.Inactive != "" {
 		done.Outcome = keySkipped
 	}
 	return done, err

@@ -75,7 +75,8 @@ func fingerprints(secret, file string) []string {
 // needsPackagedSecret reports whether a node has been using the packaged secrets, and the configured ones would change
 // that. Either file may be at any step of a rotation, and the other may be an old copy of it.
 func needsPackagedSecret(id datadir.Identity, packaged, configured []string) bool {
-	if packaged == nil || len(configured) >= len(packaged) && slices.Equal(configured[:len(packaged)], packaged) {
+	extendsPackaged := len(configured) >= len(packaged) && slices.Equal(configured[:len(packaged)], packaged)
+	if packaged == nil || extendsPackaged {
 		return false
 	}
 	if len(id.SecretMarks) == 0 {

@@ -66,7 +66,8 @@ A standby repeats deletions, so it does not replace a backup.`,
 		if o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.operatorClient()) }); err != nil {
 			return err
 		}
-		if o.URLs = c.urls; c.caFile != "" {
+		o.URLs = c.urls
+		if c.caFile != "" {
 			if o.CAFile, err = filepath.Abs(c.caFile); err != nil {
 				return err
 			}
@@ -91,7 +92,8 @@ func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client
 
 func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string) error {
 	o.Logger.Info("standby", "version", programVersion(), "name", o.Name, "data", o.DataDir, "admin", address)
-	if o.OnStart = func(func() standby.Status) {}; address == "" {
+	o.OnStart = func(func() standby.Status) {}
+	if address == "" {
 		return standby.Follow(ctx, o)
 	}
 	if slices.Contains(o.URLs, "http://"+dialableAddress(address)) { // as a file with data-dir and without url selects
@@ -129,7 +131,8 @@ import" or "ringbin account export".`,
 	addDecisionFlag(cmd, &yes, "yes", "do not ask for confirmation")
 	addDecisionFlag(cmd, &swap, "swap", "give up nothing, but exchange the two states, so that the former one can be promoted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if o.Logger = offlineLogger(cmd); swap {
+		o.Logger = offlineLogger(cmd)
+		if swap {
 			if err := standby.Swap(cmd.Context(), o); err != nil {
 				return err
 			}

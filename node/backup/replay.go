@@ -103,7 +103,8 @@ func (r *replay) apply(s *segment, through uint64) error {
 	for _, cid := range s.Burned {
 		r.burned[cid] = true
 	}
-	if r.last = last.Position(); s.StateHash == nil || r.last.Index != s.end().Index {
+	r.last = last.Position()
+	if s.StateHash == nil || r.last.Index != s.end().Index {
 		return nil
 	}
 	return r.checkHash(hex.EncodeToString(s.StateHash))

@@ -66,7 +66,8 @@ type promotion struct {
 func Promote(ctx context.Context, o PromoteOptions) (Promotion, error) {
 	p := &promotion{o: o}
 	err := withStopped(ctx, o.Options, func(ctx context.Context, s *site) error {
-		if p.site = s; s.damage != nil {
+		p.site = s
+		if s.damage != nil {
 			return s.damage
 		}
 		if err := p.run(ctx); err != nil || o.DryRun {
@@ -181,7 +182,8 @@ func (p *promotion) askPrimary(ctx context.Context) (feed.Batch, error) {
 }
 
 func (p *promotion) checkContent(ctx context.Context) error {
-	if !p.o.DryRun && !p.record().State.Incomplete && !p.store.HasAbsentCopies() && !p.store.Rebuilding() {
+	mayLack := p.record().State.Incomplete || p.store.HasAbsentCopies() || p.store.Rebuilding()
+	if !mayLack && !p.o.DryRun {
 		return nil
 	}
 	err := p.store.IndexDriveFiles(ctx, p.current.mark())
@@ -225,7 +227,8 @@ func (p *promotion) writeNodeFiles(context.Context) error {
 
 func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 	burned := map[storage.CID]bool{}
-	if addAll(burned, p.current.selectLive(p.current.Burned)); len(burned) > 0 {
+	addAll(burned, p.current.selectLive(p.current.Burned))
+	if len(burned) > 0 {
 		if _, err := fsm.BurnNotesWithout(burned); err != nil {
 			return err
 		}
@@ -251,7 +254,9 @@ func (p *promotion) commit() error {
 	if err != nil {
 		return err
 	}
-	err, p.current, p.report.Done = p.current.close(), nil, true
+	p.report.Done = true
+	err = p.current.close()
+	p.current = nil
 	if err = errors.Join(err, p.FS.RemoveAll(p.dir.Path(datadir.States))); err != nil {
 		p.warn("delete %s, which is no longer needed: %v", p.dir.Path(datadir.States), err)
 	}
