@@ -212,7 +212,8 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	}
 	add(health.CodeLogFull, int64(boolToInt(mon.isLogFailing())), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
 	cur, next := mon.fsm.Ring()
-	if cur != nil && cur.R == 1 {
+	intended := size == 1 && mon.fsm.Settings().SingleNodeOK
+	if cur != nil && cur.R == 1 && !intended {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
 	}
 	down := mon.downMembers(statuses)

@@ -4481,7 +4481,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -4494,6 +4494,7 @@ components:
         anonymous_quota_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What all anonymous uploads may store together; 0 for no quota. New clusters begin with a tenth of the volume"}
         anonymous_daily_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What one address may store in a day without a key, through each node; 0 for no limit. New clusters begin with a hundredth of the volume, at most 1 GiB"}
         free_quota_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What each account may store without paying, unless it has a quota of its own; 0 for no quota. New clusters begin with a tenth of the volume, at most 10 GiB"}
+        single_node_ok: {type: boolean, description: Health does not report single_copy while the cluster has one member}
         unlimited_ok: {type: boolean, description: Health does not report missing limits}
         copies: {type: integer, format: int64}
         voter_target: {type: integer, format: int64}
@@ -4524,6 +4525,7 @@ components:
         anonymous_quota_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What all anonymous uploads may store together; 0 for no quota. New clusters begin with a tenth of the volume"}
         anonymous_daily_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What one address may store in a day without a key, through each node; 0 for no limit. New clusters begin with a hundredth of the volume, at most 1 GiB"}
         free_quota_bytes: {type: integer, format: int64, minimum: 0, maximum: 4611686018427387903, description: "What each account may store without paying, unless it has a quota of its own; 0 for no quota. New clusters begin with a tenth of the volume, at most 10 GiB"}
+        single_node_ok: {type: boolean, description: Health does not report single_copy while the cluster has one member}
         unlimited_ok: {type: boolean, description: Health does not report missing limits}
         copies: {type: integer, format: int64}
         voter_target: {type: integer, format: int64}

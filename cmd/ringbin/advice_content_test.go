@@ -67,8 +67,13 @@ var contentAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeSingleCopy, name: "on purpose",
+		provoke: func(*operator) {},
+		follow:  func(o *operator) { o.run("settings set single_node_ok") },
+	},
+	{
 		code: health.CodeSingleCopy, name: "by a setting", nodes: 3,
-		provoke: func(o *operator) { o.cli("settings", "set", "copies=1") },
+		provoke: func(o *operator) { o.cli("settings", "set", "copies=1", "single_node_ok=true") },
 		follow: func(o *operator) {
 			o.run("settings set copies")
 			o.checkRedundancy()

@@ -109,7 +109,7 @@ func findingsError(all []examined, found int) error {
 	case found == 0:
 		return nil
 	case found == 1 && slices.ContainsFunc(all, func(e examined) bool { return slices.ContainsFunc(e.Findings, isSingleCopy) }):
-		return errors.New("1 finding. If one replica is intended, pass --single-node")
+		return errors.New(`1 finding. If one replica is intended, pass --single-node, or on a single node run "ringbin settings set single_node_ok=true"`)
 	}
 	return errors.New(english.Plural(found, "finding", ""))
 }

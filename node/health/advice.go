@@ -309,7 +309,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeSingleCopy, severity: SeverityWarning,
 		meaning: "Content has only one replica, so losing a disk loses content.",
-		do:      "Add another node, or preferably two. If several nodes already store content, run \"ringbin settings set copies=3\". Until then, create backups with \"ringbin backup create DIR\".",
+		do:      "Add another node, or preferably two. If several nodes already store content, run \"ringbin settings set copies=3\". Until then, create backups with \"ringbin backup create DIR\". If a single node is intended, run \"ringbin settings set single_node_ok=true\".",
 	},
 	{
 		code: CodeClockJump, severity: SeverityInfo,

@@ -251,6 +251,7 @@ var laterFields = map[string]Command{
 	"AdmitIdentity.Roles":                    AdmitIdentity{Issuer: "i", Subject: "s", Roles: []string{"staff"}},
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},
+	"SetSettings.Patch.SingleNodeOK":         SetSettings{Patch: SettingsPatch{SingleNodeOK: new(true)}},
 	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},
 	"SetBucketText.Policy":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Policy: goldenKeyPolicy().Statements},
 	"UpdateBucket.IfRules":                   UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "a", Days: 1}}, IfRules: &[]ExpiryRule{}},
@@ -375,7 +376,7 @@ var laterFields = map[string]Command{
 // another value.
 var laterInValues = map[string]bool{
 	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
-	"ImportS3Key.Key": true, "Settings.KeysMax": true,
+	"ImportS3Key.Key": true, "Settings.KeysMax": true, "Settings.SingleNodeOK": true,
 	"InitCluster.S3Key.Policy": true, "Header.Temporary": true, "Header.Facts": true, "Key.Policy": true, "Redeemed.Key.Policy": true, "Bucket.Policy": true, // in TestGoldenPolicies
 	"Redeemed.Key.Sealed": true, "Redeemed.Key.Number": true, "Key.Number": true,
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,

@@ -153,6 +153,7 @@ var settingRules = []settingRule{
 		text: "Encrypt new S3 objects (SSE-S3): if requested by a header or by the bucket's default, or always. The cluster secret is then the key to these objects: without it, neither the nodes nor a backup can return them.",
 	},
 	{name: "keys_max", maximum: keysCeiling, level: Level6, counts: "keys", text: "Maximum number of valid keys per account and API. The operator can create or import up to 5000 S3 keys regardless. 0: 25."},
+	{name: "single_node_ok", level: Level6, text: "Suppress the health warning about a single replica while the cluster has only one member."},
 }
 
 // Limits of settings.

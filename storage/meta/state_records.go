@@ -163,6 +163,9 @@ type Settings struct {
 	// KeysMax limits the valid keys of an account in each API. 0 means 25. It is stored only from Level6 on.
 	KeysMax int64 `cbor:"68,keyasint,omitempty" json:"keys_max"`
 
+	// SingleNodeOK declares that a cluster of one member is intended. It is stored only from Level6 on.
+	SingleNodeOK bool `cbor:"69,keyasint,omitempty" json:"single_node_ok"`
+
 	Paste69 Paste69Settings `cbor:"46,keyasint" json:"paste69"`
 
 	JSONBin JSONBinSettings `cbor:"47,keyasint" json:"jsonbin"`
@@ -219,6 +222,7 @@ type SettingsPatch struct {
 
 	ErasureCoding *CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding,omitempty"`
 	KeysMax       *int64         `cbor:"68,keyasint,omitempty" json:"keys_max,omitempty"`
+	SingleNodeOK  *bool          `cbor:"69,keyasint,omitempty" json:"single_node_ok,omitempty"`
 
 	Paste69 *Paste69Patch `cbor:"46,keyasint,omitempty" json:"paste69,omitempty"`
 
