@@ -110,12 +110,13 @@ func TestBucketFromBackup(t *testing.T) { //nolint:paralleltest // a whole clust
 	h.awaitBackup()
 
 	h.importsBucket(exitcode.Refused, "give a new name with --as", "kept", at)
+	h.importsBucket(0, `kept had the policy {"Statement":[{"Effect":"Deny"`, "kept", at, "--as=kept-old", "--dry-run")
 	h.importsBucket(0, "is private", "kept", at, "--as=kept-old")
 	same(t, "the bucket", strings.Join(h.bucketState("kept-old"), "\n"), was)
 	h.importsBucket(0, "EQUAL", "kept", at, "--as=kept-old", "--verify")
 	h.importsBucket(exitcode.Refused, "To resume", "photos", at, "--as=kept-old")
 	h.importsBucket(exitcode.NotFound, "had no objects", "photos", "--as=part", "--prefix=a/")
-	h.importsBucket(0, "", "photos", at, "--as=part", "--prefix=a/")
+	h.importsBucket(0, "photos had the lifecycle rules <Lifecycle", "photos", at, "--as=part", "--prefix=a/")
 	if got := h.bucketState("part"); len(h.versions("part")) != 1 || regexp.MustCompile(`Lifecycle|Statement|anonymous 200`).MatchString(fmt.Sprint(got)) {
 		t.Errorf("the copy of a public bucket with rules: %q", got)
 	}

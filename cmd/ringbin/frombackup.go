@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,6 +22,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/node/standby"
 	"ringbin/storage/meta"
 )
@@ -63,8 +66,29 @@ func (s *pastSource) isChosen() (bool, error) {
 type pastNode struct {
 	backup.Point
 
+	service       *node.Service
 	client        *client.Client // without a key
 	keyID, secret string
+}
+
+// describeSharing returns a line for each member of a bucket, and one for its policy.
+func (n pastNode) describeSharing(ctx context.Context, bucket string) (lines []string, err error) {
+	operator := accounts.Caller{Operator: true}
+	people, err := objects.People(ctx, n.service.Objects, operator, bucket)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range people {
+		if p.Role != objects.RoleOwner && p.Role != objects.RolePolicy {
+			lines = append(lines, fmt.Sprintf("the member %s (%s)", p.Who(), p.Role))
+		}
+	}
+	_, policy, err := objects.PolicyOf(ctx, n.service.Objects, operator, bucket)
+	var compact bytes.Buffer
+	if json.Compact(&compact, policy) == nil {
+		lines = append(lines, "the policy "+compact.String())
+	}
+	return lines, err
 }
 
 // withNode serves the chosen moment during the call of `use`.
@@ -110,7 +134,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 			return err
 		}
 		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
-		return use(ctx, pastNode{past.Point, c, made.ID, secret})
+		return use(ctx, pastNode{past.Point, n.Service(), c, made.ID, secret})
 	})
 }
 
@@ -166,6 +190,10 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 	return s.withNode(accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}, func(ctx context.Context, n pastNode) error {
 		in.From = transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
 		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
+		var err error
+		if in.Backup.Sharing, err = n.describeSharing(ctx, s.Bucket); err != nil {
+			return err
+		}
 		report, err := transfer.ImportFromServer(ctx, in)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.o.adminToken+s.o.adminTokenFile == "" {
 			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))

@@ -211,9 +211,10 @@ func (a *amendment) keepBuckets() {
 	for _, b := range readRecords[Bucket](a, key(tableBuckets)) {
 		later, _ := buckets.Get(a.later, b.Name)
 		exists := later.Number == b.Number
-		switch {
-		case b.HasPublicAccess() && (!exists || !later.HasPublicAccess()):
+		if b.HasPublicAccess() && (!exists || !later.HasPublicAccess()) {
 			a.warn("bucket", b.Name, "it is public again")
+		}
+		switch {
 		case !exists && (len(b.Members) > 0 || b.HasPolicy()):
 			a.warn("bucket", b.Name, "it was deleted later, and returns with its members and its policy")
 		case exists && (!reflect.DeepEqual(b.Grants, later.Grants) || !reflect.DeepEqual(b.Policy, later.Policy) || b.Block != later.Block):

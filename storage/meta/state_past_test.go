@@ -3,6 +3,7 @@ package meta
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -67,5 +68,16 @@ func TestKeepProtections(t *testing.T) {
 	past.sound(t)
 	if k, _, _ := past.f.Key(narrowed.ID); !slices.Equal(k.Scopes, []string{ScopeRead}) || past.account("bob").Admin || !past.account("bob").Disabled {
 		t.Errorf("the later state has granted something: %q, %+v", k.Scopes, past.account("bob"))
+	}
+}
+
+func TestDeletedPublicBucketReportsItsMembers(t *testing.T) {
+	t.Parallel()
+	w, _ := newTeam(t)
+	w.must(SetMembers{"one", []Member{{Account: "bob", Role: Writer}}})
+	w.must(UpdateBucket{Name: "one", Public: new(true)})
+	found, err := w.f.KeepProtections(newWorld(t).f)
+	if text := fmt.Sprint(found); err != nil || !strings.Contains(text, "public again") || !strings.Contains(text, "returns with its members") {
+		t.Errorf("got %s, %v", text, err)
 	}
 }

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,6 +19,8 @@ type BackupSource struct {
 	StateHash string
 	As        string // the name of the new bucket
 	Prefix    string // only the keys that begin with it are copied
+
+	Sharing []string // describes the members and the policy, which the new bucket does not get
 }
 
 // backupURL takes the place of a URL in the record of an import, and in the header of an export.
@@ -85,7 +88,15 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s/%s had no objects at that moment: check --prefix, or give an earlier time with --at", source.Name, from.Prefix))
 	}
 	b.addRemark("bucket %s is private: it gets no policy, ACLs, members, lifecycle rules or notifications from the backup", b.name)
-	return nil
+	b.addRemark("keys of this account that cover all buckets can use %s, unless their own policy denies that name. To keep them out, import into another account", b.name)
+	for _, line := range from.Sharing {
+		b.addRemark("at that moment, %s had %s", source.Name, line)
+	}
+	rules, _, err := b.server.readSetting(ctx, "lifecycle")
+	if rules != "" {
+		b.addRemark("at that moment, %s had the lifecycle rules %s", source.Name, strings.TrimPrefix(rules, xml.Header))
+	}
+	return err
 }
 
 // ExportFromBackup is [Export] from a node that serves a past moment. It leaves the buckets to [ImportFromServer], which
