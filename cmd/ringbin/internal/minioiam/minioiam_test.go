@@ -42,6 +42,7 @@ func TestTranslation(t *testing.T) {
 		{`{"Effect":"Allow","Action":"s3:DeleteObject","Resource":"/data/${aws:username}/*"}`, "DeleteObjectVersion data/ada/a", "DeleteObject data/app/a", ""},
 		{`{"Effect":"Allow","Action":["s3:ListBucket","s3:DeleteObjectVersion"],"Resource":"/data/*"}`, "ListBucketVersions data", "DeleteObjectVersion data/a", ""},
 		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data/*"}`, "GetBucketLocation data", "DeleteBucket data", "changing their bucket"},
+		{`{"Effect":"Allow","Action":"s3:PutBucketTagging","Resource":["/data","/data/*"]}`, "PutBucketTagging data", "DeleteBucket data", ""},
 		{`{"Effect":"Allow","Action":"s3:*","Resource":"/*-logs"}`, "GetObject data/a-logs", "ListBucket web-logs", "no such feature"},
 		{`{"Effect":"Allow","NotAction":"s3:Delete*","Resource":"/*"}`, "PutObject data/a", "DeleteObjectVersion data/a", "admin:*"},
 		{all + `{"Effect":"Deny","Action":"s3:*","Resource":"/data/*"}`, "ListBucket logs", "ListBucket data", "could erase"},

@@ -149,7 +149,9 @@ func (p *part) patterns(pattern string) []string {
 		return []string{pattern}
 	case p.level == onObjects, !matchesBuckets, p.level == onService && strings.Trim(bucket, "*") != "":
 	case p.level == changesBucket && hasKey && !p.denies():
-		p.t.lose(p.from+": a resource that names objects does not allow changing their bucket in ringbin", p.affected...)
+		if !slices.Contains(p.source.Resource, arnPrefix+bucket) {
+			p.t.lose(p.from+": a resource that names objects does not allow changing their bucket in ringbin, unless another one names the bucket", p.affected...)
+		}
 	default:
 		return []string{bucket}
 	}

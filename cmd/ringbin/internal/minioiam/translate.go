@@ -80,7 +80,7 @@ func (t *translation) comesWith(action string, others ...string) bool {
 // finish accounts for the rules that differ between the servers, and returns the policy.
 func (t *translation) finish() ([]byte, error) {
 	t.lose("ringbin has no such feature", lacking...)
-	t.lose("only requests for ACLs, logging and websites, which MinIO answers without having them", getPolicy, putPolicy)
+	t.lose("policies still work; only requests for ACLs, logging and websites are lost, which MinIO answers without having them", getPolicy, putPolicy)
 	if t.allowed[getObject] && !t.comesWith(getObject, getAttributes, oldAttributes, getVersion) { // which ringbin implies
 		t.emit(statement{Effect: deny, Action: texts{getAttributes}, Resource: texts{"*"}})
 		t.lose("ringbin cannot allow it for only some of the readable objects or versions", getAttributes)
