@@ -192,14 +192,16 @@ func keyRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
 		Long: "Revoke a key, token or session. The command lists the keys that were created with it, which stay valid unless " +
-			"you pass --with-created. With the admin token, also specify the ACCOUNT by ID or email address.",
+			"you pass --with-created. The service accounts of an imported MinIO user are always revoked with it. With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]
 		c, path, err := o.credentialsEndpoint(account)
-		if err != nil {
+		if err != nil && account == "" {
+			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)
+		} else if err != nil {
 			return err
 		}
 		query := ""

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -54,13 +55,16 @@ off again, pass --overtaking=false.`,
 	}
 	o := addOperatorFlags(cmd)
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with a bearer token to send in the Authorization header")
-	cmd.Flags().StringArrayVar(&owners, "account", nil, "allow this account to use the target (can be repeated); replaces the current list")
+	cmd.Flags().StringArrayVar(&owners, "account", nil, "allow the account with this ID or email address to use the target (can be repeated); replaces the current list")
 	cmd.Flags().BoolVar(&all, "all-accounts", false, "allow all accounts to use the target")
 	cmd.Flags().BoolVar(&overtaking, "overtaking", false, "keep delivering other buckets' events when one event fails repeatedly")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := secretOrFile("", "token-file", tokenFile)
 		if err != nil {
+			return err
+		}
+		if err := replaceEmailsByIDs(cmd.Context(), c, owners); err != nil {
 			return err
 		}
 		in := struct {
@@ -89,6 +93,20 @@ off again, pass --overtaking=false.`,
 		})
 	})
 	return cmd
+}
+
+func replaceEmailsByIDs(ctx context.Context, c *client.Client, names []string) error {
+	for i, name := range names {
+		if !strings.Contains(name, "@") {
+			continue
+		}
+		var a account
+		if err := c.Call(ctx, http.MethodGet, accountPath(name), nil, &a); err != nil {
+			return err
+		}
+		names[i] = a.ID
+	}
+	return nil
 }
 
 func webhookListCommand() *cobra.Command {

@@ -27,7 +27,7 @@ var nextSteps = map[string]string{
 	"email_taken":         "Choose another one",
 	"no_leader":           stepDoctor,
 	"not_enough_replicas": stepDoctor,
-	"Key not found":       `"ringbin key list" shows the keys`,
+	"Key not found":       `"ringbin key list --all" shows your keys. For another account's, the operator also names the ACCOUNT`,
 	"Member not found":    `"ringbin cluster status" shows the members`,
 }
 

@@ -193,7 +193,7 @@ func (c CodingChange) Plan() CodingPlan {
 	p.PeakBytes, peak = c.describePeak(before, after)
 	p.Summary = append([]string{
 		c.describeSpace(p) + peak,
-		"Such content now survives the loss of " + p.Before.Survives + ".",
+		"With the current setting, such content survives the loss of " + p.Before.Survives + ".",
 		"Afterwards it survives the loss of " + p.After.Survives + ".",
 	}, c.advise()...)
 	switch {

@@ -98,7 +98,7 @@ func (s *Service) withOwner(b meta.Bucket) (OwnedBucket, error) {
 
 var transferTexts = map[string]string{
 	meta.CodeTransferRunning:  `The bucket's previous transfer has not finished. "ringbin bucket show" reports its progress`,
-	meta.CodeOwnerDisabled:    "The new owner's account is disabled. Enable it first",
+	meta.CodeOwnerDisabled:    `The new owner's account is disabled. First run "ringbin account disable --undo" for it`,
 	meta.CodeAccountDeleted:   "The new owner's account is deleted or being deleted",
 	meta.CodePolicyNamesOwner: `The bucket policy names the current owner, who could keep rights through it. Change it first with "ringbin bucket policy"`,
 	meta.CodeTargetDenied:     `The bucket sends events to a target that the new owner may not use. Allow that account with "ringbin s3 target add", or remove the notification`,
