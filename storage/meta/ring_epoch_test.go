@@ -102,3 +102,29 @@ func TestCopyTo(t *testing.T) {
 	w.must(Tick{})
 	equal(t, "state hash of the copy", stateHash(t, f), before)
 }
+
+// TestBriefMetadataIsNotCompacted flushes more often than Pebble normally allows without a compaction.
+func TestBriefMetadataIsNotCompacted(t *testing.T) {
+	t.Parallel()
+	const flushes = 20
+	w := newWorld(t)
+	o := w.f.opts
+	o.Brief = true
+	f, err := Open(testDir+".brief", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = f.Close() }()
+	w.f, err = f, restore(f, snapshotOf(t, w.f))
+	for i := 0; i < flushes && err == nil; i++ {
+		w.must(Tick{})
+		err = w.f.CopyTo(fmt.Sprint(testDir, i))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := o.FS.List(fmt.Sprint(testDir, flushes-1, "/db-1"))
+	if err != nil || len(files) < flushes {
+		t.Errorf("the last copy has the files %q, %v", files, err)
+	}
+}

@@ -43,6 +43,8 @@ type Options struct {
 	OnDiskSlow func(took time.Duration)
 	// ReadOnly opens existing metadata for inspection. The FSM then applies nothing.
 	ReadOnly bool
+	// Brief is for metadata that is closed after a few writes; see [table.Options].
+	Brief bool
 	// Level is the highest feature level that this node pretends to know; nil:
 	// LevelNewest. Tests use it to run a node of another version.
 	Level *Level
@@ -105,7 +107,7 @@ func Open(dir string, o Options) (*FSM, error) {
 	f := &FSM{opts: o, parts: newPartCache()}
 	db, err := table.Open(dir, table.Options{
 		FS: o.FS, Logger: o.Logger, CacheBytes: o.CacheBytes, MemTableBytes: o.MemTableBytes, OnHalt: o.OnHalt, OnDiskSlow: o.OnDiskSlow,
-		ReadOnly: o.ReadOnly, Derived: lists, Readable: f.checkLevelSupported, Load: f.load,
+		ReadOnly: o.ReadOnly, Brief: o.Brief, Derived: lists, Readable: f.checkLevelSupported, Load: f.load,
 	})
 	if err != nil {
 		return nil, unreadableError("meta.Open", err)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +30,7 @@ type Options struct {
 	OnHalt        func(error)              // called when the database can't go on, for example because a block is corrupt
 	OnDiskSlow    func(took time.Duration) // called when a disk operation is slow, as in blob.Options
 	ReadOnly      bool                     // open an existing database for inspection
+	Brief         bool                     // it is closed after a few writes, so it starts no compaction, which Close would wait for
 
 	Derived *Derived // an index that each node computes from the records; nil: none
 	// Readable returns an error for a state that this program can't read.
@@ -135,6 +137,9 @@ func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 				d.opts.OnHalt(fmt.Errorf("metadata block in %s is corrupt: %w", i.Path, i.Details))
 			},
 		},
+	}
+	if d.opts.Brief { // a write must not wait for a compaction either
+		o.DisableAutomaticCompactions, o.L0StopWritesThreshold = true, math.MaxInt32
 	}
 	const bloomBits = 10
 	for i := range o.Levels {
