@@ -116,6 +116,7 @@ func TestBucketFromBackup(t *testing.T) { //nolint:paralleltest // a whole clust
 	h.importsBucket(0, "EQUAL", "kept", at, "--as=kept-old", "--verify")
 	h.importsBucket(exitcode.Refused, "To resume", "photos", at, "--as=kept-old")
 	h.importsBucket(exitcode.NotFound, "had no objects", "photos", "--as=part", "--prefix=a/")
+	h.importsBucket(0, "enabled; it is shown as Disabled", "photos", at, "--as=part", "--prefix=a/", "--dry-run")
 	h.importsBucket(0, "photos had the lifecycle rules <Lifecycle", "photos", at, "--as=part", "--prefix=a/")
 	if got := h.bucketState("part"); len(h.versions("part")) != 1 || regexp.MustCompile(`Lifecycle|Statement|anonymous 200`).MatchString(fmt.Sprint(got)) {
 		t.Errorf("the copy of a public bucket with rules: %q", got)

@@ -48,7 +48,7 @@ func warnOfDeletedOwners(cmd *cobra.Command, buckets ...bucket) {
 func bucketShareCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "share BUCKET", Short: "Show or change who has access to a bucket",
-		Long: "Add members to a bucket, change their access or remove them, and list everyone with access. Name a member by email address, or as group:NAME. " +
+		Long: "Add members to a bucket, change their access or remove them, and list the accounts with access. Name a member by email address, or as group:NAME. " +
 			"Members use their own logins and keys. A writer can upload and delete, but cannot erase old versions or change settings.",
 	}
 	f := cmd.Flags()

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/api"
@@ -71,8 +72,8 @@ type pastNode struct {
 	keyID, secret string
 }
 
-// describeSharing returns a line for each member of a bucket, and one for its policy.
-func (n pastNode) describeSharing(ctx context.Context, bucket string) (lines []string, err error) {
+// describeOmitted returns a line for each member of a bucket, its policy, and each rule that this node has disabled.
+func (n pastNode) describeOmitted(ctx context.Context, bucket string) (lines []string, err error) {
 	operator := accounts.Caller{Operator: true}
 	people, err := objects.People(ctx, n.service.Objects, operator, bucket)
 	if err != nil {
@@ -87,6 +88,11 @@ func (n pastNode) describeSharing(ctx context.Context, bucket string) (lines []s
 	var compact bytes.Buffer
 	if json.Compact(&compact, policy) == nil {
 		lines = append(lines, "the policy "+compact.String())
+	}
+	for _, c := range n.Corrections {
+		if rule, disabled := strings.CutSuffix(c.Text, " is disabled"); disabled && c.Kind == "bucket" && c.ID == bucket {
+			lines = append(lines, "the "+rule+" enabled; it is shown as Disabled below, because it could expire the recovered objects")
+		}
 	}
 	return lines, err
 }
@@ -191,7 +197,7 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		in.From = transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
 		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
 		var err error
-		if in.Backup.Sharing, err = n.describeSharing(ctx, s.Bucket); err != nil {
+		if in.Backup.Omitted, err = n.describeOmitted(ctx, s.Bucket); err != nil {
 			return err
 		}
 		report, err := transfer.ImportFromServer(ctx, in)

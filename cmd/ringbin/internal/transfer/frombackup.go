@@ -20,7 +20,7 @@ type BackupSource struct {
 	As        string // the name of the new bucket
 	Prefix    string // only the keys that begin with it are copied
 
-	Sharing []string // describes the members and the policy, which the new bucket does not get
+	Omitted []string // describes settings that the new bucket does not get
 }
 
 // backupURL takes the place of a URL in the record of an import, and in the header of an export.
@@ -89,7 +89,7 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 	}
 	b.addRemark("bucket %s is private: it gets no policy, ACLs, members, lifecycle rules or notifications from the backup", b.name)
 	b.addRemark("keys of this account that cover all buckets can use %s, unless their own policy denies that name. To keep them out, import into another account", b.name)
-	for _, line := range from.Sharing {
+	for _, line := range from.Omitted {
 		b.addRemark("at that moment, %s had %s", source.Name, line)
 	}
 	rules, _, err := b.server.readSetting(ctx, "lifecycle")
