@@ -92,6 +92,7 @@ func TestForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
 		c.labelTwoOfThree()
 		c.Stop(2) // so that nothing is decoded
 		c.WaitLeader()
+		time.Sleep(10 * time.Second) // virtual time, in which the coders learn of that from the health checks
 		c.forceRebalance(1, "one zone would hold")
 		c.waitRing("both zones", func(r *storage.Ring) bool { n, _ := r.Node(c.ID(1)); return n.Zone != "" })
 		c.mustSurviveNodes(1)
