@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 const (
@@ -80,28 +81,11 @@ func (c *Client) download(ctx context.Context, r Request) (*http.Response, error
 		cancel(nil)
 		return nil, err
 	}
-	resp.Body = watchedBody{resp.Body, cancel}
+	resp.Body = progress.WatchReads(resp.Body, stallMax, cancel, errStalled)
 	return resp, nil
 }
 
-type watchedBody struct {
-	body   io.ReadCloser
-	cancel context.CancelCauseFunc
-}
-
 var errStalled = errors.New("the node has stopped sending")
-
-// Read implements io.Reader.
-func (b watchedBody) Read(p []byte) (int, error) {
-	defer time.AfterFunc(stallMax, func() { b.cancel(errStalled) }).Stop()
-	return b.body.Read(p)
-}
-
-// Close implements io.Closer.
-func (b watchedBody) Close() error {
-	defer b.cancel(nil)
-	return b.body.Close()
-}
 
 // Snapshot opens the cluster's metadata, and returns its id.
 func (s *Source) Snapshot(ctx context.Context) (body io.ReadCloser, cluster string, err error) {

@@ -5,6 +5,7 @@ package progress
 import (
 	"context"
 	"fmt"
+	"io"
 	"sync/atomic"
 	"time"
 )
@@ -38,6 +39,31 @@ func WithTimeout(ctx context.Context, idle time.Duration) (context.Context, cont
 		timer.Stop()
 		cancel(nil)
 	}
+}
+
+// WatchReads returns a body that calls cancel with the cause if a read blocks for longer than idle, and with nil when it
+// is closed. Unlike with [WithTimeout], the time between reads does not count, because a slow consumer is no stall.
+func WatchReads(body io.ReadCloser, idle time.Duration, cancel context.CancelCauseFunc, cause error) io.ReadCloser {
+	return watchedBody{body, idle, cancel, cause}
+}
+
+type watchedBody struct {
+	body   io.ReadCloser
+	idle   time.Duration
+	cancel context.CancelCauseFunc
+	cause  error
+}
+
+// Read implements io.Reader.
+func (b watchedBody) Read(p []byte) (int, error) {
+	defer time.AfterFunc(b.idle, func() { b.cancel(b.cause) }).Stop()
+	return b.body.Read(p)
+}
+
+// Close implements io.Closer.
+func (b watchedBody) Close() error {
+	defer b.cancel(nil)
+	return b.body.Close()
 }
 
 // Clock remembers the time of the last progress. The zero value has seen none.

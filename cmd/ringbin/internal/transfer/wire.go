@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringbin/api/client"
+	storageprogress "ringbin/storage/progress"
 )
 
 // Limits of answers that are read into memory, in bytes.
@@ -160,7 +161,7 @@ func open(ctx context.Context, c *client.Client, r client.Request) (*http.Respon
 		cancel(nil)
 		return nil, err
 	}
-	resp.Body = download{resp.Body, c.Timeout, cancel}
+	resp.Body = download{storageprogress.WatchReads(resp.Body, c.Timeout, cancel, client.ErrTimeout)}
 	return resp, nil
 }
 
@@ -175,23 +176,11 @@ func send(ctx context.Context, c *client.Client, r client.Request, read func(*ht
 }
 
 // download wraps a response body. It marks read errors as retryable, which sets them apart from local disk errors.
-type download struct {
-	body    io.ReadCloser
-	timeout time.Duration
-	cancel  context.CancelCauseFunc
-}
-
-// Close implements io.Closer.
-func (d download) Close() error {
-	defer d.cancel(nil)
-	return d.body.Close()
-}
+type download struct{ io.ReadCloser }
 
 // Read implements io.Reader.
 func (d download) Read(p []byte) (int, error) {
-	stalled := time.AfterFunc(d.timeout, func() { d.cancel(client.ErrTimeout) })
-	n, err := d.body.Read(p)
-	stalled.Stop()
+	n, err := d.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
 		err = itemError{error: fmt.Errorf("the download was interrupted: %w", err), again: true}
 	}
