@@ -5,10 +5,10 @@ import (
 	"errors"
 	"io"
 	"sync"
-	"time"
 
 	"ringbin/node/errcode"
 	"ringbin/node/feed"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -66,10 +66,8 @@ func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, er
 		case ctx.Err() == nil && try == blobTries:
 			return nil, storage.E("node.Blob", storage.KindNotFound, err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(blobRetryPause):
+		if err := periodic.Sleep(ctx, blobRetryPause); err != nil {
+			return nil, err
 		}
 	}
 }

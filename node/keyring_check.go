@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage/meta"
 )
 
@@ -55,10 +56,8 @@ func (kr *keyring) watchStoredSecrets(ctx context.Context) {
 		}
 		// A change of the master keys ends the pause early, because it outdates the purge.
 		for waited := time.Duration(0); waited == 0 || waited < least || waited < pause && kr.hasMasterKeys(masters); waited += sealedRetryEvery {
-			select {
-			case <-ctx.Done():
+			if periodic.Sleep(ctx, sealedRetryEvery) != nil {
 				return
-			case <-time.After(sealedRetryEvery):
 			}
 		}
 	}

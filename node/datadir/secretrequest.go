@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"ringbin/node/internal/periodic"
 )
 
 // A running node whose secret file is lost hands its cluster secret over through the data directory. No API can do that,
@@ -95,10 +97,8 @@ func RequestSecret(ctx context.Context, path string) ([]byte, error) {
 				return io.ReadAll(r)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if periodic.Sleep(ctx, secretAnswerPoll) != nil {
 			return nil, ctx.Err()
-		case <-time.After(secretAnswerPoll):
 		}
 	}
 }
