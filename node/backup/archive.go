@@ -405,7 +405,7 @@ func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
 // fsm.
 func manifestFromMetadata(fsm *meta.FSM) Manifest {
 	m := Manifest{
-		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: time.UnixMilli(fsm.Now()).UTC(),
+		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: toTime(fsm.Now()),
 		Counts: fsm.RecordCounts(), Missing: []storage.CID{}, Secrets: secretsOf(fsm.MasterKeys()),
 	}
 	if e, err := fsm.Epoch(); err == nil {

@@ -132,4 +132,4 @@ func (b *backup) verifyLog(ctx context.Context) error {
 	return err
 }
 
-func formatDate(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+func formatDate(ms int64) string { return toTime(ms).Format(time.RFC3339) }

@@ -321,7 +321,7 @@ func (s *shipper) attach(ctx context.Context, fsm *meta.FSM, m *Manifest) error 
 				continue
 			}
 			if last := entries[len(entries)-1]; s.tail.Index >= m.Index && fsm.HasJustApplied(last.Data) {
-				m.Log, m.LogTime = s.log, time.UnixMilli(last.Date).UTC()
+				m.Log, m.LogTime = s.log, toTime(last.Date)
 				s.segments = s.segments[i:]
 				return nil
 			}
