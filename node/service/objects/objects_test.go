@@ -8,6 +8,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -44,5 +45,32 @@ func TestLaggingNodeReplacesAtFullQuota(t *testing.T) {
 	}
 	if err := put("k", "c"); err != nil || string(readRange(t, s, c, "k", 0, 1)) != "c" {
 		t.Error(err)
+	}
+}
+
+// TestVersionNullWithholdsDeniedTags reads from a bucket that never had versioning. There the version null is the current
+// object, so a Deny that names no versions applies to it.
+func TestVersionNullWithholdsDeniedTags(t *testing.T) {
+	t.Parallel()
+	s, _, c := newService(t)
+	if err := put(t, s, c, "one", "k", "x"); err != nil {
+		t.Fatal(err)
+	}
+	deny := access.Policy{{Number: 1, Deny: true, Accounts: []string{access.Everybody}, Actions: access.SeeTags, Resources: []string{"one/*"}}}
+	if err := ReplacePolicy(t.Context(), s, c, "one", Policy{Text: []byte("{}"), Statements: deny}, nil); err != nil {
+		t.Fatal(err)
+	}
+	for _, version := range []string{"", meta.VersionNull} {
+		n := Name{Bucket: "one", Key: "k", Version: version}
+		if o, err := s.Object(t.Context(), c, n); err != nil || !o.TagsHidden || !o.Withheld {
+			t.Errorf("Object of version %q: tags hidden %t, withheld %t, %v", version, o.TagsHidden, o.Withheld, err)
+		}
+		o, content, err := s.Open(t.Context(), c, n)
+		if err == nil {
+			err = content.Close()
+		}
+		if err != nil || !o.Withheld {
+			t.Errorf("Open of version %q: withheld %t, %v", version, o.Withheld, err)
+		}
 	}
 }

@@ -1,0 +1,24 @@
+package accounts
+
+import (
+	"context"
+	"testing"
+
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func TestGroupsRefusesBeforeTheReadBarrier(t *testing.T) {
+	t.Parallel()
+	r, barriers := newRig(t, meta.LevelNewest), 0
+	r.st.CatchUp = func(context.Context) error {
+		barriers++
+		return nil
+	}
+	if _, err := Groups(t.Context(), r.s, Caller{Account: r.account}); storage.KindOf(err) != storage.KindUnauthenticated || barriers != 0 {
+		t.Fatalf("an account got %v after %d barriers", err, barriers)
+	}
+	if _, err := Groups(t.Context(), r.s, operator); err != nil || barriers != 1 {
+		t.Errorf("the operator got %v after %d barriers", err, barriers)
+	}
+}
