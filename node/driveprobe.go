@@ -47,6 +47,16 @@ func testDrives(ctx context.Context, statuses map[storage.NodeID]peer.Status, ca
 	return unfinished
 }
 
+// isAnyContentLost reports whether a member had lost content at the last health check.
+func (mon *monitor) isAnyContentLost() bool {
+	for _, st := range mon.lastStatuses() {
+		if st.Lost > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // measureCoding updates the node's health, and returns the present state of coded content. If there is any, all members
 // first test their drives, because the loss of an idle drive shows only when it is used. Whatever relies on the margin
 // of coded content must get it from here.

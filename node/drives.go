@@ -77,12 +77,14 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 }
 
 // probeAndAttachDrives is like attachNewDrives, but first tests the drives in service, which wakes them. If
-// any file is missing or bad, it also has the drives scanned, because the operator may just have put it back.
-func (m *driveManager) probeAndAttachDrives(ctx context.Context) {
+// any file is missing or bad, it also has the drives scanned, because the operator may just have put it back. That
+// includes content that only peers miss: a node that owns no shard of it may have got an old replica back.
+func (m *driveManager) probeAndAttachDrives(ctx context.Context, lostOnPeers bool) {
 	m.store.ProbeDrives()
 	m.attachNewDrives(ctx)
 	st := m.replicas.Status()
-	if st.Lost+st.Corrupt+st.Missing > 0 || slices.ContainsFunc(m.store.Drives(), func(d storage.DriveStatus) bool { return d.Unreadable > 0 }) {
+	unreadable := slices.ContainsFunc(m.store.Drives(), func(d storage.DriveStatus) bool { return d.Unreadable > 0 })
+	if st.Lost+st.Corrupt+st.Missing > 0 || unreadable || lostOnPeers {
 		m.store.RequestScans()
 	}
 	if st.Lost > 0 || m.store.HasAbsentCopies() { // the operator may have deleted the items
@@ -114,7 +116,9 @@ func (n *Node) Drives() []storage.DriveStatus { return n.drives.statuses() }
 
 // ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
 // removed, exchanged or added while it had no reason to access them.
-func (n *Node) ProbeDrives(ctx context.Context) { n.drives.probeAndAttachDrives(ctx) }
+func (n *Node) ProbeDrives(ctx context.Context) {
+	n.drives.probeAndAttachDrives(ctx, n.monitor.isAnyContentLost())
+}
 
 // RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If
 // the drive is out of service, the node stops expecting it.

@@ -13,6 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/simdisk"
 )
 
 // damageChunk flips a bit in one chunk of a blob's file.
@@ -148,6 +149,38 @@ func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
 		c.mustHaveLostNothing()
 		c.Code(storage.Scheme42) // erases the shards of 3+3
 		c.readEverywhere()
+	})
+}
+
+// The node that gets the files owns nothing, so only its peers know that content is lost.
+func TestFilesCopiedToAnyNodeRestoreLostContent(t *testing.T) {
+	o := testcluster.Options{Later: 1, Drives: func(int) []int64 { return []int64{driveBytes} }}
+	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
+		const bystander = 3
+		replicas, from := c.Drives(0)[0].Clone(), "/"+c.DriveStatus(0, 0).ID
+		c.Code(storage.Scheme42)
+		c.Reconfigure(bystander, func(cfg *node.Config) { cfg.NoContent = true })
+		c.Join(bystander)
+		c.WaitReady()
+		c.WaitDrive(bystander, 0, storage.DriveOK)
+		c.WaitConverged()
+
+		c.PullDrive(0, 0)
+		c.PullDrive(1, 0)
+		if lost := c.listLost(0); len(lost) != len(c.cids) {
+			c.t.Fatalf("%d of %d contents are lost", len(lost), len(c.cids))
+		}
+		to := path.Join(c.DrivePath(bystander, 0), c.DriveStatus(bystander, 0).ID)
+		if err := simdisk.CopyTree(replicas.Contents(), from, c.MachineFS(bystander), to, nil); err != nil {
+			c.t.Fatal(err)
+		}
+		c.WaitFor("discovery of the files", func() bool {
+			time.Sleep(3 * time.Second) // each search scans the drives
+			return len(c.listLost(0)) == 0
+		})
+		c.readAll(2)
+		c.ReturnDrive(0, 0)
+		c.ReturnDrive(1, 0)
 	})
 }
 
