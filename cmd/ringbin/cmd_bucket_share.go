@@ -79,13 +79,25 @@ func bucketShareCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var b bucket
-		if f.Changed("write") && c.Call(cmd.Context(), http.MethodGet, path, nil, &b) == nil && b.Versioning != "enabled" {
-			printHint(cmd, "writers can overwrite and delete files permanently, unless you enable versioning in the bucket's settings")
-		}
+		warnOfBucketSettings(cmd, c, path)
 		return printList(cmd, out.People, "WHO\tACCESS\tDETAILS", func(p person) []any { return []any{p.Who, p.Role, p.details()} })
 	})
 	return cmd
+}
+
+// warnOfBucketSettings says what the list of members does not show.
+func warnOfBucketSettings(cmd *cobra.Command, c *client.Client, path string) {
+	var b bucket
+	if err := c.Call(cmd.Context(), http.MethodGet, path, nil, &b); err != nil {
+		printNotice(cmd, "cannot tell whether the bucket is public: %s", errorLine(err))
+		return
+	}
+	if b.Public {
+		printNotice(cmd, `%s is public: anonymous clients also have access, through its ACL or the policy that "ringbin bucket policy %[1]s" shows`, b.Name)
+	}
+	if cmd.Flags().Changed("write") && b.Versioning != "enabled" {
+		printHint(cmd, "writers can overwrite and delete files permanently, unless you enable versioning in the bucket's settings")
+	}
 }
 
 func bucketLeaveCommand() *cobra.Command {

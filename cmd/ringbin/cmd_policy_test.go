@@ -24,6 +24,14 @@ func (r userRig) says(line string, parts ...string) {
 	}
 }
 
+// remarks checks that a command succeeds and prints `want` on standard error, or nothing if that is empty.
+func (r userRig) remarks(line, want string) {
+	r.t.Helper()
+	if code, _, got := failing(strings.Fields(line)...); code != 0 || !strings.Contains(got, want) || (got == "") != (want == "") {
+		r.t.Errorf("%s: exit code %d with %q, want %q", line, code, got, want)
+	}
+}
+
 func usePolicies(r userRig) {
 	const reading, deleting = `"Effect":"Allow","Action":"s3:GetObject","Resource":"arn:aws:s3:::docs/*"`, `"Effect":"Deny","Action":"s3:DeleteObject","Resource":"*"`
 	r.t.Chdir(fileSet{
@@ -45,7 +53,9 @@ func usePolicies(r userRig) {
 	says("key policy app", reading)
 	says("explain --access-key app GetObject docs/a", "allowed for app", "statement 1: {"+reading)
 	says("explain --access-key app PutObject docs/a", "refused", "The key policy does not allow s3:PutObject")
+	r.remarks("bucket share docs", "")
 	says("bucket policy docs --set bucket", "policy set")
+	r.remarks("bucket share docs", "anonymous clients also have access")
 	says("explain GetObject s3://docs/a", "allowed for an anonymous client", "statement 1")
 	says("explain --access-key app DeleteObjectVersion docs/a", "The bucket policy denies s3:DeleteObjectVersion", "statement 2")
 	says("bucket policy docs --remove --as-operator --url " + r.base + " " + r.operator)
