@@ -4190,6 +4190,10 @@ components:
           items: {$ref: '#/components/schemas/CreatedKey'}
           description: "Keys and tokens that were created with it, directly or indirectly, and were valid until now"
         more_created_keys: {type: boolean, description: "More valid keys remain; repeat the request to continue"}
+        revoked_service_accounts:
+          type: array
+          items: {type: string}
+          description: "Access key IDs of an imported MinIO user's service accounts, which are always revoked with it"
     Balance:
       type: object
       required: [balance_cents, balance_formatted, total_deposited_cents, total_spent_cents]

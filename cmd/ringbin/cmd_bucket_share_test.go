@@ -53,4 +53,10 @@ func workAsTeam(r userRig) {
 	export["users.json"], export["svcaccts.json"] = `{"viewer":{"status":"disabled"}}`, "{}"
 	r.says(importKeys+export.write(r.t), "is now suspended", `key revoke ACCOUNT ID": runner`)
 	fails("explain --access-key viewer GetObject team/a"+ben, "no valid S3 key")
+
+	export["users.json"] = `{"viewer":{"secretKey":"not-a-secret","status":"enabled"}}`
+	export["svcaccts.json"] = `{"cron":{"parent":"viewer","secretKey":"not-a-secret","status":"on"}}`
+	r.says(importKeys + export.write(r.t) + " --yes")
+	r.remarks("key revoke ben@team.example viewer"+operator, "also revoked the service accounts of viewer: cron\n")
+	r.remarks("key revoke runner"+ben, "")
 }

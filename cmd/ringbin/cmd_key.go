@@ -185,6 +185,8 @@ type revocation struct {
 		Revoked   bool   `json:"revoked"`
 	} `json:"created_keys"`
 	More bool `json:"more_created_keys"`
+
+	ServiceAccounts []string `json:"revoked_service_accounts,omitempty"`
 }
 
 func keyRevokeCommand() *cobra.Command {
@@ -217,7 +219,11 @@ func keyRevokeCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return printResult(cmd, r, func(w io.Writer) { r.print(w) })
+		err = printResult(cmd, r, r.print)
+		if len(r.ServiceAccounts) > 0 {
+			printNotice(cmd, "also revoked the service accounts of %s: %s", r.ID, strings.Join(r.ServiceAccounts, ", "))
+		}
+		return err
 	}
 	return cmd
 }

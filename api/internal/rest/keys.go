@@ -161,7 +161,9 @@ func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 		Revoked bool             `json:"revoked"`
 		Created []createdKeyJSON `json:"created_keys"`
 		More    bool             `json:"more_created_keys"`
-	}{ID: res.ID, Revoked: true, Created: make([]createdKeyJSON, 0, len(res.Created)), More: res.More}
+
+		ServiceAccounts []string `json:"revoked_service_accounts,omitempty"`
+	}{ID: res.ID, Revoked: true, Created: make([]createdKeyJSON, 0, len(res.Created)), More: res.More, ServiceAccounts: res.ServiceAccounts}
 	for _, k := range res.Created {
 		out.Created = append(out.Created, createdKeyJSON{k.ID, k.Account, k.Kind, k.Name, res.CreatedRevoked})
 	}

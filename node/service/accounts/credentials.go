@@ -89,6 +89,8 @@ type Revocation struct {
 	// More is true if Created is incomplete: the credential created further keys or tokens that are still
 	// valid. If those in Created were revoked, repeating the request revokes the next batch.
 	More bool
+	// ServiceAccounts has the ids of an imported user's service accounts, which are always revoked with its key.
+	ServiceAccounts []string
 }
 
 // RevokeCredential revokes a key of any API, or ends a login. Revoking it again
@@ -106,12 +108,13 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	if err := requireKeyManager("accounts.RevokeCredential", c, account); err != nil {
 		return Revocation{}, err
 	}
+	res := Revocation{ID: id, CreatedRevoked: withCreated}
 	key, since := id, int64(0)
 	var err error
 	if hash, ok := meta.LoginHash(id); ok {
 		key, since, err = s.revokeLogin(ctx, account, hash)
 	} else {
-		_, err = s.RevokeKey(ctx, c, account, id)
+		res.ServiceAccounts, err = s.revokeWithServiceAccounts(ctx, c, account, id)
 	}
 	if err != nil {
 		return Revocation{}, err
@@ -120,7 +123,6 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	if c.Operator {
 		within = "" // an administrator's token can create tokens for all accounts
 	}
-	res := Revocation{ID: id, CreatedRevoked: withCreated}
 	created, more, err := s.descendantKeys(key, within, since)
 	if err != nil {
 		return Revocation{}, err
@@ -143,6 +145,22 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	left, _, err := s.descendantKeys(key, within, since)
 	res.More = len(left) > 0
 	return res, err
+}
+
+// revokeWithServiceAccounts revokes a key, and returns the ids of the service accounts that were revoked with it.
+// A repeated request returns them again.
+func (s *Service) revokeWithServiceAccounts(ctx context.Context, c Caller, account, id string) (ids []string, err error) {
+	user, err := s.RevokeKey(ctx, c, account, id)
+	if err != nil || user.Imported == nil {
+		return nil, err
+	}
+	created, err := s.state.Applied.KeysCreatedWith(id)
+	for _, k := range created {
+		if k.Imported != nil && k.Account == account && k.Revoked == user.Revoked {
+			ids = append(ids, k.ID)
+		}
+	}
+	return ids, err
 }
 
 // revokeLogin ends a login session of an account. It returns the key that the user logged in with, and a
