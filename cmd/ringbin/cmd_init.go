@@ -20,6 +20,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/optionfile"
@@ -30,6 +31,9 @@ import (
 
 // trialDataDir is the data directory in the examples of "ringbin serve".
 const trialDataDir = "data"
+
+// secretPoll is how often init looks for the secret file of a starting node.
+const secretPoll = 50 * time.Millisecond
 
 // initResult is what "ringbin init" prints: the node's response, and the keys that the command generated.
 type initResult struct {
@@ -94,18 +98,45 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 			return err
 		}
 	}
-	if !hasCredential() {
+	guessed := !hasCredential()
+	if guessed {
 		o.secretFile = filepath.Join(cmp.Or(*dataDir, trialDataDir), datadir.SecretFile)
-		if _, err := os.Stat(o.secretFile); errors.Is(err, fs.ErrNotExist) {
-			return exitcode.Attach(exitcode.Denied, fmt.Errorf("found no cluster secret in %s. Start a node first, and run the \"ringbin init\" "+
-				"command that it prints, or give --cluster-secret-file", o.secretFile))
-		}
+	}
+	if err := o.awaitGeneratedSecret(); err != nil {
+		return err
 	}
 	info, err := os.Stat(o.secretFile)
+	if guessed && errors.Is(err, fs.ErrNotExist) {
+		return exitcode.Attach(exitcode.Denied, fmt.Errorf("found no cluster secret in %s. Start a node first, and run the \"ringbin init\" "+
+			"command that it prints, or give --cluster-secret-file", o.secretFile))
+	}
 	if err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 		_, err = optionfile.Read(o.secretFile) // other errors are reported when the secret is loaded
 	}
 	return adviseSudo(err)
+}
+
+// awaitGeneratedSecret waits for up to --timeout if the command needs a secret file that a starting node may still write.
+// It fails only if the command is interrupted.
+func (o *clientOptions) awaitGeneratedSecret() error {
+	isMissing := func() bool {
+		_, err := os.Stat(o.secretFile)
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	generated := filepath.Base(o.secretFile) == datadir.SecretFile && o.secretFile != node.PackagedSecretFile
+	if !generated || o.adminToken+o.adminTokenFile+o.secret != "" || !isMissing() {
+		return nil
+	}
+	printNotice(o.cmd, `waiting up to %s for a node to write %s. Start one with "ringbin serve", or give the --data-dir of a running one`,
+		quantity.FormatDuration(o.timeout), o.secretFile)
+	for deadline := time.Now().Add(o.timeout); isMissing() && time.Now().Before(deadline); {
+		select {
+		case <-o.cmd.Context().Done():
+			return o.cmd.Context().Err()
+		case <-time.After(secretPoll):
+		}
+	}
+	return nil
 }
 
 func isLoopbackURL(text string) bool {
