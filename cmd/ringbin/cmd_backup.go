@@ -122,6 +122,9 @@ it was deleted again.` + aboutLocations,
 		if err != nil {
 			return err
 		}
+		if b.Adopt {
+			printNotice(cmd, "the target now belongs to this cluster; %s", backup.AfterAdoption)
+		}
 		return reportBackup(cmd.Context(), cmd, source, b.CreateOptions, r)
 	}
 	return cmd

@@ -274,13 +274,16 @@ func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
 	return nil
 }
 
+// AfterAdoption tells the operator when a node notices that its cluster has adopted the target.
+const AfterAdoption = "a schedule resumes and clears its warning at its next attempt, within a quarter of --backup-every, or a minute with --backup-follow"
+
 // OtherClusterError returns the error for a backup location that belongs to a different cluster. `was` is the cluster
 // id in the existing backup, and `is` is the id of the cluster being backed up.
 func OtherClusterError(was, is string) error {
 	return &storage.Error{
 		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
 		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster. "+
-			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once; a schedule then resumes by itself`, was, is),
+			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once; %s`, was, is, AfterAdoption),
 	}
 }
 
