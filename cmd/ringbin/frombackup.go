@@ -204,6 +204,9 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.o.adminToken+s.o.adminTokenFile == "" {
 			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))
 		}
+		if len(report.Remarks) > 0 {
+			printNotice(s.o.cmd, "unless %s was deleted, the report omits members who were removed later, and lists writers who became readers as readers", s.Bucket)
+		}
 		return printImportResult(s.o.cmd, in, report, err)
 	})
 }
