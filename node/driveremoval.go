@@ -175,18 +175,22 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only %s: "+
 			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which requires another drive with free space. To discard them, use --force`, d.Name(), d.State, d.Blobs, size, copies)
 	}
-	room, last := int64(0), true
+	var room int64
+	var receivers []storage.DriveStatus
 	for _, other := range drives {
 		switch {
 		case other.Path == d.Path:
 		case other.State == storage.DriveRemoving:
 			room -= other.Bytes
 		case other.TakesLargeBlobs():
-			room, last = room+other.Room(), false
+			receivers = append(receivers, other)
 		}
 	}
+	for _, other := range storage.OnePerVolume(receivers) {
+		room += other.Room()
+	}
 	target := "the node's other drives have"
-	if last {
+	if len(receivers) == 0 {
 		room, target = room+dataRoom, "the data directory has"
 	}
 	if d.Bytes <= room {

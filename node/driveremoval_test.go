@@ -17,6 +17,8 @@ func TestDriveRemovalRisk(t *testing.T) {
 	withRoom := func(room int64) storage.DriveStatus {
 		return storage.DriveStatus{ID: "other", State: storage.DriveOK, FreeBytes: room + 50, FloorBytes: 50}
 	}
+	shared := withRoom(60)
+	shared.Volume = "v"
 	full := holding("a", storage.DriveOK, 100)
 	for name, c := range map[string]struct {
 		drives   drives // the first one is removed
@@ -26,6 +28,7 @@ func TestDriveRemovalRisk(t *testing.T) {
 		"fits on another drive":       {drives{full, withRoom(100)}, 0, ""},
 		"does not fit":                {drives{full, withRoom(99)}, 1000, "other drives have only 99 B free"},
 		"another removal needs room":  {drives{full, withRoom(100), holding("b", storage.DriveRemoving, 30)}, 0, "only 70 B free"},
+		"two on one volume":           {drives{full, shared, shared}, 0, "only 60 B free"},
 		"the other has failed":        {drives{full, holding("b", storage.DriveFailed, 0)}, 1000, "only 0 B free"},
 		"the last drive fits":         {drives{full}, 100, ""},
 		"the last drive does not fit": {drives{full}, 99, "the data directory has only 99 B free"},

@@ -60,6 +60,8 @@ type DriveStatus struct {
 	TotalBytes int64     `json:"total_bytes"`
 	FloorBytes int64     `json:"floor_bytes"`
 	Scrubbed   time.Time `json:"scrubbed,omitzero"` // when its last complete scrub ended
+	// Volume is equal for those drives of a node that share their space, and empty if it is unknown. Only nodes exchange it.
+	Volume string `cbor:"volume,omitempty" json:"-"`
 }
 
 // Name returns what commands and metrics call the drive: its path, or its id if it is displaced.

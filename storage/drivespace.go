@@ -1,6 +1,9 @@
 package storage
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A drive rejects a blob that would take it below its minimum free space, so it never quite reaches
 // that minimum. It counts as full when its room is below both of these margins.
@@ -18,6 +21,19 @@ func (d DriveStatus) Room() int64 {
 		return 0
 	}
 	return max(0, d.FreeBytes-d.FloorBytes)
+}
+
+// OnePerVolume returns the drives whose space can be added up. Of those on one volume, it keeps the one with the most room.
+func OnePerVolume(drives []DriveStatus) (kept []DriveStatus) {
+	for _, d := range drives {
+		i := slices.IndexFunc(kept, func(k DriveStatus) bool { return k.Volume == d.Volume })
+		if i < 0 || d.Volume == "" {
+			kept = append(kept, d)
+		} else if d.FreeBytes-d.FloorBytes > kept[i].FreeBytes-kept[i].FloorBytes {
+			kept[i] = d
+		}
+	}
+	return kept
 }
 
 // Full reports whether the drive works, but has practically reached its minimum free space.

@@ -44,15 +44,14 @@ func (s Status) UsesDrives() bool {
 	return slices.ContainsFunc(s.Drives, storage.DriveStatus.TakesLargeBlobs)
 }
 
-// ContentSpace returns the node's space for content. That is the sum over the drives that accept blobs
+// ContentSpace returns the node's space for content. That is the sum over the volumes of the drives that accept blobs
 // or are about to, or else the data directory's volume, whose minimum free space is dataFloor.
 func (s Status) ContentSpace(dataFloor int64) Space {
+	usable := slices.DeleteFunc(slices.Clone(s.Drives), func(d storage.DriveStatus) bool { return !d.Writable() && d.State != storage.DriveWaiting })
 	var sum Space
-	for _, d := range s.Drives {
-		if d.Writable() || d.State == storage.DriveWaiting {
-			// One drive's deficit does not use up another's room, so count only the part of a floor that is free.
-			sum = Space{sum.Free + d.FreeBytes, sum.Total + d.TotalBytes, sum.Floor + min(d.FloorBytes, d.FreeBytes)}
-		}
+	for _, d := range storage.OnePerVolume(usable) {
+		// One drive's deficit does not use up another's room, so count only the part of a floor that is free.
+		sum = Space{sum.Free + d.FreeBytes, sum.Total + d.TotalBytes, sum.Floor + min(d.FloorBytes, d.FreeBytes)}
 	}
 	if sum.Total == 0 && !s.UsesDrives() {
 		return Space{s.FreeBytes, s.TotalBytes, dataFloor}

@@ -168,7 +168,9 @@ func keep(ts *testscript.TestScript, neg bool, args []string) {
 func keepJSON(ts *testscript.TestScript, neg bool, args []string) {
 	usage(ts, !neg && len(args) == 2, "keepjson VAR FIELD")
 	var v any
-	ts.Check(json.Unmarshal([]byte(ts.ReadFile("stdout")), &v))
+	decoder := json.NewDecoder(strings.NewReader(ts.ReadFile("stdout")))
+	decoder.UseNumber() // a large float64 would be printed with an exponent
+	ts.Check(decoder.Decode(&v))
 	if list, ok := v.([]any); ok && len(list) > 0 {
 		v = list[0]
 	}

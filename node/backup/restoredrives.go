@@ -69,7 +69,7 @@ func (r *restore) prepareDrives(ctx context.Context, store *blob.Store, fsm *met
 		return err
 	}
 	var room int64
-	for _, d := range store.Drives() {
+	for _, d := range storage.OnePerVolume(store.Drives()) {
 		room += max(d.FreeBytes-d.FloorBytes, 0)
 	}
 	if absent <= room {

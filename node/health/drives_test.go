@@ -54,6 +54,10 @@ func TestSpaceWithDrives(t *testing.T) {
 	t.Parallel()
 	type drives = []storage.DriveStatus
 	roomy, full := driveWith("/a", 50*gib), driveWith("/b", 2*gib)
+	on := func(volume string, d storage.DriveStatus) storage.DriveStatus {
+		d.Volume = volume
+		return d
+	}
 	for name, c := range map[string]struct {
 		dataFree            int64
 		drives              drives
@@ -62,6 +66,7 @@ func TestSpaceWithDrives(t *testing.T) {
 	}{
 		"no drives":           {5 * gib, nil, 10, true, false, false},
 		"one of two is full":  {5 * gib, drives{roomy, full}, 200, true, false, false},
+		"two share a volume":  {5 * gib, drives{on("v", full), on("w", full), on("v", roomy)}, 200, true, false, false},
 		"all are full":        {5 * gib, drives{full, full}, 200, false, true, false},
 		"nearly full":         {5 * gib, drives{driveWith("/a", 3*gib), full}, 200, true, false, true},
 		"full data directory": {gib / 2, drives{roomy}, 100, false, true, false},

@@ -153,6 +153,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	}
 	a.verdict = e.judge()
 	if a.verdict.state == storage.DriveWaiting {
+		_ = d.LoadDevice() // Prepare reports a failure
 		d.MeasureUsage()
 	}
 }

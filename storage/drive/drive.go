@@ -216,7 +216,7 @@ func (d *Drive) confirmOwner() error {
 // Prepare makes the drive ready for use. Unless it is read-only, Prepare deletes unfinished files,
 // recreates directories that were lost, and tests a write.
 func (d *Drive) Prepare() error {
-	info, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.blobDir()) })
+	err := d.LoadDevice()
 	if errors.Is(err, iofs.ErrNotExist) {
 		return fmt.Errorf("%s is missing: the marker or the file system is damaged", d.blobDir())
 	}
@@ -229,9 +229,6 @@ func (d *Drive) Prepare() error {
 	if err != nil {
 		return err
 	}
-	d.mu.Lock()
-	d.device = info.DeviceID()
-	d.mu.Unlock()
 	d.MeasureUsage()
 	return d.Err()
 }

@@ -52,7 +52,26 @@ func (d *Drive) RetestIfRefusing(after time.Duration) {
 	}
 }
 
-// Volume describes the drive's file system as of Prepare. If it differs from that of an earlier period
+// LoadDevice asks the file system which device the drive is on.
+func (d *Drive) LoadDevice() error {
+	info, err := runWithTimeout(d, func() (vfs.FileInfo, error) { return d.fs.Stat(d.blobDir()) })
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.device = info.DeviceID()
+	return nil
+}
+
+// HasDevice reports whether the file system has named a device, without which Volume cannot tell volumes of one size apart.
+func (d *Drive) HasDevice() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.device != vfs.DeviceID{}
+}
+
+// Volume describes the drive's file system as of LoadDevice. If it differs from that of an earlier period
 // of use, the files may have been copied to another volume.
 func (d *Drive) Volume() string {
 	d.mu.Lock()
