@@ -32,8 +32,11 @@ import (
 // trialDataDir is the data directory in the examples of "ringbin serve".
 const trialDataDir = "data"
 
-// secretPoll is how often init looks for the secret file of a starting node.
-const secretPoll = 50 * time.Millisecond
+// How long and how often init looks for the secret file, which a node writes at the beginning of its start.
+const (
+	secretWaitMax = 10 * time.Second
+	secretPoll    = 50 * time.Millisecond
+)
 
 // initResult is what "ringbin init" prints: the node's response, and the keys that the command generated.
 type initResult struct {
@@ -116,7 +119,7 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 	return adviseSudo(err)
 }
 
-// awaitGeneratedSecret waits for up to --timeout if the command needs a secret file that a starting node may still write.
+// awaitGeneratedSecret waits briefly if the command needs a secret file that a starting node may still write.
 // It fails only if the command is interrupted.
 func (o *clientOptions) awaitGeneratedSecret() error {
 	isMissing := func() bool {
@@ -127,9 +130,10 @@ func (o *clientOptions) awaitGeneratedSecret() error {
 	if !generated || o.adminToken+o.adminTokenFile+o.secret != "" || !isMissing() {
 		return nil
 	}
+	limit := min(o.timeout, secretWaitMax)
 	printNotice(o.cmd, `waiting up to %s for a node to write %s. Start one with "ringbin serve", or give the --data-dir of a running one`,
-		quantity.FormatDuration(o.timeout), o.secretFile)
-	for deadline := time.Now().Add(o.timeout); isMissing() && time.Now().Before(deadline); {
+		quantity.FormatDuration(limit), o.secretFile)
+	for deadline := time.Now().Add(limit); isMissing() && time.Now().Before(deadline); {
 		select {
 		case <-o.cmd.Context().Done():
 			return o.cmd.Context().Err()
