@@ -131,7 +131,7 @@ func (o *clientOptions) awaitGeneratedSecret() error {
 		return nil
 	}
 	limit := min(o.timeout, secretWaitMax)
-	printNotice(o.cmd, `waiting up to %s for a node to write %s. Start one with "ringbin serve", or give the --data-dir of a running one`,
+	printNotice(o.cmd, `waiting up to %s for a node to write %s. Start one, or give the --data-dir of a running one`,
 		quantity.FormatDuration(limit), o.secretFile)
 	for deadline := time.Now().Add(limit); isMissing() && time.Now().Before(deadline); {
 		select {

@@ -324,7 +324,7 @@ func (f *follower) switchToNext(ctx context.Context) error {
 		return err
 	}
 	f.current, f.next = f.next, nil
-	f.Logger.Info("the standby has caught up, and can be promoted", "cluster", f.current.Cluster, "index", f.current.Index)
+	f.Logger.Info("the standby has caught up", "cluster", f.current.Cluster, "index", f.current.Index)
 	err = errors.Join(old.close(), f.dir.WriteFile(f.FS.PathJoin(datadir.States, filledFile), nil), f.tidy())
 	f.upkeep.start(ctx)
 	_ = f.report(ctx) // the next regular one is soon
