@@ -66,9 +66,9 @@ every short link to it. For a bin, only the linked version is taken down. If
 LINK matches two items, the command prints both and changes nothing.
 
 After the grace period (the setting deletion_grace_seconds), the content is
-erased and its owners are not refunded. Use --undo within that period to restore
-it. After that, --undo only allows it to be uploaded again. Short links can be
-restored at any time.
+erased unless an object lock protects it, and its owners are not refunded. Use
+--undo within that period to restore it. Once it is erased, --undo only allows
+it to be uploaded again. Short links can be restored at any time.
 
 Every takedown and undo is recorded. Use --list to show the history.`,
 		Args: cobra.MaximumNArgs(1),

@@ -293,8 +293,8 @@ serve" and the original cluster secret, then add more nodes. Content is
 replicated to them automatically.
 
 With --at, the result is the cluster as it was at that moment, except that later
-revocations, burns and takedowns stay in effect, and lifecycle rules are
-disabled. Use --at latest to get all that a continuous backup has.
+revocations, burns and takedowns stay in effect, and lifecycle rules that expire
+objects are disabled. Use --at latest to get all that a continuous backup has.
 
 If s3.encryption has ever been on, the restore needs the cluster secret from the
 time of the backup, and checks it before it writes anything.

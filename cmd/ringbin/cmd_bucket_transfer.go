@@ -39,7 +39,7 @@ func bucketTransferCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "transfer BUCKET ACCOUNT", Short: "Give a bucket to another account", Args: cobra.ExactArgs(2),
 		Long: "Give a bucket to another account, with its versions, locks, settings and members. This requires the admin token. " +
-			"The previous owner's keys and links stop working for it immediately. The command then waits until the usage has moved " +
+			"The previous owner's keys and links stop working for it immediately, unless a group still gives that account access. The command then waits until the usage has moved " +
 			"to the new owner, which the cluster finishes even if you interrupt it. No content is copied.",
 	}
 	o, yes := addOperatorFlags(cmd), addYesFlag(cmd)

@@ -30,9 +30,10 @@ func getCommand() *cobra.Command {
 		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
 		Long: "Download a file, folder or paste.\n\n" + operandHelp + `
 
-A URL is fetched from the host that it names. The download is verified against its CID,
-and -o never leaves a corrupt or incomplete file behind. An encrypted paste is decrypted
-with the key after the # in its URL; content that does not decrypt is an error.
+A URL is fetched from the host that it names. Files and Paste69 pastes are verified
+against their CIDs, and -o never leaves a corrupt or incomplete file behind. An encrypted
+paste is decrypted with the key after the # in its URL; content that does not decrypt is
+an error.
 
 For a password-protected paste, the command prompts for the password unless you pass
 --password-file or set RINGBIN_PASTE_PASSWORD. Reading a burn-after-read paste deletes

@@ -152,7 +152,7 @@ func keyGrantCommand() *cobra.Command {
 	var scopes []string
 	cmd := &cobra.Command{
 		Use: "grant [ACCOUNT] ID", Short: "Allow an S3 key to lock or publish objects", Args: cobra.RangeArgs(1, 2),
-		Long: "Add the lock or publish scope to an existing S3 key. The secret does not change, so clients do not need to be reconfigured. " +
+		Long: "Add the lock or publish scope to an S3 key that has scopes. The secret does not change, so clients do not need to be reconfigured. " +
 			"To remove a scope, revoke the key. With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
 	o := addOwnOrOperatorFlags(cmd, 1)

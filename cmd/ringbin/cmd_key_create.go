@@ -93,8 +93,9 @@ A full-access key can create every kind that --api selects:
   jsonbin         the account's single JSONBin master key
   jsonbin-access  a JSONBin key with limited permissions
 
-The operator creates a key for any account with --account and the admin token. Only the
-operator can set --rate-limit or grant the PasteWizard scope admin.`,
+With --account and the admin token, the operator creates any kind except jsonbin-access
+for any account. Only the operator can set --rate-limit or grant the PasteWizard scope
+admin.`,
 	}
 	o := addOwnOrOperatorFlags(cmd, 0, "account")
 	f := cmd.Flags()
@@ -103,11 +104,11 @@ operator can set --rate-limit or grant the PasteWizard scope admin.`,
 	f.StringVar(&in.Name, "name", "", "name of the key (required, except for jsonbin and pastewizard)")
 	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
 	f.StringVar(&in.API, "api", accounts.APIHashBin, "kind of key: hashbin, s3, paste69, pastewizard, jsonbin or jsonbin-access")
-	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions; for s3: read, write, append (cannot replace or delete), get, list, put, delete, lock, publish, bypass; "+
+	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions; for s3: read, write, append (cannot replace or delete, except lock files), get, list, put, delete, lock, publish, bypass; "+
 		"for pastewizard: read, write, admin; for jsonbin-access: create, read, update, delete; default: read, and write or update")
 	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
 	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
-	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all of the account's buckets")
+	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all buckets that the account can access")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
 	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`; the key then gets no default scopes")

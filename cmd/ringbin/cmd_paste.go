@@ -102,7 +102,7 @@ func pasteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link",
 		Long: `Create a paste from a file or standard input, and print its link. On a terminal, the
-command also prints the link that deletes it.
+command also prints the link that deletes it, except with a password or --burn.
 
 Pastes are anonymous by default. The command uses your full-access key if the cluster
 does not allow anonymous pastes, or if an option such as --private requires an account.

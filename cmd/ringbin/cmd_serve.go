@@ -133,7 +133,7 @@ func loadCredentialFiles(cfg *node.Config) (err error) {
 func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.DataDir, "data-dir", "", "directory for the node's data (required)")
 	f.StringVar(&c.Name, "name", "", "stable name of the node; default: host name and RPC port")
-	f.StringVar(&c.Zone, "zone", "", "failure domain; replicas are placed in different zones")
+	f.StringVar(&c.Zone, "zone", "", "failure domain; replicas are placed in different zones if there are enough")
 	f.Uint64Var(&c.Capacity, "capacity", 100, "share of the cluster's content, relative to other nodes")
 	f.BoolVar(&c.NoContent, "no-content", false, "vote and serve requests, but store no replicas of content")
 }
@@ -206,9 +206,9 @@ func parsePrefixes(list []string) ([]netip.Prefix, error) {
 // reach it.
 func addAddressFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.HTTP, "http", defaultHTTP, "address of the public API")
-	f.StringVar(&c.RPC, "rpc", "", "address for RPC between nodes (mutual TLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a single node")
-	f.StringVar(&c.Gossip, "gossip", "", "address for encrypted gossip, TCP and UDP; default: 0.0.0.0:8082, or 127.0.0.1:8082 for a single node")
-	f.StringVar(&c.Admin, "admin", defaultAdmin, "address of metrics, pprof and health details; empty: off")
+	f.StringVar(&c.RPC, "rpc", "", "address for RPC between nodes (mutual TLS); default: 0.0.0.0:8081, or 127.0.0.1:8081 for a single node that generates its own secret")
+	f.StringVar(&c.Gossip, "gossip", "", "address for encrypted gossip, TCP and UDP; default: 0.0.0.0:8082, or 127.0.0.1:8082 for a single node that generates its own secret and has no --rpc")
+	f.StringVar(&c.Admin, "admin", defaultAdmin, "address of the admin API, metrics, pprof and health details; empty: off")
 	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes connect to; default: the listen address or, for 0.0.0.0, this node's entry in --join or an address of this machine")
 }
 

@@ -163,7 +163,7 @@ func cliPage(t *testing.T) string {
 		fmt.Fprintf(&b, "| %d | %s | %s |\n", r.Code, tableCell(r.Meaning), tableCell(r.Next))
 	}
 	b.WriteString("\n## Options of all commands\n\n" + flagList(root.PersistentFlags(), nil))
-	b.WriteString("\n## Options of commands that connect to a cluster\n\nOnly operator commands have the options for the admin token and the cluster secret, and only the `backup` commands have those for backups.\n\n" + flagList(shared, nil))
+	b.WriteString("\n## Options of commands that connect to a cluster\n\nEach command has only those that it needs, which its `--help` lists.\n\n" + flagList(shared, nil))
 	b.WriteString("\n## Common operands\n\n")
 	for _, p := range sharedParagraphs {
 		if operands[p.subject] == "" {
