@@ -18,6 +18,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/standby"
+	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -140,14 +141,18 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.write()
 	s.follow("a", "--reuse")()
 	s.must("s3", "PUT /journal/last", long("last"), clusterKeyHeader...)
+	s.must("s3", "PUT /journal/banned", long("banned"))
 	s.c.Kill(0)
 	s.expect(0, "the writes before", "standby", "promote", s.dataDir("a"), s.secret, "--force")
 	s.serve("a")
+	banned := storage.SumCID([]byte(long("banned"))).String()
+	s.operate("admin", "rm", "--reason=test", banned)
 
 	s.follow("b", "--reuse")()
 	s.expect(exitcode.Usage, "s3://journal/last", "standby", "reclaim", s.dataDir("b"))
 	s.target, s.access = filepath.Join(s.dir, "b"), []string{s.secret}
 	s.importsBucket(0, "", "journal", "--as=found", "--prefix=last")
+	s.expect(0, banned+" was taken down later", "account", "export", t.TempDir(), "--from-backup="+s.target, "--account="+s.account)
 	s.items = append(s.items, journalItem{api: "s3", read: "GET /found/last", text: long("last")})
 	s.expect(0, "done", "standby", "reclaim", s.dataDir("b"), "--yes")
 	s.operate("cluster", "handover", "--to=b", "--force")

@@ -188,9 +188,17 @@ func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
 	if p.Account, err = o.FindAccount(st.fsm, at); err != nil {
 		return nil, err
 	}
-	if _, err := st.fsm.DisableLifecycleRules(); err != nil {
+	if s.current != nil && s.current.Reaches >= known.Reaches { // after --resync, the current state can be the older one
+		if p.Corrections, err = st.fsm.KeepProtections(s.current.fsm); err != nil {
+			return nil, err
+		}
+		p.ProtectedUntil = toTime(s.current.Reaches)
+	}
+	disabled, err := st.fsm.DisableLifecycleRules()
+	if err != nil {
 		return nil, err
 	}
+	p.Corrections = append(p.Corrections, disabled...)
 	return p, p.WriteDataDir(st.fsm, known.Cluster, s.Logger)
 }
 
