@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringbin/node"
 	"ringbin/node/datadir"
@@ -106,6 +107,25 @@ func TestApply(t *testing.T) {
 				t.Error(diff)
 			}
 		})
+	}
+}
+
+func TestFileOptionOverridesSecretInEnvironment(t *testing.T) {
+	t.Parallel()
+	checked := 0
+	for queue := []*cobra.Command{parsed(t)}; len(queue) > 0; queue = append(queue[1:], queue[0].Commands()...) {
+		queue[0].Flags().VisitAll(func(secret *pflag.Flag) {
+			for _, file := range secret.Annotations[annotationSecret] {
+				cmd := parsed(t, append(strings.Fields(queue[0].CommandPath())[1:], "--"+file+"=file")...)
+				err := applyEnvAndConfig(cmd, nil, environment(map[string]string{envName(secret.Name): "text"}))
+				if checked++; err != nil || cmd.Flags().Changed(secret.Name) {
+					t.Errorf("%s: --%s does not override %s: %v", cmd.CommandPath(), file, envName(secret.Name), err)
+				}
+			}
+		})
+	}
+	if checked == 0 {
+		t.Error("no command has a secret option")
 	}
 }
 
