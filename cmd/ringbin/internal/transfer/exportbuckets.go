@@ -36,7 +36,7 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 	if err != nil || len(buckets) == 0 {
 		return err
 	}
-	if err := r.remarkBucketQuotas(ctx, c); err != nil {
+	if err := r.remarkQuotasAndMembers(ctx, c); err != nil {
 		return err
 	}
 	return r.withS3Client(ctx, c, []string{"read"}, func(s3 *client.Client) error {
@@ -81,12 +81,15 @@ func (x bucketExport) exportBucket(ctx context.Context, s3 *client.Client, b ent
 	return forEachParallel(ctx, x.run, s3, versions, x.exportObject)
 }
 
-// remarkBucketQuotas names the quotas of buckets, which an export omits like those of the account.
-func (r *run) remarkBucketQuotas(ctx context.Context, c *client.Client) error {
+// remarkQuotasAndMembers names the buckets that have a quota or are shared, because an export omits quotas and members.
+func (r *run) remarkQuotasAndMembers(ctx context.Context, c *client.Client) error {
 	all, err := listOwnBuckets(ctx, c)
 	for _, b := range all {
 		if b.Quota != 0 {
 			r.addRemarkOnce(fmt.Sprintf(`the quota of bucket %s is not exported: after the import, run "ringbin bucket quota %[1]s --set %s"`, b.Name, quantity.FormatSize(b.Quota)))
+		}
+		if b.Shared {
+			r.addRemarkOnce(fmt.Sprintf(`bucket %s is shared, and members are not exported: "ringbin bucket share %[1]s" lists and adds them`, b.Name))
 		}
 	}
 	return err

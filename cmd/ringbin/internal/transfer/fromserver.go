@@ -181,6 +181,7 @@ type ownBucket struct {
 	Created time.Time `json:"created"`
 	Quota   int64     `json:"quota_bytes"`
 	Used    int64     `json:"used_bytes"`
+	Shared  bool      `json:"shared"`
 }
 
 func listOwnBuckets(ctx context.Context, c *client.Client) ([]ownBucket, error) {
