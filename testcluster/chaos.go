@@ -184,6 +184,11 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 		sites[i].pause()
 	}
 	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random, so that some faults outlast an election
+	for _, site := range sites {                                   // healing another fault may start the node, which needs a disk that works
+		if c.nodes[site.i].disk != nil && len(faults) > 1 {
+			site.healDisk()
+		}
+	}
 	for _, mend := range mends {
 		mend()
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -59,12 +60,23 @@ func TestFaultMatrix(t *testing.T) {
 		if a.Whole || b.Whole {
 			continue // a wiped disk or a destroyed drive together with another loss may lose content, which is not a bug
 		}
+		if b.Name == "rolling restart" { // it waits until all nodes are ready, which another fault can prevent
+			a, b = b, a
+		}
 		t.Run(fmt.Sprintf("%s of the %s and %s of the %s", a.Name, at[0], b.Name, at[1]), func(t *testing.T) {
 			t.Parallel()
 			c := testcluster.Start(t, 3, allFaultsOptions)
 			c.RunFaults(matrixLoad(seed+uint64(1000+i)), []testcluster.Fault{a, b}, at)
 		})
 	}
+}
+
+func TestNodeRestartsAfterItsDiskHasStalled(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Parallel(t)
+	pair := slices.DeleteFunc(slices.Clone(testcluster.Faults), func(f testcluster.Fault) bool { return f.Name != "power loss" && f.Name != "stalled disk" })
+	c := testcluster.Start(t, 3, allFaultsOptions)
+	c.RunFaults(matrixLoad(testenv.Seed(t)), pair, []testcluster.Target{testcluster.Leader, testcluster.Leader})
 }
 
 // TestBridge splits five nodes into two pairs that can't reach each other. The
