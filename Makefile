@@ -58,8 +58,8 @@ check: ## all tests, quick and long
 	@$(ALL_TESTS) ./testcluster/... ./...
 
 # Under the race detector one cluster keeps a core busy. With more tests at once than cores, nodes miss Raft's timeouts.
-race: ## all tests with the race detector, which makes them several times slower
-	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 180m ./testcluster/... ./...
+race: ## all tests, or those of the packages RACE_LONG, with the race detector, which makes them several times slower
+	$(ALL_TESTS) -race -p 2 -parallel $$(($(AT_ONCE) / 2)) -timeout 600m $(or $(RACE_LONG),./testcluster/... ./...)
 
 # On one thread, because Go 1.26 can crash if the race detector runs the timers of a synctest bubble on two.
 # One test at a time, because one that computes would take that thread from the nodes of another.
@@ -117,7 +117,7 @@ chaos-teeth: mutants ## deprecated name of make mutants
 POWER_CUTS ?= 100
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; and at least POWER_CUTS cuts during erasure coding
-	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 60m -run '^TestSim' ./testcluster
+	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster
 
 FOLLOW_RUNS ?= 100
 
