@@ -5207,7 +5207,7 @@ components:
         policy: {description: "For s3, as in PolicyWish. The key then gets no default scopes. Nodes before 1.3.0 ignore it, so send it with the api s3-policy, which they refuse"}
         access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "For s3: the access key id, which cannot begin with a hyphen. 409 if an unrevoked key has it. Random by default"}
         secret: {type: string, minLength: 8, maxLength: 128, description: "For s3: printable characters without spaces. Random by default"}
-        buckets: {type: array, maxItems: 20, items: {type: string}, description: "For s3: restricts the key to these locations, each BUCKET or BUCKET/PREFIX. Defaults to all of the account's buckets"}
+        buckets: {type: array, maxItems: 20, items: {type: string}, description: "For s3: restricts the key to these locations, each BUCKET or BUCKET/PREFIX. Defaults to all buckets that the account can reach"}
         rate_limit_per_minute: {type: integer, format: int64, description: "0 for the default. For pastewizard, 0 means no limit, and the setting's default applies if it is omitted"}
     PriceWish:
       type: object

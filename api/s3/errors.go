@@ -89,7 +89,7 @@ var errorResponses = map[string]errorResponse{
 	"access_denied":       {403, "AccessDenied", "Access denied: the resource is private, or the key lacks the permission"},
 	"account_deleted":     {403, "AccessDenied", "The account that owns this bucket is being deleted"},
 	"acls_disabled":       {400, "AccessControlListNotSupported", "The bucket's object ownership is BucketOwnerEnforced, which disables ACLs: use a bucket policy for public access"},
-	"foreign_writers":     {501, "NotImplemented", "The bucket's owner always owns all objects, so ObjectWriter and BucketOwnerPreferred cannot be combined with a policy that lets other accounts upload: use BucketOwnerEnforced"},
+	"foreign_writers":     {501, "NotImplemented", "The bucket's owner always owns all objects, so ObjectWriter and BucketOwnerPreferred cannot be combined with a policy that lets other accounts upload, or with members who may write: use BucketOwnerEnforced"},
 	"public_bucket_acl":   {400, "InvalidBucketAclWithObjectOwnership", "BucketOwnerEnforced disables ACLs, so the bucket's ACL must be private: use a bucket policy for public access"},
 	"append_only":         {403, "AccessDenied", "This key can only add objects: replacing or deleting one requires the scope write"},
 	"bucket_exists":       {409, "BucketAlreadyExists", "Another account has a bucket of this name: choose another name"},

@@ -43,7 +43,7 @@ func webhookAddCommand() *cobra.Command {
 		Long: `Register a webhook as a target for S3 event notifications, or update an existing
 target. Users refer to it as arn:minio:sqs::NAME:webhook in their bucket
 configuration, and cannot specify URLs of their own. Updating a target keeps its
-queued events.
+queued events, but not its token: give --token-file again.
 
 Use --account to restrict the target to specific accounts. If you omit it, a new
 target is available to all accounts and an existing one keeps its current list.
