@@ -177,10 +177,7 @@ func (w *Workload) auditErasure(i int, overdue []storage.CID) (remaining int) {
 	if len(overdue) == 0 {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
-	defer cancel()
-	n := w.c.Node(i)
-	err := errors.Join(n.Collect(ctx), forEachReplica(n, func(b storage.BlobInfo) {
+	err := errors.Join(w.c.Collect(i), forEachReplica(w.c.Node(i), func(b storage.BlobInfo) {
 		if slices.Contains(overdue, b.CID) {
 			remaining++
 			w.c.tb.Errorf("I13: node %d keeps %s, which nothing refers to, since %v", i, b.CID, time.UnixMilli(b.Time))

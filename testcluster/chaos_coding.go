@@ -1,7 +1,6 @@
 package testcluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
@@ -214,11 +212,9 @@ func (x *chaosCoding) finish() {
 	x.set(max(x.scheme, storage.Scheme33), codeGrace)
 	x.c.WaitCoded(x.scheme)
 	x.c.WaitConverged() // a shard that has moved away is kept until all its siblings are repaired
-	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
-	defer cancel()
 	for i := range x.c.nodes {
-		if n := x.c.Running(i); n != nil { // the shards that have moved away would keep their siblings from spreading
-			if err := n.Collect(ctx); err != nil {
+		if x.c.Running(i) != nil { // the shards that have moved away would keep their siblings from spreading
+			if err := x.c.Collect(i); err != nil {
 				x.c.tb.Errorf("garbage collection on node %d: %v", i, err)
 			}
 		}

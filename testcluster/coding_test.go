@@ -132,7 +132,7 @@ func (c *codedRig) passGracePeriods(n int) {
 	for range n {
 		time.Sleep(grace + time.Second)
 		for _, i := range c.running() {
-			if err := c.Node(i).Collect(c.t.Context()); err != nil {
+			if err := c.Collect(i); err != nil {
 				c.t.Fatal(err)
 			}
 		}

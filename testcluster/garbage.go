@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -22,6 +23,20 @@ func (c *Cluster) SetGrace(d time.Duration) {
 func (c *Cluster) Configure(settings string) {
 	c.tb.Helper()
 	c.clients.Configure(c.anyRunningNode(), settings)
+}
+
+// Collect runs one pass of garbage collection on node i. The pass begins with a read from the leader, and a busy
+// machine can cause an election at any time, so Collect waits for a leader.
+func (c *Cluster) Collect(i int) error {
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
+	defer cancel()
+	for {
+		err := c.Node(i).Collect(ctx)
+		if storage.CodeOf(err) != "no_leader" || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 // WaitCollected waits until garbage collection is done: each running node stores only blobs from
