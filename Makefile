@@ -4,7 +4,7 @@ GO       ?= go
 PREFIX   ?= /usr/local
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 FUZZTIME ?= 60s
-SEED     ?= $(or $(RINGBIN_CHAOS_SEED),$(shell date +%s))
+SEED     := $(or $(SEED),$(RINGBIN_CHAOS_SEED),$(shell date +%s))
 
 export GO PREFIX DESTDIR VERSION TARGETS
 
@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -90,9 +90,11 @@ CHAOS_ONLY  := TestChaos$$|TestRetries|TestExpiry|TestGossip|TestBridge|TestLead
 CHAOS_ALSO  := TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 
-chaos: ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
-	@echo "seed $(SEED)"
+mistakes: ## RINGBIN_MISTAKES random sequences of an operator's mistakes, in virtual time; a part of make chaos
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -C testcluster/mistakes -vet=off -count=1 -timeout 120m $(TEST_FLAGS)
+
+chaos: mistakes ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
+	@echo "seed $(SEED)"
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -vet=off -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
 
 SOAK_TIME ?= 20m
