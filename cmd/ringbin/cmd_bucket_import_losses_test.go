@@ -194,3 +194,25 @@ func TestBucketImportThroughACDN(t *testing.T) { //nolint:paralleltest // whole 
 		contains(t, message, `anonymous clients can read objects such as "none"`)
 	}
 }
+
+// TestBucketImportAcceptsLossOfFirstKey denies the object with which the import would test its permissions.
+func TestBucketImportAcceptsLossOfFirstKey(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	m := startMigration(t)
+	m.from.must("s3", "PUT /mail", "")
+	m.from.must("s3", "PUT /mail/a", "denied")
+	m.from.must("s3", "PUT /mail/b", "readable")
+
+	m.source.on(`^GET /mail/\w\?.*tagging`, refusing(http.StatusForbidden, "AccessDenied"))
+	for _, accepted := range []string{"mail/a", "mail/*"} {
+		_, message := m.run(exitcode.Failed, "--accept-lost-object", accepted)
+		contains(t, message, "the tagging of its objects would be lost")
+	}
+
+	m.source.on(`^\w+ /mail/a`, refusing(http.StatusForbidden, "AccessDenied"))
+	_, message := m.run(exitcode.Failed)
+	report, _ := m.run(exitcode.OK, "--accept-lost-object=mail/a")
+	contains(t, message, `cannot read that of "a"`)
+	same(t, "accepted losses", len(report.Accepted), 1)
+	same(t, "the other object", m.to.ask("s3", "GET /mail/b", "").Body, "readable")
+}

@@ -80,7 +80,7 @@ func (b *bucketImport) checkPermissions(ctx context.Context, v version) error {
 	for _, name := range needed {
 		_, _, err := b.server.call(ctx, b.server.versionRequest(http.MethodGet, v, name))
 		if httpStatusOf(err) == http.StatusForbidden {
-			return skipItemError("the %s of its objects would be lost, because the key cannot read it %w", name, err)
+			return skipItemError("the %s of its objects would be lost, because the key cannot read that of %q %w", name, v.Key, err)
 		}
 		if err = b.isolateSourceError(ctx, err); err != nil && !isItemError(err) {
 			return err
@@ -126,8 +126,12 @@ func (b *bucketImport) allowsAnonymous(action access.Actions, name string) (own,
 // sampleKey remembers the objects with which the source's permissions and settings are tested.
 func (b *bucketImport) sampleKey(h history) {
 	p := &b.plan
-	if at := slices.IndexFunc(h.source, func(v version) bool { return !v.Marker }); at >= 0 && p.sample.Key == "" {
-		p.sample = h.source[at]
+	for _, v := range h.source {
+		// The source may deny just those versions whose loss was accepted, so any other is a better sample.
+		isBetter := p.sample.Key == "" || b.accepted.coversVersion(p.sample) && !b.accepted.coversVersion(v)
+		if !v.Marker && isBetter {
+			p.sample = v
+		}
 	}
 	// ringbin serves a folder's index.html to anonymous clients, not its own object.
 	if len(h.source) == 0 || h.source[len(h.source)-1].Marker || strings.HasSuffix(h.key, "/") {
