@@ -105,7 +105,7 @@ func conditionRules() []HeaderRule {
 		"DELETE /p/:id", "DELETE /p/:id/:key", "DELETE /:id", "DELETE /delete/:id", "DELETE /delete/:id/:key", "/p/:id/expire", "/p/:id/expiry")
 	return []HeaderRule{
 		rule(names("If-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent, onPastes,
-			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing", requiresExistingItem),
+			harmless("Only an existing item can be changed").when("it is `*` and the request creates nothing (any PUT of S3 or of the admin API may create something)", requiresExistingItem),
 			rejected(unchecked)),
 		rule(names("If-None-Match"), onPageForms, onObjects, onParts, onDeletions, onBins, onContent, onPastes,
 			harmless("A new item never replaces another").when("the request creates an item", mayCreateItem),
