@@ -12,10 +12,12 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // TestOutdatedNodeStoresNoPlaintext requires encryption, and immediately uploads through a node that has not applied that.
 func TestOutdatedNodeStoresNoPlaintext(t *testing.T) {
+	testenv.Long(t)
 	for name, x := range map[string]struct{ byDefault, cutOff, part bool }{
 		"setting, lagging":       {},
 		"setting, cut off":       {cutOff: true},

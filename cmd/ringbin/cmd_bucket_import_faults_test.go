@@ -215,6 +215,7 @@ func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest //
 // TestBucketImportOfARefusedSetting lets ringbin refuse a new setting, which the source then removes again.
 // The next run must remove what the import has set, and keep what the owner has set.
 func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	checkRefusedSetting(t, meta.LevelNewest, exitcode.OK) // the record says that it was applied
 	checkRefusedSetting(t, meta.Level5, exitcode.Failed)
 }

@@ -59,6 +59,7 @@ func TestKilledImportPublishesNothingAgain(t *testing.T) { //nolint:paralleltest
 }
 
 func TestBucketImportAcceptsLostVersions(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	m := startMigration(t)
 	m.from.must("s3", "PUT /mail", "")
 	m.from.must("s3", "PUT /mail?versioning", enableVersions)
@@ -110,6 +111,7 @@ func TestBucketImportAcceptsLostVersions(t *testing.T) { //nolint:paralleltest /
 
 // TestBucketImportAcceptsLostSettings also has documents that ringbin returns in another form than it gets them.
 func TestBucketImportAcceptsLostSettings(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	m := startMigration(t)
 	m.from.must("s3", "PUT /mail", "", "X-Amz-Bucket-Object-Lock-Enabled", "true")
 	m.from.must("s3", "PUT /mail/a", "text", "X-Amz-Tagging", "a=b")
@@ -149,6 +151,7 @@ func TestBucketImportAcceptsLostSettings(t *testing.T) { //nolint:paralleltest /
 }
 
 func TestBucketImportIsNotBlockedByItsDeny(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	m := startMigration(t)
 	policy := strings.Replace(publicMail, "}]", `},{"Effect":"Deny","Principal":"*","Action":["s3:PutObject","s3:DeleteObject"],"Resource":"arn:aws:s3:::mail/*"}]`, 1)
 	m.source.on(`\?policy`, respondWith(http.StatusOK, policy))
@@ -168,6 +171,7 @@ func TestBucketImportIsNotBlockedByItsDeny(t *testing.T) { //nolint:paralleltest
 
 // TestBucketImportThroughACDN has a source that needs a session token, is public without a policy, and changes headers.
 func TestBucketImportThroughACDN(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
 	m := startMigration(t)
 	m.from.must("s3", "PUT /mail", "")
 	for _, key := range []string{"none", "weak"} {

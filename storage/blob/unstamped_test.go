@@ -15,6 +15,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
+	"ringbin/testcluster/testenv"
 )
 
 // removeStamps makes drives and data directories look as version 1.1.0 left them.
@@ -171,6 +172,7 @@ func TestUpgradeTrialThatWrites(t *testing.T) {
 // TestPowerLossBeforeTheFirstStamp cuts the power before each write of a trial's start. The next start still erases
 // no file of the original.
 func TestPowerLossBeforeTheFirstStamp(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, running := range []bool{false, true} {
 		disk, rng := newCrashDisk(), rand.New(rand.NewPCG(7, 8))

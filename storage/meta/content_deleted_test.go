@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 // churn stores and deletes each content in turn.
@@ -70,6 +71,7 @@ func TestCondemnEarly(t *testing.T) {
 
 // TestExcessDeletedAcrossLevels lists several pages of content that was deleted before and after the level rose.
 func TestExcessDeletedAcrossLevels(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newLimited(t, SettingsPatch{})
 	w.must(CreateAccount{ID: "bob", Email: "bob@example.org"})

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 // newExpiringStore has the buckets "one" of a released level and "new", in which objects of two bytes have expired.
@@ -55,6 +57,7 @@ func (w *world) listInPages(l ObjectList) (objects, versions []string, empty int
 }
 
 func TestPagesThatEndAmongExpiredObjectsMissNothing(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	var keys []string

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func TestFilledStateIsSound(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	w := newStore(t)
 	w.must(w.raise(LevelNewest))
