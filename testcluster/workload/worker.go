@@ -37,9 +37,9 @@ func (cl *worker) run(turn func(*worker) error) error {
 			return nil
 		default:
 		}
-		cl.w.gate.RLock()
+		release := cl.w.holdGate(1)
 		err := turn(cl)
-		cl.w.gate.RUnlock()
+		release()
 		if err != nil {
 			cl.w.mu.Lock()
 			cl.w.broken = errors.Join(cl.w.broken, err)

@@ -4,8 +4,10 @@ package workload
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"ringbin/node"
 	"ringbin/storage"
@@ -61,7 +64,7 @@ type Clients struct {
 
 	stopping chan struct{}
 	group    errgroup.Group
-	gate     sync.RWMutex // each operation holds it for reading, Pause for writing
+	gate     *semaphore.Weighted // an operation holds 1, and Pause wholeGate; waiting for a mutex would stop virtual time
 
 	started       atomic.Int64 // number of clients
 	uploadedBytes atomic.Int64 // bytes uploaded
@@ -190,7 +193,7 @@ func newClients(tb testing.TB, nodes Nodes, factory *client.Factory, p profile) 
 	tb.Helper()
 	return &Clients{
 		History: history.New(), tb: tb, nodes: nodes, factory: factory, profile: p,
-		stopping: make(chan struct{}), start: time.Now(), deleted: map[storage.CID]bool{},
+		stopping: make(chan struct{}), gate: semaphore.NewWeighted(wholeGate), start: time.Now(), deleted: map[storage.CID]bool{},
 	}
 }
 
@@ -212,9 +215,13 @@ func (w *Clients) Stop() error {
 
 // Pause returns when no operation is running. No operation starts until resume is
 // called.
-func (w *Clients) Pause() (resume func()) {
-	w.gate.Lock()
-	return w.gate.Unlock
+func (w *Clients) Pause() (resume func()) { return w.holdGate(wholeGate) }
+
+const wholeGate = math.MaxInt64
+
+func (w *Clients) holdGate(n int64) (release func()) {
+	_ = w.gate.Acquire(context.Background(), n) // fails only when its context ends
+	return func() { w.gate.Release(n) }
 }
 
 // More waits until n more writes are acknowledged. The test fails if that
