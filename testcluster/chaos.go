@@ -85,12 +85,19 @@ const gapsShown = 5
 // most this long after the loss. Outages that begin later have another cause.
 const gapAfter = 3 * time.Second
 
+// simTurnPause gives simulated clients about the rate of real ones. Computing takes no virtual time, so without it a
+// fault that lasts seconds would cost minutes and gigabytes.
+const simTurnPause = 200 * time.Millisecond
+
 // RunChaos injects and heals faults, one after the other, while clients work. Then it checks the
 // cluster's invariants.
 func (c *Cluster) RunChaos(o Chaos) Report {
 	c.tb.Helper()
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	w := c.StartWorkload(o.Spenders, o.Seed)
+	if SimOf(c.tb) != nil {
+		w.Pace(simTurnPause)
+	}
 	w.More(20)
 	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
@@ -130,7 +137,8 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 // possibleFaults returns the faults that can happen to this cluster. If `only` is not empty, it lists the permitted names.
 func (c *Cluster) possibleFaults(only []string) []Fault {
 	return slices.DeleteFunc(slices.Clone(Faults), func(f Fault) bool {
-		return f.Drive && !c.hasDrives() || len(only) > 0 && !slices.Contains(only, f.Name)
+		impossible := f.Drive && !c.hasDrives() || f.realTime && SimOf(c.tb) != nil
+		return impossible || len(only) > 0 && !slices.Contains(only, f.Name)
 	})
 }
 

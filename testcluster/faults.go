@@ -43,7 +43,10 @@ type Fault struct {
 	Drive bool
 	// partial is set for faults during which the other nodes must acknowledge writes.
 	partial bool
-	do      func(f *faultSite) (mend func())
+	// realTime is set for faults that make Pebble wait while it holds a mutex, which would stop virtual time. A
+	// simulation has [Sim.SlowDisk] and [Sim.StallDisks] instead.
+	realTime bool
+	do       func(f *faultSite) (mend func())
 }
 
 // faultSite is what a fault acts on: the cluster, its workload and the node that is hit.
@@ -167,11 +170,11 @@ var Faults = slices.Concat([]Fault{
 		f.c.SetLinkFaultsOf(f.i, LinkFaults{Reset: 0.01 + 0.1*f.r.Float64(), Loss: 0.2 * f.r.Float64(), Jitter: 5 * time.Millisecond})
 		return f.c.Heal
 	}},
-	{Name: "slow disk", do: func(f *faultSite) func() {
+	{Name: "slow disk", realTime: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{Sync: time.Duration(20+f.r.IntN(500)) * time.Millisecond})
 		return f.healDisk
 	}},
-	{Name: "stalled disk", do: func(f *faultSite) func() {
+	{Name: "stalled disk", realTime: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{Stalled: true})
 		return f.healDisk
 	}},

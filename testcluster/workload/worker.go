@@ -39,6 +39,7 @@ func (cl *worker) run(turn func(*worker) error) error {
 		}
 		release := cl.w.holdGate(1)
 		err := turn(cl)
+		pause := cl.w.turnPause // the gate protects it
 		release()
 		if err != nil {
 			cl.w.mu.Lock()
@@ -46,7 +47,7 @@ func (cl *worker) run(turn func(*worker) error) error {
 			cl.w.mu.Unlock()
 			return err
 		}
-		time.Sleep(cl.w.turnPause)
+		time.Sleep(pause)
 	}
 }
 

@@ -217,6 +217,12 @@ func (w *Clients) Stop() error {
 // called.
 func (w *Clients) Pause() (resume func()) { return w.holdGate(wholeGate) }
 
+// Pace makes each client wait between two operations.
+func (w *Clients) Pace(pause time.Duration) {
+	defer w.Pause()()
+	w.turnPause = pause
+}
+
 const wholeGate = math.MaxInt64
 
 func (w *Clients) holdGate(n int64) (release func()) {
