@@ -337,6 +337,7 @@ func TestReplicasStoredBeforeReplay(t *testing.T) {
 func TestCollectWaitsForALeader(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
 		c := testcluster.Start(t, 3, testcluster.Options{})
 		c.Isolate(0)
 		c.WaitFor("a pass that fails", func() bool { return storage.CodeOf(c.Node(0).Collect(t.Context())) == "no_leader" })
