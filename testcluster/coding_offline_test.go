@@ -36,7 +36,9 @@ func startCodedOnDisk(t *testing.T, contents int, rejoining ...int) (c *codedRig
 		addDrive(t, drives[len(drives)-1], false)
 	}
 	driveOf := append([]int{0, 1, 2}, rejoining...)
-	o := testcluster.Options{Configure: func(i int, cfg *node.Config) { cfg.Drives = []string{drives[driveOf[i]]} }}
+	o := testcluster.Options{Configure: func(i int, cfg *node.Config) {
+		cfg.Drives, cfg.RaftMultiplier = []string{drives[driveOf[i]]}, testenv.RaftMultiplier()
+	}}
 	c = &codedRig{driveRig: &driveRig{Cluster: testcluster.Start(t, 3, o), t: t}, contents: map[storage.CID][]byte{}}
 	_, c.key = c.Account(simOpening)
 	for i := range contents {
