@@ -70,6 +70,36 @@ func TestBadFileDoesNotReplaceAQuarantinedOne(t *testing.T) {
 	mustHoldAll(t, s, blobs)
 }
 
+// TestBadFileGoesAfterTheRepair: a scan keeps a damaged file without a row for as long as its blob has no good copy.
+func TestBadFileGoesAfterTheRepair(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, s, _, blobs := startWithDrives(t)
+		b := blobsAt(s, testDrives[0], blobs)[0]
+		cid, file := storage.SumCID(b), fileOf(s, b)
+		other, _ := s.DriveAt(testDrives[1])
+		damaged := s.drives.activeDrive(other).BlobPath(cid)
+		flip(t, m.mem, file, 200)
+		writeFile(t, m.mem, damaged, readFile(t, m.mem, file))
+		_, _ = readAll(s, cid)
+		s.RequestScans()
+		attach(t, s)
+		synctest.Wait()
+		readFile(t, m.mem, damaged)
+
+		m.mu.Lock()
+		m.sizes[testDrives[1]] = 1000 * uint64(len(filesOn(m.mem, testDrives[1])))
+		m.mu.Unlock()
+		s.drives.activeDrive(other).MeasureUsage()
+		if put(t, s, b, Mark{Generation: 2}); fileOf(s, b) != file {
+			t.Fatal("the repair has used the full drive")
+		}
+		attach(t, s)
+		mustAgreeWithFiles(t, s, m.mem)
+		mustHoldAll(t, s, blobs)
+	})
+}
+
 func TestFileWithoutRowIsRediscovered(t *testing.T) {
 	t.Parallel()
 	m, s, _, blobs := startWithDrives(t)
