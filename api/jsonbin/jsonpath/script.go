@@ -262,7 +262,7 @@ func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error
 	if c.cost.parsing += source.ParseCost(); c.cost.parsing > parseCostMax {
 		return nil, pathError("the regular expressions are too costly")
 	}
-	size, err := source.EstimateSize()
+	size, err := source.EstimateSize(patternMax)
 	if size > patternMax {
 		err = pattern.ErrTooLarge
 	}

@@ -31,9 +31,27 @@ type Pattern struct {
 }
 
 // EstimateSize estimates how many instructions a pattern compiles to, without compiling it. The estimate
-// itself takes up to 5 KiB of memory for each byte of the pattern.
-func (s Source) EstimateSize() (int, error) {
-	tree, err := syntax.Parse(s.text, syntax.Perl)
+// itself takes up to 5 KiB of memory for each byte of the pattern. sizeMax is the limit that Compile will get,
+// and the result may exceed it.
+func (s Source) EstimateSize(sizeMax int) (int, error) {
+	_, size, err := s.choose(sizeMax)
+	return size, err
+}
+
+// choose returns the text to compile, and its size. That is the original if only the translation exceeds sizeMax,
+// because stored schemas must keep loading. For example, RE2 takes the count in a{0999999} for literal text.
+func (s Source) choose(sizeMax int) (text string, size int, err error) {
+	size, err = s.measure(s.text)
+	if tooLarge := err != nil || size > sizeMax; tooLarge && s.original != s.text {
+		if size, err := s.measure(s.original); err == nil && size <= sizeMax {
+			return s.original, size, nil
+		}
+	}
+	return s.text, size, err
+}
+
+func (s Source) measure(text string) (int, error) {
+	tree, err := syntax.Parse(text, syntax.Perl)
 	switch {
 	case err == nil:
 		instructions, runes := expandedSize(tree)
@@ -118,14 +136,13 @@ func copiesOf(re *syntax.Regexp) int {
 
 // Compile compiles a pattern. It returns ErrTooLarge if EstimateSize exceeds sizeMax.
 func (s Source) Compile(sizeMax int) (*Pattern, error) {
-	size, err := s.EstimateSize()
+	text, size, err := s.choose(sizeMax)
 	if err != nil {
 		return nil, err
 	}
 	if size > sizeMax {
 		return nil, ErrTooLarge
 	}
-	text := s.text
 	if size > onePassMax {
 		text = "()" + text
 	}

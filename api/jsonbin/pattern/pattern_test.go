@@ -17,7 +17,7 @@ func TestSizeIsLimited(t *testing.T) {
 		"a", "abc", "[a-cx]", "a{10}", "a{2,10}", "a{3,}", "(a?b){100}", "(a{10}|b{10}){50}", "(?:a|b|cd)*?$", `\pL+\b`, "(?i)straße", "", "(?:(?:a*)+){30}",
 		".{1,2048}", `(\S{1,63}\.){1,127}`,
 	} {
-		size, err := Translate(text, "").EstimateSize()
+		size, err := Translate(text, "").EstimateSize(1 << 18)
 		if err != nil {
 			t.Fatal(err)
 		}

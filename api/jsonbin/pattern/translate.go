@@ -19,9 +19,10 @@ const (
 
 // Source is a pattern in the syntax of RE2 that has not been parsed yet.
 type Source struct {
-	text string
-	work int   // bytes that the translation added
-	err  error // why the pattern was not translated
+	text     string
+	original string // before the translation
+	work     int    // bytes that the translation added
+	err      error  // why the pattern was not translated
 }
 
 // Translate converts a pattern of JavaScript to RE2, with the meaning that it has with the flag u. Like JavaScript without
@@ -31,13 +32,14 @@ type Source struct {
 // the methods of Source return the translation's error.
 func Translate(text, flags string) Source {
 	t := &translator{rest: text, dotAll: strings.Contains(flags, "s"), outMax: len(text) + growthMax, groups: []group{{}}, atom: -1}
-	s := Source{text: text, err: t.translate()}
+	s := Source{text: text, original: text, err: t.translate()}
 	s.work = max(0, len(t.out)-len(text))
 	if s.err == nil {
 		s.text = string(t.out)
 	}
 	if flags != "" {
 		s.text = "(?" + flags + ")" + s.text
+		s.original = "(?" + flags + ")" + s.original
 	}
 	return s
 }

@@ -30,6 +30,7 @@ func TestTranslate(t *testing.T) {
 		{`^[\w-.][.-\w]\-\_{a}]$`, "", "---_{a}]", "/--_{a}]"},
 		{`^.{1,2048}$`, "", a(2048), a(2049)},
 		{`^a{0,3000}$`, "", a(1000), "b"},
+		{`^a{02000}$`, "", a(2000), "a{02000}"},
 		{`^a{1001,}$`, "", a(1500), a(1000)},
 		{`^(a{1,63}\.){2,127}$`, "", strings.Repeat("aa.", 127), strings.Repeat("a.", 128)},
 
@@ -40,6 +41,8 @@ func TestTranslate(t *testing.T) {
 		{`^[^]a]$`, "", "b", "ba]"},
 		{`^[^][]$`, "", "a", "["},
 		{`^\Q.\E\x{e9}\101(?P<n>b)$`, "", ".éAb", "aéAb"},
+		{`^a{0300000}$`, "i", "A{0300000}", "a"},
+		{`^a{010000000}$`, "", "a{010000000}", "a"},
 	} {
 		p, err := Translate(tt.pattern, tt.flags).Compile(1 << 18)
 		if err != nil {
@@ -70,6 +73,7 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		`a)`:                      ") has no matching",
 		`a\`:                      `ends in \`,
 		`a{99999999999999999999}`: "too large",
+		`a{300000}`:               "too large",
 		`((a{999}){999}){999}`:    "too large",
 	} {
 		if _, err := Translate(text, "").Compile(1 << 18); err == nil || !strings.Contains(err.Error(), want) {
@@ -80,15 +84,16 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 
 // Stored schemas must keep loading, so no pattern that released versions accept may be refused.
 func FuzzReleasedPatternsCompile(f *testing.F) {
-	for _, seed := range []string{`^.{1,1000}$`, `[^]a[b]`, `(\S{10}){100}`, `a{01}`, `^*`, `[\s-a]`} {
+	for _, seed := range []string{`^.{1,1000}$`, `[^]a[b]`, `(\S{10}){100}`, `a{01}`, `a{0300000}`, `0{00{0000010000000}`, `^*`, `[\s-a]`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if _, ok := ReleasedSize(text); !ok {
+		released, ok := ReleasedSize(text)
+		if !ok {
 			return
 		}
-		if _, err := Translate(text, "").EstimateSize(); err != nil {
-			t.Errorf("%q: %v", text, err)
+		if size, err := Translate(text, "").EstimateSize(released); err != nil || size > released {
+			t.Errorf("%q: size %d, released size %d, error %v", text, size, released, err)
 		}
 	})
 }

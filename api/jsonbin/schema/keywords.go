@@ -210,7 +210,7 @@ func (c *checker) isAllowedRegexp(v rawjson.Span) bool {
 	if cost := source.ParseCost(); !c.chargeBytes(len(text)*stepCost+cost) || cost > workMax {
 		return false
 	}
-	size, err := source.EstimateSize()
+	size, err := source.EstimateSize(patternsMax)
 	return err == nil && size <= patternsMax
 }
 

@@ -119,7 +119,7 @@ func (s *survey) measurePattern(text string, at *node) (m measure) {
 	if !s.require(s.spend(source.ParseCost()), at, tooCostly) {
 		return m
 	}
-	if m.size, m.err = source.EstimateSize(); m.err == nil && s.hasOldMembers {
+	if m.size, m.err = source.EstimateSize(patternsMax); m.err == nil && s.hasOldMembers {
 		var ok bool
 		if m.releasedSize, ok = pattern.ReleasedSize(text); !ok {
 			m.err = errPatternNeedsUpgrade
