@@ -179,12 +179,16 @@ func slowExpiresIn(text string, now time.Time) (pastes.Expiry, bool) {
 		return pastes.Expiry{}, false
 	}
 	months, nanos := new(big.Int), new(big.Rat)
-	for _, m := range regexp.MustCompile(number+ws+name).FindAllStringSubmatch(text, -1) {
+	terms := regexp.MustCompile(number+ws+name).FindAllStringSubmatch(text, -1)
+	for i, m := range terms {
+		afterHours := i > 0 && spans[strings.ToLower(terms[i-1][3])] == time.Hour
 		count, ok := new(big.Rat).SetString(m[1] + "." + m[2] + "0")
 		if !ok {
 			return pastes.Expiry{}, false
 		}
 		switch word := strings.ToLower(m[3]); {
+		case m[3] == "M" && !afterHours: // months or minutes
+			return pastes.Expiry{}, false
 		case is(word, "mo mon month months y yr yrs year years"):
 			if m[2] != "" {
 				return pastes.Expiry{}, false
@@ -239,7 +243,7 @@ func TestMain(m *testing.M) {
 func FuzzExpiresIn(f *testing.F) {
 	for _, s := range []string{
 		"24h", "7 days 2 hours and 45 minutes", "1h30m", "1.5h, and 3ms", "never", " 1mo1y ", "0h", "1hand30m", "9999999 years",
-		"7973y 9mo 27d", "95687mo", "0.001ns", "1.5mo", "1h,", "and 1h", "999999999.999fortnights", "251000000000s",
+		"7973y 9mo 27d", "95687mo", "0.001ns", "1.5mo", "1h,", "and 1h", "999999999.999fortnights", "251000000000s", "1M", "1H30M", "1h 30M", "1M30s",
 	} {
 		f.Add(s)
 	}
