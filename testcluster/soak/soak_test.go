@@ -39,7 +39,7 @@ const (
 	// warmUpDays is the longest time for which the load keeps a record: an upload that was extended, and its grace periods.
 	warmUpDays = 70
 	// overtimeMax is how much longer than planned a run may take on a slow machine to get its events and measurements.
-	overtimeMax = 5 * time.Minute
+	overtimeMax = 20 * time.Minute
 	stepWait    = 2 * time.Minute // longest wait for one condition
 )
 
