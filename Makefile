@@ -169,10 +169,7 @@ scale: build ## fills three nodes with each number of OBJECTS, and measures how 
 	bin/scale -objects '$(OBJECTS)' $(SCALE)
 
 fuzz: ## each fuzzer for FUZZTIME
-	@set -e; for p in $$($(GO) list ./...); do \
-		for f in $$($(GO) test -vet=off -list '^Fuzz' $$p | grep '^Fuzz' || true); do \
-			echo "$$p $$f"; $(GO) test -vet=off -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) $$p; \
-		done; done
+	@sh testcluster/fuzz.sh $(FUZZTIME)
 
 clean:
 	rm -rf bin dist
