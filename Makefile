@@ -44,8 +44,10 @@ ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -paralle
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 # The tag "quick" omits the tests of node that import api or testcluster, for which go test compiles both a second time.
+# GOGC saves CPU time. make check runs the same tests without it, as production does.
 test: export RINGBIN_TEST_LONG := 0
 test: export RAPID_CHECKS ?= 20
+test: export GOGC ?= 200
 test: ## the quick tests, as in `go test ./...`, with 20 instead of 100 cases for each property test
 	@sh testcluster/needs.sh
 	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
