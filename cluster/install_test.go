@@ -144,12 +144,20 @@ type tailNode struct {
 	logFull atomic.Bool   // its log can't delete entries, like bbolt on a full disk
 	logMax  atomic.Uint64 // its log refuses entries after this index; 0: none
 	logHeld atomic.Bool   // its log does not finish a write
+
+	logReads atomic.Int64 // entries that were read from its log
 }
 
 // faultyLog is the log of a node whose disk can be made to fail or to hang.
 type faultyLog struct {
 	raft.LogStore
 	node *tailNode
+}
+
+// GetLog implements raft.LogStore.
+func (l faultyLog) GetLog(index uint64, e *raft.Log) error {
+	l.node.logReads.Add(1)
+	return l.LogStore.GetLog(index, e)
 }
 
 // StoreLogs implements raft.LogStore.

@@ -94,6 +94,7 @@ type Raft struct {
 	warnings  hclog.Logger // drops repetitions
 
 	inFlight      atomic.Int64
+	knownCommand  atomic.Uint64 // the index of a committed command that ReadIndex has found; 0: none
 	installations installations
 	announcements *announcements
 	lags          *appendDelays
@@ -268,11 +269,17 @@ func (r *Raft) ReadIndex() (uint64, error) {
 		return 0, notLeaderError(op, errClosing)
 	}
 	defer r.releaseLog()
+	// A committed entry never changes. Reading it again would often mean decoding it, because compaction empties the
+	// log's cache, and only appends refill it.
+	commit := r.raft.CommitIndex()
+	if commit == r.knownCommand.Load() {
+		return commit, nil
+	}
 	first, err := r.log.disk.FirstIndex()
 	if err != nil {
 		return 0, storage.E(op, storage.KindInternal, err)
 	}
-	for i := r.raft.CommitIndex(); i > 0 && i >= first; i-- {
+	for i := commit; i > 0 && i >= first; i-- {
 		var l raft.Log
 		if err := r.log.entries.GetLog(i, &l); err != nil {
 			if errors.Is(err, raft.ErrLogNotFound) {
@@ -281,6 +288,7 @@ func (r *Raft) ReadIndex() (uint64, error) {
 			return 0, storage.E(op, storage.KindInternal, err)
 		}
 		if l.Type == raft.LogCommand {
+			r.knownCommand.Store(i)
 			return i, nil
 		}
 	}

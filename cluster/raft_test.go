@@ -14,6 +14,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -471,8 +472,10 @@ func TestRaftReadIndex(t *testing.T) {
 	if commit := node.raft.CommitIndex(); commit <= want {
 		t.Errorf("commit index %d", commit)
 	}
-	if index, err := node.raft.ReadIndex(); index != want || err != nil {
-		t.Errorf("read index %d, %v; want %d", index, err, want)
+	for range 2 { // the second call knows the result of the first
+		if index, err := node.raft.ReadIndex(); index != want || err != nil {
+			t.Errorf("read index %d, %v; want %d", index, err, want)
+		}
 	}
 	rt.stop(node)
 	rt.start(node)
@@ -480,6 +483,28 @@ func TestRaftReadIndex(t *testing.T) {
 	if index, err := node.raft.ReadIndex(); index != want || err != nil {
 		t.Errorf("after a restart: %d, %v; want %d", index, err, want)
 	}
+}
+
+func TestReadIndexReadsEachCommandOnce(t *testing.T) {
+	t.Parallel()
+	onBothLogs(t, func(t *testing.T, tt *tailTest) {
+		t.Helper()
+		leader := tt.leader(nil)
+		for range 3 {
+			tt.apply(leader, 1, "command")
+			synctest.Wait() // replication reads the log, too
+			_, want, _ := leader.fsm.state()
+			before := leader.logReads.Load()
+			for range 5 {
+				if index, err := leader.raft.ReadIndex(); index != want || err != nil {
+					t.Errorf("read index %d, %v; want %d", index, err, want)
+				}
+			}
+			if reads := leader.logReads.Load() - before; reads != 1 {
+				t.Errorf("five calls read %d entries, want 1", reads)
+			}
+		}
+	})
 }
 
 // An FSM that is older than the newest snapshot is restored from it before Raft
