@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode"
 
+	"ringbin/node/fairshare"
 	"ringbin/storage"
 )
 
@@ -31,6 +32,7 @@ const (
 	shownMax         = 16 << 10           // bytes of a canonical request that a response repeats
 	variantsMax      = 64                 // spellings of one canonical request that are tried
 	variedMax        = 32 << 10           // bytes of a canonical request for which more than one spelling is tried
+	signingKeysMax   = 1024               // derived keys that are cached
 )
 
 // Codes of errors about signatures.
@@ -74,7 +76,7 @@ type signature struct {
 	date    string // X-Amz-Date
 	scope   string // DATE/REGION/s3/aws4_request
 	service string // that the scope must name; "": s3
-	key     []byte // derived from the secret; nil before verify
+	key     []byte // derived from the secret, and shared with other requests; nil before verify
 }
 
 func authError(kind storage.Kind, code, text string) error {
@@ -187,12 +189,22 @@ func (s *signature) verify(r *http.Request, q url.Values, secret string, now tim
 	return wrong
 }
 
+// signingKeys caches derived keys, because a client signs with the same one all day. It is indexed by a hash of the scope
+// and the secret, never by the key's id, so it needs no invalidation when a key is replaced or revoked.
+var signingKeys = fairshare.NewRecent[[]byte](signingKeysMax)
+
 // deriveSigningKey computes the key of the signature from the secret.
 func (s *signature) deriveSigningKey(secret string) {
-	s.key = []byte("AWS4" + secret)
-	for part := range strings.SplitSeq(s.scope, "/") {
-		s.key = hmacSHA256(s.key, part)
+	name := hexSHA256(s.scope + "/" + secret) // unambiguous, because a scope has exactly four parts
+	if key, found := signingKeys.Lookup(name); found {
+		s.key = key
+		return
 	}
+	key := []byte("AWS4" + secret)
+	for part := range strings.SplitSeq(s.scope, "/") {
+		key = hmacSHA256(key, part)
+	}
+	s.key = signingKeys.GetOrCreate(name, func() []byte { return key })
 }
 
 // signatureMismatchError returns the error for a wrong signature. Its details have the text that the node expected to
@@ -367,6 +379,7 @@ func hostVariants(host string) []string {
 // client encoded stays encoded.
 func canonicalPath(u *url.URL) string {
 	var b strings.Builder
+	b.Grow(len(u.Path))
 	for i, segment := range strings.Split(u.EscapedPath(), "/") {
 		if i > 0 {
 			b.WriteByte('/')
@@ -383,6 +396,9 @@ func canonicalPath(u *url.URL) string {
 // canonicalQueries returns the query sorted by name and value. If a parameter is repeated, it also returns the query
 // with the values in their original order, which is how minio-go signs it.
 func canonicalQueries(q url.Values) []string {
+	if len(q) == 0 {
+		return []string{""}
+	}
 	encoded := map[string][]string{}
 	for name, values := range q {
 		if name == "X-Amz-Signature" {
@@ -406,6 +422,7 @@ func canonicalQueries(q url.Values) []string {
 func uriEncode(s, keep string) string {
 	const digits = "0123456789ABCDEF"
 	var b strings.Builder
+	b.Grow(len(s))
 	for i := range len(s) {
 		c := s[i]
 		switch {

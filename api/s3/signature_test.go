@@ -55,6 +55,30 @@ const examplePresigned = "/test.txt?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Crede
 	"&X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host" +
 	"&X-Amz-Signature=aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404"
 
+func TestCachedSigningKeyServesOneSecretAndScope(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		signedWith, secret, region string
+		day                        int
+	}{
+		{"old", "old", "here", 0},
+		{"old", "old", "here", 0},
+		{"old", "old", "there", 0},
+		{"old", "old", "here", 1},
+		{"old", "new", "here", 0},
+		{"new", "new", "here", 0},
+	} {
+		now := exampleTime.AddDate(0, 0, tt.day)
+		r := request(get, "/a", "X-Amz-Date: "+now.Format(stampFormat))
+		sign(r, "id", tt.signedWith, tt.region)
+		s, err := parseSignature(r, nil)
+		check(t, err)
+		if err := s.verify(r, nil, tt.secret, now); (err == nil) != (tt.signedWith == tt.secret) {
+			t.Errorf("%+v: %v", tt, err)
+		}
+	}
+}
+
 // TestPublishedSignatures checks the examples in Amazon's documentation, and that each fails once
 // something in it is changed.
 func TestPublishedSignatures(t *testing.T) {
