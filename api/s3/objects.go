@@ -248,6 +248,9 @@ func (c *call) quoteIfRange() {
 // applyResponseOverrides overrides response headers with the values of query parameters such as
 // response-content-type=text/plain.
 func applyResponseOverrides(h http.Header, q map[string][]string) {
+	if len(q) == 0 {
+		return
+	}
 	for name := range storedHeaderFields(&meta.ObjectHeader{}) {
 		if values := q["response-"+strings.ToLower(name)]; len(values) > 0 {
 			h.Set(name, values[0])

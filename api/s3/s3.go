@@ -288,11 +288,15 @@ func (c *call) rateLimitAnonymous() error {
 // owners. If the caller has no access to a bucket, it assumes that the caller is the owner; the operation then fails
 // later.
 func (c *call) checkExpectedOwner() error {
-	source, _ := parseCopySource(c.r.Header)
-	for name, bucket := range map[string]string{"X-Amz-Expected-Bucket-Owner": c.bucket, "X-Amz-Source-Expected-Bucket-Owner": source.Bucket} {
-		expected := c.r.Header.Get(name)
+	const ofSource = "X-Amz-Source-Expected-Bucket-Owner"
+	for _, name := range []string{"X-Amz-Expected-Bucket-Owner", ofSource} {
+		expected, bucket := c.r.Header.Get(name), c.bucket
 		if expected == "" {
 			continue
+		}
+		if name == ofSource {
+			source, _ := parseCopySource(c.r.Header)
+			bucket = source.Bucket
 		}
 		owner, err := c.s.Objects.Owner(c.r.Context(), c.caller, bucket)
 		if err != nil {
