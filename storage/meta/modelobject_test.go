@@ -495,7 +495,12 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 	for name, b := range m.buckets {
 		var bytes int64
 		for key, o := range b.objects {
+			replaced, err := w.f.ObjectToReplace(name, key, w.now)
+			if err != nil {
+				rt.Fatal(err)
+			}
 			got, err := w.f.Object(name, key, "", w.now)
+			equal(rt, "object to replace", replaced, got)
 			_, blocked := m.blocked[o.CID]
 			if b.expired(o, w.now) {
 				if err != nil || got.Found {

@@ -556,11 +556,27 @@ func (f *FSM) ObjectParts(bucket, name, version string, now int64) (s ObjectStat
 	return s, err
 }
 
-func readObjectState(r table.Reader, bucket, name, version string, now int64) (s ObjectState) {
-	var ok bool
-	if s.Bucket, ok = buckets.Get(r, bucket); !ok {
-		return s
+// ObjectToReplace is like Object for the current version, but takes the bucket from the cache, so the bucket's record can
+// be older than the object's. That suffices before a write, which Apply checks again. It must not authorize a read.
+func (f *FSM) ObjectToReplace(bucket, name string, now int64) (s ObjectState, err error) {
+	b, found, err := f.Bucket(bucket)
+	if err != nil || !found {
+		return s, err
 	}
+	err = f.viewSnapshot("ObjectToReplace", func(r table.Reader) { s = readObjectStateIn(r, b, name, "", now) })
+	return s, err
+}
+
+func readObjectState(r table.Reader, bucket, name, version string, now int64) ObjectState {
+	b, found := buckets.Get(r, bucket)
+	if !found {
+		return ObjectState{}
+	}
+	return readObjectStateIn(r, b, name, version, now)
+}
+
+func readObjectStateIn(r table.Reader, b Bucket, name, version string, now int64) ObjectState {
+	s := ObjectState{Bucket: b}
 	o := readObjectVersion(r, s.Bucket, name, version)
 	if o == nil && version == "" {
 		o = newestNoncurrent(r, s.Bucket, name) // a marker, or nil

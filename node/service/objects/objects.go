@@ -268,7 +268,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 // checkDestination checks the permission, the precondition and the quota of a write, and returns the quota to charge.
 func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Write, call meta.Call, mode meta.EncryptionMode, size int64) (content.Claim, error) {
 	const op = "objects.checkDestination"
-	found, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime())
+	found, err := s.state.Applied.ObjectToReplace(w.Bucket, w.Key, s.state.ClusterTime())
 	if err == nil {
 		err = s.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key).With(mode.ForPolicies()))
 	}
@@ -343,7 +343,7 @@ func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, 
 	if err := s.checkMayOverwrite(ctx, c, w.Bucket, w.Key, false); err != nil {
 		return Object{}, err
 	}
-	old, err := s.state.Applied.Object(w.Bucket, w.Key, "", s.state.ClusterTime()) // may be outdated: Apply checks everything again
+	old, err := s.state.Applied.ObjectToReplace(w.Bucket, w.Key, s.state.ClusterTime()) // may be outdated: Apply checks everything again
 	if err != nil {
 		return Object{}, err
 	}
