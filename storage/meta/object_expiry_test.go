@@ -33,7 +33,12 @@ func TestObjectsExpire(t *testing.T) {
 		t.Helper()
 		equal(t, "objects", listAll(t, w.f, ObjectList{Bucket: "one", Limit: 10, Now: w.now}), append([]string{}, want...))
 		for _, name := range []string{"tmp/old", "kept"} {
+			replaced, err := w.f.ObjectToReplace("one", name, w.now)
+			if err != nil {
+				t.Fatal(err)
+			}
 			o, err := w.f.Object("one", name, "", w.now)
+			equal(t, "object to replace", replaced, o)
 			equal(t, name, []any{o.Found, err}, []any{strings.Contains(strings.Join(want, " "), name), error(nil)})
 		}
 	}
