@@ -135,7 +135,7 @@ func readExposure(t *testing.T, release string) exposure {
 }
 
 // exposingReleases have an exposedFile, the oldest first. Where two disagree about a type, the later one counts.
-var exposingReleases = []string{"d021cd40", "f86ef794"}
+var exposingReleases = []string{"d021cd40", "f86ef794", "0b7e62e4"}
 
 // TestExposedTypes follows the promised names to any depth, where TestConsumer compiles only their first level.
 func TestExposedTypes(t *testing.T) {

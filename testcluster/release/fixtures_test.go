@@ -43,7 +43,8 @@ const s3Domain = "s3.example"
 //   - NAME-moving, NAME-drives and NAME-removing, the member's data directory with two drives (since 1.1.0); see [driveStages]
 //   - NAME-source, the data directory of the server from which a bucket was imported (since 1.2.0)
 //
-// A fixture with [fixture.Members] has the archives of [clusterStages] instead.
+// A fixture with [fixture.Members] has the archives of [clusterStages] instead. See also [fixture.makeSites] and
+// [fixture.makeTransfer].
 type fixture struct {
 	Time   time.Time         // time at which its nodes stopped; tests set their clocks to it
 	Secret string            // the cluster's secret
@@ -56,6 +57,8 @@ type fixture struct {
 	OldSecret    string   `json:",omitempty"` // the secret that Secret has replaced
 	SourceSecret string   `json:",omitempty"` // the secret of the source of the import; "": the fixture has none
 	Members      []string `json:",omitempty"` // RPC addresses, if the fixture has several nodes
+
+	Moments map[string]time.Time `json:",omitempty"` // that a continuous backup can restore; the dialogue read-NAME checks each
 
 	path string // common beginning of the archives' paths
 }
@@ -93,6 +96,14 @@ func (f *fixture) archive(what string) string { return f.path + "-" + what + ".t
 // script returns the path of a dialogue of the fixture's release.
 func (f *fixture) script(name string) string {
 	return filepath.Join(filepath.Dir(f.path), name+".txtar")
+}
+
+// scripts is [fixture.script] for several dialogues.
+func (f *fixture) scripts(names ...string) (paths []string) {
+	for _, name := range names {
+		paths = append(paths, f.script(name))
+	}
+	return paths
 }
 
 // reads returns the paths of the dialogues that read all data, followed by `then`. Since 1.1.0, the large blobs have a

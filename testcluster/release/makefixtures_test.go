@@ -3,6 +3,7 @@ package release_test
 import (
 	"encoding/json"
 	"log/slog"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -53,12 +55,22 @@ func TestMakeFixtures(t *testing.T) {
 		f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "cluster", "nodes")}
 		f.makeCluster(t)
 	})
+	t.Run("sites", func(t *testing.T) {
+		f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "sites", "site")}
+		f.makeSites(t)
+	})
+	for _, kind := range raftLogs {
+		t.Run("transfer-"+kind, func(t *testing.T) {
+			f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "transfer", kind)}
+			f.makeTransfer(t, kind)
+		})
+	}
 }
 
 // keepLogs runs the release's own tests of the metadata, and keeps their logs for later versions.
 func keepLogs(t *testing.T) {
 	folder := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "./storage/meta")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-skip", "^TestReleasedLogs$", "./storage/meta")
 	cmd.Dir, cmd.Env = releasedSource, append(os.Environ(), "RINGBIN_LOGS="+folder)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -92,6 +104,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.keepResponses(t, p)
 	p.Stop(0) // stopping writes its usage counters to the log
 	f.rotateSecret(t, p)
+	f.assumeRole(t, p)
 	data.RunFile(t, r, f.script("fill-rotated"), f.Vars)
 	f.Level = meta.Level(level(p, 0))
 
@@ -126,6 +139,23 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 		})
 		f.checkImport(t, releasedBin, attach(empty), empty.Addr(0))
 	})
+}
+
+// assumeRole gets temporary credentials for one folder of Kim's bucket. Dialogues cannot sign requests for STS.
+func (f *fixture) assumeRole(t *testing.T, p *testcluster.Processes) {
+	t.Helper()
+	role := credentials.STSAssumeRole{
+		Client: &http.Client{Transport: p.Transport()}, STSEndpoint: "http://" + p.Addr(0),
+		Options: credentials.STSAssumeRoleOptions{
+			AccessKey: f.Vars["KIMSID"], SecretKey: f.Vars["KIMSKEY"], RoleSessionName: "guest",
+			Policy: `{"Statement": {"Effect": "Allow", "Action": "s3:*Object", "Resource": "arn:aws:s3:::team/guest/*"}}`,
+		},
+	}
+	made, err := role.RetrieveWithCredContext(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Vars["ROLESID"], f.Vars["ROLESKEY"], f.Vars["ROLETOKEN"] = made.AccessKeyID, made.SecretAccessKey, made.SessionToken
 }
 
 // save writes the description of a fixture whose nodes have stopped.

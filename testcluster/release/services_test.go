@@ -60,7 +60,7 @@ func startProvider(t *testing.T, issuer string) *httptest.Server {
 	})
 	mux.HandleFunc("/token", func(w http.ResponseWriter, r *http.Request) {
 		const year2200 = 7258118400
-		claims := fmt.Sprintf(`{"iss": %q, "aud": %q, "exp": %d, "nonce": %q, "sub": "fay-1", "email": "fay@example.com", "email_verified": true}`,
+		claims := fmt.Sprintf(`{"iss": %q, "aud": %q, "exp": %d, "nonce": %q, "sub": "fay-1", "email": "fay@example.com", "email_verified": true, "groups": ["staff"]}`,
 			issuer, clientID, year2200, r.FormValue("code"))
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(map[string]string{
