@@ -16,6 +16,7 @@ var (
 // anyValue maps the type of a flag, as the help names it, to a valid value. Some lists take only absolute paths.
 var anyValue = map[string]string{
 	"string": "x", "strings": "/x", "stringArray": "/x", "int": "1", "uint": "1", "uint32": "1", "float": "1", "duration": "1s", "size": "1", "days": "30",
+	"file": "/x", "name": "x", "members": "ann@example.com", "address": "192.0.2.7",
 }
 
 // commandsStay checks that this version accepts every command and flag of a
