@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -98,55 +97,4 @@ files are not affected. "ringbin cluster status" shows the NAME.`,
 		})
 	})
 	return cmd
-}
-
-const atUsage = `a time such as 2026-12-30T14:00:00Z, "latest", or a name from "ringbin backup list"`
-
-// refuseEmptyAt keeps a script with an unset variable from restoring another moment than it meant.
-func refuseEmptyAt(cmd *cobra.Command) error {
-	if at := cmd.Flags().Lookup("at"); at.Changed && at.Value.String() == "" {
-		return exitcode.Usagef("at: must not be empty: give %s", atUsage)
-	}
-	return nil
-}
-
-// printTimeline prints the ranges with times that --at accepts, so it rounds them inward.
-func printTimeline(w io.Writer, t *backup.Timeline) {
-	if len(t.Ranges) > 0 {
-		_, _ = fmt.Fprintln(w)
-	}
-	for _, r := range t.Ranges {
-		if at := slices.IndexFunc(t.Gaps, func(g backup.Gap) bool { return g.To.Equal(r.From) }); at >= 0 {
-			_, _ = fmt.Fprintf(w, "gap         %s to %s\n", t.Gaps[at].From.Format(time.RFC3339), r.From.Format(time.RFC3339))
-		}
-		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
-		if from.After(to) {
-			from, to = r.From, r.To
-		}
-		_, _ = fmt.Fprintf(w, "restorable  %s to %s\n", from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano))
-		for _, problem := range r.Problems {
-			_, _ = fmt.Fprintln(w, "warning    ", problem)
-		}
-	}
-}
-
-// printPoint prints the moment that --at has selected, if any, and how it was corrected.
-func printPoint(w io.Writer, p *backup.Point) {
-	if p == nil {
-		return
-	}
-	_, _ = fmt.Fprintf(w, "moment    %s (--at %s)\n", p.Time.Format(time.RFC3339), p.Name)
-	if !p.ProtectedUntil.IsZero() {
-		_, _ = fmt.Fprintf(w, "kept      the revocations, burns and takedowns up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
-	}
-	for _, c := range p.Corrections {
-		label := "check    "
-		if c.Changed {
-			label = "changed  "
-		}
-		_, _ = fmt.Fprintln(w, label, sanitizeForTerminal(c.Kind+" "+c.ID+": "+c.Text))
-	}
-	for _, text := range p.Warnings {
-		_, _ = fmt.Fprintln(w, "warning  ", text)
-	}
 }

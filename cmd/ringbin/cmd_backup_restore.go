@@ -1,0 +1,98 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node/backup"
+)
+
+func backupRestoreCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "restore DIR", Short: "Restore a backup as the first node of a new cluster", Args: cobra.ExactArgs(1),
+		Long: `Restore the backup in DIR to a new data directory.
+
+The result is a single-node cluster with a new cluster ID, and with the same
+accounts, keys, balances and content as the backup. Start it with "ringbin
+serve" and the original cluster secret, then add more nodes. Content is
+replicated to them automatically.
+
+With --at, the result is the cluster as it was at that moment, except that later
+revocations, burns and takedowns stay in effect, and lifecycle rules that expire
+objects are disabled. Use --at latest to get all that a continuous backup has.
+
+If s3.encryption has ever been on, the restore needs the cluster secret from the
+time of the backup, and checks it before it writes anything.
+
+Intact files that already exist on the drives are reused. To recover lost
+content in a running cluster, use "ringbin backup refill" instead.` + aboutLocations,
+	}
+	var o backup.RestoreOptions
+	addBackupAccessFlags(cmd.Flags(), &o.Access)
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
+	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
+	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
+	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
+	var secret string
+	addSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret that encrypted objects need; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; objects encrypted with SSE-S3 stay unreadable")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := refuseEmptyAt(cmd); err != nil {
+			return err
+		}
+		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), offlineLogger(cmd)
+		r, err := backup.Restore(cmd.Context(), o)
+		if err != nil {
+			return err
+		}
+		return printResult(cmd, r, func(w io.Writer) {
+			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
+			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
+			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+			if r.Reused > 0 {
+				_, _ = fmt.Fprintf(w, "reused    %d of these blobs (%d bytes) were intact on the drives\n", r.Reused, r.ReusedBytes)
+			}
+			if len(o.Drives) > 0 {
+				_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(o.Drives, ","))
+			}
+			printSkippedBackups(w, r.Skipped)
+			for _, cid := range r.Lost {
+				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
+			}
+			if len(r.LostSecrets) > 0 {
+				_, _ = fmt.Fprintf(w, "warning   objects encrypted with SSE-S3 are unreadable without %v\n", r.LostSecrets)
+			}
+			if len(r.PausedWebhooks) > 0 {
+				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
+					strings.Join(r.PausedWebhooks, ", "))
+			}
+			if printPoint(w, r.Point); r.HasLog {
+				_, _ = fmt.Fprintln(w, "warning   this is only a snapshot of a continuous backup. To include the writes after it, restore again with --at latest")
+			}
+			printPendingDeletions(w, r.PendingDeletions)
+		})
+	}
+	return cmd
+}
+
+// printPendingDeletions prints the command that keeps each account that a restored cluster would delete.
+func printPendingDeletions(w io.Writer, pending []backup.PendingDeletion) {
+	if len(pending) > 0 {
+		_, _ = fmt.Fprintln(w, "These accounts were being deleted, and the cluster removes their data after a new grace period. To keep one, start the node and run:")
+	}
+	for _, d := range pending {
+		flag, note := "", d.Email
+		if d.Started {
+			flag, note = " --keep-remaining", note+" (partly removed; an older backup may have all of its data)"
+		}
+		if note = strings.TrimSpace(note); note != "" {
+			note = "  # " + sanitizeForTerminal(note)
+		}
+		_, _ = fmt.Fprintf(w, "  ringbin account delete --undo%s %s%s\n", flag, d.Account, note)
+	}
+}
