@@ -293,6 +293,7 @@ var laterFields = map[string]Command{
 	"CreateBin.XL":                           CreateBin{Account: "acc_1", Random: RandomID{1}, CID: sized(5, 'x'), XL: true},
 	"UpdateAccount.Admin":                    UpdateAccount{ID: "acc_1", Admin: new(true)},
 	"AddCounts.Notes":                        AddCounts{Notes: []ViewCount{{ID: "Ab3Xy9Qk", N: 3}}},
+	"NewEpoch.Planned":                       NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster", Planned: true},
 	"NewEpoch.Former":                        NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster"},
 	"PutNode.Node.Level":                     PutNode{Node: Node{ID: "n1", Incarnation: 3, Level: 300}},
 	"CompleteUpload.Drop":                    CompleteUpload{Upload: "upload1", Revision: 300, Parts: 3, Size: 1 << 30, ETag: "e-3", Drop: []int64{1, 300}},

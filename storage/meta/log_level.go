@@ -80,8 +80,11 @@ const (
 	// buckets, imported keys, the [Follower] and the [SiteHandover].
 	Level6 Level = 6
 
+	// Level7 records whether an [Epoch] began with a planned switch.
+	Level7 Level = 7
+
 	// LevelNewest is the highest feature level that this program supports.
-	LevelNewest = Level6
+	LevelNewest = Level7
 )
 
 // RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;
@@ -159,9 +162,15 @@ func levelOfRing(r storage.Ring) Level {
 	return LevelReleased
 }
 
-func (c PutNode) requiredLevel() Level  { return c.Node.requiredLevel() }
-func (c SetRing) requiredLevel() Level  { return levelOfRing(c.Ring) }
-func (c NewEpoch) requiredLevel() Level { return max(c.Node.requiredLevel(), levelOfRing(c.Ring)) }
+func (c PutNode) requiredLevel() Level { return c.Node.requiredLevel() }
+func (c SetRing) requiredLevel() Level { return levelOfRing(c.Ring) }
+
+func (c NewEpoch) requiredLevel() Level {
+	if c.Planned {
+		return Level7
+	}
+	return max(c.Node.requiredLevel(), levelOfRing(c.Ring))
+}
 
 // Level returns the cluster's current feature level.
 func (f *FSM) Level() Level { return f.state.Load().level }

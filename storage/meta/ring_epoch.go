@@ -23,6 +23,9 @@ type NewEpoch struct {
 	// Former is the id of the cluster that the state came from, if the state is used to start a new
 	// cluster, which is a restore. All content then has replicas as its form. Otherwise Former is empty.
 	Former string `cbor:"5,keyasint,omitempty"`
+	// Planned is set if Former has completed a [SiteHandover] to the new cluster, which therefore is no test copy and
+	// has all of its writes. From Level7 on.
+	Planned bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Epoch is the period between two disaster recoveries of the cluster ([NewEpoch] commands). Within an epoch, a majority
@@ -41,6 +44,9 @@ type Epoch struct {
 	// is greater than Floor. EventOffset is added to the log index in the sequencer of each new [Event].
 	Floor       int64  `cbor:"7,keyasint,omitempty" json:"-"`
 	EventOffset uint64 `cbor:"8,keyasint,omitempty" json:"-"`
+
+	// HandedOverBy is the beginning of FormerClusters from which only planned switches lead here. From Level7 on.
+	HandedOverBy []string `cbor:"9,keyasint,omitempty" json:"-"`
 }
 
 const singleEpoch = "epoch"
@@ -73,15 +79,24 @@ func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	was, _ := table.Get[Epoch](t, singletonKey(singleEpoch))
 	e := Epoch{
 		Number: was.Number + 1, Index: t.index, Time: t.now.Running, Node: c.Node.ID, Reason: c.Reason,
-		FormerClusters: was.FormerClusters, Floor: was.Floor, EventOffset: was.EventOffset,
+		FormerClusters: was.FormerClusters, Floor: was.Floor, EventOffset: was.EventOffset, HandedOverBy: was.HandedOverBy,
 	}
 	if c.Former != "" {
 		t.Del(singletonKey(singleHandover))
-		e.FormerClusters = append([]string{c.Former}, was.FormerClusters[:min(len(was.FormerClusters), formersMax-1)]...)
+		e.FormerClusters = prependCluster(c.Former, was.FormerClusters)
+		e.HandedOverBy = nil
+		if c.Planned {
+			e.HandedOverBy = prependCluster(c.Former, was.HandedOverBy)
+		}
 	}
 	table.Put(t, singletonKey(singleEpoch), e)
 	t.reloadCache()
 	return e
+}
+
+func prependCluster(id string, older []string) []string {
+	kept := min(len(older), formersMax-1)
+	return append([]string{id}, older[:kept]...)
 }
 
 // pruneRingChanges removes the records of ring changes, and of former members that were

@@ -18,7 +18,7 @@ import (
 type FenceEpoch struct {
 	Floor int64 `cbor:"1,keyasint"` // Unix microseconds; see [Epoch].Floor
 	// PauseEvents pauses all event targets, because the original cluster may still be posting to them. Only a
-	// restore sets it.
+	// restore or a promotion sets it. After a planned switch the targets stay as they were.
 	PauseEvents bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -56,7 +56,7 @@ func (t *tx) fenceEpoch(_ Header, c FenceEpoch) none {
 	}
 	table.Put(t, singletonKey(singleEpoch), e)
 	t.reloadCache()
-	if c.PauseEvents {
+	if planned := len(e.HandedOverBy) > 0; c.PauseEvents && !planned {
 		t.setWebhooksPaused(true)
 	}
 	if restored := c.PauseEvents; restored && t.level() >= Level5 {

@@ -13,12 +13,18 @@ import (
 // With an empty `former` it does what a recovery does.
 func (w *world) restored(t *testing.T, former string, now time.Time) *world {
 	t.Helper()
+	return w.succeeded(t, NewEpoch{Former: former}, now)
+}
+
+func (w *world) succeeded(t *testing.T, begin NewEpoch, now time.Time) *world {
+	t.Helper()
 	c := &world{t: t, f: newWorld(t).f, now: w.now, log: slices.Clone(w.log), ids: w.ids}
 	if err := restore(c.f, snapshotOf(t, w.f)); err != nil {
 		t.Fatal(err)
 	}
 	ring, _ := w.f.Ring()
-	commands, err := EpochCommands(c.nextID(), NewEpoch{Node: testNode("n1", 1), Ring: testRing(ring.Version+1, 1, "n1"), Former: former}, now)
+	begin.Node, begin.Ring = testNode("n1", 1), testRing(ring.Version+1, 1, "n1")
+	commands, err := EpochCommands(c.nextID(), begin, now)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,4 +139,35 @@ func TestRestoredClusterHasNoBackup(t *testing.T) {
 	equal(t, "after a restore", []any{o.Since, last, err}, []any{later, Backup{}, error(nil)})
 	o, last, err = w.restored(t, "", time.UnixMilli(later)).f.LastObservation()
 	equal(t, "after a recovery", []any{o.Since, last.Date, err}, []any{w.now, w.now, error(nil)})
+}
+
+func TestPlannedSwitches(t *testing.T) {
+	t.Parallel()
+	equal(t, "level", RequiredLevel(NewEpoch{Planned: true}), Level7)
+	goldenRecord(t, "Epoch.HandedOverBy", Epoch{Number: 1, HandedOverBy: []string{"a"}})
+
+	w := newEvents(t)
+	w.must(w.raise(Level7))
+	for _, step := range []struct {
+		name   string
+		begin  NewEpoch
+		by     []string
+		paused bool
+	}{
+		{"a switch", NewEpoch{Former: "a", Planned: true}, []string{"a"}, false},
+		{"a recovery", NewEpoch{}, []string{"a"}, false},
+		{"a switch back", NewEpoch{Former: "b", Planned: true}, []string{"b", "a"}, false},
+		{"a test restore", NewEpoch{Former: "c"}, nil, true},
+		{"a switch of that copy", NewEpoch{Former: "d", Planned: true}, []string{"d"}, true},
+	} {
+		w = w.succeeded(t, step.begin, time.UnixMilli(w.now))
+		epoch, err := w.f.Epoch()
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		target, _ := w.webhook("a")
+		equal(t, step.name+": handed over by", epoch.HandedOverBy, step.by)
+		equal(t, step.name+": paused", target.Paused, step.paused)
+	}
 }

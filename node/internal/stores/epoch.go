@@ -22,6 +22,9 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 	if cur, _ := fsm.Ring(); begin.Former == "" && cur != nil && len(cur.Shards) > 0 { // a recovery keeps the shards
 		layout.PlaceShards(nil, &begin.Ring, storage.ShardCount) // one node holds them all
 	}
+	if fsm.Level() < meta.Level7 { // the operator then adopts the backup and resumes the events, as after a restore
+		begin.Planned = false
+	}
 	var id meta.RequestID
 	_, _ = rand.Read(id[:])
 	commands, err := meta.EpochCommands(id, begin, time.Now())
