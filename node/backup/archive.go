@@ -16,6 +16,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/internal/stores"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -134,18 +135,27 @@ func openArchive(address string, access Access, logger *slog.Logger) (*archive, 
 }
 
 // withLockAndWorkDir locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside
-// `parent`. If `parent` is empty, an unencrypted local backup uses its own directory, and all others use the system's. That
-// keeps unencrypted metadata out of the directory of an encrypted backup.
+// `parent`. The default is the system's temporary directory, because the target may be full or read-only.
 func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
+	if parent == "" && !hasTempDir() {
+		parent = a.spareWorkParent()
+	}
 	return a.files.withLock(ctx, u, func(ctx context.Context) error {
-		if d, local := a.files.(*directory); local && parent == "" && a.key == nil {
-			parent = d.workParent(u)
-		}
 		return withWorkDir(parent, func(dir string) error {
 			a.work = dir
 			return work(ctx)
 		})
 	})
+}
+
+// spareWorkParent returns the target if it can stand in for the system's temporary directory, and otherwise "". An
+// encrypted target cannot, because the copies of the metadata are not encrypted.
+func (a *archive) spareWorkParent() string {
+	d, local := a.files.(*directory)
+	if !local || a.key != nil || pathcheck.Writable(d.path) != nil {
+		return ""
+	}
+	return d.path
 }
 
 // inFolder returns the archive with an empty folder of its work directory as the work directory.
@@ -160,6 +170,11 @@ func (a *archive) inFolder(name string) (*archive, error) {
 
 // withArchiveForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.
 func withArchiveForReading(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
+	return withArchiveForReadingIn(ctx, address, access, logger, "", work)
+}
+
+// withArchiveForReadingIn is [withArchiveForReading] with the work directory inside an existing directory.
+func withArchiveForReadingIn(ctx context.Context, address string, access Access, logger *slog.Logger, workParent string, work func(context.Context, *archive) error) error {
 	a, err := openArchive(address, access, logger)
 	if err != nil {
 		return err
@@ -168,7 +183,7 @@ func withArchiveForReading(ctx context.Context, address string, access Access, l
 	if _, err := a.latestManifest(ctx); err != nil {
 		return err
 	}
-	return a.withLockAndWorkDir(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
+	return a.withLockAndWorkDir(ctx, reading, workParent, func(ctx context.Context) error { return work(ctx, a) })
 }
 
 // LatestManifest returns the manifest of the newest complete backup at an address, or of the newest incomplete one if

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/gofrs/flock"
 
 	"ringbin/node/datadir"
-	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/durable"
 )
@@ -38,7 +36,7 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		}
 	}
 	return d.withWriteLock(ctx, func(ctx context.Context) error {
-		_ = d.withoutReaders(func() error { return nil }) // it creates READERS; without that file, readers take LOCK
+		_ = d.withoutReaders(func() error { return nil }) // it creates READERS
 		removeAbandonedWorkDirs(d.path)
 		return work(ctx)
 	})
@@ -57,14 +55,13 @@ func (d *directory) withWriteLock(ctx context.Context, work func(ctx context.Con
 	return errors.Join(err, os.RemoveAll(tmp), lock.Close())
 }
 
-// withReadLock waits while another process prunes.
+// withReadLock waits while another process prunes. A backup must be readable on any medium, so it continues without the
+// lock if READERS is missing or cannot be locked. As in a bucket, the reader then notices a file that was pruned.
 func (d *directory) withReadLock(ctx context.Context, work func(ctx context.Context) error) error {
 	lock := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_RDONLY))
-	switch _, err := lock.TryRLockContext(ctx, readerLockPoll); {
-	case errors.Is(err, fs.ErrNotExist): // its writer is a version that prunes under LOCK alone
-		return d.withWriteLock(ctx, work)
-	case err != nil:
-		return storage.E("backup.withReadLock", storage.KindInternal, err)
+	_, _ = lock.TryRLockContext(ctx, readerLockPoll)
+	if ctx.Err() != nil {
+		return errors.Join(context.Cause(ctx), lock.Close())
 	}
 	return errors.Join(work(ctx), lock.Close())
 }
@@ -79,15 +76,4 @@ func (d *directory) withoutReaders(work func() error) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("another process is restoring or verifying %s: the next backup tries again", d.path)}
 	}
 	return errors.Join(work(), lock.Close())
-}
-
-// workParent returns the folder for copies of the metadata, or "" if a reader may not write here.
-func (d *directory) workParent(u use) string {
-	if u != reading {
-		return d.localPath(archiveTmp)
-	}
-	if pathcheck.Writable(d.path) != nil {
-		return ""
-	}
-	return d.path
 }

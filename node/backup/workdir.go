@@ -7,9 +7,11 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
 
-	"ringbin/storage/blob"
+	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 // A work directory has decrypted metadata. Its owner locks a file in it, so that the next process can tell that the owner
@@ -19,13 +21,56 @@ const (
 	ownerFile     = "OWNER"
 )
 
+// workBytesMin is the room for empty databases. Pebble panics if it cannot write its first files.
+const workBytesMin = 1 << 20
+
+var errWorkDirFull = errors.New("no space left for temporary files")
+
+// hasTempDir is false in a container whose root file system is read-only, for example.
+func hasTempDir() bool {
+	probe, err := os.MkdirTemp("", workDirPrefix)
+	if err != nil {
+		return false
+	}
+	_ = os.Remove(probe) // it is empty
+	return checkWorkSpace(os.TempDir(), 0) == nil
+}
+
+// checkWorkSpace returns an error if a directory is known to lack the room for a database of that many bytes.
+func checkWorkSpace(dir string, size int64) error {
+	if free, known := freeBytesIn(dir); known && free < size+workBytesMin {
+		return workDirError(dir, errWorkDirFull)
+	}
+	return nil
+}
+
+func freeBytesIn(dir string) (free int64, known bool) {
+	usage, err := vfs.Default.GetDiskUsage(dir)
+	return int64(usage.AvailBytes), err == nil && usage.TotalBytes > 0
+}
+
+// workDirError explains a failure to write temporary files, which must not be mistaken for one of the target.
+func workDirError(dir string, err error) error {
+	e := &storage.Error{Op: "backup.withWorkDir", Kind: storage.KindInternal, Text: "cannot keep a copy of the metadata in " + dir, Err: err}
+	if dir == os.TempDir() {
+		e.Text += " (set TMPDIR to use another directory)"
+	}
+	if drive.IsFull(err) || errors.Is(err, errWorkDirFull) {
+		e.Kind, e.Err = storage.KindFull, errWorkDirFull
+	}
+	return e
+}
+
 // withWorkDir calls `work` with a new directory in `parent`, or in the system's temporary directory for "".
 func withWorkDir(parent string, work func(dir string) error) error {
 	parent = cmp.Or(parent, os.TempDir())
 	removeAbandonedWorkDirs(parent)
+	if err := checkWorkSpace(parent, 0); err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp(parent, workDirPrefix)
 	if err != nil {
-		return blob.DiskError("backup.withWorkDir", err)
+		return workDirError(parent, err)
 	}
 	lock := flock.New(filepath.Join(dir, ownerFile+".new"), flock.SetFlag(os.O_CREATE|os.O_RDWR))
 	if lock.Lock() == nil { // the file gets its name only while it is locked
