@@ -151,6 +151,9 @@ func (e *Error) Foreign() bool { return e.foreign }
 // NoRoute reports whether the server serves no API at the request's path, as a node's admin port does not serve content.
 func (e *Error) NoRoute() bool { return e.noRoute }
 
+// Unauthorized reports whether the server has refused the key or the token.
+func (e *Error) Unauthorized() bool { return e.Status == http.StatusUnauthorized }
+
 // NeedsPassword reports whether the password of a paste was missing or wrong.
 func (e *Error) NeedsPassword() bool { return e.locked }
 

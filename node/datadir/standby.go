@@ -53,6 +53,8 @@ type StandbyState struct {
 	Unverified bool `json:"unverified,omitempty"`
 	// Incomplete is set while other content may be missing.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Successor is the cluster to which Cluster has completed a handover. All later writes go there, so Reaches stays.
+	Successor string `json:"successor,omitempty"`
 }
 
 // Exists reports whether there is such a state.
@@ -81,13 +83,13 @@ func (d *Dir) readMemberIdentity() error {
 	}
 	return &storage.Error{
 		Op: "datadir.readMemberIdentity", Kind: storage.KindInvalid,
-		Text: fmt.Sprintf(`%s belongs to a standby: run "ringbin standby follow" to keep it current, or "ringbin standby promote" to make it a node. To join a cluster, use an empty directory`, d.path),
+		Text: fmt.Sprintf(`%s belongs to a standby: run "ringbin standby follow" to keep it current, or "ringbin standby promote" to make it a node. To join a cluster, use another directory, because this one may have the only copy of its data`, d.path),
 	}
 }
 
 func (d *Dir) lostIdentityError() error {
 	return &storage.Error{
 		Op: "datadir.lostIdentityError", Kind: storage.KindInvalid,
-		Text: fmt.Sprintf("%s has data but no %s: restore that file, or use an empty directory", d.path, IdentityFile),
+		Text: fmt.Sprintf("%s has data but no %s: restore that file, or use another directory and keep this one, which may have the only copy", d.path, IdentityFile),
 	}
 }

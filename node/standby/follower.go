@@ -102,9 +102,10 @@ func checkCluster(id string, b feed.Batch, orSuccessor bool) error {
 	case id == "", id == b.Cluster, isSuccessor && orSuccessor:
 		return nil
 	case isSuccessor:
-		return fmt.Errorf("%w, %s, which was promoted or restored from %s: to follow it, run the command once with --resync", errOtherCluster, b.Cluster, id)
+		return fmt.Errorf("%w, %s, which was promoted or restored from %s: to follow it, run the command once with --resync, which keeps this state too",
+			errOtherCluster, b.Cluster, id)
 	}
-	return fmt.Errorf("%w, %s, but this directory has the data of %s: correct --url, or use an empty directory", errOtherCluster, b.Cluster, id)
+	return fmt.Errorf("%w, %s, but this directory has the data of %s. %s. Otherwise, correct --url", errOtherCluster, b.Cluster, id, onlyCopyAdvice)
 }
 
 // checkHistory returns the entries that continue a state, or why the primary may have less than the standby.
@@ -140,7 +141,8 @@ func (f *follower) stop(why string) error {
 
 // recordStop returns the reason for a stop as an error.
 func (s *site) recordStop(why string) error {
-	why = "stopped, because " + why + `. Promote this standby, or run "ringbin standby follow --resync" once to copy the primary's state`
+	why = "stopped, because " + why + `. If the primary has lost writes, this standby may have their only copy: promote it. ` +
+		`Otherwise, run "ringbin standby follow --resync" once, which copies the primary's state and keeps this one too`
 	if err := s.save(func(r *datadir.Standby) { r.Stopped = why }); err != nil {
 		s.fail(fmt.Errorf("%s: %w", why, err))
 	}
@@ -160,8 +162,10 @@ func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) (err error) {
 	f.Logger.Info("loading a snapshot of the primary", "cluster", b.Cluster, "index", b.Head.Index)
 	f.upkeep.spare(nil, true)
 	f.view.setReporting(true, b.Head.Index)
-	if err := f.report(ctx); storage.KindOf(err) == storage.KindConflict { // from here on, the nodes keep their logs
-		return err
+	err = f.report(ctx) // from here on, the nodes keep their logs
+	replacesState := f.current != nil && !f.record().Resync
+	if storage.KindOf(err) == storage.KindConflict && replacesState {
+		return err // a primary that records no reports cannot show that it was not rewound behind the gap
 	}
 	if f.next, err = f.downloadState(ctx, f.source, b); err != nil {
 		return errors.Join(err, f.tidy())
@@ -295,6 +299,7 @@ func (f *follower) advance(st *state, b feed.Batch, entries []feed.Entry) error 
 	if b.StateHash != nil {
 		st.Reaches, st.Secrets, st.Unverified = b.Now, b.Secrets, false
 	}
+	st.noteHandover()
 	return nil
 }
 

@@ -88,6 +88,8 @@ const listedMax = 1000
 
 var errNoFormer = refusal("this standby keeps no former state. After --reuse or --resync, wait until it has caught up; a planned switch leaves none")
 
+var errOnlyFormerOpens = refusal("the current state cannot be opened, so the former one is the only usable state here: to keep it instead, add --swap")
+
 // Reclaim gives up the former state if `confirm` returns nil. The standby then erases the content that only that state has.
 func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
 	return withStopped(ctx, o, func(ctx context.Context, s *site) error {
@@ -97,7 +99,10 @@ func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
 		}
 		f := Former{Cluster: known.Cluster, Reaches: toTime(known.Reaches), Listed: []meta.ContentUser{}}
 		st, err := s.openState(known)
-		if err = cmp.Or(err, s.damage); err == nil {
+		if err == nil && s.damage != nil {
+			err = errOnlyFormerOpens
+		}
+		if err == nil {
 			f.Members = len(st.fsm.Nodes())
 			err = f.compare(ctx, st, s.current)
 		}

@@ -25,7 +25,6 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
-	"ringbin/node/internal/disk"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/pebbledb"
@@ -78,11 +77,7 @@ func (o Options) withDefaults() Options {
 // withSite locks a data directory, calls work, and closes whatever that has opened.
 func withSite(ctx context.Context, o Options, work func(context.Context, *site) error) (err error) {
 	s := &site{Options: o.withDefaults(), wanted: newWanted(), condemned: func([]storage.CID) {}}
-	if info, err := s.FS.Stat(s.FS.PathJoin(s.DataDir, datadir.IdentityFile)); err == nil && os.Geteuid() == 0 {
-		if uid, _ := disk.FileOwner(info); uid != 0 {
-			return refusal(`%s belongs to another user, who could not use the files that root writes: run the command with "sudo -u '#%d'"`, s.DataDir, uid)
-		}
-	}
+	s.FS = datadir.InheritingFS(s.FS)
 	if s.dir, err = datadir.OpenForStandby(s.FS, s.DataDir); err != nil {
 		return err
 	}
@@ -119,7 +114,8 @@ func withStopped(ctx context.Context, o Options, work func(context.Context, *sit
 		return work(ctx, s)
 	})
 	if storage.CodeOf(err) == codeInUse {
-		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: codeInUse, Text: o.DataDir + ` is in use: first stop "ringbin standby follow"`}
+		text := o.DataDir + ` is in use: first stop the standby ("ringbin serve" or "ringbin standby follow")`
+		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: codeInUse, Text: text}
 	}
 	return err
 }
@@ -139,13 +135,31 @@ func (s *site) markIncomplete(incomplete bool) error {
 	return s.save(func(r *datadir.Standby) { r.State.Incomplete = incomplete })
 }
 
+// openCurrent opens the state that node.json names, or records why that is impossible.
+func (s *site) openCurrent() (err error) {
+	known := s.record().State
+	if !known.Exists() {
+		return nil
+	}
+
+	s.current, err = s.openState(known)
+	if err != nil {
+		s.damage = refusal(`the standby's metadata cannot be opened (%s): if it is damaged, run "ringbin standby follow --resync". `+
+			`If the primary is lost too, keep this directory, whose content "ringbin backup refill" can still read`, describe(err))
+		return nil
+	}
+
+	if s.current.Successor == known.Successor {
+		return nil
+	}
+	return s.save(func(r *datadir.Standby) { r.State = s.current.StandbyState }) // after a crash, or after version 1.3.0
+}
+
 // open opens the state and the store.
 func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
 	r := s.record()
-	if r.State.Exists() {
-		if s.current, err = s.openState(r.State); err != nil {
-			s.damage = refusal(`the standby's metadata cannot be opened (%s): if it is damaged, run "ringbin standby follow --resync"`, describe(err))
-		}
+	if err := s.openCurrent(); err != nil {
+		return err
 	}
 	exists, err := blob.HasStore(s.FS, s.dir.Path(datadir.Blobs))
 	if err == nil && !exists {
@@ -161,7 +175,8 @@ func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
 		OnDamaged: func() { s.fail(errors.New("a blob database is damaged: start the standby again to rebuild it")) },
 	})
 	if corrupt, ok := errors.AsType[*pebbledb.CorruptError](err); ok {
-		return refusal("the blob store is damaged: move %s away, and start the standby again to fetch its content", corrupt.Path)
+		return refusal("the blob store is damaged: move %s away, and start the standby again to fetch its content. "+
+			"Keep the moved files until it lacks nothing, because they may have the only copy", corrupt.Path)
 	}
 	if err == nil {
 		err = s.store.EnableIndex()

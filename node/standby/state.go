@@ -74,7 +74,19 @@ func (s *site) openState(known datadir.StandbyState) (*state, error) {
 	if applied := fsm.AppliedIndex(); applied < known.Index {
 		return nil, errors.Join(fmt.Errorf("it ends at index %d instead of %d", applied, known.Index), fsm.Close())
 	}
-	return &state{StandbyState: known, fsm: fsm}, nil
+	st := &state{StandbyState: known, fsm: fsm}
+	st.noteHandover()
+	return st, nil
+}
+
+// noteHandover copies a completed handover into the state's description. A retired primary still advances its clock, but
+// that no longer proves that there are no other writes.
+func (st *state) noteHandover() {
+	h := st.fsm.Handover()
+	st.Successor = h.Successor
+	if h.Successor != "" {
+		st.Reaches = min(st.Reaches, h.Date)
+	}
 }
 
 // copyState opens a copy of a state, which shares its files.
@@ -143,7 +155,8 @@ func (s *site) checkIdentityIsCurrent() error {
 	if !hadMetadata {
 		return nil
 	}
-	return refusal("%s does not match the metadata beside it: restore a newer copy of that file, or use an empty directory", s.dir.Path(datadir.IdentityFile))
+	return refusal("%s does not match the metadata beside it: restore a newer copy of that file, or use another directory and keep this one, which may have the only copy",
+		s.dir.Path(datadir.IdentityFile))
 }
 
 // saveAndTidy writes node.json, and then removes the metadata that it does not name: unfinished and replaced states, an

@@ -63,7 +63,7 @@ func (f *follower) recordOutcome(err error) {
 	if full {
 		text = "waiting, because the disk or the drives are full: free some space, or add a --drive"
 	} else if err != nil {
-		text = describe(err)
+		text = describeFailure(f.record(), err)
 	}
 	v := f.view
 	v.mu.Lock()
@@ -75,20 +75,13 @@ func (f *follower) recordOutcome(err error) {
 	default:
 		f.Logger.Warn("the standby does not follow", "err", text)
 	}
-	v.failure, v.lasting = text, full || f.halted != nil || errors.Is(err, errOtherCluster)
-}
-
-func describeFormer(r datadir.Standby) string {
-	if !r.Former.Exists() {
-		return ""
-	}
-	return fmt.Sprintf(`this directory keeps the state of %s, which may have writes that the primary lacks: `+
-		`"ringbin standby reclaim" lists them and gives them up`, toTime(r.Former.Reaches).Format(time.RFC3339))
+	v.failure, v.lasting = text, full || f.halted != nil || errors.Is(err, errOtherCluster) || isTokenRefused(err)
 }
 
 // status may be called from any goroutine.
 func (f *follower) status() Status {
-	r, v, now := f.record(), f.view, time.Now()
+	id := f.dir.Identity()
+	r, v, now := id.Standby, f.view, time.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := Status{
@@ -99,7 +92,7 @@ func (f *follower) status() Status {
 	since, behind := v.started, "the first copy is not complete"
 	if s.Ready {
 		s.Reaches, since = time.UnixMilli(v.reaches).UTC(), v.proven
-		if r.State.Reaches > v.reaches {
+		if r.State.Reaches > v.reaches || r.State.Successor != "" {
 			s.Reaches, since = time.UnixMilli(r.State.Reaches).UTC(), time.UnixMilli(r.State.Reaches)
 		}
 		behind = "the standby reaches only to " + s.Reaches.Format(time.RFC3339)
@@ -108,7 +101,7 @@ func (f *follower) status() Status {
 	if v.failure != "" {
 		behind += ": " + v.failure
 	}
-	if s.Problem = cmp.Or(r.Stopped, f.describeProblem(), v.refused, describeFormer(r)); s.Problem != "" {
+	if s.Problem = cmp.Or(r.Stopped, f.describeProblem(), describeRetirement(id), v.refused, describeFormer(r)); s.Problem != "" {
 		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyProblem, Count: 1, Text: s.Problem, Since: since})
 	}
 	if !s.Ready || now.Sub(since) >= health.StandbyLagMax {
