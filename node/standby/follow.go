@@ -39,15 +39,25 @@ type FollowOptions struct {
 	OnStart func(status func() Status)
 }
 
-// Follow keeps a data directory and its drives current until ctx ends, and then returns nil. A primary that is
-// unreachable, a full disk and a stop show in the status, and do not end it.
-func Follow(ctx context.Context, o FollowOptions) error {
+// Check returns an error if the name or the drives are invalid.
+func (o FollowOptions) Check() error {
 	const op = "standby.Follow"
 	if o.Name == "" || len(o.Name) > nameMax || strings.ContainsFunc(o.Name, isUnusualInName) {
 		return storage.Invalid(op, "", "name", "1 to 100 letters, digits, dots, hyphens and underscores")
 	}
 	if why := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); why != "" {
 		return storage.Invalid(op, "", "drive", why)
+	}
+	return nil
+}
+
+// Follow keeps a data directory and its drives current until ctx ends, and then returns nil. A primary that is
+// unreachable, a full disk and a stop show in the status, and do not end it.
+//
+// A node or a standby whose state records a planned switch to the primary needs neither Reuse nor Resync.
+func Follow(ctx context.Context, o FollowOptions) error {
+	if err := o.Check(); err != nil {
+		return err
 	}
 	err := withSite(ctx, o.Options, func(ctx context.Context, s *site) error {
 		if err := s.prepare(ctx, o); err != nil {
@@ -84,29 +94,33 @@ func (s *site) prepare(ctx context.Context, o FollowOptions) error {
 		return s.save(func(r *datadir.Standby) { r.Link = o.Link })
 	case isNew && (o.Reuse || o.Resync):
 		return refusal("%s has no data: check --data-dir, or omit --reuse and --resync for a new standby", s.DataDir)
-	case !isStandby && !isNew && !o.Reuse:
-		return refusal("%s belongs to a node: use an empty directory, or add --reuse if a standby has replaced its cluster", s.DataDir)
+	case !isStandby && !isNew:
+		return s.convertMember(ctx, o)
 	case r.Former.Exists():
 		return refusal("%s", describeFormer(r))
 	}
+
 	b, err := o.Source.Log(ctx, feed.Position{})
-	switch {
-	case err != nil:
-		return err
-	case isStandby:
-		if err := checkCluster(r.State.Cluster, b, true); err != nil {
-			return refusal("%s", err)
-		}
-	case !isNew:
-		if r.State, err = s.copyMemberState(b); err != nil {
-			return err
-		}
+	if isTokenRefused(err) && r.State.Exists() {
+		return &storage.Error{Op: "standby.Follow", Kind: storage.KindUnauthenticated, Text: describeFailure(r, err)}
 	}
+	if err != nil {
+		return err
+	}
+	if err := checkCluster(r.State.Cluster, b, true); err != nil {
+		return refusal("%s", err)
+	}
+	return s.becomeStandby(o.Link, r.State)
+}
+
+// becomeStandby records that the directory is to get a new copy of the primary. It keeps its own state, if any, meanwhile.
+func (s *site) becomeStandby(link datadir.Link, own datadir.StandbyState) error {
 	return s.dir.UpdateIdentity(func(id *datadir.Identity) {
-		if node := datadir.NewNodeID(); !isStandby {
+		if id.Format != datadir.FormatStandby {
+			node := datadir.NewNodeID()
 			*id = datadir.Identity{Format: datadir.FormatStandby, Node: node, Incarnation: 1, Cluster: cluster.DeriveID([]storage.NodeID{node})}
 		}
-		id.Standby = datadir.Standby{Link: o.Link, State: r.State, Resync: r.State.Exists()}
+		id.Standby = datadir.Standby{Link: link, State: own, Resync: own.Exists()}
 	})
 }
 

@@ -64,6 +64,9 @@ func (f *follower) step(ctx context.Context) (caughtUp bool, err error) {
 		return false, errors.New(stopped)
 	}
 	b, err := f.readFeed(ctx, st.position())
+	if errors.Is(err, errOtherCluster) && f.hasFoundSuccessor(b) {
+		return false, f.turnToSuccessor()
+	}
 	if err != nil {
 		f.unreadableTries = 0
 		f.view.setReporting(false, 0) // a report would overwrite the evidence of a rollback
@@ -93,6 +96,9 @@ func (f *follower) readFeed(ctx context.Context, after feed.Position) (feed.Batc
 		return b, err
 	}
 	r := f.record()
+	if isFromRetired(r, b) {
+		return b, errRetired
+	}
 	return b, checkCluster(r.State.Cluster, b, r.Resync)
 }
 
@@ -309,7 +315,7 @@ func (f *follower) switchToNext(ctx context.Context) error {
 		return err
 	}
 	old, was := f.current, f.record()
-	keep := was.Resync && !f.hasAllWritesOf(old) && !storage.BugEnabled(storage.BugReuseErases)
+	keep := was.Resync && !f.supersedes(old) && !storage.BugEnabled(storage.BugReuseErases)
 	released := f.drivesReleasedBy(was.State)
 	f.upkeep.stop()
 	err := f.save(func(r *datadir.Standby) {
@@ -334,9 +340,4 @@ func (f *follower) switchToNext(ctx context.Context) error {
 	f.upkeep.start(ctx)
 	_ = f.report(ctx) // the next regular one is soon
 	return err
-}
-
-// hasAllWritesOf reports whether the next state is that of the very cluster to which another state was handed over.
-func (f *follower) hasAllWritesOf(old *state) bool {
-	return old != nil && old.fsm.Handover().Successor == f.next.Cluster && !old.fsm.Handover().Forced
 }

@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -9,44 +8,14 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
-	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // After a disaster, the old primary may have the only copy of its last writes, and after a rollback of the primary the
 // standby may. Such a state is kept with all its blobs until the operator gives it up.
-
-// copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's files.
-func (s *site) copyMemberState(b feed.Batch) (known datadir.StandbyState, err error) {
-	id := s.dir.Identity()
-	if !slices.Contains(b.Former, id.Cluster) {
-		return known, refusal("reuse: %s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url, or use an empty directory",
-			s.DataDir, cmp.Or(id.Cluster, "none"), b.Cluster)
-	}
-	known = datadir.StandbyState{Folder: newFolder(), Cluster: id.Cluster, Secrets: id.SecretMarks, Incomplete: true} // other members had the rest
-	own, err := s.openMeta(s.dir.Path(datadir.Meta))
-	if err != nil {
-		return known, err
-	}
-	if err := errors.Join(own.CopyTo(s.statePath(known.Folder)), own.Close()); err != nil {
-		return known, err
-	}
-	st, err := s.openState(known)
-	if err != nil {
-		return known, err
-	}
-	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
-	if err == nil {
-		_, err = log.Replay(st.fsm, st.fsm.AppliedIndex())
-		err = errors.Join(err, log.Close())
-	}
-	known.Index, known.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
-	return known, errors.Join(err, st.close())
-}
 
 // drivesReleasedBy returns the value of Released once a state is given up. A former member's drives are protected for its cluster.
 func (s *site) drivesReleasedBy(former datadir.StandbyState) map[string]string {

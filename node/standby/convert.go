@@ -1,0 +1,82 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/storage/meta"
+)
+
+// convertMember makes a standby of a node whose cluster the primary has replaced. After a refusal it is still that node.
+func (s *site) convertMember(ctx context.Context, o FollowOptions) error {
+	folder := newFolder()
+	own, err := s.checkMember(ctx, o, folder)
+	if err != nil {
+		err = errors.Join(err, s.FS.RemoveAll(s.statePath(folder)))
+		_ = s.FS.Remove(s.dir.Path(datadir.States)) // only if it is empty
+		return err
+	}
+	s.Logger.Info("converting the node into a standby", "former_cluster", own.Cluster)
+	return s.becomeStandby(o.Link, own)
+}
+
+// checkMember copies a member's state into a folder, and returns it if the member may be converted.
+func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) (datadir.StandbyState, error) {
+	needsReuse := refusal("%s belongs to a node, and may have the only copy of its writes: use another directory, "+
+		"or add --reuse, which keeps them, if a standby has replaced its cluster", s.DataDir)
+	if s.dir.Identity().Cluster == "" || !s.dir.Exists(datadir.Raft) {
+		return datadir.StandbyState{}, refusal("%s belongs to a node that is not a member of a cluster: use another directory", s.DataDir)
+	}
+
+	own, handover, err := s.copyMemberState(folder)
+	if err != nil {
+		return own, err
+	}
+	if handover.Successor == "" && !o.Reuse {
+		return own, needsReuse
+	}
+
+	b, err := o.Source.Log(ctx, feed.Position{})
+	switch {
+	case err != nil:
+		return own, err
+	case !slices.Contains(b.Former, own.Cluster):
+		return own, refusal("%s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url. "+
+			"Keep this directory, which may have the only copy of its data", s.DataDir, own.Cluster, b.Cluster)
+	case !hasAllWritesOf(handover, b.Cluster) && !o.Reuse:
+		return own, needsReuse
+	}
+	return own, nil
+}
+
+// copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's data.
+func (s *site) copyMemberState(folder string) (known datadir.StandbyState, h meta.SiteHandover, err error) {
+	id := s.dir.Identity()
+	known = datadir.StandbyState{Folder: folder, Cluster: id.Cluster, Secrets: id.SecretMarks, Incomplete: true} // other members had the rest
+	own, err := s.openMeta(s.dir.Path(datadir.Meta))
+	if err != nil {
+		return known, h, err
+	}
+	if err := errors.Join(own.CopyTo(s.statePath(folder)), own.Close()); err != nil {
+		return known, h, err
+	}
+
+	st, err := s.openState(known)
+	if err != nil {
+		return known, h, err
+	}
+	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
+	if err == nil {
+		_, err = log.Replay(st.fsm, st.fsm.AppliedIndex())
+		err = errors.Join(err, log.Close())
+	}
+
+	st.Index, st.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
+	st.noteHandover()
+	h = st.fsm.Handover()
+	return st.StandbyState, h, errors.Join(err, st.close())
+}
