@@ -79,5 +79,6 @@ func (o ownSource) Log(ctx context.Context, after feed.Position) (feed.Batch, er
 
 // Report implements feed.Source.
 func (o ownSource) Report(ctx context.Context, p feed.Progress) error {
+	p.Level = uint64(o.s.n.fsm.KnownLevel())
 	return ReportProgress(ctx, o.s, backupCaller, p)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/backup"
 	"ringbin/node/feed"
 	"ringbin/node/service/accounts"
@@ -174,7 +175,18 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 		return storage.Invalid(op, "invalid_parameter", "name", "a path, or a URL without @, ? and #")
 	}
 	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
-	err := s.state.RunCommand(ctx, meta.ReportFollower(p))
+
+	census := s.n.monitor.followerCensus(nil)
+	report := peer.FollowerReport{Log: p.Log[:min(len(p.Log), followerLogMax)], Date: census.now, Level: p.Level}
+	if census.isNameTaken(p.Name, p.Log) {
+		report.RefusedName = p.Name
+		s.n.followerReports.add(report)
+		text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. If this one replaces it, stop the other, which frees the name within %v", p.Name, nameHeldFor)
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: text}
+	}
+	s.n.followerReports.add(report)
+
+	err := s.state.RunCommand(ctx, meta.ReportFollower{Name: p.Name, Log: p.Log, Index: p.Index, Reaches: p.Reaches, Problem: p.Problem, Standby: p.Standby})
 	if storage.KindOf(err) == storage.KindConflict {
 		text := fmt.Sprintf(`The cluster already has %d followers: stop one, and remove it with "ringbin backup unfollow"`, meta.FollowersMax)
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: text}

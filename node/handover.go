@@ -53,7 +53,7 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 	if err := s.n.reads.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	for _, f := range s.n.followers() {
+	for _, f := range s.n.monitor.followerCensus(s.n.monitor.lastStatuses()).withClashes() {
 		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
 		case force, !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
 		case f.Last.Problem != "":

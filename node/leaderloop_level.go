@@ -41,7 +41,7 @@ const (
 )
 
 // raiseLevel raises the cluster's feature level to the highest one that every member
-// supports.
+// supports. It waits for continuous backups and standbys too, which would stop at the entry.
 func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	cur, _ := l.fsm.Ring()
 	founding := cur == nil // the first settings and the first ring follow at once
@@ -57,6 +57,13 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	term, asked := raft.Term(), l.memberIDs(raft)
 	level := l.manager.highestCommonLevel(ctx, asked)
 	if level <= l.fsm.Level() {
+		return nil
+	}
+
+	if err := l.manager.reads.catchUp(ctx); err != nil { // a new leader may not have applied a follower's record yet
+		return err
+	}
+	if followers := l.monitor.followerCensus(l.monitor.lastStatuses()); len(followers.belowLevel(level)) > 0 {
 		return nil
 	}
 	return l.manager.commitLevel(ctx, raft, term, asked, level)

@@ -26,6 +26,8 @@ type localView struct {
 	raftNow   atomic.Pointer[cluster.Raft]   // nil until it is open
 	gossipNow atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
 	member    atomic.Bool                    // set once this node is a member
+
+	followerReports followerReports
 }
 
 func (v *localView) raft() (*cluster.Raft, bool) {

@@ -237,15 +237,15 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	if seen, last, err := mon.fsm.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.nowForExpiry())...)
 	}
-	reasons = slices.Concat(reasons, mon.backups.healthReasons(time.Now()), health.FollowerReasons(mon.followers(), mon.clock.nowForExpiry()))
+	reasons = slices.Concat(reasons, mon.backups.healthReasons(time.Now()), mon.followerCensus(statuses).healthReasons())
 	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
 	add(health.CodeSecretIgnored, int64(boolToInt(mon.cfg.IgnoredSecret != "")), "this node uses "+PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
 	paused := mon.pausedWebhooks()
 	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
 	if mon.isUpgradeOverdue() {
-		behind := membersBelowLevel(mon.fsm.Nodes(), statuses, mon.fsm.KnownLevel())
-		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these members are upgraded: "+strings.Join(behind, ", "))
+		behind := mon.holdingBack(statuses, mon.fsm.KnownLevel())
+		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
 	}
 	add(health.CodeNoRoom, int64(boolToInt(mon.noFreeSpace.Load())), "too few nodes have free space for content: uploads are rejected")
 	if mon.fsm.Level() >= meta.Level2 {
@@ -526,6 +526,12 @@ func (mon *monitor) membersBelowLevel(level meta.Level) []string {
 	}
 	statuses := mon.lastStatuses()
 	return membersBelowLevel(mon.fsm.Nodes(), statuses, level)
+}
+
+// holdingBack describes the members and the followers that keep the cluster below a level.
+func (mon *monitor) holdingBack(statuses map[storage.NodeID]peer.Status, level meta.Level) []string {
+	members := membersBelowLevel(mon.fsm.Nodes(), statuses, level)
+	return append(members, mon.followerCensus(statuses).belowLevel(level)...)
 }
 
 // isUpgradeOverdue reports whether, for upgradeMax or longer, the cluster has been at a

@@ -27,7 +27,7 @@ type ClusterStatus struct {
 	W           int            `json:"w"`
 	Level       uint64         `json:"level"`                 // the cluster's feature level, which all members support
 	Newest      uint64         `json:"newest_level"`          // the highest level that the answering node's program supports
-	Behind      []string       `json:"behind"`                // members that keep the cluster below the newest level, and why
+	Behind      []string       `json:"behind"`                // members and followers that keep the cluster below the newest level, and why
 	LastBackup  *LastBackup    `json:"last_backup,omitempty"` // nil: none is known
 	Move        MoveStatus     `json:"move"`
 	Nodes       []MemberStatus `json:"nodes"`
@@ -160,7 +160,7 @@ func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
 	statuses := coding.Statuses
 	out.Move = n.rebalanceStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
-		out.Behind = membersBelowLevel(n.fsm.Nodes(), statuses, n.fsm.KnownLevel())
+		out.Behind = n.monitor.holdingBack(statuses, n.fsm.KnownLevel())
 	}
 	down := map[string]health.DownMember{}
 	for _, m := range n.monitor.downMembers(statuses) {

@@ -83,6 +83,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
 	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.secretPlace()
 	st.Secrets = sr.membership.keys.secretsStatus()
+	st.Followers = sr.followerReports.list()
 	return st
 }
 

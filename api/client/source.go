@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/storage/progress"
 )
 
@@ -181,6 +182,7 @@ func (s *Source) post(ctx context.Context, path string, in any) error {
 
 // Report implements feed.Source.
 func (s *Source) Report(ctx context.Context, p feed.Progress) error {
+	p.Level = uint64(meta.LevelNewest)
 	return s.post(ctx, "/api/admin/backup/progress", p)
 }
 

@@ -274,6 +274,16 @@ type Status struct {
 	Secrets     SecretsStatus `cbor:"121,keyasint,omitzero"`
 
 	Snapshot SnapshotStatus `cbor:"130,keyasint,omitzero"`
+
+	Followers []FollowerReport `cbor:"140,keyasint,omitempty"`
+}
+
+// FollowerReport is the last report that a node has received from a continuous backup or a standby.
+type FollowerReport struct {
+	Log         string `cbor:"1,keyasint"`
+	Date        int64  `cbor:"2,keyasint"` // Unix milliseconds
+	Level       uint64 `cbor:"3,keyasint,omitempty"`
+	RefusedName string `cbor:"4,keyasint,omitempty"` // it has asked for this name, which a standby has
 }
 
 // SnapshotStatus is the progress of the leader's snapshot that a node is installing, in bytes. It is zero if there is none.

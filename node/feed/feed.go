@@ -101,6 +101,8 @@ type Progress struct {
 	Reaches int64  `json:"reaches_ms"` // date of that entry; 0: it cannot be restored yet
 	Problem string `json:"problem"`    // describes a backup's new gap, or a standby's present problem
 	Standby bool   `json:"standby,omitempty"`
+	// Level is the highest cluster level that the follower's program supports. The Source sets it.
+	Level uint64 `json:"level,omitempty"`
 }
 
 // Takeover is a standby's request to complete the handover to it.
@@ -132,6 +134,7 @@ func DecodeBundle(r io.Reader) (b Bundle, err error) {
 type Source interface {
 	// Log returns the entries after a position.
 	Log(ctx context.Context, after Position) (Batch, error)
-	// Report commits an entry with a follower's progress. It returns KindConflict if there are too many followers.
+	// Report commits an entry with a follower's progress. It returns KindConflict if there are too many followers,
+	// or if another standby has the name.
 	Report(ctx context.Context, p Progress) error
 }

@@ -293,8 +293,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeUpgrade, severity: SeverityWarning,
-		meaning: "Some members have been running an older version, or have been down, for an hour or more. The cluster works, but the newer version's features stay disabled.",
-		do:      "Install the new version on the named members, and restart them one at a time.",
+		meaning: "Some members, standbys or continuous backups have been running an older version, or have been down, for an hour or more. The cluster works, but the newer version's features stay disabled.",
+		do:      "Install the new version on the named machines, and restart them one at a time. If you have stopped a standby or a backup for good, run \"ringbin backup unfollow NAME\".",
 	},
 	{
 		code: CodeProxy, severity: SeverityWarning,
