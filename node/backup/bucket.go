@@ -5,10 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
-	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -80,6 +76,9 @@ type bucket struct {
 	ownName string
 	ownLock storage.CID
 
+	outage      outagePolicy
+	virtualHost atomic.Bool // the store has refused a request with the bucket in its path
+
 	versioned    atomic.Bool // the bucket is known to keep versions of its objects
 	versionsKept string      // why versions can't be removed; "": there was no failure. Used only while pruning
 }
@@ -97,11 +96,21 @@ func openBucket(address string, access Access) (*bucket, error) {
 	if b.transport, err = newTransport(access.CAFile); err != nil {
 		return nil, err
 	}
-	b.client, err = minio.New(at.host, &minio.Options{Creds: creds, Secure: at.secure, Region: access.Region, Transport: b.transport, MaxRetries: bucketTriesMax})
+	b.client, err = minio.New(at.host, &minio.Options{
+		Creds: creds, Secure: at.secure, Region: access.Region, Transport: b.transport, MaxRetries: bucketTriesMax,
+		BucketLookupViaURL: b.addressingStyle,
+	})
 	if err != nil {
 		return nil, badOptionError(theAddress, "%v", err)
 	}
 	return b, nil
+}
+
+func (b *bucket) addressingStyle(url.URL, string) minio.BucketLookupType {
+	if b.virtualHost.Load() {
+		return minio.BucketLookupDNS
+	}
+	return minio.BucketLookupAuto
 }
 
 // readCredentials returns the credentials in a file or, without a file, in the environment. Only static
@@ -164,37 +173,6 @@ func (c busyConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// wrapS3Error converts an error from the S3 store into a storage.Error with a Kind, and with advice if there is any.
-func (b *bucket) wrapS3Error(ctx context.Context, op string, err error) error {
-	if err == nil {
-		return nil
-	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	e := &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s failed: %v", b.host, err)}
-	response := minio.ToErrorResponse(err)
-	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
-	switch {
-	case response.Code == minio.NoSuchKey || response.Code == minio.NoSuchBucket:
-		e.Kind, e.Text = storage.KindNotFound, fmt.Sprintf("bucket %s at %s: %v", b.name, b.host, err)
-	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:
-		e.Kind = storage.KindForbidden
-		e.Text = fmt.Sprintf("the store at %s rejects the request (%s: %v): check the credentials, their permissions and the quota for bucket %s", b.host, response.Code, err, b.name)
-	case untrusted:
-		e.Text += ": specify its certificate with --backup-ca-file"
-	}
-	return e
-}
-
-func (b *bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	if err != nil {
-		return nil, b.wrapS3Error(ctx, "backup.open", err)
-	}
-	return objectBody{body, func(err error) error { return b.wrapS3Error(ctx, "backup.open", err) }}, nil
-}
-
 func (b *bucket) size(ctx context.Context, name string) (int64, error) {
 	info, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
 	// S3 denies a missing object to a key that may list only a prefix. The write that follows reports a real denial.
@@ -202,22 +180,6 @@ func (b *bucket) size(ctx context.Context, name string) (int64, error) {
 		return -1, nil
 	}
 	return info.Size, err
-}
-
-// objectBody wraps the body of an S3 download. It reports read errors as failures of the
-// S3 store, not as damaged files.
-type objectBody struct {
-	io.ReadCloser
-
-	failure func(error) error
-}
-
-func (o objectBody) Read(p []byte) (int, error) {
-	n, err := o.ReadCloser.Read(p)
-	if err == nil || errors.Is(err, io.EOF) {
-		return n, err // unwrapped, because callers compare it with io.EOF
-	}
-	return n, o.failure(err)
 }
 
 // sync does nothing, because an S3 store acknowledges a write only once the object is durable.
@@ -230,20 +192,6 @@ func (b *bucket) list(ctx context.Context, folder string, each func(name string,
 // forEachObject calls `each` for the objects below a folder. Their keys lack the prefix of the backup.
 func (b *bucket) forEachObject(ctx context.Context, folder string, each func(minio.ObjectInfo) error) error {
 	return b.listObjects(ctx, folder+"/", false, each)
-}
-
-// listObjects calls `each` for the objects whose names begin with `start`, or for all their versions and delete markers.
-func (b *bucket) listObjects(ctx context.Context, start string, versions bool, each func(minio.ObjectInfo) error) error {
-	for o := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + start, Recursive: true, WithVersions: versions}) {
-		if o.Err != nil {
-			return b.wrapS3Error(ctx, "backup.list", o.Err)
-		}
-		o.Key = strings.TrimPrefix(o.Key, b.prefix)
-		if err := each(o); err != nil {
-			return err
-		}
-	}
-	return context.Cause(ctx) // when ctx ends, the library stops listing without an error
 }
 
 func (b *bucket) close() { b.transport.CloseIdleConnections() }

@@ -35,7 +35,7 @@ func (a *archive) readFile(ctx context.Context, name string, take func(io.Reader
 			return context.Cause(ctx)
 		case fault == nil:
 			return err
-		case storage.KindOf(fault) != storage.KindUnavailable || try == fetchTriesMax:
+		case storage.KindOf(fault) != storage.KindUnavailable, faultOf(fault) == faultOutage, try == fetchTriesMax:
 			return fault
 		}
 	}
