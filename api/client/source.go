@@ -102,23 +102,48 @@ func (s *Source) Snapshot(ctx context.Context) (body io.ReadCloser, cluster stri
 
 // Blob opens a blob. The error is KindGone if the cluster has erased it, and KindNotFound if it cannot read it.
 func (s *Source) Blob(ctx context.Context, cid storage.CID) (body io.ReadCloser, err error) {
+	return s.BlobFrom(ctx, cid, 0)
+}
+
+// BlobFrom is like [Source.Blob], but begins at an offset.
+func (s *Source) BlobFrom(ctx context.Context, cid storage.CID, offset int64) (body io.ReadCloser, err error) {
 	const op = "client.Blob"
-	err = s.withClient(func(c *Client) error {
+	err = s.withClient(func(c *Client) (err error) {
 		defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
 		c.Timeout = min(c.Timeout, blobTimeout)
-		resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: "/api/admin/backup/blobs/" + cid.String()}) //nolint:bodyclose // the caller does
-		if err == nil {
-			body = resp.Body
-		}
+		body, err = c.downloadFrom(ctx, "/api/admin/backup/blobs/"+cid.String(), offset)
 		return err
 	})
-	switch e, responded := errors.AsType[*Error](err); {
-	case responded && e.Code() == "content_not_found":
+
+	e, responded := errors.AsType[*Error](err)
+	switch {
+	case !responded, e.Code() == "": // the error of a proxy says nothing about the content
+	case e.Code() == "content_not_found":
 		return nil, storage.E(op, storage.KindGone, err)
-	case responded && (e.Status == http.StatusNotFound || e.Status == http.StatusServiceUnavailable):
+	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
 		return nil, storage.E(op, storage.KindNotFound, err)
 	}
 	return body, err
+}
+
+// downloadFrom opens the content at a path from an offset to its end.
+func (c *Client) downloadFrom(ctx context.Context, path string, offset int64) (io.ReadCloser, error) {
+	r := Request{Method: http.MethodGet, Path: path}
+	if offset > 0 {
+		r.Header = map[string]string{"Range": fmt.Sprintf("bytes=%d-", offset)}
+	}
+	resp, err := c.download(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusPartialContent {
+		return resp.Body, nil
+	}
+
+	if _, err := io.CopyN(io.Discard, resp.Body, offset); err != nil { // a proxy may ignore the range
+		return nil, errors.Join(err, resp.Body.Close())
+	}
+	return resp.Body, nil
 }
 
 // Bundle fetches many small blobs.
@@ -194,4 +219,9 @@ func (s *Source) TakeOver(ctx context.Context, t feed.Takeover) error {
 // FinishBackup records a complete backup in the cluster's events.
 func (s *Source) FinishBackup(ctx context.Context, target string) error {
 	return s.post(ctx, "/api/admin/backup/finished?target="+url.QueryEscape(target), nil)
+}
+
+// FinishBackupToEmptyTarget is [Source.FinishBackup] for a target that lacks the cluster's earlier backups.
+func (s *Source) FinishBackupToEmptyTarget(ctx context.Context, target string) error {
+	return s.post(ctx, "/api/admin/backup/finished?found_empty=true&target="+url.QueryEscape(target), nil)
 }

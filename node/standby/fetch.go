@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 )
@@ -93,14 +94,18 @@ func (d *download) packBundles(cids []storage.CID) (bundles [][]storage.CID) {
 	return bundles
 }
 
-func (d *download) note(list *[]storage.CID, cid storage.CID) {
+func (d *download) note(list *[]storage.CID, cids ...storage.CID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	*list = append(*list, cid)
+	*list = append(*list, cids...)
 }
 
 func (d *download) fetchBundle(ctx context.Context, cids []storage.CID) error {
 	bundle, err := d.from.Bundle(ctx, cids)
+	if errors.Is(err, io.ErrUnexpectedEOF) { // unlike a bundle, single downloads resume
+		d.note(&d.singly, cids...)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -122,22 +127,25 @@ func (d *download) fetchBundle(ctx context.Context, cids []storage.CID) error {
 }
 
 func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
-	body, err := d.from.Blob(ctx, cid)
+	err := d.copyBlob(ctx, cid)
 	switch {
 	case storage.KindOf(err) == storage.KindGone:
 		d.note(&d.short.erased, cid)
-		return nil
-	case storage.KindOf(err) == storage.KindNotFound:
+	case storage.KindOf(err) == storage.KindNotFound, storage.CodeOf(err) == storage.CodeHashMismatch:
 		d.note(&d.short.unreadable, cid)
-		return nil
-	case err != nil:
+	default:
+		return err
+	}
+	return nil
+}
+
+func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
+	body, err := resume.OpenBlob(ctx, d.from, cid)
+	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }() // it was only read
-	// A node ends its response early at damage that it cannot repair. A broken link causes other errors.
-	if _, err = d.store.Put(ctx, cid, body, d.mark); errors.Is(err, io.ErrUnexpectedEOF) || storage.CodeOf(err) == "hash_mismatch" {
-		d.note(&d.short.unreadable, cid)
-		return nil
-	}
+
+	_, err = d.store.Put(ctx, cid, body, d.mark)
 	return err
 }
