@@ -55,7 +55,11 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 		b.Reported = map[string]uint64{}
 		for _, f := range s.n.followers() {
 			b.Reported[f.Last.Log] = f.Last.Index
+			if !f.Last.Standby && f.Last.Reaches != 0 {
+				b.Backups = append(b.Backups, f.Last.Name)
+			}
 		}
+		b.HandedOverBy = epoch.HandedOverBy
 		b.Head, err = r.head()
 	}
 	return b, err

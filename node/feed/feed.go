@@ -67,12 +67,16 @@ type Batch struct {
 	Break Break    `cbor:"6,keyasint,omitempty"`
 	Head  Position `cbor:"7,keyasint,omitzero"`
 
-	// The remaining fields describe the cluster to a standby.
+	// These fields describe the cluster to a standby.
 	Now      int64             `cbor:"8,keyasint,omitempty"`  // with StateHash, the entries include every write before this date
 	Former   []string          `cbor:"9,keyasint,omitempty"`  // the clusters from which it was restored or promoted
 	Secrets  []string          `cbor:"10,keyasint,omitempty"` // fingerprints of the cluster secrets
 	HandedTo string            `cbor:"11,keyasint,omitempty"` // the Log of the standby for which it has stopped writes
 	Reported map[string]uint64 `cbor:"12,keyasint,omitempty"` // after a Break, the index that each Log has last reported
+
+	// After a Break, these fields tell a backup what its target should hold.
+	Backups      []string `cbor:"13,keyasint,omitempty"` // the names of the continuous backups that have been restorable
+	HandedOverBy []string `cbor:"14,keyasint,omitempty"` // the part of Former from which only planned switches lead here
 }
 
 // Encode returns the batch as CBOR.

@@ -78,9 +78,20 @@ type RecordActivity struct {
 	Target string `cbor:"9,keyasint,omitempty"`
 	// Change is the Text of an entry of the kind ActivityChange. From Level6 on.
 	Change string `cbor:"10,keyasint,omitempty"`
+	// Empty becomes that of the [Backup]. From Level7 on.
+	Empty EmptyTarget `cbor:"11,keyasint,omitzero"`
+}
+
+// EmptyTarget is a target that a backup found empty, although the cluster had stored backups there.
+type EmptyTarget struct {
+	Name string `cbor:"1,keyasint"`
+	Date int64  `cbor:"2,keyasint"`
 }
 
 func (c RecordActivity) requiredLevel() Level {
+	if c.Empty != (EmptyTarget{}) {
+		return Level7
+	}
 	if c.Target != "" || c.Change != "" {
 		return Level6
 	}
@@ -118,6 +129,8 @@ type Backup struct {
 	Node string `cbor:"2,keyasint"` // name of the member through which it was made
 	// Target is empty below Level6, or if the program that made the backup did not name it.
 	Target string `cbor:"3,keyasint,omitempty"`
+	// Empty is the zero value unless a target has lost its backups. From Level7 on.
+	Empty EmptyTarget `cbor:"4,keyasint,omitzero"`
 }
 
 func (a Activity) id() string { return fmt.Sprintf("%s-%d", a.Kind, a.Slot) }
@@ -168,7 +181,8 @@ func (t *tx) recordActivity(_ Header, c RecordActivity) none {
 	refuseMissingIf(!known)
 	t.appendActivity(Activity{Kind: c.Kind, Subject: n.Name, Text: cmp.Or(c.Change, c.Drive, c.Who, c.Target)})
 	if c.Kind == ActivityBackup {
-		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name, Target: truncateActivityText(c.Target)})
+		c.Empty.Name = truncateActivityText(c.Empty.Name)
+		table.Put(t, singletonKey(singleBackup), Backup{Date: t.now.Date, Node: n.Name, Target: truncateActivityText(c.Target), Empty: c.Empty})
 	}
 	return none{}
 }
@@ -254,6 +268,23 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 func (f *FSM) DriveActivities(now int64) ([]Activity, error) {
 	all, _, err := f.Activities(0, math.MaxInt, now)
 	return slices.DeleteFunc(all, func(a Activity) bool { return a.Kind != ActivityDriveOut && a.Kind != ActivityDriveBack }), err
+}
+
+// BackupActivities returns the entries about backups, newest first. It omits those from before the last restore,
+// promotion or recovery.
+func (f *FSM) BackupActivities() (backups []Activity, err error) {
+	err = f.viewSnapshot("BackupActivities", func(r table.Reader) {
+		epoch, _ := table.Get[Epoch](r, singletonKey(singleEpoch))
+		prefix := append([]byte{tableActivities}, ActivityBackup+"-"...)
+		table.Scan(r, prefix, func(k, v []byte) bool {
+			if a := table.Decode[Activity](k, v); a.Number > epoch.Floor {
+				backups = append(backups, a)
+			}
+			return true
+		})
+	})
+	slices.SortFunc(backups, func(a, b Activity) int { return cmp.Compare(b.Number, a.Number) })
+	return backups, err
 }
 
 // LastObservation returns the cluster's leader and problems as last reported, and the last backup.

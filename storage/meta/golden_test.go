@@ -294,6 +294,7 @@ var laterFields = map[string]Command{
 	"UpdateAccount.Admin":                    UpdateAccount{ID: "acc_1", Admin: new(true)},
 	"AddCounts.Notes":                        AddCounts{Notes: []ViewCount{{ID: "Ab3Xy9Qk", N: 3}}},
 	"NewEpoch.Planned":                       NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster", Planned: true},
+	"RecordActivity.Empty":                   RecordActivity{Kind: ActivityBackup, Node: "n1", Empty: EmptyTarget{Name: "/backup", Date: 1}},
 	"NewEpoch.Former":                        NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster"},
 	"PutNode.Node.Level":                     PutNode{Node: Node{ID: "n1", Incarnation: 3, Level: 300}},
 	"CompleteUpload.Drop":                    CompleteUpload{Upload: "upload1", Revision: 300, Parts: 3, Size: 1 << 30, ETag: "e-3", Drop: []int64{1, 300}},
@@ -383,6 +384,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
 	"Bin.Modified": true, "BinUpdate.Bin.Modified": true, "Cleared.Bin.Modified": true, // in TestBinRecordsItsLastChange
+	"Backup.Empty":         true, // in TestBackupsOfThisCluster
 	"InitCluster.Settings": true, // in the files of SetSettings
 	"Backup.Target":        true, // in TestGoldenActivities
 	"Key.CreatedWith":      true, "Redeemed.Key.CreatedWith": true, "Session.LastUsed": true,

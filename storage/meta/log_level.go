@@ -80,7 +80,7 @@ const (
 	// buckets, imported keys, the [Follower] and the [SiteHandover].
 	Level6 Level = 6
 
-	// Level7 records whether an [Epoch] began with a planned switch.
+	// Level7 records whether an [Epoch] began with a planned switch, and the [EmptyTarget].
 	Level7 Level = 7
 
 	// LevelNewest is the highest feature level that this program supports.

@@ -171,3 +171,26 @@ func TestPlannedSwitches(t *testing.T) {
 		equal(t, step.name+": paused", target.Paused, step.paused)
 	}
 }
+
+func TestBackupsOfThisCluster(t *testing.T) {
+	t.Parallel()
+	empty := EmptyTarget{Name: "/a", Date: 1}
+	equal(t, "level", RequiredLevel(RecordActivity{Empty: empty}), Level7)
+	goldenRecord(t, "Backup.Empty", Backup{Date: 2, Node: "n1", Empty: empty})
+
+	w := newEvents(t)
+	w.must(w.raise(Level7))
+	w.must(RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "/original"})
+	w = w.restored(t, "original", time.UnixMilli(w.now))
+	w.must(RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "/a"})
+	w.must(RecordActivity{Kind: ActivityLogin, Node: "n1"})
+	w.must(RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "/b", Empty: empty})
+
+	backups, err := w.f.BackupActivities()
+	if err != nil || len(backups) != 2 || backups[0].Text != "/b" || backups[1].Text != "/a" {
+		t.Errorf("backups: %+v, %v", backups, err)
+	}
+	if _, last, err := w.f.LastObservation(); err != nil || last.Empty != empty {
+		t.Errorf("last backup: %+v, %v", last, err)
+	}
+}
