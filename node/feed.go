@@ -181,7 +181,7 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
 
 	census := s.n.monitor.followerCensus(nil)
-	report := peer.FollowerReport{Log: p.Log[:min(len(p.Log), followerLogMax)], Date: census.now, Level: p.Level}
+	report := peer.FollowerReport{Log: shortenForStatus(p.Log), Date: census.now, Level: p.Level, Warning: shortenForStatus(printable(p.Warning))}
 	if census.isNameTaken(p.Name, p.Log) {
 		report.RefusedName = p.Name
 		s.n.followerReports.add(report)

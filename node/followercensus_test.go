@@ -32,3 +32,17 @@ func TestWhichFollowersHoldALevel(t *testing.T) {
 		}
 	}
 }
+
+func TestWarningOfAStandbyIsShownButIsNoProblem(t *testing.T) {
+	t.Parallel()
+	census := followerCensus{
+		recorded: []meta.Follower{{Last: meta.ReportFollower{Name: "b", Log: "1", Standby: true}}},
+		reports:  map[string]peer.FollowerReport{"1": {Warning: "low on space"}},
+	}
+	if reasons := census.healthReasons(); len(reasons) != 1 || reasons[0].Text != "b: low on space" {
+		t.Errorf("reasons: %+v", reasons)
+	}
+	if problem := census.withClashes()[0].Last.Problem; problem != "" {
+		t.Errorf("a handover would be refused for %q", problem)
+	}
+}

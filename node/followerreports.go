@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 const (
 	// followerReportsMax leaves room for refused and replaced followers beside the recorded ones.
 	followerReportsMax = 4 * meta.FollowersMax
-	// followerLogMax limits the bytes of a follower's id in the statuses.
-	followerLogMax = 200
+	// followerTextMax limits the bytes of each text of a report in the statuses.
+	followerTextMax = 500
 	// nameHeldFor is how long after its last report a standby keeps its name. It reports every ten seconds.
 	nameHeldFor = 30 * time.Second
 	// reconnectWait is how long followers get to find a node that has started. Until then, their silence may be its fault.
@@ -45,6 +46,10 @@ func (r *followerReports) list() []peer.FollowerReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.last)
+}
+
+func shortenForStatus(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), followerTextMax)], "")
 }
 
 // followerCensus is what the state and the members know about the followers at one date.
@@ -129,5 +134,12 @@ func (c followerCensus) isNameWanted(name string) bool {
 }
 
 func (c followerCensus) healthReasons() []health.Reason {
-	return health.FollowerReasons(c.withClashes(), c.now)
+	all := c.withClashes()
+	for i, f := range all {
+		if report := c.reports[f.Last.Log]; f.Last.Problem == "" && report.Warning != "" {
+			all[i].Last.Problem = report.Warning
+			all[i].ProblemAt = report.Date
+		}
+	}
+	return health.FollowerReasons(all, c.now)
 }

@@ -5076,6 +5076,7 @@ components:
         reaches_ms: {type: integer, description: "The date of that entry; 0 while it cannot be restored"}
         problem: {type: string, description: "Describes a backup's new gap, or a standby's present problem"}
         standby: {type: boolean}
+        warning: {type: string, description: "Describes trouble that is ahead of a standby, such as low space"}
         level: {type: integer, description: "The highest cluster level that the follower supports; default: 6"}
     Follower:
       type: object

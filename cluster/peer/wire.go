@@ -284,6 +284,7 @@ type FollowerReport struct {
 	Date        int64  `cbor:"2,keyasint"` // Unix milliseconds
 	Level       uint64 `cbor:"3,keyasint,omitempty"`
 	RefusedName string `cbor:"4,keyasint,omitempty"` // it has asked for this name, which a standby has
+	Warning     string `cbor:"5,keyasint,omitempty"`
 }
 
 // SnapshotStatus is the progress of the leader's snapshot that a node is installing, in bytes. It is zero if there is none.

@@ -105,6 +105,8 @@ type Progress struct {
 	Reaches int64  `json:"reaches_ms"` // date of that entry; 0: it cannot be restored yet
 	Problem string `json:"problem"`    // describes a backup's new gap, or a standby's present problem
 	Standby bool   `json:"standby,omitempty"`
+	// Warning describes trouble that is ahead of a standby. Unlike a Problem, it does not prevent a handover.
+	Warning string `json:"warning,omitempty"`
 	// Level is the highest cluster level that the follower's program supports. The Source sets it.
 	Level uint64 `json:"level,omitempty"`
 }
