@@ -20,6 +20,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/audit"
+	"ringbin/node/feed"
 	"ringbin/node/openid"
 	"ringbin/storage"
 	"ringbin/testcluster/wait"
@@ -277,5 +278,47 @@ func TestAuditIgnoresLogLevel(t *testing.T) {
 	f.audit.log.Close()
 	if !hasLine(t, lines, []string{"client", "192.0.2.1", "status", "404"}) { // the sender is no trusted proxy
 		t.Errorf("the audit log has %q", lines)
+	}
+}
+
+func TestIdleFollowerIsNotLogged(t *testing.T) {
+	t.Parallel()
+	o := newAuditedOffice(t)
+	isLogged := func(a response) bool {
+		o.hides() // waits for the lines of earlier requests
+		id := a.header.Get("X-Request-Id")
+		return hasLine(t, o.lines, []string{"id", id}) || hasLine(t, o.log, []string{"id", id, "level", "INFO"})
+	}
+	report := func(body string) response {
+		return request(t, http.MethodPost, o.base+"/api/admin/backup/progress", body, "X-Admin-Token", o.n.AdminToken(), "Content-Type", "application/json")
+	}
+	var at feed.Position
+	poll := func() response {
+		a := request(t, http.MethodGet, fmt.Sprintf("%s/api/admin/backup/log?after=%d&digest=%x", o.base, at.Index, at.Digest), "", "X-Admin-Token", o.n.AdminToken())
+		batch, err := feed.Decode(strings.NewReader(a.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		at = cmp.Or(batch.Head, at)
+		for _, e := range batch.Entries {
+			at = e.Position()
+		}
+		return a
+	}
+
+	if !isLogged(poll()) {
+		t.Error("a follower's start is not logged")
+	}
+	if isLogged(report(`{"name": "b", "log": "1", "index": 1}`)) {
+		t.Error("a recorded report is logged")
+	}
+	if !isLogged(report(`{"log": "1", "index": 1}`)) {
+		t.Error("a refused report is not logged")
+	}
+	wait.For(t, 20*time.Second, "a poll that is not logged", func() bool { return !isLogged(poll()) })
+
+	o.newKey(`{"name": "new"}`)
+	if !isLogged(poll()) {
+		t.Error("a poll that returns a change is not logged")
 	}
 }

@@ -27,6 +27,7 @@ func (d *dialect) getLog(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err != nil {
 		return err
 	}
+	web.RecordOf(r).Idle = batch.Break == "" && !batch.Changes
 	return respondEncoded(w, batch.Encode)
 }
 
@@ -101,6 +102,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 	if err := node.ReportProgress(r.Context(), d.s, c, p); err != nil {
 		return err
 	}
+	web.RecordOf(r).Idle = true
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"recorded": true})
 }
 

@@ -24,6 +24,7 @@ type Record struct {
 	Counted bool // the request was counted against the rate limit of its key or of its IP address
 
 	Unchanged bool // the operator's request only asks, whatever its method, so the cluster's history omits it
+	Idle      bool // a follower has only kept in touch, so the request is logged at the debug level alone
 }
 
 type recordKey struct{}
