@@ -258,13 +258,13 @@ func (f *Formation) handleExistingCluster(found roundResult, promise []storage.N
 		}
 		return FormResult{}, false, &storage.Error{
 			Op: "cluster.Formation.Run", Kind: storage.KindConflict,
-			Text: "this node has already agreed to form a different cluster: wipe its data directory to join this one",
+			Text: "this node has already agreed to form a different cluster: check --join. To join this one, move its data directory aside",
 			Err:  fmt.Errorf("promised %s, met %s through %s", DeriveID(promise), m.ClusterID, m.Via),
 		}
 	}
 	if len(found.members) > 1 {
 		// Join none of the clusters: any could be the wrong one, and a node can't switch clusters later.
-		f.logProgress("the join addresses belong to different clusters: this node will not join any of them. Wipe the unintended nodes, or remove them from --join",
+		f.logProgress("the join addresses belong to different clusters: this node will not join any of them. Remove the unintended nodes from --join",
 			"clusters", formatMemberships(found.members))
 		return FormResult{}, false, nil
 	}

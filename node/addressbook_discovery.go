@@ -201,8 +201,8 @@ func (ab *addressBook) markInConsensus(ctx context.Context) error {
 func (ab *addressBook) copiedDirError(original string) error {
 	return &storage.Error{
 		Op: "node.checkNotACopy", Kind: storage.KindConflict, Code: "data_dir_copied",
-		Text: fmt.Sprintf("data directory %s is a copy: node %s is already running at %s. Leave that node running. To turn the copy into a new node, "+
-			"run \"ringbin cluster rejoin --data-dir %s --yes\", or wipe the directory", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
+		Text: fmt.Sprintf("data directory %s is a copy: node %s is already running at %s. If that node runs on a trial copy, stop it, and keep this directory. "+
+			"Otherwise leave it running; to turn this copy into a new node, run \"ringbin cluster rejoin --data-dir %s --yes\"", ab.cfg.DataDir, ab.selfID(), original, ab.cfg.DataDir),
 	}
 }
 

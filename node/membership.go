@@ -94,7 +94,8 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 	if joining && res.Member == nil {
 		return &storage.Error{
 			Op: "node.bootstrapOrJoin", Kind: storage.KindConflict,
-			Text: "this node was joining a cluster and found none: wipe its data directory to create a new one",
+			Text: "this node was joining a cluster and found none: check --join, and start that cluster. " +
+				"To create a new one, use another data directory, and keep this one, which may hold content",
 		}
 	}
 	if res.Member != nil {

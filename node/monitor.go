@@ -322,9 +322,11 @@ func (mon *monitor) currentHealth() health.Health {
 	if h := mon.fsm.Handover(); h.Index != 0 && h.Successor == "" {
 		reasons = append(reasons, health.HandoverReason(h))
 	}
+	followers := mon.followers()
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	reasons = append(reasons, mon.margins...)
+	health.NameStandbys(reasons, followers)
 	since, now := make(map[string]time.Time, len(reasons)), time.Now()
 	for i, r := range reasons {
 		at, known := mon.since[r.Code]

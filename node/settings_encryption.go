@@ -68,7 +68,7 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 	}
 	if names := n.membersWithSecret(peer.SecretCopyInDataDir); names != "" {
 		plan.Summary = append(plan.Summary, fmt.Sprintf(
-			"The data directory of %s still has a copy of the secret in the file %q. Delete it, or anyone who obtains that directory can decrypt the objects.", names, datadir.SecretFile))
+			"The data directory of %s still has a copy of the secret in the file %q. Save it elsewhere if older backups need it. Delete it, or anyone who obtains that directory can decrypt the objects.", names, datadir.SecretFile))
 	}
 	return plan, nil
 }

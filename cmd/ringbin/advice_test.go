@@ -125,7 +125,7 @@ func TestAdviceNamesWhatExists(t *testing.T) {
 	texts := map[string]bool{}
 	for _, code := range health.ReasonCodes() {
 		for _, other := range health.ReasonCodes() {
-			for _, f := range health.Diagnose([]health.Reason{{Code: code, Members: []health.DownMember{{Removable: true}}}, {Code: other}}) {
+			for _, f := range health.Diagnose([]health.Reason{{Code: code, Members: []health.DownMember{{Removable: true}}, Standbys: []string{"b"}}, {Code: other}}) {
 				texts[f.Meaning+" "+f.Do] = true
 			}
 		}

@@ -51,7 +51,7 @@ func writeSecretFile(path, secret string, force bool) (err error) {
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s already exists and may contain a cluster secret: choose another file, or overwrite it with --force", path)
+		return fmt.Errorf("%s already exists and may contain a cluster secret: choose another file. If no cluster or backup needs that secret, overwrite it with --force", path)
 	}
 	if err != nil {
 		return err

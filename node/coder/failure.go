@@ -11,7 +11,7 @@ func describeFailure(err error, node string) string {
 	cause := "a conversion failed"
 	switch kind := storage.KindOf(err); {
 	case storage.CodeOf(err) == "content_unavailable":
-		return `some content cannot be read: "ringbin cluster lost" lists it, and you can refill or delete it`
+		return `some content cannot be read: "ringbin cluster lost" lists it, and shows where to refill it from`
 	case kind == storage.KindFull:
 		cause = "a member has too little free space for the new form"
 	case kind == storage.KindCorrupt:

@@ -66,7 +66,7 @@ var clusterAdvice = []reasonInfo{
 		code: CodeLost, severity: SeverityDataLoss,
 		meaning: "Content is lost. Requests for it return 503 or break off, but never return 404, until a good replica returns.",
 		do: "First bring back the drives or members that may have replicas: mount missing drives, and start members that are down. " +
-			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup. Upload again or delete those that no backup has.",
+			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup or a standby. Upload again or delete only those that neither has.",
 	},
 	{
 		code: CodeSecretFileLost, severity: SeverityOutage,
@@ -121,7 +121,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeUnreadable, severity: SeverityOutage,
 		meaning: "Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes. If a master key is affected, reads and uploads of SSE-S3 objects fail with status 503.",
-		do:      "Restore the previous cluster secret file on every node and restart the nodes. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it; \"ringbin settings set s3.encryption=off\" lets clients upload unencrypted ones.",
+		do:      "Restore the previous cluster secret file on every node and restart the nodes. A node that has not restarted, or the machine of a standby or a backup, may still have it. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it; \"ringbin settings set s3.encryption=off\" lets clients upload unencrypted ones.",
 	},
 	{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,

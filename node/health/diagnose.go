@@ -52,6 +52,7 @@ func Diagnose(reasons []Reason) []Finding {
 		adaptAdvice(&findings[i], reasons)
 		adviseSuccessors(&findings[i], reasons)
 		adviseTakeOver(&findings[i], reasons)
+		adviseStandby(&findings[i], r.Standbys)
 		postponeRestart(&findings[i], reasons)
 	}
 	return findings

@@ -31,6 +31,8 @@ type Reason struct {
 	Since time.Time `json:"since"`
 	// Members are the members that are down, for the code node_down.
 	Members []DownMember `json:"members,omitempty"`
+	// Standbys describes the standbys that have a copy, for the codes whose last resort gives up data.
+	Standbys []string `json:"standbys,omitempty"`
 }
 
 // Codes of reasons. Codes are only added, never changed.

@@ -17,7 +17,7 @@ func (m DownMember) successorAdvice() string {
 		return advice + "."
 	}
 	return advice + " once no coded content needs its shards. If that does not happen, bring back the members and drives that still exist, " +
-		fmt.Sprintf("or accept the loss with \"ringbin cluster remove %s --force\".", m.ID)
+		fmt.Sprintf("or accept the loss with \"ringbin cluster remove %s --force\", and then refill from a standby or a backup.", m.ID)
 }
 
 // adviseSuccessors keeps a finding from asking for replacements that are already running.
