@@ -165,6 +165,11 @@ groups:
         expr: max by (job) (ringbin_health_reason{code=~"standby_behind|standby_problem"}) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} reports a standby that is behind or needs the operator."}
+      - alert: RingbinBackupVanished
+        expr: max by (job) (ringbin_health_reason{code="backup_vanished"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "A backup target of {{ $labels.job }} is empty, unmounted or not shared between the nodes."}
       - alert: RingbinBackupGap
         expr: max by (job) (ringbin_health_reason{code="backup_gap"}) > 0
         labels: {severity: warning}

@@ -220,9 +220,15 @@ var clusterAdvice = []reasonInfo{
 		do:      "Search its log for \"snapshot\", and correct the cause, which is usually a full disk or a directory that it cannot write to. Do not delete the Raft log. The node retries automatically.",
 	},
 	{
+		code: CodeBackupVanished, severity: SeverityWarning,
+		meaning: "A backup target lacks backups that the cluster has stored there. Its disk is not mounted, it was emptied or replaced, or the nodes do not share it.",
+		do: "Mount the disk, on every node if it is the target of --backup-to. The warning ends with the next backup there. " +
+			"If you have emptied or replaced the target on purpose, run \"ringbin backup create DIR --adopt\" once.",
+	},
+	{
 		code: CodeBackupMissed, severity: SeverityWarning,
 		meaning: "A scheduled backup is late by half its interval, or this node cannot access the destination in --backup-to.",
-		do:      "Correct the cause that the leader's health report and log show. All nodes need the same backup options. The leader retries automatically.",
+		do:      "Correct the cause that the leader's health report and log show. All nodes need the same backup options. If the target is full, enlarge it or shorten --backup-keep; do not delete files in it. The leader retries automatically.",
 	},
 	{
 		code: CodeFollowerBehind, severity: SeverityWarning,
@@ -232,7 +238,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeBackupGap, severity: SeverityWarning,
 		meaning: "A continuous backup has missed log entries or content, so it cannot restore some moments of the last day. Later moments are not affected.",
-		do:      "Run \"ringbin backup list DIR\" to see which. If content was erased before it was copied, raise deletion_grace_seconds. The warning ends after a day.",
+		do:      "Run \"ringbin backup list DIR\" to see which. If content was erased before it was copied, raise deletion_grace_seconds. If a file is damaged, run \"ringbin backup create DIR --check\". The warning ends after a day.",
 	},
 	{
 		code: CodeStandbyBehind, severity: SeverityWarning,

@@ -82,6 +82,7 @@ const (
 
 	CodeFollowerBehind = "follower_behind" // a continuous backup lags or has stopped
 	CodeBackupGap      = "backup_gap"      // a continuous backup has missed entries or content in the last day
+	CodeBackupVanished = "backup_vanished" // a target lacks backups that the cluster has stored there
 
 	CodeEventsPaused  = "events_paused" // S3 events are not delivered since a restore
 	CodeKeysRefused   = "keys_refused"  // S3 keys of unknown age were refused for lack of the scope lock or publish
