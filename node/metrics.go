@@ -12,6 +12,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/health"
 	"ringbin/node/internal/disk"
+	"ringbin/node/internal/drivemetrics"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
@@ -32,7 +33,7 @@ func (n *Node) registerMetrics() {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		healthReasons{n.monitor.currentHealth},
 		buildInfoMetric(n.cfg.Version),
-		newDriveMetrics(n.Drives),
+		drivemetrics.New(n.Drives),
 		&totals{fsm: n.fsm, logger: n.logger},
 	)
 	gauge := func(name, help string, read func() float64) {

@@ -8,6 +8,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -50,7 +51,53 @@ func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) 
 	case !hasAllWritesOf(handover, b.Cluster) && !o.Reuse:
 		return own, needsReuse
 	}
-	return own, nil
+	return own, s.checkMemberSpace(ctx, o, b)
+}
+
+// checkMemberSpace refuses a member that has no room for the primary's content beside its own.
+func (s *site) checkMemberSpace(ctx context.Context, o FollowOptions, b feed.Batch) (err error) {
+	s.store, err = openStoreReadOnly(s.Options, s.dir.Identity().Node, o.Drives, o.FreeFloorBytes)
+	if err != nil { // only a store that may be written is rebuilt
+		s.Logger.Warn("the space is not checked, because the blob store cannot be read", "err", err)
+		return nil
+	}
+	defer func() {
+		err = errors.Join(err, s.store.Close())
+		s.store = nil
+	}()
+
+	folder := newFolder()
+	needed, err := s.measurePrimary(ctx, o.Source, b, folder)
+	space := measureSpace(s.store)
+	lacking := space.lackFor(needed)
+	if lacking.total() > 0 || storage.KindOf(err) == storage.KindFull {
+		err = s.noRoomError(space, lacking)
+	}
+	if err != nil {
+		return errors.Join(err, s.FS.RemoveAll(s.statePath(folder)))
+	}
+	return nil
+}
+
+// measurePrimary downloads the primary's state into a folder, and adds up the content that the store lacks.
+func (s *site) measurePrimary(ctx context.Context, from Source, b feed.Batch, folder string) (demand, error) {
+	s.Logger.Info("checking the space for a copy of the primary", "cluster", b.Cluster)
+	st, err := s.downloadState(ctx, from, b, folder)
+	if err != nil {
+		return demand{}, err
+	}
+	s.downloaded = st.StandbyState
+	needed, err := st.measureAbsent(ctx, s.store, storage.CID{})
+	return needed, errors.Join(err, st.close())
+}
+
+func (s *site) noRoomError(space Space, lacking lack) error {
+	if i := slices.IndexFunc(space.Drives, storage.DriveStatus.Out); i >= 0 {
+		d := space.Drives[i]
+		return refusal("%s is unchanged, because drive %s is %s. Mount it. Without it, %s", s.DataDir, d.Path, d.StateText(), lacking.describe())
+	}
+	return refusal("%s is unchanged, because a standby needs space for a whole copy of all content beside this node's shards and older data, and %s",
+		s.DataDir, lacking.describe())
 }
 
 // copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's data.

@@ -155,7 +155,7 @@ func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
 			pause = pollEvery - time.Since(began)
 		}
 		if ctx.Err() == nil {
-			f.recordOutcome(err)
+			f.recordOutcome(ctx, err)
 		}
 		if err := periodic.Sleep(ctx, pause); err != nil {
 			return err

@@ -35,7 +35,8 @@ type follower struct {
 	next    *state
 	copying *storage.CID // how far the content of its snapshot is stored; nil: all of it
 
-	halted error // why no entry is applied until a restart
+	halted  error // why no entry is applied until a restart
+	backlog backlog
 
 	unreadableSince time.Time
 	unreadableTries int
@@ -173,11 +174,22 @@ func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) (err error) {
 	if storage.KindOf(err) == storage.KindConflict && replacesState {
 		return err // a primary that records no reports cannot show that it was not rewound behind the gap
 	}
-	if f.next, err = f.downloadState(ctx, f.source, b); err != nil {
+	if f.next, err = f.obtainSnapshot(ctx, b); err != nil {
 		return errors.Join(err, f.tidy())
 	}
 	f.copying = new(storage.CID)
 	return nil
+}
+
+// obtainSnapshot downloads a state, unless the conversion of a member has just done that.
+func (f *follower) obtainSnapshot(ctx context.Context, b feed.Batch) (*state, error) {
+	known := f.downloaded
+	f.downloaded = datadir.StandbyState{}
+	if known.Exists() && known.Cluster == b.Cluster {
+		f.view.setReporting(true, known.Index)
+		return f.openState(known)
+	}
+	return f.downloadState(ctx, f.source, b, newFolder())
 }
 
 // copyContent stores the blobs of the snapshot. It omits erased ones, which the following entries delete.

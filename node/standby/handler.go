@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/drivemetrics"
+	"ringbin/storage"
 )
 
 // Handler serves a standby's /healthz and /metrics. The metrics have the names of a node's, so the same alerts work at both sites.
@@ -22,6 +24,10 @@ func Handler(status func() Status) http.Handler {
 	}
 	gauge("follower_lag_seconds", "How far the standby is behind its primary.", nil, func(s Status) float64 { return s.LagSeconds })
 	gauge("scrub_age_seconds", "Time since the last complete scrub.", nil, func(s Status) float64 { return s.ScrubAgeSeconds })
+	gauge("store_free_bytes", "Free bytes on the volume of the data directory.", nil, func(s Status) float64 { return float64(s.Space.FreeBytes) })
+	gauge("store_floor_bytes", "Minimum free space on that volume. Below it, the standby waits.", nil, func(s Status) float64 { return float64(s.Space.FloorBytes) })
+	gauge("standby_lacking_bytes", "Estimated space that a full standby lacks to catch up.", nil, func(s Status) float64 { return float64(s.LackingBytes) })
+	registry.MustRegister(drivemetrics.New(func() []storage.DriveStatus { return status().Space.Drives }))
 	for _, code := range []string{health.CodeStandbyBehind, health.CodeStandbyProblem} {
 		gauge("health_reason", "1 while the standby's health report has the reason.", prometheus.Labels{"code": code}, func(s Status) float64 {
 			return float64(len(slices.DeleteFunc(s.Reasons, func(r health.Reason) bool { return r.Code != code })))

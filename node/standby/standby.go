@@ -61,6 +61,8 @@ type site struct {
 	wanted     *wanted
 	condemned  func([]storage.CID) // gets the blobs that a state has made erasable
 	sawCorrupt atomic.Bool         // since the last change of the current state
+	// downloaded is a closed snapshot of the primary that the follower has not taken yet.
+	downloaded datadir.StandbyState
 	// fail ends the context of all work after a fault of a database.
 	fail context.CancelCauseFunc
 }
@@ -191,6 +193,14 @@ func (s *site) attachDrives(ctx context.Context) {
 	id := s.dir.Identity()
 	s.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: id.Cluster, Node: id.Node, WasRemoved: func(storage.NodeID) bool { return false }})
 	s.endProtections()
+}
+
+// openStoreReadOnly opens the blob store of the node or standby with this id.
+func openStoreReadOnly(o Options, node storage.NodeID, drives []string, freeFloor int64) (*blob.Store, error) {
+	return blob.Open(o.FS.PathJoin(o.DataDir, datadir.Blobs), blob.Options{
+		FS: o.FS, Logger: o.Logger, ReadOnly: true, FreeFloorBytes: freeFloor,
+		Drives: drives, Node: node, DataDir: datadir.PathForMarkers(o.FS, o.DataDir),
+	})
 }
 
 // describeBadDrive returns "" if all listed drives are in service.

@@ -100,7 +100,7 @@ func (s *site) copyState(st *state) (*state, error) {
 }
 
 // downloadState loads a snapshot that is at least as new as the head of a batch.
-func (s *site) downloadState(ctx context.Context, from Source, b feed.Batch) (*state, error) {
+func (s *site) downloadState(ctx context.Context, from Source, b feed.Batch, folder string) (*state, error) {
 	if err := s.store.CheckFreeSpace(); err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (s *site) downloadState(ctx context.Context, from Source, b feed.Batch) (*s
 	if id != b.Cluster {
 		return nil, fmt.Errorf("the URLs lead to two clusters, %s and %s: correct --url", b.Cluster, id)
 	}
-	st := &state{StandbyState: datadir.StandbyState{Folder: newFolder(), Cluster: id}}
+	st := &state{StandbyState: datadir.StandbyState{Folder: folder, Cluster: id}}
 	st.setPosition(b.Head)
 	if st.fsm, err = s.openMeta(s.statePath(st.Folder)); err != nil {
 		return nil, err
@@ -170,8 +170,9 @@ func (s *site) saveAndTidy(change func(*datadir.Standby)) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	needed := []string{r.State.Folder, r.Former.Folder, s.downloaded.Folder, filledFile}
 	for _, folder := range folders {
-		if folder != r.State.Folder && folder != r.Former.Folder && folder != filledFile {
+		if !slices.Contains(needed, folder) {
 			err = errors.Join(err, s.FS.RemoveAll(s.statePath(folder)))
 		}
 	}

@@ -28,6 +28,9 @@ type Status struct {
 	ScrubAgeSeconds float64   `json:"scrub_age_seconds"`
 	Problem         string    `json:"problem,omitempty"` // that needs the operator
 	LastError       string    `json:"last_error,omitempty"`
+	Warning         string    `json:"warning,omitempty"` // about a problem to come; it does not prevent a handover
+	Space           Space     `json:"space"`
+	LackingBytes    int64     `json:"lacking_bytes,omitempty"` // estimated space that a full standby lacks to catch up
 }
 
 // view is what other goroutines know of a follower's rounds.
@@ -42,6 +45,7 @@ type view struct {
 	reaches int64
 	failure string // of the last round
 	lasting bool   // that failure needs the operator
+	lacking lack   // if that failure is a full disk
 	refused string // why the primary does not accept the reports
 }
 
@@ -58,13 +62,19 @@ func (v *view) setCaughtUp(began time.Time, reaches int64) {
 }
 
 // recordOutcome shows the result of a round in the status, and logs it if it differs from the last one.
-func (f *follower) recordOutcome(err error) {
-	text, full := "", storage.KindOf(err) == storage.KindFull
-	if full {
-		text = "waiting, because the disk or the drives are full: free some space, or add a --drive"
-	} else if err != nil {
+func (f *follower) recordOutcome(ctx context.Context, err error) {
+	var text string
+	var lacking lack
+	switch {
+	case storage.KindOf(err) == storage.KindFull:
+		lacking = f.estimateLack(ctx)
+		text = describeFull(f.record(), lacking)
+	case err != nil:
 		text = describeFailure(f.record(), err)
+	default:
+		f.backlog = backlog{}
 	}
+
 	v := f.view
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -75,12 +85,18 @@ func (f *follower) recordOutcome(err error) {
 	default:
 		f.Logger.Warn("the standby does not follow", "err", text)
 	}
-	v.failure, v.lasting = text, full || f.halted != nil || errors.Is(err, errOtherCluster) || isTokenRefused(err)
+	v.failure, v.lasting, v.lacking = text, f.halted != nil || needsOperator(err), lacking
+}
+
+// needsOperator reports whether a round would fail in the same way until the operator acts.
+func needsOperator(err error) bool {
+	wrongPrimary := errors.Is(err, errOtherCluster) || errors.Is(err, errRetired) || isTokenRefused(err)
+	return wrongPrimary || storage.KindOf(err) == storage.KindFull
 }
 
 // status may be called from any goroutine.
 func (f *follower) status() Status {
-	id := f.dir.Identity()
+	id, space := f.dir.Identity(), measureSpace(f.store)
 	r, v, now := id.Standby, f.view, time.Now()
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -88,6 +104,7 @@ func (f *follower) status() Status {
 		Health: health.Health{Status: "unavailable", Ready: r.State.Exists() && !r.Resync, Reasons: []health.Reason{}},
 		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index, LastError: v.failure,
 		MissingBlobs: f.upkeep.missing.Load(), ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
+		Space: space, Warning: space.describeLow(), LackingBytes: v.lacking.total(),
 	}
 	since, behind := v.started, "the first copy is not complete"
 	if s.Ready {
@@ -101,8 +118,9 @@ func (f *follower) status() Status {
 	if v.failure != "" {
 		behind += ": " + v.failure
 	}
-	if s.Problem = cmp.Or(r.Stopped, f.describeProblem(), describeRetirement(id), v.refused, describeFormer(r)); s.Problem != "" {
-		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyProblem, Count: 1, Text: s.Problem, Since: since})
+	s.Problem = cmp.Or(r.Stopped, f.describeProblem(), describeRetirement(id), v.refused, describeFormer(r))
+	if text := cmp.Or(s.Problem, s.Warning); text != "" {
+		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyProblem, Count: 1, Text: text, Since: since})
 	}
 	if !s.Ready || now.Sub(since) >= health.StandbyLagMax {
 		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyBehind, Count: 1, Text: behind, Since: since})
@@ -129,11 +147,16 @@ func (f *follower) describeProblem() string {
 // runReports reports regularly, and soon after a change, also while a round takes long.
 func (f *follower) runReports(ctx context.Context) {
 	var last Status
+	var warned bool
 	for sent := (time.Time{}); periodic.Sleep(ctx, pollEvery) == nil; {
 		if err := f.upkeep.saveSuspicion(); err != nil {
 			f.Logger.Warn("corrupt content is not recorded", "err", err)
 		}
 		s := f.status()
+		if s.Warning != "" && !warned {
+			f.Logger.Warn("the standby will soon be full", "reason", s.Warning)
+		}
+		warned = s.Warning != ""
 		if time.Since(sent) < reportEvery && s.Ready == last.Ready && s.Problem == last.Problem {
 			continue
 		}

@@ -1,4 +1,5 @@
-package node
+// Package drivemetrics exports the metrics of drives, for a node and for a standby.
+package drivemetrics
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -20,13 +21,19 @@ type driveMetrics struct {
 	gauges []driveGauge
 }
 
-func newDriveMetrics(drives func() []storage.DriveStatus) *driveMetrics {
+// New returns a collector that calls `drives` for each scrape.
+func New(drives func() []storage.DriveStatus) prometheus.Collector {
 	m := &driveMetrics{drives: drives}
 	add := func(name, help string, needsSpace bool, read func(storage.DriveStatus) int64) {
 		desc := prometheus.NewDesc("ringbin_drive_"+name, help, []string{"path"}, nil)
 		m.gauges = append(m.gauges, driveGauge{desc, needsSpace, read})
 	}
-	add("out_of_service", "1 while the drive is missing, failed or foreign.", false, func(d storage.DriveStatus) int64 { return int64(boolToInt(d.Out())) })
+	add("out_of_service", "1 while the drive is missing, failed or foreign.", false, func(d storage.DriveStatus) int64 {
+		if d.Out() {
+			return 1
+		}
+		return 0
+	})
 	add("blobs", "Blobs on the drive. For a drive that is out of service, the needed ones that repair has not replaced yet.", false,
 		func(d storage.DriveStatus) int64 { return d.Blobs })
 	add("bytes", "Bytes of the blobs on the drive.", false, func(d storage.DriveStatus) int64 { return d.Bytes })
