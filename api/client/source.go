@@ -117,7 +117,8 @@ func (s *Source) BlobFrom(ctx context.Context, cid storage.CID, offset int64) (b
 
 	e, responded := errors.AsType[*Error](err)
 	switch {
-	case !responded, e.Code() == "": // the error of a proxy says nothing about the content
+	case !responded:
+	case e.Status == http.StatusServiceUnavailable && e.Code() == "": // a proxy has not reached the node
 	case e.Code() == "content_not_found":
 		return nil, storage.E(op, storage.KindGone, err)
 	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
