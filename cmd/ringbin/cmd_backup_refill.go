@@ -14,17 +14,22 @@ import (
 	"ringbin/api/client"
 	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 	"ringbin/storage"
 )
 
 func backupRefillCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "refill DIR", Short: "Copy lost content from a backup into the running cluster", Args: cobra.ExactArgs(1),
-		Long: `Copy lost content from a backup into the running cluster.
+		Use: "refill DIR", Short: "Copy lost content from a standby or a backup into the running cluster",
+		Long: `Copy lost content from a standby or a backup into the running cluster.
 
 The command searches all backups in DIR for the content that "ringbin cluster
 lost" reports. Each blob is verified against its CID. Metadata, newer writes,
 balances and quotas are not affected.
+
+If you have a standby, run the command on its machine first, with its data
+directory as DIR. The standby may keep running, and --url and --ca-file default
+to those of its primary.
 
 Any content that could not be recovered is listed with the reason. The exit
 status is 0 only if everything was recovered. It is safe to run the command
@@ -33,25 +38,46 @@ again, for example after an interruption or with a different DIR.` + aboutLocati
 	o := addOperatorFlags(cmd)
 	var access backup.Access
 	addBackupAccessFlags(cmd.Flags(), &access)
-	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+	cmd.Args = o.withTypedFlags(cobra.ExactArgs(1))
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if id := datadir.PeekIdentity(args[0]); id.Format == datadir.FormatStandby {
+			return refillFromStandby(cmd, o, args[0], id)
+		}
+
+		c, err := o.operatorClient()
+		if err != nil {
+			return err
+		}
 		source, err := backup.OpenRefiller(cmd.Context(), args[0], access, offlineLogger(cmd))
 		if err != nil {
 			return err
 		}
 		defer source.Close()
-		r := &refill{source: source, cluster: c, left: newLostList(cmd, `{"lost": `)}
-		return r.run(cmd)
-	})
+		return newRefill(cmd, source, c).run(cmd)
+	}
 	return cmd
+}
+
+// refillSource is a backup or a standby.
+type refillSource interface {
+	Refill(ctx context.Context, cids []storage.CID, upload backup.Upload) (map[storage.CID]backup.Outcome, error)
 }
 
 // refill is one run of "ringbin backup refill".
 type refill struct {
-	source  *backup.Refiller
+	source  refillSource
 	cluster *client.Client
 
 	blobs, bytes int64     // refilled so far
 	left         *lostList // what could not be refilled
+	advice       string    // about that
+}
+
+func newRefill(cmd *cobra.Command, source refillSource, c *client.Client) *refill {
+	return &refill{
+		source: source, cluster: c, left: newLostList(cmd, `{"lost": `),
+		advice: "Fix the listed cause and run the command again, or try another backup. Ask the owners to upload or delete only the items of which no copy is left",
+	}
 }
 
 func (r *refill) run(cmd *cobra.Command) error {
@@ -68,8 +94,8 @@ func (r *refill) run(cmd *cobra.Command) error {
 	if !r.left.json {
 		_, _ = fmt.Fprintf(r.left.out, "refilled  %d blobs (%d bytes)\nleft      %d items\n", r.blobs, r.bytes, r.left.lost+r.left.unknown)
 	}
-	r.left.loadTakeOverAdvice(ctx, r.cluster)
-	return r.left.result("Fix the listed cause and run the command again, try another backup, or ask the owners to upload or delete the items")
+	r.left.loadAdvice(ctx, r.cluster)
+	return r.left.result(r.advice)
 }
 
 // refillPage refills the blobs of one page, and lists those that are still lost.

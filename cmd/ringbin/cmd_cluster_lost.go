@@ -37,7 +37,7 @@ An item is reported as "lost" if all members responded, or as "unknown" if a
 member that might have a replica or a shard is unreachable. The exit status is
 0 only if the search completed and found nothing.
 
-Use "ringbin backup refill" to recover lost content from a backup.`,
+Use "ringbin backup refill" to recover lost content from a standby or a backup.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -54,7 +54,7 @@ Use "ringbin backup refill" to recover lost content from a backup.`,
 		if !list.json && list.isEmpty() {
 			_, _ = fmt.Fprintln(list.out, "No content is lost.")
 		}
-		list.loadTakeOverAdvice(cmd.Context(), c)
+		list.loadAdvice(cmd.Context(), c)
 		return list.result(`Run "ringbin backup refill DIR" to copy the content back from a backup`)
 	})
 	return cmd
@@ -117,8 +117,10 @@ type lostList struct {
 	last          *lostItem // is printed once no more of its parts can follow
 	lost, unknown int       // printed items
 	unanswered    []string
-	takeOver      string // advice that replaces all other advice; see [health.TakeOverAdvice]
-	refusedDrives string // advice that comes before the other, because these drives may have the content
+	takeOver      string   // advice that replaces all other advice; see [health.TakeOverAdvice]
+	refusedDrives string   // advice that comes before the other, because these drives may have the content
+	standbys      []string // that may have the content
+	readStandby   string   // the one that this command has searched
 }
 
 func newLostList(cmd *cobra.Command, beforeJSON string) *lostList {
@@ -208,11 +210,16 @@ func (l *lostList) finish(searchErr error, afterJSON string) error {
 	return cmp.Or(searchErr, l.out.err)
 }
 
-// loadTakeOverAdvice asks the cluster whether the listed items may be on drives that wait for a takeover.
-func (l *lostList) loadTakeOverAdvice(ctx context.Context, c *client.Client) {
+// loadAdvice asks the cluster whether the listed items may be on a standby, or on drives that wait for a takeover.
+func (l *lostList) loadAdvice(ctx context.Context, c *client.Client) {
 	var s node.ClusterStatus
 	if l.isEmpty() || c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s) != nil {
 		return // the list is valid without it
+	}
+	for _, f := range s.Followers {
+		if f.Standby && f.Name != l.readStandby {
+			l.standbys = append(l.standbys, f.Name)
+		}
 	}
 	for _, f := range s.Findings {
 		l.takeOver = cmp.Or(l.takeOver, health.TakeOverAdvice(f.Members))
@@ -220,6 +227,11 @@ func (l *lostList) loadTakeOverAdvice(ctx context.Context, c *client.Client) {
 			l.refusedDrives = "It may be on drives that are not in use (" + f.Text + "). " + strings.TrimSuffix(f.Do, ".")
 		}
 	}
+}
+
+func adviseRefillFromStandby(names []string) string {
+	return fmt.Sprintf(`The standby %s may have it, so first run "ringbin backup refill DATA-DIR --cluster-secret-file FILE" on its machine. `+
+		"Delete nothing before that, because a standby repeats deletions", sanitizeForTerminal(english.WordSeries(names, "or")))
 }
 
 // result returns the error with which the command exits, unless the list is empty. The advice is about lost items.
@@ -234,6 +246,9 @@ func (l *lostList) result(advice string) error {
 		sentences = append(sentences, "the content of "+english.Plural(l.lost, "item", "")+" is lost")
 		if l.refusedDrives != "" {
 			sentences = append(sentences, sanitizeForTerminal(l.refusedDrives))
+		}
+		if len(l.standbys) > 0 {
+			sentences = append(sentences, adviseRefillFromStandby(l.standbys))
 		}
 		sentences = append(sentences, advice)
 	}

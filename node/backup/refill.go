@@ -71,10 +71,17 @@ func (r *Refiller) Close() { r.a.files.close() }
 // Refill uploads distinct blobs concurrently, and returns the outcome for each. A file that is missing or damaged costs
 // only its own blob. After an error, the result has the blobs that were finished.
 func (r *Refiller) Refill(ctx context.Context, cids []storage.CID, upload Upload) (map[storage.CID]Outcome, error) {
+	return refillAll(ctx, r.a.openBlob, cids, upload)
+}
+
+// blobOpener opens a blob as [archive.openBlob] does.
+type blobOpener func(context.Context, storage.CID) (io.ReadCloser, error)
+
+func refillAll(ctx context.Context, open blobOpener, cids []storage.CID, upload Upload) (map[storage.CID]Outcome, error) {
 	var mu sync.Mutex // protects outcomes
 	outcomes := map[storage.CID]Outcome{}
 	err := forEachOfBlobsParallel(ctx, cids, func(ctx context.Context, cid storage.CID) error {
-		outcome, err := r.refillBlob(ctx, cid, upload)
+		outcome, err := refillBlob(ctx, open, cid, upload)
 		if err != nil {
 			return err
 		}
@@ -86,9 +93,9 @@ func (r *Refiller) Refill(ctx context.Context, cids []storage.CID, upload Upload
 	return outcomes, err
 }
 
-func (r *Refiller) refillBlob(ctx context.Context, cid storage.CID, upload Upload) (Outcome, error) {
+func refillBlob(ctx context.Context, open blobOpener, cid storage.CID, upload Upload) (Outcome, error) {
 	for try := 1; ; try++ {
-		outcome, err := upload(ctx, cid, func() (io.ReadCloser, error) { return r.a.openBlob(ctx, cid) })
+		outcome, err := upload(ctx, cid, func() (io.ReadCloser, error) { return open(ctx, cid) })
 		source, ok := errors.AsType[sourceError](err)
 		if !ok || ctx.Err() != nil {
 			return outcome, err
