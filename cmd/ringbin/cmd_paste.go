@@ -172,6 +172,9 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 	if err != nil {
 		return err
 	}
+	if !p.isNote() {
+		hintAtMinutes(p.cmd, "expires", p.expires)
+	}
 	link.URL += fragment
 	return link.print(p.cmd)
 }

@@ -44,6 +44,7 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 		} else if err != nil {
 			return explainPasteError(err, c)
 		}
+		hintAtMinutes(cmd, "expires", in.Expires)
 		return link.print(cmd)
 	})
 	return cmd
