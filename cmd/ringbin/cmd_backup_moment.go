@@ -12,7 +12,7 @@ import (
 	"ringbin/node/backup"
 )
 
-const atUsage = `a time such as 2026-12-30T14:00:00Z, "latest", or a name from "ringbin backup list"`
+const atUsage = `a time such as 2026-12-30T14:00:00Z or "20 minutes ago", "latest", or a name from "ringbin backup list"`
 
 // refuseEmptyAt keeps a script with an unset variable from restoring another moment than it meant.
 func refuseEmptyAt(cmd *cobra.Command) error {
@@ -47,6 +47,9 @@ func printPoint(w io.Writer, p *backup.Point) {
 	if p == nil {
 		return
 	}
+	if !p.Asked.IsZero() {
+		_, _ = fmt.Fprintf(w, "asked     for %s\n", p.Asked.Format(time.RFC3339Nano))
+	}
 	_, _ = fmt.Fprintf(w, "moment    %s (--at %s)\n", p.Time.Format(time.RFC3339), p.Name)
 	if !p.ProtectedUntil.IsZero() {
 		_, _ = fmt.Fprintf(w, "kept      the revocations, burns and takedowns up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
@@ -58,7 +61,11 @@ func printPoint(w io.Writer, p *backup.Point) {
 		}
 		_, _ = fmt.Fprintln(w, label, sanitizeForTerminal(c.Kind+" "+c.ID+": "+c.Text))
 	}
-	for _, text := range p.Warnings {
+	printBackupWarnings(w, p.Warnings)
+}
+
+func printBackupWarnings(w io.Writer, warnings []string) {
+	for _, text := range warnings {
 		_, _ = fmt.Fprintln(w, "warning  ", text)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,30 +17,24 @@ func backupListCommand() *cobra.Command {
 		Use: "list DIR", Short: "List the backups in a directory or bucket", Args: cobra.ExactArgs(1),
 		Long: `List the backups in DIR, oldest first.
 
-The "verify" and "restore" commands use the backup marked as the default, unless
-you select another one with --backup-name or --index. For a continuous backup,
-the list also shows the ranges of time that --at can select, and their gaps.` + aboutLocations,
+The "restore" command uses the backup marked as the default, unless you select
+another one with --backup-name or --index. For a continuous backup, the list also
+shows the ranges of time that --at can select, and their gaps.
+
+The command reads the newest log segments, and omits the moments that depend on
+a missing or damaged one. Only "ringbin backup verify" checks everything.` + aboutLocations,
 	}
 	var access backup.Access
 	addBackupAccessFlags(cmd.Flags(), &access)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		backups, err := backup.List(cmd.Context(), args[0], access)
+		survey, err := backup.ReadSurvey(cmd.Context(), args[0], access)
 		if err != nil {
 			return err
 		}
-		timeline, err := backup.ReadTimeline(cmd.Context(), args[0], access)
-		if err != nil {
-			return err
-		}
-		result := struct {
-			*backup.Timeline
-
-			Backups []backup.Listed `json:"backups"`
-		}{timeline, backups}
-		return printResult(cmd, result, func(w io.Writer) {
+		return printResult(cmd, survey, func(w io.Writer) {
 			const row = "%-17v  %-20v  %5v  %10v  %9v  %v\n"
 			_, _ = fmt.Fprintf(w, row, "NAME", "CREATED", "EPOCH", "INDEX", "BLOBS", "STATE")
-			for _, l := range backups {
+			for _, l := range survey.Backups {
 				state := cmp.Or(l.IncompleteReason(), "complete")
 				if l.Default {
 					state += " (default)"
@@ -50,7 +45,12 @@ the list also shows the ranges of time that --at can select, and their gaps.` + 
 				}
 				_, _ = fmt.Fprintf(w, row, l.Name, l.Created.Format(time.RFC3339), l.Epoch, l.Index, l.Blobs, state)
 			}
-			printTimeline(w, timeline)
+			printTimeline(w, survey.Timeline)
+			for _, text := range survey.Warnings {
+				warn(cmd, "warning: %s", text)
+			}
+			// Not on standard output, where scripts take every line for a backup or a range.
+			printNotice(cmd, `not checked: %s. "ringbin backup verify" reads them`, strings.Join(survey.Unchecked, ", "))
 		})
 	}
 	return cmd
@@ -59,13 +59,18 @@ the list also shows the ranges of time that --at can select, and their gaps.` + 
 func backupVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify DIR", Short: "Check the integrity of a backup", Args: cobra.ExactArgs(1),
-		Long: `Check the integrity of a backup by reading its metadata and content and
-verifying their hashes. Use --sample to check only a random subset of the
-content.` + aboutLocations,
+		Long: `Check everything that DIR can restore: load every snapshot, replay the log from
+its beginning, and hash all their content, reading each blob once.
+
+For a shorter check, --backup-name and --index select one snapshot and the log
+after it, and --at selects one moment. --sample reads a random subset of the
+content of one snapshot, by default the newest. The output says what was covered.` + aboutLocations,
 	}
 	var o backup.VerifyOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
+	cmd.Flags().Lookup("backup-name").Usage = `select a backup by its name in "ringbin backup list"; default: all`
+	cmd.Flags().Lookup("index").Usage = "select a backup by its Raft index; default: all"
 	cmd.Flags().IntVar(&o.Sample, "sample", 0, "verify only this many randomly chosen blobs; 0: all")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := refuseEmptyAt(cmd); err != nil {
@@ -82,6 +87,8 @@ content.` + aboutLocations,
 			if printPoint(w, r.Point); !r.LogReaches.IsZero() {
 				_, _ = fmt.Fprintf(w, "log       replayed up to %s\n", r.LogReaches.Format(time.RFC3339))
 			}
+			printCoverage(w, r.Coverage)
+			printBackupWarnings(w, r.Warnings)
 			for _, p := range r.Problems {
 				_, _ = fmt.Fprintln(w, "PROBLEM  ", p)
 			}
@@ -91,11 +98,36 @@ content.` + aboutLocations,
 		}
 		switch {
 		case len(r.Problems) > 0:
-			return fmt.Errorf("the backup is damaged: %d problems", len(r.Problems))
+			return fmt.Errorf(`the backup is damaged: %d problems. If the cluster is running, "ringbin backup create DIR --check" makes its present state restorable`, len(r.Problems))
 		case len(r.Missing) > 0:
 			return errBackupIncomplete
 		}
 		return nil
 	}
 	return cmd
+}
+
+func printCoverage(w io.Writer, c *backup.Coverage) {
+	extent := "a part of the backup"
+	if c.Whole {
+		extent = "the whole backup"
+	}
+	_, _ = fmt.Fprintf(w, "covered   %s, with %d snapshots\n", extent, c.Snapshots)
+
+	for _, p := range c.Passed {
+		_, _ = fmt.Fprintln(w, "passed   ", formatPeriod(p))
+	}
+	for _, p := range c.Affected {
+		_, _ = fmt.Fprintln(w, "affected ", formatPeriod(p))
+	}
+	for _, text := range c.Omitted {
+		_, _ = fmt.Fprintln(w, "omitted  ", text)
+	}
+}
+
+func formatPeriod(p backup.Period) string {
+	if p.From.Equal(p.To) {
+		return p.From.Format(time.RFC3339Nano)
+	}
+	return p.From.Format(time.RFC3339Nano) + " to " + p.To.Format(time.RFC3339Nano)
 }

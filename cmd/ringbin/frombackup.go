@@ -114,6 +114,9 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s), without what was burned or taken down until %s\n",
 				past.Time.Format(time.RFC3339), past.Name, past.ProtectedUntil.Format(time.RFC3339))
 		}
+		if !past.Asked.IsZero() {
+			printNotice(cmd, "that is the last state up to %s", past.Asked.Format(time.RFC3339Nano))
+		}
 		for _, text := range past.Warnings {
 			warn(cmd, "%s", text)
 		}

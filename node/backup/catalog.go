@@ -59,6 +59,10 @@ func List(ctx context.Context, address string, access Access) ([]Listed, error) 
 		return nil, err
 	}
 	defer a.files.close()
+	return a.listBackups(ctx)
+}
+
+func (a *archive) listBackups(ctx context.Context) (catalog, error) {
 	if _, err := a.checkEncryptionKey(ctx); err != nil {
 		return nil, err
 	}

@@ -1,8 +1,8 @@
 package backup
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -18,34 +18,50 @@ const Latest = "latest"
 
 // moment is the parsed value of the option --at. The zero value is Latest.
 type moment struct {
-	time  time.Time
-	name  string // of a snapshot
-	index uint64 // up to which its log is applied
+	time        time.Time
+	wholeMinute bool   // the time was given without seconds
+	name        string // of a snapshot
+	index       uint64 // up to which its log is applied
 }
 
-func parseMoment(text string) (m moment, err error) {
-	if text = strings.TrimSpace(text); text == Latest {
+func parseMoment(text string) (moment, error) {
+	text = strings.TrimSpace(text)
+	if strings.EqualFold(text, Latest) {
+		return moment{}, nil
+	}
+	if m, isName := parseName(text); isName {
 		return m, nil
 	}
+
+	m, err := parseTime(text, time.Now())
+	switch {
+	case errors.Is(err, errNotATime):
+		return m, badOptionError("at", `expected a time such as 2026-12-30T14:00:00Z or "20 minutes ago", %q, or a name from "ringbin backup list", but got %q`, Latest, text)
+	case err != nil:
+		return m, badOptionError("at", "%q %v", text, err)
+	}
+	return m, nil
+}
+
+// parseName reads NAME or NAME@INDEX.
+func parseName(text string) (moment, bool) {
 	name, index, _ := strings.Cut(text, "@")
-	if number, err := strconv.ParseUint(name, 10, 64); err == nil {
-		if m.index, err = strconv.ParseUint(cmp.Or(index, strconv.FormatUint(number%generationUnit, 10)), 10, 64); err == nil {
-			m.name = name
-			return m, nil
-		}
+	number, err := strconv.ParseUint(name, 10, 64)
+	m := moment{name: name, index: number % generationUnit}
+	if err == nil && index != "" {
+		m.index, err = strconv.ParseUint(index, 10, 64)
 	}
-	date := strings.ReplaceAll(strings.Replace(strings.ToUpper(text), " ", "T", 1), " ", "")
-	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		for _, zone := range []string{"Z07:00", "Z0700", "UTC"} {
-			if m.time, err = time.Parse(layout+zone, date); err == nil && m.time.Unix() > 0 {
-				return m, nil
-			}
-		}
-		if local, err := time.ParseInLocation(layout, date, time.Local); err == nil { //nolint:gosmopolitan // only a suggestion
-			return m, badOptionError("at", "%q has no time zone. For this machine's, use --at %s", text, local.Format(time.RFC3339))
-		}
+	return m, err == nil
+}
+
+// orUnixTime reads the text of m as a Unix time if it is one, unless a backup has that name.
+func (t *Timeline) orUnixTime(m moment, text string) moment {
+	at, isTime := parseUnixTime(strings.TrimSpace(text), time.Now())
+	isNamed := func(l Listed) bool { return l.Name == m.name }
+	if !isTime || slices.ContainsFunc(slices.Concat(t.backups, t.unreadable), isNamed) {
+		return m
 	}
-	return m, badOptionError("at", `expected a time such as 2026-12-30T14:00:00Z, %q, or a name from "ringbin backup list", but got %q`, Latest, text)
+	return moment{time: at}
 }
 
 // locate returns the place that a moment selects.
@@ -109,6 +125,9 @@ func (a *archive) lastIndexAt(ctx context.Context, r Range, date int64) (uint64,
 	index := max(r.first, f.after)
 	s, err := a.readSegment(ctx, f)
 	if isMissingOrCorrupt(err) {
+		if date == max(f.from, r.From.UnixMilli()) { // the last moment that the list offers
+			return index, nil
+		}
 		return 0, replayError("%s. Choose a time before %s, or after the next snapshot", ErrorMessage(err), formatDate(f.from))
 	}
 	for _, e := range s.Entries {

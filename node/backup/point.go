@@ -24,6 +24,9 @@ type Point struct {
 	ProtectedUntil time.Time         `json:"protected_until,omitzero"`
 	Corrections    []meta.Correction `json:"corrections,omitempty"`
 	Warnings       []string          `json:"warnings,omitempty"`
+	// Asked is how a time was understood. NextWrite is the name of the point after a write that closely follows that time.
+	Asked     time.Time `json:"asked,omitzero"`
+	NextWrite string    `json:"next_write,omitempty"`
 }
 
 // pastState is the metadata at a Point. The caller must close its fsm.
@@ -45,9 +48,15 @@ func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) 
 	if p.timeline, err = a.readTimeline(ctx); err != nil {
 		return nil, err
 	}
+	m = p.timeline.orUnixTime(m, at)
 	if p.at, err = a.locate(ctx, p.timeline, m); err != nil {
 		return nil, err
 	}
+	warnings, err := p.checkHistory(m)
+	if err != nil {
+		return nil, err
+	}
+
 	if p.replay, err = a.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
 		return nil, p.explainDamagedBase(err)
 	}
@@ -57,7 +66,14 @@ func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) 
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
-	p.point = &Point{Name: p.at.String(), Time: toTime(p.last.Date), Index: p.fsm.AppliedIndex(), StateHash: p.stateHash()}
+
+	p.point = &Point{Name: p.at.String(), Time: toTime(p.last.Date), Index: p.fsm.AppliedIndex(), StateHash: p.stateHash(), Warnings: warnings}
+	if !m.time.IsZero() {
+		p.point.Asked = toTime(m.time.UnixMilli())
+		if err := p.mentionNextWrites(ctx, m); err != nil {
+			return nil, errors.Join(err, p.close())
+		}
+	}
 	if p.at.base.Log == "" && m.time.Sub(p.point.Time) >= time.Second {
 		p.warn("the backup was not continuous at %s, so this is the last snapshot before that time", formatDate(m.time.UnixMilli()))
 	}
@@ -65,6 +81,24 @@ func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) 
 		p.warn(`a later part of the backup is damaged or has no snapshot yet, so its writes, revocations, burns and takedowns are unknown: see "ringbin backup list"`)
 	}
 	return p, nil
+}
+
+// checkHistory keeps a copy of the cluster from being taken for the original, unless the moment names it.
+func (p *pastState) checkHistory(m moment) (warnings []string, err error) {
+	switch {
+	case m.name != "":
+		return nil, nil
+	case m.time.IsZero():
+		return p.timeline.checkNewest(p.at.base)
+	}
+
+	own, rivals := p.timeline.rivalsOf(p.at.base)
+	for _, h := range rivals {
+		if h.beganBefore(own) {
+			warnings = append(warnings, fmt.Sprintf("this moment may come from a copy of the cluster, because an earlier history was still running: %v", h))
+		}
+	}
+	return warnings, nil
 }
 
 func (p *pastState) explainDamagedBase(err error) error {
@@ -94,9 +128,12 @@ func (p *pastState) addCorrections(found []meta.Correction, err error) error {
 // protect corrects the state so that it undoes no later protection, and expires no object again.
 func (p *pastState) protect(ctx context.Context) error {
 	p.point.ProtectedUntil = p.point.Time
-	for _, end := range p.timeline.ends() {
-		later := cmp.Or(cmp.Compare(end.base.generation, p.at.base.generation), cmp.Compare(end.index, p.at.index)) > 0
-		if !later || storage.BugEnabled(storage.BugPastRevives) {
+	states, copies := p.timeline.laterStates(p.at, p.point.Time)
+	for _, h := range copies {
+		p.warn("a copy of the cluster seems to have run beside it, and that copy's revocations, burns and takedowns are not kept: %v", h)
+	}
+	for _, end := range states {
+		if storage.BugEnabled(storage.BugPastRevives) {
 			continue
 		}
 		if err := p.keepProtectionsOf(ctx, end); err != nil {
@@ -132,7 +169,8 @@ func (p *pastState) keepProtectionsOf(ctx context.Context, end place) error {
 		p.warn(damaged, ErrorMessage(err))
 		err = nil
 	}
-	if err == nil && (end.base.generation > p.at.base.generation || later.fsm.AppliedIndex() > p.at.index) {
+	ranLaterElsewhere := end.base.Log != p.at.base.Log && later.last.Date > p.last.Date
+	if err == nil && (end.base.generation > p.at.base.generation || later.fsm.AppliedIndex() > p.at.index || ranLaterElsewhere) {
 		p.point.ProtectedUntil = toTime(later.last.Date)
 		err = p.addCorrections(p.fsm.KeepProtections(later.fsm))
 	}

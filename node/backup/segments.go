@@ -142,6 +142,13 @@ func (a *archive) listLogs(ctx context.Context) (logs, error) {
 	return all, err
 }
 
+func (l logs) count() (total int) {
+	for _, segments := range l {
+		total += len(segments)
+	}
+	return total
+}
+
 // newest returns the log that reaches furthest in the last generation, or nil.
 func (l logs) newest() (newest segmentList) {
 	for _, segments := range l {

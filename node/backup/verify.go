@@ -18,10 +18,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"ringbin/node/feed"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 	"ringbin/storage/meta"
 )
 
@@ -32,14 +32,14 @@ const SampleMax = 1_000_000
 type VerifyOptions struct {
 	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
-	Name   string // of the backup to check; without Name and Index, the newest complete one is checked
+	Name   string // of the backup to check; without Name, Index, At and Sample, all are checked
 	Index  uint64 // selects the backup by its Raft index
 	At     string // selects a moment instead; see [RestoreOptions]
-	Sample int    // number of blobs to choose at random, up to SampleMax; 0: all are read
+	Sample int    // number of blobs to choose at random from one backup, up to SampleMax; 0: all are read
 	Logger *slog.Logger
 }
 
-// VerifyReport is the manifest of a backup and the result of checking it.
+// VerifyReport is the manifest of the selected or default backup, and the result of the check.
 type VerifyReport struct {
 	Manifest
 
@@ -51,13 +51,17 @@ type VerifyReport struct {
 	// Point is the moment that At has selected. Without At, LogReaches is how far the log after the snapshot was verified.
 	Point      *Point    `json:"point,omitempty"`
 	LogReaches time.Time `json:"log_reaches,omitzero"`
+	Coverage   *Coverage `json:"coverage,omitempty"`
+	Warnings   []string  `json:"warnings,omitempty"`
+
+	archived int // blobs that were skipped, because the store has moved them to an archive class
 }
 
 func (r *VerifyReport) addProblem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
-// Verify reads and hashes the metadata of a backup, and its blobs or a sample of them. It
+// Verify reads and hashes all that a target can restore, or the part that the options select. It
 // lists any damage in the report. It returns an error only if the backup could not be checked.
 func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	var r VerifyReport
@@ -65,46 +69,41 @@ func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 		return r, badOptionError("sample", "%d is not between 0 and %d", o.Sample, SampleMax)
 	}
 	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		fsm, _, err := a.openSelected(ctx, selection{o.Name, o.Index}, o.At, &r)
-		if err != nil || fsm == nil {
-			return err
-		}
-		if err = a.checkBlobs(ctx, fsm, o.Sample, math.MaxInt64, &r); err == nil && r.Log != "" {
-			err = a.checkLog(ctx, fsm, o.Sample == 0, &r)
-		}
-		return errors.Join(err, fsm.Close())
+		return a.verify(ctx, o, &r)
 	})
 	return r, err
 }
 
-// checkLog replays all segments after the snapshot that r describes, and hashes their blobs if asked to.
-func (a *archive) checkLog(ctx context.Context, fsm *meta.FSM, withBlobs bool, r *VerifyReport) error {
-	all, err := a.listLogs(ctx)
+func (a *archive) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) (err error) {
+	r.Problems, r.Coverage = []string{}, newCoverage()
+	if o.At != "" {
+		err = a.verifyMoment(ctx, o, r)
+	} else {
+		err = a.verifySnapshots(ctx, selection{o.Name, o.Index}, o.Sample, r)
+	}
 	if err != nil {
 		return err
 	}
-	log, replayed := all[r.Log], a.newReplay(fsm, r.Manifest)
-	err = readInOrder(ctx, log.following(r.Index), segmentsAtOnce, a.readSegment, func(s *segment) error {
-		if err := replayed.apply(s, math.MaxUint64); err != nil || !withBlobs {
-			return err
-		}
-		s.Entries = slices.DeleteFunc(s.Entries, func(e feed.Entry) bool { return e.Index <= r.Index })
-		needed := slices.DeleteFunc(s.blobs(), func(cid storage.CID) bool { return replayed.burned[cid] })
-		return forEachOfBlobsParallel(ctx, needed, a.blobChecker(r))
-	})
-	if err == nil {
-		err = replayed.advance(ctx, log, max(r.Index, log.end().last)) // it reports a hole
+
+	if o.Sample > 0 && (r.Checked < r.Blobs || r.Log != "") {
+		r.Coverage.omit("the content outside the sample of %d blobs", r.Checked)
 	}
-	r.LogReaches = toTime(replayed.last.Date)
-	if isMissingOrCorrupt(err) {
-		r.addProblem("log: %s", ErrorMessage(err))
-		return nil
-	}
-	return err
+	r.Coverage.Whole = len(r.Coverage.Omitted) == 0
+	return nil
 }
 
-// openMetadata loads a backup's metadata and checks it against the backup's manifest. If the metadata is
-// damaged and can't be read, openMetadata returns a nil FSM and records the problem in r.
+func (a *archive) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyReport) error {
+	fsm, _, err := a.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
+	if err != nil {
+		return err
+	}
+	err = a.checkRestorable(ctx, fsm, o.Sample, r)
+	r.Coverage.addEarlier(Period{r.Point.Time, r.Point.Time}, len(r.Problems) == 0)
+	r.Coverage.omit("all other moments and their content")
+	return errors.Join(err, fsm.Close())
+}
+
+// openMetadata is [archive.loadSnapshot] for the selected backup. It refuses a default that may be a stale copy.
 func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
 	r.Problems = []string{}
 	m, skipped, err := a.selectManifest(ctx, s)
@@ -112,15 +111,41 @@ func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport
 		return nil, err
 	}
 	r.Manifest, r.Skipped = m, skipped
-	var fsm *meta.FSM
+	if s == (selection{}) {
+		if r.Warnings, err = a.checkDefault(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return a.loadSnapshot(ctx, r)
+}
+
+func (a *archive) checkDefault(ctx context.Context) (warnings []string, err error) {
+	var all logs
+	c, err := a.readCatalog(ctx)
+	if err == nil {
+		all, err = a.listLogs(ctx)
+	}
+	if storage.KindOf(err) == storage.KindForbidden {
+		return []string{"listing the target is not permitted, so it is unknown whether this is its newest backup"}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.checkDefault(all)
+}
+
+// loadSnapshot loads the metadata of the backup that r describes, and checks it against the manifest. If the metadata is
+// damaged and can't be read, loadSnapshot returns a nil FSM and records the problem in r.
+func (a *archive) loadSnapshot(ctx context.Context, r *VerifyReport) (fsm *meta.FSM, err error) {
+	m := r.Manifest
 	if err = a.copySnapshot(ctx, m); err != nil && !isMissingOrCorrupt(err) {
 		return nil, err
 	}
 	if err == nil {
 		fsm, err = a.openLocalSnapshot()
 	}
-	if storage.CodeOf(err) == meta.CodeNewerLevel {
-		return nil, err // the backup is not damaged, only newer than this program
+	if storage.CodeOf(err) == meta.CodeNewerLevel || drive.IsFull(err) {
+		return nil, err // the backup is not damaged: this program is too old, or this machine's disk is full
 	}
 	if err != nil {
 		r.addProblem("snapshot %s: %s", m.Snapshot, ErrorMessage(err))
@@ -164,20 +189,30 @@ func (m Manifest) checkSnapshot(r io.Reader) error {
 	return nil
 }
 
+// omits reports whether the manifest says that the backup lacks a blob.
+func (m Manifest) omits(cid storage.CID) bool {
+	_, burned := slices.BinarySearchFunc(m.Burned, cid, storage.CID.Compare)
+	_, missing := slices.BinarySearchFunc(m.Missing, cid, storage.CID.Compare)
+	return burned || missing
+}
+
 // blobChecker returns a function that hashes a blob and adds the result to r. It may be called concurrently.
 func (a *archive) blobChecker(r *VerifyReport) func(context.Context, storage.CID) error {
 	var mu sync.Mutex // protects r
 	return func(ctx context.Context, cid storage.CID) error {
-		_, burned := slices.BinarySearchFunc(r.Burned, cid, storage.CID.Compare)
-		if _, missing := slices.BinarySearchFunc(r.Missing, cid, storage.CID.Compare); missing || burned {
+		if r.omits(cid) {
 			return nil
 		}
 		err := a.checkBlob(ctx, cid)
+		mu.Lock()
+		defer mu.Unlock()
+		if isArchived(err) {
+			r.archived++
+			return nil
+		}
 		if err != nil && !isMissingOrCorrupt(err) {
 			return err
 		}
-		mu.Lock()
-		defer mu.Unlock()
 		r.Checked++
 		r.CheckedBytes += cid.Size()
 		if err != nil {
@@ -208,6 +243,15 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 		}
 	}
 	return g.Wait()
+}
+
+// checkRestorable is [archive.checkBlobs] for a reader, to which an archived blob is of no use.
+func (a *archive) checkRestorable(ctx context.Context, fsm *meta.FSM, count int, r *VerifyReport) error {
+	err := a.checkBlobs(ctx, fsm, count, math.MaxInt64, r)
+	if r.archived > 0 {
+		r.addProblem("%d blobs could not be read, because they are in an archive storage class: retrieve them with the store's tools", r.archived)
+	}
+	return err
 }
 
 // randomLiveBlobs returns up to count blobs in random order. Each blob with a live reference has the same chance.
