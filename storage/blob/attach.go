@@ -106,7 +106,7 @@ func compareBools(a, b bool) int {
 }
 
 func (s *Store) driveOptions(readOnly bool) drive.Options {
-	return drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: readOnly, OnFail: s.disableFailedDrive}
+	return drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: readOnly, KeepPartial: s.opts.KeepPartial, OnFail: s.disableFailedDrive}
 }
 
 // beginAttempts reserves the slots that are due for an attempt.

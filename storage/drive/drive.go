@@ -15,6 +15,7 @@ import (
 	"io"
 	iofs "io/fs"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -45,6 +46,8 @@ type Options struct {
 	FS       vfs.FS
 	Timeout  time.Duration // an operation that takes longer fails the drive; 0: 30 s
 	ReadOnly bool
+	// KeepPartial makes Prepare keep the files of downloads that can be resumed.
+	KeepPartial bool
 	// OnFail is called once, when the drive fails. It must not block. It may be nil.
 	OnFail func(*Drive)
 }
@@ -267,6 +270,9 @@ func (d *Drive) emptyStaging() error {
 	staging := d.fs.PathJoin(d.blobDir(), stagingDir)
 	names, err := d.fs.List(staging)
 	for _, name := range names {
+		if d.opts.KeepPartial && strings.HasSuffix(name, PartialSuffix) {
+			continue
+		}
 		err = errors.Join(err, d.fs.Remove(d.fs.PathJoin(staging, name)))
 	}
 	return err

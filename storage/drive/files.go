@@ -42,15 +42,23 @@ func (d *Drive) newStagingPath() string {
 // CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
 // its path to CommitStagedFile or Remove. After a failed write, the caller must not reuse the buffer.
 func (d *Drive) CreateStaged() (vfs.File, string, error) {
-	if err := d.confirmOwner(); err != nil {
+	path := d.newStagingPath()
+	f, err := d.openStaged(func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
+	if err != nil {
 		return nil, "", err
 	}
-	path := d.newStagingPath()
-	f, err := runWithTimeout(d, func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
-	if err != nil {
-		return nil, "", d.failOnWriteError(err)
+	return f, path, nil
+}
+
+func (d *Drive) openStaged(open func() (vfs.File, error)) (vfs.File, error) {
+	if err := d.confirmOwner(); err != nil {
+		return nil, err
 	}
-	return &stagedFile{File: f, drive: d, inUse: make(chan struct{}, 1)}, path, nil
+	f, err := runWithTimeout(d, open)
+	if err != nil {
+		return nil, d.failOnWriteError(err)
+	}
+	return &stagedFile{File: f, drive: d, inUse: make(chan struct{}, 1)}, nil
 }
 
 // stagedFile subjects the writes to a file to the drive's timeout.
