@@ -39,13 +39,16 @@ const (
 	Logs         = "logs"
 	Spool        = "spool"
 	Ballast      = "ballast"
-	States       = "standby" // the metadata of a standby
+	States       = "standby"     // the metadata of a standby
+	RestoreWork  = "restore.tmp" // the metadata of a backup that is being restored
+	RecoverWork  = "recover.tmp" // a copy of the metadata, to which a recovery applies the Raft log first
 
 	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
 	// first release lacks. That release accepts only FormatReleased, so it then refuses to start.
-	FormatReleased = 1
-	FormatLeveled  = 2 // the cluster's feature level was raised
-	FormatStandby  = 3 // no node may start: it would delete the metadata, and then the content
+	FormatReleased  = 1
+	FormatLeveled   = 2 // the cluster's feature level was raised
+	FormatStandby   = 3 // no node may start: it would delete the metadata, and then the content
+	FormatRestoring = 4 // only a restore may use the directory, which is incomplete
 )
 
 // FormatForLevel returns the format of node.json for a node whose cluster is at the given feature
@@ -86,6 +89,8 @@ type Identity struct {
 	SecretMarks []string `json:"secret_marks,omitempty"`
 	// Standby is set in FormatStandby. Node and Cluster are then the ids that a promotion will use.
 	Standby Standby `json:"standby,omitzero"`
+	// Restore is set in FormatRestoring. Node and Cluster are then the ids that the restored node will have.
+	Restore Restore `json:"restore,omitzero"`
 	// Promoted is set if the node was a standby whose promotion has checked the cluster secret.
 	Promoted bool `json:"promoted,omitempty"`
 }
@@ -111,6 +116,9 @@ func open(fs vfs.FS, path string, load func(*Dir) error) (*Dir, error) {
 	const op = "datadir.Open"
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
+	}
+	if err := CheckFirstUse(fs, path); err != nil {
+		return nil, err
 	}
 	if err := durable.MkdirAll(fs, path); err != nil {
 		return nil, ExplainAccessError(path, storage.E(op, storage.KindInternal, err))
@@ -153,8 +161,15 @@ func (d *Dir) loadOrCreateIdentity() error {
 	return d.handleLostData()
 }
 
-// readIdentity reads node.json.
+// readIdentity reads node.json, and refuses an unfinished restore.
 func (d *Dir) readIdentity() error {
+	if err := d.readAnyIdentity(); err != nil {
+		return err
+	}
+	return d.refuseUnfinishedRestore()
+}
+
+func (d *Dir) readAnyIdentity() error {
 	b, err := d.ReadFile(IdentityFile)
 	if err != nil {
 		return err
@@ -191,7 +206,7 @@ func (d *Dir) handleLostData() error {
 // leaves reporting the error to Open.
 func PeekIdentity(path string) Identity {
 	d := &Dir{fs: vfs.Default, path: path}
-	if d.readIdentity() != nil {
+	if d.readAnyIdentity() != nil {
 		return Identity{}
 	}
 	return d.id
@@ -204,7 +219,7 @@ func PeekIdentity(path string) Identity {
 // within seconds. If they are all loopback addresses, this node's included, the cluster ran on one machine.
 func WasInMultiHostCluster(path string) bool {
 	d := &Dir{fs: vfs.Default, path: path}
-	if err := d.readIdentity(); err != nil {
+	if err := d.readAnyIdentity(); err != nil {
 		return !isNotExist(err)
 	}
 	others, remote := false, false
@@ -314,7 +329,7 @@ func isNotExist(err error) bool { return errors.Is(err, iofs.ErrNotExist) }
 // damaged.
 func OpenExisting(path string) (*Dir, error) {
 	const op = "datadir.OpenExisting"
-	fs := vfs.Default
+	fs := InheritingFS(vfs.Default)
 	d := &Dir{fs: fs, path: path}
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
@@ -423,8 +438,8 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
 		}
 	}
-	if id.Format < FormatReleased || id.Format > FormatStandby {
-		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatStandby))
+	if id.Format < FormatReleased || id.Format > FormatRestoring {
+		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatRestoring))
 	}
 	return id, nil
 }

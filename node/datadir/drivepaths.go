@@ -32,7 +32,7 @@ func InvalidDrivePathsReason(dataDir string, drives []string) string {
 
 // isNodeManagedPath reports whether path is the data directory, or lies in a part of it that the node manages.
 func isNodeManagedPath(dataDir, path string) bool {
-	for _, name := range []string{IdentityFile, LockFile, DriveStamps, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast} {
+	for _, name := range []string{IdentityFile, LockFile, DriveStamps, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast, RestoreWork} {
 		if isUnder(path, filepath.Join(dataDir, name)) {
 			return true
 		}

@@ -90,7 +90,6 @@ type RemovedMember struct {
 
 const (
 	lostFile     = "lost-blobs.txt"
-	recoverDir   = "recover.tmp" // a copy of the metadata, to which the Raft log is applied first
 	askWithin    = 3 * time.Second
 	askAtOnce    = 256          // addresses at which recover looks for members at the same time
 	recoverBatch = 1000         // blobs that the metadata lists in one call
@@ -138,7 +137,7 @@ func (r *recovery) close() error {
 	if r.log != nil {
 		errs = append(errs, r.log.Close())
 	}
-	return errors.Join(append(errs, os.RemoveAll(r.d.Path(recoverDir)), r.d.Close())...)
+	return errors.Join(append(errs, os.RemoveAll(r.d.Path(datadir.RecoverWork)), r.d.Close())...)
 }
 
 func (r *recovery) run(ctx context.Context) error {
@@ -186,7 +185,7 @@ func (r *recovery) run(ctx context.Context) error {
 // after the recovery.
 func (r *recovery) replayLogOnCopy() error {
 	const op = "offline.Recover"
-	if err := os.RemoveAll(r.d.Path(recoverDir)); err != nil {
+	if err := os.RemoveAll(r.d.Path(datadir.RecoverWork)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
 	}
 	own, err := stores.OpenMeta(r.d.Path(datadir.Meta), r.o.Logger)
@@ -194,10 +193,10 @@ func (r *recovery) replayLogOnCopy() error {
 		return err
 	}
 	applied := own.AppliedIndex()
-	if err := errors.Join(own.CopyTo(r.d.Path(recoverDir)), own.Close()); err != nil {
+	if err := errors.Join(own.CopyTo(r.d.Path(datadir.RecoverWork)), own.Close()); err != nil {
 		return err
 	}
-	if r.ahead, err = stores.OpenMeta(r.d.Path(recoverDir), r.o.Logger); err != nil {
+	if r.ahead, err = stores.OpenMeta(r.d.Path(datadir.RecoverWork), r.o.Logger); err != nil {
 		return err
 	}
 	if r.log, err = cluster.OpenOfflineLog(r.d.Path(datadir.Raft), r.o.Logger); err != nil {

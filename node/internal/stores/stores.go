@@ -22,7 +22,7 @@ const metaCacheBytes = 16 << 20
 // here and returned by the database call that hit them.
 func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 	return meta.Open(dir, meta.Options{
-		FS: vfs.Default, Logger: logger, CacheBytes: metaCacheBytes, MemTableBytes: metaCacheBytes / 4,
+		FS: datadir.InheritingFS(vfs.Default), Logger: logger, CacheBytes: metaCacheBytes, MemTableBytes: metaCacheBytes / 4,
 		OnHalt: func(err error) { logger.Error("metadata can't be applied", "err", err) },
 	})
 }
@@ -31,7 +31,7 @@ func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
 // drives that it remembers, so `drives` is needed only to write to them.
 func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Logger) (*blob.Store, error) {
 	return blob.Open(dir, blob.Options{
-		FS: vfs.Default, Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives, DataDir: datadir.PathForMarkers(vfs.Default, filepath.Dir(dir)),
+		FS: datadir.InheritingFS(vfs.Default), Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives, DataDir: datadir.PathForMarkers(vfs.Default, filepath.Dir(dir)),
 	})
 }
 
