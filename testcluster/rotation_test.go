@@ -229,7 +229,8 @@ func (v *vault) restore(p period, wrong ...string) *vault {
 	o := backup.RestoreOptions{Dir: p.backup, DataDir: filepath.Join(target, "data"), Drives: []string{filepath.Join(target, "drive")}}
 	v.succeed(os.Mkdir(o.Drives[0], 0o700))
 	addDrive(v.t, o.Drives[0], false)
-	everything := func(string) bool { return true }
+	// The metadata is unpacked in the data directory, whose creation and removal change the time of its parent.
+	everything := func(name string) bool { return name != filepath.Base(target) }
 	before := describeFiles(v.t, everything, target)
 	number, _, _ := strings.Cut(p.secret, ":")
 	for _, secret := range wrong {

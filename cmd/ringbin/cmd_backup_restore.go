@@ -4,12 +4,16 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/backup"
 )
+
+// restoreOutageWait is how long a restore waits for a store that has stopped responding.
+const restoreOutageWait = 30 * time.Minute
 
 func backupRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -26,14 +30,17 @@ revocations, burns and takedowns stay in effect, and lifecycle rules that expire
 objects are disabled. Use --at latest to get all that a continuous backup has.
 
 If s3.encryption has ever been on, the restore needs the cluster secret from the
-time of the backup, and checks it before it writes anything.
+time of the backup, and checks it before it copies content.
+
+If the restore is interrupted, run it again: it continues where it stopped. No
+node starts in the data directory until the restore has finished.
 
 Intact files that already exist on the drives are reused. To recover lost
 content in a running cluster, use "ringbin backup refill" instead.` + aboutLocations,
 	}
 	var o backup.RestoreOptions
 	addBackupAccessFlags(cmd.Flags(), &o.Access)
-	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create (required)")
+	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create or fill (required)")
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
@@ -46,38 +53,49 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 			return err
 		}
 		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), offlineLogger(cmd)
+		display := startRestoreDisplay(cmd)
+		o.OutageWait, o.Progress, o.Notice = restoreOutageWait, display.update, display.notify
 		r, err := backup.Restore(cmd.Context(), o)
+		display.stop()
 		if err != nil {
 			return err
 		}
-		return printResult(cmd, r, func(w io.Writer) {
-			_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
-			_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
-			_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
-			if r.Reused > 0 {
-				_, _ = fmt.Fprintf(w, "reused    %d of these blobs (%d bytes) were intact on the drives\n", r.Reused, r.ReusedBytes)
-			}
-			if len(o.Drives) > 0 {
-				_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(o.Drives, ","))
-			}
-			printSkippedBackups(w, r.Skipped)
-			for _, cid := range r.Lost {
-				_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
-			}
-			if len(r.LostSecrets) > 0 {
-				_, _ = fmt.Fprintf(w, "warning   objects encrypted with SSE-S3 are unreadable without %v\n", r.LostSecrets)
-			}
-			if len(r.PausedWebhooks) > 0 {
-				_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
-					strings.Join(r.PausedWebhooks, ", "))
-			}
-			if printPoint(w, r.Point); r.HasLog {
-				_, _ = fmt.Fprintln(w, "warning   this is only a snapshot of a continuous backup. To include the writes after it, restore again with --at latest")
-			}
-			printPendingDeletions(w, r.PendingDeletions)
-		})
+		return printResult(cmd, r, func(w io.Writer) { printRestoreReport(w, r, o.Drives) })
 	}
 	return cmd
+}
+
+func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
+	_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
+	_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
+	_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
+	if r.Resumed {
+		_, _ = fmt.Fprintf(w, "resumed   %d of these blobs (%d bytes) were already in place\n", r.Reused, r.ReusedBytes)
+	} else if r.Reused > 0 {
+		_, _ = fmt.Fprintf(w, "reused    %d of these blobs (%d bytes) were intact on the drives\n", r.Reused, r.ReusedBytes)
+	}
+	if len(drives) > 0 {
+		_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(drives, ","))
+	}
+	printSkippedBackups(w, r.Skipped)
+	printBackupWarnings(w, r.Warnings)
+	for _, cid := range r.Lost {
+		_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
+	}
+	if len(r.LostSecrets) > 0 {
+		_, _ = fmt.Fprintf(w, "warning   objects encrypted with SSE-S3 are unreadable without %v\n", r.LostSecrets)
+	}
+	if warning := r.SecretsWarning(); warning != "" {
+		_, _ = fmt.Fprintf(w, "warning   %s\n", warning)
+	}
+	if len(r.PausedWebhooks) > 0 {
+		_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
+			strings.Join(r.PausedWebhooks, ", "))
+	}
+	if printPoint(w, r.Point); r.HasLog {
+		_, _ = fmt.Fprintln(w, "warning   this is only a snapshot of a continuous backup. To include the writes after it, restore again with --at latest")
+	}
+	printPendingDeletions(w, r.PendingDeletions)
 }
 
 // printPendingDeletions prints the command that keeps each account that a restored cluster would delete.

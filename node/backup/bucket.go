@@ -75,6 +75,8 @@ type bucket struct {
 	// are set while the process adds to the backup.
 	ownName string
 	ownLock storage.CID
+	// retryLock is called before each deletion while the store is too full for a lock. It may be nil.
+	retryLock func(context.Context) error
 
 	outage      outagePolicy
 	virtualHost atomic.Bool // the store has refused a request with the bucket in its path

@@ -8,7 +8,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/encryption"
 	"ringbin/node/internal/secrets"
-	"ringbin/node/optionfile"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -42,7 +41,7 @@ func (o RestoreOptions) checkMasterKeys(keys []meta.MasterKey) (SecretNumbers, e
 		return nil, nil
 	}
 	why := "and none was given"
-	if len(o.Secret) > 0 || o.SecretFile != "" {
+	if o.hasSecret() {
 		if sealer, err := o.masterKeySealer(); err != nil {
 			why = fmt.Sprintf("and the given secret is unusable (%s)", ErrorMessage(err))
 		} else {
@@ -61,8 +60,33 @@ func (o RestoreOptions) checkMasterKeys(keys []meta.MasterKey) (SecretNumbers, e
 			"If that secret is lost, --allow-lost-secret restores everything else", secretsOf(keys), why)}
 }
 
+// versionsPerPage is how many object versions are read at a time.
+const versionsPerPage = 1000
+
+// checkMasterKeysOf is like checkMasterKeys, but accepts the loss of master keys if a bucket has no object that needs one.
+func (o RestoreOptions) checkMasterKeysOf(fsm *meta.FSM, bucket string) error {
+	_, refusal := o.checkMasterKeys(fsm.MasterKeys())
+	if refusal == nil {
+		return nil
+	}
+	list := meta.VersionList{Bucket: bucket, Limit: versionsPerPage}
+	for {
+		page, err := fsm.ObjectVersions(list)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(page.Versions, func(v meta.ListedVersion) bool { return v.Encryption.Mode == meta.WithClusterKey }) {
+			return refusal
+		}
+		if !page.More {
+			return nil
+		}
+		list.AfterKey, list.AfterVersion = page.LastKey, page.Last
+	}
+}
+
 func (o RestoreOptions) masterKeySealer() (*secrets.Sealer, error) {
-	trust, err := optionfile.LoadClusterSecret(o.Secret, o.SecretFile)
+	trust, err := o.loadSecret()
 	if err != nil {
 		return nil, err
 	}

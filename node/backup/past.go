@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/cluster"
-	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -69,8 +67,7 @@ func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 		if !found {
 			return "", cmp.Or(err, absent("bucket "+o.Bucket))
 		}
-		_, err = o.checkMasterKeys(fsm.MasterKeys())
-		return b.Account, err
+		return b.Account, o.checkMasterKeysOf(fsm, o.Bucket)
 	}
 	find := fsm.Account
 	if strings.Contains(o.Account, "@") {
@@ -96,16 +93,7 @@ func (p *Past) WriteDataDir(fsm *meta.FSM, from string, logger *slog.Logger) err
 	if err := fsm.UnlockAccount(p.Account); err != nil {
 		return err
 	}
-	self := newFirstNode()
-	r := &restore{archive: &archive{logger: logger}, o: RestoreOptions{DataDir: p.DataDir}, dir: p.DataDir + restoring}
-	r.report = RestoreReport{Node: self.ID, Cluster: cluster.DeriveID([]storage.NodeID{self.ID}), From: from, Index: p.Index}
-	if err := r.writeRaftLog(fsm, self); err != nil {
-		return err
-	}
-	if err := fsm.CopyTo(filepath.Join(r.dir, datadir.Meta)); err != nil { // so that the node need not load its snapshot
-		return err
-	}
-	return r.finalizeDataDir()
+	return writeTemporaryNode(p.DataDir, fsm, RestoreReport{From: from, Index: p.Index}, logger)
 }
 
 // openRange reads a range of a blob from the backup. A file can only be verified as a whole, so it reads all of it, and

@@ -44,17 +44,17 @@ func (a *archive) readFile(ctx context.Context, name string, take func(io.Reader
 // openedFile is a file of a backup that is being read.
 type openedFile struct {
 	name       string
-	body       io.ReadCloser
+	body       io.Closer
 	raw, plain *sourceErrors // before and after decryption
 }
 
 // openFile opens a file. The caller reads f.plain unless that has failed already, and closes f.body.
-func (a *archive) openFile(ctx context.Context, name string) (f *openedFile, err error) {
-	f = &openedFile{name: a.storedName(name)}
-	if f.body, err = a.files.open(ctx, f.name); err != nil {
+func (a *archive) openFile(ctx context.Context, name string) (*openedFile, error) {
+	body, err := a.files.open(ctx, a.storedName(name))
+	if err != nil {
 		return nil, err
 	}
-	f.raw = &sourceErrors{r: f.body}
+	f := &openedFile{name: a.storedName(name), body: body, raw: &sourceErrors{r: body}}
 	f.plain = &sourceErrors{r: f.raw}
 	if a.key != nil {
 		f.plain.r, f.plain.err = a.key.decrypt(f.raw)
@@ -62,10 +62,10 @@ func (a *archive) openFile(ctx context.Context, name string) (f *openedFile, err
 	return f, nil
 }
 
-// fault returns why reading has failed, or nil. It is KindUnavailable if the transfer broke off, and otherwise KindCorrupt.
+// fault returns why reading has failed, or nil. It is KindCorrupt unless the storage has failed or refused a request.
 func (f *openedFile) fault() error {
 	switch {
-	case storage.KindOf(f.raw.err) == storage.KindUnavailable:
+	case storage.KindOf(f.raw.err) == storage.KindUnavailable, storage.KindOf(f.raw.err) == storage.KindForbidden:
 		return f.raw.err
 	case f.plain.err != nil:
 		return storage.E("backup.readFile", storage.KindCorrupt, fmt.Errorf("%s: %w", f.name, f.plain.err))

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/dustin/go-humanize"
 
 	"ringbin/node/datadir"
 	"ringbin/node/internal/stores"
@@ -18,10 +17,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// readUnclaimedMarkers returns the markers of the drives of a restore, or an error unless a new node can claim each drive.
-func readUnclaimedMarkers(o RestoreOptions) (markers []drive.Marker, err error) {
+// readUsableMarkers returns the markers of the drives of a restore, or an error unless each drive is free or belongs to
+// `self`, the node of an unfinished restore.
+func readUsableMarkers(o RestoreOptions, self storage.NodeID) (markers []drive.Marker, err error) {
 	refuse := func(kind storage.Kind, format string, args ...any) error {
-		return &storage.Error{Op: "backup.readUnclaimedMarkers", Kind: kind, Text: fmt.Sprintf(format, args...)}
+		return &storage.Error{Op: "backup.readUsableMarkers", Kind: kind, Text: fmt.Sprintf(format, args...)}
 	}
 	if fault := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); fault != "" {
 		return nil, refuse(storage.KindInvalid, "drive: %s", fault)
@@ -35,7 +35,7 @@ func readUnclaimedMarkers(o RestoreOptions) (markers []drive.Marker, err error) 
 			return nil, err
 		case marker.Removal == drive.RemovalFinished:
 			return nil, refuse(storage.KindConflict, `drive %s was removed from its node: run "ringbin drive add %[1]s" to use it again`, path)
-		case marker.Node != "":
+		case marker.Node != "" && marker.Node != self:
 			return nil, refuse(storage.KindConflict, `drive %s belongs to node %s of cluster %s. If that node is gone, run "ringbin drive add --take-over %[1]s"; `+
 				"the restore then reuses the intact files on it", path, marker.Node, marker.Cluster)
 		}
@@ -44,69 +44,70 @@ func readUnclaimedMarkers(o RestoreOptions) (markers []drive.Marker, err error) 
 	return markers, nil
 }
 
-// prepareDrives puts the drives of a restore into service, and hashes those of their files that the backup needs. It
-// fails if the other large blobs do not fit. Drives need the index, which is allowed because a restored cluster starts
-// at the newest level.
-func (r *restore) prepareDrives(ctx context.Context, store *blob.Store, fsm *meta.FSM, mark blob.Mark) error {
-	if len(r.o.Drives) == 0 {
+// attachDrives puts the drives of a restore into service. Drives need the index, which is allowed because a restored
+// cluster starts at the newest level.
+func (c *contentRestore) attachDrives(ctx context.Context) error {
+	for _, d := range c.store.Drives() {
+		if d.Unlisted {
+			return badOptionError("drive", "the unfinished restore uses %s: add --drive %[1]s. If that drive is lost, restore to a new data directory", d.Path)
+		}
+	}
+	if len(c.o.Drives) == 0 {
 		return nil
 	}
-	if err := store.EnableIndex(); err != nil {
+
+	if err := c.store.EnableIndex(); err != nil {
 		return err
 	}
-	store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: r.report.Cluster, Node: r.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
-	if err := requireDrivesOK(store); err != nil {
+	c.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: c.report.Cluster, Node: c.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+	if err := requireDrivesOK(c.store); err != nil {
 		return err
 	}
-	if err := store.IndexDriveFiles(ctx, mark); err != nil {
-		return err
-	}
-	absent, err := r.verifyDriveFiles(ctx, store, fsm)
-	if err != nil {
-		return err
-	}
-	if err := requireDrivesOK(store); err != nil { // the files of a drive that has failed seem absent
-		return err
-	}
-	var room int64
-	for _, d := range storage.OnePerVolume(store.Drives()) {
-		room += max(d.FreeBytes-d.FloorBytes, 0)
-	}
-	if absent <= room {
-		return nil
-	}
-	return &storage.Error{
-		Op: "backup.prepareDrives", Kind: storage.KindFull,
-		Text: fmt.Sprintf("the drives need %s for the backup's content, but have only %s free: free some space, or add another --drive",
-			humanize.IBytes(uint64(absent)), humanize.IBytes(uint64(room))),
-	}
+	return c.store.IndexDriveFiles(ctx, blob.Mark{Generation: c.fsm.AppliedIndex() + 1, Time: c.fsm.Times().Running})
 }
 
-// verifyDriveFiles hashes the files of live blobs, counts the intact ones, and quarantines the others. It returns the
-// total size of the large blobs that must be read from the backup.
-func (r *restore) verifyDriveFiles(ctx context.Context, store *blob.Store, fsm *meta.FSM) (absent int64, err error) {
-	err = forEachLiveBlobParallel(ctx, fsm, func(ctx context.Context, cid storage.CID) error {
-		if !store.IsLarge(cid) {
-			return nil
-		}
-		intact, err := store.Verify(ctx, cid)
+// findLacking counts the live blobs that the store has intact, and returns what must be read from the backup.
+func (c *contentRestore) findLacking(ctx context.Context) (lacking lackingContent, _ error) {
+	hadOwner := map[string]bool{}
+	for _, d := range c.store.Drives() {
+		hadOwner[d.ID] = d.ProtectedFor != ""
+	}
+
+	c.meter.begin(StageCheckContent, 0, c.manifest.BlobBytes)
+	err := forEachLiveBlobParallel(ctx, c.fsm, func(ctx context.Context, cid storage.CID) error {
+		intact, err := c.hasIntact(ctx, cid, hadOwner)
 		if err != nil && storage.KindOf(err) != storage.KindCorrupt {
 			return err
 		}
-		_, notInBackup := slices.BinarySearchFunc(r.missing, cid, storage.CID.Compare)
-		r.mu.Lock()
-		defer r.mu.Unlock()
+		c.meter.advance(cid.Size())
+
+		_, notInBackup := slices.BinarySearchFunc(c.manifest.Missing, cid, storage.CID.Compare)
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		switch {
 		case intact:
-			r.report.Reused++
-			r.report.ReusedBytes += cid.Size()
+			c.report.Reused++
+			c.report.ReusedBytes += cid.Size()
 		case !notInBackup:
-			absent += cid.Size()
+			lacking.add(cid, c.store.IsLarge(cid))
 		}
 		return nil
 	})
-	r.report.Blobs, r.report.BlobBytes = r.report.Reused, r.report.ReusedBytes
-	return absent, err
+	if err != nil {
+		return lacking, err
+	}
+	c.report.Blobs, c.report.BlobBytes = c.report.Reused, c.report.ReusedBytes
+	return lacking, requireDrivesOK(c.store) // the files of a drive that has failed seem absent
+}
+
+// hasIntact hashes a copy, and quarantines a damaged one, if it is on a drive with the files of a former owner. All
+// other copies were hashed when an earlier run wrote them.
+func (c *contentRestore) hasIntact(ctx context.Context, cid storage.CID, hadOwner map[string]bool) (bool, error) {
+	if hadOwner[c.store.DriveIDOf(cid).String()] {
+		return c.store.Verify(ctx, cid)
+	}
+	info, held, err := c.store.CheckCopy(cid)
+	return held && !info.Corrupt, err
 }
 
 // hasIntactShards reports whether reused drives have enough shards of some content. The node then serves the content
@@ -128,12 +129,11 @@ func requireDrivesOK(store *blob.Store) error {
 	return nil
 }
 
-// releaseDrives undoes the claims of a failed restore, so that it can be repeated. The files that it has
-// written stay, and the next attempt reuses them.
+// releaseDrives undoes the claims of a restore that is abandoned.
 func (r *restore) releaseDrives() error {
 	var errs []error
 	for i, path := range r.o.Drives {
-		d := drive.New(path, drive.Options{FS: vfs.Default})
+		d := drive.New(path, drive.Options{FS: r.fs})
 		if d.LoadMarker() == nil && d.ID() == r.markers[i].ID && d.Marker().Node != "" && d.Marker().Node == r.report.Node {
 			errs = append(errs, d.UpdateMarker(func(m *drive.Marker) { *m = r.markers[i] }))
 		}

@@ -1,0 +1,176 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"ringbin/node/datadir"
+	"ringbin/node/internal/resume"
+	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/meta"
+)
+
+// restoreContent copies the live blobs that the data directory and the drives lack.
+func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error) {
+	store, err := blob.Open(r.dir.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
+		FS: r.fs, Logger: r.logger, FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
+		Node: r.report.Node, Drives: r.o.Drives, DataDir: datadir.PathForMarkers(r.fs, r.o.DataDir),
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+
+	c := &contentRestore{restore: r, store: store, fsm: fsm}
+	if err := c.attachDrives(ctx); err != nil {
+		return err
+	}
+	lacking, err := c.findLacking(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.checkSpace(ctx, lacking); err != nil {
+		return err
+	}
+
+	r.hasWork = true
+	return c.copyLacking(ctx)
+}
+
+// contentRestore is the part of a restore during which the blob store is open.
+type contentRestore struct {
+	*restore
+
+	store *blob.Store
+	fsm   *meta.FSM
+}
+
+func (c *contentRestore) copyLacking(ctx context.Context) error {
+	c.meter.begin(StageCopyContent, c.report.ReusedBytes, c.manifest.BlobBytes)
+	err := forEachLiveBlobParallel(ctx, c.fsm, c.restoreBlob)
+	slices.SortFunc(c.report.Lost, storage.CID.Compare)
+	if err != nil {
+		return err
+	}
+	if err := requireDrivesOK(c.store); err != nil {
+		return err
+	}
+
+	if lost := c.report.Lost; len(lost) > 0 && !c.o.AllowLost {
+		return &storage.Error{
+			Op: "backup.copyLacking", Kind: storage.KindCorrupt,
+			Text: fmt.Sprintf("%d blobs of the backup are missing or corrupt, starting with %s: use --allow-lost to restore the rest", len(lost), lost[0]),
+		}
+	}
+	_, err = c.store.PrunePartials(func(storage.CID) bool { return false })
+	return err
+}
+
+func (c *contentRestore) restoreBlob(ctx context.Context, cid storage.CID) error {
+	if info, held, err := c.store.Stat(cid); err != nil || held && !info.Corrupt {
+		return err // findLacking has counted it
+	}
+	meter := &blobMeter{total: &c.meter}
+	err := c.downloadPatiently(ctx, cid, meter)
+	if err != nil && !isMissingOrCorrupt(err) { // a failure of the backup's storage does not mean that the blob is lost
+		return err
+	}
+	meter.moveTo(cid.Size())
+
+	inShards := err != nil && hasIntactShards(ctx, c.store, c.fsm, cid)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if inShards {
+		c.report.Reused++
+		c.report.ReusedBytes += cid.Size()
+	} else if err != nil {
+		c.logger.Warn("content is missing or corrupt in the backup", "blob", cid, "err", err)
+		c.report.Lost = append(c.report.Lost, cid)
+		return nil
+	}
+	c.report.Blobs++
+	c.report.BlobBytes += cid.Size()
+	return nil
+}
+
+// downloadPatiently reports a blob as missing or damaged only if it is so twice while the backup itself is there. An
+// unmounted disk lacks every file, and so does a proxy whose store is restarting.
+func (c *contentRestore) downloadPatiently(ctx context.Context, cid storage.CID, meter *blobMeter) error {
+	for suspected := false; ; {
+		fault := c.download(ctx, cid, meter)
+		if !isMissingOrCorrupt(fault) || errors.Is(fault, errOtherBytes) {
+			return fault
+		}
+		wasAway, err := c.awaitBackup(ctx)
+		if err != nil {
+			return err
+		}
+		if suspected && !wasAway {
+			return fault
+		}
+		suspected = !wasAway
+	}
+}
+
+// awaitBackup returns once the target is present, and reports whether it had to wait.
+func (c *contentRestore) awaitBackup(ctx context.Context) (wasAway bool, _ error) {
+	policy := resume.Policy{IsTemporary: isMissingOrCorrupt, Patience: c.o.OutageWait, OnRetry: func(cause error) {
+		wasAway = true
+		c.meter.announceOutage(cause)
+	}}
+	err := policy.Do(ctx, func() error {
+		f, err := c.openStoredRange(ctx, manifestFile, 0, 1)
+		if err == nil {
+			return f.Close()
+		}
+		if isMissingOrCorrupt(err) { // a backup is usable without that file
+			_, err = c.latestManifest(ctx)
+		}
+		return err
+	})
+	if isMissingOrCorrupt(err) {
+		text := c.address + " has disappeared during the restore: mount it again, or check its store"
+		return true, &storage.Error{Op: "backup.awaitBackup", Kind: storage.KindUnavailable, Text: text}
+	}
+	return wasAway, err
+}
+
+// download copies a blob into the store. Its errors have the kinds of [archive.readFile].
+func (c *contentRestore) download(ctx context.Context, cid storage.CID, meter *blobMeter) error {
+	var file *openedFile
+	open := func(offset int64) (_ io.ReadCloser, err error) {
+		meter.moveTo(offset)
+		if file, err = c.openFileAt(ctx, c.blobName(cid), offset, cid.Size()); err != nil {
+			return nil, err
+		}
+		if err := file.fault(); err != nil {
+			return nil, errors.Join(err, file.body.Close())
+		}
+		return readCloser{io.TeeReader(file.plain, meter), file.body}, nil
+	}
+
+	// The lowest generation suits any moment that a later run may select. With one above the new cluster's index, the
+	// node would ignore the commands to erase the copy.
+	mark := blob.Mark{Generation: 1, Time: c.fsm.Times().Running}
+	_, err := c.store.PutResumable(ctx, cid, open, mark)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case file != nil && file.fault() != nil:
+		return file.fault()
+	case storage.KindOf(err) == storage.KindInvalid:
+		return storage.E("backup.download", storage.KindCorrupt, errOtherBytes)
+	}
+	return err
+}
+
+type readCloser struct {
+	io.Reader
+	io.Closer
+}

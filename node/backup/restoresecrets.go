@@ -1,0 +1,123 @@
+package backup
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/internal/secrets"
+	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/notes"
+	"ringbin/storage/meta"
+)
+
+// checkStoredSecrets reports the cluster secrets that keys, pastes and event targets need and the options lack. Unlike
+// encrypted objects, they do not stop a restore: it is enough that the node gets the secret when it starts.
+func (r *restore) checkStoredSecrets(fsm *meta.FSM) error {
+	epoch, err := fsm.Epoch()
+	if err != nil {
+		return err
+	}
+	search := secretSearch{sealers: map[cluster.SealInfo]*secrets.Sealer{}, lacking: map[uint32]bool{}}
+	if trust, _ := r.o.loadSecret(); trust != nil { // an unusable secret opens nothing
+		clusters := append([]string{r.report.From}, epoch.FormerClusters...)
+		for _, kind := range []cluster.SealInfo{cluster.SealS3Keys, cluster.SealAccessKeys, cluster.SealNotes, cluster.SealWebhooks} {
+			if search.sealers[kind], err = secrets.Derive(trust, kind, clusters...); err != nil {
+				return err
+			}
+		}
+	}
+	if err := errors.Join(search.inKeys(fsm), search.inNotes(fsm), search.inWebhooks(fsm)); err != nil {
+		return err
+	}
+
+	r.report.NeededSecrets = slices.Sorted(maps.Keys(search.lacking))
+	return nil
+}
+
+// SecretsWarning describes NeededSecrets for the operator, or is "" if there are none.
+func (r RestoreReport) SecretsWarning() string {
+	if len(r.NeededSecrets) == 0 {
+		return ""
+	}
+	return "S3 keys or other stored secrets need " + r.NeededSecrets.String() +
+		", which the restore was not given: the node's --cluster-secret-file must contain the secret from the time of the backup"
+}
+
+// secretSearch collects the numbers of the cluster secrets behind the sealed values that it cannot open.
+type secretSearch struct {
+	sealers map[cluster.SealInfo]*secrets.Sealer // empty without a secret
+	lacking map[uint32]bool
+}
+
+func (s secretSearch) try(kind cluster.SealInfo, sealed []byte, open func(*secrets.Sealer) error) {
+	number, known := secrets.SecretNumber(sealed)
+	if sealer := s.sealers[kind]; known && (sealer == nil || open(sealer) != nil) {
+		s.lacking[number] = true
+	}
+}
+
+func (s secretSearch) inKeys(fsm *meta.FSM) error {
+	kinds := map[string]cluster.SealInfo{meta.APIS3: cluster.SealS3Keys, accounts.APIJSONBin: cluster.SealAccessKeys}
+	return fsm.ForEachSealedKey(func(k meta.Key) bool {
+		if kind, sealed := kinds[k.API]; sealed && k.Revoked == 0 {
+			s.try(kind, k.Sealed, func(sealer *secrets.Sealer) error {
+				_, _, err := accounts.DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
+				return err
+			})
+		}
+		return true
+	})
+}
+
+func (s secretSearch) inNotes(fsm *meta.FSM) error {
+	return fsm.ForEachSealedNote(func(note meta.Note) error {
+		s.try(cluster.SealNotes, note.Sealed, func(sealer *secrets.Sealer) error {
+			_, _, err := notes.DecryptNoteKey(sealer, note)
+			return err
+		})
+		return nil
+	})
+}
+
+func (s secretSearch) inWebhooks(fsm *meta.FSM) error {
+	all, err := fsm.Webhooks()
+	for _, webhook := range all {
+		s.try(cluster.SealWebhooks, webhook.Sealed, func(sealer *secrets.Sealer) error {
+			_, _, err := sealer.Open(webhook.Sealed, []byte(webhook.Name))
+			return err
+		})
+	}
+	return err
+}
+
+// withSecretReadOnce returns options that read their secret at most once, because the file may be a pipe. Like a node,
+// they fall back on the secret in the data directory.
+func (o RestoreOptions) withSecretReadOnce() RestoreOptions {
+	kept := filepath.Join(o.DataDir, datadir.SecretFile)
+	if _, err := os.Stat(kept); err == nil && !o.hasSecret() {
+		o.SecretFile = kept
+	}
+	o.secretOnce = sync.OnceValues(o.loadSecret)
+	return o
+}
+
+func (o RestoreOptions) hasSecret() bool { return len(o.Secret) > 0 || o.SecretFile != "" }
+
+var errNoSecret = errors.New("no cluster secret was given")
+
+func (o RestoreOptions) loadSecret() (*cluster.Trust, error) {
+	switch {
+	case o.secretOnce != nil:
+		return o.secretOnce()
+	case !o.hasSecret():
+		return nil, errNoSecret
+	}
+	return optionfile.LoadClusterSecret(o.Secret, o.SecretFile)
+}
