@@ -271,7 +271,7 @@ func secretOrFile(secret, flag, file string) (string, error) {
 func (o *clientOptions) operatorClient() (*client.Client, error) {
 	token, err := o.operatorToken()
 	if errors.Is(err, errNoSecret) {
-		token, err = o.packagedOperatorToken(packagedConfig)
+		token, err = o.packagedOperatorToken(packagedConfigFor(o.cmd))
 	}
 	if err != nil {
 		return nil, err

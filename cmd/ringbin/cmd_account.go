@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ func adminCommand() *cobra.Command {
 // tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
 func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 	var o clientOptions
+	var file string
 	cmd := &cobra.Command{
 		Use: "token", Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -41,12 +43,24 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 				return err
 			}
 			t := of(trust)
+			if file != "" {
+				return writeTokenFile(cmd, file, t)
+			}
 			return printResult(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
 		},
 	}
 	addSecretOption(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
+	ignoreEnvironment(cmd.Flags(), "file")
 	return cmd
+}
+
+func writeTokenFile(cmd *cobra.Command, file, token string) error {
+	if _, err := os.Lstat(file); err == nil {
+		return fmt.Errorf("%s already exists: choose another file, or remove it if it holds an old token", file)
+	}
+	return writeServiceSecret(cmd, file, token, false)
 }
 
 // account is an account as the API returns it.

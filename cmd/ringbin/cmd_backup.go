@@ -21,7 +21,10 @@ func backupCommand() *cobra.Command {
 
 Pass it to "ringbin backup create" with --admin-token-file, so that the backup
 machine needs neither the cluster secret nor the admin token.`
-	return groupCommand("backup", "Back up and restore the cluster (operator)", backupCreateCommand(), backupListCommand(), backupVerifyCommand(), backupRestoreCommand(), backupRefillCommand(), backupUnfollowCommand(), backupKeyCommand(), token)
+	return groupCommand("backup", "Back up and restore the cluster (operator)",
+		withDefaultTarget(backupCreateCommand()), withDefaultTarget(backupListCommand()), withDefaultTarget(backupVerifyCommand()),
+		withDefaultTarget(backupRestoreCommand()), withDefaultTarget(backupRefillCommand()),
+		backupUnfollowCommand(), backupKeyCommand(), token)
 }
 
 // addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
@@ -37,7 +40,7 @@ func addBackupAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
 	f.StringVar(&s.To, "backup-to", "", "destination for scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
 	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
-	option.DurationVar(f, &s.Keep, "backup-keep", 0, "remove backups older than this duration; 0: keep all")
+	option.RetentionVar(f, &s.Keep, "backup-keep", "remove backups older than this duration; 0: keep all")
 	f.BoolVar(&s.Follow, "backup-follow", false, "also store every change between the scheduled backups, so that any moment can be restored")
 	addBackupAccessFlags(f, &s.Access)
 }
@@ -51,10 +54,10 @@ func backupKeyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Generate a key for encrypted backups", Args: cobra.NoArgs,
 		Long: `Generate a key for encrypted backups. The key is printed to standard output, or
-written with -o to a file that only you can read.
+written with -o to a file that only its owner can read.
 
 Keep a copy outside the cluster. If you lose the key, the backup cannot be
-restored.`,
+restored.` + aboutSecretOwner,
 	}
 	var file string
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
@@ -69,7 +72,7 @@ restored.`,
 		if _, err := os.Lstat(file); err == nil {
 			return fmt.Errorf("%s already exists and may contain a backup key: choose another file", file)
 		}
-		return writeSecretFile(file, key, false)
+		return writeServiceSecret(cmd, file, key, false)
 	}
 	return cmd
 }

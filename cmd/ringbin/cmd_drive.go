@@ -9,6 +9,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize"
@@ -21,9 +22,6 @@ import (
 	"ringbin/node/offline"
 	"ringbin/storage"
 )
-
-// packagedUser is the user of the service that the OS packages install.
-const packagedUser = "ringbin"
 
 func driveCommand() *cobra.Command {
 	return groupCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveReclaimCommand(), driveRemoveCommand())
@@ -75,6 +73,9 @@ given by --owner. The default is the owner of --data-dir, or otherwise the user
 		}
 		if _, err := user.Lookup(packagedUser); err == nil && os.Geteuid() == 0 {
 			o.DefaultOwner = packagedUser
+		}
+		if owner := serviceOwner(cmd, o.DataDir); !owner.IsRoot() && os.Geteuid() == 0 {
+			o.DefaultOwner = strconv.Itoa(owner.UID)
 		}
 		added, err := offline.AddDrive(o)
 		if err != nil {

@@ -12,7 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cluster"
+	"ringbin/node/datadir"
 )
+
+// aboutSecretOwner is the last paragraph in the help of commands that call writeServiceSecret.
+const aboutSecretOwner = `
+
+If root writes the file beside the node's configuration, the node's user owns it.`
 
 func secretCommand() *cobra.Command {
 	var file string
@@ -20,11 +26,11 @@ func secretCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "secret", Short: "Generate a cluster secret", Args: cobra.NoArgs,
 		Long: `Generate a secret for a new cluster. The secret is printed to standard output,
-or written with -o to a file that only you can read.
+or written with -o to a file that only its owner can read.
 
 All nodes of a cluster need the same secret. Keep it safe, because anyone who
 has it controls the cluster. With s3.encryption, it is also the key to the
-encrypted objects.`,
+encrypted objects.` + aboutSecretOwner,
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
@@ -32,7 +38,7 @@ encrypted objects.`,
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := cluster.NewSecret()
 		if file != "" {
-			return writeSecretFile(file, s, force)
+			return writeServiceSecret(cmd, file, s, force)
 		}
 		return printResult(cmd, map[string]string{"secret": s}, func(w io.Writer) { _, _ = fmt.Fprintln(w, s) })
 	}
@@ -41,7 +47,12 @@ encrypted objects.`,
 
 // writeSecretFile writes a secret to a file that only this user can read. With force it
 // replaces an existing file, which stays as it is until the new one is complete.
-func writeSecretFile(path, secret string, force bool) (err error) {
+func writeSecretFile(path, secret string, force bool) error {
+	return writeSecretFileFor(datadir.Owner{}, path, secret, force)
+}
+
+// writeSecretFileFor is writeSecretFile, but gives the file to an owner other than root.
+func writeSecretFileFor(owner datadir.Owner, path, secret string, force bool) (err error) {
 	name := path
 	if force {
 		if path, err = resolveSymlinkTarget(path); err != nil {
@@ -57,6 +68,9 @@ func writeSecretFile(path, secret string, force bool) (err error) {
 		return err
 	}
 	_, err = io.WriteString(f, secret+"\n")
+	if err == nil {
+		err = owner.GiveOpenFile(f)
+	}
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil && force {
 		err = os.Rename(name, path)

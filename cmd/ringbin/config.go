@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -97,6 +98,7 @@ func mergeOptions(cmd *cobra.Command) error {
 		if file, err = readConfigFile(path); err != nil {
 			return fmt.Errorf("config %s: %w", path, err)
 		}
+		cmd.SetContext(context.WithValue(cmd.Context(), givenConfigKey{}, nodeConfig{path: path, options: file}))
 	}
 	if err := applyEnvAndConfig(cmd, file, os.LookupEnv); err != nil {
 		return err

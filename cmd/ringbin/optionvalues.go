@@ -32,9 +32,10 @@ func normalizeFlagValues(cmd *cobra.Command) {
 			option.MarkAsOutputFile(f)
 		}
 	})
-	if checkCount := cmd.Args; checkCount != nil && strings.HasSuffix(cmd.Use, " DIR") {
+	takesDir := strings.HasSuffix(cmd.Use, " DIR") || strings.HasSuffix(cmd.Use, optionalTarget)
+	if checkCount := cmd.Args; checkCount != nil && takesDir {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := checkCount(cmd, args); err != nil {
+			if err := checkCount(cmd, args); err != nil || len(args) == 0 {
 				return err
 			}
 			dir := args[len(args)-1]

@@ -48,9 +48,28 @@ func newRootCommand(s streams) *cobra.Command {
 	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(), benchCommand())
 	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand())
+	adaptToLocalNode(root)
 	finishCommandTree(root)
 	addUsageHints(root)
 	return root
+}
+
+// adaptToLocalNode makes all commands use the backup options of this machine's node, and leave files that it can use.
+func adaptToLocalNode(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		adaptToLocalNode(sub)
+	}
+	run := cmd.RunE
+	if run == nil {
+		return
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		args, err := applyBackupDefaults(cmd, args)
+		if err != nil {
+			return err
+		}
+		return runForService(cmd, args, run)
+	}
 }
 
 func versionCommand() *cobra.Command {

@@ -27,6 +27,17 @@ func OwnerOf(path string) Owner {
 	return ownerIn(info)
 }
 
+// GiveOpenFile makes o the owner of a file that root has just created, where the file system allows that.
+func (o Owner) GiveOpenFile(f *os.File) error {
+	if o.IsRoot() {
+		return nil
+	}
+	if err := f.Chown(o.UID, o.GID); !isChownUnavailable(err) {
+		return err
+	}
+	return nil
+}
+
 // give makes o the owner of a directory entry that `seen` describes. The directory's user may replace the entry at any
 // time, so give changes only the file that it has opened, and only if that file has no other name.
 func (o Owner) give(dir *os.Root, name string, seen fs.FileInfo) error {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/node/internal/disk"
 	"ringbin/storage/durable"
 )
 
@@ -17,6 +16,9 @@ import (
 // become comments, because they may be the only copy of another secret. It writes in place, so that links, mounts and
 // permissions stay as they are.
 func RestoreSecretFile(path, dataDir string, secrets []byte) (commented int, err error) {
+	if err := CheckLink(path); err != nil {
+		return 0, err
+	}
 	former, err := os.ReadFile(path) //nolint:forbidigo // its bytes are kept, whatever their encoding
 	if err != nil && !isNotExist(err) {
 		return 0, err
@@ -44,16 +46,13 @@ func RestoreSecretFile(path, dataDir string, secrets []byte) (commented int, err
 
 // giveToOwnerOf lets the owner of a directory read a file that only root can read.
 func giveToOwnerOf(f *os.File, dir string) error {
-	file, fileErr := f.Stat()
-	of, dirErr := os.Stat(dir)
-	if err := errors.Join(fileErr, dirErr); err != nil {
+	info, err := f.Stat()
+	if err != nil {
 		return err
 	}
-	owner, known := disk.FileOwner(file)
-	user, _ := disk.FileOwner(of)
-	onlyRootReads := known && owner == 0 && file.Mode().Perm()&0o044 == 0
-	if !onlyRootReads || user == 0 {
+	onlyRootReads := ownerIn(info).IsRoot() && info.Mode().Perm()&0o044 == 0
+	if !onlyRootReads {
 		return nil
 	}
-	return f.Chown(user, -1)
+	return OwnerOf(dir).GiveOpenFile(f)
 }

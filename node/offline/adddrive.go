@@ -30,7 +30,7 @@ type AddDriveOptions struct {
 	// a mount point on which nothing is mounted.
 	SameVolume bool
 	// Owner is the name or id of the user that runs the node. By default it is the owner of
-	// DataDir or, if that does not exist, DefaultOwner or the owner of Path.
+	// DataDir or, if that is missing or a new volume, DefaultOwner or the owner of Path.
 	Owner, DefaultOwner string
 }
 
@@ -59,6 +59,9 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 	if err := checkNewDrive(o); err != nil {
 		return added, err
 	}
+	if err := datadir.OwnerOf(o.Path).CheckLinks(o.Path); err != nil {
+		return added, err
+	}
 	before := drive.New(o.Path, drive.Options{FS: vfs.Default, ReadOnly: true})
 	claimed := before.LoadMarker() == nil && before.Marker().Claimed()
 	if added.InUse = claimed && o.MinFree > 0 && !o.TakeOver; added.InUse {
@@ -74,9 +77,9 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 	}
 	marker := before.Marker()
 	if added.InUse {
-		err = drive.SetMinFree(vfs.Default, o.Path, o.MinFree)
+		err = drive.SetMinFree(datadir.InheritingFS(vfs.Default), o.Path, o.MinFree)
 	} else {
-		marker, err = drive.Add(vfs.Default, o.Path, drive.AddOptions{MinFree: o.MinFree, TakeOver: o.TakeOver})
+		marker, err = drive.Add(datadir.InheritingFS(vfs.Default), o.Path, drive.AddOptions{MinFree: o.MinFree, TakeOver: o.TakeOver})
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "this user cannot write to " + o.Path + ": run the command as root"}
@@ -86,7 +89,7 @@ func AddDrive(o AddDriveOptions) (AddedDrive, error) {
 	added.ID = marker.ID.String()
 	if known {
 		added.Owner = userName(owner)
-		if err := chownDrive(o.Path, added.ID, owner); err != nil {
+		if err := (datadir.Owner{UID: owner, GID: -1}).GiveDrive(o.Path); err != nil {
 			text := fmt.Sprintf("%s is marked as a drive, but could not be made private to user %s: run the command again as root", o.Path, added.Owner)
 			return added, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: text, Err: err}
 		}
@@ -213,7 +216,8 @@ func pathOnSameVolume(path, dataDir string) string {
 // driveOwner returns the id of the user that must own the drive; known is false on systems without user ids.
 func driveOwner(o AddDriveOptions) (uid int, known bool, err error) {
 	const op = "offline.driveOwner"
-	if _, err := os.Stat(o.DataDir); err != nil {
+	isNewVolume := datadir.IsFresh(o.DataDir) && datadir.OwnerOf(o.DataDir).IsRoot()
+	if _, err := os.Stat(o.DataDir); err != nil || isNewVolume {
 		o.Owner = cmp.Or(o.Owner, o.DefaultOwner)
 	}
 	if o.Owner != "" {
@@ -245,41 +249,4 @@ func userName(uid int) string {
 		return u.Username
 	}
 	return strconv.Itoa(uid)
-}
-
-// chownDrive makes a user the owner of a drive's directory, marker and blobs, and closes the directory to other
-// users. It works through an os.Root, so that a symbolic link on the drive cannot redirect it.
-func chownDrive(path, id string, uid int) error {
-	root, err := os.OpenRoot(path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = root.Close() }() // it has no buffered writes
-	ownedBy := func(name string) bool {
-		info, err := root.Lstat(name)
-		if err != nil {
-			return errors.Is(err, fs.ErrNotExist)
-		}
-		owner, _ := disk.FileOwner(info)
-		return owner == uid
-	}
-	if !ownedBy(id) { // the drive comes from a machine with other user ids
-		err = fs.WalkDir(root.FS(), id, func(name string, _ fs.DirEntry, err error) error {
-			if err != nil || name == id { // the top comes last, so that an interrupted walk is repeated
-				return err
-			}
-			return root.Lchown(name, uid, -1)
-		})
-	}
-	entries, listErr := fs.ReadDir(root.FS(), ".")
-	err = errors.Join(err, listErr)
-	for _, e := range entries {
-		if name := e.Name(); err == nil && (name == id || isMarkerFile(name)) && !ownedBy(name) {
-			err = root.Lchown(name, uid, -1)
-		}
-	}
-	if err != nil || os.Geteuid() != 0 && !ownedBy(".") {
-		return err // other users may have access through their group, as in a Kubernetes pod
-	}
-	return errors.Join(root.Lchown(".", uid, -1), root.Chmod(".", 0o700))
 }

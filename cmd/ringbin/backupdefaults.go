@@ -1,0 +1,156 @@
+package main
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/backup"
+	"ringbin/node/optionfile"
+)
+
+// optionalTarget ends the usage line of a command whose operand defaults to the node's backup target.
+const optionalTarget = " [DIR]"
+
+// plainProbeWait limits the attempt to read a target without a key.
+const plainProbeWait = 15 * time.Second
+
+// withDefaultTarget makes the operand of a backup command optional.
+func withDefaultTarget(cmd *cobra.Command) *cobra.Command {
+	cmd.Use = cmd.Name() + optionalTarget
+	cmd.Long += `
+
+On a node, DIR defaults to backup-to in ` + packagedConfig + ` or in the
+file of --config. For that target, the command also uses the node's secrets.`
+	check := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			return check(cmd, args)
+		}
+		if !cmd.Flags().Changed("url") {
+			delete(cmd.Annotations, annotationLogin) // a saved login may be for another cluster than the target's
+		}
+		return check(cmd, []string{"DIR"})
+	}
+	return cmd
+}
+
+// applyBackupDefaults completes the operands and options of a command that uses the node's backup target.
+func applyBackupDefaults(cmd *cobra.Command, args []string) ([]string, error) {
+	switch {
+	case strings.HasSuffix(cmd.Use, optionalTarget):
+		return defaultTargetOperand(cmd, args)
+	case cmd.Flags().Lookup("from-backup") != nil:
+		return args, defaultFromBackup(cmd)
+	}
+	return args, nil
+}
+
+func defaultTargetOperand(cmd *cobra.Command, args []string) ([]string, error) {
+	config, err := readNodeConfig(cmd)
+	target := config.text("backup-to")
+	switch {
+	case len(args) > 0:
+		return args, useOptionsForNamedTarget(cmd, config, args[0])
+	case err != nil:
+		return nil, exitcode.Usagef("%s needs DIR, because the node's configuration %s cannot be read: %w", cmd.Name(), config.path, err)
+	case target == "":
+		return nil, exitcode.Usagef("%s needs DIR, for example: %s /backup/ringbin. On a node, it defaults to backup-to in %s", cmd.Name(), cmd.CommandPath(), config.path)
+	}
+	return []string{target}, config.apply(cmd, optionsForTarget(cmd))
+}
+
+// defaultFromBackup lets --at alone select the node's target.
+func defaultFromBackup(cmd *cobra.Command) error {
+	f := cmd.Flags()
+	config, _ := readNodeConfig(cmd) // without a target, the command asks for --from-backup
+	if f.Changed("from-backup") {
+		return useOptionsForNamedTarget(cmd, config, flagText(cmd, "from-backup"))
+	}
+	target := config.text("backup-to")
+	if target == "" || !f.Changed("at") || f.Changed("from") {
+		return nil
+	}
+	if err := f.Set("from-backup", target); err != nil {
+		return err
+	}
+	return config.apply(cmd, optionsForTarget(cmd))
+}
+
+// optionsForTarget returns the options of the node that a command needs for the node's target.
+func optionsForTarget(cmd *cobra.Command) []string {
+	options := []string{"backup-key-file", "backup-credentials-file", "backup-region", "backup-ca-file"}
+	if !cmd.Flags().Changed("data-dir") { // a rehearsal in another directory must not get the node's drives
+		options = append(options, "data-dir", "drive")
+	}
+
+	// An operator command finds the secret together with the node's address; see packagedOperatorToken.
+	findsSecret := cmd.Flags().Lookup("url") != nil && !acceptsAPIKey(cmd)
+	leavesMachine := slices.ContainsFunc(listOption(cmd, "url"), func(u string) bool { return !isLoopbackURL(u) })
+	if !findsSecret && !leavesMachine {
+		options = append(options, "cluster-secret", "cluster-secret-file")
+	}
+	return options
+}
+
+// useOptionsForNamedTarget adds the node's options if the command line names the node's target. It omits those that
+// could break a command line which works without them.
+func useOptionsForNamedTarget(cmd *cobra.Command, config nodeConfig, target string) error {
+	if !isSameLocation(target, config.text("backup-to")) {
+		return nil
+	}
+	options := slices.DeleteFunc(optionsForTarget(cmd), func(option string) bool {
+		overridesEnvironment := option == "backup-credentials-file" && os.Getenv("AWS_ACCESS_KEY_ID") != ""
+		backdatesImport := strings.HasPrefix(option, "cluster-secret") && acceptsAPIKey(cmd)
+		return option == "backup-key-file" || overridesEnvironment || backdatesImport || config.namesUnreadableFile(cmd, option)
+	})
+	if err := config.apply(cmd, options); err != nil {
+		return err
+	}
+
+	hasKeyToAdd := config.text("backup-key-file") != "" && !cmd.Flags().Changed("backup-key-file")
+	if !hasKeyToAdd || holdsPlainBackup(cmd, target) {
+		return nil
+	}
+	return config.apply(cmd, []string{"backup-key-file"})
+}
+
+// holdsPlainBackup recognizes a target that was written before the node got its key.
+func holdsPlainBackup(cmd *cobra.Command, target string) bool {
+	access := backup.Access{
+		CredentialsFile: flagText(cmd, "backup-credentials-file"),
+		Region:          flagText(cmd, "backup-region"),
+		CAFile:          flagText(cmd, "backup-ca-file"),
+	}
+	if info, err := os.Stat(access.CredentialsFile); err == nil && !info.Mode().IsRegular() {
+		return false // a pipe can be read only once
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), plainProbeWait)
+	defer cancel()
+	backups, err := backup.List(ctx, target, access)
+	return err == nil && len(backups) > 0
+}
+
+func (c nodeConfig) namesUnreadableFile(cmd *cobra.Command, option string) bool {
+	if !strings.HasSuffix(option, "-file") || cmd.Flags().Changed(option) {
+		return false
+	}
+	_, err := optionfile.Read(c.text(option))
+	return err != nil
+}
+
+// apply sets some options of a command from the file, unless another source has set them.
+func (c nodeConfig) apply(cmd *cobra.Command, options []string) error {
+	values := map[string]any{}
+	for _, option := range options {
+		if value, ok := c.options[option]; ok && !cmd.Flags().Changed(option) {
+			values[option] = value
+		}
+	}
+	return applyOptionSource(cmd, values, func(option string) string { return c.path + ": " + option })
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/node/datadir"
+)
+
+// packagedUser is the user of the service that the OS packages install.
+const packagedUser = "ringbin"
+
+// serviceSecrets are the options that name a file which only the service should be able to read.
+var serviceSecrets = []string{"cluster-secret-file", "admin-token-file", "backup-key-file", "backup-credentials-file", "tls-key"}
+
+// serviceOwner returns the user that runs the node or standby of a data directory, or root if nothing shows another.
+func serviceOwner(cmd *cobra.Command, dataDir string) datadir.Owner {
+	if dataDir == "" {
+		return datadir.Owner{}
+	}
+	if owner := firstOtherOwner(filepath.Join(dataDir, datadir.IdentityFile), dataDir); !owner.IsRoot() || !datadir.IsFresh(dataDir) {
+		return owner
+	}
+
+	// A new volume belongs to root whoever will use it.
+	if owner := packagedOwner(); !owner.IsRoot() && isPackagedDataDir(cmd, dataDir) {
+		return owner
+	}
+	var evidence []string
+	config, _ := readNodeConfig(cmd) // an unreadable file shows nothing
+	for _, option := range serviceSecrets {
+		if isSameLocation(dataDir, config.text("data-dir")) {
+			evidence = append(evidence, config.text(option))
+		}
+		evidence = append(evidence, flagText(cmd, option))
+	}
+	return firstOtherOwner(append(evidence, nearestExisting(dataDir))...)
+}
+
+// firstOtherOwner returns the owner of the first file that exists and is not root's.
+func firstOtherOwner(paths ...string) datadir.Owner {
+	for _, path := range paths {
+		if owner := datadir.OwnerOf(path); !owner.IsRoot() {
+			return owner
+		}
+	}
+	return datadir.Owner{}
+}
+
+// nearestExisting returns a path if it exists, and otherwise the directory in which it would be created.
+func nearestExisting(path string) string {
+	for path != filepath.Dir(path) {
+		if _, err := os.Lstat(path); err == nil {
+			break
+		}
+		path = filepath.Dir(path)
+	}
+	return path
+}
+
+func isPackagedDataDir(cmd *cobra.Command, dataDir string) bool {
+	packaged := packagedConfigFor(cmd)
+	for _, path := range []string{packaged, filepath.Join(filepath.Dir(packaged), "standby.toml")} {
+		file, _ := readConfigFile(path) // an unreadable file names no directory
+		if configured, _ := file["data-dir"].(string); isSameLocation(dataDir, configured) {
+			return true
+		}
+	}
+	return false
+}
+
+func packagedOwner() datadir.Owner {
+	u, err := user.Lookup(packagedUser)
+	if err != nil {
+		return datadir.Owner{}
+	}
+	uid, _ := strconv.Atoi(u.Uid) // 0 on a system without numeric ids
+	gid, _ := strconv.Atoi(u.Gid)
+	return datadir.Owner{UID: uid, GID: gid}
+}
+
+// secretOwner returns the user that needs a secret, key or token which root writes to a path.
+func secretOwner(cmd *cobra.Command, path string) datadir.Owner {
+	dir := filepath.Dir(path)
+	if info, err := os.Stat(dir); err != nil || info.Mode()&os.ModeSticky != 0 {
+		return datadir.Owner{} // in /tmp, any user could have prepared the file
+	}
+	if owner := firstOtherOwner(path, dir); !owner.IsRoot() {
+		return owner
+	}
+
+	config, _ := readNodeConfig(cmd) // an unreadable file shows nothing
+	forService := isSameLocation(dir, filepath.Dir(config.path))
+	for _, option := range serviceSecrets {
+		forService = forService || isSameLocation(path, config.text(option))
+	}
+	if !forService {
+		return datadir.Owner{}
+	}
+	return serviceOwner(cmd, config.text("data-dir"))
+}
+
+// writeServiceSecret is writeSecretFile for a file that a service may have to read.
+func writeServiceSecret(cmd *cobra.Command, path, secret string, force bool) error {
+	if os.Geteuid() != 0 {
+		return writeSecretFile(path, secret, force)
+	}
+	if err := datadir.CheckLink(path); err != nil {
+		return err
+	}
+	return writeSecretFileFor(secretOwner(cmd, path), path, secret, force)
+}
