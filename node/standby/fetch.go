@@ -62,16 +62,21 @@ type download struct {
 // fetch stores blobs durably, except for those that it returns.
 func (s *site) fetch(ctx context.Context, from Source, cids []storage.CID, mark blob.Mark) (shortfall, error) {
 	d := &download{from: from, store: s.store, mark: mark}
-	err := forEachParallel(ctx, d.packBundles(cids), d.fetchBundle)
-	if err == nil {
-		err = forEachParallel(ctx, d.singly, d.fetchSingly)
+	if err := forEachParallel(ctx, fetchersMax, d.packBundles(cids), d.fetchBundle); err != nil {
+		return shortfall{}, err
+	}
+
+	err := forEachParallel(ctx, fetchersMax, d.singly, d.fetchSingly)
+	if storage.KindOf(err) == storage.KindFull { // concurrent downloads reserve more space than they need in the end
+		d.short = shortfall{}
+		err = forEachParallel(ctx, 1, s.selectAbsent(ctx, d.singly, indexed), d.fetchSingly)
 	}
 	return d.short, cmp.Or(err, context.Cause(ctx))
 }
 
-func forEachParallel[T any](ctx context.Context, all []T, each func(context.Context, T) error) error {
+func forEachParallel[T any](ctx context.Context, limit int, all []T, each func(context.Context, T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(fetchersMax)
+	g.SetLimit(limit)
 	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
 		g.Go(func() error { return each(ctx, all[i]) })
 	}

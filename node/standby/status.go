@@ -172,7 +172,8 @@ var errNotReporting = errors.New("the primary's history is not checked")
 func (f *follower) report(ctx context.Context) error {
 	s, v := f.status(), f.view
 	v.mu.Lock()
-	p, reporting := feed.Progress{Name: s.Name, Log: string(f.dir.Identity().Node), Index: max(v.needs, 1), Problem: s.Problem, Standby: true}, v.reporting
+	p := feed.Progress{Name: s.Name, Log: string(f.dir.Identity().Node), Index: max(v.needs, 1), Problem: s.Problem, Warning: s.Warning, Standby: true}
+	reporting := v.reporting
 	v.mu.Unlock()
 	if !reporting {
 		return errNotReporting
