@@ -391,6 +391,79 @@ func (c *standbyRig) reclaim(last storage.CID) {
 	c.wantComplete()
 }
 
+// moveToOldPrimary replaces the standby's machine by one with the directory of node 0.
+func (c *standbyRig) moveToOldPrimary() {
+	c.t.Helper()
+	c.site = secondsite.New(c.t, c, 1, 0)
+	c.must(durable.MkdirAll(c.site.Disk, secondsite.DataDir))
+	c.must(simdisk.CopyTree(c.MachineFS(0), secondsite.DataDir, c.site.Disk, secondsite.DataDir, nil))
+}
+
+// TestSimSuccessorIsFollowed lets a second standby and the old primary follow a planned switch, with a power cut at each step.
+func TestSimSuccessorIsFollowed(t *testing.T) {
+	simulateStandby(t, 1, 0, func(c *standbyRig) {
+		last := c.put("last", 100)
+		second := secondsite.New(c.t, c, 2, 0)
+		second.Options.Name = "c"
+		c.must(second.Start())
+		c.follow()
+		handover, err := node.BeginHandover(c.t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, "b", true)
+		c.must(err)
+		p, err := c.promote(standby.PromoteOptions{})
+		c.must(err)
+
+		second.Await("a growing lag", func(s standby.Status) bool { return s.LagSeconds > 5 })
+		if s := second.Status(); !strings.Contains(s.Problem, p.Cluster) || !s.Reaches.Truncate(time.Second).Equal(handover.Since) {
+			c.t.Errorf("behind a primary that was retired at %v: %+v", handover.Since, s)
+		}
+		second.Stop()
+		second.ForgetHistory()
+		c.Kill(0)
+		const size = 1 << 20
+		c.key.put(c.t, c.Cluster, c.servePromoted(), "/photos/new", textOf("new", size), nil)
+
+		c.moveToOldPrimary()
+		c.site.Options.Name, c.site.Options.FreeFloorBytes = "a", secondsite.VolumeBytes-size/4
+		if err := c.site.Start(); err == nil || !strings.Contains(err.Error(), "lacks about 768 KiB") {
+			c.t.Fatalf("a node without room is converted: %v", err)
+		}
+		d, err := datadir.Open(c.site.Disk, secondsite.DataDir)
+		c.must(err)
+		if d.Identity().Cluster != p.From || d.Exists(datadir.States) {
+			c.t.Errorf("a refusal has changed the node: %+v", d.Identity())
+		}
+		c.must(d.Close())
+		c.site.Options.FreeFloorBytes = 0
+
+		for _, c.site = range []*secondsite.Site{c.site, second} {
+			c.site.CutAtEachSync(func() {
+				c.follow()
+				if s := c.site.Status(); s.Cluster != p.Cluster || s.Problem != "" {
+					c.t.Errorf("behind the successor: %+v", s)
+				}
+			}, last)
+		}
+	})
+}
+
+func TestSimStandbyReportsItsSpace(t *testing.T) {
+	simulateStandby(t, 1, 0, func(c *standbyRig) {
+		const room = 1 << 20
+		c.site.Options.FreeFloorBytes = room
+		c.follow()
+		c.site.Disk.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 100 * room, AvailBytes: 2 * room})
+		c.awaitReason(nodehealth.CodeStandbyProblem)
+		c.catchUp()
+
+		c.put("large", 3*room)
+		c.site.Await("the estimate", func(s standby.Status) bool { return s.LackingBytes == 2*room })
+		c.wantProblem("lacks about 2.0 MiB")
+
+		c.site.SetFull(false)
+		c.site.Await("good health", func(s standby.Status) bool { return s.Status == "ok" && s.LackingBytes == 0 })
+	})
+}
+
 func TestSimOldPrimaryKeepsItsLastWrites(t *testing.T) {
 	simulateStandby(t, 1, 0, func(c *standbyRig) {
 		c.SetGrace(time.Second)
@@ -403,9 +476,7 @@ func TestSimOldPrimaryKeepsItsLastWrites(t *testing.T) {
 		c.must(err)
 		c.key.put(c.t, c.Cluster, c.servePromoted(), "/photos/new", textOf("new", 100), nil)
 
-		c.site = secondsite.New(c.t, c, 1, 0)
-		c.must(durable.MkdirAll(c.site.Disk, secondsite.DataDir))
-		c.must(simdisk.CopyTree(c.MachineFS(0), secondsite.DataDir, c.site.Disk, secondsite.DataDir, nil))
+		c.moveToOldPrimary()
 		if err := c.site.Start(); err == nil {
 			c.t.Fatal("a node's directory is converted without --reuse")
 		}

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -52,10 +53,10 @@ func (f *follower) supersedes(old *state) bool {
 	if old == nil {
 		return false
 	}
-	stats := f.store.Stats()
-	mayHaveShards := stats.Shards > 0 || !stats.Counted
-	if f.next.Incomplete && mayHaveShards { // only the old state protects the shards of content that the successor has lost
-		return false
-	}
-	return hasAllWritesOf(old.fsm.Handover(), f.next.Cluster)
+	return hasAllWritesOf(old.fsm.Handover(), f.next.Cluster) && !mayNeedShards(f.next.StandbyState, f.store.Stats())
+}
+
+// mayNeedShards reports whether a store may have shards of content that the successor has lost. Only the old state protects them.
+func mayNeedShards(successor datadir.StandbyState, stats storage.StoreStats) bool {
+	return successor.Incomplete && (stats.Shards > 0 || !stats.Counted)
 }

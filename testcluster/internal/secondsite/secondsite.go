@@ -34,7 +34,8 @@ import (
 // DataDir is the path of the standby's data directory.
 const DataDir = "/data"
 
-const volumeBytes = 1 << 40
+// VolumeBytes is the size of each volume.
+const VolumeBytes = 1 << 40
 
 // Primary is a cluster to follow.
 type Primary interface {
@@ -72,7 +73,7 @@ func New(tb testing.TB, primary Primary, seed uint64, drives int) *Site {
 		Options: standby.FollowOptions{Link: datadir.Link{Name: "b"}, CollectEvery: time.Second}, hashes: map[uint64][]byte{},
 	}
 	for i := range drives {
-		d := simdisk.NewDrive(volumeBytes)
+		d := simdisk.NewDrive(VolumeBytes)
 		_, err := drive.Add(d.Contents(), "/", drive.AddOptions{})
 		if _, mountErr := s.Mounts.Add(d); err != nil || mountErr != nil {
 			tb.Fatal(err, mountErr)
@@ -85,9 +86,9 @@ func New(tb testing.TB, primary Primary, seed uint64, drives int) *Site {
 
 // SetFull makes the disk report that it is full, or empty.
 func (s *Site) SetFull(full bool) {
-	usage := vfs.DiskUsage{TotalBytes: volumeBytes, AvailBytes: volumeBytes}
+	usage := vfs.DiskUsage{TotalBytes: VolumeBytes, AvailBytes: VolumeBytes}
 	if full {
-		usage.AvailBytes, usage.UsedBytes = 0, volumeBytes
+		usage.AvailBytes, usage.UsedBytes = 0, VolumeBytes
 	}
 	s.Disk.TestingSetDiskUsage(usage)
 }
@@ -146,8 +147,7 @@ func (s *Site) Start() error {
 	s.Stop()
 	o, started, ended := s.Options, make(chan func() standby.Status, 1), make(chan error, 1)
 	if s.Options.Reuse, s.Options.Resync = false, false; o.Resync {
-		s.reported.Store(0)
-		clear(s.hashes)
+		s.ForgetHistory()
 	}
 	if o.Source == nil {
 		o.Source = s.Source()
@@ -164,6 +164,12 @@ func (s *Site) Start() error {
 		cancel()
 		return err
 	}
+}
+
+// ForgetHistory prepares the checks of a stopped standby for a primary that repeats indexes.
+func (s *Site) ForgetHistory() {
+	s.reported.Store(0)
+	clear(s.hashes)
 }
 
 // Stop stops the standby if it is running.
