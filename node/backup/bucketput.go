@@ -8,6 +8,8 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"io"
+	"net/http"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -41,7 +43,7 @@ func (b *bucket) put(ctx context.Context, name string, body io.Reader, size int6
 	if info.VersionID != "" && info.VersionID != "null" {
 		b.versioned.Store(true)
 	}
-	return b.wrapS3Error(ctx, op, err)
+	return b.wrapPutError(ctx, op, err)
 }
 
 func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size int64) (err error) {
@@ -49,7 +51,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 	core := minio.Core{Client: b.client}
 	upload, err := core.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
 	if err != nil {
-		return b.wrapS3Error(ctx, op, err)
+		return b.wrapPutError(ctx, op, err)
 	}
 	defer func() {
 		if err != nil {
@@ -68,7 +70,7 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 		number := len(parts) + 1
 		part, err := core.PutObjectPart(ctx, b.name, key, upload, number, bytes.NewReader(data), int64(len(data)), b.checksums(data))
 		if err != nil {
-			return b.wrapS3Error(ctx, op, err)
+			return b.wrapPutError(ctx, op, err)
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
 	}
@@ -76,7 +78,22 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 		return err
 	}
 	_, err = core.CompleteMultipartUpload(ctx, b.name, key, upload, parts, minio.PutObjectOptions{})
+	return b.wrapPutError(ctx, op, err)
+}
+
+func (b *bucket) wrapPutError(ctx context.Context, op string, err error) error {
+	if isStoreFull(minio.ToErrorResponse(err)) {
+		return targetFullError("bucket "+b.name+" at "+b.host, err)
+	}
 	return b.wrapS3Error(ctx, op, err)
+}
+
+// isStoreFull recognizes a full disk or quota. S3 has no code for either, and several stores say it only in the message.
+func isStoreFull(r minio.ErrorResponse) bool {
+	text := strings.ToLower(r.Code + " " + r.Message)
+	namesLimit := strings.Contains(text, "quota") || strings.Contains(text, "storage cap")
+	isThrottled := r.StatusCode == http.StatusTooManyRequests || r.StatusCode == http.StatusServiceUnavailable
+	return r.StatusCode == http.StatusInsufficientStorage || namesLimit && !isThrottled
 }
 
 // checksums returns the checksums for a request body. Buckets with object lock require the MD5. Without TLS the

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 	"ringbin/storage/meta"
 )
 
@@ -48,8 +49,8 @@ type CreateOptions struct {
 	// Adopt accepts a target of the cluster from which this one was restored or promoted. The target then refuses that
 	// cluster. It must be explicit, because a restore for a test is such a successor too. It also undoes such a mistake.
 	Adopt bool
-	// WorkDir is a directory with room for two copies of the metadata. The default is the backup's own
-	// directory. For a backup that is encrypted or in a bucket, it is the system's temporary directory.
+	// WorkDir is a directory with room for two copies of the metadata. The default is the system's temporary
+	// directory or, if that is too small, the directory of an unencrypted backup.
 	WorkDir string
 	Logger  *slog.Logger
 	// Progress is called after each blob; it may be nil.
@@ -113,7 +114,25 @@ type backup struct {
 	settled time.Time // the cluster's settled date in the new snapshot
 }
 
+// run makes the backup. It starts over with a work directory in the target if the default one proves too small.
 func (b *backup) run(ctx context.Context) error {
+	err := b.runSteps(ctx)
+	if storage.CodeOf(err) != codeWorkDirFull || b.o.WorkDir != "" {
+		return err
+	}
+	parent := b.spareWorkParent()
+	if parent == "" {
+		return err
+	}
+	return withWorkDir(parent, func(dir string) error {
+		moved := *b.archive
+		moved.work = dir
+		b.archive = &moved
+		return b.runSteps(ctx)
+	})
+}
+
+func (b *backup) runSteps(ctx context.Context) error {
 	err := b.prepareEncryption(ctx)
 	if err != nil {
 		return err
@@ -206,9 +225,20 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	}
 	sum := sha256.New()
 	size, err := writeFile(b.localSnapshotPath(), io.TeeReader(body, sum))
-	if err = errors.Join(err, body.Close()); err != nil {
-		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot transfer was interrupted: %w", err))
+	err = errors.Join(err, body.Close())
+	switch {
+	case drive.IsFull(err):
+		err = workDirError(b.work, err)
+	case err != nil:
+		err = storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot transfer was interrupted: %w", err))
+	default:
+		err = checkWorkSpace(b.work, size)
 	}
+	if err != nil {
+		_ = os.Remove(b.localSnapshotPath()) // it only frees the space sooner
+		return nil, err
+	}
+
 	fsm, err := b.openLocalSnapshot()
 	if err != nil {
 		return nil, err

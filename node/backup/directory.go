@@ -15,14 +15,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/node/datadir"
 	"ringbin/storage"
-	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 )
 
 // directory keeps the files of a backup on this machine.
 type directory struct {
 	path string
+	fs   vfs.FS // gives what root creates to the owner of the target
 
 	mu      sync.Mutex      // protects touched
 	touched map[string]bool // folders with entries that are not synced yet
@@ -30,7 +32,7 @@ type directory struct {
 
 func newDirectory(root string) *directory {
 	// Without Clean, listings would resolve "link/.." through the link, and the paths of files would not.
-	return &directory{path: filepath.Clean(root), touched: map[string]bool{}}
+	return &directory{path: filepath.Clean(root), fs: datadir.InheritingFS(vfs.Default), touched: map[string]bool{}}
 }
 
 func (d *directory) localPath(name string) string {
@@ -52,20 +54,61 @@ func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) 
 }
 
 func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
-	file, tmp := d.localPath(name), d.localPath(archiveTmp+"/"+rand.Text())
-	err := os.MkdirAll(filepath.Dir(file), 0o700)
-	if err == nil {
-		_, err = writeFile(tmp, body)
-	}
-	if err == nil {
-		err = os.Rename(tmp, file)
-	}
-	if err != nil {
-		_ = os.Remove(tmp) // hold removes the whole folder later
-		return blob.DiskError("backup.put", err)
+	tmp := d.localPath(archiveTmp + "/" + rand.Text())
+	if err := d.writeAndRename(tmp, d.localPath(name), body); err != nil {
+		_ = os.Remove(tmp) // withWriteLock removes the whole folder later
+		return d.writeError("backup.put", err)
 	}
 	d.touch(name)
 	return nil
+}
+
+// writeAndRename writes the temporary file first, so that it creates no folder below a mount point whose disk has gone.
+func (d *directory) writeAndRename(tmp, file string, body io.Reader) error {
+	if _, err := writeFile(tmp, body); err != nil {
+		return err
+	}
+	if err := datadir.InheritOwner(tmp); err != nil {
+		return err
+	}
+	if err := d.fs.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	return os.Rename(tmp, file)
+}
+
+func (d *directory) makeFolders(names ...string) error {
+	for _, name := range names {
+		err := durable.MkdirAll(d.fs, d.localPath(name))
+		if err != nil && !isSyncUnsupported(err) {
+			return d.writeError("backup.makeFolders", err)
+		}
+	}
+	return nil
+}
+
+// isSyncUnsupported recognizes a file system that cannot sync directories, such as some SMB and FUSE mounts.
+func isSyncUnsupported(err error) bool {
+	return errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTTY) || errors.Is(err, errors.ErrUnsupported)
+}
+
+// writeError adds the next step to an error of the file system. It returns nil for nil.
+func (d *directory) writeError(op string, err error) error {
+	e := &storage.Error{Op: op, Kind: storage.KindForbidden}
+	switch {
+	case err == nil:
+		return nil
+	case drive.IsFull(err):
+		errno, _ := errors.AsType[syscall.Errno](err)
+		return targetFullError(d.path, errno)
+	case errors.Is(err, fs.ErrPermission):
+		e.Text = fmt.Sprintf(`%v: run the command as the owner of %s or as root. If files in it belong to another user, correct that with "chown -R"`, err, d.path)
+	case errors.Is(err, syscall.EROFS):
+		e.Text = fmt.Sprintf("%v: mount %s for writing, or choose another target", err, d.path)
+	default:
+		e.Kind, e.Text = storage.KindInternal, fmt.Sprintf("cannot write to %s (%v): check the path and its disk", d.path, err)
+	}
+	return e
 }
 
 // touch marks the folders above a file for the next sync. Any of them may be new.
@@ -83,7 +126,7 @@ func (d *directory) size(_ context.Context, name string) (int64, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return -1, nil
 	} else if err != nil {
-		return 0, blob.DiskError("backup.size", err)
+		return 0, d.writeError("backup.size", err)
 	}
 	d.touch(name)
 	return info.Size(), nil
@@ -93,8 +136,8 @@ func (d *directory) sync() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for folder := range d.touched {
-		if err := durable.SyncDir(vfs.Default, folder); err != nil {
-			return blob.DiskError("backup.sync", err)
+		if err := durable.SyncDir(d.fs, folder); err != nil && !isSyncUnsupported(err) {
+			return d.writeError("backup.sync", err)
 		}
 	}
 	clear(d.touched)
@@ -132,7 +175,7 @@ func (d *directory) removeAll(ctx context.Context, folder string, unneeded func(
 			return err
 		}
 		if err := os.Remove(d.localPath(name)); err != nil {
-			return storage.E("backup.removeAll", storage.KindInternal, err)
+			return d.writeError("backup.removeAll", err)
 		}
 		d.touch(name)
 		removed++

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
-	"ringbin/storage/durable"
 )
 
 // One process at a time adds to a directory, and holds its file LOCK. Readers exclude only pruning, through the file
@@ -30,29 +29,49 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		return d.withoutReaders(func() error { return work(ctx) })
 	case adding:
 	}
-	for _, folder := range []string{"", snapshotsDir, archiveBlobs} {
-		if err := durable.MkdirAll(vfs.Default, d.localPath(folder)); err != nil {
-			return storage.E("backup.withLock", storage.KindInternal, err)
-		}
+	if err := d.makeFolders(""); err != nil {
+		return err
 	}
-	return d.withWriteLock(ctx, func(ctx context.Context) error {
-		_ = d.withoutReaders(func() error { return nil }) // it creates READERS
-		removeAbandonedWorkDirs(d.path)
+	return d.withWriteLock(func() error {
+		if err := d.makeFolders(snapshotsDir, archiveBlobs, archiveTmp); err != nil {
+			return err
+		}
 		return work(ctx)
 	})
 }
 
-func (d *directory) withWriteLock(ctx context.Context, work func(ctx context.Context) error) error {
+func (d *directory) withWriteLock(work func() error) error {
 	const op = "backup.withLock"
-	lock, err := vfs.Default.Lock(d.localPath(datadir.LockFile))
+	lock, err := d.fs.Lock(d.localPath(datadir.LockFile))
+	if _, notOpened := errors.AsType[*fs.PathError](err); notOpened {
+		return d.writeError(op, err)
+	}
 	if err != nil {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", d.path), Err: err}
 	}
-	tmp := d.localPath(archiveTmp)
-	if err = storage.Wrap(op, storage.KindInternal, errors.Join(os.RemoveAll(tmp), os.MkdirAll(tmp, 0o700))); err == nil {
-		err = work(ctx)
+
+	removeAbandonedWorkDirs(d.path)
+	if err := d.removeUnfinishedFiles(); err != nil {
+		return errors.Join(err, lock.Close())
 	}
-	return errors.Join(err, os.RemoveAll(tmp), lock.Close())
+	_ = d.createReadersFile() // pruning reports a failure
+
+	return errors.Join(work(), d.removeUnfinishedFiles(), lock.Close())
+}
+
+func (d *directory) removeUnfinishedFiles() error {
+	return d.writeError("backup.removeUnfinishedFiles", os.RemoveAll(d.localPath(archiveTmp)))
+}
+
+func (d *directory) createReadersFile() error {
+	f, err := os.OpenFile(d.localPath(readersFile), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err == nil {
+		err = errors.Join(f.Close(), datadir.InheritOwner(f.Name()))
+	}
+	return d.writeError("backup.createReadersFile", err)
 }
 
 // withReadLock waits while another process prunes. A backup must be readable on any medium, so it continues without the
@@ -68,10 +87,17 @@ func (d *directory) withReadLock(ctx context.Context, work func(ctx context.Cont
 
 func (d *directory) withoutReaders(work func() error) error {
 	const op = "backup.withoutReaders"
-	lock := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_CREATE|os.O_RDWR))
+	switch err := d.createReadersFile(); {
+	case isTargetFull(err): // the file does not exist, so no reader holds it
+		return work()
+	case err != nil:
+		return err
+	}
+
+	lock := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_RDWR))
 	switch locked, err := lock.TryLock(); {
 	case err != nil:
-		return storage.E(op, storage.KindInternal, err)
+		return d.writeError(op, err)
 	case !locked:
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("another process is restoring or verifying %s: the next backup tries again", d.path)}
 	}

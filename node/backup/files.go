@@ -56,6 +56,18 @@ const (
 	pruning // only while adding
 )
 
+// targetFullError is for a disk or a store that has refused a write for lack of space.
+func targetFullError(target string, cause error) error {
+	return &storage.Error{
+		Op: "backup.put", Kind: storage.KindFull, Code: codeTargetFull,
+		Text: fmt.Sprintf("%s is full (%v): enlarge it, or let older backups expire with a shorter --keep or backup-keep. Do not delete its files, which the backups share", target, cause),
+	}
+}
+
+const codeTargetFull = "backup_target_full"
+
+func isTargetFull(err error) bool { return storage.CodeOf(err) == codeTargetFull }
+
 func openStorage(address string, access Access) (files, error) {
 	if want := invalidAddressReason(address); want != "" {
 		return nil, badOptionError(theAddress, "%s", want)

@@ -3,9 +3,12 @@ package backup
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
@@ -24,7 +27,7 @@ const (
 // workBytesMin is the room for empty databases. Pebble panics if it cannot write its first files.
 const workBytesMin = 1 << 20
 
-var errWorkDirFull = errors.New("no space left for temporary files")
+const codeWorkDirFull = "work_directory_full"
 
 // hasTempDir is false in a container whose root file system is read-only, for example.
 func hasTempDir() bool {
@@ -39,7 +42,7 @@ func hasTempDir() bool {
 // checkWorkSpace returns an error if a directory is known to lack the room for a database of that many bytes.
 func checkWorkSpace(dir string, size int64) error {
 	if free, known := freeBytesIn(dir); known && free < size+workBytesMin {
-		return workDirError(dir, errWorkDirFull)
+		return workDirError(dir, syscall.ENOSPC)
 	}
 	return nil
 }
@@ -51,12 +54,12 @@ func freeBytesIn(dir string) (free int64, known bool) {
 
 // workDirError explains a failure to write temporary files, which must not be mistaken for one of the target.
 func workDirError(dir string, err error) error {
-	e := &storage.Error{Op: "backup.withWorkDir", Kind: storage.KindInternal, Text: "cannot keep a copy of the metadata in " + dir, Err: err}
-	if dir == os.TempDir() {
-		e.Text += " (set TMPDIR to use another directory)"
+	e := &storage.Error{Op: "backup.withWorkDir", Kind: storage.KindInternal, Text: fmt.Sprintf("cannot keep a temporary copy of the metadata in %s: %v", dir, err)}
+	if dir == os.TempDir() || strings.HasPrefix(dir, filepath.Join(os.TempDir(), workDirPrefix)) {
+		e.Text += ". Set TMPDIR to another directory"
 	}
-	if drive.IsFull(err) || errors.Is(err, errWorkDirFull) {
-		e.Kind, e.Err = storage.KindFull, errWorkDirFull
+	if drive.IsFull(err) {
+		e.Kind, e.Code = storage.KindFull, codeWorkDirFull
 	}
 	return e
 }
