@@ -166,7 +166,8 @@ func (s *scheduledBackups) loadLastBackupTime(ctx context.Context) error {
 	case err != nil:
 		return err
 	case m.Cluster != s.clusterID():
-		return backup.OtherClusterError(m.Cluster, s.clusterID())
+		epoch, _ := s.fsm.Epoch() // after an error the node halts
+		return m.CheckOwner(s.clusterID(), epoch)
 	}
 	return s.setLastBackupTime(m)
 }

@@ -80,6 +80,8 @@ type Manifest struct {
 	Missing []storage.CID `json:"missing"`
 	// Secrets are the cluster secrets that its encrypted objects (SSE-S3) need.
 	Secrets SecretNumbers `json:"needed_secrets,omitempty"`
+	// Former are the clusters from which this one was restored or promoted.
+	Former []string `json:"former_clusters,omitempty"`
 
 	// The fields below are set for a snapshot of a continuous backup.
 	Log     string    `json:"log,omitempty"`
@@ -328,7 +330,7 @@ func manifestFromMetadata(fsm *meta.FSM) Manifest {
 		Counts: fsm.RecordCounts(), Missing: []storage.CID{}, Secrets: secretsOf(fsm.MasterKeys()),
 	}
 	if e, err := fsm.Epoch(); err == nil {
-		m.Epoch = e.Number
+		m.Epoch, m.Former = e.Number, e.FormerClusters
 	}
 	if _, hash, err := fsm.StateHash(); err == nil {
 		m.StateHash = hex.EncodeToString(hash[:])

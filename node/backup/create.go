@@ -48,6 +48,7 @@ type CreateOptions struct {
 	Keep time.Duration
 	// Adopt accepts a target of the cluster from which this one was restored or promoted. The target then refuses that
 	// cluster. It must be explicit, because a restore for a test is such a successor too. It also undoes such a mistake.
+	// The successor of a planned switch does not need it.
 	Adopt bool
 	// WorkDir is a directory with room for two copies of the metadata. The default is the system's temporary
 	// directory or, if that is too small, the directory of an unencrypted backup.
@@ -110,7 +111,7 @@ type backup struct {
 	shipper *shipper // nil unless the backup is continuous
 
 	earlier catalog   // the backups that were finished before this run took its snapshot
-	cluster string    // id of the cluster that the target belongs to; "" until the first snapshot of a new target
+	cluster string    // id of the cluster that is backed up; "" until the first snapshot
 	settled time.Time // the cluster's settled date in the new snapshot
 }
 
@@ -140,7 +141,6 @@ func (b *backup) runSteps(ctx context.Context) error {
 	if b.earlier, err = b.readCatalog(ctx); err != nil {
 		return err
 	}
-	b.cluster = b.earlier.cluster()
 	for _, step := range []func(context.Context) error{b.copySnapshotAndBlobs, b.verifyLog, b.publishManifest} {
 		if err := step(ctx); err != nil {
 			return err
@@ -291,30 +291,14 @@ func (b *backup) replaceSnapshotByIndex(ctx context.Context, fsm *meta.FSM) erro
 // acceptCluster checks that the target may hold the backups of a cluster.
 func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
 	epoch, err := fsm.Epoch()
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case b.cluster == "", b.cluster == id:
-	case !b.o.Adopt:
-		return OtherClusterError(b.cluster, id)
-	case !slices.ContainsFunc(b.earlier, func(l Listed) bool { return l.Cluster == id || slices.Contains(epoch.FormerClusters, l.Cluster) }):
-		return badOptionError("adopt", "this backup belongs to cluster %s, from which %s was neither promoted nor restored: use another location", b.cluster, id)
+	}
+	if b.cluster != "" && b.cluster != id {
+		return clusterChangedError(b.cluster, id)
 	}
 	b.cluster = id
-	return nil
-}
-
-// AfterAdoption tells the operator when a node notices that its cluster has adopted the target.
-const AfterAdoption = "a schedule resumes and clears its warning at its next attempt, within a quarter of --backup-every, or a minute with --backup-follow"
-
-// OtherClusterError returns the error for a backup location that belongs to a different cluster. `was` is the cluster
-// id in the existing backup, and `is` is the id of the cluster being backed up.
-func OtherClusterError(was, is string) error {
-	return &storage.Error{
-		Op: "backup.OtherClusterError", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("this backup belongs to cluster %s, but the node belongs to %s: use a separate location for each cluster. "+
-			`If it replaces that cluster, run "ringbin backup create DIR --adopt" once; %s`, was, is, AfterAdoption),
-	}
+	return b.earlier.checkOwner(lineageOf(id, epoch), b.o.Adopt)
 }
 
 // rejectSelfHostedTarget returns an error if the destination bucket is hosted by the very cluster that is backed up.

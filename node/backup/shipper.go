@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -56,16 +55,20 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 		return nil, err
 	}
 	log := all.newest()
-	s := &shipper{archive: a, o: o, log: log.end().log, cluster: c.cluster(), unreadable: make(chan storage.CID, retriesMax), turn: make(chan struct{}, 1)}
+	s := &shipper{archive: a, o: o, log: log.end().log, unreadable: make(chan storage.CID, retriesMax), turn: make(chan struct{}, 1)}
+	var writer string // the cluster of the last segment
 	if log != nil {
 		if last, err := a.readSegment(ctx, log.end()); err == nil {
-			s.tail, s.cluster = last.end(), cmp.Or(s.cluster, last.Cluster)
+			s.tail, writer = last.end(), last.Cluster
 		} else if !isMissingOrCorrupt(err) {
 			return nil, err
 		}
 	}
 	batch, err := s.readFeed(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.checkOwnerOfLog(writer, batch); err != nil {
 		return nil, err
 	}
 	s.cluster = batch.Cluster
@@ -85,7 +88,7 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 func (s *shipper) readFeed(ctx context.Context) (feed.Batch, error) {
 	batch, err := s.o.Feed.Log(ctx, s.tail)
 	if err == nil && s.cluster != "" && batch.Cluster != s.cluster {
-		err = OtherClusterError(s.cluster, batch.Cluster)
+		err = clusterChangedError(s.cluster, batch.Cluster)
 	}
 	return batch, err
 }
@@ -99,13 +102,15 @@ func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
 	case batch.Break == feed.Start:
 		why = "the last segment is damaged"
 	}
-	if base, found := c.baseFor(end.log, end.last); found && base.Cluster != batch.Cluster {
+	base, found := c.baseFor(end.log, end.last)
+	if found && base.Cluster != batch.Cluster {
 		why = "another cluster has adopted the target"
 	}
 	number, err := c.newBackupName(Manifest{Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}, generation)
 	s.log = number + "-" + strings.ToLower(rand.Text()[:8])
 	s.tail = batch.Head
-	if end.log != "" {
+	isPlannedSwitch := found && slices.Contains(batch.HandedOverBy, base.Cluster)
+	if end.log != "" && !isPlannedSwitch {
 		s.recordProblem(fmt.Sprintf("a gap begins at %s, because %s", formatDate(end.to), why))
 	}
 	return err
