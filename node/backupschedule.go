@@ -80,7 +80,7 @@ type scheduledBackups struct {
 	last     time.Time  // when the newest complete backup began; zero: none is known
 	failures int        // in a row
 	cause    string     // of the last failure
-	unusable bool       // that cause is the target's path
+	unusable bool       // that cause is the target's path, or a lack of space
 	unpruned string     // why pruning failed after this node's last backup; "": it did not, or a later backup is known
 }
 
@@ -143,7 +143,8 @@ func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unusable = unusable != nil; err == nil {
+	s.unusable = unusable != nil || storage.KindOf(err) == storage.KindFull
+	if err == nil {
 		s.failures, s.cause = 0, ""
 		return
 	}
@@ -248,11 +249,8 @@ func (s *scheduledBackups) follow(ctx context.Context) error {
 	}
 	return backup.Follow(ctx, backup.FollowOptions{
 		CreateOptions: o, Feed: ownSource{s: s.service}, Name: s.To, Every: s.Every,
-		OnStart: func(last backup.Manifest) {
-			if s.logger.Info("continuous backup begins", "to", s.To); last.Log != "" {
-				s.recordAttempt(true, nil)
-			}
-		},
+		OnStart:   func(backup.Manifest) { s.logger.Info("continuous backup begins", "to", s.To) },
+		OnResumed: func() { s.recordAttempt(true, nil) },
 		OnSnapshot: func(ctx context.Context, r backup.CreateReport, err error) {
 			if err == nil {
 				err = s.recordFinished(ctx, r)
@@ -319,6 +317,9 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 		return reasons
 	}
 	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.To)
+	if late < 0 && s.Follow {
+		text = "the continuous backup to " + s.To + " has stopped"
+	}
 	if s.cause != "" {
 		text += ": " + s.cause
 	}

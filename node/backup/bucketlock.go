@@ -36,6 +36,10 @@ func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Cont
 	if u == reading { // readers take no lock, so read-only credentials are enough for a restore
 		return work(ctx)
 	}
+	mayBeFull := u == freeing
+	if mayBeFull {
+		u = pruning
+	}
 	id := rand.Text() // new for each lock, so that a delayed request can't remove a later one
 	name := b.ownLockPrefix() + id
 	if u == pruning {
@@ -55,7 +59,10 @@ func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Cont
 		defer cancel()
 		_ = b.remove(ctx, name) // if this fails, the lock expires with its lease
 	}()
-	if err := b.writeOrCreateBucket(ctx, write); err != nil {
+	switch err := b.writeOrCreateBucket(ctx, write); {
+	case mayBeFull && isTargetFull(err):
+		return b.withLateLock(ctx, name, write, work)
+	case err != nil:
 		return err
 	}
 	if u == adding {
@@ -64,6 +71,11 @@ func (b *bucket) withLock(ctx context.Context, u use, work func(ctx context.Cont
 	if err := b.checkLocks(ctx, name, u); err != nil {
 		return err
 	}
+	return b.whileRenewing(ctx, u, write, work)
+}
+
+// whileRenewing calls work, and meanwhile renews a lock with `write`.
+func (b *bucket) whileRenewing(ctx context.Context, u use, write, work func(context.Context) error) error {
 	held, cancel := context.WithCancelCause(ctx)
 	// If the lock can't be renewed, cancel the work well before other processes consider the lock expired.
 	lost := time.AfterFunc(b.lease/2, func() { cancel(b.leaseExpiredError()) })
@@ -135,7 +147,7 @@ func (b *bucket) ownLockPrefix() string { return locksDir + "/" + b.owner + "-" 
 // writeOrCreateBucket runs the callback `write`. If the bucket does not exist, it makes the bucket and runs `write`
 // again.
 func (b *bucket) writeOrCreateBucket(ctx context.Context, write func(context.Context) error) error {
-	err := write(ctx)
+	err := b.retries().Do(ctx, func() error { return write(ctx) })
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
@@ -153,7 +165,7 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	written := map[string]time.Time{}
 	err := b.forEachObject(ctx, locksDir, func(o minio.ObjectInfo) error {
 		if written[o.Key] = o.LastModified; len(written) > locksMax {
-			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the backup has more than %d locks: delete its folder %s", locksMax, locksDir)}
+			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the backup has more than %d locks: stop all backups to it, and delete only its folder %s", locksMax, locksDir)}
 		}
 		return nil
 	})
@@ -170,11 +182,15 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 		case left < 0:
 			_ = b.remove(ctx, name) // if this fails, the expired lock is still ignored
 		case u == pruning || strings.HasSuffix(name, pruneSuffix):
-			return &storage.Error{
-				Op: op, Kind: storage.KindConflict,
-				Text: fmt.Sprintf("another process is using the backup: try again later. If it has crashed, its lock %s expires in %s", name, left.Round(time.Second)),
-			}
+			return lockedError(name, left)
 		}
 	}
 	return nil
+}
+
+func lockedError(lock string, left time.Duration) error {
+	return &storage.Error{
+		Op: "backup.checkLocks", Kind: storage.KindConflict,
+		Text: fmt.Sprintf("another process is using the backup: try again later. If it has crashed, its lock %s expires in %s", lock, left.Round(time.Second)),
+	}
 }

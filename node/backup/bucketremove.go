@@ -135,6 +135,11 @@ func (b *bucket) removeBatch(ctx context.Context, objects []minio.ObjectInfo) er
 	if err := b.checkLockLease(); err != nil {
 		return err
 	}
+	if b.retryLock != nil {
+		if err := b.retryLock(ctx); err != nil {
+			return err
+		}
+	}
 	// For Google Cloud Storage the library would send single requests one after the other.
 	if !s3utils.IsGoogleEndpoint(*b.client.EndpointURL()) && b.deleteObjects(ctx, objects) == len(objects) {
 		return nil

@@ -42,6 +42,7 @@ type CreateOptions struct {
 	Check bool
 	// Prune removes files that the new backup does not need: older snapshots, and
 	// blobs without a live reference. Nothing is removed while blobs are missing.
+	// A full target is pruned before the backup, down to its newest complete one.
 	Prune bool
 	// Keep is the retention period for pruning. A snapshot and its blobs are kept if it was taken at
 	// most Keep before the new snapshot.
@@ -79,6 +80,23 @@ type CreateReport struct {
 // metadata and a sample of the blobs. If it is interrupted, the last backup stays valid, and
 // the next call reuses the blobs that were fetched.
 func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
+	report, err := createOnce(ctx, o)
+	if !o.Prune || !isTargetFull(err) {
+		return report, err
+	}
+
+	pruned, notPruned := pruneFullTarget(ctx, o)
+	if notPruned != nil {
+		return report, explainStillFull(err, notPruned)
+	}
+	if pruned > 0 {
+		report, err = createOnce(ctx, o)
+		report.Pruned += pruned
+	}
+	return report, err
+}
+
+func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	b := &backup{o: o}
 	err := withArchiveForAdding(ctx, o, func(ctx context.Context, a *archive) error {
 		b.archive = a
@@ -308,7 +326,7 @@ func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
 // bucket before it took the snapshot, so the snapshot has that lock if and only if the bucket is the cluster's own.
 func (b *backup) rejectSelfHostedTarget(fsm *meta.FSM) error {
 	in, remote := b.files.(*bucket)
-	if !remote {
+	if !remote || in.ownName == "" { // a run that only prunes has no such lock
 		return nil
 	}
 	lock, err := fsm.Object(in.name, in.prefix+in.ownName, "", 0)

@@ -27,6 +27,8 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		return d.withReadLock(ctx, work)
 	case pruning:
 		return d.withoutReaders(func() error { return work(ctx) })
+	case freeing:
+		return d.withWriteLock(func() error { return d.withLock(ctx, pruning, work) })
 	case adding:
 	}
 	if err := d.makeFolders(""); err != nil {

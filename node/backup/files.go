@@ -47,21 +47,24 @@ type files interface {
 	close()
 }
 
-// use is the purpose for which a process locks a backup: reading, adding or pruning.
+// use is the purpose for which a process locks a backup.
 type use int
 
 const (
 	reading use = iota
 	adding
 	pruning // only while adding
+	freeing // pruning a full target, without adding
 )
 
 // targetFullError is for a disk or a store that has refused a write for lack of space.
 func targetFullError(target string, cause error) error {
-	return &storage.Error{
-		Op: "backup.put", Kind: storage.KindFull, Code: codeTargetFull,
-		Text: fmt.Sprintf("%s is full (%v): enlarge it, or let older backups expire with a shorter --keep or backup-keep. Do not delete its files, which the backups share", target, cause),
-	}
+	const advice = "enlarge it, or let older backups expire with a shorter --keep or backup-keep. Do not delete its files, which the backups share"
+	return fullError(fmt.Sprintf("%s is full (%v): %s", target, cause, advice))
+}
+
+func fullError(text string) error {
+	return &storage.Error{Op: "backup.put", Kind: storage.KindFull, Code: codeTargetFull, Text: text}
 }
 
 const codeTargetFull = "backup_target_full"

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -32,7 +33,9 @@ type FollowOptions struct {
 	Every time.Duration // a snapshot is due at each multiple of it, in UTC
 	// OnStart is called whenever a log is begun or continued, with its newest snapshot or the zero value.
 	OnStart func(Manifest)
-	// OnSnapshot is called after each attempt to take a snapshot.
+	// OnResumed is called once a continued log has a new segment, unless a snapshot is due. It may be nil.
+	OnResumed func()
+	// OnSnapshot is called after each attempt to take a snapshot, and with Prune whenever the target is full.
 	OnSnapshot func(context.Context, CreateReport, error)
 }
 
@@ -52,18 +55,51 @@ func Follow(ctx context.Context, o FollowOptions) error {
 	if o.Prune && o.Keep < o.Every {
 		return badOptionError("keep", "at least as long as the time between two snapshots")
 	}
-	return withArchiveForAdding(ctx, o.CreateOptions, func(ctx context.Context, a *archive) error { return a.follow(ctx, o) })
-}
-
-func (a *archive) follow(ctx context.Context, o FollowOptions) error {
+	var full fullTarget
 	for {
-		if err := a.followOneLog(ctx, o); !errors.Is(err, errLogBroken) {
+		pause := o.Interval()
+		switch err := lockAndFollow(ctx, o); {
+		case o.Prune && isTargetFull(err):
+			pause = full.makeRoom(ctx, o, err)
+		case !errors.Is(err, errLogBroken):
 			return err
 		}
-		if err := periodic.Sleep(ctx, o.Interval()); err != nil {
+		if err := periodic.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
+}
+
+// fullTarget paces the pruning of a target that stays full, because each attempt reads all metadata.
+type fullTarget struct {
+	tried     time.Time
+	wait      time.Duration
+	notPruned error // of the last attempt
+}
+
+// makeRoom reports the error `full`, prunes if that is due, and returns the time until the follower should try again.
+func (f *fullTarget) makeRoom(ctx context.Context, o FollowOptions, full error) (pause time.Duration) {
+	if time.Since(f.tried) > o.Every {
+		*f = fullTarget{}
+	}
+	o.OnSnapshot(ctx, CreateReport{}, explainStillFull(full, f.notPruned))
+
+	var pruned int64
+	if time.Since(f.tried) >= f.wait {
+		_ = RemoveLocks(ctx, o.Dir, o.Access) // pruning reports a lock that is left
+		pruned, f.notPruned = pruneFullTarget(ctx, o.CreateOptions)
+		f.tried = time.Now()
+		f.wait = min(2*f.wait+o.Interval(), o.Every/attemptsPerPeriod)
+	}
+	if pruned > 0 {
+		return o.Interval()
+	}
+	return idleRounds * o.Interval()
+}
+
+// lockAndFollow locks the target anew for each log, because another disk may have taken its place.
+func lockAndFollow(ctx context.Context, o FollowOptions) error {
+	return withArchiveForAdding(ctx, o.CreateOptions, func(ctx context.Context, a *archive) error { return a.followOneLog(ctx, o) })
 }
 
 func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
@@ -86,8 +122,13 @@ func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
 		last, _ = c.baseFor(s.log, s.tail.Index)
 	}
 	o.OnStart(last.Manifest)
+	onStored := func() {}
+	if o.OnResumed != nil && !s.needsSnapshot(last.Manifest) {
+		onStored = sync.OnceFunc(o.OnResumed)
+	}
+
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.runShipping(ctx) })
+	g.Go(func() error { return s.runShipping(ctx, onStored) })
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
 	g.Go(func() (err error) {
 		for err == nil {
@@ -98,12 +139,15 @@ func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
 	return g.Wait()
 }
 
-func (s *shipper) runShipping(ctx context.Context) error {
+func (s *shipper) runShipping(ctx context.Context, onStored func()) error {
 	for failures := 0; ; {
 		caughtUp, began := true, time.Now()
 		err := s.inTurn(ctx, func() (err error) {
 			if s.checked.Load() {
 				caughtUp, err = s.shipBatch(ctx, time.Since(s.written) >= idleRounds*s.o.Interval())
+			}
+			if err == nil && !s.written.IsZero() {
+				onStored()
 			}
 			return err
 		})
@@ -111,7 +155,7 @@ func (s *shipper) runShipping(ctx context.Context) error {
 		switch {
 		case err == nil:
 			failures = 0
-		case errors.Is(err, errLogBroken), ctx.Err() != nil, failures == shipFailuresMax:
+		case errors.Is(err, errLogBroken), isTargetFull(err), ctx.Err() != nil, failures == shipFailuresMax:
 			return err
 		default:
 			s.logger.Warn("the backup failed to store new entries, and tries again", "to", s.address, "err", ErrorMessage(err))
@@ -124,12 +168,17 @@ func (s *shipper) runShipping(ctx context.Context) error {
 	}
 }
 
+func (s *shipper) needsSnapshot(last Manifest) bool {
+	return IsDue(last.Created, s.o.Every) || len(last.Missing) > 0
+}
+
 // runSnapshots takes a snapshot whenever one is due. `last` is the log's newest, or the zero value.
 func (s *shipper) runSnapshots(ctx context.Context, last Manifest) error {
 	for wait := s.o.Interval(); ; {
-		if IsDue(last.Created, s.o.Every) || len(last.Missing) > 0 {
+		if s.needsSnapshot(last) {
 			report, err := s.takeSnapshot(ctx)
-			if err != nil && (errors.Is(err, errLogBroken) || ctx.Err() != nil || !s.checked.Load()) {
+			mustRestart := errors.Is(err, errLogBroken) || s.o.Prune && isTargetFull(err)
+			if err != nil && (mustRestart || ctx.Err() != nil || !s.checked.Load()) {
 				return err
 			}
 			s.o.OnSnapshot(ctx, report, err)

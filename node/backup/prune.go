@@ -21,6 +21,7 @@ type pruningPlan struct {
 	all, kept catalog
 	logs      logs
 	due       bool
+	dropsLogs bool // also the expired segments after a kept snapshot go; see mustDropLogs
 }
 
 func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
@@ -32,11 +33,16 @@ func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
 			return p, unsteadyError(l.number)
 		}
 	}
+	return b.planFor(ctx, p.all)
+}
+
+func (b *backup) planFor(ctx context.Context, all catalog) (p pruningPlan, err error) {
+	p.all = all
 	if p.logs, err = b.listLogs(ctx); err != nil {
 		return p, err
 	}
 	if len(p.logs) > 0 && b.o.Keep == 0 {
-		return p, badOptionError("prune", "it would remove the whole history of a continuous backup: use --keep, or first delete the folder %s", logsDir)
+		return p, badOptionError("prune", "it would remove the whole history of a continuous backup: set a retention period with --keep instead")
 	}
 	p.kept, p.due = b.backupsToKeep(p.all, p.logs)
 	return p, nil
@@ -84,10 +90,8 @@ func (b *backup) prune(ctx context.Context) error {
 	if err != nil || !p.due {
 		return err
 	}
-	for _, l := range p.kept {
-		if err := cmp.Or(b.markNeededFiles(ctx, l, needed), b.checkNewOldestBase(ctx, p, l)); err != nil {
-			return b.blockedBy(l, err)
-		}
+	if err := b.markKeptBackups(ctx, p, needed); err != nil {
+		return err
 	}
 	if err := b.markNeededLogs(ctx, p.kept, p.logs, tail, needed); err != nil {
 		return err
@@ -101,11 +105,23 @@ func (b *backup) prune(ctx context.Context) error {
 	return b.removeUnneeded(ctx, p, needed)
 }
 
+func (b *backup) markKeptBackups(ctx context.Context, p pruningPlan, needed inventory) error {
+	for _, l := range p.kept {
+		if err := b.markNeededFiles(ctx, l, needed); err != nil {
+			return b.blockedBy(l, err)
+		}
+		if err := b.checkNewOldestBase(ctx, p, l); err != nil {
+			return b.blockedBy(l, err)
+		}
+	}
+	return nil
+}
+
 // blockedBy explains that it is unknown which files a backup needs.
 func (b *backup) blockedBy(l Listed, err error) error {
 	text := fmt.Sprintf("backup %s: %s", l.Name, ErrorMessage(err))
-	if isMissingOrCorrupt(err) {
-		text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s", b.storedName(manifestName(l.Name)))
+	if isMissingOrCorrupt(err) && !l.Default {
+		text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s, which gives up the moments and the content that only it has", b.storedName(manifestName(l.Name)))
 	}
 	return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
 }
@@ -113,13 +129,17 @@ func (b *backup) blockedBy(l Listed, err error) error {
 // removeUnneeded removes each kind of file before those that it names, so that an interruption leaves no backup with
 // missing files.
 func (b *backup) removeUnneeded(ctx context.Context, p pruningPlan, needed inventory) error {
+	bases := p.kept
+	if p.dropsLogs {
+		bases = nil
+	}
 	for _, step := range []struct {
 		folder string
 		takes  func(name string) bool
 	}{
 		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
 		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
-		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, p.kept) }},
+		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, bases) }},
 		{chunksDir, isContentFile},
 		{archiveBlobs, isContentFile},
 	} {

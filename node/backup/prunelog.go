@@ -53,7 +53,11 @@ func (b *backup) ageOfSegment(f segmentFile) time.Duration {
 // can be missing from a listing.
 func (b *backup) hasExpired(f segmentFile, kept catalog) bool {
 	_, follows := kept.baseFor(f.log, f.last)
-	return !follows && b.o.Keep > 0 && b.ageOfSegment(f) > b.o.Keep
+	return !follows && !b.isRetained(f)
+}
+
+func (b *backup) isRetained(f segmentFile) bool {
+	return b.o.Keep <= 0 || b.ageOfSegment(f) <= b.o.Keep
 }
 
 // markNeededLogs adds the blobs of all segments that stay to an inventory. It fails if a segment that a kept snapshot

@@ -113,6 +113,9 @@ func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
 	if end.log != "" && !isPlannedSwitch {
 		s.recordProblem(fmt.Sprintf("a gap begins at %s, because %s", formatDate(end.to), why))
 	}
+	if at := c.defaultIndex(); end.log == "" && at >= 0 && c[at].Log != "" {
+		s.recordProblem(fmt.Sprintf("a gap begins at %s, because the log after that snapshot has expired or was deleted", formatDate(c[at].date())))
+	}
 	return err
 }
 

@@ -1,0 +1,164 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"ringbin/node/internal/stores"
+	"ringbin/storage/meta"
+)
+
+// Pruning usually follows a new backup, for which a full target has no room. Such a target is pruned first, without
+// a write. The retention period is the same, and more is kept: the newest complete backup, all later ones, and all
+// content that the cluster still refers to, because the target may have its last copy.
+
+// pruneFullTarget removes what has expired, and returns the number of files.
+func pruneFullTarget(ctx context.Context, o CreateOptions) (int64, error) {
+	a, err := openArchive(o.Dir, o.Access, o.Logger)
+	if err != nil {
+		return 0, err
+	}
+	defer a.files.close()
+
+	b := &backup{archive: a, o: o}
+	err = a.withLockAndWorkDir(ctx, freeing, o.WorkDir, b.pruneWithoutNewBackup)
+	return b.report.Pruned, err
+}
+
+// explainStillFull adds to the error of a full target why pruning has failed, if it has.
+func explainStillFull(full, notPruned error) error {
+	if notPruned == nil {
+		return full
+	}
+	return fullError(ErrorMessage(full) + ". Pruning has failed: " + ErrorMessage(notPruned))
+}
+
+func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
+	if _, err := b.checkEncryptionKey(ctx); err != nil {
+		return err
+	}
+	if b.earlier, err = b.readCatalog(ctx); err != nil {
+		return err
+	}
+	at := b.earlier.defaultIndex()
+	if at < 0 || b.earlier[at].IncompleteReason() != "" {
+		return nil
+	}
+	newest := b.earlier[at]
+	if err := b.copySnapshot(ctx, newest.Manifest); err != nil { // it may become the only one
+		return b.blockedBy(newest, err)
+	}
+
+	needed, err := b.newInventory()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = needed.close() }() // it is thrown away
+	if err := b.markLiveContent(ctx, needed); err != nil {
+		return err
+	}
+	lacking, err := b.estimateNextBackup(ctx, needed)
+	if err != nil {
+		return err
+	}
+
+	p, err := b.planForFullTarget(ctx)
+	if err != nil {
+		return err
+	}
+	if err := b.markKeptBackups(ctx, p, needed); err != nil {
+		return err
+	}
+
+	if p.dropsLogs, err = b.mustDropLogs(ctx, p, needed, lacking); err != nil {
+		return err
+	}
+	if !p.dropsLogs {
+		if err := b.markNeededLogs(ctx, p.kept, p.logs, segmentFile{}, needed); err != nil {
+			return err
+		}
+	}
+	if err := b.checkNoOtherManifest(ctx, p.all); err != nil {
+		return err
+	}
+	return b.removeUnneeded(ctx, p, needed)
+}
+
+// markLiveContent adds the cluster's present blobs to an inventory. Its snapshot also proves that the target belongs to the
+// cluster, and provides the clock by which backups expire.
+func (b *backup) markLiveContent(ctx context.Context, to inventory) error {
+	fsm, err := b.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	err = stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error {
+		return to.set(b.storedName(b.blobName(blob.CID)), fileInfo{size: blob.CID.Size()})
+	})
+	return errors.Join(err, fsm.Close())
+}
+
+// estimateNextBackup returns how many bytes a backup would add. `live` has only the result of markLiveContent.
+func (b *backup) estimateNextBackup(ctx context.Context, live inventory) (int64, error) {
+	lacking := b.report.SnapshotBytes + b.report.BlobBytes
+	err := b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
+		file, err := live.get(name)
+		lacking -= max(file.size, 0)
+		return err
+	})
+	return lacking, err
+}
+
+func (b *backup) planForFullTarget(ctx context.Context) (pruningPlan, error) {
+	p, err := b.planFor(ctx, b.earlier)
+	if err != nil {
+		return p, err
+	}
+	head, err := b.readManifest(ctx, manifestFile) // it cannot be replaced now, so its backup stays
+	if err != nil && !isMissingOrCorrupt(err) {
+		return p, err
+	}
+
+	unexpired, newest := p.kept, p.all.defaultIndex()
+	rivals := newTimeline(p.all, p.logs).rivals() // the newest backup may be that of a stale clone
+	p.kept = nil
+	for i, l := range p.all {
+		isRival := slices.ContainsFunc(rivals, func(end place) bool { return end.base.Name == l.Name })
+		if unexpired.has(l.number) || i >= newest || l.Name == head.Name || isRival {
+			p.kept = append(p.kept, l)
+		}
+	}
+	return p, nil
+}
+
+// mustDropLogs reports whether the log after the newest snapshot has to go, because the content that only it names fills
+// the target. That log has the newest restorable state, so it is the last resort: no other backup may be left, all of it
+// must have expired, and the `lacking` bytes of a new backup must fit into its place.
+func (b *backup) mustDropLogs(ctx context.Context, p pruningPlan, needed inventory, lacking int64) (bool, error) {
+	if len(p.all) > 1 || len(p.logs) == 0 {
+		return false, nil
+	}
+	for _, log := range p.logs {
+		if slices.ContainsFunc(log, b.isRetained) {
+			return false, nil
+		}
+	}
+
+	var room int64
+	if d, local := b.files.(*directory); local {
+		room, _ = freeBytesIn(d.path) // 0 if it is unknown
+	}
+	for _, folder := range []string{logsDir, archiveBlobs} {
+		err := b.files.list(ctx, folder, func(name string, size int64) error {
+			file, err := needed.get(name)
+			if file.size < 0 {
+				room += size
+			}
+			return err
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	return room >= lacking, nil
+}
