@@ -78,6 +78,12 @@ func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source
 		if r.Damaged > 0 {
 			_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
 		}
+		if r.RepairedSegments > 0 {
+			_, _ = fmt.Fprintf(w, "repaired  %d segments of the log\n", r.RepairedSegments)
+		}
+		if r.LostSegments > 0 {
+			_, _ = fmt.Fprintf(w, "warning   %d segments of the log are beyond repair: the moments from each to the next snapshot cannot be restored\n", r.LostSegments)
+		}
 		_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
 		if b.Prune {
 			_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)

@@ -38,7 +38,7 @@ type CreateOptions struct {
 	Access Access
 	Source Source
 	// Check hashes the blobs that the backup already has, and fetches damaged ones
-	// again.
+	// again. If Source is also a feed.Source, the same goes for the log of a continuous backup.
 	Check bool
 	// Prune removes files that the new backup does not need: older snapshots, and
 	// blobs without a live reference. Nothing is removed while blobs are missing.
@@ -69,6 +69,9 @@ type CreateReport struct {
 	Damaged      int64 `json:"damaged_blobs"`  // it had them with wrong bytes
 	Verified     int64 `json:"verified_blobs"` // the sample that was read back
 	Pruned       int64 `json:"pruned_files"`
+	// RepairedSegments counts the damaged or missing parts of the log that Check has stored again, and LostSegments the others.
+	RepairedSegments int64 `json:"repaired_segments,omitempty"`
+	LostSegments     int64 `json:"lost_segments,omitempty"`
 	// NotPruned is the reason why pruning failed. The backup is good all the same.
 	NotPruned string `json:"not_pruned,omitempty"`
 	// VersionsKept is the reason why a versioned bucket still stores pruned files as noncurrent versions.
@@ -98,14 +101,19 @@ func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 
 func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	b := &backup{o: o}
-	err := withArchiveForAdding(ctx, o, func(ctx context.Context, a *archive) error {
+	run := func(ctx context.Context, a *archive) error {
 		b.archive = a
 		return b.run(ctx)
-	})
+	}
+	err := withArchiveForWriting(ctx, o, adding, run)
+	if storage.CodeOf(err) == codeInUse && (o.Check || o.Adopt) {
+		b.joined = true
+		err = withArchiveForWriting(ctx, o, joining, run)
+	}
 	return b.report, err
 }
 
-func withArchiveForAdding(ctx context.Context, o CreateOptions, work func(context.Context, *archive) error) error {
+func withArchiveForWriting(ctx context.Context, o CreateOptions, u use, work func(context.Context, *archive) error) error {
 	if want := InvalidTargetReason(o.Dir, ""); want != "" {
 		return badOptionError(theAddress, "%s", want)
 	}
@@ -117,7 +125,7 @@ func withArchiveForAdding(ctx context.Context, o CreateOptions, work func(contex
 	if path := driveContaining(o.Dir); path != "" { // released versions accept such a target
 		a.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
 	}
-	return a.withLockAndWorkDir(ctx, adding, o.WorkDir, func(ctx context.Context) error { return work(ctx, a) })
+	return a.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, a) })
 }
 
 // backup is a backup that is being made.
@@ -127,6 +135,7 @@ type backup struct {
 	o       CreateOptions
 	report  CreateReport
 	shipper *shipper // nil unless the backup is continuous
+	joined  bool     // another process has locked the directory
 
 	earlier catalog   // the backups that were finished before this run took its snapshot
 	cluster string    // id of the cluster that is backed up; "" until the first snapshot
@@ -158,6 +167,11 @@ func (b *backup) runSteps(ctx context.Context) error {
 	}
 	if b.earlier, err = b.readCatalog(ctx); err != nil {
 		return err
+	}
+	if b.o.Check && b.shipper == nil {
+		if err := b.repairLog(ctx); err != nil {
+			return err
+		}
 	}
 	for _, step := range []func(context.Context) error{b.copySnapshotAndBlobs, b.verifyLog, b.publishManifest} {
 		if err := step(ctx); err != nil {
@@ -314,6 +328,10 @@ func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
 	}
 	if b.cluster != "" && b.cluster != id {
 		return clusterChangedError(b.cluster, id)
+	}
+	isContinuous := slices.ContainsFunc(b.earlier, func(l Listed) bool { return l.Log != "" })
+	if b.joined && (!isContinuous || b.earlier.cluster() != id) { // the lock is not that of this cluster's follower
+		return inUseError(b.address, nil)
 	}
 	b.cluster = id
 	return b.earlier.checkOwner(lineageOf(id, epoch), b.o.Adopt)

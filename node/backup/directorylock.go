@@ -16,6 +16,8 @@ import (
 
 // One process at a time adds to a directory, and holds its file LOCK. Readers exclude only pruning, through the file
 // READERS. Only writers create that file, so that it never belongs to a user whose files they cannot open.
+//
+// A follower never releases LOCK, so a repair adds its files under the lock of a reader.
 const (
 	readersFile    = "READERS"
 	readerLockPoll = 100 * time.Millisecond
@@ -29,6 +31,8 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		return d.withoutReaders(func() error { return work(ctx) })
 	case freeing:
 		return d.withWriteLock(func() error { return d.withLock(ctx, pruning, work) })
+	case joining:
+		return d.withPruningPostponed(ctx, work)
 	case adding:
 	}
 	if err := d.makeFolders(""); err != nil {
@@ -49,7 +53,7 @@ func (d *directory) withWriteLock(work func() error) error {
 		return d.writeError(op, err)
 	}
 	if err != nil {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("backup %s is in use by another process", d.path), Err: err}
+		return inUseError(d.path, err)
 	}
 
 	removeAbandonedWorkDirs(d.path)
@@ -61,8 +65,32 @@ func (d *directory) withWriteLock(work func() error) error {
 	return errors.Join(work(), d.removeUnfinishedFiles(), lock.Close())
 }
 
+const codeInUse = "backup_in_use"
+
+func inUseError(path string, cause error) error {
+	return &storage.Error{Op: "backup.withLock", Kind: storage.KindConflict, Code: codeInUse, Text: fmt.Sprintf("backup %s is in use by another process", path), Err: cause}
+}
+
+// removeUnfinishedFiles leaves them for a later run while there are readers, because a repair may be writing them.
 func (d *directory) removeUnfinishedFiles() error {
-	return d.writeError("backup.removeUnfinishedFiles", os.RemoveAll(d.localPath(archiveTmp)))
+	readers := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_RDWR))
+	if alone, err := readers.TryLock(); err == nil && !alone {
+		return nil
+	}
+	err := os.RemoveAll(d.localPath(archiveTmp))
+	return errors.Join(d.writeError("backup.removeUnfinishedFiles", err), readers.Close())
+}
+
+// withPruningPostponed is withReadLock for a process that must not continue without the lock.
+func (d *directory) withPruningPostponed(ctx context.Context, work func(ctx context.Context) error) error {
+	lock := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_RDONLY))
+	if _, err := lock.TryRLockContext(ctx, readerLockPoll); err != nil {
+		return inUseError(d.path, err)
+	}
+	if err := d.makeFolders(archiveTmp); err != nil {
+		return errors.Join(err, lock.Close())
+	}
+	return errors.Join(work(ctx), lock.Close())
 }
 
 func (d *directory) createReadersFile() error {

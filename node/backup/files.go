@@ -55,6 +55,7 @@ const (
 	adding
 	pruning // only while adding
 	freeing // pruning a full target, without adding
+	joining // adding to a directory beside the follower that has locked it
 )
 
 // targetFullError is for a disk or a store that has refused a write for lack of space.

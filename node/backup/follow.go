@@ -99,7 +99,7 @@ func (f *fullTarget) makeRoom(ctx context.Context, o FollowOptions, full error) 
 
 // lockAndFollow locks the target anew for each log, because another disk may have taken its place.
 func lockAndFollow(ctx context.Context, o FollowOptions) error {
-	return withArchiveForAdding(ctx, o.CreateOptions, func(ctx context.Context, a *archive) error { return a.followOneLog(ctx, o) })
+	return withArchiveForWriting(ctx, o.CreateOptions, adding, func(ctx context.Context, a *archive) error { return a.followOneLog(ctx, o) })
 }
 
 func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
@@ -130,6 +130,7 @@ func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.runShipping(ctx, onStored) })
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
+	g.Go(func() error { return s.runLogChecks(ctx) })
 	g.Go(func() (err error) {
 		for err == nil {
 			err = cmp.Or(s.retryUnreadable(ctx), periodic.Sleep(ctx, idleRounds*o.Interval()))
@@ -169,7 +170,7 @@ func (s *shipper) runShipping(ctx context.Context, onStored func()) error {
 }
 
 func (s *shipper) needsSnapshot(last Manifest) bool {
-	return IsDue(last.Created, s.o.Every) || len(last.Missing) > 0
+	return IsDue(last.Created, s.o.Every) || len(last.Missing) > 0 || s.damaged.Load()
 }
 
 // runSnapshots takes a snapshot whenever one is due. `last` is the log's newest, or the zero value.

@@ -64,6 +64,9 @@ func unsteadyError(number uint64) error {
 
 // pruneUnderLock is prune. A follower takes the lock only if there is work, because its successor would have to wait for it.
 func (b *backup) pruneUnderLock(ctx context.Context) error {
+	if b.joined {
+		return inUseError(b.address, nil)
+	}
 	if b.shipper != nil {
 		if p, err := b.planPruning(ctx); err != nil || !p.due {
 			return err

@@ -37,6 +37,7 @@ type shipper struct {
 	// checked is set once a snapshot has shown that the target is not one of the cluster's own buckets, where every
 	// write would cause another.
 	checked atomic.Bool
+	damaged atomic.Bool // a segment since the last snapshot cannot be read
 
 	turn       chan struct{} // has an element during a round; protects the fields below
 	tail       feed.Position
@@ -80,6 +81,9 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 	if found {
 		reached := max(base.Index, log.following(base.Index).end().last)
 		s.restorable = reached == s.tail.Index
+	}
+	if recent := log.following(base.Index); s.restorable && len(recent) > 0 {
+		s.segments = slices.Clone(recent)
 	}
 	s.checked.Store(found)
 	return s, nil
@@ -343,6 +347,7 @@ func (s *shipper) attach(ctx context.Context, fsm *meta.FSM, m *Manifest) error 
 func (s *shipper) onPublished(ctx context.Context, m Manifest) error {
 	return s.inTurn(ctx, func() error {
 		s.restorable = true
+		s.damaged.Store(false)
 		s.recordProblem(m.LogProblem)
 		return s.report(ctx)
 	})
