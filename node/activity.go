@@ -80,6 +80,11 @@ func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 // FinishBackupTo records that a backup of the whole cluster is complete, and from Level6 on where it is. It returns
 // KindUnavailable (upgrade_unfinished) while some member runs an older version that can't record backups.
 func FinishBackupTo(ctx context.Context, s *Service, c accounts.Caller, target string) error {
+	return RecordBackup(ctx, s, c, target, false)
+}
+
+// RecordBackup is [FinishBackupTo]. From Level7 on, it also records whether the target has lost its earlier backups.
+func RecordBackup(ctx context.Context, s *Service, c accounts.Caller, target string, foundEmpty bool) error {
 	const op = "node.FinishBackup"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
@@ -90,7 +95,11 @@ func FinishBackupTo(ctx context.Context, s *Service, c accounts.Caller, target s
 	if s.n.fsm.Level() < meta.Level6 {
 		target = ""
 	}
-	return s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable(target)})
+	record := meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable(target)}
+	if s.n.fsm.Level() >= meta.Level7 {
+		record.Empty = s.n.backups.emptyTargetAfter(record.Target, foundEmpty)
+	}
+	return s.state.RunCommand(ctx, record)
 }
 
 func printable(text string) string {

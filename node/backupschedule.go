@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -73,15 +74,18 @@ type scheduledBackups struct {
 	service *Service
 	full    func() string // see Node.Full
 
-	retry  time.Time // the leader makes no attempt before it; used only by run
-	locked bool      // an attempt may have left a lock at the destination; used only by run
+	retry   time.Time // the leader makes no attempt before it; used only by run
+	locked  bool      // an attempt may have left a lock at the destination; used only by run
+	checked time.Time // when the target was last read; used only by run
 
-	mu       sync.Mutex // protects the fields below
-	last     time.Time  // when the newest complete backup began; zero: none is known
-	failures int        // in a row
-	cause    string     // of the last failure
-	unusable bool       // that cause is the target's path, or a lack of space
-	unpruned string     // why pruning failed after this node's last backup; "": it did not, or a later backup is known
+	mu       sync.Mutex    // protects the fields below
+	last     time.Time     // when the newest complete backup began; zero: none is known
+	failures int           // in a row
+	cause    string        // of the last failure
+	unusable bool          // that cause is the target's path, or a lack of space
+	unpruned string        // why pruning failed after this node's last backup; "": it did not, or a later backup is known
+	recorded meta.Activity // the cluster's last backup to the target, as of `checked`
+	vanished bool          // the target was empty despite that backup
 }
 
 func newScheduledBackups(view *localView, schedule BackupSchedule, service *Service, full func() string) *scheduledBackups {
@@ -118,6 +122,7 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 	follows := leads && s.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
 	backsOff := leads && time.Now().Before(s.retry)
 	if !follows && (!s.isDue() || backsOff) {
+		s.watchTarget(ctx)
 		return
 	}
 	work, err := s.create, s.loadLastBackupTime(ctx)
@@ -143,6 +148,9 @@ func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if unusable != nil && s.vanished { // the advice to create the path would lead to the wrong disk
+		unusable = errors.New(backup.DescribeEmptyTarget(s.To))
+	}
 	s.unusable = unusable != nil || storage.KindOf(err) == storage.KindFull
 	if err == nil {
 		s.failures, s.cause = 0, ""
@@ -160,7 +168,7 @@ func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 
 // loadLastBackupTime reads the time of the newest backup from the destination, whichever node made it.
 func (s *scheduledBackups) loadLastBackupTime(ctx context.Context) error {
-	m, err := backup.LatestManifest(ctx, s.To, s.Access)
+	m, err := s.readTarget(ctx)
 	switch {
 	case storage.KindOf(err) == storage.KindNotFound:
 		return nil
@@ -220,7 +228,7 @@ func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
 	if backup.IsDirectory(s.To) {
 		err = pathcheck.Lasting(s.To)
 	}
-	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Logger: s.logger}
+	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Shared: true, Logger: s.logger}
 	spool := s.dir.Path(datadir.Spool)              // each start empties it
 	if _, absent := os.Stat(spool); absent == nil { // the data directory of a simulation is not on the disk
 		o.WorkDir = spool
@@ -273,10 +281,14 @@ func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateRe
 	if r.VersionsKept != "" {
 		s.logger.Warn("pruning frees no space", "err", r.VersionsKept)
 	}
+	foundEmpty := !r.FoundEmpty.IsZero()
+	if foundEmpty {
+		s.logger.Warn("the target lacks earlier backups", "why", backup.DescribeEmptyTarget(s.To))
+	}
 	s.mu.Lock()
-	s.unpruned = r.NotPruned
+	s.unpruned, s.vanished = r.NotPruned, false
 	s.mu.Unlock()
-	if err := s.recordEvent(ctx); err != nil {
+	if err := s.recordEvent(ctx, foundEmpty); err != nil {
 		s.logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
 	}
 	return nil
@@ -284,9 +296,9 @@ func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateRe
 
 // recordEvent adds the finished backup to the cluster's events. It retries, because a backup that starts right after an
 // upgrade can finish before the leader has raised the cluster level.
-func (s *scheduledBackups) recordEvent(ctx context.Context) error {
+func (s *scheduledBackups) recordEvent(ctx context.Context, foundEmpty bool) error {
 	for try := 1; ; try++ {
-		err := FinishBackupTo(ctx, s.service, backupCaller, backup.TargetName(s.To))
+		err := RecordBackup(ctx, s.service, backupCaller, backup.TargetName(s.To), foundEmpty)
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
 			return err
 		}
@@ -298,10 +310,12 @@ func (s *scheduledBackups) recordEvent(ctx context.Context) error {
 	}
 }
 
-// healthReasons returns health reasons if a scheduled backup is late or keeps failing, or if pruning has failed.
+// healthReasons returns health reasons if a scheduled backup is late or keeps failing, if pruning has failed, or if
+// a target has lost its backups.
 func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason) {
+	reasons = s.vanishedReasons()
 	if s.To == "" {
-		return nil
+		return reasons
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -322,6 +336,8 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 	}
 	if s.cause != "" {
 		text += ": " + s.cause
+	} else if backup.IsDirectory(s.To) && s.recorded.Date > due.UnixMilli() {
+		text += fmt.Sprintf(": %s has finished one since then, so check that all nodes share this directory", s.recorded.Subject)
 	}
 	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text})
 }

@@ -38,7 +38,8 @@ func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprout
 
 // finishBackup records that a backup is complete.
 func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	if err := node.FinishBackupTo(r.Context(), d.s, c, r.URL.Query().Get("target")); err != nil {
+	query := r.URL.Query()
+	if err := node.RecordBackup(r.Context(), d.s, c, query.Get("target"), query.Get("found_empty") == "true"); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

@@ -3210,6 +3210,7 @@ paths:
       security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
       parameters:
         - {name: target, in: query, description: "Where the backup is stored: a path, or a URL without credentials. It is recorded from cluster level 6 on", schema: {type: string, maxLength: 8192}}
+        - {name: found_empty, in: query, description: "The target has lost the cluster's earlier backups. From cluster level 7 on, health then reports backup_vanished", schema: {type: boolean}}
       responses:
         "200":
           description: Recorded

@@ -37,7 +37,7 @@ it was deleted again.` + aboutLocations,
 	addBackupAccessFlags(cmd.Flags(), &b.Access)
 	cmd.Flags().BoolVar(&b.Check, "check", false, "also verify the content already in the backup, and replace damaged files")
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older backups and any content that is no longer referenced")
-	cmd.Flags().BoolVar(&b.Adopt, "adopt", false, "take DIR over from the cluster from which this one was promoted or restored; needed only once")
+	cmd.Flags().BoolVar(&b.Adopt, "adopt", false, "take DIR over from the cluster from which this one was promoted or restored, or confirm that DIR was emptied on purpose; needed only once")
 	ignoreEnvironment(cmd.Flags(), "adopt")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkRetentionFlags(cmd, b, follow); err != nil {
@@ -65,10 +65,15 @@ it was deleted again.` + aboutLocations,
 
 // reportBackup tells the cluster and the user about a new backup. It returns an error if something was left undone.
 func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source, b backup.CreateOptions, r backup.CreateReport) error {
+	finish := source.FinishBackup
+	if !r.FoundEmpty.IsZero() {
+		finish = source.FinishBackupToEmptyTarget
+		warn(cmd, "warning: %s. %s", backup.DescribeEmptyTarget(b.Dir), backup.AcceptEmptyTarget)
+	}
 	if len(r.Missing) == 0 {
 		// Report the finished backup to the cluster. A failure does not harm the backup; older
 		// nodes refuse the call.
-		if err := source.FinishBackup(ctx, backup.TargetName(b.Dir)); err != nil {
+		if err := finish(ctx, backup.TargetName(b.Dir)); err != nil {
 			b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 		}
 	}

@@ -82,6 +82,8 @@ type Manifest struct {
 	Secrets SecretNumbers `json:"needed_secrets,omitempty"`
 	// Former are the clusters from which this one was restored or promoted.
 	Former []string `json:"former_clusters,omitempty"`
+	// FoundEmpty is when this backup or a recent one found that the target had lost the cluster's earlier backups.
+	FoundEmpty time.Time `json:"found_empty,omitzero"`
 
 	// The fields below are set for a snapshot of a continuous backup.
 	Log     string    `json:"log,omitempty"`

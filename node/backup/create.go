@@ -49,8 +49,10 @@ type CreateOptions struct {
 	Keep time.Duration
 	// Adopt accepts a target of the cluster from which this one was restored or promoted. The target then refuses that
 	// cluster. It must be explicit, because a restore for a test is such a successor too. It also undoes such a mistake.
-	// The successor of a planned switch does not need it.
+	// The successor of a planned switch does not need it. Adopt also confirms that a target was emptied on purpose.
 	Adopt bool
+	// Shared means that other machines have the same directory at the same path.
+	Shared bool
 	// WorkDir is a directory with room for two copies of the metadata. The default is the system's temporary
 	// directory or, if that is too small, the directory of an unencrypted backup.
 	WorkDir string
@@ -289,12 +291,15 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 
 // setManifestFromSnapshot sets the report's manifest for the metadata in fsm, whose snapshot file has the given size
 // and SHA-256.
-func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) error {
+func (b *backup) setManifestFromSnapshot(ctx context.Context, fsm *meta.FSM, size int64, sum []byte) (err error) {
 	m := &b.report.Manifest
 	*m = manifestFromMetadata(fsm)
 	m.Cluster, m.Created = b.cluster, time.Now().UTC().Truncate(time.Second)
 	m.SnapshotBytes, m.SnapshotSHA256 = size, hex.EncodeToString(sum)
 	b.settled = time.UnixMilli(fsm.Times().Settled)
+	if m.FoundEmpty, err = b.foundEmpty(fsm); err != nil {
+		return err
+	}
 	return countBlobs(ctx, fsm, m)
 }
 

@@ -99,6 +99,9 @@ func (f *fullTarget) makeRoom(ctx context.Context, o FollowOptions, full error) 
 
 // lockAndFollow locks the target anew for each log, because another disk may have taken its place.
 func lockAndFollow(ctx context.Context, o FollowOptions) error {
+	if err := o.checkMounted(ctx); err != nil {
+		return err
+	}
 	return withArchiveForWriting(ctx, o.CreateOptions, adding, func(ctx context.Context, a *archive) error { return a.followOneLog(ctx, o) })
 }
 

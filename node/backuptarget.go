@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"ringbin/node/backup"
+	"ringbin/node/health"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// The functions in this file compare a backup target with what the cluster has recorded about it.
+
+const (
+	bucketCheckMax = time.Hour // stores charge for requests, so a bucket is checked less often than a directory
+	// emptyTargetShown is how long health names a target that was found empty, if no further backup goes there.
+	emptyTargetShown = 7 * 24 * time.Hour
+)
+
+// readTarget returns the target's latest manifest, and records whether this node sees the backups that were stored there.
+func (s *scheduledBackups) readTarget(ctx context.Context) (backup.Manifest, error) {
+	recorded := s.lastRecordedBackup() // first, so that a backup that finishes meanwhile does not count as missing
+	m, err := backup.LatestManifest(ctx, s.To, s.Access)
+	s.checked = time.Now()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.recorded = recorded
+	s.vanished = recorded.Date != 0 && storage.KindOf(err) == storage.KindNotFound
+	return m, err
+}
+
+// watchTarget notices between two backups that the target has vanished or returned.
+func (s *scheduledBackups) watchTarget(ctx context.Context) {
+	if backup.IsDirectory(s.To) || time.Since(s.checked) >= min(s.Every/backupChecks, bucketCheckMax) {
+		_, _ = s.readTarget(ctx) // other errors count only while a backup is due
+	}
+}
+
+// lastRecordedBackup returns the zero value if no node has finished a backup to the target.
+func (s *scheduledBackups) lastRecordedBackup() meta.Activity {
+	all, _ := s.fsm.BackupActivities() // after an error the node halts
+	at := slices.IndexFunc(all, func(a meta.Activity) bool { return backup.IsNameOf(a.Text, s.To) })
+	if at < 0 {
+		return meta.Activity{}
+	}
+	return all[at]
+}
+
+// emptyTargetAfter returns the cluster's record of an empty target after a backup. One to another target leaves it as it is.
+func (s *scheduledBackups) emptyTargetAfter(target string, foundEmpty bool) meta.EmptyTarget {
+	if foundEmpty {
+		return meta.EmptyTarget{Name: target, Date: s.fsm.Now()}
+	}
+	_, last, _ := s.fsm.LastObservation() // after an error the node halts
+	bothScheduled := s.To != "" && backup.IsNameOf(target, s.To) && backup.IsNameOf(last.Empty.Name, s.To)
+	if last.Empty.Name == target || bothScheduled {
+		return meta.EmptyTarget{}
+	}
+	return last.Empty
+}
+
+// vanishedReasons returns a health reason if this node finds its target empty, or if any recent backup did.
+func (s *scheduledBackups) vanishedReasons() []health.Reason {
+	_, last, _ := s.fsm.LastObservation() // after an error the node halts
+	isRecent := s.fsm.Now()-last.Empty.Date < emptyTargetShown.Milliseconds()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	target := last.Empty.Name
+	if s.vanished {
+		target = s.To
+	} else if target == "" || !isRecent {
+		return nil
+	}
+	return []health.Reason{{Code: health.CodeBackupVanished, Count: 1, Text: backup.DescribeEmptyTarget(target)}}
+}
