@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -185,7 +186,7 @@ func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome
 func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (result outcome, err error) {
 	for range fetchTriesMax {
 		var body io.ReadCloser
-		if body, err = from.Blob(ctx, cid); storage.KindOf(err) == storage.KindNotFound {
+		if body, err = resume.OpenBlob(ctx, from, cid); storage.KindOf(err) == storage.KindNotFound {
 			break
 		}
 		if storage.KindOf(err) == storage.KindGone {
@@ -201,6 +202,9 @@ func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (r
 			return blobFetched, err
 		}
 		err = checked.err
+		if errors.Is(err, resume.ErrInterrupted) {
+			return 0, storage.E("backup.copyBlob", storage.KindUnavailable, err)
+		}
 	}
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
@@ -238,6 +242,8 @@ func (r *blobReader) Read(p []byte) (int, error) {
 		if got, err := r.hash.CID(); err != nil || got != r.cid {
 			r.err = errOtherBytes
 		}
+	} else if errors.Is(err, resume.ErrInterrupted) {
+		r.err = err
 	} else if err != nil {
 		r.err = errors.New("the transfer was interrupted: " + err.Error()) // not wrapped, so that it never matches io.EOF
 	}
