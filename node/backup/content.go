@@ -69,6 +69,9 @@ func (b *backup) copyUntilConsistent(ctx context.Context, check bool) (*meta.FSM
 		r := &round{backup: b, inventory: files, check: check, deleted: map[storage.CID]bool{}, missing: []storage.CID{}}
 		err = forEachLiveBlobParallel(ctx, fsm, r.copyAndCountBlob)
 		slices.SortFunc(r.missing, storage.CID.Compare)
+		if err == nil && number == 1 && b.o.Check {
+			err = r.repairBlobsOfLogs(ctx)
+		}
 		if err == nil && number > 1 { // the first round may have taken days, and a newer snapshot is more exact
 			err = b.markDeletedNotesBurned(ctx, fsm, r.deleted)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
+	"ringbin/storage"
 )
 
 // No moment between a damaged segment and the next snapshot of its log can be restored. A follower that finds one takes
@@ -55,11 +56,12 @@ func (b *backup) repairLog(ctx context.Context) error {
 	return err
 }
 
-// inspectedSegment is a file of a log, and its last position unless it is damaged.
+// inspectedSegment is a file of a log, and its last position and its blobs unless it is damaged.
 type inspectedSegment struct {
 	segmentFile
 
 	end     feed.Position
+	blobs   []storage.CID
 	damaged bool
 }
 
@@ -71,7 +73,7 @@ func (a *archive) inspectSegment(ctx context.Context, f segmentFile) (inspectedS
 	if err != nil {
 		return inspectedSegment{}, err
 	}
-	return inspectedSegment{segmentFile: f, end: s.end()}, nil
+	return inspectedSegment{segmentFile: f, end: s.end(), blobs: s.blobs()}, nil
 }
 
 // replaceDamagedSegments reads a whole log, and leaves the shipper at its last readable entry.
@@ -108,6 +110,38 @@ func (s *shipper) shipThrough(ctx context.Context, index uint64) (err error) {
 		}
 	}
 	return nil
+}
+
+// repairBlobsOfLogs checks the content that only past moments need. The cluster has it until its grace period ends.
+func (r *round) repairBlobsOfLogs(ctx context.Context) error {
+	all, err := r.listLogs(ctx)
+	if err != nil {
+		return err
+	}
+	for _, log := range all {
+		err := readInOrder(ctx, log, segmentsAtOnce, r.inspectSegment, func(f inspectedSegment) error {
+			return forEachOfBlobsParallel(ctx, f.blobs, r.repairBlob)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *round) repairBlob(ctx context.Context, cid storage.CID) error {
+	result, damaged, err := r.ensureBlob(ctx, cid)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if damaged {
+		r.report.Damaged++
+	}
+	if result == blobFetched {
+		r.report.Fetched++
+		r.report.FetchedBytes += cid.Size()
+	}
+	return err
 }
 
 // runLogChecks reads the segments since the last snapshot again and again, on average at the pace of writing them.
