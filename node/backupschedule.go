@@ -29,6 +29,8 @@ type BackupSchedule struct {
 	Keep   time.Duration // older backups are removed; 0: all are kept
 	Access backup.Access
 	Follow bool // also store the log continuously, so that any moment can be restored
+	// KeepProblem is why Keep may not be what the operator meant. Nothing is then removed, and health says so.
+	KeepProblem string
 }
 
 // Intervals and limits of scheduled backups. A period is the configured time between two backups.
@@ -56,7 +58,7 @@ func (b BackupSchedule) invalidOption(dataDir string) (field, want string) {
 		return "backup-follow", "needs backup-to"
 	case every < minBackupInterval:
 		return "backup-every", "at least " + minBackupInterval.String()
-	case b.Keep != 0 && b.Keep < every:
+	case b.Keep != 0 && b.Keep < every && b.KeepProblem == "":
 		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
 	}
 	return "", ""
@@ -96,6 +98,9 @@ func newScheduledBackups(view *localView, schedule BackupSchedule, service *Serv
 func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 	if s.To == "" {
 		return
+	}
+	if s.KeepProblem != "" {
+		s.logger.Warn("older backups will not be removed", "why", s.KeepProblem)
 	}
 	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	if !s.awaitFounding(ctx) {
@@ -228,7 +233,8 @@ func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
 	if backup.IsDirectory(s.To) {
 		err = pathcheck.Lasting(s.To)
 	}
-	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: s.Keep > 0, Keep: s.Keep, Shared: true, Logger: s.logger}
+	prunes := s.Keep > 0 && s.KeepProblem == ""
+	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: prunes, Keep: s.Keep, Shared: true, Logger: s.logger}
 	spool := s.dir.Path(datadir.Spool)              // each start empties it
 	if _, absent := os.Stat(spool); absent == nil { // the data directory of a simulation is not on the disk
 		o.WorkDir = spool
@@ -319,8 +325,8 @@ func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.unpruned != "" {
-		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + s.unpruned})
+	if why := cmp.Or(s.KeepProblem, s.unpruned); why != "" {
+		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + why})
 	}
 	due, last := s.opened, "none is known"
 	if !s.last.IsZero() {

@@ -24,7 +24,7 @@ import (
 func addRetentionFlags(f *pflag.FlagSet, o *backup.FollowOptions, follow *bool) {
 	f.BoolVar(follow, "follow", false, "keep running and store every change, so that any moment can be restored")
 	option.DurationVar(f, &o.Every, "every", 24*time.Hour, "with --follow: interval between snapshots")
-	option.DurationVar(f, &o.Keep, "keep", 0, "remove what is older than this duration, such as 30d; 0: keep all")
+	option.RetentionVar(f, &o.Keep, "keep", "remove what is older than this duration, such as 30d; 0: keep all")
 	for _, name := range []string{"follow", "every", "keep"} {
 		ignoreEnvironment(f, name)
 	}
@@ -42,7 +42,7 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 		return exitcode.Usagef("every: needs --follow")
 	case o.Every < time.Second:
 		return exitcode.Usagef("every: at least 1s")
-	case follow && o.Keep != 0 && o.Keep < o.Every:
+	case follow && o.Keep != 0 && o.Keep < o.Every && option.Ambiguity(cmd.Flags(), "keep") == nil:
 		return exitcode.Usagef("keep: at least as long as --every, which is %s", quantity.FormatDuration(o.Every))
 	}
 	return nil
