@@ -166,7 +166,7 @@ func (a *archive) spareWorkParent() string {
 func (a *archive) inFolder(name string) (*archive, error) {
 	inner := *a
 	inner.work = filepath.Join(a.work, name)
-	if err := errors.Join(os.RemoveAll(inner.work), os.Mkdir(inner.work, 0o700)); err != nil {
+	if err := errors.Join(os.RemoveAll(inner.work), os.Mkdir(inner.work, 0o700), datadir.InheritOwner(inner.work)); err != nil {
 		return nil, blob.DiskError("backup.inFolder", err)
 	}
 	return &inner, nil
@@ -174,11 +174,6 @@ func (a *archive) inFolder(name string) (*archive, error) {
 
 // withArchiveForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.
 func withArchiveForReading(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
-	return withArchiveForReadingIn(ctx, address, access, logger, "", work)
-}
-
-// withArchiveForReadingIn is [withArchiveForReading] with the work directory inside an existing directory.
-func withArchiveForReadingIn(ctx context.Context, address string, access Access, logger *slog.Logger, workParent string, work func(context.Context, *archive) error) error {
 	a, err := openArchive(address, access, logger)
 	if err != nil {
 		return err
@@ -187,7 +182,7 @@ func withArchiveForReadingIn(ctx context.Context, address string, access Access,
 	if _, err := a.latestManifest(ctx); err != nil {
 		return err
 	}
-	return a.withLockAndWorkDir(ctx, reading, workParent, func(ctx context.Context) error { return work(ctx, a) })
+	return a.withLockAndWorkDir(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
 }
 
 // LatestManifest returns the manifest of the newest complete backup at an address, or of the newest incomplete one if
