@@ -120,15 +120,28 @@ func (b *backup) planForFullTarget(ctx context.Context) (pruningPlan, error) {
 	}
 
 	unexpired, newest := p.kept, p.all.defaultIndex()
-	rivals := newTimeline(p.all, p.logs).rivals() // the newest backup may be that of a stale clone
+	rivals := p.rivalsOfNewest()
 	p.kept = nil
 	for i, l := range p.all {
-		isRival := slices.ContainsFunc(rivals, func(end place) bool { return end.base.Name == l.Name })
-		if unexpired.has(l.number) || i >= newest || l.Name == head.Name || isRival {
+		if unexpired.has(l.number) || i >= newest || l.Name == head.Name || rivals.has(l.number) {
 			p.kept = append(p.kept, l)
 		}
 	}
 	return p, nil
+}
+
+// rivalsOfNewest returns the backups that have the best state if the newest one was made by a stale clone.
+func (p pruningPlan) rivalsOfNewest() (rivals catalog) {
+	for _, end := range newTimeline(p.all, p.logs).rivals() {
+		rivals = append(rivals, end.base)
+	}
+	furthest := p.all[p.all.defaultIndex()]
+	for _, l := range p.all {
+		if l.IncompleteReason() == "" && compareLogPositions(l.Manifest, furthest.Manifest) > 0 {
+			furthest = l
+		}
+	}
+	return append(rivals, furthest)
 }
 
 // mustDropLogs reports whether the log after the newest snapshot has to go, because the content that only it names fills
