@@ -40,7 +40,7 @@ type adviceCase struct {
 }
 
 func adviceCases() []adviceCase {
-	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases, codingAdviceCases, secretAdviceCases)
+	return slices.Concat(memberAdviceCases, contentAdviceCases, diskAdviceCases, settingAdviceCases, driveAdviceCases, codingAdviceCases, secretAdviceCases, backupTargetAdviceCases)
 }
 
 func TestEveryReasonHasAnAdviceCase(t *testing.T) {

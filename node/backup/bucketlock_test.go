@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"ringbin/storage"
 )
@@ -18,6 +19,7 @@ type namesStore struct {
 	mu      sync.Mutex // protects the fields below
 	names   []string
 	refuses bool // it writes an object, and answers with an error
+	full    bool
 }
 
 // ServeHTTP implements http.Handler.
@@ -28,6 +30,10 @@ func (s *namesStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.names = slices.DeleteFunc(s.names, func(n string) bool { return n == name })
 	switch r.Method {
 	case http.MethodPut:
+		if s.full {
+			w.WriteHeader(http.StatusInsufficientStorage)
+			return
+		}
 		if s.names = append(s.names, name); s.refuses {
 			w.WriteHeader(http.StatusForbidden)
 		}
@@ -36,7 +42,9 @@ func (s *namesStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		list := ""
 		for _, name := range s.names {
-			list += "<Contents><Key>" + name + "</Key><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
+			if strings.HasPrefix(name, r.URL.Query().Get("prefix")) {
+				list += "<Contents><Key>" + name + "</Key><LastModified>" + time.Now().UTC().Format(time.RFC3339) + "</LastModified></Contents>"
+			}
 		}
 		_, _ = fmt.Fprintf(w, "<ListBucketResult>%s</ListBucketResult>", list)
 	}
@@ -90,5 +98,37 @@ func TestSleepEndsTheLock(t *testing.T) {
 	})
 	if names := store.list(); err != nil || !slices.Contains(names, "blob") || slices.Contains(names, manifestFile) {
 		t.Errorf("the store has %q: %v", names, err)
+	}
+}
+
+func TestPruningAFullStore(t *testing.T) {
+	t.Parallel()
+	const blob = archiveBlobs + "/expired"
+	other := []string{locksDir + "/other"}
+	for name, c := range map[string]struct {
+		before, during     []string // locks
+		staysFull, deletes bool
+	}{
+		"no lock fits":                   {nil, nil, true, true},
+		"a lock fits later":              {nil, nil, false, true},
+		"another process is running":     {other, nil, true, false},
+		"another process uses the room":  {nil, other, false, false},
+		"another process fills it again": {nil, other, true, false},
+	} {
+		store := &namesStore{full: true, names: append([]string{blob}, c.before...)}
+		b := bucketIn(t, store)
+		err := b.withLock(t.Context(), freeing, func(ctx context.Context) error {
+			store.mu.Lock()
+			store.full, store.names = c.staysFull, append(store.names, c.during...)
+			store.mu.Unlock()
+			_, err := b.removeAll(ctx, archiveBlobs, func(string) (bool, error) { return true, nil })
+			return err
+		})
+		left := store.list()
+		deleted := err == nil && len(left) == 0
+		refused := storage.KindOf(err) == storage.KindConflict && slices.Contains(left, blob)
+		if deleted != c.deletes || refused == c.deletes {
+			t.Errorf("%s: the store has %q: %v", name, left, err)
+		}
 	}
 }

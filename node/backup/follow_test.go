@@ -385,7 +385,7 @@ func TestParseMoment(t *testing.T) {
 			t.Errorf("%q: %v, %v", text, m, err)
 		}
 	}
-	for text, want := range map[string]string{"2026-12-30 14:00": "no time zone", "2026-12-30": "no time zone", "yesterday": "expected a time", "1@x": "expected a time", " ": "expected a time"} {
+	for text, want := range map[string]string{"2026-12-30 14:00": "no time zone", "2026-12-30": "no time zone", "tomorrow": "expected a time", "1@x": "expected a time", " ": "expected a time"} {
 		if _, err := parseMoment(text); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: %v", text, err)
 		}

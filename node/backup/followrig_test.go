@@ -253,7 +253,7 @@ func (r *followRig) Log(_ context.Context, after feed.Position) (feed.Batch, err
 }
 
 func (r *followRig) Report(_ context.Context, p feed.Progress) error {
-	r.do(meta.ReportFollower(p))
+	r.do(meta.ReportFollower{Name: p.Name, Log: p.Log, Index: p.Index, Reaches: p.Reaches, Problem: p.Problem})
 	r.reported, r.problems = p, r.problems+p.Problem
 	return nil
 }
