@@ -38,6 +38,7 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="events_paused"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_gap"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="standby_behind"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_vanished"}'}
       - {values: 0+60x1500, series: 'ringbin_follower_lag_seconds{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="coded_no_margin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="shards_share_drive"}'}
@@ -77,6 +78,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinEventsLost"}'}
           - {value: 1, labels: '{alertname="RingbinEventsPaused"}'}
           - {value: 1, labels: '{alertname="RingbinBackupGap"}'}
+          - {value: 1, labels: '{alertname="RingbinBackupVanished"}'}
           - {value: 1, labels: '{alertname="RingbinStandby"}'}
           - {value: 1, labels: '{alertname="RingbinBackupBehind"}'}
           - {value: 1, labels: '{alertname="RingbinCodedContentAtRisk"}'}
