@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -66,7 +65,7 @@ func OpenForStandby(fs vfs.FS, path string) (*Dir, error) {
 		if err := d.readIdentity(); !isNotExist(err) {
 			return err
 		}
-		if slices.ContainsFunc([]string{States, Meta, Raft, Blobs}, d.Exists) {
+		if d.hasState() {
 			return d.lostIdentityError()
 		}
 		return nil

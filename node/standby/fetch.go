@@ -50,9 +50,10 @@ type shortfall struct{ erased, unreadable []storage.CID }
 
 // download copies blobs from the primary into the store.
 type download struct {
-	from  Source
-	store *blob.Store
-	mark  blob.Mark
+	from     Source
+	store    *blob.Store
+	mark     blob.Mark
+	partials *partials
 
 	mu     sync.Mutex // protects the fields below
 	singly []storage.CID
@@ -61,7 +62,7 @@ type download struct {
 
 // fetch stores blobs durably, except for those that it returns.
 func (s *site) fetch(ctx context.Context, from Source, cids []storage.CID, mark blob.Mark) (shortfall, error) {
-	d := &download{from: from, store: s.store, mark: mark}
+	d := &download{from: from, store: s.store, mark: mark, partials: &s.partials}
 	if err := forEachParallel(ctx, fetchersMax, d.packBundles(cids), d.fetchBundle); err != nil {
 		return shortfall{}, err
 	}
@@ -144,7 +145,23 @@ func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
 	return nil
 }
 
+// copyBlob continues an earlier download if it can.
 func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
+	remote, ok := d.from.(resume.RemoteCluster)
+	if !ok || !d.partials.acquire(cid) {
+		return d.copyWholeBlob(ctx, cid)
+	}
+
+	open := func(offset int64) (io.ReadCloser, error) { return resume.OpenBlobFrom(ctx, remote, cid, offset) }
+	_, err := d.store.PutResumable(ctx, cid, open, d.mark)
+	d.partials.release(cid, err != nil)
+	if storage.KindOf(err) == storage.KindFull { // the primary was not asked, and content that it has erased needs no room
+		return d.copyWholeBlob(ctx, cid)
+	}
+	return err
+}
+
+func (d *download) copyWholeBlob(ctx context.Context, cid storage.CID) error {
 	body, err := resume.OpenBlob(ctx, d.from, cid)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package standby
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/api/client"
+	"ringbin/node/datadir"
 	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -106,5 +108,55 @@ func TestOnlyThePrimaryDeclaresContentLost(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestDownloadResumesAfterARestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const size, sent = 4 << 20, 3 << 20
+		cid, content := randomBlob(1, size)
+		o := Options{DataDir: "/data", FS: vfs.NewMem()}
+		fetchThrough := func(l link) error {
+			return withSite(t.Context(), o, func(ctx context.Context, s *site) error {
+				must(t, s.becomeStandby(datadir.Link{}, datadir.StandbyState{}))
+				must(t, s.open(ctx, -1))
+				short, err := s.fetch(ctx, sourceBehind(t, l), []storage.CID{cid}, blob.Mark{})
+				if short.unreadable != nil {
+					t.Error("the content counts as lost")
+				}
+				return err
+			})
+		}
+		only := func(accept func(byteRange string) bool) link {
+			return func(r *http.Request) (*http.Response, error) {
+				if !accept(r.Header.Get("Range")) {
+					return nil, io.EOF
+				}
+				return sending(content, sent, io.ErrUnexpectedEOF)(r)
+			}
+		}
+
+		for range 2 { // the second run gets no response at all
+			if err := fetchThrough(only(func(r string) bool { return r == "" })); !errors.Is(err, resume.ErrInterrupted) {
+				t.Fatal(err)
+			}
+		}
+		must(t, fetchThrough(only(func(r string) bool { return r != "" })))
+	})
+}
+
+func TestErasedContentNeedsNoRoom(t *testing.T) {
+	t.Parallel()
+	store, err := blob.Open("/blobs", blob.Options{FS: vfs.NewMem()})
+	must(t, err)
+	defer func() { must(t, store.Close()) }()
+	store.SetFull(true)
+	cid, _ := randomBlob(1, 4<<20)
+	source := sourceBehind(t, responding(http.StatusNotFound, `{"error":"x","code":"content_not_found"}`))
+
+	short, err := (&site{store: store}).fetch(t.Context(), source, []storage.CID{cid}, blob.Mark{})
+	if err != nil || len(short.erased) != 1 {
+		t.Errorf("%+v, %v", short, err)
 	}
 }

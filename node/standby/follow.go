@@ -148,6 +148,10 @@ func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
 	for backoff := pollEvery; ; {
 		began := time.Now()
 		caughtUp, err := f.step(ctx)
+		if caughtUp || storage.KindOf(err) == storage.KindFull {
+			f.prunePartials()
+		}
+
 		var pause time.Duration
 		if err != nil {
 			pause, backoff = backoff, min(2*backoff, retryPauseMax)

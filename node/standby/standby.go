@@ -61,6 +61,7 @@ type site struct {
 	wanted     *wanted
 	condemned  func([]storage.CID) // gets the blobs that a state has made erasable
 	sawCorrupt atomic.Bool         // since the last change of the current state
+	partials   partials
 	// downloaded is a closed snapshot of the primary that the follower has not taken yet.
 	downloaded datadir.StandbyState
 	// fail ends the context of all work after a fault of a database.
@@ -171,7 +172,7 @@ func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
 		return err
 	}
 	s.store, err = blob.Open(s.dir.Path(datadir.Blobs), blob.Options{
-		FS: s.FS, Logger: s.Logger, FreeFloorBytes: freeFloor,
+		FS: s.FS, Logger: s.Logger, FreeFloorBytes: freeFloor, KeepPartial: true,
 		Drives: r.Link.Drives, Node: s.dir.Identity().Node, DataDir: datadir.PathForMarkers(s.FS, s.DataDir),
 		OnCorrupt: func(cid storage.CID, _ error) { s.sawCorrupt.Store(true); s.wanted.add(cid) }, OnDriveChange: s.wanted.addAll, OnFatal: s.fail,
 		OnDamaged: func() { s.fail(errors.New("a blob database is damaged: start the standby again to rebuild it")) },

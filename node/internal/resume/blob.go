@@ -24,8 +24,8 @@ type Cluster interface {
 	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
 }
 
-// remoteCluster is a Cluster behind a network.
-type remoteCluster interface {
+// RemoteCluster is a Cluster behind a network.
+type RemoteCluster interface {
 	BlobFrom(ctx context.Context, cid storage.CID, offset int64) (io.ReadCloser, error)
 }
 
@@ -33,15 +33,20 @@ type remoteCluster interface {
 // and only its response to the next request tells that from a broken connection. So a read then fails with KindGone,
 // KindNotFound or ErrInterrupted.
 func OpenBlob(ctx context.Context, from Cluster, cid storage.CID) (io.ReadCloser, error) {
-	remote, ok := from.(remoteCluster)
+	remote, ok := from.(RemoteCluster)
 	if !ok {
 		return from.Blob(ctx, cid)
 	}
+	return OpenBlobFrom(ctx, remote, cid, 0)
+}
 
+// OpenBlobFrom is like [OpenBlob], but begins at an offset.
+func OpenBlobFrom(ctx context.Context, remote RemoteCluster, cid storage.CID, start int64) (io.ReadCloser, error) {
 	begun := false
 	open := func(ctx context.Context, offset int64) (io.ReadCloser, error) {
 		body, err := remote.BlobFrom(ctx, cid, offset)
-		if err != nil && begun && !isAboutContent(err) {
+		broken := begun || errors.Is(err, io.EOF)
+		if err != nil && broken && !isAboutContent(err) {
 			return nil, interruptedBy(err)
 		}
 		if err != nil {
@@ -51,7 +56,7 @@ func OpenBlob(ctx context.Context, from Cluster, cid storage.CID) (io.ReadCloser
 		return &blobBody{ReadCloser: body, left: cid.Size() - offset}, nil
 	}
 	isInterrupted := func(err error) bool { return errors.Is(err, ErrInterrupted) }
-	return Policy{IsTemporary: isInterrupted, Tries: blobTries, Patience: blobPatience}.Open(ctx, open, 0)
+	return Policy{IsTemporary: isInterrupted, Tries: blobTries, Patience: blobPatience}.Open(ctx, open, start)
 }
 
 func isAboutContent(err error) bool {
