@@ -118,7 +118,7 @@ func (s *Source) BlobFrom(ctx context.Context, cid storage.CID, offset int64) (b
 	e, responded := errors.AsType[*Error](err)
 	switch {
 	case !responded:
-	case e.Status == http.StatusServiceUnavailable && e.Code() == "": // a proxy has not reached the node
+	case offset > 0 && e.Code() == "": // a node has begun to send the blob, and now a proxy does not reach it
 	case e.Code() == "content_not_found":
 		return nil, storage.E(op, storage.KindGone, err)
 	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
