@@ -18,15 +18,13 @@ import (
 	"ringbin/storage/meta"
 )
 
-// How long a promotion looks for the primary. A forced one does not expect to find it.
-const probeTimeout, forcedProbeTimeout = 15 * time.Second, 3 * time.Second
-
 // PromoteOptions are the options of [Promote].
 type PromoteOptions struct {
 	Options
 
-	Source Source         // nil: the primary is not asked, which needs Force
-	Trust  *cluster.Trust // the cluster secret, or nil
+	Source    Source         // nil, and no Endpoints: the primary is not asked, which needs Force
+	Endpoints []Endpoint     // the nodes of the primary, in place of Source
+	Trust     *cluster.Trust // the cluster secret, or nil
 
 	Force           bool // without a handover
 	DryRun          bool
@@ -56,9 +54,9 @@ type Promotion struct {
 type promotion struct {
 	*site
 
-	o          PromoteOptions
-	report     Promotion
-	handedOver bool
+	o       PromoteOptions
+	report  Promotion
+	primary Source // a node that has confirmed the handover, or nil
 }
 
 // Promote turns a standby that is not following into the only node of a new cluster. It writes the node's files beside
@@ -97,13 +95,13 @@ func (p *promotion) run(ctx context.Context) error {
 			return err
 		}
 	}
-	if !p.handedOver {
+	if p.primary == nil {
 		return nil
 	}
 	if err := p.save(func(r *datadir.Standby) { r.Copy = cmp.Or(r.Copy, rand.Text()) }); err != nil {
 		return err
 	}
-	return p.o.Source.TakeOver(ctx, feed.Takeover{
+	return p.primary.TakeOver(ctx, feed.Takeover{
 		Log: string(p.report.Node), Applied: p.report.Index, Successor: p.report.Cluster, Copy: p.record().Copy, Forced: !p.report.Planned,
 	})
 }
@@ -113,7 +111,9 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 	r, out := id.Standby, &p.report
 	out.Node, out.Cluster, out.Drives = id.Node, id.Cluster, r.Link.Drives
 	out.From, out.Index, out.Reaches = r.State.Cluster, r.State.Index, toTime(r.State.Reaches)
-	out.LostSecret = p.o.Trust == nil || slices.ContainsFunc(r.State.Secrets, func(mark string) bool { return !slices.Contains(p.o.Trust.Fingerprints(), mark) })
+	if successor := r.State.Successor; successor != "" && successor != id.Cluster {
+		p.warn("the primary was handed over to cluster %s, and this standby has none of that cluster's writes", successor)
+	}
 	if r.Stopped != "" {
 		why, _, _ := strings.Cut(r.Stopped, ". ")
 		p.warn("the standby had %s", why)
@@ -123,18 +123,11 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 	}
 	switch {
 	case !r.State.Exists():
-		return refusal(`the first copy is not complete, so there is nothing to promote: run "ringbin standby follow"`)
+		return refusal(`the first copy is not complete, so there is nothing to promote: let the standby run until it has caught up`)
 	case r.Former.Exists():
 		return refusal("%s. A node would erase them", describeFormer(r))
-	case out.LostSecret && !p.o.AllowLostSecret && !storage.BugEnabled(storage.BugPromoteUnchecked):
-		fault := "this secret is another cluster's, or outdated"
-		if p.o.Trust == nil {
-			fault = "required"
-		}
-		return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: "cluster-secret-file: " + fault + ". S3 keys and encrypted objects need the primary's " +
-			"cluster secret, and during a rotation all of them: give a copy of its file. If that is lost, --allow-lost-secret promotes without them"}
 	}
-	return nil
+	return p.checkSecret(r.State.Secrets)
 }
 
 // meetPrimary fetches the last writes if the primary is handed over to this standby. Otherwise it must be gone.
@@ -142,18 +135,50 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 	if p.o.DryRun {
 		return nil
 	}
-	b, err := p.askPrimary(ctx)
-	switch {
-	case err != nil && p.o.Force:
-		p.warn("the primary is taken for lost: %s", describe(err))
+
+	responses := p.askPrimary(ctx)
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
-	case err != nil:
-		return refusal("the primary has not confirmed a handover (%s). If it is lost, make sure that it stays off, and add --force", describe(err))
-	case b.HandedTo != string(p.report.Node):
-		return refusal(`the primary is running, so there would be two clusters: run "ringbin cluster handover --to %s" there, or stop all its nodes and add --force`, p.record().Link.Name)
 	}
-	p.handedOver = true
-	f := newFollower(p.site, p.o.Source, nil)
+	self := candidate{name: p.record().Link.Name, log: string(p.report.Node), primary: p.report.From}
+	var err error
+	p.primary, err = self.findHandover(responses)
+	switch {
+	case err != nil:
+		return err
+	case p.primary != nil:
+		return p.fetchLastWrites(ctx)
+	case !p.o.Force:
+		return p.explainSilence(describeFailures(responses))
+	}
+	p.warn("the primary is taken for lost: %s", describeFailures(responses))
+	return nil
+}
+
+func (p *promotion) askPrimary(ctx context.Context) []response {
+	endpoints := p.o.Endpoints
+	if len(endpoints) == 0 && p.o.Source != nil {
+		endpoints = []Endpoint{{Source: p.o.Source, URL: "its URL"}}
+	}
+	connectTimeout := responseTimeout
+	if p.o.Force {
+		connectTimeout = briefTimeout
+	}
+	return askAll(ctx, endpoints, p.report.From, connectTimeout)
+}
+
+// explainSilence refuses a promotion that no node has confirmed, and says what forcing it would leave behind.
+func (p *promotion) explainSilence(why string) error {
+	if h := p.current.fsm.Handover(); h.Index != 0 && h.Log != string(p.report.Node) {
+		return refusal("the primary does not respond (%s), and was handed over to the standby %s, which may have later writes: follow that one. "+
+			"Only if both are lost, make sure that they stay off, and add --force", why, h.Name)
+	}
+	return refusal("the primary has not confirmed a handover (%s): start it or repair the connection, and try again. "+
+		"Only if it is lost, make sure that it stays off, and add --force, which leaves behind any writes since %s", why, p.report.Reaches.Format(time.RFC3339))
+}
+
+func (p *promotion) fetchLastWrites(ctx context.Context) (err error) {
+	f := newFollower(p.site, p.primary, nil)
 	for err == nil && !p.report.Planned {
 		p.report.Planned, err = f.step(ctx)
 	}
@@ -165,20 +190,6 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 		return refusal(`the last writes were not fetched (%s): try again, or run "ringbin cluster handover --cancel" at the primary`, describe(err))
 	}
 	return nil
-}
-
-func (p *promotion) askPrimary(ctx context.Context) (feed.Batch, error) {
-	if p.o.Source == nil {
-		return feed.Batch{}, errors.New("there is no token to ask it")
-	}
-	limit := probeTimeout
-	if p.o.Force {
-		limit = forcedProbeTimeout
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %v", limit))
-	defer cancel()
-	b, err := p.o.Source.Log(ctx, feed.Position{})
-	return b, cmp.Or(err, checkCluster(p.report.From, b, true))
 }
 
 func (p *promotion) checkContent(ctx context.Context) error {
@@ -235,14 +246,17 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 	}
 	begin := meta.NewEpoch{
 		Node: meta.Node{ID: p.report.Node, Incarnation: 1, Capacity: storage.DefaultCapacity}, Former: p.report.From,
-		Reason: fmt.Sprintf("promoted from a standby of cluster %s at index %d", p.report.From, p.report.Index),
+		Reason:  fmt.Sprintf("promoted from a standby of cluster %s at index %d", p.report.From, p.report.Index),
+		Planned: p.report.Planned,
 	}
 	if _, _, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm()); err != nil {
 		return err
 	}
 	webhooks, err := fsm.Webhooks()
 	for _, w := range webhooks {
-		p.report.PausedWebhooks = append(p.report.PausedWebhooks, w.Name)
+		if w.Paused {
+			p.report.PausedWebhooks = append(p.report.PausedWebhooks, w.Name)
+		}
 	}
 	return err
 }

@@ -1,0 +1,47 @@
+package testcluster_test
+
+import (
+	"testing"
+
+	"ringbin/cluster"
+	"ringbin/node"
+	nodehealth "ringbin/node/health"
+	"ringbin/node/service/accounts"
+	"ringbin/node/standby"
+)
+
+func TestSimPromotionNeedsOnlySecretsInUse(t *testing.T) {
+	simulateStandby(t, 1, 0, func(c *standbyRig) {
+		old, next := string(c.Config(0).Secret), numberedSecret(2, cluster.NewSecret())
+		rehearsalWith := func(secret string) standby.PromoteOptions {
+			trust, err := cluster.ParseTrust([]byte(secret))
+			c.must(err)
+			return standby.PromoteOptions{DryRun: true, Trust: trust}
+		}
+		restartWith := func(secrets ...string) {
+			c.Stop(0)
+			c.Reconfigure(0, setSecrets(secrets))
+			c.Restart(0)
+			c.WaitReady()
+		}
+
+		restartWith(next, old)
+		c.awaitReason(nodehealth.CodeSecretRetired)
+		c.follow()
+		if p, err := c.promote(rehearsalWith(next)); err != nil || p.LostSecret {
+			c.t.Errorf("a retired secret is demanded: %+v, %v", p, err)
+		}
+
+		// A handover refuses the commands that would encrypt the S3 key with the third secret.
+		_, err := node.BeginHandover(c.t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, "b", true)
+		c.must(err)
+		third := numberedSecret(3, cluster.NewSecret())
+		restartWith(third, next, old)
+		c.follow()
+		c.wantRefusal("still in use", rehearsalWith(third))
+		c.wantRefusal("still in use", rehearsalWith(third+"\n"+numberedSecret(2, cluster.NewSecret())))
+		_, err = c.promote(rehearsalWith(third + "\n" + next))
+		c.must(err)
+		c.must(node.CancelHandover(c.t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, false))
+	})
+}
