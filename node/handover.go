@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringbin/node/feed"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -13,6 +14,9 @@ import (
 
 // handoverLagMax is the lag above which a handover would keep clients waiting for long.
 const handoverLagMax = time.Minute
+
+// A standby shows that it is ready a moment before its report arrives, so a handover waits for that report.
+const standbyReportWait, standbyReportPoll = 2 * time.Second, 100 * time.Millisecond
 
 // HandoverStatus describes a planned switch to a standby.
 type HandoverStatus struct {
@@ -53,15 +57,12 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 	if err := s.n.reads.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	for _, f := range s.n.monitor.followerCensus(s.n.monitor.lastStatuses()).withClashes() {
-		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
-		case force, !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
-		case f.Last.Problem != "":
-			return nil, handoverConflict("The standby has a problem: %s. To stop serving clients anyway, add --force", f.Last.Problem)
-		case f.Last.Reaches == 0, lag > handoverLagMax:
-			return nil, handoverConflict(`The standby has not caught up: wait until "ringbin cluster status" shows that it has, or add --force`)
+	if !force {
+		if err := awaitReadyStandby(ctx, s, to); err != nil {
+			return nil, err
 		}
 	}
+
 	err := s.state.RunCommand(ctx, meta.BeginHandover{Name: to})
 	if storage.KindOf(err) == storage.KindNotFound {
 		err = &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No standby has this name: "ringbin cluster status" lists them`}
@@ -71,6 +72,31 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 	return describeHandover(s.n.fsm.Handover()), err
 }
 
+func awaitReadyStandby(ctx context.Context, s *Service, to string) error {
+	ctx, cancel := context.WithTimeout(ctx, standbyReportWait)
+	defer cancel()
+	for {
+		unready := checkStandbyIsReady(s, to)
+		if unready == nil || periodic.Sleep(ctx, standbyReportPoll) != nil {
+			return unready
+		}
+	}
+}
+
+func checkStandbyIsReady(s *Service, to string) error {
+	for _, f := range s.n.monitor.followerCensus(s.n.monitor.lastStatuses()).withClashes() {
+		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
+		case !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
+		case f.Last.Problem != "":
+			return handoverConflict("The standby has a problem: %s. Solve that first, because this cluster may have the only complete copy. "+
+				"--force stops serving clients anyway", f.Last.Problem)
+		case f.Last.Reaches == 0, lag > handoverLagMax:
+			return handoverConflict(`The standby has not caught up: wait until "ringbin cluster status" shows that it has. With --force, clients get no service until then`)
+		}
+	}
+	return nil
+}
+
 // CancelHandover serves clients again. Once the standby has taken over, it must be forced.
 func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bool) error {
 	if err := accounts.RequireOperator("node.CancelHandover", c); err != nil {
@@ -78,8 +104,9 @@ func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bo
 	}
 	err := s.state.RunCommand(ctx, meta.CancelHandover{Force: force})
 	if storage.KindOf(err) == storage.KindConflict {
-		return handoverConflict(`The standby was already promoted. To switch back, make a node of this cluster its standby with "ringbin standby follow --reuse". ` +
-			"Only if the promoted cluster is lost, add --force, which gives up its writes")
+		return handoverConflict(`The standby was already promoted, and may have later writes. If its node does not start, run "ringbin config check" there. ` +
+			`To switch back, first make a node of this cluster its standby, with other-site or "ringbin standby follow". ` +
+			"Only if the promoted cluster is lost and stays off, add --force, which gives up its writes; its backup or standby may still have them")
 	}
 	return err
 }
