@@ -33,22 +33,27 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-func serveCommand() *cobra.Command { return commandWithNodeFlags(serve) }
+const serveHelp = `Run a node until it receives SIGTERM or Ctrl-C. By default, it forms a single-node cluster
+that listens on localhost. Once it is running, "ringbin init" creates the first account.
+
+To form a larger cluster, start each node with the same cluster secret, --join and
+--bootstrap-expect. Nodes that you add later need only the secret and --join.
+
+With --other-site, the command runs a standby whenever that site is the primary.`
+
+func serveCommand() *cobra.Command { return commandWithNodeFlags(serveOrFollow) }
 
 // commandWithNodeFlags returns a command that reads a node's options and passes them to the function `use`.
-func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Config) error) *cobra.Command {
+func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) error) *cobra.Command {
 	var cfg node.Config
 	var format, level, raftLog, secret, auditPath string
 	var memory memoryOptions
 	var proxies []string
 	var waits bool
+	var other otherSite
 	cmd := &cobra.Command{
 		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
-		Long: `Run a node until it receives SIGTERM or Ctrl-C. By default, it forms a single-node cluster
-that listens on localhost. Once it is running, "ringbin init" creates the first account.
-
-To form a larger cluster, start each node with the same cluster secret, --join and
---bootstrap-expect. Nodes that you add later need only the secret and --join.`,
+		Long: serveHelp,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
@@ -56,19 +61,13 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 	addFlagGroup(f, "Cluster", func(f *pflag.FlagSet) { addClusterFlags(f, &cfg, &secret) })
 	addFlagGroup(f, "First start", func(f *pflag.FlagSet) { addInitFlags(f, &cfg.Init) })
 	addFlagGroup(f, "Addresses", func(f *pflag.FlagSet) { addAddressFlags(f, &cfg) })
-	addFlagGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) {
-		addCertificateFlags(f, &cfg)
-		f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust proxies on private networks")
-		f.StringSliceVar(&proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback and private networks with behind-tls")
-	})
-	addFlagGroup(f, "S3", func(f *pflag.FlagSet) {
-		f.StringVar(&cfg.S3, "s3", "", "address of an additional port that serves only S3, with the TLS and proxy settings of --http; empty: off")
-		f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain for BUCKET.DOMAIN/KEY URLs and static websites; it must differ from the host of the pages")
-	})
+	addFlagGroup(f, "HTTPS and proxies", func(f *pflag.FlagSet) { addHTTPSFlags(f, &cfg, &proxies) })
+	addFlagGroup(f, "S3", func(f *pflag.FlagSet) { addS3PortFlags(f, &cfg) })
 	addFlagGroup(f, "Links, GeoIP and email", func(f *pflag.FlagSet) { addLinkAndMailFlags(f, &cfg) })
 	addFlagGroup(f, "Single sign-on (OpenID Connect)", func(f *pflag.FlagSet) { addOIDCFlags(f, &cfg.OIDC) })
 	addFlagGroup(f, "Disk", func(f *pflag.FlagSet) { addStoreFlags(f, &cfg, &raftLog) })
 	addFlagGroup(f, "Backups", func(f *pflag.FlagSet) { addBackupScheduleFlags(f, &cfg.Backup) })
+	addFlagGroup(f, "Standby", other.addFlags)
 	addFlagGroup(f, "Memory and timing", func(f *pflag.FlagSet) {
 		memory.addFlags(f)
 		f.IntVar(&cfg.RaftMultiplier, "raft-multiplier", 1, "multiply Raft's timeouts, for slow machines or networks")
@@ -85,6 +84,9 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		}
 		cfg.Secret = []byte(secret)
 		setDefaultPeerPorts(&cfg)
+		if err := option.Ambiguity(cmd.Flags(), "backup-keep"); err != nil {
+			cfg.Backup.KeepProblem = err.Error()
+		}
 		if isTrialRun(cmd, cfg.DataDir) {
 			cfg.BallastBytes = trialBallastBytes
 		}
@@ -109,12 +111,15 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 		if err := cmp.Or(memory.apply(&cfg), scaleDownForSoak(&cfg)); err != nil {
 			return err
 		}
+		if err := other.connect(cmd, cfg); err != nil {
+			return err
+		}
 		cfg.Version = programVersion()
 		if waits {
 			enableContentionProfiles()
 		}
 		defer memory.startGCPacer(cmd.Context())()
-		return use(cmd.Context(), lines.FlushingWriter(), cfg)
+		return use(cmd.Context(), lines.FlushingWriter(), cfg, &other)
 	}
 	return cmd
 }
@@ -171,6 +176,17 @@ func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 	f.StringSliceVar(&c.Join, "join", nil, "RPC addresses of other nodes, as HOST or HOST:PORT; the default port is 8081")
 	f.IntVar(&c.BootstrapExpect, "bootstrap-expect", 0, "form a new cluster of exactly this many nodes")
 	f.StringVar(&c.Replace, "replace", "", "name or id of a dead member that this new node replaces when it joins")
+}
+
+func addHTTPSFlags(f *pflag.FlagSet, cfg *node.Config, proxies *[]string) {
+	addCertificateFlags(f, cfg)
+	f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust proxies on private networks")
+	f.StringSliceVar(proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback and private networks with behind-tls")
+}
+
+func addS3PortFlags(f *pflag.FlagSet, cfg *node.Config) {
+	f.StringVar(&cfg.S3, "s3", "", "address of an additional port that serves only S3, with the TLS and proxy settings of --http; empty: off")
+	f.StringVar(&cfg.S3Domain, "s3-domain", "", "domain for BUCKET.DOMAIN/KEY URLs and static websites; it must differ from the host of the pages")
 }
 
 func addCertificateFlags(f *pflag.FlagSet, cfg *node.Config) {
@@ -272,8 +288,8 @@ func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
 	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
 }
 
-// serve runs one node until ctx ends or the node fails.
-func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
+// serve runs one node until ctx ends, the node fails, or the other site replaces its cluster.
+func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) error {
 	// Register for SIGHUP before the node is visible to anyone: an unregistered
 	// SIGHUP ends the process.
 	hup := make(chan os.Signal, 1)
@@ -293,6 +309,12 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 	waiting, stopWaiting := context.WithCancel(ctx)
 	var waiter sync.WaitGroup
 	waiter.Go(func() { nextStep <- awaitNextStep(waiting, n, cfg) })
+	replaced := make(chan struct{})
+	waiter.Go(func() {
+		if other.isSet() && other.awaitSuccessor(waiting, n) {
+			close(replaced)
+		}
+	})
 	endWaiter := func() { // before the node closes
 		stopWaiting()
 		waiter.Wait()
@@ -311,12 +333,15 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config) error {
 			cfg.Logger.Info("stopping")
 			endWaiter()
 			return closeNode(n, closeWithin-closeRest)
+		case <-replaced:
+			endWaiter()
+			return closeReplacedNode(ctx, n)
 		case err := <-n.Failed():
 			endWaiter()
 			if reopen, err := closeStoppedNode(ctx, n, cfg.Logger, err); !reopen {
 				return err
 			}
-			return serve(ctx, w, cfg)
+			return serve(ctx, w, cfg, other)
 		}
 	}
 }

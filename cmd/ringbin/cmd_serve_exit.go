@@ -59,6 +59,15 @@ func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why e
 	return false, withExitCode(why)
 }
 
+// closeReplacedNode returns errReplaced once the data directory is free for a standby.
+func closeReplacedNode(ctx context.Context, n *node.Node) error {
+	defer watchdog.Arm(ctx, exitWithin, watchdog.ErrTimeout)()
+	if err := closeNode(n, faultDrain); err != nil {
+		return err
+	}
+	return errReplaced
+}
+
 // closeNode closes a node and gives running requests the duration `drain` to finish. It may never return after
 // a disk error.
 func closeNode(n *node.Node, drain time.Duration) error {

@@ -81,7 +81,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	returned := make(chan struct{})
 	go func() {
 		defer close(returned)
-		served <- serve(ctx, io.Discard, cfg)
+		served <- serve(ctx, io.Discard, cfg, new(otherSite))
 	}()
 	// The watchdog does not end this process, and Pebble panics if a node that is still closing loses its directory.
 	t.Cleanup(func() {

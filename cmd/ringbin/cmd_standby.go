@@ -38,17 +38,27 @@ func addDecisionFlag(cmd *cobra.Command, value *bool, name, usage string) {
 	ignoreEnvironment(cmd.Flags(), name)
 }
 
-func standbyFollowCommand() *cobra.Command {
+func standbyFollowCommand() *cobra.Command { return commandWithFollowFlags(runStandbyFollow) }
+
+// commandWithFollowFlags returns a command that reads and checks a standby's options, and passes them to the function `use`.
+func commandWithFollowFlags(use func(cmd *cobra.Command, o standby.FollowOptions, admin string) error) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "follow", Short: "Keep a data directory current with the cluster at --url", Args: cobra.NoArgs,
+		Use: "follow", Short: "Keep a data directory current with the cluster at --url",
 		Long: `Copy the cluster at --url into a data directory and its drives, and keep them
 current until SIGTERM or Ctrl-C. A standby needs only the backup token and
 outgoing connections. It serves no clients until you promote it.
+
+"ringbin serve" does the same if its configuration has other-site. With such a
+file, --reuse and --resync only prepare the data directory, and exit.
 
 A standby repeats deletions, so it does not replace a backup.`,
 	}
 	c, f := addOperatorFlags(cmd), cmd.Flags()
 	f.Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\""
+	cmd.Args = c.withTypedFlags(cobra.NoArgs)
+	var other otherSite
+	other.addFlags(f)
+	f.Lookup("other-site").Usage = "as for \"ringbin serve\"; it replaces a url that is not on the command line"
 	var o standby.FollowOptions
 	addStandbyDirFlag(cmd, &o.Options)
 	f.StringVar(&o.Name, "name", "", "name under which the primary lists this standby; default: the host name")
@@ -63,21 +73,56 @@ A standby repeats deletions, so it does not replace a backup.`,
 		if o.Logger, err = newLogger(cmd.ErrOrStderr(), *format, logLevel(cmd, *level)); err != nil {
 			return err
 		}
-		if o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.operatorClient()) }); err != nil {
+		if other.isSet() && !c.onCommandLine["url"] {
+			c.urls, c.caFile = other.urls, other.caFile
+		}
+		if err := completeFollowOptions(&o, c, *admin); err != nil {
 			return err
 		}
-		o.URLs = c.urls
-		if c.caFile != "" {
-			if o.CAFile, err = filepath.Abs(c.caFile); err != nil {
-				return err
-			}
-		}
-		if o.Name == "" {
-			o.Name, _ = os.Hostname() // without one, Follow asks for the option
-		}
-		return followWithStatusPort(cmd.Context(), o, *admin)
+		return use(cmd, o, *admin)
 	}
 	return cmd
+}
+
+// completeFollowOptions adds the primary and the default name, and runs the checks that need neither it nor the data directory.
+func completeFollowOptions(o *standby.FollowOptions, c *clientOptions, admin string) (err error) {
+	if o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.operatorClient()) }); err != nil {
+		return err
+	}
+	o.URLs = c.urls
+	if c.caFile != "" {
+		if o.CAFile, err = filepath.Abs(c.caFile); err != nil {
+			return err
+		}
+	}
+	if o.Name == "" {
+		o.Name, _ = os.Hostname() // without one, Check asks for the option
+	}
+
+	if slices.Contains(o.URLs, "http://"+dialableAddress(admin)) { // as a file with data-dir and without url selects
+		return exitcode.Usagef("url: %s is this standby's own --admin address: give the URL of the primary, or another --admin", admin)
+	}
+	return o.Check()
+}
+
+func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string) error {
+	isForService := cmd.Flags().Changed("other-site") && (o.Reuse || o.Resync)
+	if !isForService {
+		return followWithStatusPort(cmd.Context(), o, admin, func() {})
+	}
+
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer cancel()
+	o.OnStart = func(func() standby.Status) { cancel() } // by then, node.json has the decision
+	if err := standby.Follow(ctx, o); err != nil {
+		return err
+	}
+	if err := cmd.Context().Err(); err != nil {
+		return err
+	}
+	return printResult(cmd, map[string]bool{"prepared": true}, func(w io.Writer) {
+		_, _ = fmt.Fprintln(w, "prepared  start the service, which then follows the other site")
+	})
 }
 
 // logRetries makes a new client log why it waits, instead of advising the user to start a node.
@@ -90,24 +135,24 @@ func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client
 	}
 }
 
-func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string) error {
+func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string, onStart func()) error {
 	o.Logger.Info("standby", "version", programVersion(), "name", o.Name, "data", o.DataDir, "admin", address)
-	o.OnStart = func(func() standby.Status) {}
+	o.OnStart = func(func() standby.Status) { onStart() }
 	if address == "" {
 		return standby.Follow(ctx, o)
-	}
-	if slices.Contains(o.URLs, "http://"+dialableAddress(address)) { // as a file with data-dir and without url selects
-		return exitcode.Usagef("url: %s is this standby's own --admin address: give the URL of the primary, or another --admin", address)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("admin: %w. Stop the node or standby that uses this address, or choose another one", err)
 	}
 	var status atomic.Pointer[func() standby.Status]
-	o.OnStart = func(current func() standby.Status) { status.Store(&current) }
-	o.OnStart(func() standby.Status {
+	status.Store(new(func() standby.Status {
 		return standby.Status{Health: health.Health{Status: "unavailable"}, Name: o.Name}
-	})
+	}))
+	o.OnStart = func(current func() standby.Status) {
+		status.Store(&current)
+		onStart()
+	}
 	server := httpserver.NewServer(ctx, standby.Handler(func() standby.Status { return (*status.Load())() }), o.Logger)
 	var serving sync.WaitGroup
 	defer serving.Wait()
@@ -137,7 +182,7 @@ import" or "ringbin account export".`,
 				return err
 			}
 			return printResult(cmd, map[string]bool{"swapped": true}, func(w io.Writer) {
-				_, _ = fmt.Fprintln(w, "swapped   run the command without --swap to give up the other state, and then promote with --force")
+				_, _ = fmt.Fprintln(w, "swapped   run the command without --swap to give up the other state, and promote with --force once the primary is off")
 			})
 		}
 		err := standby.Reclaim(cmd.Context(), o, func(f standby.Former) error {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api/client"
 	"ringbin/node/datadir"
 	"ringbin/node/standby"
 )
@@ -21,7 +20,11 @@ and content. Then start it with "ringbin serve" and the same cluster secret.
 
 After "ringbin cluster handover", the promotion fetches the last writes, and
 nothing is lost. After a disaster, use --force, and keep the old primary off:
-the writes of two clusters cannot be merged.`,
+the writes of two clusters cannot be merged. The command asks all nodes of the
+primary, and refuses if one of them still serves.
+
+Give the node's file as --config, and the command first checks that the node
+can start with it.`,
 	}
 	c := addOperatorFlags(cmd)
 	cmd.Args = c.withTypedFlags(cobra.NoArgs)
@@ -31,7 +34,7 @@ the writes of two clusters cannot be merged.`,
 	cmd.Flags().Lookup("cluster-secret-file").Usage = "file with the primary's cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself"
 	var o standby.PromoteOptions
 	addStandbyDirFlag(cmd, &o.Options)
-	addDecisionFlag(cmd, &o.Force, "force", "promote without a handover, because the primary is lost")
+	addDecisionFlag(cmd, &o.Force, "force", "promote without a handover, because the primary is lost; writes that the standby lacks are left behind")
 	addDecisionFlag(cmd, &o.AllowLost, "allow-lost", "continue even if some content is missing or damaged")
 	addDecisionFlag(cmd, &o.AllowLostSecret, "allow-lost-secret", "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that a promotion would work; also while the standby runs")
@@ -40,10 +43,16 @@ the writes of two clusters cannot be merged.`,
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
+		warnings, err := checkServingConfig(cmd, o)
+		if err != nil {
+			return err
+		}
+
 		p, err := standby.Promote(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
+		p.Warnings = append(p.Warnings, warnings...)
 		return printResult(cmd, p, func(w io.Writer) { printPromotion(w, p) })
 	}
 	return cmd
@@ -67,8 +76,8 @@ func connectToPrimary(c *clientOptions, o *standby.PromoteOptions) error {
 			token = o.Trust.BackupToken()
 		}
 	}
-	if err == nil && token != "" && c.urls != nil {
-		o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.clientWithKey(c.urls, token)) })
+	if err == nil {
+		o.Endpoints, err = connectToEach(c, token) // even without a token, a running node shows itself
 	}
 	return err
 }
@@ -101,6 +110,10 @@ func printPromotion(w io.Writer, p standby.Promotion) {
 	}
 	if len(p.PausedWebhooks) > 0 {
 		line(`events    are paused for %s until you run "ringbin s3 target resume"`, strings.Join(p.PausedWebhooks, ", "))
+	}
+	if p.Planned {
+		line("promoted  node %s is the first of cluster %s: start it, and send the clients here", p.Node, p.Cluster)
+		return
 	}
 	line("promoted  node %s is the first of cluster %s: start it, and keep the old primary off", p.Node, p.Cluster)
 }

@@ -132,10 +132,7 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.expect(exitcode.Refused, "already promoted", "cluster", "handover", "--cancel", url, s.secret)
 	s.serve("b")
 	same(t, "the balance", s.must("hashbin", "GET /api/balance", "")("balance_cents"), balance)
-	s.expect(exitcode.Refused, `--adopt" once; a schedule resumes and clears its warning at its next attempt`, "backup", "create", saved, url, s.secret)
-	if code, out, remarks := failing("backup", "create", saved, url, s.secret, "--adopt"); code != 0 || !strings.Contains(out, "6 were there") || !strings.Contains(remarks, "next attempt") {
-		t.Fatalf("--adopt exits with %d:\n%s%s", code, out, remarks)
-	}
+	s.expect(0, "6 were there", "backup", "create", saved, url, s.secret)
 	s.expect(0, "fetched   0", "backup", "create", saved, url, s.secret)
 
 	s.write()
@@ -145,6 +142,10 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.c.Kill(0)
 	s.expect(0, "the writes before", "standby", "promote", s.dataDir("a"), s.secret, "--force")
 	s.serve("a")
+	s.expect(exitcode.Refused, "--adopt", "backup", "create", saved, url, s.secret)
+	if code, out, remarks := failing("backup", "create", saved, url, s.secret, "--adopt"); code != 0 || !strings.Contains(out, "6 were there") || !strings.Contains(remarks, "next attempt") {
+		t.Fatalf("--adopt exits with %d:\n%s%s", code, out, remarks)
+	}
 	banned := storage.SumCID([]byte(long("banned"))).String()
 	s.operate("admin", "rm", "--reason=test", banned)
 

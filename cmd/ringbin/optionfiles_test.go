@@ -33,6 +33,7 @@ func TestEveryOptionFileIsDecoded(t *testing.T) {
 		"from-session-token-file": {command: "bucket import --key k --from http://127.0.0.1:1 --from-access-key id --from-secret-file GOOD --from-session-token-file BAD" + client},
 		"from-ca-file":            {command: "bucket import --key k --from http://127.0.0.1:1 --from-access-key id --from-secret-file GOOD --from-ca-file BAD" + client},
 		"ids":                     {command: "account fetch jsonbin DIR --from http://127.0.0.1:1 --ids BAD"},
+		"other-site-ca-file":      {command: "standby follow --data-dir DIR --admin-token t --other-site https://127.0.0.1:1 --other-site-ca-file BAD"},
 		"tls-cert":                {check, "tls-cert = 'BAD'\ntls-key = 'GOOD'"},
 		"tls-key":                 {check, "tls-cert = 'GOOD'\ntls-key = 'BAD'"},
 		"smtp-password-file":      {check, "smtp-password-file = 'BAD'"},

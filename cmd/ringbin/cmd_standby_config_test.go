@@ -1,0 +1,126 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node"
+	"ringbin/node/datadir"
+	"ringbin/node/feed"
+	"ringbin/node/standby"
+	"ringbin/storage"
+)
+
+// writeSiteConfig writes a file whose data directory is beside it. DIR stands for that directory.
+func writeSiteConfig(t *testing.T, name, options string) (path string) {
+	t.Helper()
+	dir := t.TempDir()
+	text := strings.ReplaceAll("data-dir='DIR'\n"+strings.ReplaceAll(options, "; ", "\n"), "DIR", dir)
+	path = filepath.Join(dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestConfigCheckOfStandbys(t *testing.T) { //nolint:paralleltest // a node's options tune the garbage collector
+	const valid = "url=['https://a.example']; admin-token='t'"
+	site := fmt.Sprintf("other-site=['https://a.example']; cluster-secret=%q", cluster.NewSecret())
+	for _, c := range []struct{ name, options, fault string }{
+		{"standby.toml", valid, ""},
+		{"standby.toml", "admin-token='t'", "url: required"},
+		{"standby.toml", "url=['https://a.example']", "admin-token"},
+		{"b.toml", "url=['https://a.example']; admin-token-file='DIR/absent'", "absent"},
+		{"b.toml", valid + "; ca-file='DIR/absent'", "ca-file"},
+		{"b.toml", valid + "; name='a b'", "name"},
+		{"b.toml", valid + "; admin='nonsense'", "admin"},
+		{"ringbin.toml", "url=['http://127.0.0.1:8083']; admin-token='t'; zone='z'", ""},
+		{"ringbin.toml", site, ""},
+		{"ringbin.toml", site + "; other-site-ca-file='DIR/absent'", "absent"},
+		{"ringbin.toml", "other-site=['https://a.example']", "cluster-secret-file"},
+	} {
+		code, _, remarks := failing("config", "check", writeSiteConfig(t, c.name, c.options))
+		if (code == 0) != (c.fault == "") || !strings.Contains(remarks, c.fault) {
+			t.Errorf("%s with %s: exit status %d, %s", c.name, c.options, code, remarks)
+		}
+	}
+}
+
+func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest // as above
+	const noCertificate = "tls-cert='DIR/cert.pem'; tls-key='DIR/key.pem'"
+	occupant := httptest.NewServer(nil)
+	defer occupant.Close()
+	for _, c := range []struct {
+		options, text string
+		o             standby.PromoteOptions
+		refused       bool
+	}{
+		{noCertificate, "cert.pem", standby.PromoteOptions{}, true},
+		{noCertificate, "cert.pem", standby.PromoteOptions{DryRun: true, Force: true}, true},
+		{noCertificate, "cert.pem", standby.PromoteOptions{Force: true}, false},
+		{"backup-to='DIR-backup'; backup-key-file='DIR/absent'", "absent", standby.PromoteOptions{}, false},
+		{fmt.Sprintf("s3=%q", occupant.Listener.Addr()), "s3: the node could not start", standby.PromoteOptions{}, false},
+	} {
+		path := writeSiteConfig(t, "ringbin.toml", "http='127.0.0.1:0'; rpc='127.0.0.1:0'; gossip='127.0.0.1:0'; "+c.options)
+		cmd := standbyPromoteCommand()
+		cmd.Flags().String("config", path, "")
+		cmd.SetContext(t.Context())
+		c.o.DataDir = filepath.Dir(path)
+		warnings, err := checkServingConfig(cmd, c.o)
+		if (err != nil) != c.refused || !strings.Contains(fmt.Sprint(warnings, err), c.text) {
+			t.Errorf("%s: %q, %v", c.options, warnings, err)
+		}
+	}
+}
+
+func TestRoleWithAnotherSite(t *testing.T) {
+	t.Parallel()
+	joins := node.Config{Join: []string{"a.example"}}
+	for i, c := range []struct {
+		format  int
+		cfg     node.Config
+		standby bool
+	}{
+		{0, node.Config{}, true},
+		{0, joins, false},
+		{0, node.Config{BootstrapExpect: 1}, false},
+		{datadir.FormatLeveled, node.Config{}, false},
+		{datadir.FormatStandby, joins, true},
+	} {
+		if startsAsStandby(datadir.Identity{Format: c.format}, c.cfg) != c.standby {
+			t.Errorf("case %d: want standby = %v", i, c.standby)
+		}
+	}
+}
+
+func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		start  func(http.Handler) *httptest.Server
+		status int
+		alive  bool
+	}{
+		{httptest.NewServer, http.StatusUnauthorized, true},
+		{httptest.NewTLSServer, http.StatusOK, true},
+		{httptest.NewServer, http.StatusBadGateway, false},
+	} {
+		server := c.start(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(c.status) }))
+		t.Cleanup(server.Close)
+		cmd := standbyPromoteCommand()
+		cmd.SetContext(t.Context())
+		endpoints, err := connectToEach(&clientOptions{cmd: cmd, urls: []string{server.URL}, timeout: time.Minute}, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := endpoints[0].Log(t.Context(), feed.Position{}); (storage.KindOf(err) == storage.KindUnauthenticated) != c.alive {
+			t.Errorf("status %d at %s: %v", c.status, server.URL, err)
+		}
+	}
+}
