@@ -32,7 +32,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"README.md", "make dev", "startDev stands for it"},
 	{"docs/start/cluster.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
 	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
-	{standbyPage, "sudo -u ringbin", "they need a disaster, which TestStandbySwitchesAndReturns has"},
+	{standbyPage, "ringbin bucket import", "it needs lost writes, which TestStandbySwitchesAndReturns has"},
 	{"docs/start/quickstart.md", "make dev", "startDev stands for it"},
 	{"docs/use/s3-clients.md", "rclone", "the client may not be installed"},
 	{"docs/use/s3-clients.md", "restic", "the client may not be installed"},

@@ -1,22 +1,119 @@
 package manual
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 )
 
 const standbyPage = "docs/operate/standby.md"
 
-// TestStandbyOnMachines types the page with the packaged services, up to the old primary following the new one.
-func TestStandbyOnMachines(t *testing.T) {
+// standbySection returns the text between a heading of the page and the next heading.
+func standbySection(t *testing.T, heading string) string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(root, standbyPage))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, text, found := strings.Cut(string(page), "# "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", standbyPage, heading)
+	}
+	text, _, _ = strings.Cut(text, "\n#")
+	return text
+}
+
+func typeStandbySections(t *testing.T, all []machine, headings ...string) {
+	t.Helper()
+	for _, heading := range headings {
+		for _, b := range parse(standbyPage, standbySection(t, heading)) {
+			if machineComment.MatchString(b.text) {
+				typePage(t, standbyPage, all, func(text string) bool { return text == b.text })
+			}
+		}
+	}
+}
+
+// TestCommandsOfASwitch counts each part of a list, a pipeline or a loop as a command.
+func TestCommandsOfASwitch(t *testing.T) {
+	const commandsMax = 10
+	separator := regexp.MustCompile(`[\n;&|]+|\$\(`)
+	var commands []string
+	for _, b := range parse(standbyPage, standbySection(t, "Switch without a loss")+standbySection(t, "Switch back")) {
+		for _, s := range b.steps() {
+			for _, command := range separator.Split(s.command, -1) {
+				if command != "" && !strings.HasPrefix(command, "#") {
+					commands = append(commands, command)
+				}
+			}
+		}
+	}
+	if len(commands) == 0 || len(commands) > commandsMax {
+		t.Errorf("a switch and back takes %d commands: %q", len(commands), commands)
+	}
+}
+
+// startTwoSites returns two machines that are configured for HTTPS, and have not started.
+func startTwoSites(t *testing.T) []machine {
+	t.Helper()
 	needMachines(t, "openssl")
 	all := startInstalledMachines(t, hosts[:2])
 	for _, m := range all {
 		m.must(`cd /etc/ringbin
 			openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -subj /CN=x -addext subjectAltName=DNS:` + m.name + ` -keyout key.pem -out cert.pem
 			chown ringbin: key.pem
-			sed -i '/^http/d; s/^# \(http\|tls-\)/\1/' ringbin.toml`)
+			sed -i '/^http/d; s/^# \(http\|tls-\)/\1/' ringbin.toml
+			from=/srv/shared/from/` + m.name + `/etc; mkdir -p $from; cp -r /etc/ringbin $from/`) // for scp
 	}
+	return all
+}
+
+// TestStandbyOnMachines types the page with the packaged service. Both sites back up to one target.
+func TestStandbyOnMachines(t *testing.T) {
+	all := startTwoSites(t)
+	a, b := all[0], all[1]
+	for _, m := range all {
+		m.must(`chmod 755 /srv/shared; install -d -o ringbin /srv/shared/backup
+			printf 'backup-to = "/srv/shared/backup"\nbackup-follow = true\n' >>ringbin.toml`)
+	}
+	a.must("systemctl start ringbin; ringbin init; ringbin s3 target add hook https://a.example/hook")
+	wantPrimary := func(m machine, standby string) {
+		t.Helper()
+		m.eventually("ringbin cluster status | grep 'standby " + standby + " reaches'")
+		m.eventually("ringbin cluster status | grep '/srv/shared/backup.* reaches'")
+		if out := m.must("ringbin s3 target list"); !strings.Contains(out, "false") || strings.Contains(out, "true") {
+			t.Errorf("%s sends no events: %s", m.name, out)
+		}
+	}
+
+	typeStandbySections(t, all, "Set up", "Rehearse", "Refill lost content")
+	wantPrimary(a, "b")
+	b.must("chown root: key.pem cluster.secret") // the unit passes a copy of the secret
+	if out, ok := b.run("ringbin standby promote --config ringbin.toml --dry-run"); ok || !strings.Contains(out, "key.pem") {
+		t.Errorf("root's rehearsal accepts a key that the service cannot read: %s", out)
+	}
+	b.must("chown ringbin: key.pem")
+
+	typeStandbySections(t, all, "Switch without a loss")
+	b.must("ringbin s3 target add added-at-b https://b.example/hook")
+	typeStandbySections(t, all, "Switch back")
+	wantPrimary(a, "b")
+	a.must("ringbin s3 target list | grep added-at-b")
+
+	a.must("kill -9 $(cat /run/ringbin.unit/pid)")
+	typeStandbySections(t, all, "After a disaster")
+	a.must("systemctl start ringbin")
+	a.eventually("grep 'the node does not serve.*--reuse' /run/ringbin.unit/log")
+	typeStandbySections(t, all, "When the old primary returns", "Retrieve the last writes")
+	b.eventually("ringbin cluster status | grep 'standby a reaches'")
+}
+
+// TestReleasedStandbyGuideOnMachines uses both services and both files, up to the old primary following the new one.
+func TestReleasedStandbyGuideOnMachines(t *testing.T) {
+	all := startTwoSites(t)
 	all[0].must("systemctl start ringbin; ringbin init")
-	typePagesWithCopies(t, all, standbyPage)
+	typePagesWithCopies(t, all, "testcluster/manual/testdata/standby-1.3.0.txt")
 	all[1].eventually("ringbin cluster status | grep 'standby a reaches'")
 }
