@@ -13,7 +13,7 @@ func TestBackupCreateWarns(t *testing.T) { //nolint:paralleltest // a whole clus
 	testenv.Long(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
 	h := hostOf(t, c, 10_000)
-	dir, token := t.TempDir(), h.fileWith(c.Node(0).AdminToken())
+	dir, token := t.TempDir(), (&followedHost{host: h}).fileWith(c.Node(0).AdminToken())
 	create := func(flag string) (out, warnings string) {
 		code, out, warnings := failing("backup", "create", dir, flag, "--url="+h.url, "--admin-token-file="+token)
 		if code != 0 || !strings.Contains(out, "verified") {
