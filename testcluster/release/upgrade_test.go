@@ -35,6 +35,9 @@ func TestUpgrade(t *testing.T) {
 		t.Run("coding", func(t *testing.T) { codingAfterUpgrade(t, releasedBin, now) })
 		t.Run("encryption", func(t *testing.T) { encryptionAfterUpgrade(t, releasedBin, now) })
 	}
+	if releaseHasFollowers() {
+		t.Run("followers", func(t *testing.T) { followersDuringUpgrade(t, releasedBin, now) })
+	}
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
 	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
