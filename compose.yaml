@@ -58,7 +58,9 @@ services:
         umask 077
         cd /secret
         [ -s cluster.secret ] || { ringbin secret >new; mv new cluster.secret; }
-        [ -s s3.secret ] || { od -An -N20 -tx1 /dev/urandom | tr -d ' ' >new; mv new s3.secret; }
+        [ -s s3.secret ] || { od -An -N20 -tx1 /dev/urandom | tr -d ' \n' >new; echo >>new; mv new s3.secret; }
+        # 1.2.0 and 1.3.0 wrote the secret on two lines, which a node refuses.
+        [ "$$(wc -l <s3.secret)" -le 1 ] || { tr -d '\n' <s3.secret >new; echo >>new; mv new s3.secret; }
     volumes: ["secret:/secret"]
     # Covers the image's VOLUME, which would leave an anonymous one behind.
     tmpfs: [/data]

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,9 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"go.yaml.in/yaml/v4"
 
-	"ringbin/cluster"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -102,53 +103,129 @@ func composeNodes(t *testing.T) map[string]composeNode {
 	if err := yaml.Unmarshal(readSource(t, "compose.yaml"), &file); err != nil {
 		t.Fatal(err)
 	}
-	delete(file.Services, "secret") // it makes the secret and ends
+	delete(file.Services, "secret") // see runSecretService
 	return file.Services
 }
 
-// TestComposeLinksOpen starts the nodes of compose.yaml with their flags, but with directories and
+// composeSecrets is where the containers mount the volume with the secrets.
+const composeSecrets = "/secret"
+
+// runSecretService runs the service "secret" of compose.yaml, with a directory as its volume. TestMain has put ringbin
+// on the PATH.
+func runSecretService(t *testing.T, volume string) {
+	t.Helper()
+	var file struct {
+		Services struct {
+			Secret struct{ Entrypoint, Command []string }
+		}
+	}
+	if err := yaml.Unmarshal(readSource(t, "compose.yaml"), &file); err != nil {
+		t.Fatal(err)
+	}
+
+	args := slices.Concat(file.Services.Secret.Entrypoint, file.Services.Secret.Command)
+	for i, arg := range args {
+		if strings.Contains(strings.ReplaceAll(arg, "$$", ""), "$") {
+			t.Fatalf("Compose would interpolate a single $ in %q: write $$", arg)
+		}
+		args[i] = strings.NewReplacer("$$", "$", composeSecrets, volume).Replace(arg)
+	}
+	if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("the service secret: %v\n%s", err, out)
+	}
+}
+
+func readComposeSecret(t *testing.T, volume, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(volume, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// TestComposeSecrets runs the service "secret" on the volumes that it can find. A second run must change nothing.
+func TestComposeSecrets(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for _, c := range []struct{ name, found, want string }{
+		{"empty", "", `^[0-9a-f]{40}\n$`},
+		{"two lines", strings.Repeat("a", 32) + "\nbbbbbbbb\n", `^a{32}b{8}\n$`},
+		{"chosen", "a chosen secret\n", `^a chosen secret\n$`},
+		{"without a line break", "a chosen secret", `^a chosen secret$`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			volume := t.TempDir()
+			if err := os.WriteFile(filepath.Join(volume, "s3.secret"), []byte(c.found), 0o600); err != nil {
+				t.Fatal(err)
+			}
+
+			runSecretService(t, volume)
+			s3Secret, clusterSecret := readComposeSecret(t, volume, "s3.secret"), readComposeSecret(t, volume, "cluster.secret")
+			if !regexp.MustCompile(c.want).MatchString(s3Secret) {
+				t.Errorf("the S3 secret is %q, want %s", s3Secret, c.want)
+			}
+
+			runSecretService(t, volume)
+			if readComposeSecret(t, volume, "s3.secret") != s3Secret || readComposeSecret(t, volume, "cluster.secret") != clusterSecret {
+				t.Error("the second run has changed a secret")
+			}
+		})
+	}
+}
+
+// putWithComposeKey stores an object with the key and the bucket that the comment in compose.yaml names.
+func putWithComposeKey(t *testing.T, addr, secret string) {
+	t.Helper()
+	s3, err := minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4("ringbin", strings.TrimSpace(secret), "")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s3.PutObject(t.Context(), "files", "a", strings.NewReader("a"), 1, minio.PutObjectOptions{}); err != nil {
+		t.Errorf("an upload with the generated secret: %v", err)
+	}
+}
+
+// TestComposeLinksOpen starts the services of compose.yaml with their commands, but with directories and
 // addresses of this test. It sends the form for new pastes to the address that each container
 // publishes. A browser that follows the response must find the paste.
 func TestComposeLinksOpen(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
-	secret := filepath.Join(dir, "secret")
-	if err := os.WriteFile(secret, []byte(cluster.NewSecret()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s3Secret := filepath.Join(dir, "s3.secret")
-	if err := os.WriteFile(s3Secret, []byte("the-secret-of-this-test\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	volume := t.TempDir()
+	runSecretService(t, volume)
+	secret := filepath.Join(volume, "cluster.secret")
 	nodes := composeNodes(t)
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes, want 3", len(nodes))
 	}
 	public, rpc, admin := map[string]string{}, map[string]string{}, map[string]string{}
-	var names []string // pairs of an address among containers and the one of this test
+	names := []string{composeSecrets, volume} // pairs of a path or an address among containers and the one of this test
 	for name := range nodes {
 		public[name], rpc[name], admin[name] = testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)
 		names = append(names, name+":8081", rpc[name])
 	}
+	inThisTest := strings.NewReplacer(names...)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, len(nodes))
 	for name, n := range nodes {
 		args := []string{"--free-floor-bytes=-1", "--ballast-bytes=0"}
 		here := map[string]string{
-			"--data-dir": filepath.Join(dir, name), "--cluster-secret-file": secret, "--http": public[name], "--rpc": rpc[name],
-			"--gossip": testenv.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1", "--init-secret-file": s3Secret,
+			"--data-dir": filepath.Join(dir, name), "--http": public[name], "--rpc": rpc[name],
+			"--gossip": testenv.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1",
 		}
 		for _, arg := range n.Command {
 			if flag, _, _ := strings.Cut(arg, "="); here[flag] != "" {
 				arg = flag + "=" + here[flag]
 			}
-			args = append(args, strings.NewReplacer(names...).Replace(arg))
+			args = append(args, inThisTest.Replace(arg))
 		}
 		for variable, value := range n.Env { // the nodes share this process's environment, so they get flags instead
 			flag := "--" + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, envPrefix), "_", "-"))
-			if value = cmp.Or(here[flag], composeDefault.ReplaceAllString(value, "$1")); value != "" {
-				args = append(args, flag+"="+value)
+			if value = composeDefault.ReplaceAllString(value, "$1"); value != "" {
+				args = append(args, flag+"="+inThisTest.Replace(value))
 			}
 		}
 		root := newRootCommand(streams{in: strings.NewReader(""), out: io.Discard, err: io.Discard})
@@ -176,6 +253,7 @@ func TestComposeLinksOpen(t *testing.T) {
 	}
 	wait.For(t, scriptWait, "n1 healthy", func() bool { return healthy(t, nodes["n1"], admin["n1"]) })
 	operator("key", "create", "--account", "admin@localhost", "--name", "browser") // as the comment in the file says
+	putWithComposeKey(t, public["n1"], readComposeSecret(t, volume, "s3.secret"))
 	operator("settings", "set", "paste69.anonymous_uploads=true")
 	for name, n := range nodes {
 		published, ok := strings.CutSuffix(n.Ports[0], ":8080")
