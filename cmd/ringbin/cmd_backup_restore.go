@@ -69,7 +69,7 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	_, _ = fmt.Fprintf(w, "node      %s, the first of cluster %s\nfrom      cluster %s at index %d\n", r.Node, r.Cluster, r.From, r.Index)
 	_, _ = fmt.Fprintf(w, "holds     %d accounts, %d keys, %d references, %d ledger entries\n", r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 	_, _ = fmt.Fprintf(w, "content   %d blobs (%d bytes)\n", r.Blobs, r.BlobBytes)
-	if r.Resumed {
+	if r.Resumed && r.Reused > 0 {
 		_, _ = fmt.Fprintf(w, "resumed   %d of these blobs (%d bytes) were already in place\n", r.Reused, r.ReusedBytes)
 	} else if r.Reused > 0 {
 		_, _ = fmt.Fprintf(w, "reused    %d of these blobs (%d bytes) were intact on the drives\n", r.Reused, r.ReusedBytes)
