@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"path/filepath"
 	"slices"
 
 	"ringbin/node/datadir"
+	"ringbin/node/internal/disk"
 	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -16,16 +19,23 @@ import (
 
 // restoreContent copies the live blobs that the data directory and the drives lack.
 func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error) {
+	// As in a node, the ballast lets the database finish its writes if the disk fills up.
+	memTable := r.memTableBytes()
+	ballast, err := disk.OpenBallast(r.fs, filepath.Join(r.work, datadir.Ballast), ballastMemTables*memTable, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
 	store, err := blob.Open(r.dir.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
-		FS: r.fs, Logger: r.logger, FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
+		FS: ballast.WrapFS(), DriveFS: r.fs, Logger: r.logger, MemTableBytes: uint64(memTable), FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
 		Node: r.report.Node, Drives: r.o.Drives, DataDir: datadir.PathForMarkers(r.fs, r.o.DataDir),
 	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
+	ballast.AttachStore(store.SetFull)
 
-	c := &contentRestore{restore: r, store: store, fsm: fsm}
+	c := &contentRestore{restore: r, store: store, fsm: fsm, memTable: memTable}
 	if err := c.attachDrives(ctx); err != nil {
 		return err
 	}
@@ -45,8 +55,9 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 type contentRestore struct {
 	*restore
 
-	store *blob.Store
-	fsm   *meta.FSM
+	store    *blob.Store
+	fsm      *meta.FSM
+	memTable int64 // its size in the store
 }
 
 func (c *contentRestore) copyLacking(ctx context.Context) error {
@@ -97,10 +108,14 @@ func (c *contentRestore) restoreBlob(ctx context.Context, cid storage.CID) error
 	return nil
 }
 
+// disappearancesMax limits how often the download of one blob waits for the whole backup to return.
+const disappearancesMax = 10
+
 // downloadPatiently reports a blob as missing or damaged only if it is so twice while the backup itself is there. An
 // unmounted disk lacks every file, and so does a proxy whose store is restarting.
 func (c *contentRestore) downloadPatiently(ctx context.Context, cid storage.CID, meter *blobMeter) error {
-	for suspected := false; ; {
+	suspected := false
+	for range disappearancesMax {
 		fault := c.download(ctx, cid, meter)
 		if !isMissingOrCorrupt(fault) || errors.Is(fault, errOtherBytes) {
 			return fault
@@ -114,6 +129,7 @@ func (c *contentRestore) downloadPatiently(ctx context.Context, cid storage.CID,
 		}
 		suspected = !wasAway
 	}
+	return c.disappearedError()
 }
 
 // awaitBackup returns once the target is present, and reports whether it had to wait.
@@ -133,10 +149,14 @@ func (c *contentRestore) awaitBackup(ctx context.Context) (wasAway bool, _ error
 		return err
 	})
 	if isMissingOrCorrupt(err) {
-		text := c.address + " has disappeared during the restore: mount it again, or check its store"
-		return true, &storage.Error{Op: "backup.awaitBackup", Kind: storage.KindUnavailable, Text: text}
+		return true, c.disappearedError()
 	}
 	return wasAway, err
+}
+
+func (c *contentRestore) disappearedError() error {
+	text := c.address + " has disappeared during the restore: mount it again, or check its store"
+	return &storage.Error{Op: "backup.Restore", Kind: storage.KindUnavailable, Text: text}
 }
 
 // download copies a blob into the store. Its errors have the kinds of [archive.readFile].

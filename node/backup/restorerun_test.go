@@ -244,7 +244,7 @@ func TestRestoreChecksSpaceBeforeCopying(t *testing.T) {
 			a, err := openArchive(r.o.Dir, Access{}, nil)
 			r.must(err)
 
-			attempt := &restore{archive: a, o: r.o, fs: smallVolume{vfs.Default, restoreFloorBytes + 1<<20}, meter: restoreMeter{o: &r.o}}
+			attempt := &restore{archive: a, o: r.o, fs: smallVolume{vfs.Default, restoreFloorBytes + logMemTables*memTableMin + 1<<20}, meter: restoreMeter{o: &r.o}}
 			err = attempt.run(r.t.Context())
 			left, _ := os.ReadDir(r.o.DataDir)
 			refused := storage.KindOf(err) == storage.KindFull && len(left) == 0

@@ -17,7 +17,22 @@ const (
 	restoreFloorBytes = 8 << 20 // stays free, because the databases do not survive a full disk
 	bytesPerBlob      = 100     // for its rows in the store
 	compressionSample = 64      // small blobs
+
+	// A memtable of the store takes a share of the free space. Its logs and the ballast take that of several memtables.
+	memTableShare    = 128
+	memTableMin      = 512 << 10
+	memTableMax      = 16 << 20
+	logMemTables     = 6
+	ballastMemTables = 4
 )
+
+func (r *restore) memTableBytes() int64 {
+	usage, _ := r.fs.GetDiskUsage(r.o.DataDir) // not every file system reports it
+	if usage.TotalBytes == 0 {
+		return memTableMax
+	}
+	return min(max(int64(usage.AvailBytes/memTableShare), memTableMin), memTableMax)
+}
 
 // lackingContent describes the blobs that a restore has yet to download.
 type lackingContent struct {
@@ -58,6 +73,7 @@ func (c *contentRestore) checkSpace(ctx context.Context, lacking lackingContent)
 		return err
 	}
 	needed += (lacking.largeBlobs + lacking.smallBlobs) * bytesPerBlob
+	needed += logMemTables * c.memTable
 	if len(c.o.Drives) == 0 {
 		needed += large
 	} else if err := c.requireDriveSpace(large); err != nil {
