@@ -141,7 +141,7 @@ type resumedBody struct {
 // Read implements io.Reader.
 func (b *resumedBody) Read(p []byte) (int, error) {
 	if b.rest != nil {
-		return b.rest.Read(p)
+		return b.readRest(p)
 	}
 	if len(b.unread) == 0 {
 		if b.reused == b.table.cid.Size() {
@@ -162,7 +162,19 @@ func (b *resumedBody) Read(p []byte) (int, error) {
 		return 0, err
 	}
 	b.rest = rest
-	return rest.Read(p)
+	return b.readRest(p)
+}
+
+// readRest also reduces the table's reservation. Otherwise a few very large downloads would count twice, and make a
+// drive seem full that has room for all content.
+func (b *resumedBody) readRest(p []byte) (int, error) {
+	n, err := b.rest.Read(p)
+	if t := b.table; t.drive != nil {
+		written := min(int64(n), t.reserved)
+		t.drive.ReduceReservation(written)
+		t.reserved -= written
+	}
+	return n, err
 }
 
 // nextChunk returns nil if the file's next chunk is absent, damaged or unreadable.

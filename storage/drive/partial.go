@@ -21,6 +21,13 @@ func (d *Drive) OpenPartial(cid storage.CID) (vfs.File, error) {
 	return d.openStaged(func() (vfs.File, error) { return d.fs.OpenReadWrite(d.PartialPath(cid), vfs.WriteCategoryUnspecified) })
 }
 
+// ReduceReservation gives up the part of a reservation that was written, and that the drive's usage therefore includes.
+func (d *Drive) ReduceReservation(written int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reserved -= written
+}
+
 // Partials returns the sizes of the drive's resumable files.
 func (d *Drive) Partials() (map[storage.CID]int64, error) {
 	return runWithTimeout(d, func() (map[storage.CID]int64, error) {
