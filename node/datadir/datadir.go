@@ -335,7 +335,8 @@ func OpenExisting(path string) (*Dir, error) {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
 	}
 	if !d.Exists(IdentityFile) {
-		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf("%s is not a node's data directory: it has no %s", path, IdentityFile)}
+		text := fmt.Sprintf("%s is not a node's data directory: it has no %s. Check the path, that its disk is mounted, and that this user may read it", path, IdentityFile)
+		return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: text}
 	}
 	lock, err := lockDataDir(fs, path)
 	if err != nil {

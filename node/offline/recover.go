@@ -113,7 +113,7 @@ func Recover(ctx context.Context, o RecoverOptions) (RecoverReport, error) {
 		return RecoverReport{}, err
 	}
 	r := &recovery{o: o, d: d}
-	err = r.run(ctx)
+	err = explainFullDisk(d, r.run(ctx))
 	return r.report, errors.Join(err, r.close())
 }
 
@@ -187,6 +187,9 @@ func (r *recovery) replayLogOnCopy() error {
 	const op = "offline.Recover"
 	if err := os.RemoveAll(r.d.Path(datadir.RecoverWork)); err != nil {
 		return storage.E(op, storage.KindInternal, err)
+	}
+	if err := probeSpace(r.d.Path(datadir.RecoverWork)); err != nil {
+		return err
 	}
 	own, err := stores.OpenMeta(r.d.Path(datadir.Meta), r.o.Logger)
 	if err != nil {
@@ -390,5 +393,6 @@ func ResetMembership(path string) (was, is storage.NodeID, err error) {
 		err = errors.Join(os.RemoveAll(d.Path(datadir.Meta+forgotten)), os.RemoveAll(d.Path(datadir.Raft+forgotten)))
 	}
 	is = d.Identity().Node
-	return was, is, storage.Wrap(op, storage.KindInternal, errors.Join(err, d.Close()))
+	err = storage.Wrap(op, storage.KindInternal, errors.Join(err, d.Close()))
+	return was, is, explainFullDisk(d, err)
 }
