@@ -300,6 +300,11 @@ func (a *archive) openLocalSnapshot() (*meta.FSM, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, storage.E("backup.openLocalSnapshot", storage.KindInternal, err)
 	}
+	if file, err := os.Stat(a.localSnapshotPath()); err == nil { // otherwise openSnapshot reports the error
+		if err := checkWorkSpace(a.work, file.Size()); err != nil {
+			return nil, errors.Join(err, os.Remove(a.localSnapshotPath()))
+		}
+	}
 	return openSnapshot(dir, a.localSnapshotPath(), a.logger)
 }
 

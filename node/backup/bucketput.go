@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -82,10 +83,12 @@ func (b *bucket) putParts(ctx context.Context, key string, body io.Reader, size 
 }
 
 func (b *bucket) wrapPutError(ctx context.Context, op string, err error) error {
-	if isStoreFull(minio.ToErrorResponse(err)) {
-		return targetFullError("bucket "+b.name+" at "+b.host, err)
+	response := minio.ToErrorResponse(err)
+	if !isStoreFull(response) {
+		return b.wrapS3Error(ctx, op, err)
 	}
-	return b.wrapS3Error(ctx, op, err)
+	// The store's own message is left out, because it often advises deleting objects.
+	return targetFullError("bucket "+b.name+" at "+b.host, fmt.Errorf("%s: no space or quota left", response.Code))
 }
 
 // isStoreFull recognizes a full disk or quota. S3 has no code for either, and several stores say it only in the message.

@@ -195,11 +195,11 @@ func (a *archive) joinChunks(ctx context.Context, m Manifest) error {
 	}
 	f, err := os.OpenFile(a.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return blob.DiskError("backup.joinChunks", err)
+		return workDirError(a.work, err)
 	}
 	return errors.Join(readInOrder(ctx, state, fetchersMax, a.readChunk, func(plain []byte) error {
 		if _, err := f.Write(plain); err != nil {
-			return blob.DiskError("backup.joinChunks", err)
+			return workDirError(a.work, err)
 		}
 		return nil
 	}), f.Close())

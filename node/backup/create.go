@@ -265,8 +265,6 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 		err = workDirError(b.work, err)
 	case err != nil:
 		err = storage.E(op, storage.KindUnavailable, fmt.Errorf("the snapshot transfer was interrupted: %w", err))
-	default:
-		err = checkWorkSpace(b.work, size)
 	}
 	if err != nil {
 		_ = os.Remove(b.localSnapshotPath()) // it only frees the space sooner

@@ -178,6 +178,9 @@ func (s *shipper) checkRecentSegments(ctx context.Context) (count int, err error
 	}
 
 	return len(recent), s.inTurn(ctx, func() error {
+		if err := s.checkTailExists(ctx); err != nil { // the next round notices a target that was replaced
+			return err
+		}
 		s.restorable = false
 		s.damaged.Store(true)
 		s.recordProblem("the log is damaged: " + ErrorMessage(damage))

@@ -54,14 +54,15 @@ func freeBytesIn(dir string) (free int64, known bool) {
 
 // workDirError explains a failure to write temporary files, which must not be mistaken for one of the target.
 func workDirError(dir string, err error) error {
-	e := &storage.Error{Op: "backup.withWorkDir", Kind: storage.KindInternal, Text: fmt.Sprintf("cannot keep a temporary copy of the metadata in %s: %v", dir, err)}
+	const op = "backup.withWorkDir"
+	advice := ""
 	if dir == os.TempDir() || strings.HasPrefix(dir, filepath.Join(os.TempDir(), workDirPrefix)) {
-		e.Text += ". Set TMPDIR to another directory"
+		advice = " (set TMPDIR to use another directory)"
 	}
 	if drive.IsFull(err) {
-		e.Kind, e.Code = storage.KindFull, codeWorkDirFull
+		return &storage.Error{Op: op, Kind: storage.KindFull, Code: codeWorkDirFull, Text: "a temporary copy of the metadata does not fit into " + dir + advice, Err: err}
 	}
-	return e
+	return &storage.Error{Op: op, Kind: storage.KindInternal, Text: fmt.Sprintf("cannot keep a temporary copy of the metadata in %s%s: %v", dir, advice, err)}
 }
 
 // withWorkDir calls `work` with a new directory in `parent`, or in the system's temporary directory for "".
