@@ -31,7 +31,7 @@ func IsFresh(path string) bool {
 	if err != nil {
 		return errors.Is(err, io.EOF)
 	}
-	return !slices.ContainsFunc(names, func(name string) bool { return name != fsckFolder })
+	return !slices.ContainsFunc(names, func(name string) bool { return name != lostAndFound })
 }
 
 // GiveFresh creates a directory for o, or gives o an empty one of root. It leaves any other directory alone. The result

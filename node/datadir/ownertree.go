@@ -15,10 +15,8 @@ import (
 	"ringbin/storage/drive"
 )
 
-const (
-	namesPerRead = 1024 // bounds the memory for listing a directory
-	fsckFolder   = "lost+found"
-)
+// namesPerRead bounds the memory for listing a directory.
+const namesPerRead = 1024
 
 // GiveFiles makes o the owner of ringbin's files in a data directory or on a drive. The directory itself, other files
 // in it, and links keep their owners.
@@ -138,7 +136,7 @@ func (w ownerWalk) visitEntry(dir *os.Root, name string) error {
 	}
 
 	if inner != nil {
-		err := w.visitEntries(inner, func(name string) bool { return name != fsckFolder })
+		err := w.visitEntries(inner, func(name string) bool { return name != lostAndFound })
 		if err := errors.Join(err, inner.Close()); err != nil {
 			return err
 		}
@@ -173,7 +171,7 @@ func isWrittenByCommands(name string) bool {
 	if id.UnmarshalText([]byte(name)) == nil || strings.HasPrefix(name, strings.TrimSuffix(drive.MarkerFile, "json")) {
 		return true
 	}
-	name = strings.TrimSuffix(name, ".tmp")
-	name = strings.TrimSuffix(name, ".forgotten")
-	return slices.Contains([]string{IdentityFile, LockFile, DriveStamps, Raft, Meta, Blobs, Logs, Spool, Ballast, States, "recover", "restore", "lost-blobs.txt"}, name)
+	stem := strings.TrimSuffix(name, filepath.Ext(name)) // of a temporary file, or of a folder that is being removed
+	isOwn := IsOwnName(name) || IsOwnName(stem) && slices.Contains([]string{".tmp", ".forgotten"}, filepath.Ext(name))
+	return isOwn && name != SecretFile || name == "lost-blobs.txt"
 }
