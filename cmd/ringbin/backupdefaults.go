@@ -40,10 +40,12 @@ file of --config. For that target, the command also uses the node's secrets.`
 	return cmd
 }
 
+func takesTarget(cmd *cobra.Command) bool { return strings.HasSuffix(cmd.Use, optionalTarget) }
+
 // applyBackupDefaults completes the operands and options of a command that uses the node's backup target.
 func applyBackupDefaults(cmd *cobra.Command, args []string) ([]string, error) {
 	switch {
-	case strings.HasSuffix(cmd.Use, optionalTarget):
+	case takesTarget(cmd):
 		return defaultTargetOperand(cmd, args)
 	case cmd.Flags().Lookup("from-backup") != nil:
 		return args, defaultFromBackup(cmd)
@@ -62,7 +64,7 @@ func defaultTargetOperand(cmd *cobra.Command, args []string) ([]string, error) {
 	case target == "":
 		return nil, exitcode.Usagef("%s needs DIR, for example: %s /backup/ringbin. On a node, it defaults to backup-to in %s", cmd.Name(), cmd.CommandPath(), config.path)
 	}
-	return []string{target}, config.apply(cmd, optionsForTarget(cmd))
+	return []string{target}, useOptionsForOmittedTarget(cmd, config)
 }
 
 // defaultFromBackup lets --at alone select the node's target.
@@ -79,7 +81,7 @@ func defaultFromBackup(cmd *cobra.Command) error {
 	if err := f.Set("from-backup", target); err != nil {
 		return err
 	}
-	return config.apply(cmd, optionsForTarget(cmd))
+	return useOptionsForOmittedTarget(cmd, config)
 }
 
 // optionsForTarget returns the options of the node that a command needs for the node's target.
@@ -96,6 +98,14 @@ func optionsForTarget(cmd *cobra.Command) []string {
 		options = append(options, "cluster-secret", "cluster-secret-file")
 	}
 	return options
+}
+
+// useOptionsForOmittedTarget adds the node's options, and keeps a backup or a restore from filling the system's disk.
+func useOptionsForOmittedTarget(cmd *cobra.Command, config nodeConfig) error {
+	if err := config.apply(cmd, optionsForTarget(cmd)); err != nil {
+		return err
+	}
+	return checkMounted(config.text("backup-to"), flagText(cmd, "data-dir"))
 }
 
 // useOptionsForNamedTarget adds the node's options if the command line names the node's target. It omits those that

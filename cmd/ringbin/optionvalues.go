@@ -32,7 +32,7 @@ func normalizeFlagValues(cmd *cobra.Command) {
 			option.MarkAsOutputFile(f)
 		}
 	})
-	takesDir := strings.HasSuffix(cmd.Use, " DIR") || strings.HasSuffix(cmd.Use, optionalTarget)
+	takesDir := strings.HasSuffix(cmd.Use, " DIR") || takesTarget(cmd)
 	if checkCount := cmd.Args; checkCount != nil && takesDir {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := checkCount(cmd, args); err != nil || len(args) == 0 {

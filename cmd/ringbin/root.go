@@ -68,6 +68,7 @@ func adaptToLocalNode(cmd *cobra.Command) {
 		if err != nil {
 			return err
 		}
+		warnIfUnmounted(cmd, args)
 		return runForService(cmd, args, run)
 	}
 }

@@ -172,7 +172,7 @@ func checkNewDrive(o AddDriveOptions) error {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
 		return nil
 	}
-	if point := unmountedParent(fstabPath, o.Path); point != "" && !o.SameVolume {
+	if point := UnmountedVolume(o.Path); point != "" && !o.SameVolume {
 		return refuse("%s lists %s, but nothing is mounted there: mount it first. If that is intended, use --same-volume", fstabPath, point)
 	}
 	if shared := pathOnSameVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
@@ -184,6 +184,10 @@ func checkNewDrive(o AddDriveOptions) error {
 	}
 	return nil
 }
+
+// UnmountedVolume returns the mount point that the system expects at or above an absolute path, if nothing is mounted
+// there. Otherwise it returns "".
+func UnmountedVolume(path string) string { return unmountedParent(fstabPath, path) }
 
 // isForeignFile reports whether a directory entry belongs neither to an empty file system nor to a drive that has lost
 // its marker.
