@@ -13,7 +13,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: docs dev build install dist try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -33,6 +33,10 @@ try-install: ## the commands of docs/start/install.md, in a root directory witho
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
 	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
+
+DRILL ?= full
+drill: ## the manual's recovery procedures on mounted disks that fail; DRILL=short runs each once, and TRIALS=REGEXP selects some
+	RINGBIN_MACHINES=1 RINGBIN_DRILL=$(DRILL) $(GO) test -vet=off -count=1 -v -parallel 6 -timeout 60m -run '^TestDrill$$/($(TRIALS))' ./testcluster/manual
 
 # A long test skips itself unless this variable is set (see testcluster/testenv). Only `make test` omits long tests.
 export RINGBIN_TEST_LONG := 1

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,14 +150,32 @@ func (m machine) bring(programs ...string) {
 	}
 }
 
+// networks counts the calls of startMachines, so that concurrent tests get different namespaces.
+var networks atomic.Int64
+
 // startMachines starts some hosts, with a shell on each.
 func startMachines(t *testing.T, bin string, some []machine) []machine {
 	t.Helper()
-	work, prefix := t.TempDir(), fmt.Sprintf("rbm%d", os.Getpid()%100_000)
+	return startMachinesWith(t, packageFiles(t, bin), some)
+}
+
+// packageFiles returns a directory with the files that a package installs.
+func packageFiles(t *testing.T, bin string) string {
+	t.Helper()
+	files := filepath.Join(t.TempDir(), "files")
 	install := exec.CommandContext(t.Context(), "sh", "cmd/ringbin/package/install.sh", bin)
-	install.Dir, install.Env = root, append(os.Environ(), "PREFIX=/usr", "DESTDIR="+filepath.Join(work, "files"))
+	install.Dir, install.Env = root, append(os.Environ(), "PREFIX=/usr", "DESTDIR="+files)
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("install: %v: %s", err, out)
+	}
+	return files
+}
+
+func startMachinesWith(t *testing.T, files string, some []machine) []machine {
+	t.Helper()
+	work, prefix := t.TempDir(), fmt.Sprintf("rbm%d-%d", os.Getpid(), networks.Add(1))
+	if err := os.Symlink(files, filepath.Join(work, "files")); err != nil {
+		t.Fatal(err)
 	}
 	if err := os.Mkdir(filepath.Join(work, "shared"), 0o700); err != nil {
 		t.Fatal(err)
@@ -223,25 +242,43 @@ func typePagesWithCopies(t *testing.T, all []machine, pages ...string) {
 			}
 		}
 	}
-	// scp puts files into /srv/shared/to/HOST, and fetches them from /srv/shared/from/HOST.
 	deliver := func(s step) []*shell {
 		for _, m := range all {
 			if strings.Contains(s.command, "cluster recover") && !slices.Contains(on[s], m.shell) {
 				m.must("systemctl stop ringbin") // the page is about the day on which all others are lost
 			}
-			m.must(`from="/srv/shared/from/` + m.name + `/etc" to="/srv/shared/to/` + m.name + `"
-				if [ -d "$to" ]; then cp -r "$to/." / && rm -r "$to"; fi
-				mkdir -p "$from" && cp -r /etc/ringbin "$from/"`)
+			m.exchangeCopies()
 		}
 		return on[s]
 	}
 	tryAll(t, steps, deliver, func(text string) string { return text })
 }
 
+// exchangeCopies serves scp, which puts files into /srv/shared/to/HOST, and fetches them from /srv/shared/from/HOST.
+func (m machine) exchangeCopies() {
+	m.t.Helper()
+	m.must(`from="/srv/shared/from/` + m.name + `/etc" to="/srv/shared/to/` + m.name + `"
+		if [ -d "$to" ]; then cp -r "$to/." / && rm -r "$to"; fi
+		mkdir -p "$from" && cp -r /etc/ringbin "$from/"`)
+}
+
+// configureHTTPS gives the packaged node a self-signed certificate, which other machines can fetch.
+func (m machine) configureHTTPS() {
+	m.t.Helper()
+	m.must(`cd /etc/ringbin
+		openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -subj /CN=x -addext subjectAltName=DNS:` + m.name + ` -keyout key.pem -out cert.pem
+		chown ringbin: key.pem
+		sed -i '/^http/d; s/^# \(http\|tls-\)/\1/' ringbin.toml`)
+	m.exchangeCopies()
+}
+
 // startInstalledMachines starts machines that have the package and know each other's names.
 func startInstalledMachines(t *testing.T, some []machine) []machine {
 	t.Helper()
-	all := startMachines(t, processes.Build(t), some)
+	return installOn(startMachines(t, processes.Build(t), some))
+}
+
+func installOn(all []machine) []machine {
 	for _, m := range all {
 		m.must("/usr/share/ringbin/setup.sh")
 		for _, h := range all {

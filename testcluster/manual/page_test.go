@@ -34,6 +34,8 @@ var (
 	fence  = regexp.MustCompile("^ *```(\\w*)$")
 	indent = regexp.MustCompile(`^ {4,}\S`)
 	prompt = regexp.MustCompile(`(?m)^\$ `)
+
+	commandStart = regexp.MustCompile(`(?m)^[^#\s]`) // a continued line is indented
 )
 
 // pages returns the paths of README.md and of the pages in docs. Those in docs/reference come from
@@ -65,6 +67,18 @@ func blocks(t *testing.T, page string) []block {
 		t.Fatal(err)
 	}
 	return append(parse(page, before[page]), parse(page, string(b))...)
+}
+
+// section returns the code blocks between a heading and the next heading.
+func section(t *testing.T, page, heading string) []block {
+	t.Helper()
+	above, below, _ := strings.Cut(string(read(t, page)), "# "+heading+"\n")
+	text, _, _ := strings.Cut(below, "\n#")
+	found := parse(page, strings.Repeat("\n", strings.Count(above, "\n")+1)+text) // keeps the numbers of the lines
+	if len(found) == 0 {
+		t.Fatalf("%s has no commands below the heading %q", page, heading)
+	}
+	return found
 }
 
 func parse(page, text string) []block {
@@ -142,6 +156,15 @@ func (b block) steps() []step {
 		continued = (begins || continued) && strings.HasSuffix(l, `\`)
 	}
 	return all
+}
+
+// commands is steps for a reader who looks at the result of each line of a script before typing the next.
+func (b block) commands() []step {
+	if b.fenced || prompt.MatchString(b.text) || strings.Contains(b.text, "<<") {
+		return b.steps()
+	}
+	b.text = commandStart.ReplaceAllString(b.text, "$$ $0")
+	return b.steps()
 }
 
 func TestBlocks(t *testing.T) {
