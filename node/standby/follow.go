@@ -93,7 +93,7 @@ func (s *site) prepare(ctx context.Context, o FollowOptions) error {
 	case isStandby && !o.Resync:
 		return s.save(func(r *datadir.Standby) { r.Link = o.Link })
 	case isNew && (o.Reuse || o.Resync):
-		return refusal("%s has no data: check --data-dir, or omit --reuse and --resync for a new standby", s.DataDir)
+		return refusal("%s has no data: check --data-dir and that its disk is mounted, or omit --reuse and --resync for a new standby", s.DataDir)
 	case !isStandby && !isNew:
 		return s.convertMember(ctx, o)
 	case r.Former.Exists():

@@ -7,8 +7,11 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"ringbin/node/datadir"
+	"ringbin/node/internal/disk"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/drive"
 )
 
 // lowSpacePercent is the share of the usable space below which a standby warns.
@@ -126,4 +129,24 @@ func (l lack) describe() string {
 		return "a write was refused: " + remedy
 	}
 	return "it lacks about " + strings.Join(places, " and ") + ": " + remedy
+}
+
+// The probe is small, so that it refuses no promotion that would fit.
+const probeFile, probeBytes = "space.probe", 1 << 20
+
+// probeSpace fails if there is no room to open the directory's databases.
+func (s *site) probeSpace() error {
+	if !s.dir.Exists(datadir.IdentityFile) {
+		return nil // a crash must leave no unknown file in a new directory
+	}
+	return disk.ProbeSpace(s.FS, s.dir.Path(probeFile), probeBytes)
+}
+
+// explainFullDisk returns other errors unchanged.
+func (s *site) explainFullDisk(err error) error {
+	if !drive.IsFull(err) {
+		return err
+	}
+	text := fmt.Sprintf("there is no space left in %s: enlarge the volume, or free some space that other programs use, and run the command again", s.DataDir)
+	return &storage.Error{Op: "standby.explainFullDisk", Kind: storage.KindFull, Text: text}
 }

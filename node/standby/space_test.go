@@ -1,8 +1,14 @@
 package standby
 
 import (
+	"context"
+	"syscall"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"ringbin/node/datadir"
 	"ringbin/storage"
 )
 
@@ -42,5 +48,22 @@ func TestSpaceThatIsLowOrLacking(t *testing.T) {
 		if got := c.space.describeLow(); (got != "") != c.low {
 			t.Errorf("%s: warning %q", name, got)
 		}
+	}
+}
+
+func TestNothingIsOpenedOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	o := Options{DataDir: "/data", FS: vfs.NewMem()}
+	must(t, withSite(t.Context(), o, func(_ context.Context, s *site) error { return s.becomeStandby(datadir.Link{}, datadir.StandbyState{}) }))
+	o.FS = errorfs.Wrap(o.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+
+	err := withSite(t.Context(), o, func(context.Context, *site) error { return nil })
+	if storage.KindOf(err) != storage.KindFull {
+		t.Errorf("on a full disk: %v", err)
 	}
 }

@@ -86,7 +86,11 @@ func withSite(ctx context.Context, o Options, work func(context.Context, *site) 
 	}
 	ctx, s.fail = context.WithCancelCause(ctx)
 	defer s.fail(nil)
-	if err = s.checkIdentityIsCurrent(); err == nil {
+	err = s.checkIdentityIsCurrent()
+	if err == nil {
+		err = s.probeSpace()
+	}
+	if err == nil {
 		err = work(ctx, s)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -97,14 +101,14 @@ func withSite(ctx context.Context, o Options, work func(context.Context, *site) 
 		s.store.CloseDrives()
 		err = errors.Join(err, s.store.Close())
 	}
-	return datadir.ExplainAccessError(s.DataDir, errors.Join(err, s.dir.Close()))
+	return datadir.ExplainAccessError(s.DataDir, s.explainFullDisk(errors.Join(err, s.dir.Close())))
 }
 
 // withStopped is withSite for an existing standby that is not following. It also opens the store and the state.
 func withStopped(ctx context.Context, o Options, work func(context.Context, *site) error) error {
 	o = o.withDefaults()
 	if _, err := o.FS.Stat(o.FS.PathJoin(o.DataDir, datadir.IdentityFile)); errors.Is(err, os.ErrNotExist) && o.DataDir != "" {
-		return refusal("%s is not a standby's data directory: check --data-dir", o.DataDir)
+		return refusal("%s is not a standby's data directory: check --data-dir, and that its disk is mounted", o.DataDir)
 	}
 	err := withSite(ctx, o, func(ctx context.Context, s *site) error {
 		if id := s.dir.Identity(); id.Format != datadir.FormatStandby {
