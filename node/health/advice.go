@@ -101,7 +101,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeHandedOver, severity: SeverityOutage,
 		meaning: "The operator has handed this cluster over to a standby, so it serves no clients.",
-		do:      "Promote the standby, send the clients there, and stop this cluster. Until the promotion, \"ringbin cluster handover --cancel\" resumes service here.",
+		do:      "Promote the standby, and send the clients there. A node with --other-site then becomes its standby; stop the other nodes. Until the promotion, \"ringbin cluster handover --cancel\" resumes service here.",
 	},
 	{
 		code: CodeNoLeader, severity: SeverityOutage,
