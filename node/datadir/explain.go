@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/pebbledb"
 )
@@ -76,7 +77,7 @@ func ExplainAccessError(path string, err error) error {
 		text = fmt.Sprintf("data directory %s cannot be created by this user: create it as root with \"install -d -m 700 -o %d %s\"", path, os.Getuid(), path)
 	default:
 		text = fmt.Sprintf(
-			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), path)
+			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), pathcheck.BehindLink(path))
 	}
 	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
 }

@@ -88,7 +88,18 @@ func explain(path, at string, err error) error {
 	case err != nil:
 		return fmt.Errorf(`%s: let it enter that directory with "chmod o+x %s", or move %s`, cause, at, path)
 	}
-	return fmt.Errorf(`%s: unless other programs use it, run "chown -R %s: %s"`, cause, own, path)
+	return fmt.Errorf(`%s: unless other programs use it, run "chown -R %s: %s"`, cause, own, BehindLink(path))
+}
+
+// BehindLink returns where a symbolic link leads, or any other path unchanged. "chown -R" would change only the link.
+func BehindLink(path string) string {
+	if _, err := os.Readlink(path); err != nil {
+		return path
+	}
+	if resolved, err := filepath.EvalSymlinks(path); err == nil {
+		return resolved
+	}
+	return path
 }
 
 func userName(id int) string {
