@@ -11,6 +11,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // fullFiles refuses every write.
@@ -66,6 +67,7 @@ func TestFullTargetLosesOnlyExpiredBackups(t *testing.T) {
 }
 
 func TestFullTargetDropsItsLogLast(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	large := strings.Repeat("x", 4000)
 	for name, c := range map[string]struct {

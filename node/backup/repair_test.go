@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func TestCheckRepairsTheLog(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		damage         []byte
