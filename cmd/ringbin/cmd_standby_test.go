@@ -143,7 +143,7 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.expect(0, "the writes before", "standby", "promote", s.dataDir("a"), s.secret, "--force")
 	s.serve("a")
 	s.expect(exitcode.Refused, "--adopt", "backup", "create", saved, url, s.secret)
-	if code, out, remarks := failing("backup", "create", saved, url, s.secret, "--adopt"); code != 0 || !strings.Contains(out, "6 were there") || !strings.Contains(remarks, "next attempt") {
+	if code, out, remarks := failing("backup", "create", saved, url, s.secret, "--adopt"); code != 0 || !strings.Contains(out, "12 were there") || !strings.Contains(remarks, "next attempt") {
 		t.Fatalf("--adopt exits with %d:\n%s%s", code, out, remarks)
 	}
 	banned := storage.SumCID([]byte(long("banned"))).String()

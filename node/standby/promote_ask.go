@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http/httptrace"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -89,6 +90,9 @@ func describeFailures(all []response) string {
 	}
 	var texts []string
 	for _, r := range all {
+		if failed, ok := errors.AsType[*url.Error](r.err); ok { // its text would repeat the URL, with a long query
+			r.err = failed.Err
+		}
 		if r.err != nil {
 			texts = append(texts, r.from.URL+": "+describe(r.err))
 		} else {
@@ -98,11 +102,12 @@ func describeFailures(all []response) string {
 	return strings.Join(texts, "; ")
 }
 
-// FindSuccessor returns the URL of an endpoint whose cluster was promoted or restored from the given one.
-func FindSuccessor(ctx context.Context, endpoints []Endpoint, cluster string) (url string, err error) {
+// FindSuccessor returns the URL of an endpoint whose cluster was promoted from a standby of the given one. A restored
+// cluster does not count, because the rehearsal of a restore must not stop the primary.
+func FindSuccessor(ctx context.Context, endpoints []Endpoint, cluster string) (string, error) {
 	all := askAll(ctx, endpoints, cluster, briefTimeout)
 	for _, r := range all {
-		if r.isFromSuccessorOf(cluster) {
+		if r.isFromSuccessorOf(cluster) && r.batch.Promoted {
 			return r.from.URL, nil
 		}
 	}
@@ -121,7 +126,8 @@ type candidate struct {
 func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 	for _, r := range all {
 		if r.isFromSuccessorOf(c.primary) {
-			return nil, refusal("cluster %s at %s has already replaced the primary, and may have later writes: let this standby follow it", r.batch.Cluster, r.from.URL)
+			return nil, refusal("cluster %s at %s has already replaced the primary, and may have later writes: let this standby follow it. "+
+				"If it is only a test, stop it", r.batch.Cluster, r.from.URL)
 		}
 	}
 

@@ -86,3 +86,18 @@ func TestWhatPermitsAForcedPromotion(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAPromotionReplacesACluster(t *testing.T) {
+	t.Parallel()
+	for name, b := range map[string]feed.Batch{
+		"successor":   {Cluster: "b", Former: []string{"a"}, Promoted: true},
+		"restored":    {Cluster: "b", Former: []string{"a"}},
+		"itself":      {Cluster: "a", Former: []string{"z"}, Promoted: true},
+		"predecessor": {Cluster: "z", Former: []string{"y"}, Promoted: true},
+	} {
+		_, err := FindSuccessor(t.Context(), []Endpoint{{Source: &slowNode{batch: b}}}, "a")
+		if (err == nil) != (name == "successor") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
