@@ -62,10 +62,11 @@ func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest /
 		o             standby.PromoteOptions
 		refused       bool
 	}{
-		{noCertificate, "cert.pem", standby.PromoteOptions{}, true},
+		{noCertificate, "cert.pem", standby.PromoteOptions{Cautious: true}, true},
+		{noCertificate, "cert.pem", standby.PromoteOptions{}, false},
 		{noCertificate, "cert.pem", standby.PromoteOptions{DryRun: true, Force: true}, true},
-		{noCertificate, "cert.pem", standby.PromoteOptions{Force: true}, false},
-		{"backup-to='DIR-backup'; backup-key-file='DIR/absent'", "absent", standby.PromoteOptions{}, false},
+		{noCertificate, "cert.pem", standby.PromoteOptions{Force: true, Cautious: true}, false},
+		{"backup-to='DIR-backup'; backup-key-file='DIR/absent'", "absent", standby.PromoteOptions{DryRun: true}, false},
 		{fmt.Sprintf("s3=%q", occupant.Listener.Addr()), "s3: the node could not start", standby.PromoteOptions{}, false},
 	} {
 		path := writeSiteConfig(t, "ringbin.toml", "http='127.0.0.1:0'; rpc='127.0.0.1:0'; gossip='127.0.0.1:0'; "+c.options)
@@ -73,7 +74,11 @@ func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest /
 		cmd.Flags().String("config", path, "")
 		cmd.SetContext(t.Context())
 		c.o.DataDir = filepath.Dir(path)
-		warnings, err := checkServingConfig(cmd, c.o)
+		config, err := readServingConfig(cmd)
+		if err != nil {
+			t.Fatal(err)
+		}
+		warnings, err := checkServingConfig(config, c.o)
 		if (err != nil) != c.refused || !strings.Contains(fmt.Sprint(warnings, err), c.text) {
 			t.Errorf("%s: %q, %v", c.options, warnings, err)
 		}

@@ -24,7 +24,8 @@ the writes of two clusters cannot be merged. The command asks all nodes of the
 primary, and refuses if one of them still serves.
 
 Give the node's file as --config, and the command first checks that the node
-can start with it.`,
+can start with it. A fault fails the dry run and, if the file has other-site,
+a planned promotion. Otherwise it is a warning.`,
 	}
 	c := addOperatorFlags(cmd)
 	cmd.Args = c.withTypedFlags(cobra.NoArgs)
@@ -43,7 +44,13 @@ can start with it.`,
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
-		warnings, err := checkServingConfig(cmd, o)
+		config, err := readServingConfig(cmd)
+		if err != nil {
+			return err
+		}
+		// Scripts that are older than this option may rely on a promotion that only warns.
+		o.Cautious = config.file["other-site"] != nil
+		warnings, err := checkServingConfig(config, o)
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,15 +16,21 @@ import (
 	"ringbin/node/standby"
 )
 
-// checkServingConfig checks the configuration with which the promoted node will start. A fault that would prevent that
-// start is an error, because the primary cannot resume after a promotion. After a disaster it is only a warning.
-func checkServingConfig(cmd *cobra.Command, o standby.PromoteOptions) (warnings []string, err error) {
-	check := configCheck{cmd: cmd, path: cmp.Or(cmd.Flag("config").Value.String(), os.Getenv(envName("config"))), forPromotion: true}
-	if check.path != "" {
-		if check.file, err = readConfigFile(check.path); err != nil {
-			return nil, exitcode.Usagef("config %s: %w", check.path, err)
-		}
+// readServingConfig reads the file that a promotion was given, if any.
+func readServingConfig(cmd *cobra.Command) (check configCheck, err error) {
+	check = configCheck{cmd: cmd, path: cmd.Flag("config").Value.String(), forPromotion: true}
+	if check.path == "" {
+		check.path = os.Getenv(envName("config"))
 	}
+	if check.path != "" {
+		check.file, err = readConfigFile(check.path)
+	}
+	return check, err
+}
+
+// checkServingConfig checks the configuration with which the promoted node will start. A fault that would prevent that
+// start fails a dry run and a cautious planned promotion, because the primary cannot resume afterwards.
+func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings []string, err error) {
 	if !isSameDirectory(check.dataDir(), o.DataDir) || check.isOfStandby() {
 		if o.DryRun {
 			warnings = append(warnings, "the node's configuration was not checked: give the file that will serve this data directory as --config")
@@ -36,8 +41,8 @@ func checkServingConfig(cmd *cobra.Command, o standby.PromoteOptions) (warnings 
 	if _, fault := check.run(); fault != nil {
 		check.startOnly = true
 		_, fatal := check.run()
-		isDisaster := o.Force && !o.DryRun
-		if fatal != nil && !isDisaster {
+		mustStart := o.DryRun || o.Cautious && !o.Force
+		if fatal != nil && mustStart {
 			return nil, exitcode.Usagef("the promoted node would not start with %s: %s. Correct that, and repeat the command. "+
 				"If the node gets further options, give --data-dir and --cluster-secret-file instead of --config", check.path, errorLine(fatal))
 		}
@@ -45,7 +50,7 @@ func checkServingConfig(cmd *cobra.Command, o standby.PromoteOptions) (warnings 
 	}
 
 	_ = check.withNodeConfig(func(cfg node.Config) error { // the check above has reported its error
-		warnings = slices.Concat(warnings, describeMismatches(cfg, o), describeUnusableAddresses(cmd.Context(), cfg))
+		warnings = slices.Concat(warnings, describeMismatches(cfg, o), describeUnusableAddresses(check.cmd.Context(), cfg))
 		return nil
 	})
 	return warnings, nil

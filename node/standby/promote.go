@@ -30,6 +30,8 @@ type PromoteOptions struct {
 	DryRun          bool
 	AllowLost       bool
 	AllowLostSecret bool
+	// Cautious refuses Force while a server at one of the URLs cannot be asked. Otherwise that is a warning.
+	Cautious bool
 }
 
 // Promotion describes the new cluster, or after a dry run the one that a promotion would create.
@@ -140,7 +142,7 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	self := candidate{name: p.record().Link.Name, log: string(p.report.Node), primary: p.report.From}
+	self := candidate{name: p.record().Link.Name, log: string(p.report.Node), primary: p.report.From, cautious: p.o.Cautious || !p.o.Force}
 	var err error
 	p.primary, err = self.findHandover(responses)
 	switch {
@@ -150,6 +152,11 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 		return p.fetchLastWrites(ctx)
 	case !p.o.Force:
 		return p.explainSilence(describeFailures(responses))
+	}
+	for _, r := range responses {
+		if r.isRejection() {
+			p.warn("%s responds, but cannot be asked: if it is the primary, stop it before you start this node", r.from.URL)
+		}
 	}
 	p.warn("the primary is taken for lost: %s", describeFailures(responses))
 	return nil

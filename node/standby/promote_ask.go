@@ -44,6 +44,8 @@ func (r response) isFromSuccessorOf(cluster string) bool {
 	return r.err == nil && slices.Contains(r.batch.Former, cluster)
 }
 
+func (r response) isRejection() bool { return storage.KindOf(r.err) == storage.KindUnauthenticated }
+
 // askAll asks the endpoints concurrently about a cluster, and returns a response for each, the fastest first.
 func askAll(ctx context.Context, endpoints []Endpoint, cluster string, connectTimeout time.Duration) []response {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -119,6 +121,8 @@ type candidate struct {
 	name    string
 	log     string // identifies it in a handover
 	primary string // id of the cluster that it follows
+	// cautious makes a server that cannot be asked count as the primary.
+	cautious bool
 }
 
 // findHandover returns a node that has confirmed the handover to the candidate, or nil if the primary shows no sign of
@@ -149,7 +153,7 @@ func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 	}
 
 	for _, r := range all {
-		if storage.KindOf(r.err) == storage.KindUnauthenticated {
+		if c.cautious && r.isRejection() {
 			return nil, refusal("%s responds and may be serving clients, but cannot be asked (%s): correct the secret, the token or the --ca-file. "+
 				"If that server is not the primary, stop it, or give the addresses of the primary's own machines with --url", r.from.URL, describe(r.err))
 		}
