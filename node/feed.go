@@ -61,6 +61,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 			}
 		}
 		b.HandedOverBy = epoch.HandedOverBy
+		b.EpochIndex = epoch.Index
 		b.Head, err = r.head()
 	}
 	return b, err

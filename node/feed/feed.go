@@ -77,6 +77,7 @@ type Batch struct {
 	// After a Break, these fields tell a backup what its target should hold.
 	Backups      []string `cbor:"13,keyasint,omitempty"` // the names of the continuous backups that have been restorable
 	HandedOverBy []string `cbor:"14,keyasint,omitempty"` // the part of Former from which only planned switches lead here
+	EpochIndex   uint64   `cbor:"20,keyasint,omitempty"` // of the entry that began the Epoch
 
 	// Promoted is set if this node was a standby. A restored cluster also has Former, but may be only a rehearsal.
 	Promoted bool `cbor:"15,keyasint,omitempty"`
