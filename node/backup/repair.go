@@ -42,6 +42,10 @@ func (b *backup) repairLog(ctx context.Context) error {
 		return nil
 	}
 
+	if forked, err := b.hasForked(ctx, source, log); err != nil || forked {
+		return err
+	}
+
 	s := &shipper{
 		archive: b.archive, o: FollowOptions{CreateOptions: b.o, Feed: unreportedFeed{source}},
 		cluster: head.Cluster, log: base.Log, turn: make(chan struct{}, 1),
@@ -54,6 +58,24 @@ func (b *backup) repairLog(ctx context.Context) error {
 		b.shipper = s
 	}
 	return err
+}
+
+// hasForked reports whether the cluster's history differs from the readable end of a log. It may still agree up to a
+// damaged segment, but its later entries would hide intact segments that are the only copy of theirs.
+func (a *archive) hasForked(ctx context.Context, source feed.Source, log segmentList) (bool, error) {
+	for _, f := range slices.Backward(log) {
+		inspected, err := a.inspectSegment(ctx, f)
+		if err != nil {
+			return false, err
+		}
+		if inspected.damaged {
+			continue
+		}
+
+		batch, err := source.Log(ctx, inspected.end)
+		return batch.Break == feed.Fork, err
+	}
+	return false, nil
 }
 
 // inspectedSegment is a file of a log, and its last position and its blobs unless it is damaged.

@@ -53,6 +53,30 @@ func TestCheckRepairsTheLog(t *testing.T) {
 	}
 }
 
+func TestCheckKeepsTheLogOfAnotherHistory(t *testing.T) {
+	t.Parallel()
+	withFollowRig(t, func(r *followRig) {
+		r.ship()
+		r.ship()
+		damaged := r.s.segments.end()
+		r.put("a", "only in the backup")
+		r.ship()
+		intact := r.s.segments.end()
+		r.files.set(damaged.name(), []byte("rotten"))
+
+		r.rewind(damaged.last)
+		for r.fsm.AppliedIndex() <= intact.last {
+			r.put("a", "after the rollback")
+		}
+		b := &backup{archive: r.a, o: CreateOptions{Source: r, Check: true}}
+		r.must(b.run(r.t.Context()))
+
+		if end := r.timeline().logs[intact.log].end(); end != intact || b.report.RepairedSegments != 0 {
+			t.Errorf("the log ends with %s instead of %s", end.name(), intact.name())
+		}
+	})
+}
+
 func TestFollowerNoticesDamage(t *testing.T) {
 	t.Parallel()
 	withFollowRig(t, func(r *followRig) {
