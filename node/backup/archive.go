@@ -82,6 +82,8 @@ type Manifest struct {
 	Secrets SecretNumbers `json:"needed_secrets,omitempty"`
 	// Former are the clusters from which this one was restored or promoted.
 	Former []string `json:"former_clusters,omitempty"`
+	// HandedOver is set if the cluster had stopped its writes for a standby.
+	HandedOver bool `json:"handed_over,omitempty"`
 	// FoundEmpty is when this backup or a recent one found that the target had lost the cluster's earlier backups.
 	FoundEmpty time.Time `json:"found_empty,omitzero"`
 
@@ -331,6 +333,7 @@ func manifestFromMetadata(fsm *meta.FSM) Manifest {
 		Format: datadir.FormatForLevel(fsm.Level()), Level: fsm.Level(), Index: fsm.AppliedIndex(), Term: fsm.AppliedTerm(), Time: toTime(fsm.Now()),
 		Counts: fsm.RecordCounts(), Missing: []storage.CID{}, Secrets: secretsOf(fsm.MasterKeys()),
 	}
+	m.HandedOver = fsm.Handover().Index != 0
 	if e, err := fsm.Epoch(); err == nil {
 		m.Epoch, m.Former = e.Number, e.FormerClusters
 	}

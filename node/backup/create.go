@@ -275,7 +275,7 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = cmp.Or(b.acceptCluster(clusterID, fsm), b.rejectSelfHostedTarget(fsm)); err == nil {
+	if err = cmp.Or(b.acceptCluster(ctx, clusterID, fsm), b.rejectSelfHostedTarget(fsm)); err == nil {
 		err = b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err == nil && b.shipper != nil {
@@ -324,7 +324,7 @@ func (b *backup) replaceSnapshotByIndex(ctx context.Context, fsm *meta.FSM) erro
 }
 
 // acceptCluster checks that the target may hold the backups of a cluster.
-func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
+func (b *backup) acceptCluster(ctx context.Context, id string, fsm *meta.FSM) error {
 	epoch, err := fsm.Epoch()
 	if err != nil {
 		return err
@@ -337,7 +337,12 @@ func (b *backup) acceptCluster(id string, fsm *meta.FSM) error {
 		return inUseError(b.address, nil)
 	}
 	b.cluster = id
-	return b.earlier.checkOwner(lineageOf(id, epoch), b.o.Adopt)
+
+	cluster := lineageOf(id, epoch)
+	if err := b.earlier.checkOwner(cluster, b.o.Adopt); err != nil || b.o.Adopt {
+		return err
+	}
+	return b.checkSwitchStands(ctx, b.earlier, cluster)
 }
 
 // rejectSelfHostedTarget returns an error if the destination bucket is hosted by the very cluster that is backed up.

@@ -238,7 +238,7 @@ func (r *followRig) Blob(_ context.Context, cid storage.CID) (io.ReadCloser, err
 
 func (r *followRig) Log(_ context.Context, after feed.Position) (feed.Batch, error) {
 	last, hash, err := r.fsm.StateHash()
-	b := feed.Batch{Cluster: "c", StateHash: hash[:], Changes: true, Head: r.entries[last].Position()}
+	b := feed.Batch{Cluster: "c", StateHash: hash[:], Changes: true, HandedTo: r.fsm.Handover().Log, Head: r.entries[last].Position()}
 	switch {
 	case after.Index == 0:
 		b.Break = feed.Start

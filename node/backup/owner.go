@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -17,10 +18,15 @@ type lineage struct {
 	id           string
 	former       []string // from which it was restored or promoted
 	handedOverBy []string // those of them that have stopped their writes for it
+	began        uint64   // the index from which its log is its own
 }
 
 func lineageOf(id string, epoch meta.Epoch) lineage {
-	return lineage{id: id, former: epoch.FormerClusters, handedOverBy: epoch.HandedOverBy}
+	return lineage{id: id, former: epoch.FormerClusters, handedOverBy: epoch.HandedOverBy, began: epoch.Index}
+}
+
+func lineageInFeed(batch feed.Batch) lineage {
+	return lineage{id: batch.Cluster, former: batch.Former, handedOverBy: batch.HandedOverBy, began: batch.EpochIndex}
 }
 
 // checkOwner returns an error unless a cluster may add its backups to the catalog. See [CreateOptions] for `adopt`.
@@ -61,7 +67,42 @@ func (c catalog) checkOwnerOfLog(writer string, batch feed.Batch) error {
 	if isForeign && c.cluster() == "" {
 		c = catalog{{Manifest: Manifest{Cluster: writer}, Default: true}}
 	}
-	return c.checkOwner(lineage{id: batch.Cluster, former: batch.Former, handedOverBy: batch.HandedOverBy}, false)
+	return c.checkOwner(lineageInFeed(batch), false)
+}
+
+// checkSwitchStands refuses the successor of a planned switch if the target shows that its owner has served clients
+// again since then. The operator has then given the successor up, with a forced cancellation of the handover.
+func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor lineage) error {
+	owner := c.cluster()
+	if !slices.Contains(successor.handedOverBy, owner) {
+		return nil
+	}
+	undone := ownerError("cluster %s has accepted writes again after its handover to this cluster (%s), so both may be running: "+
+		"stop the one that clients do not use, and see %s", owner, successor.id, aboutOwners)
+
+	newest := c[c.defaultIndex()]
+	if newest.Index >= successor.began && !newest.HandedOver {
+		return undone
+	}
+
+	all, err := a.listLogs(ctx)
+	if err != nil {
+		return err
+	}
+	end := all[newest.Log].end()
+	if end.last < successor.began {
+		return nil
+	}
+	last, err := a.readSegment(ctx, end)
+	switch {
+	case isMissingOrCorrupt(err):
+		return OtherClusterError(owner, successor.id)
+	case err != nil:
+		return err
+	case !last.HandedOver:
+		return undone
+	}
+	return nil
 }
 
 func (c catalog) hasBackupOf(clusters ...string) bool {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/node/feed"
+	"ringbin/storage/meta"
 )
 
 // catalogOf has a backup of each cluster. The last one is the default.
@@ -53,4 +54,32 @@ func TestOwnerOfTarget(t *testing.T) {
 	if err := catalogOf("a").checkOwnerOfLog("b", retired); !strings.Contains(fmt.Sprint(err), replaced) {
 		t.Errorf("before the successor's first snapshot: %v", err)
 	}
+}
+
+func TestAbandonedSuccessorGetsNoTarget(t *testing.T) {
+	t.Parallel()
+	withFollowRig(t, func(r *followRig) {
+		handover := r.do(meta.ReportFollower{Name: "b", Log: "b", Index: 1, Standby: true}, meta.BeginHandover{Name: "b"})
+		r.do(meta.CompleteHandover{Log: "b", Applied: handover.Index, Successor: "b"})
+		successor := lineage{id: "b", handedOverBy: []string{"c"}, began: handover.Index + 1}
+		expect := func(when string, accepted bool) {
+			c, err := r.a.readCatalog(r.t.Context())
+			r.must(err)
+			if err := r.a.checkSwitchStands(r.t.Context(), c, successor); (err == nil) != accepted {
+				t.Errorf("%s: %v", when, err)
+			}
+		}
+
+		expect("with backups from before the switch", true)
+		r.ship()
+		expect("with a segment of the retired owner", true)
+		r.snapshot()
+		expect("with a snapshot of the retired owner", true)
+
+		r.do(meta.CancelHandover{Force: true})
+		r.ship()
+		expect("with a segment after the cancellation", false)
+		r.must((&backup{archive: r.a, o: CreateOptions{Source: r}}).run(r.t.Context()))
+		expect("with a snapshot after the cancellation", false)
+	})
 }

@@ -46,6 +46,8 @@ type segment struct {
 	Missing   []storage.CID `cbor:"6,keyasint,omitempty"` // blobs of the entries that the cluster had erased, or could not read
 	Burned    []storage.CID `cbor:"7,keyasint,omitempty"` // erased blobs of burn-after-read notes, which no restore needs
 	Cluster   string        `cbor:"8,keyasint"`
+
+	HandedOver bool `cbor:"9,keyasint,omitempty"` // as in a [Manifest], when the entries were read
 }
 
 func (s *segment) end() feed.Position { return s.Entries[len(s.Entries)-1].Position() }

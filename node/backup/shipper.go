@@ -72,6 +72,9 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 	if err := c.checkOwnerOfLog(writer, batch); err != nil {
 		return nil, err
 	}
+	if err := a.checkSwitchStands(ctx, c, lineageInFeed(batch)); err != nil {
+		return nil, err
+	}
 	s.cluster = batch.Cluster
 	if batch.Break != "" {
 		return s, s.beginLog(c, log.end(), batch)
@@ -180,7 +183,7 @@ func (s *shipper) shipBatch(ctx context.Context, forced bool) (caughtUp bool, er
 		return false, err
 	}
 	for rest := batch.Entries; len(rest) > 0; {
-		next := segment{Cluster: s.cluster, After: s.tail}
+		next := segment{Cluster: s.cluster, After: s.tail, HandedOver: batch.HandedTo != ""}
 		if next.Entries, rest = cutAtJump(s.tail.Date, rest); len(rest) == 0 {
 			next.StateHash = batch.StateHash
 		}
