@@ -106,13 +106,14 @@ func TestPruningAFullStore(t *testing.T) {
 	const blob = archiveBlobs + "/expired"
 	other := []string{locksDir + "/other"}
 	for name, c := range map[string]struct {
-		before, during     []string // locks
+		before, during     []string // files of another process
 		staysFull, deletes bool
 	}{
 		"no lock fits":                   {nil, nil, true, true},
 		"a lock fits later":              {nil, nil, false, true},
 		"another process is running":     {other, nil, true, false},
 		"another process uses the room":  {nil, other, false, false},
+		"another process has finished":   {nil, []string{snapshotsDir + "/2.json"}, false, false},
 		"another process fills it again": {nil, other, true, false},
 	} {
 		store := &namesStore{full: true, names: append([]string{blob}, c.before...)}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"ringbin/storage"
 )
 
 // A full store refuses even a lock. It refuses the locks of all other processes too, so none of them can begin to add
@@ -21,6 +23,11 @@ func (b *bucket) withLateLock(ctx context.Context, name string, write, work func
 		return err
 	}
 
+	known, err := b.listSnapshotFiles(ctx)
+	if err != nil {
+		return err
+	}
+
 	var mu sync.Mutex // protects taken
 	var taken time.Time
 	b.retryLock = func(ctx context.Context) error {
@@ -29,16 +36,24 @@ func (b *bucket) withLateLock(ctx context.Context, name string, write, work func
 		if time.Since(taken) < b.lease/lockRenewals {
 			return nil
 		}
-		switch err := write(ctx); {
-		case isTargetFull(err):
-			return b.checkNoOtherLock(ctx, name)
-		case err != nil:
+
+		err := write(ctx)
+		locked := err == nil
+		if locked {
+			err = b.checkLocks(ctx, name, pruning)
+		} else if isTargetFull(err) {
+			err = b.checkNoOtherLock(ctx, name)
+		}
+		if err != nil {
 			return err
 		}
-		if err := b.checkLocks(ctx, name, pruning); err != nil {
+
+		if err := b.checkNoNewSnapshot(ctx, known); err != nil {
 			return err
 		}
-		taken = time.Now()
+		if locked {
+			taken = time.Now()
+		}
 		return nil
 	}
 	defer func() { b.retryLock = nil }()
@@ -56,5 +71,24 @@ func (b *bucket) checkNoOtherLock(ctx context.Context, own string) error {
 			return nil
 		}
 		return lockedError(o.Key, left)
+	})
+}
+
+func (b *bucket) listSnapshotFiles(ctx context.Context) (map[string]bool, error) {
+	names := map[string]bool{}
+	err := b.list(ctx, snapshotsDir, func(name string, _ int64) error {
+		names[name] = true
+		return nil
+	})
+	return names, err
+}
+
+// checkNoNewSnapshot notices a run that began and finished between two looks at the locks.
+func (b *bucket) checkNoNewSnapshot(ctx context.Context, known map[string]bool) error {
+	return b.list(ctx, snapshotsDir, func(name string, _ int64) error {
+		if known[name] {
+			return nil
+		}
+		return &storage.Error{Op: "backup.withLateLock", Kind: storage.KindConflict, Text: "another process has added " + name + " meanwhile: the next backup tries again"}
 	})
 }

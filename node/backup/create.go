@@ -98,6 +98,9 @@ func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 		report, err = createOnce(ctx, o)
 		report.Pruned += pruned
 	}
+	if pruned > 0 && isTargetFull(err) {
+		err = fullError(fmt.Sprintf("%s. Pruning has removed %d expired files, which was not enough", ErrorMessage(err), pruned))
+	}
 	return report, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringbin/node/internal/stores"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -46,7 +47,7 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 		return nil
 	}
 	newest := b.earlier[at]
-	if err := b.copySnapshot(ctx, newest.Manifest); err != nil { // it may become the only one
+	if err := b.checkHasAllFiles(ctx, newest.Manifest); err != nil { // it may become the only one
 		return b.blockedBy(newest, err)
 	}
 
@@ -83,6 +84,32 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 		return err
 	}
 	return b.removeUnneeded(ctx, p, needed)
+}
+
+// checkHasAllFiles reads a snapshot's metadata, and looks for its blobs. An operator may have deleted some to make room.
+func (b *backup) checkHasAllFiles(ctx context.Context, m Manifest) error {
+	if err := b.copySnapshot(ctx, m); err != nil {
+		return err
+	}
+	stored, err := b.listBlobFiles(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = stored.close() }() // it is thrown away
+
+	fsm, err := b.openLocalSnapshot()
+	if err != nil {
+		return err
+	}
+	err = stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error {
+		name := b.storedName(b.blobName(blob.CID))
+		file, err := stored.get(name)
+		if err != nil || file.size == b.storedSize(blob.CID.Size()) || slices.Contains(m.Burned, blob.CID) {
+			return err
+		}
+		return &storage.Error{Op: "backup.checkHasAllFiles", Kind: storage.KindCorrupt, Text: "some of its content is missing, so the older backups are kept"}
+	})
+	return errors.Join(err, fsm.Close())
 }
 
 // markLiveContent adds the cluster's present blobs to an inventory. Its snapshot also proves that the target belongs to the
@@ -157,10 +184,11 @@ func (b *backup) mustDropLogs(ctx context.Context, p pruningPlan, needed invento
 		}
 	}
 
-	var room int64
-	if d, local := b.files.(*directory); local {
-		room, _ = freeBytesIn(d.path) // 0 if it is unknown
+	if in, remote := b.files.(*bucket); remote && in.versionsKept != "" { // a deletion frees nothing there
+		return false, nil
 	}
+
+	room := b.usableFreeBytes(lacking)
 	for _, folder := range []string{logsDir, archiveBlobs} {
 		err := b.files.list(ctx, folder, func(name string, size int64) error {
 			file, err := needed.get(name)
@@ -174,4 +202,17 @@ func (b *backup) mustDropLogs(ctx context.Context, p pruningPlan, needed invento
 		}
 	}
 	return room >= lacking, nil
+}
+
+// usableFreeBytes returns the free space of a full target. If that seems to suffice, a quota or the inodes are the limit.
+func (b *backup) usableFreeBytes(lacking int64) int64 {
+	d, local := b.files.(*directory)
+	if !local {
+		return 0
+	}
+	free, _ := freeBytesIn(d.path) // 0 if it is unknown
+	if free >= lacking {
+		return 0
+	}
+	return free
 }

@@ -41,7 +41,7 @@ func TestFullTargetLosesOnlyExpiredBackups(t *testing.T) {
 	t.Parallel()
 	withFollowRig(t, func(r *followRig) {
 		expired, returns := r.put("a", "expired"), r.put("a", "returns")
-		r.put("a", "in the snapshot")
+		saved := r.put("a", "in the snapshot").Blobs[0]
 		r.ship()
 		newest := r.snapshot()
 		last := r.put("a", "in the log")
@@ -58,6 +58,12 @@ func TestFullTargetLosesOnlyExpiredBackups(t *testing.T) {
 		}
 
 		r.files.set(newest.snapshotName(), index)
+		r.files.set(r.a.blobName(saved), nil)
+		if err := r.pruneFull(0); err == nil || !r.hasBlobOf(expired) {
+			t.Errorf("while the newest snapshot lacks a blob: %v", err)
+		}
+
+		r.files.set(r.a.blobName(saved), r.blobs[saved])
 		r.must(r.pruneFull(0))
 		r.restores(last)
 		if r.hasBlobOf(expired) || !r.hasBlobOf(returns) {
@@ -100,6 +106,14 @@ func TestFullTargetDropsItsLogLast(t *testing.T) {
 				t.Errorf("%s: reported %q", name, r.problems)
 			}
 		})
+	}
+}
+
+func TestFreeSpaceBeyondAQuotaDoesNotCount(t *testing.T) {
+	t.Parallel()
+	b := &backup{archive: &archive{files: newDirectory(t.TempDir())}}
+	if underQuota, onSmallDisk := b.usableFreeBytes(1), b.usableFreeBytes(1<<62); underQuota != 0 || onSmallDisk == 0 {
+		t.Errorf("%d bytes count under a quota, and %d on a disk that is too small", underQuota, onSmallDisk)
 	}
 }
 
