@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringbin/node/internal/stores"
@@ -183,9 +184,11 @@ func (b *backup) backupsToKeep(c catalog, all logs) (kept catalog, due bool) {
 	for _, l := range b.earlier {
 		earlier[l.Name] = true
 	}
+	spared := b.recentRivals(c, all)
 	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
 	removable := func(l Listed) bool {
-		return earlier[l.Name] && !l.Default && l.Name != b.report.Name && (l.err == nil || isMissingOrCorrupt(l.err))
+		mayBeNewest := l.Default || l.Name == b.report.Name || spared.has(l.number)
+		return earlier[l.Name] && !mayBeNewest && (l.err == nil || isMissingOrCorrupt(l.err))
 	}
 	age := func(l Listed) time.Duration { return b.ageOfLastMoment(l, c, all) }
 	var oldest time.Duration
@@ -202,6 +205,20 @@ func (b *backup) backupsToKeep(c catalog, all logs) (kept catalog, due bool) {
 		}
 	}
 	return kept, b.o.Keep == 0 || oldest > b.o.Keep+b.o.Keep/keepSlack
+}
+
+// rivalKeptFor is how long the operator has to notice that a copy of a node, and not a rollback, has made the newest backup.
+const rivalKeptFor = 7 * 24 * time.Hour
+
+// recentRivals returns the backups that the run of a stale clone must not remove, whatever the retention period.
+func (b *backup) recentRivals(c catalog, all logs) catalog {
+	if c.defaultIndex() < 0 {
+		return nil
+	}
+	rivals := pruningPlan{all: c, logs: all}.rivalsOfNewest()
+	return slices.DeleteFunc(rivals, func(l Listed) bool {
+		return l.Cluster != c.cluster() || b.ageOfLastMoment(l, c, all) > rivalKeptFor
+	})
 }
 
 // markNeededFiles adds the names of all files that a backup needs to an inventory.

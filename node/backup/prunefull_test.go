@@ -151,6 +151,25 @@ func TestFullTargetKeepsTheOriginalBesideAClone(t *testing.T) {
 	}
 }
 
+func TestCloneDoesNotPruneTheOriginal(t *testing.T) {
+	t.Parallel()
+	o := CreateOptions{Dir: t.TempDir(), Prune: true}
+	for _, index := range []uint64{11, 12, 10} {
+		o.Source = sourceAt(t, index, 0)
+		created(t, o)
+	}
+	left, err := List(t.Context(), o.Dir, Access{})
+	if len(left) != 2 || left[0].Index != 12 {
+		t.Fatalf("left are %+v: %v", left, err)
+	}
+
+	later := &backup{earlier: left, settled: left[0].Time.Add(2 * rivalKeptFor)}
+	later.report.Created = left[0].Created.Add(2 * rivalKeptFor)
+	if kept, _ := later.backupsToKeep(left, nil); len(kept) != 1 {
+		t.Errorf("long after a rollback, these stay: %+v", kept)
+	}
+}
+
 type otherClusterSource struct{ Source }
 
 func (s otherClusterSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
