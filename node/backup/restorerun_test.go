@@ -91,6 +91,17 @@ func (r *restoreRig) finish() RestoreReport {
 	return report
 }
 
+func TestRestoreDistrustsAnOldMarker(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	withRestoreRig(t, func(r *restoreRig) {
+		r.backUp()
+		r.interrupt(1)
+		r.must(os.MkdirAll(filepath.Join(r.o.DataDir, datadir.Meta, "db"), 0o700))
+		r.wantRefusal(r.o, "has the data of a node")
+	})
+}
+
 func TestRestoreResumesWithinBlob(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -1,9 +1,12 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -61,7 +64,8 @@ func CheckFirstUse(fs vfs.FS, path string) error {
 func (d *Dir) isOccupied(name string) bool {
 	info, err := d.fs.Stat(d.Path(name))
 	if err != nil {
-		return false // it is absent, or just as inaccessible for a write
+		isUnreachable := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.ENOTDIR) // for a write, too
+		return !isNotExist(err) && !isUnreachable
 	}
 	if !info.IsDir() {
 		return name != LockFile || info.Size() > 0

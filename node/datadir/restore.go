@@ -53,7 +53,8 @@ func CheckRestorable(fs vfs.FS, path string) error {
 func (d *Dir) readRestoreIdentity() error {
 	err := d.readAnyIdentity()
 	isNew := isNotExist(err) && !d.hasState()
-	isUnfinished := err == nil && d.id.Format == FormatRestoring
+	hasRun := d.isOccupied(Meta) || d.isOccupied(States) // a restore writes neither, so node.json is an old copy
+	isUnfinished := err == nil && d.id.Format == FormatRestoring && !hasRun
 	switch {
 	case isNew, isUnfinished:
 		return nil
