@@ -116,6 +116,7 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 		return RestoreReport{}, storage.Invalid("backup.Restore", "", "data-dir", "required")
 	}
 	r := &restore{o: o.withSecretReadOnce(), fs: datadir.InheritingFS(vfs.Default), meter: restoreMeter{o: &o}}
+	r.mayCompress = mayCompressContent(o)
 	err := datadir.CheckRestorable(r.fs, o.DataDir)
 	if err != nil {
 		return RestoreReport{}, err

@@ -43,7 +43,10 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 	if err != nil {
 		return err
 	}
-	if err := c.checkSpace(ctx, lacking); err != nil {
+	err = c.checkSpace(ctx, lacking)
+	if c.mayCompress && storage.KindOf(err) == storage.KindFull {
+		c.meter.notify("%s. Trying anyway, because the file system may compress the content", ErrorMessage(err))
+	} else if err != nil {
 		return err
 	}
 

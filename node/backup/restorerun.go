@@ -30,6 +30,8 @@ type restore struct {
 	meter    restoreMeter
 	hasWork  bool // the directory may have content, which a failure must not undo
 
+	mayCompress bool // a file system may hold more than its free space
+
 	mu     sync.Mutex // protects report while blobs are read
 	report RestoreReport
 }

@@ -262,6 +262,10 @@ func TestRestoreChecksSpaceBeforeCopying(t *testing.T) {
 			if fits && err != nil || !fits && !refused {
 				r.t.Errorf("%d blobs: %v, and the directory has %v", blobs, err, left)
 			}
+			if !fits {
+				compressed := &restore{archive: a, o: r.o, fs: attempt.fs, meter: restoreMeter{o: &r.o}, mayCompress: true}
+				r.must(compressed.run(r.t.Context()))
+			}
 		})
 	}
 }

@@ -6,9 +6,13 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/dustin/go-humanize"
 
+	"ringbin/node/internal/disk"
 	"ringbin/storage"
 )
 
@@ -55,6 +59,15 @@ func (l *lackingContent) add(cid storage.CID, large bool) {
 	} else if i := rand.Int64N(l.smallBlobs); i < compressionSample { //nolint:gosec // a sample is no secret
 		l.sample[i] = cid
 	}
+}
+
+// mayCompressContent reports whether too little free space is only a reason for a warning.
+func mayCompressContent(o RestoreOptions) bool {
+	dir := o.DataDir
+	if _, err := os.Stat(dir); err != nil {
+		dir = filepath.Dir(filepath.Clean(dir))
+	}
+	return disk.MayCompress(dir) || slices.ContainsFunc(o.Drives, disk.MayCompress)
 }
 
 // checkSpace returns KindFull if the lacking content does not fit.
