@@ -74,7 +74,7 @@ func (a *archive) listBackups(ctx context.Context) (catalog, error) {
 }
 
 func (a *archive) noBackupError() error {
-	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s", a.address, a.storedName(manifestFile))}
+	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s. Check the address, and that its disk is mounted", a.address, a.storedName(manifestFile))}
 }
 
 func manifestName(name string) string { return snapshotsDir + "/" + name + ".json" }

@@ -139,6 +139,10 @@ func (r *restore) writeMarker() (at string, _ error) {
 		at = earlier.Time.Format(time.RFC3339Nano)
 	}
 
+	if earlier := id.Restore; earlier.At != "" && at == "" {
+		r.meter.notify("this restore began with --at %q, and continues with a snapshot instead: to keep that moment, interrupt it and repeat the option", earlier.At)
+	}
+
 	id.Restore = asked
 	return at, r.dir.UpdateIdentity(func(stored *datadir.Identity) { *stored = id })
 }
