@@ -253,6 +253,32 @@ func (d *Dir) Exists(name string) bool {
 	return err == nil
 }
 
+// HasEntries reports whether a folder of the data directory contains anything of ringbin's, or may do so.
+func (d *Dir) HasEntries(folder string) bool {
+	names, err := d.listFolder(folder)
+	return err != nil || len(names) > 0
+}
+
+func (d *Dir) listFolder(folder string) ([]string, error) {
+	names, err := d.fs.List(d.Path(folder))
+	if isNotExist(err) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == lostAndFound }), err
+}
+
+// EmptyFolder durably removes the content of a folder. The folder stays, because it may be a link or a mount point.
+func (d *Dir) EmptyFolder(folder string) error {
+	names, err := d.listFolder(folder)
+	for _, name := range names {
+		err = errors.Join(err, d.fs.RemoveAll(d.fs.PathJoin(d.Path(folder), name)))
+	}
+	if err != nil || !d.Exists(folder) {
+		return err
+	}
+	return durable.SyncDir(d.fs, d.Path(folder))
+}
+
 // Path returns the path of a file or subdirectory of the data directory.
 func (d *Dir) Path(name string) string { return d.fs.PathJoin(d.path, name) }
 

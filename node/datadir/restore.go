@@ -70,24 +70,12 @@ func (d *Dir) readRestoreIdentity() error {
 // IsResumed reports whether an earlier run has begun the restore.
 func (r *Restoring) IsResumed() bool { return r.resumed }
 
-// Empty removes the content of one of the restore's folders. The folder stays, because it may be a link or a mount point.
+// Empty removes the content of one of the restore's folders.
 func (r *Restoring) Empty(folder string) error {
 	if r.Identity().Format != FormatRestoring {
 		return fmt.Errorf("%s is not being restored", r.path)
 	}
-	names, err := r.fs.List(r.Path(folder))
-	if isNotExist(err) {
-		return nil
-	}
-	for _, name := range names {
-		if name != lostAndFound {
-			err = errors.Join(err, r.fs.RemoveAll(r.fs.PathJoin(r.Path(folder), name)))
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return durable.SyncDir(r.fs, r.Path(folder))
+	return r.EmptyFolder(folder)
 }
 
 // Abandon closes the directory. Unless the restore was resumed, it first removes all that the restore has created.

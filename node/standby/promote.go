@@ -15,6 +15,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
+	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 )
 
@@ -229,7 +230,7 @@ func (p *promotion) writeNodeFiles(context.Context) error {
 	if err := p.tidy(); err != nil {
 		return err
 	}
-	if err := p.current.fsm.CopyTo(path); err != nil {
+	if err := p.copyStateInto(path); err != nil {
 		return err
 	}
 	fsm, err := p.openMeta(path)
@@ -241,6 +242,31 @@ func (p *promotion) writeNodeFiles(context.Context) error {
 	}
 	log := cluster.LogOptions{FS: p.FS, Dir: p.dir.Path(datadir.Raft), Kind: p.RaftLog, Logger: p.Logger}
 	return cluster.BootstrapFromState(log, []storage.NodeID{p.report.Node}, fsm.AppliedIndex(), fsm.AppliedTerm(), cluster.Placeholder{})
+}
+
+// copyStateInto fills a folder that may exist, as a link or a mount point. A database is copied only to a new one.
+func (p *promotion) copyStateInto(path string) error {
+	if err := durable.MkdirAll(p.FS, path); err != nil {
+		return err
+	}
+	staged := p.FS.PathJoin(path, newFolder())
+	if err := p.current.fsm.CopyTo(staged); err != nil {
+		return err
+	}
+
+	names, err := p.FS.List(staged)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := p.FS.Rename(p.FS.PathJoin(staged, name), p.FS.PathJoin(path, name)); err != nil {
+			return err
+		}
+	}
+	if err := p.FS.Remove(staged); err != nil {
+		return err
+	}
+	return durable.SyncDir(p.FS, path)
 }
 
 func (p *promotion) beginEpoch(fsm *meta.FSM) error {

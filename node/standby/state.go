@@ -151,7 +151,7 @@ func (s *site) checkIdentityIsCurrent() error {
 	if st := id.Standby.State; st.Exists() && has(st.Folder) {
 		return nil
 	}
-	hadMetadata := has(filledFile) || s.dir.Exists(datadir.Raft)
+	hadMetadata := has(filledFile) || s.dir.HasEntries(datadir.Raft)
 	if !hadMetadata {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (s *site) saveAndTidy(change func(*datadir.Standby)) error {
 			err = errors.Join(err, s.FS.RemoveAll(s.statePath(folder)))
 		}
 	}
-	return errors.Join(err, s.FS.RemoveAll(s.dir.Path(datadir.Meta)), s.FS.RemoveAll(s.dir.Path(datadir.Raft)))
+	return errors.Join(err, s.dir.EmptyFolder(datadir.Meta), s.dir.EmptyFolder(datadir.Raft))
 }
 
 func (s *site) tidy() error { return s.saveAndTidy(func(*datadir.Standby) {}) }
