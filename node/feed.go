@@ -180,6 +180,9 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	if backup.MayHaveCredentials(p.Name) {
 		return storage.Invalid(op, "invalid_parameter", "name", "a path, or a URL without @, ? and #")
 	}
+	if p.Cluster != "" && p.Cluster != s.n.clusterID() {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "The report has reached another cluster than the one that is followed: check the URLs"}
+	}
 	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
 
 	census := s.n.monitor.followerCensus(nil)

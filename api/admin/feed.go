@@ -89,6 +89,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 	index := rest.ValueOr(in.IntMember("index"), 0)
 	p := feed.Progress{Name: text("name"), Log: text("log"), Problem: text("problem"), Reaches: rest.ValueOr(in.IntMember("reaches_ms"), 0)}
 	p.Standby = rest.ValueOr(in.BoolMember("standby"), false)
+	p.Cluster = text("cluster_id")
 	p.Warning = text("warning")
 	p.Level = uint64(max(rest.ValueOr(in.IntMember("level"), 0), 0))
 	web.RecordOf(r).Unchanged = true

@@ -5079,6 +5079,7 @@ components:
         standby: {type: boolean}
         warning: {type: string, description: "Describes trouble that is ahead of a standby, such as low space"}
         level: {type: integer, description: "The highest cluster level that the follower supports; default: 6"}
+        cluster_id: {type: string, description: "The cluster that it follows; any other refuses the report"}
     Follower:
       type: object
       required: [name, index, reported, lag_seconds]

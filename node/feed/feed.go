@@ -113,6 +113,8 @@ type Progress struct {
 	Warning string `json:"warning,omitempty"`
 	// Level is the highest cluster level that the follower's program supports. The Source sets it.
 	Level uint64 `json:"level,omitempty"`
+	// Cluster is the id of the cluster that is followed, because a retry may reach another. It may be empty.
+	Cluster string `json:"cluster_id,omitempty"`
 }
 
 // Takeover is a standby's request to complete the handover to it.

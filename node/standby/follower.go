@@ -100,7 +100,11 @@ func (f *follower) readFeed(ctx context.Context, after feed.Position) (feed.Batc
 	if isFromRetired(r, b) {
 		return b, errRetired
 	}
-	return b, checkCluster(r.State.Cluster, b, r.Resync)
+	if err := checkCluster(r.State.Cluster, b, r.Resync); err != nil {
+		return b, err
+	}
+	f.view.setCluster(b.Cluster)
+	return b, nil
 }
 
 // checkCluster returns an error unless a batch is from the cluster with this id, or from a successor if that is allowed.

@@ -39,6 +39,7 @@ type view struct {
 
 	mu        sync.Mutex // protects the fields below
 	reporting bool       // the last response was from the right cluster, and its history is checked
+	cluster   string     // the id of that cluster
 	needs     uint64     // the log is needed from this index on
 	// The last round that has caught up began at `proven` by this machine's clock, and at `reaches` by the primary's.
 	proven  time.Time
@@ -47,6 +48,12 @@ type view struct {
 	lasting bool   // that failure needs the operator
 	lacking lack   // if that failure is a full disk
 	refused string // why the primary does not accept the reports
+}
+
+func (v *view) setCluster(id string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.cluster = id
 }
 
 func (v *view) setReporting(on bool, needs uint64) {
@@ -173,6 +180,7 @@ func (f *follower) report(ctx context.Context) error {
 	s, v := f.status(), f.view
 	v.mu.Lock()
 	p := feed.Progress{Name: s.Name, Log: string(f.dir.Identity().Node), Index: max(v.needs, 1), Problem: s.Problem, Warning: s.Warning, Standby: true}
+	p.Cluster = v.cluster
 	reporting := v.reporting
 	v.mu.Unlock()
 	if !reporting {
