@@ -11,7 +11,6 @@ import (
 	"ringbin/node/httpserver"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/counters"
-	"ringbin/storage"
 )
 
 // Check returns an error if [Open] would refuse the configuration, or could not use a file that it
@@ -47,9 +46,6 @@ func (c Config) Check() error {
 func (c Config) checkBackupOptions() error {
 	if c.Backup.To == "" {
 		return nil
-	}
-	if c.Backup.KeepProblem != "" {
-		return &storage.Error{Op: "node.Check", Kind: storage.KindInvalid, Text: c.Backup.KeepProblem}
 	}
 	return cmp.Or(backup.CheckAccess(c.Backup.To, c.Backup.Access), checkDirectory("backup-to", c.Backup.To))
 }

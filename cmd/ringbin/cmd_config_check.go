@@ -99,17 +99,19 @@ func (c configCheck) runAsService() (checked bool, err error) {
 		if inner == nil && err == nil {
 			continue
 		}
-		var out []byte
+		var out strings.Builder
 		if err == nil {
-			out, err = inner.CombinedOutput()
+			inner.Stderr = &out
+			err = inner.Run()
 		}
 		if err == nil {
+			_, _ = io.WriteString(c.cmd.ErrOrStderr(), out.String()) // its warnings
 			return true, nil
 		}
 		if exited, ok := errors.AsType[*exec.ExitError](err); ok && exited.ExitCode() == exitcode.Usage {
-			return true, errors.New(strings.ReplaceAll(string(out), "ringbin: "+path+": ", ""))
+			return true, errors.New(strings.ReplaceAll(out.String(), "ringbin: "+path+": ", ""))
 		}
-		warn(c.cmd, "the paths were not tested as the service sees them: %v %s", err, strings.TrimSpace(string(out)))
+		warn(c.cmd, "the paths were not tested as the service sees them: %v %s", err, strings.TrimSpace(out.String()))
 	}
 	return false, nil
 }
@@ -177,6 +179,9 @@ func (c configCheck) checkNode(cfg node.Config) error {
 	if c.startOnly {
 		cfg.Backup = node.BackupSchedule{}
 		return cfg.Check()
+	}
+	if cfg.Backup.KeepProblem != "" {
+		warn(c.cmd, "%s", cfg.Backup.KeepProblem)
 	}
 	if c.testsPaths() {
 		if err := testOtherPaths(cfg); err != nil {

@@ -49,7 +49,8 @@ a planned promotion. Otherwise it is a warning.`,
 			return err
 		}
 		// Scripts that are older than this option may rely on a promotion that only warns.
-		o.Cautious = config.file["other-site"] != nil
+		hasOtherSite := config.file["other-site"] != nil
+		o.Cautious = hasOtherSite
 		warnings, err := checkServingConfig(config, o)
 		if err != nil {
 			return err
@@ -60,7 +61,7 @@ a planned promotion. Otherwise it is a warning.`,
 			return err
 		}
 		p.Warnings = append(p.Warnings, warnings...)
-		return printResult(cmd, p, func(w io.Writer) { printPromotion(w, p) })
+		return printResult(cmd, p, func(w io.Writer) { printPromotion(w, p, hasOtherSite) })
 	}
 	return cmd
 }
@@ -89,7 +90,7 @@ func connectToPrimary(c *clientOptions, o *standby.PromoteOptions) error {
 	return err
 }
 
-func printPromotion(w io.Writer, p standby.Promotion) {
+func printPromotion(w io.Writer, p standby.Promotion, hasOtherSite bool) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 	line("from      cluster %s at index %d", p.From, p.Index)
 	if p.Planned {
@@ -118,7 +119,7 @@ func printPromotion(w io.Writer, p standby.Promotion) {
 	if len(p.PausedWebhooks) > 0 {
 		line(`events    are paused for %s until you run "ringbin s3 target resume"`, strings.Join(p.PausedWebhooks, ", "))
 	}
-	if p.Planned {
+	if p.Planned && hasOtherSite {
 		line("promoted  node %s is the first of cluster %s: start it, and send the clients here", p.Node, p.Cluster)
 		return
 	}

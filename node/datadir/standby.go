@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Standby is the part of node.json that describes a standby. Each of its steps takes effect with one write of that file.
@@ -44,6 +45,8 @@ type StandbyState struct {
 	Digest  []byte   `json:"digest"`
 	Reaches int64    `json:"reaches_ms"` // it has all writes before this date
 	Secrets []string `json:"secret_marks"`
+	// Level is its cluster level, or 0 if an older version has written the file.
+	Level meta.Level `json:"level,omitempty"`
 	// Snapshot is the index at which the database began. That entry may be one of Raft's own, which the feed omits.
 	Snapshot uint64 `json:"snapshot_index"`
 	// Burned is the content of burn-after-read notes that the primary had erased before the standby asked for it.

@@ -123,6 +123,7 @@ func (s *site) copyMemberState(folder string) (known datadir.StandbyState, h met
 	}
 
 	st.Index, st.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
+	st.Level = st.fsm.Level()
 	st.noteHandover()
 	h = st.fsm.Handover()
 	return st.StandbyState, h, errors.Join(err, st.close())

@@ -314,6 +314,7 @@ func (f *follower) advance(st *state, b feed.Batch, entries []feed.Entry) error 
 		f.halted = fmt.Errorf("stopped, because an entry cannot be applied (%w). Install the primary's version, and restart the standby", err)
 		return f.halted
 	}
+	st.Level = st.fsm.Level()
 	if n := len(b.Entries); n > 0 {
 		st.setPosition(b.Entries[n-1].Position())
 		st.Reaches = b.Entries[n-1].Date

@@ -117,6 +117,9 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 	if successor := r.State.Successor; successor != "" && successor != id.Cluster {
 		p.warn("the primary was handed over to cluster %s, and this standby has none of that cluster's writes", successor)
 	}
+	if r.State.Level < meta.LevelNewest {
+		p.warn("the primary's upgrade is not complete, but the new cluster will use this version's level: upgrade each machine that is to follow or join it")
+	}
 	if r.Stopped != "" {
 		why, _, _ := strings.Cut(r.Stopped, ". ")
 		p.warn("the standby had %s", why)
