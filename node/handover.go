@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringbin/node/datadir"
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
@@ -97,9 +98,22 @@ func checkStandbyIsReady(s *Service, to string) error {
 	return nil
 }
 
+// RememberHandover records a completed handover in node.json. The state forgets it with a cancellation, after which the
+// abandoned cluster would pass for one that has replaced this one.
+func RememberHandover(s *Service) error {
+	successor := s.n.fsm.Handover().Successor
+	if successor == "" || successor == s.n.dir.Identity().HandedOverTo {
+		return nil
+	}
+	return s.n.dir.UpdateIdentity(func(id *datadir.Identity) { id.HandedOverTo = successor })
+}
+
 // CancelHandover serves clients again. Once the standby has taken over, it must be forced.
 func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bool) error {
 	if err := accounts.RequireOperator("node.CancelHandover", c); err != nil {
+		return err
+	}
+	if err := RememberHandover(s); err != nil {
 		return err
 	}
 	err := s.state.RunCommand(ctx, meta.CancelHandover{Force: force})

@@ -1,10 +1,12 @@
 package testcluster_test
 
 import (
+	"context"
 	"testing"
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/feed"
 	nodehealth "ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/standby"
@@ -43,5 +45,24 @@ func TestSimPromotionNeedsOnlySecretsInUse(t *testing.T) {
 		_, err = c.promote(rehearsalWith(third + "\n" + next))
 		c.must(err)
 		c.must(node.CancelHandover(c.t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, false))
+	})
+}
+
+// misdirectedSource makes reports look like those for another cluster.
+type misdirectedSource struct{ standby.Source }
+
+func (s misdirectedSource) Report(ctx context.Context, p feed.Progress) error {
+	p.Cluster += p.Cluster // so a report without an id is still accepted
+	return s.Source.Report(ctx, p)
+}
+
+func TestSimReportNamesItsCluster(t *testing.T) {
+	simulateStandby(t, 1, 0, func(c *standbyRig) {
+		c.site.Options.Source = misdirectedSource{c.site.Source()}
+		c.must(c.site.Start())
+		c.wantProblem("another cluster")
+		if all := c.Status(0).Followers; len(all) > 0 {
+			c.t.Errorf("the cluster lists %+v", all)
+		}
 	})
 }

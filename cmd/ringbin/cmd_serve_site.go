@@ -24,11 +24,13 @@ import (
 const (
 	// askAtStartWithin is how long a node waits for the other site before it opens its ports.
 	askAtStartWithin = 2 * time.Second
+	// askBeforeFoundingWithin is longer, because no later response would stop a new cluster.
+	askBeforeFoundingWithin = 15 * time.Second
 	// askOtherSiteEvery is the pause between the questions of a running node.
 	askOtherSiteEvery = 5 * time.Second
 	// lingerAfterHandover lets backups and other standbys read the last entries of a cluster that has a successor.
 	lingerAfterHandover = 5 * time.Second
-	// logOtherSiteEvery paces the log lines of a node that waits for its successor.
+	// logOtherSiteEvery paces the log lines about the other site.
 	logOtherSiteEvery = time.Minute
 )
 
@@ -43,6 +45,8 @@ type otherSite struct {
 	// These are set by connect.
 	endpoints []standby.Endpoint
 	follow    standby.FollowOptions
+
+	successor string // of the node's cluster, once it is found
 }
 
 func (s *otherSite) addFlags(f *pflag.FlagSet) {
@@ -89,6 +93,9 @@ func startsAsStandby(id datadir.Identity, cfg node.Config) bool {
 // serveOrFollow runs a node or a standby, as the data directory and the other site require.
 func serveOrFollow(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) error {
 	if !other.isSet() {
+		if err := datadir.SetReplacedBy(cfg.DataDir, ""); err != nil { // removing the option overrules the successor
+			return err
+		}
 		return serve(ctx, w, cfg, other)
 	}
 	hup := make(chan os.Signal, 1) // a standby has nothing to reload, but must survive the signal
@@ -99,22 +106,17 @@ func serveOrFollow(ctx context.Context, w io.Writer, cfg node.Config, other *oth
 		return other.runStandby(ctx, cfg)
 	}
 
-	asking, cancel := context.WithTimeout(ctx, askAtStartWithin)
-	_, err := other.findSuccessor(asking)
-	cancel()
-	if err != nil { // a primary must start while its standby is unreachable
-		if err := serve(ctx, w, cfg, other); !errors.Is(err, errReplaced) {
-			return err
-		}
+	if err := other.serveUntilReplaced(ctx, w, cfg); !errors.Is(err, errReplaced) {
+		return err
 	}
 
 	cfg.Logger.Warn("the other site has replaced this node's cluster, so this machine serves no clients")
-	err = other.runStandby(ctx, cfg)
+	err := other.runStandby(ctx, cfg)
 	isStillNode := datadir.PeekIdentity(cfg.DataDir).Format != datadir.FormatStandby
 	if isStillNode && storage.KindOf(err) == storage.KindConflict { // a restart would not help
 		return exitcode.Attach(exitcode.Config, fmt.Errorf("%w, so the node does not serve. %s. "+
 			`To make it the standby, run "ringbin standby follow --reuse" with this node's --config, and start the service. `+
-			"If this site has the better copy, stop the other one instead, and start this node again", errReplaced, errorLine(err)))
+			"If this site has the better copy, stop the other one instead, and start this node once without other-site", errReplaced, errorLine(err)))
 	}
 	return err
 }
@@ -123,30 +125,84 @@ func (s *otherSite) runStandby(ctx context.Context, cfg node.Config) error {
 	return followWithStatusPort(ctx, s.follow, cfg.Admin, func() { reportStarted(ctx, cfg) })
 }
 
-func (s *otherSite) findSuccessor(ctx context.Context) (url string, err error) {
-	return standby.FindSuccessor(ctx, s.endpoints, datadir.PeekIdentity(s.follow.DataDir).Cluster)
+// serveUntilReplaced runs the node unless its cluster has a successor. An unreachable site does not prevent the start,
+// so the node remembers a successor that it has found.
+func (s *otherSite) serveUntilReplaced(ctx context.Context, w io.Writer, cfg node.Config) error {
+	id := s.identity()
+	if id.ReplacedBy != "" {
+		return errReplaced
+	}
+
+	mayFoundCluster := id.Cluster == "" && cfg.BootstrapExpect > 0
+	patience := askAtStartWithin
+	if mayFoundCluster {
+		patience = askBeforeFoundingWithin
+	}
+	asking, cancel := context.WithTimeout(ctx, patience)
+	found := standby.SurveySite(asking, s.endpoints, id.Cluster)
+	cancel()
+	if mayFoundCluster && (found.Cluster != "" || found.Rejected) {
+		return exitcode.Usagef("bootstrap-expect: this node would form an empty cluster while the other site is running (%s). "+
+			"To make it that site's standby, remove bootstrap-expect and join", found.Details)
+	}
+
+	s.successor = found.Successor
+	stateDecides := s.successor == id.HandedOverTo // it refuses clients unless the handover was cancelled
+	if s.successor == "" || stateDecides {
+		if err := serve(ctx, w, cfg, s); !errors.Is(err, errReplaced) {
+			return err
+		}
+	}
+
+	if s.successor != s.identity().HandedOverTo {
+		if err := datadir.SetReplacedBy(cfg.DataDir, s.successor); err != nil {
+			return err
+		}
+	}
+	return errReplaced
 }
+
+func (s *otherSite) identity() datadir.Identity { return datadir.PeekIdentity(s.follow.DataDir) }
 
 // awaitSuccessor returns true once the other site runs a successor of the node's cluster, and false when ctx ends. A
 // completed handover is not enough: until the successor runs, the node must be able to confirm it again, or to cancel it.
 func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 	var logged time.Time
 	for {
-		url, err := s.findSuccessor(ctx)
+		found := standby.SurveySite(ctx, s.endpoints, s.identity().Cluster)
 		isHandedOver := node.CheckNotHandedOver(ctx, n.Service()) != nil
-		if err == nil {
-			s.follow.Logger.Info("found the successor of this cluster", "url", url)
+		if err := node.RememberHandover(n.Service()); err != nil {
+			s.follow.Logger.Warn("failed to record the handover", "err", err)
+		}
+
+		wasCancelled := !isHandedOver && found.Successor == s.identity().HandedOverTo
+		if found.Successor != "" && !wasCancelled {
+			s.successor = found.Successor
 			return !isHandedOver || sleepUnlessDone(ctx, lingerAfterHandover)
 		}
 
-		if isHandedOver && time.Since(logged) >= logOtherSiteEvery {
+		if time.Since(logged) >= logOtherSiteEvery && s.logSurvey(found, isHandedOver) {
 			logged = time.Now()
-			s.follow.Logger.Info("waiting for the other site to take over", "err", err)
 		}
 		if !sleepUnlessDone(ctx, askOtherSiteEvery) {
 			return false
 		}
 	}
+}
+
+// logSurvey logs what the operator should know of a site that has not replaced the node, if anything.
+func (s *otherSite) logSurvey(found standby.Survey, isHandedOver bool) (logged bool) {
+	switch log := s.follow.Logger; {
+	case found.Successor != "":
+		log.Error("both sites serve clients, because the handover to the other was cancelled: stop it, and keep its data", "cluster", found.Successor)
+	case found.Rejected:
+		log.Warn("the other site cannot be asked whether it has taken over: check the secret and other-site-ca-file", "err", found.Details)
+	case isHandedOver:
+		log.Info("waiting for the other site to take over", "err", found.Details)
+	default:
+		return false
+	}
+	return true
 }
 
 func sleepUnlessDone(ctx context.Context, d time.Duration) (slept bool) {

@@ -93,6 +93,10 @@ type Identity struct {
 	Restore Restore `json:"restore,omitzero"`
 	// Promoted is set if the node was a standby whose promotion has checked the cluster secret.
 	Promoted bool `json:"promoted,omitempty"`
+	// HandedOverTo is the last cluster to which this node has seen a handover completed. It stays after a cancellation.
+	HandedOverTo string `json:"handed_over_to,omitempty"`
+	// ReplacedBy is a cluster at the other site that was promoted in place of this node's, without such a handover.
+	ReplacedBy string `json:"replaced_by,omitempty"`
 }
 
 // Dir is the data directory of a node, locked for one process.

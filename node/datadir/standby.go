@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -94,4 +95,17 @@ func (d *Dir) lostIdentityError() error {
 		Op: "datadir.lostIdentityError", Kind: storage.KindInvalid,
 		Text: fmt.Sprintf("%s has data but no %s: restore that file, or use another directory and keep this one, which may have the only copy", d.path, IdentityFile),
 	}
+}
+
+// SetReplacedBy changes that field in the identity of a stopped node.
+func SetReplacedBy(path, cluster string) error {
+	if PeekIdentity(path).ReplacedBy == cluster {
+		return nil
+	}
+	d, err := OpenExisting(path)
+	if err != nil {
+		return err
+	}
+	err = d.UpdateIdentity(func(id *Identity) { id.ReplacedBy = cluster })
+	return errors.Join(err, d.Close())
 }

@@ -33,11 +33,11 @@ func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) 
 		return datadir.StandbyState{}, refusal("%s belongs to a node that is not a member of a cluster: use another directory", s.DataDir)
 	}
 
-	own, handover, err := s.copyMemberState(folder)
+	own, facts, err := s.copyMemberState(folder)
 	if err != nil {
 		return own, err
 	}
-	if handover.Successor == "" && !o.Reuse {
+	if facts.handover.Successor == "" && !o.Reuse {
 		return own, needsReuse
 	}
 
@@ -48,8 +48,11 @@ func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) 
 	case !slices.Contains(b.Former, own.Cluster):
 		return own, refusal("%s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url. "+
 			"Keep this directory, which may have the only copy of its data", s.DataDir, own.Cluster, b.Cluster)
-	case !hasAllWritesOf(handover, b.Cluster) && !o.Reuse:
+	case !hasAllWritesOf(facts.handover, b.Cluster) && !o.Reuse:
 		return own, needsReuse
+	case facts.hasOnlyPart && !o.Reuse:
+		return own, refusal("%s has only a part of its cluster's content, which is unreadable at this site if too many nodes are converted: "+
+			"use --reuse on one node, and keep the others' data until it has caught up", s.DataDir)
 	}
 	return own, s.checkMemberSpace(ctx, o, b)
 }
@@ -100,21 +103,32 @@ func (s *site) noRoomError(space Space, lacking lack) error {
 		s.DataDir, lacking.describe())
 }
 
+// memberFacts decide whether a member is converted without the operator.
+type memberFacts struct {
+	handover    meta.SiteHandover
+	hasOnlyPart bool
+}
+
+// hasOnlyPart reports whether a member needs others to read some content.
+func hasOnlyPart(members, copies int, coded bool) bool {
+	return members > copies || members > 1 && coded
+}
+
 // copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's data.
-func (s *site) copyMemberState(folder string) (known datadir.StandbyState, h meta.SiteHandover, err error) {
+func (s *site) copyMemberState(folder string) (known datadir.StandbyState, facts memberFacts, err error) {
 	id := s.dir.Identity()
 	known = datadir.StandbyState{Folder: folder, Cluster: id.Cluster, Secrets: id.SecretMarks, Incomplete: true} // other members had the rest
 	own, err := s.openMeta(s.dir.Path(datadir.Meta))
 	if err != nil {
-		return known, h, err
+		return known, facts, err
 	}
 	if err := errors.Join(own.CopyTo(s.statePath(folder)), own.Close()); err != nil {
-		return known, h, err
+		return known, facts, err
 	}
 
 	st, err := s.openState(known)
 	if err != nil {
-		return known, h, err
+		return known, facts, err
 	}
 	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
 	if err == nil {
@@ -125,6 +139,7 @@ func (s *site) copyMemberState(folder string) (known datadir.StandbyState, h met
 	st.Index, st.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
 	st.Level = st.fsm.Level()
 	st.noteHandover()
-	h = st.fsm.Handover()
-	return st.StandbyState, h, errors.Join(err, st.close())
+	coded, codingErr := st.fsm.UsesCoding()
+	facts = memberFacts{handover: st.fsm.Handover(), hasOnlyPart: hasOnlyPart(len(st.fsm.Nodes()), st.fsm.Settings().Copies, coded)}
+	return st.StandbyState, facts, errors.Join(err, codingErr, st.close())
 }

@@ -104,16 +104,29 @@ func describeFailures(all []response) string {
 	return strings.Join(texts, "; ")
 }
 
-// FindSuccessor returns the URL of an endpoint whose cluster was promoted from a standby of the given one. A restored
-// cluster does not count, because the rehearsal of a restore must not stop the primary.
-func FindSuccessor(ctx context.Context, endpoints []Endpoint, cluster string) (string, error) {
+// Survey is what a node has found at the other site.
+type Survey struct {
+	Cluster string // any cluster that runs there
+	// Successor is a cluster that was promoted from a standby of the node's. A restored cluster does not count, because
+	// the rehearsal of a restore must not stop the primary.
+	Successor string
+	Rejected  bool   // a server responds, but cannot be asked
+	Details   string // what each URL has responded
+}
+
+// SurveySite asks all endpoints on behalf of a node of the given cluster.
+func SurveySite(ctx context.Context, endpoints []Endpoint, cluster string) Survey {
 	all := askAll(ctx, endpoints, cluster, briefTimeout)
+	s := Survey{Rejected: slices.ContainsFunc(all, response.isRejection), Details: describeFailures(all)}
 	for _, r := range all {
+		if r.err == nil {
+			s.Cluster = r.batch.Cluster
+		}
 		if r.isFromSuccessorOf(cluster) && r.batch.Promoted {
-			return r.from.URL, nil
+			s.Successor = r.batch.Cluster
 		}
 	}
-	return "", errors.New(describeFailures(all))
+	return s
 }
 
 // candidate is a standby that is to be promoted.

@@ -10,8 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ringbin/node/datadir"
 	"ringbin/node/feed"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // slowNode responds after a delay.
@@ -96,9 +98,32 @@ func TestOnlyAPromotionReplacesACluster(t *testing.T) {
 		"itself":      {Cluster: "a", Former: []string{"z"}, Promoted: true},
 		"predecessor": {Cluster: "z", Former: []string{"y"}, Promoted: true},
 	} {
-		_, err := FindSuccessor(t.Context(), []Endpoint{{Source: &slowNode{batch: b}}}, "a")
-		if (err == nil) != (name == "successor") {
-			t.Errorf("%s: %v", name, err)
+		found := SurveySite(t.Context(), []Endpoint{{Source: &slowNode{batch: b}}}, "a")
+		if (found.Successor != "") != (name == "successor") {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}
+
+func TestPromotionWarnsDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[meta.Level]int{0: 1, meta.Level6: 1, meta.LevelNewest: 0} {
+		p := &promotion{o: PromoteOptions{AllowLostSecret: true}}
+		err := p.checkRecord(datadir.Identity{Standby: datadir.Standby{State: datadir.StandbyState{Folder: "f", Level: level}}})
+		if err != nil || len(p.report.Warnings) != want {
+			t.Errorf("level %d: %q, %v", level, p.report.Warnings, err)
+		}
+	}
+}
+
+func TestMemberWithOnlyAPart(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		members     int
+		coded, want bool
+	}{{1, false, false}, {1, true, false}, {3, false, false}, {3, true, true}, {4, false, true}} {
+		if hasOnlyPart(c.members, 3, c.coded) != c.want {
+			t.Errorf("%+v", c)
 		}
 	}
 }
