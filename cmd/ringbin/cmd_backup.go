@@ -57,7 +57,7 @@ func backupKeyCommand() *cobra.Command {
 written with -o to a file that only its owner can read.
 
 Keep a copy outside the cluster. If you lose the key, the backup cannot be
-restored.` + aboutSecretOwner,
+restored.` + aboutFileOwner,
 	}
 	var file string
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")

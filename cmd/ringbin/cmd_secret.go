@@ -15,8 +15,8 @@ import (
 	"ringbin/node/datadir"
 )
 
-// aboutSecretOwner is the last paragraph in the help of commands that call writeServiceSecret.
-const aboutSecretOwner = `
+// aboutFileOwner is the last paragraph in the help of commands that call writeServiceSecret.
+const aboutFileOwner = `
 
 If root writes the file beside the node's configuration, the node's user owns it.`
 
@@ -30,7 +30,7 @@ or written with -o to a file that only its owner can read.
 
 All nodes of a cluster need the same secret. Keep it safe, because anyone who
 has it controls the cluster. With s3.encryption, it is also the key to the
-encrypted objects.` + aboutSecretOwner,
+encrypted objects.` + aboutFileOwner,
 	}
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")

@@ -83,13 +83,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
 		}
 		cfg.Secret = []byte(secret)
-		setDefaultPeerPorts(&cfg)
-		if err := option.Ambiguity(cmd.Flags(), "backup-keep"); err != nil {
-			cfg.Backup.KeepProblem = err.Error()
-		}
-		if isTrialRun(cmd, cfg.DataDir) {
-			cfg.BallastBytes = trialBallastBytes
-		}
+		deriveOptions(cmd, &cfg)
 		var err error
 		if cfg.TrustedProxies, err = parsePrefixes(proxies); err != nil {
 			return err
@@ -114,7 +108,6 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if err := other.connect(cmd, cfg); err != nil {
 			return err
 		}
-		cfg.Version = programVersion()
 		if waits {
 			enableContentionProfiles()
 		}
@@ -122,6 +115,18 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		return use(cmd.Context(), lines.FlushingWriter(), cfg, &other)
 	}
 	return cmd
+}
+
+// deriveOptions sets the fields that follow from other options.
+func deriveOptions(cmd *cobra.Command, cfg *node.Config) {
+	cfg.Version = programVersion()
+	setDefaultPeerPorts(cfg)
+	if err := option.Ambiguity(cmd.Flags(), "backup-keep"); err != nil {
+		cfg.Backup.KeepProblem = err.Error()
+	}
+	if isTrialRun(cmd, cfg.DataDir) {
+		cfg.BallastBytes = trialBallastBytes
+	}
 }
 
 // loadCredentialFiles reads the SMTP password and the first account's keys from the files that the options name.

@@ -54,7 +54,7 @@ func firstOtherOwner(paths ...string) datadir.Owner {
 // nearestExisting returns a path if it exists, and otherwise the directory in which it would be created.
 func nearestExisting(path string) string {
 	for path != filepath.Dir(path) {
-		if _, err := os.Lstat(path); err == nil {
+		if _, err := os.Lstat(path); err == nil { //nolint:gosec // the operator chooses the path
 			break
 		}
 		path = filepath.Dir(path)

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// The pause between attempts doubles from pauseMin to pauseMax.
+// The pause between attempts doubles from firstPause to pauseMax.
 const (
-	pauseMin = 50 * time.Millisecond
-	pauseMax = 5 * time.Second
+	firstPause = 50 * time.Millisecond
+	pauseMax   = 5 * time.Second
 )
 
 // Policy says which failures are retried, and for how long. An operation fails once it has used up both Tries and
@@ -60,7 +60,7 @@ func (p Policy) pauseAfter(ctx context.Context, s *streak, cause error) error {
 	if p.OnRetry != nil {
 		p.OnRetry(cause)
 	}
-	s.pause = min(max(2*s.pause, pauseMin), pauseMax)
+	s.pause = min(max(2*s.pause, firstPause), pauseMax)
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
