@@ -1,8 +1,6 @@
 package manual
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,25 +8,10 @@ import (
 
 const standbyPage = "docs/operate/standby.md"
 
-// standbySection returns the text between a heading of the page and the next heading.
-func standbySection(t *testing.T, heading string) string {
-	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, standbyPage))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, found := strings.Cut(string(page), "# "+heading+"\n")
-	if !found {
-		t.Fatalf("%s has no heading %q", standbyPage, heading)
-	}
-	text, _, _ = strings.Cut(text, "\n#")
-	return text
-}
-
 func typeStandbySections(t *testing.T, all []machine, headings ...string) {
 	t.Helper()
 	for _, heading := range headings {
-		for _, b := range parse(standbyPage, standbySection(t, heading)) {
+		for _, b := range section(t, standbyPage, heading) {
 			if machineComment.MatchString(b.text) {
 				typePage(t, standbyPage, all, func(text string) bool { return text == b.text })
 			}
@@ -41,7 +24,7 @@ func TestCommandsOfASwitch(t *testing.T) {
 	const commandsMax = 10
 	separator := regexp.MustCompile(`[\n;&|]+|\$\(`)
 	var commands []string
-	for _, b := range parse(standbyPage, standbySection(t, "Switch without a loss")+standbySection(t, "Switch back")) {
+	for _, b := range append(section(t, standbyPage, "Switch without a loss"), section(t, standbyPage, "Switch back")...) {
 		for _, s := range b.steps() {
 			for _, command := range separator.Split(s.command, -1) {
 				if command != "" && !strings.HasPrefix(command, "#") {
@@ -61,11 +44,7 @@ func startTwoSites(t *testing.T) []machine {
 	needMachines(t, "openssl")
 	all := startInstalledMachines(t, hosts[:2])
 	for _, m := range all {
-		m.must(`cd /etc/ringbin
-			openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -noenc -subj /CN=x -addext subjectAltName=DNS:` + m.name + ` -keyout key.pem -out cert.pem
-			chown ringbin: key.pem
-			sed -i '/^http/d; s/^# \(http\|tls-\)/\1/' ringbin.toml
-			from=/srv/shared/from/` + m.name + `/etc; mkdir -p $from; cp -r /etc/ringbin $from/`) // for scp
+		m.configureHTTPS()
 	}
 	return all
 }
