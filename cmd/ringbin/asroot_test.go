@@ -88,7 +88,11 @@ func TestRootGivesAwayOnlyTheVolumeItUses(t *testing.T) {
 	m.writeAndFail("backup restore --data-dir @/volume")
 	m.writeAndFail("backup restore --data-dir @/foreign", "@/foreign/node.json")
 	m.writeAndFail("backup restore @/x --data-dir @/private", "@/private/node.json")
-	m.wantOwner(0, "@/volume", "@/foreign", "@/foreign/logs", "@/private")
+	m.check(os.Mkdir(m.expand("@/empty"), 0o700))
+	m.check(os.Symlink(m.expand("@/empty"), m.expand("@/planted")))
+	m.giveAway("@/planted")
+	m.writeAndFail("backup restore --data-dir @/planted", "@/planted/node.json")
+	m.wantOwner(0, "@/empty", "@/volume", "@/foreign", "@/foreign/logs", "@/private")
 
 	m.writeAndFail("backup restore --data-dir @/volume", "@/volume/node.json")
 	m.writeAndFail("backup restore --data-dir @/new/data", "@/new/data/node.json")

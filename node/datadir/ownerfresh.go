@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/drive"
+	"ringbin/storage/durable"
 )
 
 // IsFresh reports whether a directory is missing, or as empty as a new file system.
@@ -20,7 +21,10 @@ func IsFresh(path string) bool {
 		return isNotExist(err)
 	}
 	defer func() { _ = dir.Close() }() // it was only read
+	return isEmptyVolume(dir)
+}
 
+func isEmptyVolume(dir *os.Root) bool {
 	list, err := dir.Open(".")
 	if err != nil {
 		return false
@@ -51,31 +55,65 @@ func (o Owner) GiveFresh(path string) (undoIfUnused func(), err error) {
 	if err == nil && info.Mode()&os.ModeSticky != 0 {
 		return nothing, errShared
 	}
-	if missing && makeReachable(path) != nil {
+	if missing && makeReachable(filepath.Clean(path), dirMode) != nil {
 		return nothing, nil //nolint:nilerr // the command explains why the directory cannot be created
 	}
 
-	dir, err := os.OpenRoot(path)
+	dir, err := openFresh(path)
 	if err != nil {
 		return nothing, err
 	}
 	return func() { // a failure leaves only an empty directory
 		switch {
-		case missing && IsFresh(path):
+		case missing && isEmptyVolume(dir):
 			_ = os.Remove(path)
-		case IsFresh(path):
+		case isEmptyVolume(dir):
 			_ = dir.Chown(".", before.UID, before.GID)
 		}
 		_ = dir.Close()
 	}, dir.Chown(".", o.UID, o.GID)
 }
 
-// makeReachable creates a private directory, and missing parents through which any user can reach it.
-func makeReachable(path string) error {
-	if err := InheritingFS(vfs.Default).MkdirAll(filepath.Dir(filepath.Clean(path)), 0o755); err != nil {
+// openFresh repeats the checks on the open directory, because the owner of its parent may have replaced it by a link.
+func openFresh(path string) (*os.Root, error) {
+	dir, err := os.OpenRoot(path)
+	if err != nil {
+		return nil, err
+	}
+	opened, openedErr := dir.Stat(".")
+	named, namedErr := os.Lstat(filepath.Clean(path))
+	if err := errors.Join(openedErr, namedErr); err != nil {
+		return nil, errors.Join(err, dir.Close())
+	}
+	isRootsLink := named.Mode()&os.ModeSymlink != 0 && ownerIn(named).IsRoot()
+	isIntended := isRootsLink || os.SameFile(opened, named)
+	if !isIntended || !isEmptyVolume(dir) {
+		return nil, errors.Join(errors.New("another process has changed it"), dir.Close())
+	}
+	return dir, nil
+}
+
+// makeReachable creates a directory, and missing parents through which any user can reach it, whatever the umask.
+func makeReachable(path string, mode os.FileMode) error {
+	above := filepath.Dir(path)
+	if _, err := os.Lstat(above); isNotExist(err) && above != path {
+		if err := makeReachable(above, 0o755); err != nil {
+			return err
+		}
+	}
+	parent, err := os.OpenRoot(above)
+	if err != nil {
 		return err
 	}
-	return os.Mkdir(path, dirMode)
+	defer func() { _ = parent.Close() }() // it has no buffered writes
+
+	if err := parent.Mkdir(filepath.Base(path), mode); err != nil {
+		return err
+	}
+	if err := parent.Chmod(filepath.Base(path), mode); err != nil {
+		return err
+	}
+	return durable.SyncDir(vfs.Default, above)
 }
 
 // refuseRedirection returns an error if a user's symbolic link leads a path to a directory of another user.
