@@ -77,6 +77,9 @@ func explain(path, at string, err error) error {
 	if cause := mountOf(at).explain(path, err); cause != nil {
 		return cause
 	}
+	if errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%s: %w: check the disk, and mount it writable", path, err)
+	}
 	if !errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%s: %w", path, err)
 	}
