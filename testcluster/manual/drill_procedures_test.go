@@ -149,6 +149,8 @@ func (d *drill) promoteByForce() {
 
 	d.doomed = &disk{b, dataPath}
 	d.follow(standbyPage, "After a disaster")
+	a.must("systemctl start ringbin")
+	a.eventually("grep 'the node does not serve.*--reuse' /run/ringbin.unit/log")
 	d.follow(standbyPage, "When the old primary returns")
 
 	a.must("systemctl stop ringbin; echo $RINGBIN_KEY >/srv/operator/key")

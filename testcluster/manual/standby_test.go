@@ -49,7 +49,7 @@ func startTwoSites(t *testing.T) []machine {
 	return all
 }
 
-// TestStandbyOnMachines types the page with the packaged service. Both sites back up to one target.
+// TestStandbyOnMachines types the page with the packaged service. Both sites back up to one target. TestDrill has the disaster.
 func TestStandbyOnMachines(t *testing.T) {
 	all := startTwoSites(t)
 	a, b := all[0], all[1]
@@ -80,13 +80,6 @@ func TestStandbyOnMachines(t *testing.T) {
 	typeStandbySections(t, all, "Switch back")
 	wantPrimary(a, "b")
 	a.must("ringbin s3 target list | grep added-at-b")
-
-	a.must("kill -9 $(cat /run/ringbin.unit/pid)")
-	typeStandbySections(t, all, "After a disaster")
-	a.must("systemctl start ringbin")
-	a.eventually("grep 'the node does not serve.*--reuse' /run/ringbin.unit/log")
-	typeStandbySections(t, all, "When the old primary returns", "Retrieve the last writes")
-	b.eventually("ringbin cluster status | grep 'standby a reaches'")
 }
 
 // TestReleasedStandbyGuideOnMachines uses both services and both files, up to the old primary following the new one.
