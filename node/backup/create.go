@@ -111,7 +111,7 @@ func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 		return b.run(ctx)
 	}
 	err := withArchiveForWriting(ctx, o, adding, run)
-	if storage.CodeOf(err) == codeInUse && (o.Check || o.Adopt) {
+	if IsInUse(err) && (o.Check || o.Adopt) {
 		b.joined = true
 		err = withArchiveForWriting(ctx, o, joining, run)
 	}

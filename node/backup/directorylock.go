@@ -68,8 +68,12 @@ func (d *directory) withWriteLock(work func() error) error {
 const codeInUse = "backup_in_use"
 
 func inUseError(path string, cause error) error {
-	return &storage.Error{Op: "backup.withLock", Kind: storage.KindConflict, Code: codeInUse, Text: fmt.Sprintf("backup %s is in use by another process", path), Err: cause}
+	text := fmt.Sprintf("backup %s is in use by another process (beside a continuous backup, add --check to take a snapshot now)", path)
+	return &storage.Error{Op: "backup.withLock", Kind: storage.KindConflict, Code: codeInUse, Text: text, Err: cause}
 }
+
+// IsInUse reports whether a backup has failed because another process has locked its directory.
+func IsInUse(err error) bool { return storage.CodeOf(err) == codeInUse }
 
 // removeUnfinishedFiles leaves them for a later run while there are readers, because a repair may be writing them.
 func (d *directory) removeUnfinishedFiles() error {
