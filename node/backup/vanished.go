@@ -94,7 +94,10 @@ func (o FollowOptions) checkMounted(ctx context.Context) error {
 	if !o.isOnSystemDisk() {
 		return nil
 	}
-	if _, err := LatestManifest(ctx, o.Dir, o.Access); storage.KindOf(err) != storage.KindNotFound {
+	latest, err := LatestManifest(ctx, o.Dir, o.Access)
+	isEmpty := storage.KindOf(err) == storage.KindNotFound
+	hasOnlyStraySnapshots := err == nil && latest.Log == "" && !latest.FoundEmpty.IsZero()
+	if !isEmpty && !hasOnlyStraySnapshots {
 		return nil // the follower reports any other error
 	}
 	head, err := o.Feed.Log(ctx, feed.Position{})
