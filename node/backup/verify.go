@@ -85,6 +85,9 @@ func (a *archive) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) 
 		return err
 	}
 
+	if _, err := a.readManifest(ctx, manifestFile); storage.KindOf(err) == storage.KindCorrupt {
+		r.Warnings = append(r.Warnings, a.storedName(manifestFile)+" is damaged. It is only a copy, which the next backup replaces")
+	}
 	if o.Sample > 0 && (r.Checked < r.Blobs || r.Log != "") {
 		r.Coverage.omit("the content outside the sample of %d blobs", r.Checked)
 	}

@@ -44,6 +44,11 @@ func TestVerifyNoticesDamageToAnyFile(t *testing.T) {
 			}
 			r.files.set(name, data)
 		}
+
+		r.files.set(manifestFile, []byte("rotten"))
+		if v := r.verified(VerifyOptions{}); len(v.Problems) > 0 || len(v.Warnings) != 1 {
+			r.t.Errorf("damage to the copy of the manifest: %q, %q", v.Problems, v.Warnings)
+		}
 	})
 }
 
