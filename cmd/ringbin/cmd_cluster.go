@@ -83,7 +83,7 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 		printDrives(w, drives)
 	}
 	if s.LastBackup != nil {
-		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), s.LastBackup.Node)
+		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), cmp.Or(s.LastBackup.Node, "unnamed"))
 		if s.LastBackup.Target != "" { // on its own line, because scripts read the node's name to the end of the previous one
 			_, _ = fmt.Fprintf(w, "  stored in %s\n", sanitizeForTerminal(s.LastBackup.Target))
 		}

@@ -102,7 +102,11 @@ func serveOrFollow(ctx context.Context, w io.Writer, cfg node.Config, other *oth
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
 
-	if startsAsStandby(datadir.PeekIdentity(cfg.DataDir), cfg) {
+	if id := datadir.PeekIdentity(cfg.DataDir); startsAsStandby(id, cfg) {
+		if id.Format == 0 {
+			cfg.Logger.Warn("the data directory is empty, so this machine starts as a standby. If it was the primary, mount its disk, " +
+				`or run "ringbin standby promote --force" at the other site`)
+		}
 		return other.runStandby(ctx, cfg)
 	}
 

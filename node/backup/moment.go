@@ -36,7 +36,7 @@ func parseMoment(text string) (moment, error) {
 	m, err := parseTime(text, time.Now())
 	switch {
 	case errors.Is(err, errNotATime):
-		return m, badOptionError("at", `expected a time such as 2026-12-30T14:00:00Z or "20 minutes ago", %q, or a name from "ringbin backup list", but got %q`, Latest, text)
+		return m, badOptionError("at", `expected a time such as 2026-12-30T14:00:00Z, "today 14:00 UTC" or "20 minutes ago", %q, or a name from "ringbin backup list", but got %q`, Latest, text)
 	case err != nil:
 		return m, badOptionError("at", "%q %v", text, err)
 	}

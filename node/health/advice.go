@@ -222,7 +222,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeBackupVanished, severity: SeverityWarning,
 		meaning: "A backup target lacks backups that the cluster has stored there. Its disk is not mounted, it was emptied or replaced, or the nodes do not share it.",
-		do: "Mount the disk, on every node if it is the target of --backup-to. The warning ends with the next backup there. " +
+		do: "Mount the disk, on every node if it is the target of --backup-to. The warning ends with the next backup to that disk, or after a day with another one. " +
 			"If you have emptied or replaced the target on purpose, run \"ringbin backup create DIR --adopt\" once.",
 	},
 	{

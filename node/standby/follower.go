@@ -113,7 +113,7 @@ func checkCluster(id string, b feed.Batch, orSuccessor bool) error {
 	case id == "", id == b.Cluster, isSuccessor && orSuccessor:
 		return nil
 	case isSuccessor:
-		return fmt.Errorf("%w, %s, which was promoted or restored from %s: to follow it, run the command once with --resync, which keeps this state too",
+		return fmt.Errorf(`%w, %s, which was promoted or restored from %s: to follow it, run "ringbin standby follow" once with --resync, which keeps this state too`,
 			errOtherCluster, b.Cluster, id)
 	}
 	return fmt.Errorf("%w, %s, but this directory has the data of %s. %s. Otherwise, correct --url", errOtherCluster, b.Cluster, id, onlyCopyAdvice)
