@@ -10,6 +10,7 @@ import (
 	"ringbin/api/hashbin"
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
@@ -29,13 +30,17 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 	if a := request(t, http.MethodPost, d.base+"/api/content", content, "Authorization", "Bearer "+d.keys["hashbin"], "X-Content-Hash", cid, "X-Retention-Days", "30"); a.status >= http.StatusBadRequest {
 		t.Fatal(a.status, a.body)
 	}
+	status, err := d.n.Service().ClusterStatus(t.Context(), accounts.Caller{Operator: true})
+	if err != nil {
+		t.Fatal(err)
+	}
 	opened, refused := 0, 0
 	rt := hashbin.NewRouter(d.n.Service())
 	admin.AddRoutes(rt, d.n.Service())
 	for _, route := range rt.Routes() {
 		path := strings.NewReplacer(":cid", cid, ":id", d.account, ":credential", "key_x").Replace(route.Pattern)
 		for _, header := range [][]string{{"X-Admin-Token", token}, {"Authorization", "Bearer " + token}} {
-			a := request(t, route.Method, d.base+path, `{"name": "a", "log": "b", "index": 1, "cluster_id": "c"}`, header...)
+			a := request(t, route.Method, d.base+path, `{"name": "a", "log": "b", "index": 1, "cluster_id": "`+status.ClusterID+`"}`, header...)
 			switch {
 			case strings.HasSuffix(path, "/backup/takeover"):
 				if a.status != http.StatusConflict {

@@ -300,7 +300,7 @@ var memberAdviceCases = []adviceCase{
 		provoke: func(*operator) { time.Sleep(time.Hour) }, // for which the upgrade is left unfinished
 		follow: func(o *operator) {
 			o.named("n1")
-			o.told("Install the new version on the named members")
+			o.told("Install the new version on the named machines")
 			o.restartWith(1, func(c *node.Config) { c.Level = nil })
 			o.WaitFor("the newest level", func() bool { s := o.Status(0); return s.Level == s.Newest })
 		},
