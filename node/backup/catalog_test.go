@@ -114,10 +114,10 @@ func TestTargetSharedWithRelease(t *testing.T) {
 	wantBackups(t, dir, 11, 10, 50, 11)
 	createdByRelease(t, dir, sourceAt(t, 12, 3*time.Hour))
 	wantBackups(t, dir, 12, 10, 50, 11, 12)
-	if r := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 13, 4*time.Hour), Prune: true}); r.Pruned != 6 {
+	if r := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 13, 4*time.Hour), Prune: true}); r.Pruned != 4 {
 		t.Errorf("%d files were pruned", r.Pruned)
 	}
-	wantBackups(t, dir, 13, 50, 13) // the end of the earlier history stays for a week
+	wantBackups(t, dir, 13, 50, 11, 13) // the backups on both sides of a rollback stay for a week
 }
 
 // TestIncompleteBackupOfRelease checks that the default skips an incomplete backup that manifest.json names.

@@ -216,9 +216,34 @@ func (b *backup) recentRivals(c catalog, all logs) catalog {
 		return nil
 	}
 	rivals := pruningPlan{all: c, logs: all}.rivalsOfNewest()
-	return slices.DeleteFunc(rivals, func(l Listed) bool {
+	rivals = slices.DeleteFunc(rivals, func(l Listed) bool {
 		return l.Cluster != c.cluster() || b.ageOfLastMoment(l, c, all) > rivalKeptFor
 	})
+	return append(rivals, b.recentlyDisplaced(c, all)...)
+}
+
+// recentlyDisplaced returns the ends of the histories behind which the newest one has begun, however old they are and
+// however far it has come since. It adds that history's first snapshot, the evidence for the next run, unless that would
+// keep a whole log.
+func (b *backup) recentlyDisplaced(c catalog, all logs) (displaced catalog) {
+	t := newTimeline(c, all)
+	own, others := t.historyOf(c[c.defaultIndex()])
+	first := t.backups[slices.IndexFunc(t.backups, own.has)]
+	if b.age(first.Created, first.Time) > rivalKeptFor {
+		return nil
+	}
+
+	for _, h := range others {
+		end := h.end.base
+		isSameEpoch := end.Cluster == first.Cluster && end.Epoch == first.Epoch
+		if isSameEpoch && h.end.index > first.Index {
+			displaced = append(displaced, end)
+		}
+	}
+	if len(displaced) > 0 && first.Log == "" {
+		displaced = append(displaced, first)
+	}
+	return displaced
 }
 
 // markNeededFiles adds the names of all files that a backup needs to an inventory.

@@ -154,12 +154,12 @@ func TestFullTargetKeepsTheOriginalBesideAClone(t *testing.T) {
 func TestCloneDoesNotPruneTheOriginal(t *testing.T) {
 	t.Parallel()
 	o := CreateOptions{Dir: t.TempDir(), Prune: true}
-	for _, index := range []uint64{11, 12, 10} {
+	for _, index := range []uint64{11, 12, 10, 13, 14} {
 		o.Source = sourceAt(t, index, 0)
 		created(t, o)
 	}
 	left, err := List(t.Context(), o.Dir, Access{})
-	if len(left) != 2 || left[0].Index != 12 {
+	if len(left) != 3 || left[0].Index != 12 {
 		t.Fatalf("left are %+v: %v", left, err)
 	}
 
