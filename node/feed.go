@@ -44,7 +44,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	b := feed.Batch{
 		Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:],
 		Now: now, Former: epoch.FormerClusters, Secrets: s.n.trust.Fingerprints(), HandedTo: s.n.fsm.Handover().Log,
-		Promoted: s.n.dir.Identity().Promoted,
+		Promoted: s.n.dir.Identity().Promoted, HandedOverBy: epoch.HandedOverBy, EpochIndex: epoch.Index,
 	}
 	if b.Break, err = r.findBreak(after); err == nil && b.Break == "" {
 		err = r.fill(&b, after.Index)
@@ -60,8 +60,6 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 				b.Backups = append(b.Backups, f.Last.Name)
 			}
 		}
-		b.HandedOverBy = epoch.HandedOverBy
-		b.EpochIndex = epoch.Index
 		b.Head, err = r.head()
 	}
 	return b, err

@@ -89,7 +89,7 @@ func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor li
 	if err != nil {
 		return err
 	}
-	end := all[newest.Log].end()
+	end := all[c.lastLogOf(owner)].end()
 	if end.last < successor.began {
 		return nil
 	}
@@ -103,6 +103,16 @@ func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor li
 		return undone
 	}
 	return nil
+}
+
+// lastLogOf returns the log of a cluster's newest snapshot that has one, or "".
+func (c catalog) lastLogOf(cluster string) string {
+	for _, l := range slices.Backward(c) {
+		if l.Cluster == cluster && l.Log != "" {
+			return l.Log
+		}
+	}
+	return ""
 }
 
 func (c catalog) hasBackupOf(clusters ...string) bool {

@@ -76,6 +76,8 @@ func TestAbandonedSuccessorGetsNoTarget(t *testing.T) {
 		r.snapshot()
 		expect("with a snapshot of the retired owner", true)
 
+		r.do(meta.Tick{})
+		r.must((&backup{archive: r.a, o: CreateOptions{Source: r}}).run(r.t.Context())) // a snapshot outside the log
 		r.do(meta.CancelHandover{Force: true})
 		r.ship()
 		expect("with a segment after the cancellation", false)

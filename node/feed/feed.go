@@ -74,8 +74,8 @@ type Batch struct {
 	HandedTo string            `cbor:"11,keyasint,omitempty"` // the Log of the standby for which it has stopped writes
 	Reported map[string]uint64 `cbor:"12,keyasint,omitempty"` // after a Break, the index that each Log has last reported
 
-	// After a Break, these fields tell a backup what its target should hold.
-	Backups      []string `cbor:"13,keyasint,omitempty"` // the names of the continuous backups that have been restorable
+	// These fields tell a backup what its target should hold.
+	Backups      []string `cbor:"13,keyasint,omitempty"` // after a Break, the names of the continuous backups that have been restorable
 	HandedOverBy []string `cbor:"14,keyasint,omitempty"` // the part of Former from which only planned switches lead here
 	EpochIndex   uint64   `cbor:"20,keyasint,omitempty"` // of the entry that began the Epoch
 
