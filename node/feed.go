@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/backup"
 	"ringbin/node/feed"
+	"ringbin/node/internal/stores"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -44,7 +46,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	b := feed.Batch{
 		Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:],
 		Now: now, Former: epoch.FormerClusters, Secrets: s.n.trust.Fingerprints(), HandedTo: s.n.fsm.Handover().Log,
-		Promoted: s.n.dir.Identity().Promoted, HandedOverBy: epoch.HandedOverBy, EpochIndex: epoch.Index,
+		Promoted: s.n.dir.Identity().Promoted || isFromPromotion(epoch), HandedOverBy: epoch.HandedOverBy, EpochIndex: epoch.Index,
 	}
 	if b.Break, err = r.findBreak(after); err == nil && b.Break == "" {
 		err = r.fill(&b, after.Index)
@@ -63,6 +65,11 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 		b.Head, err = r.head()
 	}
 	return b, err
+}
+
+// isFromPromotion lets every member of a promoted cluster say so, and not only the former standby.
+func isFromPromotion(epoch meta.Epoch) bool {
+	return len(epoch.HandedOverBy) > 0 || strings.HasPrefix(epoch.Reason, stores.PromotionReason)
 }
 
 // Limits of [ReadBundle]. The follower asks singly for the blobs that it leaves out.

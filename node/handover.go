@@ -101,11 +101,17 @@ func checkStandbyIsReady(s *Service, to string) error {
 // RememberHandover records a completed handover in node.json. The state forgets it with a cancellation, after which the
 // abandoned cluster would pass for one that has replaced this one.
 func RememberHandover(s *Service) error {
+	applied := s.n.fsm.AppliedIndex() // first, so that it never includes the cancellation
 	successor := s.n.fsm.Handover().Successor
-	if successor == "" || successor == s.n.dir.Identity().HandedOverTo {
+	known := s.n.dir.Identity()
+	isRecorded := successor == known.HandedOverTo && applied <= known.HandedOverUntil
+	if successor == "" || isRecorded {
 		return nil
 	}
-	return s.n.dir.UpdateIdentity(func(id *datadir.Identity) { id.HandedOverTo = successor })
+	return s.n.dir.UpdateIdentity(func(id *datadir.Identity) {
+		id.HandedOverTo = successor
+		id.HandedOverUntil = applied
+	})
 }
 
 // CancelHandover serves clients again. Once the standby has taken over, it must be forced.

@@ -46,7 +46,7 @@ type otherSite struct {
 	endpoints []standby.Endpoint
 	follow    standby.FollowOptions
 
-	successor string // of the node's cluster, once it is found
+	found standby.Survey // with the successor of the node's cluster, once there is one
 }
 
 func (s *otherSite) addFlags(f *pflag.FlagSet) {
@@ -150,20 +150,26 @@ func (s *otherSite) serveUntilReplaced(ctx context.Context, w io.Writer, cfg nod
 			"To make it that site's standby, remove bootstrap-expect and join", found.Details)
 	}
 
-	s.successor = found.Successor
-	stateDecides := s.successor == id.HandedOverTo // it refuses clients unless the handover was cancelled
-	if s.successor == "" || stateDecides {
+	s.found = found
+	stateDecides := isFromHandover(found, id) // it refuses clients unless the handover was cancelled
+	if found.Successor == "" || stateDecides {
 		if err := serve(ctx, w, cfg, s); !errors.Is(err, errReplaced) {
 			return err
 		}
 	}
 
-	if s.successor != s.identity().HandedOverTo {
-		if err := datadir.SetReplacedBy(cfg.DataDir, s.successor); err != nil {
+	if !isFromHandover(s.found, s.identity()) {
+		if err := datadir.SetReplacedBy(cfg.DataDir, s.found.Successor); err != nil {
 			return err
 		}
 	}
 	return errReplaced
+}
+
+// isFromHandover reports whether a successor began with the handover that the node remembers. A standby whose promotion
+// was interrupted keeps its future id, so it may have followed the cancellation, and been promoted by force much later.
+func isFromHandover(found standby.Survey, id datadir.Identity) bool {
+	return found.Successor == id.HandedOverTo && found.Began <= id.HandedOverUntil+1
 }
 
 func (s *otherSite) identity() datadir.Identity { return datadir.PeekIdentity(s.follow.DataDir) }
@@ -179,9 +185,9 @@ func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 			s.follow.Logger.Warn("failed to record the handover", "err", err)
 		}
 
-		wasCancelled := !isHandedOver && found.Successor == s.identity().HandedOverTo
+		wasCancelled := !isHandedOver && isFromHandover(found, s.identity())
 		if found.Successor != "" && !wasCancelled {
-			s.successor = found.Successor
+			s.found = found
 			return !isHandedOver || sleepUnlessDone(ctx, lingerAfterHandover)
 		}
 

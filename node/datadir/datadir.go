@@ -94,7 +94,9 @@ type Identity struct {
 	// Promoted is set if the node was a standby whose promotion has checked the cluster secret.
 	Promoted bool `json:"promoted,omitempty"`
 	// HandedOverTo is the last cluster to which this node has seen a handover completed. It stays after a cancellation.
-	HandedOverTo string `json:"handed_over_to,omitempty"`
+	// HandedOverUntil is the last index at which that handover was known to stand.
+	HandedOverTo    string `json:"handed_over_to,omitempty"`
+	HandedOverUntil uint64 `json:"handed_over_until,omitempty"`
 	// ReplacedBy is a cluster at the other site that was promoted in place of this node's, without such a handover.
 	ReplacedBy string `json:"replaced_by,omitempty"`
 }

@@ -79,7 +79,7 @@ type Batch struct {
 	HandedOverBy []string `cbor:"14,keyasint,omitempty"` // the part of Former from which only planned switches lead here
 	EpochIndex   uint64   `cbor:"20,keyasint,omitempty"` // of the entry that began the Epoch
 
-	// Promoted is set if this node was a standby. A restored cluster also has Former, but may be only a rehearsal.
+	// Promoted is set if the cluster began as a standby. A restored cluster also has Former, but may be only a rehearsal.
 	Promoted bool `cbor:"15,keyasint,omitempty"`
 }
 

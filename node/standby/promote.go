@@ -282,7 +282,7 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 	}
 	begin := meta.NewEpoch{
 		Node: meta.Node{ID: p.report.Node, Incarnation: 1, Capacity: storage.DefaultCapacity}, Former: p.report.From,
-		Reason:  fmt.Sprintf("promoted from a standby of cluster %s at index %d", p.report.From, p.report.Index),
+		Reason:  fmt.Sprintf("%s of cluster %s at index %d", stores.PromotionReason, p.report.From, p.report.Index),
 		Planned: p.report.Planned,
 	}
 	if _, _, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm()); err != nil {

@@ -110,6 +110,7 @@ type Survey struct {
 	// Successor is a cluster that was promoted from a standby of the node's. A restored cluster does not count, because
 	// the rehearsal of a restore must not stop the primary.
 	Successor string
+	Began     uint64 // the index of its first own entry
 	Rejected  bool   // a server responds, but cannot be asked
 	Details   string // what each URL has responded
 }
@@ -124,6 +125,7 @@ func SurveySite(ctx context.Context, endpoints []Endpoint, cluster string) Surve
 		}
 		if r.isFromSuccessorOf(cluster) && r.batch.Promoted {
 			s.Successor = r.batch.Cluster
+			s.Began = r.batch.EpochIndex
 		}
 	}
 	return s

@@ -12,6 +12,9 @@ import (
 	"ringbin/storage/table"
 )
 
+// PromotionReason begins the stored reason of the epoch that a promotion starts. It never changes.
+const PromotionReason = "promoted from a standby"
+
 // NewEpochEntry builds the Raft log entry that restarts the cluster's history (a new epoch) with one
 // node as the only member. It applies the entry to fsm, with the given index and term.
 func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entry []byte, e meta.Epoch, err error) {
