@@ -92,7 +92,14 @@ func TestWhichSiteServes(t *testing.T) { //nolint:paralleltest // whole nodes
 
 	// A cancelled handover has no successor.
 	a.run("cluster", "handover", "--to=b", "--force")
+	copied := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(copied, os.DirFS(filepath.Dir(strings.TrimPrefix(b.config, "--config=")))); err != nil {
+		t.Fatal(err)
+	}
 	b.run("standby", "promote")
+	if _, _, remarks := failing("standby", "promote", "--dry-run", "--data-dir="+copied); !strings.Contains(remarks, "does not match the metadata") {
+		t.Fatalf("a copy whose links lead to the promoted node: %s", remarks)
+	}
 	a.run("cluster", "handover", "--cancel", "--force")
 	stopA()
 	b.serveUntil(serving)

@@ -305,6 +305,10 @@ func (p *promotion) commit() error {
 		return err
 	}
 	p.report.Done = true
+	if err := p.dir.WriteFile(p.promotedFile(), nil); err != nil {
+		p.warn("run no command on a copy of this standby's directory, because its Raft log could not be marked: %v", err)
+	}
+
 	err = p.current.close()
 	p.current = nil
 	if err = errors.Join(err, p.FS.RemoveAll(p.dir.Path(datadir.States))); err != nil {

@@ -141,6 +141,12 @@ func (r boundedBySpace) Read(p []byte) (int, error) {
 // filledFile is among the states once node.json has named one.
 const filledFile = "filled"
 
+// promotedFile marks the Raft log of the node that this standby has become. If that folder is a link or a mount point, a
+// copy of the standby's directory leads there too, and must not take it for an unfinished promotion.
+func (s *site) promotedFile() string {
+	return s.FS.PathJoin(datadir.Raft, "promoted-"+string(s.dir.Identity().Node))
+}
+
 // checkIdentityIsCurrent refuses an old copy of node.json, by which the real metadata would look like leftovers.
 func (s *site) checkIdentityIsCurrent() error {
 	has := func(name string) bool { return s.dir.Exists(s.FS.PathJoin(datadir.States, name)) }
@@ -148,7 +154,7 @@ func (s *site) checkIdentityIsCurrent() error {
 	if id.Format != datadir.FormatStandby {
 		return nil
 	}
-	if st := id.Standby.State; st.Exists() && has(st.Folder) {
+	if st := id.Standby.State; st.Exists() && has(st.Folder) && !s.dir.Exists(s.promotedFile()) {
 		return nil
 	}
 	hadMetadata := has(filledFile) || s.dir.HasEntries(datadir.Raft)
