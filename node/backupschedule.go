@@ -45,8 +45,6 @@ const (
 	blobRetryPause     = time.Second
 	recordTries        = 15 // attempts to record a backup; they outlast levelEvery
 	recordRetryPause   = time.Second
-	lockTries          = 20 // they outlast the interval between two segments
-	lockRetryPause     = time.Second
 )
 
 // invalidOption returns the name of the first invalid option and the requirement that it violates, or two empty
@@ -226,20 +224,7 @@ func (s *scheduledBackups) runWhileInCharge(ctx context.Context, raft *cluster.R
 			}
 		})
 	})
-	return retryWhileInUse(ctx, work)
-}
-
-// retryWhileInUse waits for the previous leader or the old primary, which keeps its lock until it has stored its last writes.
-func retryWhileInUse(ctx context.Context, work func(context.Context) error) error {
-	for try := 1; ; try++ {
-		err := work(ctx)
-		if !backup.IsInUse(err) || try == lockTries {
-			return err
-		}
-		if err := periodic.Sleep(ctx, lockRetryPause); err != nil {
-			return err
-		}
-	}
+	return backup.RetryWhileInUse(ctx, work)
 }
 
 // prepare returns the options of a run, or an error if the target would not last.

@@ -86,6 +86,12 @@ type CreateReport struct {
 // the next call reuses the blobs that were fetched.
 func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	report, err := createOnce(ctx, o)
+	if o.Adopt && storage.CodeOf(err) == codeInUse { // the new cluster's own schedule may be trying the target
+		err = RetryWhileInUse(ctx, func(ctx context.Context) (err error) {
+			report, err = createOnce(ctx, o)
+			return err
+		})
+	}
 	if !o.Prune || !isTargetFull(err) {
 		return report, err
 	}
@@ -111,7 +117,7 @@ func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 		return b.run(ctx)
 	}
 	err := withArchiveForWriting(ctx, o, adding, run)
-	if IsInUse(err) && (o.Check || o.Adopt) {
+	if storage.CodeOf(err) == codeInUse && (o.Check || o.Adopt) {
 		b.joined = true
 		err = withArchiveForWriting(ctx, o, joining, run)
 	}

@@ -72,9 +72,6 @@ func inUseError(path string, cause error) error {
 	return &storage.Error{Op: "backup.withLock", Kind: storage.KindConflict, Code: codeInUse, Text: text, Err: cause}
 }
 
-// IsInUse reports whether a backup has failed because another process has locked its directory.
-func IsInUse(err error) bool { return storage.CodeOf(err) == codeInUse }
-
 // removeUnfinishedFiles leaves them for a later run while there are readers, because a repair may be writing them.
 func (d *directory) removeUnfinishedFiles() error {
 	readers := flock.New(d.localPath(readersFile), flock.SetFlag(os.O_RDWR))
