@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -23,7 +24,7 @@ const (
 	// take 10 minutes to accept one (RFC 5321, section 4.5.3.2.6).
 	mailTimeout       = 10 * time.Minute
 	mailConnectWithin = 5 * time.Second
-	// mailReported is how long a key request waits to learn whether its mail was sent.
+	// mailReported is how long a request waits to learn whether its mail was sent.
 	mailReported = 10 * time.Second
 	mailsMax     = 100 // waiting or being sent
 	mailsSending = 8   // being sent at the same time
@@ -37,7 +38,7 @@ const (
 	tlsNone     = "none"
 )
 
-// SMTPConfig is the mail server through which users get the links to requested API keys. If Host is
+// SMTPConfig is the mail server through which users get one-time links and warnings. If Host is
 // empty, the node sends no mail.
 type SMTPConfig struct {
 	Host           string
@@ -65,7 +66,7 @@ func (c SMTPConfig) Fault() (field, want string) {
 	return "", ""
 }
 
-// mailer e-mails the links with which users fetch a requested API key. A node sends no other mail.
+// mailer sends all of a node's mail.
 type mailer struct {
 	cfg    SMTPConfig
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -90,52 +91,105 @@ func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr stri
 
 func (m *mailer) isConfigured() bool { return m.cfg.Host != "" }
 
-// sendKeyLink e-mails the link to a requested API key. It waits until the mail server accepts the mail, but at
-// most for mailReported. After that it returns nil, and sending continues in the background, where a failure
-// is only logged. Its error is KindUnavailable (mail_failed), and contains neither the link nor the SMTP password.
-func (m *mailer) sendKeyLink(ctx context.Context, to, link string) error {
-	const op = "accounts.sendKeyLink"
-	failed := func(err error) error {
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.MailFailed, Err: err}
-	}
-	msg, err := m.newMessage(to, link)
-	if err != nil {
-		return failed(err)
-	}
+// Mail is a message in plain text to one address.
+type Mail struct{ To, Subject, Body string }
+
+// CanMail reports whether this node has a mail server.
+func CanMail(s *Service) bool { return s.mails.isConfigured() }
+
+// SendMail returns nil once the mail server has accepted the mail, which may take minutes. It aborts the mail when
+// ctx ends. Its error is KindUnavailable (mail_failed), and contains neither the body nor the SMTP password.
+func SendMail(ctx context.Context, s *Service, letter Mail) error {
+	return <-s.mails.start(ctx, letter)
+}
+
+// start sends a mail in the background until ctx ends, and returns a channel that receives the result. The caller
+// need not read it, because a failure of the mail server is also logged.
+func (m *mailer) start(ctx context.Context, letter Mail) <-chan error {
+	result := make(chan error, 1)
 	select {
 	case m.queue <- struct{}{}:
 	default:
-		return failed(fmt.Errorf("%d emails are already being sent", mailsMax))
+		result <- mailError(fmt.Errorf("%d emails are already being sent", mailsMax))
+		return result
 	}
-	sent := make(chan error, 1)
-	go func() { // the mail outlives the request; close waits for it
+
+	go func() { // close waits for it
 		defer func() { <-m.queue }()
-		err := m.send(msg)
+		err := m.send(ctx, letter)
 		if err != nil {
-			m.logger.Warn("failed to email the link to a new key", "email", to, "err", err)
+			m.logger.Warn("failed to email a user", "subject", letter.Subject, "email", letter.To, "err", err)
+			err = mailError(err)
 		}
-		sent <- err
+		result <- err
 	}()
+	return result
+}
+
+func mailError(cause error) error {
+	return &storage.Error{Op: "accounts.SendMail", Kind: storage.KindUnavailable, Code: errcode.MailFailed, Err: cause}
+}
+
+// sendForRequest sends a mail for which a client waits. If the mail server has not decided within mailReported, it
+// returns nil, and sending continues in the background.
+func (m *mailer) sendForRequest(ctx context.Context, letter Mail) error {
+	result := m.start(context.WithoutCancel(ctx), letter)
+	if len(result) > 0 { // a refusal counts even if the client's time is up
+		return <-result
+	}
+
 	select {
-	case err := <-sent:
-		if err != nil {
-			return failed(err)
-		}
+	case err := <-result:
+		return err
 	case <-ctx.Done():
 	case <-time.After(m.reported):
 	}
 	return nil
 }
 
+// sendKeyLink e-mails the link to a requested API key.
+func (m *mailer) sendKeyLink(ctx context.Context, to, link string) error {
+	body := fmt.Sprintf(`An API key for this email address was requested at %s.
+
+Open this link to get it. The link works once and expires in 24 hours:
+
+%s
+
+If you did not request a key, you can ignore this email.
+`, hostOf(link), link)
+	return m.sendForRequest(ctx, Mail{To: to, Subject: "Your API key", Body: body})
+}
+
+// hostOf returns the host and port of a URL, or "" if it is invalid.
+func hostOf(link string) string {
+	u, err := url.Parse(link)
+	if err != nil {
+		return ""
+	}
+	return u.Host
+}
+
 // send returns once the mail server has accepted a mail.
-func (m *mailer) send(msg *mail.Msg) error {
+func (m *mailer) send(ctx context.Context, letter Mail) error {
+	if !m.isConfigured() {
+		return errors.New("this node has no mail server: set smtp-host")
+	}
+	msg, err := m.newMessage(letter)
+	if err != nil {
+		return err
+	}
+
+	ctx, abort := context.WithCancel(ctx)
+	defer abort()
+	defer context.AfterFunc(m.ctx, abort)()
 	select {
 	case m.sending <- struct{}{}:
 		defer func() { <-m.sending }()
-	case <-m.ctx.Done():
-		return m.ctx.Err()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	ctx, cancel := context.WithTimeout(m.ctx, mailTimeout)
+
+	ctx, cancel := context.WithTimeout(ctx, mailTimeout)
 	defer cancel()
 	client, err := m.newClient(ctx)
 	if err != nil {
@@ -205,28 +259,17 @@ func (m *mailer) dialer(life context.Context) mail.DialContextFunc {
 }
 
 // newMessage returns the mail in plain text, which every mail program can show.
-func (m *mailer) newMessage(to, link string) (*mail.Msg, error) {
+func (m *mailer) newMessage(letter Mail) (*mail.Msg, error) {
 	msg := mail.NewMsg()
 	if err := msg.From(m.cfg.From); err != nil {
 		return nil, err
 	}
-	if err := msg.To(to); err != nil {
+	if err := msg.To(letter.To); err != nil {
 		return nil, err
 	}
-	msg.Subject("Your API key")
+	msg.Subject(letter.Subject)
 	msg.SetDate()
 	msg.SetMessageID()
-	host := link
-	if u, err := url.Parse(link); err == nil {
-		host = u.Host
-	}
-	msg.SetBodyString(mail.TypeTextPlain, fmt.Sprintf(`An API key for this email address was requested at %s.
-
-Open this link to get it. The link works once and expires in 24 hours:
-
-%s
-
-If you did not request a key, you can ignore this email.
-`, host, link))
+	msg.SetBodyString(mail.TypeTextPlain, letter.Body)
 	return msg, nil
 }

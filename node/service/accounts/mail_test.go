@@ -105,3 +105,34 @@ func TestSlowMailServer(t *testing.T) {
 		}
 	}
 }
+
+// TestSendMail: only a mail that the server has accepted counts as sent.
+func TestSendMail(t *testing.T) {
+	t.Parallel()
+	for _, accepted := range []bool{true, false} {
+		server := smtptest.Serve(t, smtptest.Mode{Hold: true})
+		s := New(Options{
+			SMTP: SMTPConfig{Host: "127.0.0.1", Port: server.Addr.Port, From: "ringbin@p.example", TLS: tlsNone},
+			Dial: (&net.Dialer{}).DialContext, Logger: slog.New(slog.DiscardHandler),
+		})
+		s.mails.reported = 0
+		ctx, giveUp := context.WithCancel(t.Context())
+		result := make(chan error)
+		go func() { result <- SendMail(ctx, s, Mail{To: "you@example.com", Subject: "News", Body: "Some text"}) }()
+
+		if got := <-server.Mails; !strings.Contains(got, "Subject: News") || !strings.Contains(got, "Some text") {
+			t.Errorf("the mail: %s", got)
+		}
+		if accepted {
+			server.ReleaseHeldMail()
+		} else {
+			giveUp()
+		}
+		if err := <-result; (err == nil) != accepted {
+			t.Errorf("accepted: %t, result: %v", accepted, err)
+		}
+		giveUp()
+		server.ReleaseHeldMail()
+		s.Close(t.Context())
+	}
+}
