@@ -37,7 +37,7 @@ var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.Co
 type Event struct {
 	meta.Activity
 
-	Account string // name of the account, for a deposit
+	Account string // name of the account, for a deposit or a reversal
 }
 
 // Events returns a page of the last 90 days' events, the newest first. Only the operator may call it. It reads
@@ -57,7 +57,7 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 	}
 	for _, a := range all {
 		e := Event{Activity: a}
-		if a.Kind == meta.ActivityDeposit {
+		if a.Kind == meta.ActivityDeposit || a.Kind == meta.ActivityReversal {
 			account, _, err := s.n.fsm.Account(a.Subject)
 			if err != nil {
 				return page, err

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"ringbin/cluster/peer"
 	"ringbin/node/errcode"
@@ -115,12 +116,27 @@ func malformedSetting(p meta.SettingsPatch) string {
 		return "pastewizard.base_url"
 	case p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isEmailAddress(*p.Contact):
 		return "contact"
+	case isMalformedLink(p.PaymentURL):
+		return "payment_url"
+	case isMalformedLink(p.TermsURL):
+		return "terms_url"
 	case p.ErasureCoding != nil && !p.ErasureCoding.IsValid():
 		return "erasure_coding"
 	case wantedEncryption(p) != nil && !p.S3.Encryption.IsValid():
 		return "s3.encryption"
 	}
 	return ""
+}
+
+// isMalformedLink reports whether a setting is changed to something other than "" or the URL of a web page, which may
+// have a query and a fragment.
+func isMalformedLink(link *string) bool {
+	if link == nil || *link == "" {
+		return false
+	}
+	page, _, _ := strings.Cut(*link, "#")
+	page, _, _ = strings.Cut(page, "?")
+	return !isURL(page) || strings.Contains(*link, " ") || printable(*link) != *link
 }
 
 // DefaultSettings returns the settings that a new cluster would get on the current members' disks.

@@ -46,26 +46,31 @@ func (d *dialect) renderAccount(a meta.Account) accountJSON {
 	return shown
 }
 
-// forAccount requires the operator's token, and lets the path name an account by its email address: the handler gets
-// the account's id in the parameter "id".
+// forAccount requires the operator's token for a route with an account in its path.
 func (d *dialect) forAccount(h rest.CallerHandler) web.Handler {
-	return d.requireOperator(func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	return d.requireOperator(d.resolveAccount(h))
+}
+
+// resolveAccount lets the path name an account by its email address: the handler gets the account's id in the
+// parameter "id".
+func (d *dialect) resolveAccount(h rest.CallerHandler) rest.CallerHandler {
+	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 		name := p.ByName("id")
 		if strings.Contains(name, "@") {
-			a, err := d.s.Accounts.Find(r.Context(), c, name)
+			id, err := accounts.FindID(r.Context(), d.s.Accounts, c, name)
 			if err != nil {
 				return err
 			}
-			return h(w, r, append(httprouter.Params{{Key: "id", Value: a.ID}}, p...), c)
+			return h(w, r, append(httprouter.Params{{Key: "id", Value: id}}, p...), c)
 		}
 		err := h(w, r, p, c)
 		if storage.KindOf(err) == storage.KindNotFound { // say so if it is the account that is missing
-			if _, missing := d.s.Accounts.Find(r.Context(), c, name); storage.KindOf(missing) == storage.KindNotFound {
+			if _, missing := accounts.FindID(r.Context(), d.s.Accounts, c, name); storage.KindOf(missing) == storage.KindNotFound {
 				return missing
 			}
 		}
 		return err
-	})
+	}
 }
 
 func (d *dialect) createAccount(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -133,39 +138,6 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, d.renderAccount(a))
-}
-
-func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	const op = "admin.deposit"
-	in, err := web.ReadJSONObject(r)
-	if err != nil {
-		return err
-	}
-	amount, reference := in.IntMember("amount_cents"), in.StringMember("reference")
-	ref, err := requiredMember(op, in, reference, "reference")
-	if err != nil {
-		return err
-	}
-	if amount == nil {
-		return storage.Invalid(op, "invalid_parameter", "amount_cents", "required: a positive integer")
-	}
-	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
-	if err != nil {
-		return err
-	}
-	got, again, err := d.s.Accounts.Deposit(r.Context(), c, p.ByName("id"), *amount, ref, idem)
-	if err != nil {
-		return err
-	}
-	rest.MarkReplayed(w, again)
-	return rest.RespondJSON(w, http.StatusOK, struct {
-		ID           string `json:"id"`
-		AccountID    string `json:"account_id"`
-		AmountCents  int64  `json:"amount_cents"`
-		BalanceAfter int64  `json:"balance_after_cents"`
-		Reference    string `json:"reference"`
-		CreatedAt    string `json:"created_at"`
-	}{got.EntryID, got.Account, got.AmountCents, got.BalanceAfterCents, got.Reference, rest.FormatTime(got.Created)})
 }
 
 func (d *dialect) createKeyFor(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

@@ -23,7 +23,7 @@ type dialect struct {
 }
 
 // AddPublicRoutes adds the admin API to the router of the public port. The routes exist only
-// while the setting admin_api is on.
+// while the setting admin_api is on, except for deposits and reversals with a payment token.
 func AddPublicRoutes(rt *web.Router, s *node.Service) { (&dialect{s: s}).addRoutes(rt) }
 
 // AddRoutes adds the admin API to the router of the admin port. There the routes always work,
@@ -38,7 +38,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/accounts/:id", web.NoBody, d.requireOperator(d.getAccount))
 	rt.Handle(http.MethodDelete, "/api/admin/accounts/:id", web.NoBody, d.forAccount(d.deleteAccount))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/restore", web.SmallBody, d.forAccount(d.restoreAccount))
-	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/deposit", web.SmallBody, d.forAccount(d.deposit))
+	d.addPaymentRoutes(rt)
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.forAccount(d.createKeyFor))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/imported-keys", web.SmallBody, d.forAccount(d.importKey))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.forAccount(d.importItem))
@@ -119,16 +119,20 @@ func (d *dialect) requireToken(authenticate func(ctx context.Context, token stri
 			return &storage.Error{Op: "admin.requireToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
 		}
 		rest.AllowListedOrigin(d.s, w, r)
-		token := rest.BearerToken(r)
-		if token == "" {
-			token = r.Header.Get("X-Admin-Token")
-		}
+		token := requestToken(r)
 		c, err := authenticate(r.Context(), token)
 		if err != nil {
 			return rest.CountFailedAuth(d.s, w, r, rest.ExplainAdminToken(err, token))
 		}
 		return h(w, r, p, c)
 	}
+}
+
+func requestToken(r *http.Request) string {
+	if token := rest.BearerToken(r); token != "" {
+		return token
+	}
+	return r.Header.Get("X-Admin-Token")
 }
 
 // requiredMember returns *v, the value of the mandatory JSON member `name`. It returns an error if the

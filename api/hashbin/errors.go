@@ -30,6 +30,8 @@ var messages = map[string]string{
 	"auth_revoked":            "The API key was revoked",
 	"account_disabled":        "The account is disabled",
 	"backups_only":            "This token only reads backups: use the admin token",
+	"payments_only":           "This token only records and reverses deposits: use the admin token",
+	"deposit_spent":           "The balance does not cover the reversal",
 	"insufficient_balance":    "Insufficient balance",
 	"content_not_found":       "Content not found",
 	"not_found":               "The requested resource was not found",

@@ -1484,7 +1484,7 @@ paths:
       operationId: deposit
       tags: [operator]
       summary: Credit an account, once per payment reference
-      security: [{operator: []}, {operatorHeader: []}]
+      security: [{operator: []}, {operatorHeader: []}, {payment: []}]
       parameters:
         - $ref: '#/components/parameters/account'
         - $ref: '#/components/parameters/idempotencyKey'
@@ -1513,6 +1513,128 @@ paths:
           $ref: '#/components/responses/TooLarge'
         "422":
           $ref: '#/components/responses/Mismatch'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/reversal:
+    post:
+      operationId: reverseDeposit
+      tags: [operator]
+      summary: Take a deposit back, once per payment reference
+      security: [{operator: []}, {operatorHeader: []}, {payment: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+        - $ref: '#/components/parameters/idempotencyKey'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReversalWish'}
+      responses:
+        "200":
+          description: The entry
+          headers:
+            Idempotency-Replayed: {$ref: '#/components/headers/Idempotency-Replayed'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Reversal'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "422":
+          $ref: '#/components/responses/Mismatch'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/payment-tokens:
+    post:
+      operationId: createPaymentToken
+      tags: [operator]
+      summary: Create a token that can only record and reverse deposits
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PaymentTokenWish'}
+      responses:
+        "201":
+          description: The token with its secret
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/NewPaymentToken'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    get:
+      operationId: listPaymentTokens
+      tags: [operator]
+      summary: List the payment tokens
+      security: [{operator: []}, {operatorHeader: []}]
+      responses:
+        "200":
+          description: The tokens without their secrets
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PaymentTokens'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/payment-tokens/{name}:
+    delete:
+      operationId: revokePaymentToken
+      tags: [operator]
+      summary: Revoke a payment token
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      responses:
+        "200":
+          description: The revoked token
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PaymentToken'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -3489,6 +3611,7 @@ components:
     apiKey: {type: apiKey, in: header, name: X-API-Key}
     operator: {type: http, scheme: bearer, description: The operator token}
     operatorHeader: {type: apiKey, in: header, name: X-Admin-Token}
+    payment: {type: http, scheme: bearer, description: "A payment token, which also works while the setting admin_api is off"}
     backup: {type: http, scheme: bearer, description: The backup token}
     backupHeader: {type: apiKey, in: header, name: X-Admin-Token, description: The backup token}
   headers:
@@ -3626,7 +3749,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [auth_missing, auth_invalid, auth_expired, auth_revoked, account_disabled, backups_only]}
+        code: {type: string, enum: [auth_missing, auth_invalid, auth_expired, auth_revoked, account_disabled, backups_only, payments_only]}
         details:
           type: object
     ErrorPaymentRequired:
@@ -3643,6 +3766,7 @@ components:
             required_cents: {type: integer, format: int64}
             balance_cents: {type: integer, format: int64}
             shortfall_cents: {type: integer, format: int64}
+            payment_url: {type: string, description: "Where this account can add funds, if the operator has a payment page"}
     ErrorNotFound:
       type: object
       required: [error, code, details]
@@ -3658,7 +3782,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, deposit_spent, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:
@@ -4202,7 +4326,7 @@ components:
       properties:
         balance_cents: {type: integer, format: int64, minimum: 0}
         balance_formatted: {type: string}
-        total_deposited_cents: {type: integer, format: int64, minimum: 0, nullable: true, description: "All deposits since the account was created. Null while the cluster is being upgraded from a version that did not count them"}
+        total_deposited_cents: {type: integer, format: int64, minimum: 0, nullable: true, description: "All deposits since the account was created, minus their reversals. Null while the cluster is being upgraded from a version that did not count them"}
         total_spent_cents: {type: integer, format: int64, minimum: 0, nullable: true, description: "All charges since the account was created; null as for total_deposited_cents"}
     Entry:
       type: object
@@ -4210,7 +4334,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, maxLength: 64, pattern: '^txn_'}
-        type: {type: string, enum: [deposit, upload_payment, cid_extension]}
+        type: {type: string, enum: [deposit, deposit_reversal, upload_payment, cid_extension]}
         amount_cents: {type: integer, format: int64}
         balance_after_cents: {type: integer, format: int64, minimum: 0}
         cid: {type: string, pattern: '^[A-Za-z0-9_-]{8,94}$'}
@@ -4406,6 +4530,39 @@ components:
         balance_after_cents: {type: integer, format: int64, minimum: 0}
         reference: {type: string}
         created_at: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
+    Reversal:
+      type: object
+      required: [id, account_id, amount_cents, deposit_cents, balance_after_cents, reference, created_at]
+      additionalProperties: false
+      properties:
+        id: {type: string, maxLength: 64, pattern: '^txn_'}
+        account_id: {type: string, maxLength: 64, pattern: '^user_'}
+        amount_cents: {type: integer, format: int64, minimum: 1, description: What was taken from the balance}
+        deposit_cents: {type: integer, format: int64, minimum: 1}
+        balance_after_cents: {type: integer, format: int64, minimum: 0}
+        reference: {type: string}
+        created_at: {type: string, format: date-time}
+    PaymentToken:
+      type: object
+      required: [name, created_at]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        created_at: {type: string, format: date-time}
+    NewPaymentToken:
+      type: object
+      required: [name, created_at, token]
+      additionalProperties: false
+      properties:
+        name: {type: string}
+        created_at: {type: string, format: date-time}
+        token: {type: string, description: "The secret, which is shown only once"}
+    PaymentTokens:
+      type: object
+      required: [tokens]
+      additionalProperties: false
+      properties:
+        tokens: {type: array, items: {$ref: '#/components/schemas/PaymentToken'}}
     Blocked:
       type: object
       required: [cid, blocked]
@@ -4486,7 +4643,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -4511,6 +4668,8 @@ components:
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
+        payment_url: {type: string, maxLength: 2048, description: "The operator's payment page, or empty. {account} stands for the paying account's id"}
+        terms_url: {type: string, maxLength: 2048, description: "The operator's terms of service, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinSettings'}
         s3: {$ref: '#/components/schemas/S3Settings'}
         paste69: {$ref: '#/components/schemas/Paste69Settings'}
@@ -4542,6 +4701,8 @@ components:
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
         contact: {type: string, maxLength: 2048, description: "The operator's contact: an email address, a URL, or empty"}
+        payment_url: {type: string, maxLength: 2048, description: "The operator's payment page, or empty. {account} stands for the paying account's id"}
+        terms_url: {type: string, maxLength: 2048, description: "The operator's terms of service, or empty"}
         hashbin: {$ref: '#/components/schemas/HashBinPatch'}
         s3: {$ref: '#/components/schemas/S3Patch'}
         paste69: {$ref: '#/components/schemas/Paste69Patch'}
@@ -5246,6 +5407,18 @@ components:
       properties:
         amount_cents: {type: integer, format: int64, minimum: 1}
         reference: {type: string, minLength: 1}
+    ReversalWish:
+      type: object
+      required: [reference]
+      properties:
+        reference: {type: string, minLength: 1, description: The reference of the deposit}
+        amount_cents: {type: integer, format: int64, minimum: 1, description: "Default: the whole deposit"}
+        up_to_balance: {type: boolean, default: false, description: "Take less if the balance is lower. An empty balance still fails with deposit_spent"}
+    PaymentTokenWish:
+      type: object
+      required: [name]
+      properties:
+        name: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$'}
     TakedownWish:
       type: object
       required: [link]

@@ -62,12 +62,23 @@ func DescribeEvent(e node.Event) EventWords {
 		return EventWords{about("%s was taken down"), e.Text, ""}
 	case "allowed_again":
 		return EventWords{about("%s was allowed again"), e.Text, ""}
-	case "deposit":
-		return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, e.Text, ""}
+	case "deposit", "deposit_reversal":
+		return describePaymentEvent(e)
 	case "account_deleting", "account_restored", "account_deleted":
 		return describeAccountEvent(e)
 	}
 	return describeOperatorEvent(e)
+}
+
+func describePaymentEvent(e node.Event) EventWords {
+	more := e.Text
+	if e.Token != "" {
+		more += ", with the payment token " + e.Token
+	}
+	if e.Kind == "deposit_reversal" {
+		return EventWords{FormatMoney(e.Amount) + " of a deposit reversed for " + e.Account, more, "warn"}
+	}
+	return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, more, ""}
 }
 
 func describeOperatorEvent(e node.Event) EventWords {

@@ -38,6 +38,8 @@ type Site struct {
 	Reports bool
 	// Contact is the operator's email address or URL; "": pages show none.
 	Contact string
+	// Offer is shown in the footer.
+	Offer Offer
 	// Visitor describes the logged-in user, if any.
 	Visitor Visitor
 }

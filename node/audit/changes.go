@@ -44,7 +44,7 @@ func (t *Trail) Changes() (changes []string, covered bool) {
 
 func writesOwnEvent(cmd meta.Command) bool {
 	switch cmd.(type) {
-	case meta.Deposit, meta.SetSettings, meta.DeleteAccount, meta.RestoreAccount, meta.BlockContent, meta.BlockDestination,
+	case meta.Deposit, meta.ReverseDeposit, meta.SetSettings, meta.DeleteAccount, meta.RestoreAccount, meta.BlockContent, meta.BlockDestination,
 		meta.DismissReports, meta.RecordActivity:
 		return true
 	}

@@ -43,7 +43,7 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 }
 
 func targetOf(cmd meta.Command, res meta.Result) Target {
-	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), teamTarget(cmd), clusterTarget(cmd))
+	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), paymentTarget(cmd), teamTarget(cmd), clusterTarget(cmd))
 	if target.Bucket == "" {
 		target.ID = cmp.Or(target.ID, resultID(res))
 	}
@@ -79,6 +79,20 @@ func teamTarget(cmd meta.Command) Target {
 		return Target{Action: Delete, Kind: Group, ID: c.Name}
 	case meta.ImportS3Key:
 		return Target{Action: Update, Kind: Key, ID: c.Key.ID}
+	}
+	return Target{}
+}
+
+func paymentTarget(cmd meta.Command) Target {
+	switch c := cmd.(type) {
+	case meta.Deposit:
+		return Target{Action: Update, Kind: Account, ID: c.Account}
+	case meta.ReverseDeposit:
+		return Target{Action: Update, Kind: Account, ID: c.Account}
+	case meta.CreatePaymentToken:
+		return Target{Action: Create, Kind: Key, ID: PaymentToken(c.Name)}
+	case meta.RevokePaymentToken:
+		return Target{Action: Revoke, Kind: Key, ID: PaymentToken(c.Name)}
 	}
 	return Target{}
 }
@@ -224,8 +238,6 @@ func accountTarget(cmd meta.Command) Target {
 		return Target{Action: Delete, Kind: Account, ID: c.ID}
 	case meta.RestoreAccount:
 		return Target{Action: Update, Kind: Account, ID: c.ID}
-	case meta.Deposit:
-		return Target{Action: Update, Kind: Account, ID: c.Account}
 	}
 	return Target{}
 }

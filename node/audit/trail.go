@@ -24,6 +24,9 @@ const (
 	AdminSession = "admin_session"
 )
 
+// PaymentToken returns the value of Identity.Key for the payment token with a name.
+func PaymentToken(name string) string { return "payment_token:" + name }
+
 // Values of Identity.Via.
 const (
 	ViaPresigned = "presigned"

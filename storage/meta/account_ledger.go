@@ -3,6 +3,7 @@ package meta
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -25,6 +26,9 @@ type Entry struct {
 	Index       uint64       `cbor:"10,keyasint"`
 	Time        int64        `cbor:"11,keyasint"`
 	Balance     int64        `cbor:"12,keyasint"` // balance of the client's account after this entry, in cents
+
+	// Token is the name of the [PaymentToken] that recorded a deposit or a reversal, if any. From Level7 on.
+	Token string `cbor:"20,keyasint,omitempty"`
 }
 
 // Kinds of entries. Clients see these names in the history of their account.
@@ -33,6 +37,9 @@ const (
 	kindUpload    = "upload_payment"
 	kindExtension = "cid_extension"
 )
+
+// EntryReversal is the kind of the entry that takes a deposit back. It has the Reference of that deposit.
+const EntryReversal = "deposit_reversal"
 
 // Ledger accounts of the operator. Deposits are debited to cash, and charges are
 // credited to revenue.
@@ -48,8 +55,8 @@ func customerLedgerAccount(account string) string { return "customer:" + account
 const balanceMax = 1<<53 - 1
 
 // postLedgerEntry writes a ledger entry and updates a.BalanceCents. The caller must write the account. postLedgerEntry
-// refuses an entry whose id is taken; all other checks are up to the caller.
-func (t *tx) postLedgerEntry(a *Account, e Entry) {
+// refuses an entry whose id is taken; all other checks are up to the caller. It returns the entry as stored.
+func (t *tx) postLedgerEntry(a *Account, e Entry) Entry {
 	switch customerLedgerAccount(a.ID) {
 	case e.Credit:
 		a.BalanceCents += e.AmountCents
@@ -63,7 +70,7 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) {
 	}
 	id := key(tableEntries).str(e.ID)
 	unique := [][]byte{id}
-	if e.isDeposit() {
+	if e.isPayment() {
 		unique = append(unique, depositKey(e.Kind, e.Reference))
 	}
 	for _, k := range unique {
@@ -73,7 +80,11 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) {
 	}
 	if e.Kind == kindDeposit && t.level() >= Level2 {
 		a.DepositedCents += e.AmountCents
-		t.appendActivity(Activity{Kind: ActivityDeposit, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents})
+		t.appendActivity(Activity{Kind: ActivityDeposit, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents, Token: e.Token})
+	}
+	if e.Kind == EntryReversal {
+		a.ReversedCents += e.AmountCents
+		t.appendActivity(Activity{Kind: ActivityReversal, Subject: a.ID, Text: e.Reference, Amount: e.AmountCents, Token: e.Token})
 	}
 	e.Index, e.Time, e.Balance = t.index, t.now.Date, a.BalanceCents
 	t.counts.Entries++
@@ -83,22 +94,46 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) {
 	}
 	t.ordinal++
 	t.Add(key(tableEntriesOf).str(a.ID).u64(t.index).u64(uint64(t.ordinal)), []byte(e.ID))
+	return e
 }
 
-// isDeposit reports whether a ledger entry is a deposit. Only deposits need the index tableDeposits to keep their
+// isPayment reports whether a ledger entry is a deposit or a reversal. Only they need the index tableDeposits to keep their
 // Reference unique, because it comes from the request. Other entries use their own id as the Reference.
-func (e Entry) isDeposit() bool { return e.Kind == kindDeposit }
+func (e Entry) isPayment() bool { return e.Kind == kindDeposit || e.Kind == EntryReversal }
 
 func depositKey(kind, reference string) []byte { return key(tableDeposits).str(kind).str(reference) }
 
+// findPayment returns the deposit or the reversal with a reference.
+func findPayment(r table.Reader, kind, reference string) (Entry, bool) {
+	id, used := readString(r, depositKey(kind, reference))
+	if !used {
+		return Entry{}, false
+	}
+	e, ok := table.Get[Entry](r, key(tableEntries).str(id))
+	abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
+	return e, true
+}
+
+func (c Deposit) requiredLevel() Level {
+	if c.Token != [32]byte{} {
+		return Level7
+	}
+	return LevelReleased
+}
+
 func (t *tx) deposit(_ Header, c Deposit) DepositResult {
+	sender := t.requirePaymentToken(c.Token)
 	refuseInvalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
-	if id, used := table.Value(t, depositKey(kindDeposit, c.Reference)); used {
-		return t.handleDuplicateDeposit(c, string(id))
+	if first, used := findPayment(t, kindDeposit, c.Reference); used {
+		return handleDuplicateDeposit(c, first)
 	}
 	a := t.requireLiveAccount(c.Account)
 	refuseInvalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
-	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customerLedgerAccount(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference}
+	if t.level() >= Level7 { // reversals make room in the balance, but not in the total
+		refuseInvalidIf(c.AmountCents > math.MaxInt64-a.DepositedCents, "amount_cents", "an account's deposits add up to at most 2^63-1 cents")
+	}
+
+	e := Entry{ID: c.EntryID, Debit: ledgerCash, Credit: customerLedgerAccount(a.ID), Kind: kindDeposit, AmountCents: c.AmountCents, Reference: c.Reference, Token: sender}
 	t.postLedgerEntry(&a, e)
 	t.putAccount(a)
 	return DepositResult{
@@ -109,9 +144,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 
 // handleDuplicateDeposit handles a deposit whose payment reference (c.Reference) was used before. If account and amount
 // are the same, it returns the result of the first deposit. Otherwise it refuses the command.
-func (t *tx) handleDuplicateDeposit(c Deposit, id string) DepositResult {
-	e, ok := table.Get[Entry](t, key(tableEntries).str(id))
-	abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
+func handleDuplicateDeposit(c Deposit, e Entry) DepositResult {
 	if e.Credit != customerLedgerAccount(c.Account) || e.AmountCents != c.AmountCents {
 		refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference"})
 	}
@@ -156,7 +189,9 @@ func requireAffordable(a Account, cost int64) {
 	if a.BalanceCents >= cost {
 		return
 	}
-	refuse(storage.KindPayment, "insufficient_balance", map[string]any{
-		"required_cents": cost, "balance_cents": a.BalanceCents, "shortfall_cents": cost - a.BalanceCents,
-	})
+	refuse(storage.KindPayment, "insufficient_balance", shortfallDetails(a, cost))
+}
+
+func shortfallDetails(a Account, cents int64) map[string]any {
+	return map[string]any{"required_cents": cents, "balance_cents": a.BalanceCents, "shortfall_cents": cents - a.BalanceCents}
 }

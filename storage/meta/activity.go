@@ -25,6 +25,7 @@ type Activity struct {
 	Subject string `cbor:"5,keyasint,omitempty"`
 	Text    string `cbor:"6,keyasint,omitempty"`
 	Amount  int64  `cbor:"7,keyasint,omitempty"`
+	Token   string `cbor:"8,keyasint,omitempty"` // as in [Entry]
 }
 
 // Kinds of [Activity]. They are stored, and clients see them.
@@ -41,6 +42,7 @@ const (
 	ActivityTakedown  = "takedown"         // Subject: name of what was taken down; Text: the reason
 	ActivityAllowed   = "allowed_again"    // Subject: name of what was allowed again; Text: the reason
 	ActivityDeposit   = "deposit"          // Subject: id of the account; Text: the reference; Amount: cents
+	ActivityReversal  = "deposit_reversal" // as for a deposit
 	ActivitySettings  = "settings"         // Text: names of the settings that were changed
 	ActivityBackup    = "backup"           // Subject: name of the member through which it was made; Text: its target, if known
 	ActivityLogin     = "operator_login"   // Subject: name of the member on which the operator logged in

@@ -90,6 +90,9 @@ func goldenCommands() []Command {
 		CreateAccount{ID: "acc_1", Email: "Ann@Example.org", Name: "Änn", BalanceCents: 1234, EntryID: "txn_1"},
 		UpdateAccount{ID: "acc_1", Disabled: new(true), Name: new("Ann"), Email: new("ann@example.net"), QuotaBytes: new(int64(1 << 40))},
 		Deposit{EntryID: "txn_2", Account: "acc_1", AmountCents: 5000, Reference: "wire 17"},
+		ReverseDeposit{EntryID: "txn_5", Account: "acc_1", Reference: "wire 17", AmountCents: 4000, UpToBalance: true, Token: hash},
+		CreatePaymentToken{Name: "shop", Hash: hash},
+		RevokePaymentToken{Name: "shop"},
 		CreateKey{
 			ID: "key_1", Account: "acc_1", API: "hashbin", Name: "laptop", Hash: hash, Days: 365,
 			Scopes: []string{"read", "write"}, RatePerMinute: 600,
@@ -273,6 +276,9 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.Paste69.PlainLinks":   SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{PlainLinks: new(true)}}},
 	"SetSettings.Patch.S3":                   SetSettings{Patch: SettingsPatch{S3: &S3Patch{UploadDays: new(int64(30))}}},
 	"SetSettings.Patch.Contact":              SetSettings{Patch: SettingsPatch{Contact: new("ann@example.org")}},
+	"SetSettings.Patch.PaymentURL":           SetSettings{Patch: SettingsPatch{PaymentURL: new("https://example.org/pay")}},
+	"SetSettings.Patch.TermsURL":             SetSettings{Patch: SettingsPatch{TermsURL: new("https://example.org/terms")}},
+	"Deposit.Token":                          Deposit{EntryID: "txn_2", Account: "acc_1", AmountCents: 5000, Reference: "wire 17", Token: [32]byte{1}},
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
 	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
 	"RecordActivity.Target":                  RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "s3:https://s3.example/backups"},
@@ -411,6 +417,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Paid.Deleted": true, "Redeemed.Account.Paid.DeletedBytes": true,
 	"Redeemed.Account.Free.References": true, "Redeemed.Account.Free.Bytes": true,
 	"Redeemed.Account.Free.Deleted": true, "Redeemed.Account.Free.DeletedBytes": true,
+	"Account.ReversedCents": true, "Redeemed.Account.ReversedCents": true, "Activity.Token": true, "Settings.PaymentURL": true, "Settings.TermsURL": true, // in TestGoldenPayments
 	"Redeemed.Account.DepositedCents": true, "Redeemed.Account.LastUpload": true, "Key.Index": true, "Redeemed.Key.Index": true,
 	"Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,
 }

@@ -85,6 +85,9 @@ type Deposit struct {
 	Account     string `cbor:"2,keyasint"`
 	AmountCents int64  `cbor:"3,keyasint"`
 	Reference   string `cbor:"4,keyasint"`
+
+	// Token is the Hash of the sender's [PaymentToken], and zero for the operator. From Level7 on.
+	Token [32]byte `cbor:"5,keyasint,omitzero"`
 }
 
 // DepositResult is the result of Deposit.

@@ -92,7 +92,7 @@ func TestHandover(t *testing.T) {
 	conflicts(CompleteHandover{Successor: "next"})
 	w.must(BeginHandover{"b"})
 	at := w.f.Handover().Index
-	w.refused(Header{}, Deposit{"e1", "ann", 500, "r1"}, storage.KindUnavailable, CodeHandedOver)
+	w.refused(Header{}, Deposit{EntryID: "e1", Account: "ann", AmountCents: 500, Reference: "r1"}, storage.KindUnavailable, CodeHandedOver)
 	w.refused(Header{}, Sweep{Limit: 1}, storage.KindUnavailable, CodeHandedOver)
 	conflicts(BeginHandover{"c"})
 	conflicts(CompleteHandover{"c", at, "next", "x", false})
@@ -104,5 +104,5 @@ func TestHandover(t *testing.T) {
 		conflicts(CompleteHandover{"b", at, "next", "a clone", false})
 	}
 	w.must(CancelHandover{Force: true})
-	w.must(Deposit{"e1", "ann", 500, "r1"})
+	w.must(Deposit{EntryID: "e1", Account: "ann", AmountCents: 500, Reference: "r1"})
 }

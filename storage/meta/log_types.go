@@ -136,6 +136,10 @@ var specs = indexSpecsByType(
 	defineCommand(192, "BeginHandover", (*tx).beginHandover).withMinLevel(Level6),
 	defineCommand(193, "CancelHandover", (*tx).cancelHandover).withMinLevel(Level6),
 	defineCommand(194, "CompleteHandover", (*tx).completeHandover).withMinLevel(Level6),
+
+	defineCommand(200, "ReverseDeposit", (*tx).reverseDeposit).withMinLevel(Level7),
+	defineCommand(201, "CreatePaymentToken", (*tx).createPaymentToken).withMinLevel(Level7),
+	defineCommand(202, "RevokePaymentToken", (*tx).revokePaymentToken).withMinLevel(Level7),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -154,6 +154,8 @@ var settingRules = []settingRule{
 	},
 	{name: "keys_max", maximum: keysCeiling, level: Level6, counts: "keys", text: "Maximum number of valid keys per account in each API except JSONBin. The operator can create or import up to 5000 S3 keys regardless. 0: 25."},
 	{name: "single_node_ok", level: Level6, text: "Suppress the health warning about a single replica while the cluster has only one member."},
+	{name: "payment_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's payment page, to which the billing page and errors about a low balance link. The paying account's ID replaces {account}, or else is added as the parameter account."},
+	{name: "terms_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's terms of service, to which the sign-up form and the footer of the pages link."},
 }
 
 // Limits of settings.

@@ -30,6 +30,7 @@ type audit struct {
 	notes  map[string]int64 // account -> notes with content
 
 	deposits map[string]int64 // account -> sum of its deposits
+	reversed map[string]int64 // account -> sum of its reversals
 
 	usage map[string]Account // account -> Paid and Free
 }
@@ -37,7 +38,7 @@ type audit struct {
 func newAudit() *audit {
 	return &audit{
 		sums: map[string]int64{}, used: map[string]int64{}, pastes: map[string]int64{}, linked: map[string]int64{}, notes: map[string]int64{},
-		usage: map[string]Account{}, deposits: map[string]int64{},
+		usage: map[string]Account{}, deposits: map[string]int64{}, reversed: map[string]int64{},
 	}
 }
 
@@ -94,7 +95,10 @@ func (a *audit) checkLedgerEntries(r table.Reader) {
 				}
 			}
 		}
-		if !e.isDeposit() {
+		if e.Kind == EntryReversal {
+			a.checkReversal(r, e)
+		}
+		if !e.isPayment() {
 			return true
 		}
 		id, found := readString(r, depositKey(e.Kind, e.Reference))
@@ -103,6 +107,14 @@ func (a *audit) checkLedgerEntries(r table.Reader) {
 		}
 		return true
 	})
+}
+
+func (a *audit) checkReversal(r table.Reader, e Entry) {
+	deposit, found := findPayment(r, kindDeposit, e.Reference)
+	if !found || deposit.Credit != e.Debit || deposit.AmountCents < e.AmountCents {
+		table.AbortOnError(fmt.Errorf("entry %s reverses %d cents that were not deposited with its reference", e.ID, e.AmountCents))
+	}
+	a.reversed[strings.TrimPrefix(e.Debit, customerLedgerAccount(""))] += e.AmountCents
 }
 
 func (a *audit) countReferences(r table.Reader) {
@@ -156,6 +168,8 @@ func (a *audit) checkAccounts(r table.Reader) {
 			table.AbortOnError(fmt.Errorf("account %s has %d cents, its entries say %d", acc.ID, acc.BalanceCents, a.sums[acc.ID]))
 		case level >= Level2 && acc.DepositedCents != a.deposits[acc.ID]:
 			table.AbortOnError(fmt.Errorf("account %s counts deposits of %d cents, its entries say %d", acc.ID, acc.DepositedCents, a.deposits[acc.ID]))
+		case acc.ReversedCents != a.reversed[acc.ID]:
+			table.AbortOnError(fmt.Errorf("account %s counts reversals of %d cents, its entries say %d", acc.ID, acc.ReversedCents, a.reversed[acc.ID]))
 		case acc.BalanceCents < 0:
 			table.AbortOnError(fmt.Errorf("account %s has %d cents", acc.ID, acc.BalanceCents))
 		case acc.UsedBytes != a.used[acc.ID]:

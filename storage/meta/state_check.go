@@ -280,7 +280,7 @@ func (c *check) checkBlobs() {
 func (c *check) checkLedger() {
 	var sides, deposits int64
 	forEachRecord(c, tableEntries, func(_ []byte, e Entry) {
-		if e.isDeposit() {
+		if e.isPayment() {
 			deposits++
 		}
 		for _, side := range []string{e.Debit, e.Credit} {

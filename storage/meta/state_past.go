@@ -72,7 +72,7 @@ func (f *FSM) KeepProtections(later *FSM) ([]Correction, error) {
 	return f.amend(op, func(a *amendment) {
 		table.AbortOnError(later.viewSnapshot(op, func(r table.Reader) {
 			a.later = r
-			for _, keep := range []func(){a.keepAccounts, a.keepKeys, a.keepLogouts, a.keepNotes, a.keepBins, a.keepTakedowns, a.keepBuckets, a.keepGroups} {
+			for _, keep := range []func(){a.keepAccounts, a.keepKeys, a.keepPaymentTokens, a.keepLogouts, a.keepNotes, a.keepBins, a.keepTakedowns, a.keepBuckets, a.keepGroups} {
 				keep()
 			}
 		}))
@@ -96,6 +96,9 @@ func (a *amendment) keepAccounts() {
 		}
 		if cents := later.DepositedCents - was.DepositedCents; cents > 0 && a.level() >= Level2 {
 			a.warn("account", was.ID, fmt.Sprintf("its balance lacks %d cents that were deposited later", cents))
+		}
+		if cents := later.ReversedCents - was.ReversedCents; cents > 0 {
+			a.warn("account", was.ID, fmt.Sprintf("later reversals of %d cents are undone", cents))
 		}
 	}
 }
@@ -128,6 +131,15 @@ func (a *amendment) keepKeys() {
 		samePolicies := reflect.DeepEqual(k.Policy, later.Policy) && reflect.DeepEqual(k.Imported, later.Imported)
 		if !samePolicies || !slices.Equal(k.Buckets, later.Buckets) {
 			a.warn("key", k.ID, "its policy was changed later"+owner)
+		}
+	}
+}
+
+func (a *amendment) keepPaymentTokens() {
+	for _, token := range readPaymentTokens(a) {
+		if _, valid := findPaymentToken(a.later, token.Hash); !valid {
+			a.revokePaymentToken(Header{}, RevokePaymentToken{Name: token.Name})
+			a.changed("token", token.Name, "payment token revoked")
 		}
 	}
 }

@@ -40,7 +40,7 @@ func TestKeepProtections(t *testing.T) {
 		SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve"}}},
 		UpdateAccount{ID: "eve", Admin: new(false)},
 		UpdateBucket{Name: "one", Public: new(false)},
-		Deposit{"e1", "ann", 500, "r1"},
+		Deposit{EntryID: "e1", Account: "ann", AmountCents: 500, Reference: "r1"},
 		UpdateAccount{ID: "bob", Disabled: new(false), Admin: new(true)},
 	} {
 		w.must(c)

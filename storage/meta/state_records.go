@@ -31,9 +31,11 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Paid Usage `cbor:"15,keyasint,omitzero"`
 	Free Usage `cbor:"16,keyasint,omitzero"`
 
-	// DepositedCents is the sum of all deposits, so the account has spent DepositedCents minus
+	// DepositedCents is the sum of all deposits, so the account has spent DepositedCents minus ReversedCents minus
 	// BalanceCents. The field is 0 until the cluster is upgraded to feature level Level2.
 	DepositedCents int64 `cbor:"17,keyasint,omitempty"`
+	// ReversedCents is the sum of all reversals of deposits. From Level7 on.
+	ReversedCents int64 `cbor:"30,keyasint,omitempty"`
 	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It keeps uploads made
 	// within the same second in order. It is 0 until the cluster is upgraded to feature level Level2.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
@@ -113,7 +115,7 @@ type Reference struct {
 // HistoryEntry is a ledger entry in the form that the account's owner sees.
 type HistoryEntry struct {
 	ID                string
-	Type              string // deposit, upload_payment, cid_extension
+	Type              string // deposit, deposit_reversal, upload_payment, cid_extension
 	AmountCents       int64  // negative for spending
 	BalanceAfterCents int64
 	CID               *storage.CID
@@ -194,6 +196,9 @@ type Settings struct {
 	// Contact is an e-mail address or URL at which people can reach the operator; it may be empty. It
 	// is stored only after the cluster is upgraded to feature level Level2.
 	Contact string `cbor:"65,keyasint,omitempty" json:"contact"`
+	// PaymentURL and TermsURL are pages of the operator, and may be empty. They are stored only from Level7 on.
+	PaymentURL string `cbor:"80,keyasint,omitempty" json:"payment_url"`
+	TermsURL   string `cbor:"81,keyasint,omitempty" json:"terms_url"`
 
 	// HashBin holds the settings of the HashBin API. They are stored only after the cluster is
 	// upgraded to feature level Level2.
@@ -237,6 +242,8 @@ type SettingsPatch struct {
 	UnlimitedOK         *bool   `cbor:"57,keyasint,omitempty" json:"unlimited_ok,omitempty"`
 	HideAfterReports    *int64  `cbor:"62,keyasint,omitempty" json:"hide_after_reports,omitempty"`
 	Contact             *string `cbor:"65,keyasint,omitempty" json:"contact,omitempty"`
+	PaymentURL          *string `cbor:"80,keyasint,omitempty" json:"payment_url,omitempty"`
+	TermsURL            *string `cbor:"81,keyasint,omitempty" json:"terms_url,omitempty"`
 
 	HashBin *HashBinPatch `cbor:"63,keyasint,omitempty" json:"hashbin,omitempty"`
 

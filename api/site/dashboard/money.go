@@ -33,7 +33,7 @@ type price struct {
 
 // EntryLabel returns the label for a kind of ledger entry.
 func (moneyPage) EntryLabel(kind string) string {
-	return map[string]string{"deposit": "Deposit", "upload_payment": "Upload", "cid_extension": "Extension"}[kind]
+	return map[string]string{"deposit": "Deposit", meta.EntryReversal: "Deposit reversed", "upload_payment": "Upload", "cid_extension": "Extension"}[kind]
 }
 
 func (d *Dashboard) showBalance(v *forms.Visit) error {

@@ -33,6 +33,8 @@ type Caller struct {
 	Backups  bool  // the caller has the backup token, which only reads backups
 	Rate     int64 // the key's own limit in requests per minute; 0: the default of the cluster settings, or no limit for tokens of PasteWizard
 
+	payments *meta.PaymentToken // set if the caller has a payment token, which only records and reverses deposits
+
 	// Master is true if the caller may do everything with the account's bins: it has a JSONBin master
 	// key, or a login with the same rights. The field `rights` holds the limited rights of a JSONBin access key.
 	Master bool
@@ -64,6 +66,9 @@ func (c Caller) Actor() meta.Actor { return meta.Actor{Account: c.Account, Key: 
 func (c Caller) Scope() string {
 	if c.Operator {
 		return "operator"
+	}
+	if c.payments != nil {
+		return audit.PaymentToken(c.payments.Name)
 	}
 	return c.Account
 }
@@ -112,6 +117,7 @@ func maskKeys(text string, symbolsMin func(secretForm) int) string {
 	}
 	text = maskPrefixed(text, cluster.AdminTokenPrefix, maskedFrom, ids.IsAlphanumeric)
 	text = maskPrefixed(text, cluster.BackupTokenPrefix, maskedFrom, ids.IsAlphanumeric)
+	text = maskPrefixed(text, paymentTokenForm.prefix, maskedFrom, ids.IsAlphanumeric)
 	text = maskPrefixed(text, binKeyPrefix, maskedFrom, func(s string) bool { return strings.Trim(s, binKeySymbols) == "" })
 	for _, f := range secretForms {
 		text = maskPrefixed(text, f.prefix, symbolsMin(f), ids.IsAlphanumeric)
@@ -247,7 +253,8 @@ func (s *Service) waitFresh(ctx context.Context, op string) error {
 }
 
 // AuthenticateOperator checks the operator's token in constant time. It returns KindUnauthenticated if
-// the token is missing (auth_missing), is the backup token (backups_only), or is wrong (auth_invalid).
+// the token is missing (auth_missing), is the backup token (backups_only) or a payment token (payments_only),
+// or is wrong (auth_invalid).
 func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Caller, error) {
 	const op = "accounts.AuthenticateOperator"
 	switch {
@@ -256,6 +263,8 @@ func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Calle
 	case s.trust.CheckBackupToken(token):
 		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: "backups_only"})
 		return Caller{}, UnauthenticatedError(op, "backups_only")
+	case IsPaymentToken(token):
+		return Caller{}, PaymentTokensOf(s).refuse(ctx, op, token)
 	case !s.trust.CheckAdminToken(token):
 		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Balance is an account's money in cents. Deposited and Spent are totals since the account was
-// created. They are nil while the cluster has members of an older version, which do not count them.
+// created, and reversals reduce Deposited. Both are nil while the cluster has members of an older version, which do not count them.
 type Balance struct {
 	Cents     int64
 	Deposited *int64
@@ -30,7 +30,8 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 	if err != nil || !counted {
 		return Balance{Cents: a.BalanceCents}, err
 	}
-	return Balance{Cents: a.BalanceCents, Deposited: &a.DepositedCents, Spent: new(a.DepositedCents - a.BalanceCents)}, nil
+	deposited := a.DepositedCents - a.ReversedCents
+	return Balance{Cents: a.BalanceCents, Deposited: &deposited, Spent: new(deposited - a.BalanceCents)}, nil
 }
 
 // History returns the ledger entries of the caller's account, newest first. It returns
@@ -44,7 +45,8 @@ func (s *Service) History(ctx context.Context, c Caller, limit int, cursor strin
 	})
 }
 
-// Month is what an account deposited and spent in a calendar month, in cents.
+// Month is what an account deposited and spent in a calendar month, in cents. A reversal reduces Deposited in the
+// month of the reversal, which can make it negative.
 type Month struct {
 	Start            int64 // of the month in UTC, in Unix milliseconds
 	Deposited, Spent int64
@@ -83,7 +85,7 @@ func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all 
 			if len(all) == 0 || all[len(all)-1].Start != start {
 				all = append(all, Month{Start: start})
 			}
-			if m := &all[len(all)-1]; e.AmountCents > 0 {
+			if m := &all[len(all)-1]; e.AmountCents > 0 || e.Type == meta.EntryReversal {
 				m.Deposited += e.AmountCents
 			} else {
 				m.Spent -= e.AmountCents

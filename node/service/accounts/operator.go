@@ -95,6 +95,10 @@ func (s *Service) Find(ctx context.Context, c Caller, idOrEmail string) (meta.Ac
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Account{}, err
 	}
+	return s.find(ctx, op, idOrEmail)
+}
+
+func (s *Service) find(ctx context.Context, op, idOrEmail string) (meta.Account, error) {
 	lookUp, what := s.state.Applied.Account, "id"
 	if strings.Contains(idOrEmail, "@") {
 		lookUp, what = s.state.Applied.AccountByEmail, "email address"
@@ -131,28 +135,6 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 	return state.Submit[meta.Account](ctx, s.state, c, meta.UpdateAccount{
 		ID: id, Disabled: p.Disabled, Name: p.Name, Email: p.Email, QuotaBytes: p.QuotaBytes, Admin: p.Admin,
 	})
-}
-
-// Deposit credits an account with an amount in cents. The reference identifies the
-// payment: no reference is ever credited twice. The bool reports that an earlier request
-// with the same reference credited the amount.
-func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents int64, reference string, idem *state.Idempotency) (meta.DepositResult, bool, error) {
-	const op = "accounts.Deposit"
-	if err := RequireOperator(op, c); err != nil {
-		return meta.DepositResult{}, false, err
-	}
-	if cents < 1 || cents > centsMax {
-		return meta.DepositResult{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "integer from 1 to 2^53-1")
-	}
-	reference, err := ValidateText(op, "reference", reference, referenceMax)
-	if err != nil {
-		return meta.DepositResult{}, false, err
-	}
-	entry := ids.NewLedgerEntryID(s.state.Now())
-	got, again, err := state.SubmitExclusive[meta.DepositResult](ctx, s.state, c, meta.Deposit{
-		EntryID: entry, Account: account, AmountCents: cents, Reference: reference,
-	}, idem)
-	return got, again || err == nil && got.EntryID != entry, err
 }
 
 // OperatorLife is how long a login of the operator lasts.

@@ -1,0 +1,145 @@
+package accounts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"strings"
+
+	"ringbin/node/errcode"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// FindID is [Service.Find] for a caller who may have only a payment token, and so learns nothing but the account's id.
+func FindID(ctx context.Context, s *Service, c Caller, idOrEmail string) (string, error) {
+	const op = "accounts.FindID"
+	if err := requirePaymentAccess(op, c); err != nil {
+		return "", err
+	}
+	a, err := s.find(ctx, op, idOrEmail)
+	return a.ID, err
+}
+
+// Deposit credits an account with an amount in cents. The reference identifies the
+// payment: no reference is ever credited twice. The bool reports that an earlier request
+// with the same reference credited the amount.
+func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents int64, reference string, idem *state.Idempotency) (meta.DepositResult, bool, error) {
+	const op = "accounts.Deposit"
+	if err := requirePaymentAccess(op, c); err != nil {
+		return meta.DepositResult{}, false, err
+	}
+	if cents < 1 || cents > centsMax {
+		return meta.DepositResult{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "integer from 1 to 2^53-1")
+	}
+	reference, err := ValidateText(op, "reference", reference, referenceMax)
+	if err != nil {
+		return meta.DepositResult{}, false, err
+	}
+	entry := ids.NewLedgerEntryID(s.state.Now())
+	got, again, err := state.SubmitExclusive[meta.DepositResult](ctx, s.state, c, meta.Deposit{
+		EntryID: entry, Account: account, AmountCents: cents, Reference: reference, Token: c.paymentTokenHash(),
+	}, idem)
+	return got, again || err == nil && got.EntryID != entry, err
+}
+
+// NewReversal describes the reversal of a deposit.
+type NewReversal struct {
+	Account, Reference string // of the deposit
+	AmountCents        *int64 // nil: the whole deposit
+	UpToBalance        bool   // take less if the balance is lower, instead of failing
+}
+
+// ReverseDeposit takes a deposit back, at most once. The bool reports that an earlier request did so. It returns
+// KindConflict (deposit_spent) if the balance is too low, and the deposit can then still be reversed later.
+func ReverseDeposit(ctx context.Context, s *Service, c Caller, r NewReversal, idem *state.Idempotency) (meta.Reversal, bool, error) {
+	const op = "accounts.ReverseDeposit"
+	if err := requirePaymentAccess(op, c); err != nil {
+		return meta.Reversal{}, false, err
+	}
+	reference, err := ValidateText(op, "reference", r.Reference, referenceMax)
+	if err != nil {
+		return meta.Reversal{}, false, err
+	}
+
+	cmd := meta.ReverseDeposit{
+		EntryID: ids.NewLedgerEntryID(s.state.Now()), Account: r.Account, Reference: reference, UpToBalance: r.UpToBalance, Token: c.paymentTokenHash(),
+	}
+	if r.AmountCents != nil {
+		if *r.AmountCents < 1 {
+			return meta.Reversal{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "positive, or omitted for the whole deposit")
+		}
+		cmd.AmountCents = *r.AmountCents
+	}
+
+	got, again, err := state.SubmitExclusive[meta.Reversal](ctx, s.state, c, cmd, idem)
+	if err != nil {
+		return meta.Reversal{}, false, explainRefusedReversal(err)
+	}
+	return got, again || got.EntryID != cmd.EntryID, nil
+}
+
+func explainRefusedReversal(err error) error {
+	refusal, ok := errors.AsType[*storage.Error](err)
+	if !ok {
+		return err
+	}
+
+	explained := *refusal
+	reversed, wasReversed := refusal.Details["reversed_cents"]
+	switch {
+	case refusal.Code == errcode.NotFound:
+		explained.Text = "This account has no deposit with this reference. The cluster's events list the recent deposits"
+	case wasReversed:
+		explained.Text = fmt.Sprintf("A deposit can be reversed only once, and %d cents of this one were already taken back", reversed)
+	case refusal.Code == meta.CodeDepositSpent && refusal.Details["balance_cents"] == int64(0):
+		explained.Text = "Nothing was reversed, because the balance is empty. Try again after the account's next deposit"
+	case refusal.Code == meta.CodeDepositSpent:
+		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %d of %d cents. Reverse up to the balance, or try again after the account's next deposit",
+			refusal.Details["balance_cents"], refusal.Details["required_cents"])
+	default:
+		return err
+	}
+	return &explained
+}
+
+// accountPlaceholder stands for the id of the paying account in the setting payment_url.
+const accountPlaceholder = "{account}"
+
+// PaymentLink returns the URL at which an account can add funds, or "" if the operator has no payment page.
+func PaymentLink(settings meta.Settings, account string) string {
+	id := url.QueryEscape(account)
+	if settings.PaymentURL == "" || strings.Contains(settings.PaymentURL, accountPlaceholder) {
+		return strings.ReplaceAll(settings.PaymentURL, accountPlaceholder, id)
+	}
+
+	page, _, _ := strings.Cut(settings.PaymentURL, "#")
+	fragment := settings.PaymentURL[len(page):]
+	separator := "?"
+	if strings.Contains(page, "?") {
+		separator = "&"
+	}
+	return page + separator + "account=" + id + fragment
+}
+
+// AddPaymentLink gives an error about the caller's low balance the detail payment_url, if the operator has a payment
+// page. It returns other errors unchanged.
+func AddPaymentLink(s *Service, c Caller, err error) error {
+	refusal, ok := errors.AsType[*storage.Error](err)
+	if !ok || refusal.Kind != storage.KindPayment {
+		return err
+	}
+	link := PaymentLink(s.state.Settings(), c.Account)
+	if link == "" {
+		return err
+	}
+
+	linked := *refusal
+	linked.Details = map[string]any{"payment_url": link}
+	maps.Copy(linked.Details, refusal.Details)
+	return &linked
+}
