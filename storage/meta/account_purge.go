@@ -91,6 +91,9 @@ func (s *purgeStep) run() (passed bool) {
 	if s.level() >= Level6 {
 		stages = append(stages, s.removeKeptQuotas, s.leaveGroups, s.leaveBuckets)
 	}
+	if s.level() >= Level7 {
+		stages = append(stages, s.removeLapsedUploads)
+	}
 	for s.job.Stage < len(stages) && stages[s.job.Stage]() {
 		s.job.Stage, s.job.From = s.job.Stage+1, nil
 	}

@@ -10,9 +10,15 @@ import (
 // daysAheadMax is the largest number of days between now and an expiry.
 const daysAheadMax = 36_500
 
-// findUploadRef returns the reference that an account got by uploading a CID, if there is one.
-func (t *tx) findUploadRef(cid storage.CID, account string) (refRecord, bool) {
-	return t.findReference(uploadRef(cid, account))
+// findUploadToReplace returns the account's upload that a new upload of a CID replaces or extends. If that has lapsed,
+// it is removed, and only its renewal is returned.
+func (t *tx) findUploadToReplace(cid storage.CID, account string) (old refRecord, held bool) {
+	u, found := findOwnUpload(t, account, cid)
+	if !u.lapsed {
+		return u.ref, found
+	}
+	t.dropLapsedUpload(lapsedID(account, cid))
+	return refRecord{Renewal: u.ref.Renewal}, false
 }
 
 // nowInWholeSeconds returns the present time of the replicated state, rounded down to whole
@@ -63,17 +69,18 @@ func (c CommitUpload) requiredLevel() Level {
 func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
+	old, held := t.findUploadToReplace(c.CID, c.Account) // first, because it can change the account
 	a, ok := t.accountForQuota(c.Account)
 	refuseMissingIf(!ok)
 	a.requireNotDeleted()
 	b, known := t.requireContentAllowed(c.CID, c.Receipts)
-	old, held := t.findUploadRef(c.CID, c.Account)
-	live := held && old.Expires > t.now.Date
+	live := held && old.isServedAt(t.now.Date)
 	now := t.nowInWholeSeconds()
 	next, days := refRecord{Uploaded: t.uploadTime(a, c.CID, b), Expires: now + int64(c.Days)*dayMillis}, c.Days
+	next.Renewal = scheduledRenewal(old.Renewal.Days)
 	if live {
 		days = AddedDays(now, old.Expires, c.Days)
-		next = old.extendedByDays(days)
+		next = old.extendedByDays(now, days)
 	}
 	cost := t.priceCents(a, c.CID, days)
 	requireAffordable(a, cost)
@@ -120,7 +127,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 // uploaded again with a lifetime of `days`. Exactly these days are charged, so repeated uploads
 // gain no unpaid time. The arguments `now` and `expires` are in Unix milliseconds.
 func AddedDays(now, expires int64, days int) int {
-	return int(max(0, (now+int64(days)*dayMillis-expires)/dayMillis))
+	return int(max(0, (now+int64(days)*dayMillis-max(expires, now))/dayMillis))
 }
 
 // priceCents returns the present price of keeping content for a number of days. It is
@@ -132,29 +139,26 @@ func (t *tx) priceCents(a Account, cid storage.CID, days int) int64 {
 	return PriceCents(cid.Size(), days, t.cache.settings.PriceCentsPerGiB)
 }
 
-func (t *tx) extend(h Header, c Extend) ExtendResult {
-	requireOwnAccount(h, c.Account)
-	old, held := t.findUploadRef(c.CID, c.Account)
-	refuseMissingIf(!held || old.Expires <= t.now.Date)
-	b, _ := readBlobRecord(t, c.CID)
-	refuseMissingIf(b.Blocked)
-	next := old.extendedByDays(c.Days)
-	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax || next.Expires > t.now.Date+daysAheadMax*dayMillis, "days", "an expiry is at most 36500 days ahead")
-	a := t.requireLiveAccount(c.Account)
-	cost := t.priceCents(a, c.CID, c.Days)
-	requireAffordable(a, cost)
-	entry := Entry{ID: c.EntryID, Kind: kindExtension, AmountCents: cost, CID: &c.CID, Days: int64(c.Days)}
-	t.addReference(&a, uploadRef(c.CID, c.Account), b, true, &old, next, entry)
-	return ExtendResult{CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Expires: next.Expires, Days: c.Days}
-}
-
 func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	requireOwnAccount(h, c.Account)
-	old, held := t.findUploadRef(c.CID, c.Account)
-	refuseMissingIf(!held || old.Expires <= t.now.Date)
-	if c.Filename == "" || !t.removeUploadFilename(c.Account, c.Filename, old.Filenames) && !old.Unnamed {
-		t.dropRef(uploadRef(c.CID, c.Account), old)
+	u, found := findOwnUpload(t, c.Account, c.CID)
+	// An expired upload with a renewal would return after a deposit, so its owner must be able to delete it.
+	hasEnded := u.hasExpired(t.now.Date) && u.ref.Renewal.Days == 0
+	refuseMissingIf(!found || hasEnded)
+
+	stays := false
+	if c.Filename != "" {
+		hasOtherNames := t.removeUploadFilename(c.Account, c.Filename, u.ref.Filenames)
+		stays = hasOtherNames || u.ref.Unnamed
 	}
+	switch {
+	case stays:
+	case u.lapsed:
+		t.dropLapsedUpload(lapsedID(c.Account, c.CID))
+	default:
+		t.dropRef(u.id, u.ref)
+	}
+
 	hasLive := t.hasLiveUpload(c.CID)
 	return DeleteResult{CID: c.CID, Exists: hasLive || c.CID.Inline()}
 }

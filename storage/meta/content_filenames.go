@@ -105,7 +105,7 @@ func (t *tx) putFilename(account, name string, f filenameRecord, first bool) (fo
 		if old == f {
 			return nil
 		}
-		if _, live := old.resolveUpload(t, account, t.now.Date); live {
+		if _, live := old.resolveUpload(t, account, uploadFilter{now: t.now.Date}); live {
 			former = &old.CID
 		}
 		t.dropFilename(account, name)
@@ -163,21 +163,27 @@ func (t *tx) removeFilenameSet(row, id []byte, limit int) int {
 	return len(names) + 1
 }
 
-// resolveUpload returns the upload that a filename resolves to. It returns false if that upload was deleted, or has
-// expired at the time `now`.
-func (f filenameRecord) resolveUpload(r table.Reader, account string, now int64) (Reference, bool) {
-	ref, set, live := readUploadRef(r, account, f.CID, now)
+// resolveUpload returns the upload that a filename resolves to. It returns false if that upload was deleted, or the
+// filter rejects it.
+func (f filenameRecord) resolveUpload(r table.Reader, account string, filter uploadFilter) (Reference, bool) {
+	ref, set, live := readUploadRef(r, account, f.CID, filter)
 	return ref, live && set == f.Set
 }
 
 // Files lists an account's filenames that begin with prefix, in sorted order, each with its upload. It skips expired
 // uploads. cursor is the `next` result of the previous call, or "" for the first page.
 func (f *FSM) Files(account, prefix, cursor string, limit int, now int64) (page []Reference, next string, err error) {
-	err = f.view("Files", func(r table.Reader) {
+	return f.FilesMatching(account, UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit}, now)
+}
+
+// FilesMatching is like [FSM.Files], but can include expired uploads.
+func (f *FSM) FilesMatching(account string, q UploadQuery, now int64) (page []Reference, next string, err error) {
+	filter := f.newUploadFilter(now, q.Expired)
+	err = f.viewSnapshot("Files", func(r table.Reader) {
 		all := key(tableFilenames).str(account)
 		known := func(row []byte) bool { return row[len(row)-1] == 0 }
-		page, next = readPage(r, all.raw([]byte(prefix)), cursor, limit, known, func(k, v []byte) (Reference, bool) {
-			ref, live := table.Decode[filenameRecord](k, v).resolveUpload(r, account, now)
+		page, next = readPage(r, all.raw([]byte(q.Prefix)), q.Cursor, max(q.Limit, 1), known, func(k, v []byte) (Reference, bool) {
+			ref, live := table.Decode[filenameRecord](k, v).resolveUpload(r, account, filter)
 			ref.Filename = string(k[len(all) : len(k)-1])
 			return ref, live
 		})
@@ -209,9 +215,8 @@ func (c *check) checkFilenames() {
 	forEachRecord(c, tableFilenames, func(k []byte, f filenameRecord) {
 		account, name := splitFilenameKey(k)
 		c.expectRow(filenameSetPrefix(f.Set).str(name), nil, "the row of a filename of %s in its set", f.CID)
-		b, _ := readBlobRecord(c.r, f.CID)
-		ref, _ := b.findReference(c.r, uploadRef(f.CID, account))
-		if ref.Filenames != f.Set && !c.isRemovalScheduled(dueFilenames, filenameRemovalID(f.Set, account)) {
+		u, _ := findOwnUpload(c.r, account, f.CID)
+		if u.ref.Filenames != f.Set && !c.isRemovalScheduled(dueFilenames, filenameRemovalID(f.Set, account)) {
 			c.reportProblem("account %s has a filename for %s, but no such upload", account, f.CID)
 		}
 	})

@@ -59,12 +59,20 @@ type refRecord struct {
 	Unnamed bool `cbor:"7,keyasint,omitempty"`
 	// ContentType is the type of an upload. It is empty if the upload predates Level5; see [blobRecord.contentTypeOf].
 	ContentType string `cbor:"8,keyasint,omitempty"`
+	// Renewal is set if the owner of an upload has it renewed from the balance. From Level7 on.
+	Renewal renewal `cbor:"9,keyasint,omitzero"`
 }
 
-// extendedByDays returns a copy of an upload's reference that expires the given number of days later.
-func (r refRecord) extendedByDays(days int) refRecord {
+// isServedAt reports whether an upload's reference makes its content readable at the date `now`.
+func (r refRecord) isServedAt(now int64) bool {
+	return r.Expires > now || r.Renewal.State == renewalScheduled
+}
+
+// extendedByDays returns a copy of an upload's reference with more days. They begin at its expiry, or `now` if that is later.
+func (r refRecord) extendedByDays(now int64, days int) refRecord {
 	return refRecord{
-		Uploaded: r.Uploaded, Expires: r.Expires + int64(days)*dayMillis, Filenames: r.Filenames, Unnamed: r.Unnamed, ContentType: r.ContentType,
+		Uploaded: r.Uploaded, Expires: max(r.Expires, now) + int64(days)*dayMillis,
+		Filenames: r.Filenames, Unnamed: r.Unnamed, ContentType: r.ContentType, Renewal: scheduledRenewal(r.Renewal.Days),
 	}
 }
 
@@ -91,9 +99,17 @@ func (id refID) key() []byte { return key(tableRefs).cid(id.cid).byte(id.kind).s
 // indexKeys returns the keys that index a reference by expiry and, for an upload, by account. Every
 // reference has them, whether it is stored in tableRefs or in its content's record.
 func (id refID) indexKeys(r refRecord) [][]byte {
-	all := [][]byte{key(tableExpiry).time(r.Expires).cid(id.cid).byte(id.kind).str(id.holder)}
+	schedule := key(tableExpiry)
+	if r.Renewal.keepsReference() {
+		schedule = renewalsPrefix(r.Renewal.State)
+	}
+
+	all := [][]byte{schedule.time(r.Expires).cid(id.cid).byte(id.kind).str(id.holder)}
 	if id.kind == refUpload {
 		all = append(all, key(tableRefsOf).str(id.holder).byte(id.kind).timeDesc(r.Uploaded).cid(id.cid))
+	}
+	if r.Renewal.isWaiting() {
+		all = append(all, id.waitingRenewalKey(r.Renewal))
 	}
 	return all
 }
@@ -104,6 +120,9 @@ func (id refID) contentIndexKeys(r refRecord) [][]byte {
 	all := [][]byte{key(tableRefsExpiring).cid(id.cid).byte(id.kind).time(r.Expires).str(id.holder)}
 	if id.kind == refUpload {
 		all = append(all, key(tableRefsUploaded).cid(id.cid).byte(id.kind).time(r.Uploaded).str(id.holder))
+	}
+	if r.Renewal.keepsReference() {
+		all = append(all, key(tableRefsExpiring).cid(id.cid).byte(byte(r.Renewal.State)).time(r.Expires).str(id.holder))
 	}
 	return all
 }
@@ -138,8 +157,17 @@ func readBlobRecord(r table.Reader, cid storage.CID) (blobRecord, bool) {
 // answers to requests for the CID must not reveal that the content exists.
 func (t *tx) hasLiveUpload(cid storage.CID) bool {
 	b, _ := readBlobRecord(t, cid)
-	expires, ok := b.latestExpiry(t, cid, refUpload)
-	return ok && expires > t.now.Date
+	_, served := b.uploadExpiry(t, cid, t.now.Date)
+	return served
+}
+
+// uploadExpiry returns the latest expiry among the uploads of a CID, and whether any of them is served at the date `now`.
+func (b blobRecord) uploadExpiry(r table.Reader, cid storage.CID, now int64) (expires int64, served bool) {
+	expires, uploaded := b.latestExpiry(r, cid, refUpload)
+	if !uploaded {
+		return expires, false
+	}
+	return expires, expires > now || b.hasRenewal(r, cid, renewalScheduled)
 }
 
 // requireContentAllowed checks whether content may get a new reference. It refuses content that
@@ -259,6 +287,12 @@ func (t *tx) dropIndexRows(keys [][]byte) {
 // belongs to a paste, dropRef also removes the paste. If it was the last reference, the grace period begins after which
 // the content may be erased.
 func (t *tx) dropRef(id refID, r refRecord) {
+	stored := t.releaseRef(id, r)
+	t.dropFilenames(id.holder, stored.Filenames)
+}
+
+// releaseRef is like dropRef, but leaves the filenames of an upload. It returns the reference as it was stored.
+func (t *tx) releaseRef(id refID, r refRecord) refRecord {
 	b, ok := readBlobRecord(t, id.cid)
 	abortDamagedIf(!ok, "reference without its blob")
 	stored, _ := b.findReference(t, id)
@@ -273,7 +307,6 @@ func (t *tx) dropRef(id refID, r refRecord) {
 	t.counts.References--
 	b.References--
 	b.Deleted = t.unchargeReference(id, r, b.References == 0)
-	t.dropFilenames(id.holder, stored.Filenames)
 	if b.References == 0 && b.Unreferenced == 0 { // if a takedown has already set Unreferenced, keep that time
 		b.Unreferenced = t.now.Running
 		if r.Graceless {
@@ -281,6 +314,7 @@ func (t *tx) dropRef(id refID, r refRecord) {
 		}
 	}
 	t.putBlob(id.cid, b)
+	return stored
 }
 
 // unchargeReference subtracts a reference from the usage counters of its account. `last` is true if the content has no

@@ -29,6 +29,7 @@ const (
 	duePurge      byte = 'z' // the next records of a deleted account are removed
 	dueMembership byte = 'g' // a role that no login has confirmed lapses
 	dueTransfer   byte = 't' // the next charges of a bucket move to its new owner
+	dueLapsed     byte = 'x' // an expired upload can no longer be extended
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
@@ -90,7 +91,7 @@ func (t *tx) sweepReferences(limit int) int {
 		id := splitExpiryKey(k)
 		r, ok := t.findReference(id)
 		abortDamagedIf(!ok, "expiry without its reference")
-		t.dropRef(id, r)
+		t.expireReference(id, r)
 		if id.kind == refNote {
 			t.clearExpiredNote(id.holder)
 		}
@@ -132,6 +133,9 @@ func (t *tx) runScheduledRemoval(row []byte, limit int) int {
 		return t.detachCollectionBins(row, id, limit)
 	case dueFilenames:
 		return t.removeFilenameSet(row, id, limit)
+	case dueLapsed:
+		t.sweepLapsedUpload(string(id))
+		return 1
 	case dueNote:
 		t.removeExpiredNote(row, string(id))
 		return 1
@@ -224,6 +228,9 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 		return c.isVersionCleanupJobValid(id)
 	case dueCollection:
 		return c.isCollectionCleanupJobValid(id)
+	case dueLapsed:
+		l, ok := lapsedUploads.Get(c.r, string(id))
+		return ok && l.Due == at
 	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
 		return ok && n.Ends == at

@@ -135,7 +135,7 @@ func (w *useWalk) addUpload(k, _ []byte) {
 	abortDamagedIf(len(rest) < 1+8, "short key in the uploads of an account")
 	cid := cidFromKey(rest[1+8:])
 	b, _ := readBlobRecord(w.r, cid)
-	if ref, ok := b.findReference(w.r, uploadRef(cid, string(account))); ok && ref.Expires > w.now {
+	if ref, ok := b.findReference(w.r, uploadRef(cid, string(account))); ok && (ref.Expires > w.now || ref.Renewal.keepsReference()) {
 		w.addWhole(ContentUser{Kind: UseContent, ID: cid.String(), Account: string(account)}, cid, false)
 	}
 }

@@ -109,6 +109,9 @@ func goldenCommands() []Command {
 		},
 		Extend{Account: "acc_1", CID: cid, Days: 60, EntryID: "txn_4"},
 		DeleteReference{Account: "acc_1", CID: sized(5, 'x')},
+		SetRenewal{Account: "acc_1", CID: sized(5, 'x'), Days: 360},
+		RenewDue{EntryIDs: []string{"txn_5", "txn_6"}},
+		RetryRenewal{Account: "acc_1", CID: sized(100, 'x'), EntryID: "txn_7", Receipts: goldenLateReceipts()},
 		BlockContent{CID: cid, Block: true, Reason: "court order"},
 		Sweep{Limit: 500},
 		PutNode{Node: testNode("n1", 3)},
@@ -232,6 +235,10 @@ func TestGoldenValues(t *testing.T) {
 	}
 }
 
+func goldenLateReceipts() []storage.Receipt {
+	return []storage.Receipt{{Node: "n1", Incarnation: 3, CID: sized(100, 'x'), Generation: 300, Time: testStart, RingVersion: 2}}
+}
+
 // goldenPaste69 changes each setting of Paste69.
 func goldenPaste69() *Paste69Patch {
 	n := func(v int64) *int64 { return &v }
@@ -286,6 +293,9 @@ var laterFields = map[string]Command{
 	"RecordActivity.Drive":                   RecordActivity{Kind: ActivityDriveOut, Node: "n1", Drive: "/srv/1 is missing"},
 	"CommitUpload.Filename":                  CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", Filename: "trip/Änn.txt"},
 	"CommitUpload.TypeDeclared":              CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, ContentType: "text/css", EntryID: "txn_3", TypeDeclared: true},
+	"Extend.CostMax":                         Extend{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", CostMax: new(int64(0))},
+	"Extend.IfExpires":                       Extend{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", IfExpires: testStart},
+	"Extend.Receipts":                        Extend{Account: "acc_1", CID: sized(100, 'x'), Days: 30, EntryID: "txn_3", Receipts: goldenLateReceipts()},
 	"DeleteReference.Filename":               DeleteReference{Account: "acc_1", CID: sized(5, 'x'), Filename: "trip/Änn.txt"},
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
 	"CreateLink.Chosen":                      CreateLink{ID: "my-talk", Account: "acc_1", Target: "https://example.org/", Created: testStart, Chosen: true},

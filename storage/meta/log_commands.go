@@ -166,13 +166,19 @@ type UploadResult struct {
 	Former   *storage.CID `cbor:"8,keyasint,omitempty"` // other content of the account that had the filename until now
 }
 
-// Extend postpones the expiry of an account's upload by Days, and charges for them. The upload must not have expired
-// yet. Applying it returns an [ExtendResult].
+// Extend postpones the expiry of an account's upload by Days, and charges for them. From Level7 on, the upload may
+// have expired, and the days then begin now. Applying it returns an [ExtendResult].
 type Extend struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`
 	Days    int         `cbor:"3,keyasint"`
 	EntryID string      `cbor:"4,keyasint"`
+
+	// The fields below are set from Level7 on.
+
+	CostMax   *int64            `cbor:"5,keyasint,omitempty"` // most cents that it may cost
+	IfExpires int64             `cbor:"6,keyasint,omitempty"` // the expiry that the upload must have
+	Receipts  []storage.Receipt `cbor:"7,keyasint,omitempty"` // needed only if the upload has expired
 }
 
 // ExtendResult is the result of Extend.
@@ -184,8 +190,8 @@ type ExtendResult struct {
 	Days         int         `cbor:"5,keyasint"`
 }
 
-// DeleteReference deletes an account's unexpired upload of the content CID. Other accounts' uploads of the same content
-// are not affected. Applying it returns a [DeleteResult].
+// DeleteReference deletes an account's upload of the content CID, if it is unexpired or has a renewal. Other accounts'
+// uploads of the same content are not affected. Applying it returns a [DeleteResult].
 type DeleteReference struct {
 	Account string      `cbor:"1,keyasint"`
 	CID     storage.CID `cbor:"2,keyasint"`

@@ -121,6 +121,10 @@ func newContentOf(command Command) (cid storage.CID, burnable bool) {
 	switch c := command.(type) {
 	case CommitUpload:
 		receipts = c.Receipts
+	case Extend:
+		receipts = c.Receipts
+	case RetryRenewal:
+		receipts = c.Receipts
 	case CreatePaste:
 		receipts = c.Receipts
 	case CreateBin:

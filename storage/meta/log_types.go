@@ -140,6 +140,10 @@ var specs = indexSpecsByType(
 	defineCommand(200, "ReverseDeposit", (*tx).reverseDeposit).withMinLevel(Level7),
 	defineCommand(201, "CreatePaymentToken", (*tx).createPaymentToken).withMinLevel(Level7),
 	defineCommand(202, "RevokePaymentToken", (*tx).revokePaymentToken).withMinLevel(Level7),
+
+	defineCommand(205, "SetRenewal", (*tx).setRenewal).withMinLevel(Level7),
+	defineCommand(206, "RenewDue", (*tx).renewDue).withMinLevel(Level7),
+	defineCommand(207, "RetryRenewal", (*tx).retryRenewal).withMinLevel(Level7),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -16,10 +16,11 @@ import (
 //	key    the record's table, account, creation time (newest first), id
 //	value  expiry, size, views or clicks, checksum of the CID or link target (to detect takedowns), file name
 
-// lists declares the local index that is used to list pastes, notes and short links, and by [liveKeys].
+// lists declares the local index that is used to list pastes, notes, short links and uploads, and by [liveKeys].
 var lists = &table.Derived{
-	What: "the index for lists of pastes, notes, short links and keys", Format: 3, // format 2 added notes, 3 added keys
-	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys}, Row: listIndexRow,
+	What: "the index for lists of pastes, notes, short links, keys and uploads", Format: 4, // format 2 added notes, 3 keys, 4 uploads
+	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys, tableLapsed}, Row: listIndexRow,
+	Ranges: expiringKeys, Key: uploadListKeyOf,
 }
 
 // listedBytes is the size of a value in the index that lists pastes, notes and links, not counting the file name.
@@ -46,6 +47,9 @@ func listIndexRow(letter byte, record []byte) (k, v []byte) {
 	switch letter {
 	case tableKeys:
 		return liveKeyRow(table.Decode[Key](nil, record)), nil
+	case tableLapsed:
+		l := table.Decode[lapsedUpload](nil, record)
+		return uploadListKey(uploadRef(l.CID, l.Account), l.Ref.Expires, tableLapsed), nil
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
 		k = listIndexPrefix(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
@@ -156,8 +160,17 @@ func (c *check) checkListIndex() {
 		c.scanTable(letter, func(k, record []byte) {
 			if at, v := listIndexRow(letter, record); at != nil {
 				want++
-				c.expectRow(at, v, "entry of %s in the index for lists", bytes.TrimSuffix(k[1:], []byte{0}))
+				c.expectRow(at, v, "entry of %s in the index for lists", printableID(string(bytes.TrimSuffix(k[1:], []byte{0}))))
 			}
+		})
+	}
+	for _, span := range lists.Ranges {
+		table.ScanRange(c.r, []byte(span.From), []byte(span.To), func(k, _ []byte) bool {
+			if at := lists.Key(k); at != nil {
+				want++
+				c.expectRow(at, nil, "entry of %x in the index for lists", k)
+			}
+			return true
 		})
 	}
 	got := -1 // do not count the one row whose key is the bare prefix

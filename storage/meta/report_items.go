@@ -144,8 +144,8 @@ func contentDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	if !ok {
 		return ItemDetails{}, false
 	}
-	expires, uploaded := b.latestExpiry(r, cid, refUpload)
-	return ItemDetails{CID: cid, Name: b.contentTypeOf(b.earliestUpload(r, cid, now)), Expires: expires}, uploaded && expires > now
+	expires, served := b.uploadExpiry(r, cid, now)
+	return ItemDetails{CID: cid, Name: b.contentTypeOf(b.earliestUpload(r, cid, now)), Expires: expires}, served
 }
 
 func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {

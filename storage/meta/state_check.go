@@ -157,7 +157,7 @@ func (c *check) checkAccounts() {
 }
 
 func (c *check) checkReferences() {
-	rows := map[byte]int64{}
+	rows := map[byte]int64{tableRenewalsWaiting: c.checkLapsedUploads()}
 	must := func(id refID, indexes [][]byte) {
 		for _, index := range indexes {
 			rows[index[0]]++
@@ -223,6 +223,7 @@ func (c *check) checkHolder(id refID) {
 var refIndexNames = map[byte]string{
 	tableRefsOf: "references by account", tableRefsUploaded: "references by upload",
 	tableRefsExpiring: "references by expiry", tableExpiry: "expiry",
+	tableRenewals: "renewals", tableRenewalsWaiting: "waiting renewals",
 }
 
 func (c *check) checkBlobs() {

@@ -180,8 +180,8 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 		}
 		b = Blob{CID: cid, Blocked: rec.Blocked, Condemned: rec.Condemned}
 		found = true
-		b.Expires, b.HasLiveUpload = rec.latestExpiry(r, cid, refUpload)
-		if b.HasLiveUpload = b.HasLiveUpload && b.Expires > now; !b.HasLiveUpload {
+		b.Expires, b.HasLiveUpload = rec.uploadExpiry(r, cid, now)
+		if !b.HasLiveUpload {
 			b.Expires = 0
 			b.Alive = rec.isLiveAt(r, cid, now)
 			return
@@ -194,7 +194,7 @@ func (f *FSM) Blob(cid storage.CID, now int64) (b Blob, found bool, err error) {
 	return b, found, err
 }
 
-// isLiveAt reports whether any reference to a CID has not expired at the time now.
+// isLiveAt reports whether any reference to a CID has not expired at the time now, or is kept for its renewal.
 func (b blobRecord) isLiveAt(r table.Reader, cid storage.CID, now int64) bool {
 	for _, kind := range refKinds {
 		expires, ok := b.latestExpiry(r, cid, kind)
@@ -202,7 +202,7 @@ func (b blobRecord) isLiveAt(r table.Reader, cid storage.CID, now int64) bool {
 			return true
 		}
 	}
-	return false
+	return b.hasRenewal(r, cid, renewalScheduled) || b.hasRenewal(r, cid, renewalPaused)
 }
 
 // latestExpiry returns the latest expiry among the references of one kind to a CID.
@@ -226,14 +226,14 @@ func lastTimeInIndex(r table.Reader, prefix []byte) (int64, bool) {
 // earliestUpload returns the oldest upload of a CID that has not expired at the time
 // now.
 func (b blobRecord) earliestUpload(r table.Reader, cid storage.CID, now int64) (first refRecord) {
-	if b.Only.Kind == refUpload && b.Only.Ref.Expires > now {
+	if b.Only.Kind == refUpload && b.Only.Ref.isServedAt(now) {
 		return b.Only.Ref
 	}
 	prefix := key(tableRefsUploaded).cid(cid).byte(refUpload)
 	table.Scan(r, prefix, func(k, _ []byte) bool {
 		account := string(k[len(prefix)+8 : len(k)-1])
 		ref, ok := table.Get[refRecord](r, uploadRef(cid, account).key())
-		if ok && ref.Expires > now {
+		if ok && ref.isServedAt(now) {
 			first = ref
 			return false
 		}
@@ -246,31 +246,17 @@ func (b blobRecord) earliestUpload(r table.Reader, cid storage.CID, now int64) (
 // now, in Unix milliseconds.
 func (f *FSM) Reference(account string, cid storage.CID, now int64) (ref Reference, live bool, err error) {
 	err = f.view("Reference", func(r table.Reader) {
-		ref, live = readReference(r, account, cid, now)
+		ref, live = readReference(r, account, cid, uploadFilter{now: now})
 	})
 	return ref, live, err
 }
 
-func readReference(r table.Reader, account string, cid storage.CID, now int64) (Reference, bool) {
-	ref, set, live := readUploadRef(r, account, cid, now)
+func readReference(r table.Reader, account string, cid storage.CID, filter uploadFilter) (Reference, bool) {
+	ref, set, live := readUploadRef(r, account, cid, filter)
 	if names := filenamesIn(r, set, 2); len(names) > 0 {
 		ref.Filename, ref.MoreFilenames = names[0], len(names) > 1
 	}
 	return ref, live
-}
-
-// readUploadRef returns an account's upload of a CID, unless it has expired. It does not load the
-// upload's filenames. Instead, the result `set` is the id under which they are stored.
-func readUploadRef(r table.Reader, account string, cid storage.CID, now int64) (ref Reference, set uint64, live bool) {
-	b, ok := readBlobRecord(r, cid)
-	if !ok || b.Blocked {
-		return Reference{}, 0, false
-	}
-	rec, ok := b.findReference(r, uploadRef(cid, account))
-	if !ok || rec.Expires <= now {
-		return Reference{}, 0, false
-	}
-	return Reference{CID: cid, Account: account, ContentType: b.contentTypeOf(rec), Uploaded: rec.Uploaded, Expires: rec.Expires}, rec.Filenames, true
 }
 
 // References returns one page of an account's unexpired uploads, sorted newest first, then by CID.
@@ -280,7 +266,7 @@ func (f *FSM) References(account, cursor string, limit int, now int64) (page []R
 		prefix := key(tableRefsOf).str(account).byte(refUpload)
 		known := func(row []byte) bool { return isUploadCursor(row[len(prefix):], now) }
 		page, next = readPage(r, prefix, cursor, limit, known, func(k, _ []byte) (Reference, bool) {
-			return readReference(r, account, cidFromKey(k[len(prefix)+8:]), now)
+			return readReference(r, account, cidFromKey(k[len(prefix)+8:]), uploadFilter{now: now})
 		})
 	})
 	return page, next, err

@@ -110,6 +110,12 @@ type Reference struct {
 
 	Filename      string // the first of its filenames in byte order, if it has any; only its owner may see it
 	MoreFilenames bool   // it has further filenames, which [FSM.Files] lists
+
+	RenewDays     int  // the period for which it is renewed from the balance; 0: it is not renewed
+	RenewalUnpaid bool // its renewal was due, and cost more than the balance
+	// Expired means that it is not served, but can still be extended. An upload whose renewal has not been tried yet
+	// has not expired, even after Expires.
+	Expired bool
 }
 
 // HistoryEntry is a ledger entry in the form that the account's owner sees.

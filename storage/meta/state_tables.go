@@ -20,7 +20,7 @@ const (
 	tableRefs         byte = 0x06 // cid, kind, holder -> refRecord; only for content that has had several references at once
 	tableRefsOf       byte = 0x07 // account, kind, newest upload first, cid; uploads only
 	tableRefsUploaded byte = 0x08 // cid, kind, uploaded, account; uploads in tableRefs only
-	tableRefsExpiring byte = 0x09 // cid, kind, expires, holder; references in tableRefs only
+	tableRefsExpiring byte = 0x09 // cid, kind or renewalState, expires, holder; references in tableRefs only
 	tableExpiry       byte = 0x0a // expires, cid, kind, holder
 	tableBlobs        byte = 0x0b // cid -> blobRecord, which may contain the only reference
 	tableEntries      byte = 0x0c // entry id -> Entry
@@ -36,6 +36,10 @@ const (
 	tableTakedowns    byte = 0x16 // index, then a CID or the hash of a target -> takedown
 	tableFilenames    byte = 0x17 // account, filename -> filenameRecord
 	tableFilenameSets byte = 0x18 // number of the set of an upload, filename
+
+	tableLapsed          byte = 0x19 // account, cid -> lapsedUpload
+	tableRenewals        byte = 0x1a // renewalState, expires, cid, kind, account; replaces the upload's row in tableExpiry
+	tableRenewalsWaiting byte = 0x1b // account, size times months, cid; renewals that are paused or unpaid
 
 	tableSynced       byte = 0x20 // node id -> partitionsRecord
 	tableDraining     byte = 0x21 // node id -> Drain

@@ -22,6 +22,18 @@ type Derived struct {
 	Tables []byte // the tables whose records are indexed
 	// Row returns the index row for a record of a table. The key is nil if the record is not indexed.
 	Row func(table byte, record []byte) (key, value []byte)
+
+	// Ranges are further rows that are indexed, by their keys alone.
+	Ranges []KeyRange
+	// Key returns the index key for a key in one of the Ranges, or nil if it is not indexed. No two keys have the same.
+	Key func(key []byte) []byte
+}
+
+// KeyRange is the keys that are at least From, and less than To.
+type KeyRange struct{ From, To string }
+
+func (d *Derived) isInRanges(key string) bool {
+	return slices.ContainsFunc(d.Ranges, func(r KeyRange) bool { return r.From <= key && key < r.To })
 }
 
 // DerivedPrefix begins the keys of a [Derived] index.
@@ -32,7 +44,13 @@ const batchBytes = 4 << 20
 
 // applyRowChange updates the derived index, in the batch b, to match the changed row r.
 func (d *Derived) applyRowChange(b pebbledb.Batch, r *row) error {
-	if d == nil || !slices.Contains(d.Tables, r.key[0]) {
+	if d == nil {
+		return nil
+	}
+	if d.isInRanges(r.key) {
+		return d.applyKeyChange(b, r)
+	}
+	if !slices.Contains(d.Tables, r.key[0]) {
 		return nil
 	}
 	var old, k, v []byte
@@ -51,6 +69,37 @@ func (d *Derived) applyRowChange(b pebbledb.Batch, r *row) error {
 		return nil
 	}
 	return b.Set(k, v, nil)
+}
+
+func (d *Derived) applyKeyChange(b pebbledb.Batch, r *row) error {
+	k := d.Key([]byte(r.key))
+	switch {
+	case k == nil:
+		return nil
+	case r.now == nil:
+		return b.Delete(k, nil)
+	}
+	return b.Set(k, nil, nil)
+}
+
+// forEachRow calls `each` with every row that the index must have.
+func (d *Derived) forEachRow(r Reader, each func(k, v []byte)) {
+	for _, table := range d.Tables {
+		Scan(r, []byte{table}, func(_, record []byte) bool {
+			if k, v := d.Row(table, record); k != nil {
+				each(k, v)
+			}
+			return true
+		})
+	}
+	for _, keys := range d.Ranges {
+		ScanRange(r, []byte(keys.From), []byte(keys.To), func(source, _ []byte) bool {
+			if k := d.Key(source); k != nil {
+				each(k, nil)
+			}
+			return true
+		})
+	}
 }
 
 func (d *Derived) markerValue(applied []byte) []byte { return append([]byte{d.Format}, applied...) }
@@ -85,19 +134,14 @@ func (d *Derived) rebuildIfStale(db pebbledb.DB, logger *slog.Logger) error {
 		abortIfUnreadable(db.DeleteRange(DerivedPrefix, PrefixEnd(DerivedPrefix), pebble.NoSync))
 		b := db.NewBatch()
 		defer func() { _ = b.Close() }()
-		for _, table := range d.Tables {
-			Scan(r, []byte{table}, func(_, record []byte) bool {
-				if k, v := d.Row(table, record); k != nil {
-					rows++
-					abortIfUnreadable(b.Set(k, v, nil))
-				}
-				if b.Len() >= batchBytes {
-					abortIfUnreadable(b.Commit(pebble.NoSync))
-					b.Reset()
-				}
-				return true
-			})
-		}
+		d.forEachRow(r, func(k, v []byte) {
+			rows++
+			abortIfUnreadable(b.Set(k, v, nil))
+			if b.Len() >= batchBytes {
+				abortIfUnreadable(b.Commit(pebble.NoSync))
+				b.Reset()
+			}
+		})
 		abortIfUnreadable(b.Set(DerivedPrefix, d.markerValue(applied), nil))
 		abortIfUnreadable(b.Commit(pebble.NoSync))
 	})
