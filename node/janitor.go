@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/ids"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -16,6 +17,7 @@ const (
 	sweepEvery   = 5 * time.Second // between two checks for work; a tenth of the deletion grace period if that is less
 	reportsEvery = time.Minute     // between searches for abuse reports of items that no longer exist
 	sweepLimit   = 500             // expired records that one command removes
+	renewBatch   = 200             // renewals that one command tries
 	condemnBatch = 200             // CIDs that one command marks for erasure
 	dropBatch    = 500             // records of erased content that one command deletes
 
@@ -47,13 +49,18 @@ func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clu
 // runCleanupWhileLeader does the janitor's tasks until ctx ends, whenever this node is the leader.
 func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
-		grace := time.Duration(j.fsm.Settings().DeletionGraceSeconds) * time.Second
-		more := time.Since(j.checked) >= min(sweepEvery, grace/10)
+		more := time.Since(j.checked) >= cleanupInterval(j.fsm.Settings())
 		for more && ctx.Err() == nil && j.raft.IsLeader() && j.fsm.Handover().Index == 0 {
 			j.checked = time.Now()
 			more = j.runTasksOnce(ctx)
 		}
 	})
+}
+
+// cleanupInterval returns the time between two checks for work.
+func cleanupInterval(s meta.Settings) time.Duration {
+	grace := time.Duration(s.DeletionGraceSeconds) * time.Second
+	return min(sweepEvery, grace/10)
 }
 
 // runTasksOnce gives each task one turn, and reports whether any may have more to do.
@@ -62,6 +69,7 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		failure string
 		turn    func(context.Context) (more bool, err error)
 	}{
+		{"renewing uploads failed", j.renewUploads},
 		{"removing expired records failed", j.sweepExpired},
 		{"expiring objects failed", j.expireObjects},
 		{"marking dead content for erasure failed", j.markBlobsForErasure},
@@ -73,6 +81,22 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		more = more || again && err == nil
 	}
 	return more
+}
+
+// renewUploads charges the renewals that are due. The [renewalRetrier] takes over those that cannot be charged.
+func (j *janitor) renewUploads(ctx context.Context) (more bool, err error) {
+	now := j.clock.estimateTimes()
+	due, err := j.fsm.CountDueRenewals(now.Settled, renewBatch)
+	if err != nil || due == 0 {
+		return false, err
+	}
+
+	var c meta.RenewDue
+	for range due {
+		c.EntryIDs = append(c.EntryIDs, ids.NewLedgerEntryID(now.Date))
+	}
+	tried, err := state.Submit[int](ctx, j.state, state.Nobody{}, c)
+	return tried == renewBatch, err
 }
 
 // sweepExpired removes expired records from the metadata.

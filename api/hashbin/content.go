@@ -73,8 +73,8 @@ func (d *dialect) getMetadata(w http.ResponseWriter, r *http.Request, p httprout
 	return rest.RespondJSON(w, http.StatusOK, newItemJSON(cid, c.Uploaded, c.Expires, c.ContentType))
 }
 
-// itemJSON describes stored content, or the caller's upload of it. Status is always "active":
-// expired and deleted content is not listed.
+// itemJSON describes stored content, or the caller's upload of it. Status is "active", unless the owner has asked
+// for expired uploads.
 type itemJSON struct {
 	CID         string `json:"cid"`
 	Size        int64  `json:"size"`
@@ -149,15 +149,15 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 	if err != nil {
 		return err
 	}
-	days, err := requestedExtraDays(in)
+	extension, err := requestedExtension(cid, in)
 	if err != nil {
 		return err
 	}
-	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
+	extension.Idem, err = rest.ParseIdempotency(r, in.CanonicalJSON())
 	if err != nil {
 		return err
 	}
-	got, again, err := d.s.Content.Extend(r.Context(), c, cid, days, idem)
+	got, again, err := d.retention().Extend(r.Context(), c, extension)
 	if err != nil {
 		if e, ok := errors.AsType[*storage.Error](err); ok && e.Field == "days" && !in.Has("days") {
 			// Extend reports the error for the field "days", but the client sent

@@ -8,7 +8,7 @@ import "testing"
 var codesOfOneNode = []string{
 	"invalid_json", "invalid_parameter", "missing_header", "invalid_header", "invalid_cid", "hash_mismatch", "incomplete_body",
 	"missing_content", "key_limit_reached", "auth_missing", "auth_invalid", "auth_revoked", "account_disabled",
-	"insufficient_balance", "content_not_found", "not_found", "endpoint_not_found", "method_not_allowed", "email_taken", "max_cost_exceeded",
+	"insufficient_balance", "content_not_found", "not_found", "endpoint_not_found", "method_not_allowed", "email_taken", "max_cost_exceeded", "expiry_changed",
 	"precondition_failed", "payload_too_large", "range_not_satisfiable", "idempotency_conflict", "rate_limited",
 }
 

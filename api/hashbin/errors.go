@@ -41,6 +41,7 @@ var messages = map[string]string{
 	"email_taken":             "Another account already uses this email address",
 	"already_initialized":     "The cluster already has or had accounts, so nothing was changed",
 	"max_cost_exceeded":       "The upload would cost more than max_cost_cents",
+	"expiry_changed":          "The upload's expiry differs from if_expires, so nothing was charged",
 	"conflict":                "The request conflicts with the current state",
 	"precondition_failed":     "A precondition of the request failed",
 	"payload_too_large":       "The request body is too large",

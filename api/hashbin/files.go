@@ -54,13 +54,22 @@ type ownItemJSON struct {
 
 	Filename string `json:"filename,omitempty"`
 	More     bool   `json:"more_filenames,omitempty"`
+
+	RenewalDays   int  `json:"renewal_days,omitempty"`
+	RenewalUnpaid bool `json:"renewal_unpaid,omitempty"`
+}
+
+func newOwnItemJSON(ref meta.Reference) ownItemJSON {
+	item := newItemJSON(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType)
+	if ref.Expired {
+		item.Status = "expired"
+	}
+	return ownItemJSON{item, ref.Filename, ref.MoreFilenames, ref.RenewDays, ref.RenewalUnpaid}
 }
 
 // respondWithItems responds with one page of the list of the caller's uploads.
 func respondWithItems(w http.ResponseWriter, r *http.Request, read func(limit int, cursor string) (state.Page[meta.Reference], error)) error {
-	items, next, err := rest.ReadPage(r, read, func(ref meta.Reference) ownItemJSON {
-		return ownItemJSON{newItemJSON(ref.CID, ref.Uploaded, ref.Expires, ref.ContentType), ref.Filename, ref.MoreFilenames}
-	})
+	items, next, err := rest.ReadPage(r, read, newOwnItemJSON)
 	if err != nil {
 		return err
 	}
@@ -76,7 +85,11 @@ func (d *dialect) listFiles(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
+	expired, err := includesExpired(r)
+	if err != nil {
+		return err
+	}
 	return respondWithItems(w, r, func(limit int, cursor string) (state.Page[meta.Reference], error) {
-		return d.s.Content.Files(r.Context(), c, prefix, limit, cursor)
+		return d.retention().Files(r.Context(), c, meta.UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit, Expired: expired})
 	})
 }

@@ -907,11 +907,38 @@ paths:
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/filenamePrefix'
+        - $ref: '#/components/parameters/includeExpired'
         - $ref: '#/components/parameters/limit'
         - $ref: '#/components/parameters/cursor'
       responses:
         "200":
           description: A page of references
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Items'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/expiring:
+    get:
+      operationId: listExpiring
+      tags: [content]
+      summary: "The caller's own uploads, the earliest expiry first (extension)"
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/includeExpired'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: A page of uploads
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Items'}
@@ -1153,6 +1180,101 @@ paths:
           $ref: '#/components/responses/TooLarge'
         "422":
           $ref: '#/components/responses/Mismatch'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
+  /api/content/{cid}/renewal:
+    get:
+      operationId: getRenewal
+      tags: [content]
+      summary: "The caller's upload with its renewal, even if it has just expired (extension)"
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/cid'
+      responses:
+        "200":
+          description: The upload
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Item'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    put:
+      operationId: chooseRenewal
+      tags: [content]
+      summary: "Renew the caller's upload from the balance, a day before each expiry (extension)"
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/cid'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RenewalWish'}
+      responses:
+        "200":
+          description: The upload
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Item'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    delete:
+      operationId: revokeRenewal
+      tags: [content]
+      summary: "Stop renewing the caller's upload (extension)"
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/cid'
+        - $ref: '#/components/parameters/ifMatch'
+        - $ref: '#/components/parameters/ifNoneMatch'
+      responses:
+        "200":
+          description: The upload
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Item'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -3642,6 +3764,7 @@ components:
     size_bytes: {name: size_bytes, in: query, required: true, schema: {type: integer, format: int64, minimum: 0, maximum: 281474976710655}}
     retention_months: {name: retention_months, in: query, schema: {type: integer, minimum: 1, maximum: 1216}}
     retention_days: {name: retention_days, in: query, description: Instead of retention_months, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
+    includeExpired: {name: include_expired, in: query, description: "Also list the expired uploads that can still be extended", schema: {type: boolean}}
     costMaxQuery: {name: max_cost_cents, in: query, description: "The maximum cost of the upload in cents. A more expensive upload fails with 409 max_cost_exceeded", schema: {type: integer, format: int64, minimum: 0}}
     filename: {name: filename, in: query, description: "A relative path of at most 1024 bytes, which only the account sees (extension)", schema: {type: string}}
     filenameRemoved: {name: filename, in: query, description: "Removes only this filename. The reference is removed with its last filename, unless it was also uploaded without one", schema: {type: string}}
@@ -3782,7 +3905,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, deposit_spent, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, expiry_changed, deposit_spent, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:
@@ -4394,10 +4517,12 @@ components:
         size: {type: integer, format: int64, minimum: 0}
         uploaded: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
-        status: {type: string, enum: [active]}
+        status: {type: string, enum: [active, expired], description: "expired: only with include_expired, and for the renewal of an upload"}
         content_type: {type: string}
         filename: {type: string, description: "Only in the caller's own lists. In the list of content it is the first of the upload's filenames"}
         more_filenames: {type: boolean, description: "In the list of content: the upload has further filenames, see /api/files"}
+        renewal_days: {type: integer, description: "Only for the owner: the period for which the upload is renewed from the balance"}
+        renewal_unpaid: {type: boolean, description: "Only for the owner: the renewal was due, and cost more than the balance"}
     Items:
       type: object
       required: [items, next_cursor]
@@ -5386,6 +5511,13 @@ components:
       properties:
         days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}
         additional_months: {type: integer, minimum: 1, maximum: 1216}
+        max_cost_cents: {type: integer, format: int64, minimum: 0, description: "A more expensive extension fails with 409 max_cost_exceeded"}
+        if_expires: {type: string, description: "If the upload has another expiry, the extension fails with 409 expiry_changed"}
+    RenewalWish:
+      type: object
+      required: [days]
+      properties:
+        days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}
     AccountWish:
       type: object
       required: [email, name]

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"ringbin/node/errcode"
-	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -341,17 +340,9 @@ func (c *Content) closePart() error {
 	return r.Close()
 }
 
-// Extend adds days to the current expiry of the caller's live upload of cid. The bool reports
-// that an earlier request with the same Idempotency-Key extended it already.
+// Extend is [Retention.Extend] without conditions.
 func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
-	if err := accounts.RequirePermission("content.Extend", c, accounts.Spend); err != nil {
-		return meta.ExtendResult{}, false, err
-	}
-	if err := checkRetentionDays("content.Extend", days); err != nil {
-		return meta.ExtendResult{}, false, err
-	}
-	r, replayed, err := state.SubmitExclusive[meta.ExtendResult](ctx, s.state, c, meta.Extend{Account: c.Account, CID: cid, Days: days, EntryID: ids.NewLedgerEntryID(s.state.Now())}, idem)
-	return r, replayed, ExplainQuotaError(err)
+	return RetentionOf(s).Extend(ctx, c, Extension{CID: cid, Days: days, Idem: idem})
 }
 
 // Delete removes the caller's live upload of cid, without a refund. The bool reports that an

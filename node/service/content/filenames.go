@@ -31,15 +31,21 @@ func (s *Service) filenameToStore(name string) string {
 // Files lists the caller's live uploads, sorted by filename. An upload appears once for each
 // of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
+	return RetentionOf(s).Files(ctx, c, meta.UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit})
+}
+
+// Files is like [Service.Files], but can include expired uploads.
+func (r Retention) Files(ctx context.Context, c accounts.Caller, q meta.UploadQuery) (state.Page[meta.Reference], error) {
 	const op = "content.Files"
 	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
 		return state.Page[meta.Reference]{}, err
 	}
-	if len(prefix) > meta.FilenameMax || strings.Contains(prefix, "\x00") {
+	if len(q.Prefix) > meta.FilenameMax || strings.Contains(q.Prefix, "\x00") {
 		return state.Page[meta.Reference]{}, storage.Invalid(op, "invalid_parameter", "prefix", "the beginning of a filename, at most 1024 bytes")
 	}
-	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
-		return s.state.Applied.Files(c.Account, prefix, cursor, limit, s.state.Now())
+	return state.ReadPage(ctx, r.s.state, q.Limit, func(limit int) ([]meta.Reference, string, error) {
+		q.Limit = limit
+		return r.s.state.Applied.FilesMatching(c.Account, q, r.s.state.Now())
 	})
 }
 

@@ -1,0 +1,105 @@
+package hashbin
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/internal/rest"
+	"ringbin/api/web"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func (d *dialect) retention() content.Retention { return content.RetentionOf(d.s.Content) }
+
+// includesExpired reports whether a list is to include the expired uploads that can still be extended.
+func includesExpired(r *http.Request) (bool, error) {
+	text, sent, err := queryParameter(r, "include_expired")
+	if err != nil {
+		return false, err
+	}
+	if sent && text != "true" && text != "false" {
+		return false, storage.Invalid("hashbin.includesExpired", web.CodeInvalidParameter, "include_expired", "true or false")
+	}
+	return text == "true", nil
+}
+
+// listExpiring lists the caller's uploads, the earliest expiry first.
+func (d *dialect) listExpiring(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	expired, err := includesExpired(r)
+	if err != nil {
+		return err
+	}
+	return respondWithItems(w, r, func(limit int, cursor string) (state.Page[meta.Reference], error) {
+		return d.retention().ByExpiry(r.Context(), c, meta.UploadQuery{Cursor: cursor, Limit: limit, Expired: expired})
+	})
+}
+
+// requestedExtension returns the extension that the body of a request describes.
+func requestedExtension(cid storage.CID, in *web.Object) (content.Extension, error) {
+	costMax := in.IntMember("max_cost_cents")
+	ifExpires := in.StringMember("if_expires")
+	days, err := requestedExtraDays(in)
+	if err != nil {
+		return content.Extension{}, err
+	}
+
+	e := content.Extension{CID: cid, Days: days, CostMax: costMax}
+	if ifExpires == nil {
+		return e, nil
+	}
+	expires, err := time.Parse(time.RFC3339, *ifExpires)
+	if err != nil || expires.Unix() < 1 {
+		return e, storage.Invalid("hashbin.extendRetention", web.CodeInvalidParameter, "if_expires", "the upload's expiry, such as 2027-11-20T06:34:30Z")
+	}
+	e.IfExpires = expires.UnixMilli()
+	return e, nil
+}
+
+func (d *dialect) getRenewal(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	cid, err := rest.PathCID(p)
+	if err != nil {
+		return err
+	}
+	ref, err := d.retention().Upload(r.Context(), c, cid)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, newOwnItemJSON(ref))
+}
+
+func (d *dialect) chooseRenewal(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	days := in.IntMember("days")
+	if err := in.Err(); err != nil {
+		return err
+	}
+	if days == nil || *days < 1 || *days > retentionMax {
+		return storage.Invalid("hashbin.chooseRenewal", web.CodeInvalidParameter, "days", "a positive multiple of 30, at most 36480")
+	}
+	return d.setRenewal(w, r, p, c, int(*days))
+}
+
+func (d *dialect) revokeRenewal(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	return d.setRenewal(w, r, p, c, 0)
+}
+
+func (d *dialect) setRenewal(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller, days int) error {
+	cid, err := rest.PathCIDToChange(r, p)
+	if err != nil {
+		return err
+	}
+	ref, err := d.retention().SetRenewal(r.Context(), c, cid, days)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, newOwnItemJSON(ref))
+}

@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/internal/periodic"
+	"ringbin/node/service/content"
+)
+
+// Limits of the retries of renewals.
+const (
+	renewalsPerTurn     = 16     // that one account retries before the next account has its turn
+	renewingAccountsMax = 10_000 // a search stops adding accounts at this number, and continues there the next time
+	renewalFailurePause = 3      // cleanup intervals that an account waits after a turn in which all retries failed
+	renewalSearchFactor = 100    // searching for accounts may take 1/renewalSearchFactor of the time
+)
+
+// renewalRetrier runs on the leader, and retries the renewals that could not be charged when they were due. It is no task
+// of the janitor, because restoring an expired upload can mean copying its content. A new leader needs none of its state.
+type renewalRetrier struct {
+	*localView
+
+	raft    *cluster.Raft
+	uploads content.Retention
+
+	nextSearch  time.Time
+	searchAfter string                  // the account at which the search continues
+	turns       map[string]*renewalTurn // by account
+}
+
+// renewalTurn is the position in one account's waiting renewals, so that those that fail do not block the others.
+type renewalTurn struct {
+	from      []byte
+	finished  bool
+	notBefore time.Time
+}
+
+func newRenewalRetrier(view *localView, raft *cluster.Raft, uploads *content.Service) *renewalRetrier {
+	return &renewalRetrier{localView: view, raft: raft, uploads: content.RetentionOf(uploads), turns: map[string]*renewalTurn{}}
+}
+
+// runWhileLeader retries renewals until ctx ends, whenever this node is the leader.
+func (r *renewalRetrier) runWhileLeader(ctx context.Context) {
+	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
+		for more := true; more && r.mayWrite(ctx); {
+			warnOfFailure(r.logger, "searching for renewals to retry failed", r.findAccounts(ctx))
+			more = r.runRound(ctx)
+		}
+	})
+}
+
+func (r *renewalRetrier) mayWrite(ctx context.Context) bool {
+	return ctx.Err() == nil && r.raft.IsLeader() && r.fsm.Handover().Index == 0
+}
+
+// findAccounts adds the accounts that can now pay for a renewal, if a search is due.
+func (r *renewalRetrier) findAccounts(ctx context.Context) error {
+	began := time.Now()
+	if began.Before(r.nextSearch) {
+		return nil
+	}
+	interval := cleanupInterval(r.fsm.Settings())
+	r.nextSearch = began.Add(interval)
+
+	for ctx.Err() == nil && len(r.turns) < renewingAccountsMax {
+		accounts, next, err := r.fsm.AccountsAbleToRenew(r.searchAfter)
+		if err != nil {
+			return err
+		}
+		for _, account := range accounts {
+			if r.turns[account] == nil {
+				r.turns[account] = &renewalTurn{}
+			}
+		}
+
+		r.searchAfter = next
+		if next == "" {
+			break
+		}
+		r.nextSearch = began.Add(max(interval, renewalSearchFactor*time.Since(began)))
+	}
+	return nil
+}
+
+// runRound gives each account one turn, and reports whether any has made progress.
+func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
+	for _, account := range slices.Sorted(maps.Keys(r.turns)) {
+		turn := r.turns[account]
+		switch {
+		case !r.mayWrite(ctx):
+			return false
+		case time.Now().Before(turn.notBefore):
+			continue
+		case turn.finished:
+			delete(r.turns, account)
+			continue
+		}
+
+		retried, err := r.takeTurn(ctx, account, turn)
+		pause := cleanupInterval(r.fsm.Settings())
+		if err != nil {
+			r.logger.Warn("retrying a renewal failed", "account", account, "err", err)
+			pause *= renewalFailurePause
+		}
+		if retried > 0 {
+			progress = true
+		} else {
+			turn.notBefore = time.Now().Add(pause)
+		}
+	}
+	return progress
+}
+
+// takeTurn retries an account's next renewals. It returns the number of applied retries, and the last error.
+func (r *renewalRetrier) takeTurn(ctx context.Context, account string, turn *renewalTurn) (retried int, failure error) {
+	cids, next, err := r.fsm.RenewalsToRetry(account, turn.from, renewalsPerTurn)
+	if err != nil {
+		return 0, err
+	}
+	turn.from, turn.finished = next, next == nil
+
+	for _, cid := range cids {
+		if err := r.uploads.RetryRenewal(ctx, account, cid); err != nil {
+			failure = err
+			continue
+		}
+		retried++
+	}
+	return retried, failure
+}
