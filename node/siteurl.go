@@ -28,3 +28,17 @@ func (s *Service) SiteURL() string {
 	}
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
 }
+
+// linkSiteURL returns the address for login links, or "" if only a request could tell it.
+func (s *Service) linkSiteURL() string {
+	if base := s.n.cfg.PasteBaseURL; base != "" {
+		return base
+	}
+	if base := s.Settings().PasteWizard.BaseURL; base != "" {
+		return base
+	}
+	if s.n.cfg.BehindTLS {
+		return ""
+	}
+	return s.SiteURL()
+}

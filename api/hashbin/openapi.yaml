@@ -1566,6 +1566,58 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/invitations:
+    post:
+      operationId: invite
+      tags: [operator]
+      summary: Create a one-time login link
+      description: >-
+        The link opens a session with full access, expires after 3 days, and replaces the account's previous invitation.
+        An unknown email address gets a new account. The status is 409 if no link can open the account, if the node lacks
+        an HTTPS address, or if the link cannot be mailed.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                name: {type: string, description: Display name of a new account}
+                mail: {type: boolean, description: Mail the link instead of returning it}
+      responses:
+        "201":
+          description: The invitation
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [account_id, created, link, mailed, expires]
+                properties:
+                  account_id: {type: string}
+                  created: {type: boolean, description: The account is new}
+                  link: {type: string, nullable: true, description: Null if it was mailed}
+                  mailed: {type: boolean}
+                  expires: {type: string, format: date-time}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/accounts/{id}/restore:
     post:
       operationId: restoreAccount
@@ -3905,7 +3957,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, already_initialized, max_cost_exceeded, expiry_changed, deposit_spent, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, account_disabled, account_uses_sso, email_unverified, email_ambiguous, no_mail_server, no_site_url, mail_failed, already_initialized, max_cost_exceeded, expiry_changed, deposit_spent, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:
@@ -4067,7 +4119,7 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
+        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
@@ -4422,7 +4474,7 @@ components:
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login]}
+        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string}
         revoked: {type: boolean, description: "false: it is still valid"}
     Revocation:
@@ -4768,7 +4820,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -4789,6 +4841,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64, description: "Requests without a key that one address may have open on a node at a time; 0: no limit."}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
@@ -4822,6 +4875,7 @@ components:
         concurrent_requests_ip: {type: integer, format: int64}
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
+        email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}

@@ -54,7 +54,7 @@ const (
 // explainRefusedKey returns the message for a key that opened no session. It depends only on the form of the key.
 func explainRefusedKey(key string) string {
 	kind := accounts.KindOfSecret(key)
-	if !slices.Contains([]accounts.KeyKind{accounts.KindS3Key, accounts.KindAdminToken, accounts.KindBackupToken}, kind) {
+	if !slices.Contains([]accounts.KeyKind{accounts.KindS3Key, accounts.KindAdminToken, accounts.KindBackupToken, accounts.KindPaymentToken}, kind) {
 		return keyRefused
 	}
 	lead := "Cannot log in: "

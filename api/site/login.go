@@ -162,6 +162,8 @@ type Visitor struct {
 	BucketsFirst bool // the server is private, and the login may use buckets
 
 	Provider string // name of the OpenID Connect provider for users; "": there is none
+
+	EmailLogin, SignUp bool // what a visitor can request a link for
 }
 
 // Tab is a link in the navigation row below the page header.
@@ -177,6 +179,8 @@ const OperatorPath = "/admin"
 // too; it leads them to the login page.
 func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
+	mode := accounts.EmailLoginMode(l.Accounts)
+	v.EmailLogin, v.SignUp = mode.IsOn(), mode == meta.EmailLoginSignUp
 	if c.Account == "" {
 		return v
 	}

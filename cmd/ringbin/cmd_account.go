@@ -95,7 +95,7 @@ func accountPath(name string) string { return "/api/admin/accounts/" + url.PathE
 func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
-	cmd := groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
+	cmd := groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountInviteCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
 		accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
 	cmd.Long = "Manage, export and import accounts. Wherever a command takes an ACCOUNT, give its id or its email address."
 	return cmd

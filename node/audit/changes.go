@@ -59,6 +59,8 @@ func (c command) describe() string {
 	case meta.UpdateAccount:
 		return text + field("disabled", body.Disabled) + field("admin", body.Admin) + field("quota_bytes", body.QuotaBytes) +
 			field("email", body.Email) + field("name", body.Name)
+	case meta.RequestLogin:
+		return "create login link" + field("account", &body.Account)
 	case meta.SetBucketQuota:
 		return text + field("quota_bytes", &body.Bytes)
 	case meta.TransferBucket:

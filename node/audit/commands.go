@@ -226,7 +226,9 @@ func accountTarget(cmd meta.Command) Target {
 		return Target{Action: Update, Kind: Key}
 	case meta.RevokeKey, meta.RevokeToken, meta.DeleteAccessKey: // the id comes from the result, since a client may send a secret instead
 		return Target{Action: Revoke, Kind: Key}
-	case meta.OpenSession:
+	case meta.RequestLogin:
+		return Target{Action: Update, Kind: Account, ID: c.Account}
+	case meta.OpenSession, meta.RedeemLogin:
 		return Target{Action: Create, Kind: Login}
 	case meta.CloseSession:
 		return Target{Action: Revoke, Kind: Login, ID: meta.Session{Hash: c.Hash}.ID()}

@@ -7,15 +7,30 @@ import (
 	"ringbin/storage/table"
 )
 
-// KeyRequest is a request for a key that waits for confirmation. The requester confirms
-// it with the token that was sent to the e-mail address.
+// KeyRequest is a one-time link that waits to be redeemed with its token, for a key or for a session.
 type KeyRequest struct {
 	Email   string   `cbor:"1,keyasint"`
 	Name    string   `cbor:"2,keyasint"`
 	Token   [32]byte `cbor:"3,keyasint"` // SHA-256
 	Created int64    `cbor:"4,keyasint"`
 	Expires int64    `cbor:"5,keyasint"`
+
+	// The fields below are stored from Level7 on.
+
+	Purpose  linkPurpose `cbor:"6,keyasint,omitempty"`
+	Account  string      `cbor:"7,keyasint,omitempty"` // the only account that a login link opens; "": a new one
+	Epoch    uint64      `cbor:"8,keyasint,omitempty"` // a login link works only in this epoch, so a restore cannot revive it
+	Unmailed bool        `cbor:"9,keyasint,omitempty"` // see [RequestKey]
 }
+
+// linkPurpose says what a [KeyRequest] gives. A request replaces only one with the same purpose.
+type linkPurpose string
+
+const (
+	forKey        linkPurpose = ""
+	forLogin      linkPurpose = "login" // or sign-up
+	forInvitation linkPurpose = "invitation"
+)
 
 // RequestKey stores a request for a key, in place of an earlier one for the same
 // e-mail address. Applying it returns nothing.
@@ -24,6 +39,15 @@ type RequestKey struct {
 	Name    string   `cbor:"2,keyasint"`
 	Token   [32]byte `cbor:"3,keyasint"` // SHA-256
 	Expires int64    `cbor:"4,keyasint"`
+	// Unmailed is set if the link goes to the node's log, so that redeeming it does not verify the address.
+	Unmailed bool `cbor:"5,keyasint,omitempty"`
+}
+
+func (c RequestKey) requiredLevel() Level {
+	if c.Unmailed {
+		return Level7
+	}
+	return LevelReleased
 }
 
 // RedeemToken consumes the e-mailed confirmation token of a [KeyRequest], and creates the requested
@@ -64,12 +88,25 @@ func pendingRequestsPrefix(email string) []byte {
 	return key(tablePendingOf).str(strings.ToLower(email))
 }
 
+// slot returns the index row that a request takes from its predecessor. Those of login links begin with an empty
+// string, which is no address.
+func (r KeyRequest) slot() []byte {
+	if r.Purpose == forKey {
+		return pendingRequestsPrefix(r.Email)
+	}
+	prefix := key(tablePendingOf).str("").str(string(r.Purpose))
+	if r.Purpose == forInvitation {
+		return prefix.str(r.Account)
+	}
+	return prefix.str(lowerASCII(r.Email))
+}
+
 var keyRequests = declareTable(records[KeyRequest]{
 	Table: table.Table[KeyRequest]{
 		Name: "key request", Letter: tablePending, Key: func(token string) []byte { return key(tablePending).raw([]byte(token)) },
 		ID: func(r KeyRequest) string { return string(r.Token[:]) },
 		Rows: func(r KeyRequest) []table.Row {
-			return []table.Row{{Key: pendingRequestsPrefix(r.Email), Value: r.Token[:]}}
+			return []table.Row{{Key: r.slot(), Value: r.Token[:]}}
 		},
 		Indexes: map[byte]string{tablePendingOf: "key requests by address"},
 	},
@@ -78,21 +115,31 @@ var keyRequests = declareTable(records[KeyRequest]{
 })
 
 func (t *tx) requestKey(_ Header, c RequestKey) none {
-	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
-	refuseInvalidIf(c.Email == "" || strings.ContainsRune(c.Email, 0), "email", "an address")
-	if old, waits := table.Value(t, pendingRequestsPrefix(c.Email)); waits {
+	t.storeKeyRequest(KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Expires: c.Expires, Unmailed: c.Unmailed})
+	return none{}
+}
+
+// storeKeyRequest stores a request in place of its predecessor. Invitations are limited by the number of accounts
+// instead of pendingMax, so that strangers cannot block them.
+func (t *tx) storeKeyRequest(r KeyRequest) {
+	byVisitor := r.Purpose != forInvitation
+	refuseInvalidIf(r.Expires <= t.now.Date || r.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
+	refuseInvalidIf(byVisitor && r.Email == "" || strings.ContainsRune(r.Email, 0), "email", "an address")
+
+	if old, waits := table.Value(t, r.slot()); waits {
 		keyRequests.remove(t, string(old))
 	}
-	_, taken := keyRequests.Get(t, string(c.Token[:]))
+	_, taken := keyRequests.Get(t, string(r.Token[:]))
 	refuseIf(taken, storage.KindConflict, "id_taken")
-	refuseIf(t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, "rate_limited")
-	keyRequests.put(t, KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Created: t.nowInWholeSeconds(), Expires: c.Expires})
-	return none{}
+	refuseIf(byVisitor && t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, "rate_limited")
+
+	r.Created = t.nowInWholeSeconds()
+	keyRequests.put(t, r)
 }
 
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	r, ok := keyRequests.Get(t, string(c.Token[:]))
-	refuseMissingIf(!ok || r.Expires <= t.now.Date)
+	refuseMissingIf(!ok || r.Purpose != forKey || r.Expires <= t.now.Date)
 	a, joins := t.accountByEmail(r.Email)
 	switch {
 	case a.Disabled:
@@ -100,6 +147,9 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	case !joins:
 		t.requireAccountIDUnused(c.Account)
 		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}
+		if r.Unmailed {
+			a.UnverifiedEmail = r.Email
+		}
 	}
 	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
 	t.requireKeyUniqueAndWithinLimit(k)
@@ -135,7 +185,7 @@ func (t *tx) openKey(_ Header, c OpenKey) Key {
 func (f *FSM) PendingKey(token [32]byte, now int64) (k KeyRequest, found bool, err error) {
 	err = f.view("PendingKey", func(r table.Reader) {
 		k, found = keyRequests.Get(r, string(token[:]))
-		if found = found && k.Expires > now; !found {
+		if found = found && k.Purpose == forKey && k.Expires > now; !found {
 			k = KeyRequest{}
 		}
 	})

@@ -172,6 +172,8 @@ func goldenCommands() []Command {
 		RequestKey{Email: "Ann@Example.org", Name: "Änn", Token: hash, Expires: testStart + minute},
 		RedeemToken{Token: hash, Account: "acc_2", KeyID: "key_2", KeyHash: hash, API: "paste69"},
 		OpenKey{Account: "acc_2", KeyID: "key_2", KeyHash: hash, API: "paste69", Email: "ann@example.org", Name: "Änn"},
+		RequestLogin{Email: "ann@example.org", Account: "acc_1", Token: hash, Expires: testStart + minute},
+		RedeemLogin{Token: hash, Session: hash, Expires: testStart + minute, NewAccount: "acc_2", Name: "Änn", KeyID: "key_2", KeyHash: hash},
 	}
 }
 
@@ -371,6 +373,9 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
+	"SetSettings.Patch.EmailLogin": SetSettings{Patch: SettingsPatch{EmailLogin: new(EmailLoginSignUp)}},
+	"RequestKey.Unmailed":          RequestKey{Email: "ann@example.org", Unmailed: true},
+
 	"SetSettings.Patch.ErasureCoding":           SetSettings{Patch: SettingsPatch{ErasureCoding: new(CodingSetting("4+2"))}},
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},
@@ -419,7 +424,7 @@ var laterInValues = map[string]bool{
 	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
 	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,
 	"Redeemed.Account.Free.Answers": true, "Redeemed.Account.Free.Uploads": true,
-	"Paste.Index": true, "Paste.Charset": true, "Link.Index": true, "Paste69Patch.PlainLinks": true,
+	"Paste.Index": true, "Paste.Charset": true, "Link.Index": true, "Paste69Patch.PlainLinks": true, "Settings.EmailLogin": true,
 	"Bucket.Versioning": true, "Bucket.Sequence": true, "Bucket.Versions": true, "Bucket.OldBytes": true, "Bucket.Lock": true, // in TestGoldenVersions
 	"Bucket.Rules[0].OldDays": true, "Bucket.Rules[0].OldKept": true, "Bucket.Rules[0].Markers": true, "ObjectWritten.Version": true, "ObjectsDeleted.Versions": true,
 	"UpdateBucket.Rules[0].OldKept": true, "UpdateBucket.Rules[0].Markers": true, // in the file of OldDays

@@ -20,7 +20,7 @@ func TestStoredCommandNames(t *testing.T) {
 		19: "PartitionsSynced", 20: "HoldRing", 21: "DrainNode", 22: "ReplaceNode", 25: "Condemn",
 		26: "DropCondemned", 30: "NewEpoch", 31: "RaiseLevel", 40: "CreatePaste", 41: "DeletePaste",
 		42: "SetPasteExpiry", 43: "CreateLink", 44: "DeleteLink", 45: "SetLinkExpiry", 46: "AddCounts", 47: "SetSalt",
-		48: "RequestKey", 49: "RedeemToken", 50: "OpenKey", 60: "SetMasterKey", 61: "CreateAccessKey",
+		48: "RequestKey", 49: "RedeemToken", 50: "OpenKey", 51: "RequestLogin", 52: "RedeemLogin", 60: "SetMasterKey", 61: "CreateAccessKey",
 		62: "UpdateAccessKey", 63: "DeleteAccessKey", 64: "CreateBin", 65: "UpdateBin", 66: "DeleteBin",
 		67: "SetBinPrivacy", 68: "RenameBin", 69: "ClearVersions", 70: "CreateCollection", 71: "RenameCollection",
 		72: "DeleteCollection", 73: "AttachSchema", 74: "CreateSchemaDoc", 75: "UpdateSchemaDoc",

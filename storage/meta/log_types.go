@@ -52,6 +52,8 @@ var specs = indexSpecsByType(
 	defineCommand(48, "RequestKey", (*tx).requestKey),
 	defineCommand(49, "RedeemToken", (*tx).redeemToken),
 	defineCommand(50, "OpenKey", (*tx).openKey),
+	defineCommand(51, "RequestLogin", (*tx).requestLogin).withMinLevel(Level7),
+	defineCommand(52, "RedeemLogin", (*tx).redeemLogin).withMinLevel(Level7),
 
 	defineCommand(60, "SetMasterKey", (*tx).setMasterKey),
 	defineCommand(61, "CreateAccessKey", (*tx).createAccessKey),

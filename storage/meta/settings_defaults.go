@@ -149,6 +149,9 @@ func (s Settings) patched(p SettingsPatch) (changed Settings) {
 	if changed.ErasureCoding.String() == storage.Replicated.String() {
 		changed.ErasureCoding = ""
 	}
+	if changed.EmailLogin == EmailLoginOff {
+		changed.EmailLogin = ""
+	}
 	if changed.S3.Encryption == EncryptionOff {
 		changed.S3.Encryption = ""
 	}

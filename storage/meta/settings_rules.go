@@ -112,8 +112,8 @@ var settingRules = []settingRule{
 		}
 		return ""
 	}},
-	{name: "paste69.rates.key_requests_per_hour", maximum: rateMax, counts: "requests per hour", text: "Requests for a new key per hour from each client address. 0: no limit."},
-	{name: "paste69.rates.key_requests_per_day_email", maximum: rateMax, counts: "requests per day", text: "Requests for a new key per day for each email address. 0: no limit."},
+	{name: "paste69.rates.key_requests_per_hour", maximum: rateMax, counts: "requests per hour", text: "Requests for a new key or a login link per hour from each client address. 0: no limit."},
+	{name: "paste69.rates.key_requests_per_day_email", maximum: rateMax, counts: "requests per day", text: "Requests for a new key per day for each email address, and as many for a login link. 0: no limit."},
 	{name: "paste69.rates.wrong_secrets_per_minute", maximum: rateMax, counts: "attempts per minute", text: "Failed attempts with passwords, delete keys and short codes per minute from each client address. 0: no limit."},
 	{name: "paste69.rates.write_addr.per_second", maximum: rateMax, counts: "requests per second", text: "Writes per second from each client address without a key. 0: no limit."},
 	{name: "paste69.rates.write_addr.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.WriteAddr.burstMin() }, counts: "requests", text: "Maximum burst of writes from each client address without a key."},
@@ -156,6 +156,7 @@ var settingRules = []settingRule{
 	{name: "single_node_ok", level: Level6, text: "Suppress the health warning about a single replica while the cluster has only one member."},
 	{name: "payment_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's payment page, to which the billing page and errors about a low balance link. The paying account's ID replaces {account}, or else is added as the parameter account."},
 	{name: "terms_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's terms of service, to which the sign-up form and the footer of the pages link."},
+	{name: "email_login", choices: emailLoginChoices, level: Level7, wrong: checkEmailLogin, text: "Let visitors request a login link by email, which gives full access to the account with that address: login opens existing accounts, and signup also creates new ones. Needs a mail server. Invitations work regardless."},
 }
 
 // Limits of settings.

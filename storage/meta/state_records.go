@@ -16,8 +16,8 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	Created      int64  `cbor:"6,keyasint"`
 	QuotaBytes   int64  `cbor:"7,keyasint,omitempty"` // 0: Settings.QuotaBytes applies
 	UsedBytes    int64  `cbor:"8,keyasint,omitempty"` // stored bytes of all its content
-	// UnverifiedEmail is an e-mail address that the owner gave but has not verified. It is for
-	// accounts whose Email field is empty.
+	// UnverifiedEmail is an e-mail address that the owner gave but has not verified. No login link
+	// opens an account that has one.
 	UnverifiedEmail string `cbor:"9,keyasint,omitempty"`
 	Pastes          int64  `cbor:"10,keyasint,omitempty"` // pastes that it owns, including expired ones that are not removed yet
 	Links           int64  `cbor:"11,keyasint,omitempty"`
@@ -168,6 +168,9 @@ type Settings struct {
 	// ErasureCoding is the scheme for large content. It is stored only from feature level Level5 on.
 	ErasureCoding CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding"`
 
+	// EmailLogin says whether visitors can log in and sign up by a mailed link. It is stored only from Level7 on.
+	EmailLogin EmailLogin `cbor:"75,keyasint,omitempty" json:"email_login"`
+
 	// KeysMax limits the valid keys of an account in each API. 0 means 25. It is stored only from Level6 on.
 	KeysMax int64 `cbor:"68,keyasint,omitempty" json:"keys_max"`
 
@@ -230,6 +233,8 @@ type SettingsPatch struct {
 
 	DeletionGraceSeconds *int64 `cbor:"45,keyasint,omitempty" json:"deletion_grace_seconds,omitempty"`
 	ClockProofSeconds    *int64 `cbor:"66,keyasint,omitempty" json:"clock_proof_seconds,omitempty"`
+
+	EmailLogin *EmailLogin `cbor:"75,keyasint,omitempty" json:"email_login,omitempty"`
 
 	ErasureCoding *CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding,omitempty"`
 	KeysMax       *int64         `cbor:"68,keyasint,omitempty" json:"keys_max,omitempty"`

@@ -91,6 +91,16 @@ func (p keysPage) SelectedKind() string {
 	return p.Choices[0].API
 }
 
+// ByLink reports whether the visitor logged in with a one-time link.
+func (p keysPage) ByLink() bool {
+	return slices.ContainsFunc(p.Keys, func(k keyRow) bool { return k.Own && k.Kind == accounts.KindLoginLink })
+}
+
+// NeedsFirstKey reports whether the visitor's full access will expire with the session.
+func (p keysPage) NeedsFirstKey() bool {
+	return p.ByLink() && !slices.ContainsFunc(p.Keys, func(k keyRow) bool { return k.Kind == accounts.KindHashBinKey })
+}
+
 // S3Key splits the S3 key that was just created into its access key id and its secret.
 func (p keysPage) S3Key() []string {
 	id, secret, _ := strings.Cut(p.NewSecret, " ")

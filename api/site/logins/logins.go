@@ -1,4 +1,4 @@
-// Package logins serves the OpenID Connect login: the redirect to the provider and the callback, for users and for the
+// Package logins serves the logins that need no key: by a one-time link, and by OpenID Connect for users and for the
 // operator. It sets the same cookies as the logins with a key or a token. Package accounts decides who gets in.
 package logins
 
@@ -7,6 +7,7 @@ import (
 	"embed"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/julienschmidt/httprouter"
@@ -37,7 +38,7 @@ const toMax = 400
 // After returns the page to open after a login. The argument `to` is the requested page, and is not trusted.
 type After func(to string) string
 
-// Pages serves the logins through the OpenID Connect provider.
+// Pages serves the logins by link and through the OpenID Connect provider.
 type Pages struct {
 	*web.Router
 
@@ -62,11 +63,14 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.loginHandler(accounts.AsOperator))
 	p.Handle(http.MethodPost, connectPath, web.NoBody, p.startLinkingIdentity)
 	p.Handle(http.MethodGet, callbackPath, web.NoBody, p.finishLogin)
+	p.addLinkRoutes()
 	return p
 }
 
 // IsPage reports whether a path belongs to this package.
-func IsPage(path string) bool { return path == userPath || strings.HasPrefix(path, userPath+"/") }
+func IsPage(path string) bool {
+	return slices.Contains([]string{emailPath, signUpPath, accounts.LoginLinkPath, userPath}, path) || strings.HasPrefix(path, userPath+"/")
+}
 
 func (p *Pages) siteAddress(r *http.Request) site.Address {
 	return site.BaseAddress(r, p.s.Config(), p.s.Config().PasteBaseURL, p.s.Settings().PasteWizard.BaseURL)
@@ -171,7 +175,7 @@ func (p *Pages) redirectWithRefresh(w http.ResponseWriter, r *http.Request, visi
 }
 
 func (p *Pages) siteData(r *http.Request, visitor site.Visitor) site.Site {
-	return site.Site{Base: p.siteAddress(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Visitor: visitor}
+	return site.Site{Base: p.siteAddress(r).Base, Now: p.s.Now(), Contact: p.s.Settings().Contact, Offer: site.OfferOf(p.s.Settings()), Visitor: visitor}
 }
 
 // WriteError responds with the page of an error.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"ringbin/api/site/forms"
+	"ringbin/node/errcode"
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -29,9 +30,17 @@ var messages = map[string]string{
 	meta.CodeIdentityOther:   "The account with your email address is connected to another identity at PROVIDER. If the account is yours, log in with a full-access key and connect this identity on the Account page",
 	meta.CodeIdentityTaken:   "Your identity at PROVIDER is connected to another account. Revoke it there first, on the Keys page",
 
+	meta.CodeLinkInvalid:     "This link has expired, was already used, or was replaced by a newer one. Request another on the login page, or ask the operator for one",
+	meta.CodeEmailLoginOff:   "Login by email is off on this server. Log in with a key, or ask the operator for a login link",
+	meta.CodeSignUpOff:       "No account has this email address, and sign-up is off on this server. Try another address, or ask the operator for an invitation",
+	meta.CodeAccountUsesSSO:  "This account is managed by single sign-on, so a link cannot open it. Log in through the provider, or contact the operator",
+	meta.CodeEmailUnverified: "This account was created under an unverified address, so a link cannot open it. Contact the operator",
+	meta.CodeEmailAmbiguous:  "An account has a similar address that differs in a non-ASCII letter. Enter the address exactly as it was registered, or contact the operator",
+	errcode.MailFailed:       "The email could not be sent. Check the address, and try again later",
+
 	"account_disabled": "This account is disabled. Contact the operator",
 	"session_limit":    "You have reached the session limit. Log out of another session first",
-	"scope_missing":    "To connect PROVIDER, log in with a full-access key",
+	"scope_missing":    "To connect PROVIDER, log in with a full-access key, or ask the operator for one",
 	codePlainHTTP:      "Logging in does not work over plain HTTP, because browsers reject the session cookie. Use HTTPS, or open the site at localhost",
 }
 

@@ -95,6 +95,7 @@ type accountPage struct {
 	Buckets   []bucketRow
 	Reach     objects.Reach // without its own buckets
 	Remaining contents      // only while the account is being deleted
+	CanMail   bool
 
 	NewID, NewSecret string // a key that was just created; no other page ever shows it. Only S3 keys have NewID
 	Keys             []accounts.Credential
@@ -119,6 +120,7 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 		return err
 	}
 	page.Keys, page.Cursor = slices.DeleteFunc(keys.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }), keys.Next
+	page.CanMail = a.Email != "" && accounts.CanMail(p.s.Accounts)
 	buckets, err := p.listBuckets(v, a.ID, "")
 	if err != nil {
 		return err

@@ -237,8 +237,12 @@ func validEmailOf(person openid.Person) (address string, verified bool) {
 	if checkEmail("accounts.validEmailOf", person.Email) != nil {
 		return "", false
 	}
-	imitates := func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII }
-	return person.Email, person.EmailVerified && !strings.ContainsFunc(person.Email, imitates)
+	return person.Email, person.EmailVerified && !imitatesASCII(person.Email)
+}
+
+// imitatesASCII reports whether lower-casing turns a non-ASCII letter of an address into ASCII.
+func imitatesASCII(email string) bool {
+	return strings.ContainsFunc(email, func(r rune) bool { return r > unicode.MaxASCII && unicode.ToLower(r) <= unicode.MaxASCII })
 }
 
 // displayName returns the name that identifies a person in the operator's records: the verified e-mail address, or

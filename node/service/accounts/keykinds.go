@@ -24,7 +24,7 @@ func KindOfSecret(secret string) KeyKind {
 	for prefix, kind := range map[string]KeyKind{
 		secretForms[APIHashBin].prefix: KindHashBinKey, secretForms[APIPaste69].prefix: KindPaste69Key,
 		secretForms[APIPasteWizard].prefix: KindToken, binKeyPrefix: KindMasterKey,
-		cluster.AdminTokenPrefix: KindAdminToken, cluster.BackupTokenPrefix: KindBackupToken,
+		cluster.AdminTokenPrefix: KindAdminToken, cluster.BackupTokenPrefix: KindBackupToken, paymentTokenForm.prefix: KindPaymentToken,
 	} {
 		if strings.HasPrefix(secret, prefix) {
 			return kind
@@ -38,14 +38,15 @@ func KindOfSecret(secret string) KeyKind {
 
 // kindHelp has the name of each kind of secret in messages, and the command that creates it.
 var kindHelp = map[KeyKind]struct{ name, command string }{
-	KindHashBinKey:  {"a full-access (HashBin) key", "ringbin key create --api hashbin --name NAME"},
-	KindPaste69Key:  {"a Paste69 key", "ringbin key create --api paste69 --name NAME"},
-	KindMasterKey:   {"a JSONBin key", "ringbin key create --api jsonbin"},
-	KindAccessKey:   {"a JSONBin access key", "ringbin key create --api " + APIJSONBinAccess + " --name NAME"},
-	KindToken:       {"a PasteWizard token", "ringbin key create --api pastewizard"},
-	KindS3Key:       {"an S3 access key", "ringbin key create --api s3 --name NAME"},
-	KindAdminToken:  {"the admin token", "ringbin admin token --cluster-secret-file FILE"},
-	KindBackupToken: {"the backup token", "ringbin backup token --cluster-secret-file FILE"},
+	KindHashBinKey:   {"a full-access (HashBin) key", "ringbin key create --api hashbin --name NAME"},
+	KindPaste69Key:   {"a Paste69 key", "ringbin key create --api paste69 --name NAME"},
+	KindMasterKey:    {"a JSONBin key", "ringbin key create --api jsonbin"},
+	KindAccessKey:    {"a JSONBin access key", "ringbin key create --api " + APIJSONBinAccess + " --name NAME"},
+	KindToken:        {"a PasteWizard token", "ringbin key create --api pastewizard"},
+	KindS3Key:        {"an S3 access key", "ringbin key create --api s3 --name NAME"},
+	KindAdminToken:   {"the admin token", "ringbin admin token --cluster-secret-file FILE"},
+	KindPaymentToken: {"a payment token", "ringbin admin payment-token create NAME"},
+	KindBackupToken:  {"the backup token", "ringbin backup token --cluster-secret-file FILE"},
 }
 
 // WrongKindAdvice tells the sender of a secret that looks like another kind than `want` how to get the right one. It

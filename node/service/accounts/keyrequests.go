@@ -15,7 +15,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Size and lifetime of the one-time token in the link that delivers a requested API key.
+// Size and lifetime of the one-time token in a link that a visitor requests.
 const (
 	tokenBytes = 32
 	tokenLife  = 24 * time.Hour
@@ -46,6 +46,9 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	const op = "accounts.RequestKey"
 	if err := checkEmail(op, email); err != nil {
 		return KeyRequested{}, err
+	}
+	if imitatesASCII(email) {
+		return KeyRequested{}, invalidMailboxError(op)
 	}
 	if name != "" {
 		var err error
@@ -84,13 +87,20 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 // createKeyRequest stores a key request and returns its token. The request replaces an earlier
 // one for the same address.
 func (s *Service) createKeyRequest(ctx context.Context, name, email string) (string, error) {
-	raw := make([]byte, tokenBytes)
-	_, _ = rand.Read(raw)
-	token := hex.EncodeToString(raw)
+	token, hash := newLinkToken()
 	err := s.state.RunCommand(ctx, meta.RequestKey{
-		Email: email, Name: name, Token: sha256.Sum256([]byte(token)), Expires: s.state.Now() + tokenLife.Milliseconds(),
+		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
+		Unmailed: !CanMail(s) && s.state.Applied.Level() >= meta.Level7,
 	})
 	return token, err
+}
+
+// newLinkToken returns the token of a one-time link, and the hash that the cluster stores.
+func newLinkToken() (token string, hash [32]byte) {
+	raw := make([]byte, tokenBytes)
+	_, _ = rand.Read(raw) // never fails
+	token = hex.EncodeToString(raw)
+	return token, sha256.Sum256([]byte(token))
 }
 
 // createKeyWithoutMail makes a key without sending a mail. The e-mail address is unverified, so the key gets a

@@ -17,7 +17,8 @@ const (
 	KindAccessKey  KeyKind = "jsonbin_access_key"
 	KindToken      KeyKind = "pastewizard_token"
 	KindS3Key      KeyKind = "s3_key"
-	KindIdentity   KeyKind = "identity" // a person at the OpenID Connect provider
+	KindIdentity   KeyKind = "identity"   // a person at the OpenID Connect provider
+	KindLoginLink  KeyKind = "login_link" // the placeholder key of the sessions that one-time links open
 	KindLogin      KeyKind = "login"
 )
 
@@ -35,6 +36,8 @@ func keyKindOf(k meta.Key) KeyKind {
 		return KindS3Key
 	case k.API == meta.APIIdentity:
 		return KindIdentity
+	case k.API == meta.APILoginLink:
+		return KindLoginLink
 	}
 	return KindHashBinKey
 }
@@ -118,12 +121,14 @@ func RequireViewPermission(op string, c Caller) error {
 //     a login, and that manages the keys of all APIs.
 //   - An OpenID Connect identity is the account's owner in person, and has the rights of a
 //     HashBin key. It administers others only if the provider gave it the admin role.
+//   - A login link has the rights of a HashBin key, so a mailbox never administers others.
 var grants = map[KeyKind]struct{ request, login grant }{
 	KindHashBinKey: {request: grant{keys: true, buckets: true}, login: grant{
 		scopes: scopeRead | scopeWrite, keys: true, money: true, bins: true, buckets: true,
 	}},
 	KindPaste69Key: {login: grant{scopes: scopeRead | scopeWrite}},
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
+	KindLoginLink:  {login: grant{scopes: scopeRead | scopeWrite, keys: true, money: true, bins: true, buckets: true}},
 	KindAccessKey:  {},
 	KindS3Key:      {},
 	// For the next two kinds, the scopes are only a maximum. callerForKey drops those that the key's own record lacks.

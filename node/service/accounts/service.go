@@ -31,6 +31,8 @@ type Options struct {
 	Logger       *slog.Logger
 	// Provider authenticates people by OpenID Connect. It may be nil.
 	Provider *openid.Provider
+	// SiteURL returns the configured address of the web pages for login links, or "".
+	SiteURL func() string
 }
 
 // Service authenticates callers and manages accounts, keys, tokens and sessions.
@@ -43,6 +45,7 @@ type Service struct {
 	mails        *mailer
 	maxStale     time.Duration
 	pasteBaseURL string
+	siteURL      func() string
 	logger       *slog.Logger
 	provider     *openid.Provider
 }
@@ -55,6 +58,6 @@ func (s *Service) Close(ctx context.Context) { s.mails.close(ctx) }
 func New(o Options) *Service {
 	return &Service{
 		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
-		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, logger: o.Logger,
+		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, siteURL: o.SiteURL, logger: o.Logger,
 	}
 }

@@ -1,0 +1,42 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/internal/rest"
+	"ringbin/api/web"
+	"ringbin/node/service/accounts"
+)
+
+type invitationJSON struct {
+	AccountID string  `json:"account_id"`
+	Created   bool    `json:"created"`
+	Link      *string `json:"link"` // null if it was mailed
+	Mailed    bool    `json:"mailed"`
+	Expires   string  `json:"expires"`
+}
+
+func (d *dialect) invite(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	wanted := accounts.NewInvitation{
+		Account: p.ByName("id"),
+		Name:    rest.ValueOr(in.StringMember("name"), ""),
+		Mail:    rest.ValueOr(in.BoolMember("mail"), false),
+	}
+	if err := in.Err(); err != nil {
+		return err
+	}
+
+	made, err := accounts.Invite(r.Context(), d.s.Accounts, c, wanted)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusCreated, invitationJSON{
+		AccountID: made.Account.ID, Created: made.Created, Link: web.OrNull(made.Link), Mailed: wanted.Mail, Expires: rest.FormatTime(made.Expires),
+	})
+}

@@ -1,0 +1,157 @@
+package logins
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/site"
+	"ringbin/api/web"
+	"ringbin/node/errcode"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/limits"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// Paths of the forms that request a login link. They are below /login, because /signup may be a user's short link.
+const (
+	emailPath  = "/login/email"
+	signUpPath = "/login/signup"
+)
+
+// linkFormMax is the size limit of a form with an address or a token, in bytes.
+const linkFormMax = 4 << 10
+
+func (p *Pages) addLinkRoutes() {
+	for _, path := range []string{emailPath, signUpPath} {
+		p.Handle(http.MethodGet, path, web.NoBody, p.showEmailForm)
+		p.Handle(http.MethodPost, path, web.FixedLimit(linkFormMax), p.requestLink)
+	}
+	p.Handle(http.MethodGet, accounts.LoginLinkPath, web.NoBody, p.showLink)
+	p.Handle(http.MethodPost, accounts.LoginLinkPath, web.FixedLimit(linkFormMax), p.redeemLink)
+}
+
+// emailPage is the form that requests a link, or its result.
+type emailPage struct {
+	site.Site
+
+	Title, Action string
+	SignUp        bool
+	Email         string // as typed into a refused form
+	Wrong         string
+	Sent          bool
+}
+
+// newEmailPage returns the form for the request's path, or why this node does not offer it.
+func (p *Pages) newEmailPage(r *http.Request) (emailPage, error) {
+	if err := accounts.CheckEmailLogin(p.s.Accounts); err != nil {
+		return emailPage{}, err
+	}
+	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
+	if r.URL.Path != signUpPath {
+		return emailPage{Site: frame, Title: "Log in by email", Action: emailPath}, nil
+	}
+	if !frame.Visitor.SignUp {
+		return emailPage{}, &storage.Error{Op: "logins.newEmailPage", Kind: storage.KindForbidden, Text: "Sign-up is off on this server. Ask the operator for an invitation"}
+	}
+	return emailPage{Site: frame, Title: "Sign up", Action: signUpPath, SignUp: true}, nil
+}
+
+func (p *Pages) showEmailForm(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	page, err := p.newEmailPage(r)
+	if err != nil {
+		return err
+	}
+	return p.pages.Show(w, r, site.Page{Site: page.Site, Name: "email", Title: page.Title, Body: page})
+}
+
+func (p *Pages) requestLink(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	page, err := p.newEmailPage(r)
+	if err != nil {
+		return err
+	}
+	if page.Email, err = p.readField(r, "email"); err != nil {
+		return err
+	}
+
+	status := http.StatusOK
+	if err := p.mailLink(r, page.Email); err != nil {
+		web.RecordOf(r).Err = err
+		status, page.Wrong = explainLoginError(err, accounts.AsUser, "")
+		if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+			web.SetRetryAfter(w.Header(), err)
+		}
+		if status == http.StatusTooManyRequests {
+			page.Wrong = "Too many links were requested. Use the newest link in your mailbox, or try again later"
+		}
+	}
+	page.Sent = page.Wrong == ""
+	return p.pages.Show(w, r, site.Page{Site: page.Site, Name: "email", Title: page.Title, Status: status, Body: page})
+}
+
+func (p *Pages) mailLink(r *http.Request, email string) error {
+	client := web.ClientAddr(r, p.s.Config().TrustedProxies)
+	if err := p.s.Limits.Admit(limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
+		return err
+	}
+	return accounts.RequestLoginLink(r.Context(), p.s.Accounts, email)
+}
+
+// linkPage names the account of a link, so that a visitor notices a link that belongs to another person.
+type linkPage struct {
+	site.Site
+
+	Account meta.Account // for a sign-up, it has only its Email
+	Token   string
+}
+
+// showLink only asks for confirmation, because mail scanners fetch links too.
+func (p *Pages) showLink(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	token := r.URL.Query().Get("token")
+	account, err := accounts.PendingLogin(r.Context(), p.s.Accounts, token)
+	if err != nil {
+		return err
+	}
+	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
+	return p.pages.Show(w, r, site.Page{Site: frame, Name: "link", Title: "Log in", Secret: true, Body: linkPage{frame, account, token}})
+}
+
+// redeemLink leads to the keys, because a new user needs one, and so does a user who has lost theirs.
+func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
+	token, err := p.readField(r, "token")
+	if err != nil {
+		return err
+	}
+	cookie, err := accounts.RedeemLoginLink(r.Context(), p.s.Accounts, token)
+	if err != nil {
+		return err
+	}
+	site.SetLoginCookie(w, cookie)
+	return site.Redirect(w, http.StatusSeeOther, p.siteAddress(r).Prefix+site.DashboardPath+"/keys?api="+accounts.APIHashBin)
+}
+
+// readField returns a field of a form that a page of this site has sent.
+func (p *Pages) readField(r *http.Request, name string) (string, error) {
+	const op = "logins.readField"
+	at := p.siteAddress(r)
+	if at.Untrusted {
+		return "", &storage.Error{Op: op, Kind: storage.KindForbidden, Code: codePlainHTTP}
+	}
+	if !at.IsSameOrigin(r) {
+		return "", &storage.Error{Op: op, Kind: storage.KindForbidden, Text: site.CrossSite}
+	}
+
+	body, release, err := web.ReadBody(r, linkFormMax, web.OneCopy)
+	defer release()
+	if err != nil {
+		return "", err
+	}
+	form, err := url.ParseQuery(string(body))
+	if err != nil {
+		return "", storage.Invalid(op, errcode.InvalidBody, "form", "URL-encoded")
+	}
+	return strings.TrimSpace(form.Get(name)), nil
+}

@@ -1,0 +1,16 @@
+package operator
+
+import (
+	"ringbin/api/site/forms"
+	"ringbin/node/service/accounts"
+)
+
+// invite shows or mails a login link for the account.
+func (p *Pages) invite(v *forms.Visit) error {
+	wanted := accounts.NewInvitation{Account: v.Params.ByName("id"), Mail: v.Field("mail") != ""}
+	made, err := accounts.Invite(v.R.Context(), p.s.Accounts, v.Caller, wanted)
+	if err != nil {
+		return err
+	}
+	return v.ShowSecret("invitation", "Login link", made)
+}

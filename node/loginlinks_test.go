@@ -1,0 +1,202 @@
+//go:build !quick
+
+package node_test
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"ringbin/api"
+	"ringbin/cluster"
+	"ringbin/node"
+	"ringbin/node/internal/smtptest"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// linkSite is a node with its web pages and a mail server, and one browser.
+type linkSite struct {
+	t      *testing.T
+	n      *node.Node
+	smtp   *smtptest.Server
+	log    lockedBuffer
+	cookie string
+}
+
+var loginLinkIn = regexp.MustCompile(`https://files\.example/login/link\?token=([0-9a-f]{64})`)
+
+func openLinkSite(t *testing.T, mode smtptest.Mode) *linkSite {
+	t.Helper()
+	s := &linkSite{t: t, smtp: smtptest.Serve(t, mode)}
+	n, err := node.Open(t.Context(), node.Config{
+		DataDir: t.TempDir(), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
+		FreeFloorBytes: -1, CacheBytes: 8 << 20, PasteBaseURL: "https://files.example",
+		SMTP:   accounts.SMTPConfig{Host: "127.0.0.1", Port: s.smtp.Addr.Port, From: "ringbin@files.example", TLS: "none"},
+		Logger: slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+	}, api.New)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := n.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	if err := n.WaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.n = n
+	return s
+}
+
+// expect sends a request such as "GET /login", checks its status and a part of its body, and returns the body.
+func (s *linkSite) expect(request, body string, status int, part string, header ...string) string {
+	s.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	r, err := http.NewRequestWithContext(s.t.Context(), method, "http://"+s.n.Addresses().HTTP+path, strings.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r.Header = http.Header{"Accept": {"text/html"}, "Cookie": {s.cookie}, "Content-Type": {"application/x-www-form-urlencoded"}}
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != status || !strings.Contains(string(text), part) {
+		s.t.Fatalf("%s: want %d %q, got %d %s (%v)", request, status, part, resp.StatusCode, text, err)
+	}
+
+	if cookie := resp.Header.Get("Set-Cookie"); cookie != "" && strings.Contains(path, "/login") {
+		s.cookie, _, _ = strings.Cut(cookie, ";")
+	}
+	return string(text)
+}
+
+func (s *linkSite) operate(request, body string, status int) string {
+	s.t.Helper()
+	return s.expect(request, body, status, "", "X-Admin-Token", s.n.AdminToken(), "Content-Type", "application/json")
+}
+
+// tokenIn returns the token of the login link in a page or a mail.
+func (s *linkSite) tokenIn(text string) string {
+	s.t.Helper()
+	found := loginLinkIn.FindStringSubmatch(strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(text))
+	if found == nil {
+		s.t.Fatalf("no link in %s", text)
+	}
+	return found[1]
+}
+
+func TestSignUpByLoginLink(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	s.expect("POST /login/email", "email=kate@example.org", http.StatusForbidden, "Login by email is off")
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup","terms_url":"https://files.example/terms"}`, http.StatusOK)
+	s.expect("GET /login/signup", "", http.StatusOK, `accept the <a href="https://files.example/terms">`)
+	s.expect("GET /", "", http.StatusOK, "/login/signup")
+	s.expect("GET /login", "", http.StatusOK, "/login/signup")
+	for _, bad := range []string{"", "x<kate@example.org>", "\u212Aate@example.org", "\xff@example.org", accounts.FirstEmail} {
+		s.expect("POST /login/signup", "email="+url.QueryEscape(bad), http.StatusBadRequest, "email must be")
+	}
+
+	s.expect("POST /login/signup", "email=kate@example.org", http.StatusOK, "Check your email")
+	token := s.tokenIn(<-s.smtp.Mails)
+	s.expect("HEAD /login/link?token="+token, "", http.StatusOK, "")
+	s.expect("GET /login/link?token="+token, "", http.StatusOK, "creates an account for <b>kate@example.org")
+	s.expect("POST /login/link", "token="+token, http.StatusForbidden, "another site", "Sec-Fetch-Site", "cross-site")
+	s.expect("POST /login/link", "token="+token, http.StatusSeeOther, "")
+	s.expect("POST /login/link", "token="+token, http.StatusNotFound, "already used")
+
+	s.expect("GET /dashboard/keys", "", http.StatusOK, "Create your full-access key")
+	s.expect("POST /dashboard/keys", "do=create&api=hashbin&name=laptop", http.StatusSeeOther, "")
+	s.expect("POST /dashboard/buckets", "do=create&name=photos", http.StatusSeeOther, "")
+	s.expect("GET /dashboard/money", "", http.StatusOK, "")
+	if strings.Contains(s.log.String(), token) {
+		t.Error("the token is in the log")
+	}
+}
+
+func TestLoginLinkRequestsRevealNoAccount(t *testing.T) {
+	t.Parallel()
+	for mode, first := range map[smtptest.Mode]int{{}: http.StatusOK, {Refuse: true}: http.StatusServiceUnavailable} {
+		s := openLinkSite(t, mode)
+		s.operate("POST /api/admin/accounts", `{"email":"known@example.org","name":"Kate"}`, http.StatusCreated)
+		s.operate("PATCH /api/admin/settings", `{"email_login":"login","paste69":{"rates":{"key_requests_per_day_email":1,"key_requests_per_hour":4}}}`, http.StatusOK)
+		s.expect("GET /login/signup", "", http.StatusForbidden, "Sign-up is off")
+
+		for _, status := range []int{first, http.StatusTooManyRequests} {
+			known := s.expect("POST /login/email", "email=known@example.org", status, "")
+			other := s.expect("POST /login/email", "email=other@example.org", status, "")
+			if known != strings.ReplaceAll(other, "other@", "known@") {
+				t.Errorf("the responses differ:\n%s\n%s", known, other)
+			}
+		}
+		s.expect("POST /login/email", "email=third@example.org", http.StatusTooManyRequests, "Too many links")
+	}
+}
+
+func TestOperatorsLoginLinkRecoversAnAccount(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	ctx, service, operator := t.Context(), s.n.Service().Accounts, accounts.Caller{Operator: true}
+	s.operate("POST /api/admin/accounts/kate@example.org/invitations", `{"mail":true}`, http.StatusCreated)
+	kate, err := accounts.PendingLogin(ctx, service, s.tokenIn(<-s.smtp.Mails))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.operate("PATCH /api/admin/accounts/"+kate.ID, `{"role":"admin"}`, http.StatusOK)
+	s.operate("PATCH /api/admin/settings", `{"keys_max":1}`, http.StatusOK)
+	laptop := accounts.NewKey{API: accounts.APIHashBin, Name: "laptop"}
+	lost, _, err := service.CreateKey(ctx, operator, kate.ID, laptop)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	s.expect("POST /admin/login", "token="+s.n.AdminToken(), http.StatusSeeOther, "")
+	token := s.tokenIn(s.expect("POST /admin/accounts/"+kate.ID, "do=invite", http.StatusOK, ""))
+	s.expect("POST /login/link", "token="+token, http.StatusSeeOther, "")
+	s.expect("POST /dashboard/keys/"+lost.ID, "do=revoke&created=1", http.StatusSeeOther, "")
+
+	_, cookie, _ := strings.Cut(s.cookie, "=")
+	user, err := service.Session(ctx, cookie)
+	if err != nil || user.Can(meta.TokenAdmin) {
+		t.Fatalf("the session: %+v, %v", user, err)
+	}
+	_, secret, err := service.CreateKey(ctx, user, kate.ID, laptop)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.expect("POST /dashboard/keys/"+user.Key, "do=revoke", http.StatusSeeOther, "")
+	s.expect("GET /dashboard", "", http.StatusSeeOther, "")
+	s.expect("GET /api/balance", "", http.StatusOK, "", "Authorization", "Bearer "+secret)
+}
+
+func TestLoginLinkNeedsAUsableAddress(t *testing.T) {
+	t.Parallel()
+	for _, configure := range []func(*node.Config){
+		func(c *node.Config) { c.BehindTLS = true },
+		func(c *node.Config) { c.PasteBaseURL = "http://files.example" },
+	} {
+		r := openWith(t, configure)
+		_, err := accounts.Invite(t.Context(), r.s.Accounts, r.op, accounts.NewInvitation{Account: "kate@example.org"})
+		if storage.CodeOf(err) != "no_site_url" {
+			t.Errorf("inviting: %v", err)
+		}
+		if _, err := r.s.Accounts.Find(t.Context(), r.op, "kate@example.org"); storage.KindOf(err) != storage.KindNotFound {
+			t.Errorf("the refused invitation left an account: %v", err)
+		}
+	}
+}

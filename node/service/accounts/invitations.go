@@ -1,0 +1,135 @@
+package accounts
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"ringbin/node/errcode"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// invitationDays is long enough to outlast a weekend.
+const invitationDays = 3
+
+// NewInvitation describes a login link that the operator asks for.
+type NewInvitation struct {
+	Account string // an id or an email address; an unknown address gets a new account
+	Name    string // of a new account; "": the part of the address before the @
+	Mail    bool
+}
+
+// Invitation is a login link from the operator.
+type Invitation struct {
+	Account meta.Account
+	Created bool   // the account is new
+	Link    string // "" if it was mailed
+	Expires int64  // Unix milliseconds
+}
+
+// invitationRefusals tell the operator why no link opens an account.
+var invitationRefusals = map[string]string{
+	errcode.AccountDisabled:  `The account is disabled. Enable it first with "ringbin account disable ACCOUNT --undo"`,
+	meta.CodeAccountUsesSSO:  `The account is managed by single sign-on, so no link opens it. Its owner logs in through the provider, or with a key from "ringbin key create --account ACCOUNT --name NAME"`,
+	meta.CodeEmailUnverified: `The account was created under an unverified address, so no link opens it. If you know its owner, give them a key from "ringbin key create --account ACCOUNT --name NAME"`,
+	meta.CodeEmailAmbiguous:  `The account's address differs from this one in a non-ASCII letter. Check it with "ringbin account show ACCOUNT", and invite the account by its id`,
+}
+
+// Invite creates a login link for an account, whatever the setting email_login says. It replaces the account's
+// previous invitation.
+func Invite(ctx context.Context, s *Service, c Caller, in NewInvitation) (Invitation, error) {
+	const op = "accounts.Invite"
+	if err := s.checkCanInvite(op, c, in); err != nil {
+		return Invitation{}, err
+	}
+	prefix, err := s.loginLinkPrefix(op)
+	if err != nil {
+		return Invitation{}, err
+	}
+
+	var made Invitation
+	made.Account, err = s.Find(ctx, c, in.Account)
+	email := made.Account.Email
+	if strings.Contains(in.Account, "@") {
+		email = in.Account
+		made.Created = storage.KindOf(err) == storage.KindNotFound
+	}
+	if err != nil && !made.Created {
+		return Invitation{}, err
+	}
+	if in.Mail && checkMailbox(op, email) != nil {
+		return Invitation{}, storage.Invalid(op, "invalid_parameter", "mail", "off, because the account has no address that receives mail")
+	}
+	if made.Created {
+		if made.Account, err = s.createInvitedAccount(ctx, c, in); err != nil {
+			return Invitation{}, err
+		}
+	}
+
+	token, hash := newLinkToken()
+	made.Expires = s.state.Now() + invitationDays*state.DayMillis
+	request := meta.RequestLogin{Account: made.Account.ID, Email: email, Token: hash, Expires: made.Expires}
+	if err := s.state.RunCommandFor(ctx, c, request); err != nil {
+		return Invitation{}, explainRefusedInvitation(op, made.Account.ID, err)
+	}
+
+	if in.Mail {
+		return made, s.mailInvitation(ctx, made.Account.Email, prefix+token)
+	}
+	made.Link = prefix + token
+	return made, nil
+}
+
+func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
+	if err := RequireOperator(op, c); err != nil {
+		return err
+	}
+	if s.state.Applied.Level() < meta.Level7 {
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+	}
+	if in.Mail && !CanMail(s) {
+		return &storage.Error{
+			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
+			Text: "This node has no mail server. Set the option smtp-host, or create the link without mailing it",
+		}
+	}
+	return nil
+}
+
+func (s *Service) createInvitedAccount(ctx context.Context, c Caller, in NewInvitation) (meta.Account, error) {
+	if in.Name == "" {
+		in.Name = nameFromEmail(in.Account)
+	}
+	account, _, err := s.CreateAccount(ctx, c, NewAccount{Email: in.Account, Name: in.Name}, nil)
+	return account, err
+}
+
+func explainRefusedInvitation(op, account string, err error) error {
+	text, known := invitationRefusals[storage.CodeOf(err)]
+	if !known {
+		return err
+	}
+	return &storage.Error{Op: op, Kind: storage.KindConflict, Code: storage.CodeOf(err), Text: strings.ReplaceAll(text, "ACCOUNT", account)}
+}
+
+// mailInvitation reports a failure as a conflict, because KindUnavailable would tell the client that nothing has changed.
+func (s *Service) mailInvitation(ctx context.Context, to, link string) error {
+	body := fmt.Sprintf(`The operator of %s invites you to log in to your account.
+
+Open this link to continue. It works once and expires in %d days:
+
+%s
+
+Do not forward the link, because it gives full access to your account.
+`, hostOf(link), invitationDays, link)
+
+	if err := SendMail(ctx, s, Mail{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
+		return &storage.Error{
+			Op: "accounts.mailInvitation", Kind: storage.KindConflict, Code: errcode.MailFailed, Err: err,
+			Text: "The account exists, but the mail server did not accept its invitation. The node's log has the cause. Try again, or create the link without mailing it",
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+package accounts
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	netmail "net/mail"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"ringbin/node/audit"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// LoginLinkPath is the page that a login link opens. The token is in the query, which no log contains.
+const LoginLinkPath = "/login/link"
+
+// Error codes for options that login links need.
+const (
+	codeNoMailServer = "no_mail_server"
+	codeNoSiteURL    = "no_site_url"
+)
+
+// EmailLoginMode returns the setting email_login, or off if this node cannot mail links.
+func EmailLoginMode(s *Service) meta.EmailLogin {
+	if CheckEmailLogin(s) != nil {
+		return meta.EmailLoginOff
+	}
+	return s.state.Settings().EmailLogin
+}
+
+// CheckEmailLogin returns why visitors cannot request a login link from this node, or nil.
+func CheckEmailLogin(s *Service) error {
+	const op = "accounts.CheckEmailLogin"
+	if !s.state.Settings().EmailLogin.IsOn() {
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeEmailLoginOff}
+	}
+	if !CanMail(s) {
+		return &storage.Error{
+			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
+			Text: "This node has no mail server. Ask the operator for a login link, or to set the option smtp-host",
+		}
+	}
+	_, err := s.loginLinkPrefix(op)
+	return err
+}
+
+// loginLinkPrefix returns a login link without its token.
+func (s *Service) loginLinkPrefix(op string) (string, error) {
+	base := strings.TrimRight(s.siteURL(), "/")
+	if !keepsLoginCookie(base) {
+		return "", &storage.Error{
+			Op: op, Kind: storage.KindConflict, Code: codeNoSiteURL,
+			Text: "Login links need the site's HTTPS address. The operator must set the node's option paste-base-url, such as https://files.example.com",
+		}
+	}
+	return base + LoginLinkPath + "?token=", nil
+}
+
+// keepsLoginCookie reports whether browsers accept a Secure cookie from a site.
+func keepsLoginCookie(site string) bool {
+	u, err := url.Parse(site)
+	if err != nil {
+		return false
+	}
+	if u.Scheme == "https" {
+		return true
+	}
+	if addr, err := netip.ParseAddr(u.Hostname()); err == nil {
+		return addr.IsLoopback()
+	}
+	return strings.HasSuffix("."+strings.ToLower(u.Hostname()), ".localhost")
+}
+
+// checkMailbox refuses an address unless mail to it reaches exactly that mailbox. Forms such as "x<ann@example.org>"
+// would give one mailbox any number of accounts and rate limits.
+func checkMailbox(op, email string) error {
+	if err := checkEmail(op, email); err != nil {
+		return err
+	}
+	parsed, err := netmail.ParseAddress(email)
+	isPlain := err == nil && parsed.Address == email && !imitatesASCII(email)
+	isPlaceholder := strings.EqualFold(email, FirstEmail) // its mail would go to the mail server's administrator
+	if !isPlain || isPlaceholder {
+		return invalidMailboxError(op)
+	}
+	return nil
+}
+
+func invalidMailboxError(op string) error {
+	return storage.Invalid(op, "invalid_parameter", "email", "a plain address that receives mail, such as ann@example.org")
+}
+
+// RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
+// address, so neither its result nor its duration reveals an account. Only the link's page says what it opens.
+func RequestLoginLink(ctx context.Context, s *Service, email string) error {
+	const op = "accounts.RequestLoginLink"
+	if err := CheckEmailLogin(s); err != nil {
+		return err
+	}
+	prefix, err := s.loginLinkPrefix(op)
+	if err != nil {
+		return err
+	}
+	if err := checkMailbox(op, email); err != nil {
+		return err
+	}
+	// The limit is counted apart from key requests. A stranger who uses it up has then mailed the owner a valid link.
+	if err := s.admitEmail("login " + email); err != nil {
+		return err
+	}
+
+	token, hash := newLinkToken()
+	request := meta.RequestLogin{Email: email, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds()}
+	if err := s.state.RunCommand(ctx, request); err != nil {
+		return err
+	}
+
+	body := fmt.Sprintf(`A login link for this email address was requested at %s.
+
+Open this link to continue. It works once and expires in 24 hours:
+
+%s
+
+Do not forward the link, because it gives full access to your account.
+If you did not request it, you can ignore this email.
+`, hostOf(prefix), prefix+token)
+	return s.mails.sendForRequest(ctx, Mail{To: email, Subject: "Your login link", Body: body})
+}
+
+// PendingLogin returns the account that a token would open, or the refusal of [meta.RedeemLogin]. For a sign-up, the
+// account has only its Email. It does not use up the token.
+func PendingLogin(ctx context.Context, s *Service, token string) (meta.Account, error) {
+	if !isWellFormedToken(token) {
+		return meta.Account{}, &storage.Error{Op: "accounts.PendingLogin", Kind: storage.KindNotFound, Code: meta.CodeLinkInvalid}
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return meta.Account{}, err
+	}
+	return s.state.Applied.PendingLogin(sha256.Sum256([]byte(token)), s.state.Now())
+}
+
+// RedeemLoginLink uses up a token, and returns the cookie of a session with full access.
+func RedeemLoginLink(ctx context.Context, s *Service, token string) (cookie string, err error) {
+	account, err := PendingLogin(ctx, s, token)
+	if err != nil {
+		return "", err
+	}
+
+	cookie = ids.Random(sessionSymbols)
+	redeem := meta.RedeemLogin{
+		Token: sha256.Sum256([]byte(token)), Session: sha256.Sum256([]byte(cookie)), Expires: s.state.Now() + sessionLife.Milliseconds(),
+		NewAccount: ids.New("user"), Name: nameFromEmail(account.Email), KeyID: ids.New("key"),
+	}
+	_, _ = rand.Read(redeem.KeyHash[:]) // never fails
+	session, err := state.Submit[meta.Session](ctx, s.state, Caller{}, redeem)
+	if err != nil {
+		return "", err
+	}
+
+	audit.From(ctx).Identify(audit.Identity{Account: session.Account, Key: session.Key})
+	return cookie, nil
+}
+
+func nameFromEmail(email string) string {
+	local, _, _ := strings.Cut(email, "@")
+	return sanitizeName(local)
+}

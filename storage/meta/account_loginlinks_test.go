@@ -1,0 +1,182 @@
+package meta
+
+import (
+	"fmt"
+	"reflect"
+	"testing"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+const katesAddress = "kate@example.org"
+
+func setEmailLogin(mode EmailLogin) SetSettings {
+	return SetSettings{Patch: SettingsPatch{EmailLogin: &mode}}
+}
+
+func newClusterWithSignUp(t *testing.T) *world {
+	t.Helper()
+	w := newCluster(t)
+	w.must(w.raise(Level7))
+	w.must(setEmailLogin(EmailLoginSignUp))
+	return w
+}
+
+func (w *world) requestLogin(account, email string, token byte) RequestLogin {
+	return RequestLogin{Account: account, Email: email, Token: [32]byte{token}, Expires: w.now + dayMillis}
+}
+
+func (w *world) redeemLogin(token byte) RedeemLogin {
+	return RedeemLogin{
+		Token: [32]byte{token}, Session: [32]byte{0xee, token}, Expires: w.now + dayMillis,
+		NewAccount: "signed-up", Name: "Kate", KeyID: fmt.Sprint("link", token), KeyHash: [32]byte{0xee, token},
+	}
+}
+
+func (w *world) mustLogIn(token byte) Session {
+	w.t.Helper()
+	return w.must(w.redeemLogin(token)).(Session)
+}
+
+func TestGoldenLoginLink(t *testing.T) {
+	t.Parallel()
+	r := KeyRequest{
+		Email: katesAddress, Name: "Kate", Token: secret(1), Created: testStart, Expires: testStart + minute,
+		Purpose: forInvitation, Account: "acc_1", Epoch: 2, Unmailed: true,
+	}
+	mustBeFilled(t, "KeyRequest", reflect.ValueOf(r))
+	b, err := table.Marshal(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "record-KeyRequest-login", append(b, r.slot()...))
+}
+
+func TestLoginLinkIsCheckedWhenRedeemed(t *testing.T) {
+	t.Parallel()
+	connect := person("a", 1, withAnnsAddress)
+	move := UpdateAccount{ID: "ann", Email: new(katesAddress)}
+	for name, c := range map[string]struct {
+		since []Command
+		later int64
+		kind  storage.Kind
+		code  string
+	}{
+		"expired":          {nil, dayMillis, storage.KindNotFound, CodeLinkInvalid},
+		"disabled":         {[]Command{UpdateAccount{ID: "ann", Disabled: new(true)}}, 0, storage.KindForbidden, "account_disabled"},
+		"being deleted":    {[]Command{DeleteAccount{ID: "ann"}}, 0, storage.KindForbidden, "account_disabled"},
+		"single sign-on":   {[]Command{connect}, 0, storage.KindConflict, CodeAccountUsesSSO},
+		"barred":           {[]Command{connect, BarIdentity{Issuer: testIssuer, Subject: "a"}}, 0, storage.KindConflict, CodeAccountUsesSSO},
+		"identity revoked": {[]Command{connect, RevokeKey{Account: "ann", ID: connect.KeyID}}, 0, storage.KindConflict, CodeAccountUsesSSO},
+		"address changed":  {[]Command{move}, 0, storage.KindNotFound, CodeLinkInvalid},
+		"address reused":   {[]Command{move, CreateAccount{ID: "other", Email: "ann@example.org"}}, 0, storage.KindNotFound, CodeLinkInvalid},
+		"restored":         {[]Command{NewEpoch{Node: testNode("n9", 1), Ring: testRing(9, 1, "n9")}}, 0, storage.KindNotFound, CodeLinkInvalid},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newClusterWithSignUp(t)
+			w.must(w.requestLogin("", "ann@example.org", 1))
+			w.must(w.requestLogin("ann", "ann@example.org", 2))
+			for _, change := range c.since {
+				w.must(change)
+			}
+			w.now += c.later
+
+			w.refused(Header{}, w.redeemLogin(1), c.kind, c.code)
+			w.refused(Header{}, w.redeemLogin(2), c.kind, c.code)
+			w.must(w.requestLogin("", "ann@example.org", 3)) // a visitor learns nothing
+		})
+	}
+}
+
+func TestLoginLinksFollowTheSetting(t *testing.T) {
+	t.Parallel()
+	w := newClusterWithSignUp(t)
+	w.must(w.requestLogin("", katesAddress, 1))
+	w.must(w.requestLogin("", "ANN@example.org", 2))
+
+	w.must(setEmailLogin(EmailLoginOff))
+	w.refused(Header{}, w.redeemLogin(2), storage.KindForbidden, CodeEmailLoginOff)
+	w.refused(Header{}, w.requestLogin("", katesAddress, 3), storage.KindForbidden, CodeEmailLoginOff)
+	w.must(CreateAccount{ID: "no-address"})
+	w.must(w.requestLogin("no-address", "", 3))
+	equal(t, "invited", w.mustLogIn(3).Account, "no-address")
+
+	w.must(setEmailLogin(EmailLoginOnly))
+	w.refused(Header{}, w.redeemLogin(1), storage.KindForbidden, CodeSignUpOff)
+	equal(t, "logged in", w.mustLogIn(2).Account, "ann")
+
+	w.must(setEmailLogin(EmailLoginSignUp))
+	equal(t, "signed up", w.account(w.mustLogIn(1).Account).Email, katesAddress)
+	w.refused(Header{}, w.redeemLogin(1), storage.KindNotFound, CodeLinkInvalid)
+}
+
+func TestLoginLinksAndKeyLinksStayApart(t *testing.T) {
+	t.Parallel()
+	w := newClusterWithSignUp(t)
+	w.must(w.requestLogin("ann", "ann@example.org", 1))
+	w.must(w.requestLogin("ann", "ann@example.org", 2))
+	w.must(w.request("ann@example.org", 3))
+	w.must(w.requestLogin("", "ann@example.org", 4))
+	w.must(w.requestLogin("", "Ann@example.org", 5))
+
+	for _, replacedOrForKey := range []byte{1, 3, 4} {
+		w.refused(Header{}, w.redeemLogin(replacedOrForKey), storage.KindNotFound, CodeLinkInvalid)
+	}
+	for _, token := range []byte{2, 5} {
+		equal(t, "shown as a key request", w.waits(token), false)
+		w.refused(Header{}, redeem(token, 1), storage.KindNotFound, "not_found")
+		w.mustLogIn(token)
+		w.refused(Header{}, w.redeemLogin(token), storage.KindNotFound, CodeLinkInvalid)
+	}
+	w.must(redeem(3, 1))
+}
+
+func TestLoginLinkNeverOpensAStrangersAccount(t *testing.T) {
+	t.Parallel()
+	open := OpenKey{Account: "new1", KeyID: "k1", KeyHash: secret(7), API: "paste69", Email: katesAddress}
+	logged := RequestKey{Email: katesAddress, Token: [32]byte{9}, Expires: testStart + dayMillis, Unmailed: true}
+	kelvin := RequestKey{Email: "\u212Aate@example.org", Token: [32]byte{9}, Expires: testStart + dayMillis}
+	for _, c := range []struct {
+		create []Command
+		code   string
+	}{
+		{[]Command{open, UpdateAccount{ID: "new1", Email: new(katesAddress)}}, CodeEmailUnverified},
+		{[]Command{logged, redeem(9, 1)}, CodeEmailUnverified},
+		{[]Command{kelvin, redeem(9, 1)}, CodeEmailAmbiguous},
+	} {
+		w := newClusterWithSignUp(t)
+		for _, step := range c.create {
+			w.must(step)
+		}
+		w.must(w.requestLogin("", katesAddress, 1))
+		w.refused(Header{}, w.redeemLogin(1), storage.KindConflict, c.code)
+		w.refused(Header{}, w.requestLogin("new1", katesAddress, 2), storage.KindConflict, c.code)
+	}
+
+	w := newClusterWithSignUp(t)
+	w.must(open)
+	w.must(w.requestLogin("", katesAddress, 1))
+	equal(t, "the owner of the address", w.mustLogIn(1).Account, "signed-up")
+}
+
+func TestLoginLinksWorkAtTheLimits(t *testing.T) {
+	t.Parallel()
+	w := newClusterWithSignUp(t)
+	w.must(SetSettings{Patch: SettingsPatch{KeysMax: new(int64(1))}})
+	for token := range byte(sessionsMax + 1) {
+		w.now++
+		w.must(w.requestLogin("", "ann@example.org", token))
+		equal(t, "key", w.mustLogIn(token).Key, "link0")
+	}
+	for token, want := range []bool{false, true} {
+		if _, found, err := w.f.Session(w.redeemLogin(byte(token)).Session); err != nil || found != want {
+			t.Errorf("session %d is open: %t, %v", token, found, err)
+		}
+	}
+
+	w.must(RevokeKey{Account: "ann", ID: "link0"})
+	w.must(w.requestLogin("", "ann@example.org", 200))
+	equal(t, "key after a revocation", w.mustLogIn(200).Key, "link200")
+}
