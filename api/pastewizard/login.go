@@ -61,11 +61,7 @@ func explainRefusedKey(key string) string {
 	if kind == accounts.KindAdminToken {
 		lead = "Operators log in at " + site.OperatorPath + ". Cannot log in here: "
 	}
-	advice := lead + accounts.WrongKindAdvice(accounts.KindHashBinKey, key)
-	if kind == accounts.KindS3Key {
-		advice += " (if you have no such key, the operator runs this with --account EMAIL)"
-	}
-	return advice
+	return lead + accounts.WrongKindAdvice(accounts.KindHashBinKey, key)
 }
 
 // login opens a session with the API key from the form.

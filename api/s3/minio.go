@@ -92,7 +92,7 @@ func isMinIOAdminPath(r *http.Request) bool {
 
 func noAdminAPIError() error {
 	return notImplementedError("MinIO's admin API",
-		"Use 'ringbin key create' for users and policies, 'ringbin account quota' for quotas, and /metrics on the admin port for monitoring")
+		"The operator uses 'ringbin key create' for users and policies, 'ringbin account quota' for quotas, and /metrics on the admin port for monitoring")
 }
 
 // listedMetadata is what a listing with metadata=true adds to each object. "mc find --tags" and "mc mirror --preserve"

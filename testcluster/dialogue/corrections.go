@@ -386,6 +386,16 @@ var releasesBefore120 = []string{"0239ac2", "db00ed9", "585526c", "d021cd40"}
 
 // CorrectionsSince120 is like [Corrections] for the responses that were still wrong in 1.2.0.
 var CorrectionsSince120 = []Correction{
+	{
+		File: "pastewizard/apart.txtar", Old: "Get it with: ringbin key create --api paste69 --name NAME",
+		New:    "This key cannot create one. Use the dashboard if /login offers you a login with full access, such as by email, or ask the operator to run: ringbin key create --api paste69 --name NAME --account EMAIL",
+		Reason: "the advised command refused the caller's key",
+	},
+	{
+		File: "pastewizard/auth.txtar", Old: "Get it with: ringbin key create --api pastewizard",
+		New:    "Log in with this key at /login and create one at /api_keys.php, or ask the operator to run: ringbin key create --api pastewizard --account EMAIL",
+		Reason: "the advised command refused the caller's key",
+	},
 	{"s3/sharing.txtar", `"Deny", "Principal": "*", "Action": "s3:*"`, `"Deny", "Principal": "*", "NotAction": "s3:GetObject"`, "a Deny was not implemented"},
 	{"s3/sharing.txtar", "Effect Deny in a policy", "NotAction in a policy", "a Deny was not implemented"},
 	{"s3/cors.txtar", "Vary: Service-Worker, Origin", "Vary: Authorization, Service-Worker, Origin", "a shared cache gave a private object to anonymous clients"},

@@ -430,8 +430,8 @@ func (v *Visit) NewPage(name, title string, body any) site.Page {
 
 // messages are the error texts that pages show to users, for errors that carry no text of their own.
 var messages = web.Messages{Codes: map[string]string{
-	"scope_missing":        "The key that you logged in with does not have permission for this. Log in with a full-access key",
-	"auth_missing":         "The key that you logged in with does not have permission for this. Log in with a full-access key",
+	"scope_missing":        "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
+	"auth_missing":         "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
 	"not_authorized":       "This belongs to another account",
 	"insufficient_balance": "Your balance is too low",
 	"expiry_invalid":       "Invalid expiry: enter a duration such as 7 days or 12h",

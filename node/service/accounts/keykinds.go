@@ -56,12 +56,28 @@ func WrongKindAdvice(want KeyKind, secret string) string {
 	if got == "" || got == want || got == KindMasterKey && want == KindAccessKey {
 		return ""
 	}
-	need := kindHelp[want]
-	advice := fmt.Sprintf("this looks like %s, but %s is required. Get it with: %s", kindHelp[got].name, need.name, need.command)
-	if got == KindAdminToken {
-		advice += " --account EMAIL"
+	return fmt.Sprintf("this looks like %s, but %s is required. %s", kindHelp[got].name, kindHelp[want].name, howToGet(want, got))
+}
+
+// howToGet returns a way to a secret of the kind `want` that is open to a caller who has only one of the kind `got`.
+func howToGet(want, got KeyKind) string {
+	const forAccount = " --account EMAIL"
+	command := kindHelp[want].command
+	_, belongsToAccount := grants[want]
+	switch {
+	case !belongsToAccount:
+		return "The operator gets it with: " + command
+	case got == KindHashBinKey:
+		return "Get it with: " + command
+	case want == KindAccessKey: // the operator cannot create one
+		return "A JSONBin master key also works, in X-Master-Key. " + howToGet(KindMasterKey, got)
+	case got == KindAdminToken:
+		return "Get it with: " + command + forAccount
+	case want == KindToken && got == KindPaste69Key:
+		return "Log in with this key at /login and create one at /api_keys.php, or ask the operator to run: " + command + forAccount
 	}
-	return advice
+	return "This key cannot create one. Use the dashboard if /login offers you a login with full access, such as by email, or ask the operator to run: " +
+		command + forAccount
 }
 
 // ExplainWrongKind adds [WrongKindAdvice] to the error with which a secret was refused. The message begins with
