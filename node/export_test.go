@@ -4,8 +4,10 @@ import (
 	"context"
 	"math"
 
+	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/node/internal/webhook"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
 
@@ -142,3 +144,13 @@ func (n *Node) CountsFor(token int64) bool { return n.service.Limits.CountsFor(t
 func (n *Node) AdmittedAlone(token int64) int64 {
 	return n.service.Limits.AdmittedWithoutCounter(token)
 }
+
+// SendDigests makes one pass over the accounts, beside those of the node's own loop.
+func SendDigests(ctx context.Context, n *Node) error {
+	_, err := accounts.NewDigestSender(n.service.Accounts, n.clock.estimateTimes).SendDue(ctx)
+	return err
+}
+
+func DigestOf(n *Node, account string) (meta.Digest, error) { return n.fsm.Digest(account) }
+
+func BackupSourceOf(n *Node) backup.Source { return ownSource{s: n.service, full: n.Full} }

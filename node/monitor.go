@@ -241,8 +241,7 @@ func (mon *monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status
 	refused, _ := mon.fsm.ScopeRefusals(mon.clock.nowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
 	add(health.CodeSecretIgnored, int64(boolToInt(mon.cfg.IgnoredSecret != "")), "this node uses "+PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
-	paused := mon.pausedWebhooks()
-	add(health.CodeEventsPaused, int64(len(paused)), "S3 event delivery is paused since a restore for these targets: "+strings.Join(paused, ", "))
+	reasons = append(reasons, mon.deliveryReasons(statuses)...)
 	if mon.isUpgradeOverdue() {
 		behind := mon.holdingBack(statuses, mon.fsm.KnownLevel())
 		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these are upgraded: "+strings.Join(behind, ", "))

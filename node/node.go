@@ -36,6 +36,7 @@ import (
 	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/propose"
 	"ringbin/node/internal/webhook"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
 	"ringbin/node/service/spool"
@@ -97,6 +98,7 @@ type Node struct {
 	backups     *scheduledBackups
 	coder       *coder.Coder
 	reporter    *statusReporter
+	digest      *accounts.DigestSender
 	monitor     *monitor
 	manager     *memberManager
 	leaderLoop  *leaderLoop
@@ -346,6 +348,7 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 		return err
 	}
 	n.service = newService(n, geoIP, bodies)
+	n.digest = accounts.NewDigestSender(n.service.Accounts, n.clock.estimateTimes)
 	return nil
 }
 
@@ -361,7 +364,7 @@ func (n *Node) buildBackgroundLoops() {
 	n.reporter = &statusReporter{
 		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
 		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing, drives: n.drives.statuses,
-		coderStatus: n.coder.Status, secretPlace: n.secretPlace,
+		coderStatus: n.coder.Status, secretPlace: n.secretPlace, digestStatus: n.digestStatus,
 	}
 	n.monitor = newMonitor(monitorOptions{
 		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
@@ -463,6 +466,7 @@ func (n *Node) startBackgroundLoops() {
 			})
 		})
 		n.wg.Go(func() { n.runAudits(n.ctx, raft) })
+		n.wg.Go(func() { n.digest.Run(n.ctx) })
 		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
@@ -551,11 +555,12 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))
-	// 3. Flush the in-memory usage counters while the Raft log still accepts writes.
+	// 3. Flush the in-memory usage counters, and record a digest that is being sent, while the Raft log still accepts writes.
 	if n.member.Load() && ctx.Err() == nil {
 		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
 		n.service.Counts.FlushLast(flushing)
 		cancel()
+		n.digest.Close(ctx)
 	}
 	// 4. Leadership is handed over before Raft stops, so that the others need not
 	// wait for an election timeout.

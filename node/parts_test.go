@@ -159,6 +159,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 		localView: v, membership: p.membership, clock: p.clock, store: store, replicas: replicas,
 		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false }, drives: store.Drives,
 		coderStatus: func() coder.Status { return coder.Status{} }, secretPlace: func() peer.SecretPlace { return peer.SecretElsewhere },
+		digestStatus: func() peer.DigestStatus { return peer.DigestStatus{} },
 	}
 	p.monitor = newMonitor(monitorOptions{
 		localView: v, cfg: ab.cfg, reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,

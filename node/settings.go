@@ -26,6 +26,9 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.Settings(), p, name)
 	}
+	if err := s.checkDigestSetting(ctx, p); err != nil {
+		return meta.Settings{}, err
+	}
 	if needsPlan(p) {
 		var err error
 		if p, err = s.preparePatch(ctx, c, p); err != nil {
@@ -86,6 +89,9 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 		if err := s.n.reads.catchUp(ctx); err != nil { // another node may just have changed the setting
 			return plan, err
 		}
+	}
+	if err := s.checkDigestSetting(ctx, p); err != nil {
+		return plan, err
 	}
 	now := s.Settings()
 	if err := now.CheckPatch(p); err != nil {

@@ -31,6 +31,7 @@ type statusReporter struct {
 	drives          func() []storage.DriveStatus
 	coderStatus     func() coder.Status
 	secretPlace     func() peer.SecretPlace
+	digestStatus    func() peer.DigestStatus
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 
@@ -84,6 +85,7 @@ func (sr *statusReporter) status() peer.Status {
 	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.secretPlace()
 	st.Secrets = sr.membership.keys.secretsStatus()
 	st.Followers = sr.followerReports.list()
+	st.Digest = sr.digestStatus()
 	return st
 }
 

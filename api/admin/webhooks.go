@@ -59,10 +59,19 @@ func (d *dialect) removeWebhook(w http.ResponseWriter, r *http.Request, p httpro
 	return rest.RespondJSON(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
 }
 
+type resumedJSON struct {
+	Targets []string `json:"resumed"`
+	Digest  bool     `json:"digest_resumed,omitempty"`
+}
+
 func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	digest, err := node.IsDigestPaused(r.Context(), d.s, c)
+	if err != nil {
+		return err
+	}
 	names, err := d.s.ResumeEvents(r.Context(), c)
 	if err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, map[string][]string{"resumed": append([]string{}, names...)})
+	return rest.RespondJSON(w, http.StatusOK, resumedJSON{Targets: append([]string{}, names...), Digest: digest})
 }

@@ -2872,7 +2872,7 @@ paths:
     post:
       operationId: resumeEvents
       tags: [operator]
-      summary: Resume event delivery to the targets that a restore has paused
+      summary: Resume the event targets and the expiry digest that a restore has paused
       security: [{operator: []}, {operatorHeader: []}]
       responses:
         "200":
@@ -4842,6 +4842,7 @@ components:
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
+        expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
@@ -4876,6 +4877,7 @@ components:
         deletion_grace_seconds: {type: integer, format: int64, minimum: 1}
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
+        expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
@@ -5666,6 +5668,7 @@ components:
       additionalProperties: false
       required: [resumed]
       properties:
+        digest_resumed: {type: boolean, description: Present if the expiry digest was paused too}
         resumed:
           type: array
           items: {type: string}

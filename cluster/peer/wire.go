@@ -276,6 +276,14 @@ type Status struct {
 	Snapshot SnapshotStatus `cbor:"130,keyasint,omitzero"`
 
 	Followers []FollowerReport `cbor:"140,keyasint,omitempty"`
+
+	Digest DigestStatus `cbor:"160,keyasint,omitzero"`
+}
+
+// DigestStatus says whether a node can send expiry digests.
+type DigestStatus struct {
+	CanSend bool `cbor:"1,keyasint,omitempty"` // it has a mail server
+	Failing bool `cbor:"2,keyasint,omitempty"` // that server does not accept mail
 }
 
 // FollowerReport is the last report that a node has received from a continuous backup or a standby.

@@ -14,6 +14,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
@@ -21,6 +22,26 @@ import (
 // settingAdviceCases are the cases about secrets, certificates, proxies and settings.
 var settingAdviceCases = []adviceCase{
 	refusedKeyAdviceCase(),
+	{
+		code: health.CodeDigestFailed, name: "no mail server", configure: withDeadMailServer,
+		provoke: func(o *operator) {
+			o.cli("settings", "set", "expiry_digest=true")
+			o.restartWith(0, func(c *node.Config) { c.SMTP = accounts.SMTPConfig{} })
+		},
+		follow: func(o *operator) {
+			o.told("--smtp-host")
+			o.restartWith(0, func(c *node.Config) { withDeadMailServer(o, 0, c) })
+		},
+	},
+	{
+		code: health.CodeDigestFailed, name: "outage", configure: withDeadMailServer,
+		provoke: func(o *operator) {
+			account, _ := o.Account(0)
+			o.cli("key", "create", "--name=short", "--days=2", "--account="+account)
+			o.cli("settings", "set", "expiry_digest=true")
+		},
+		follow: func(o *operator) { o.run("settings set expiry_digest") },
+	},
 	{
 		code: health.CodeUnreadable,
 		provoke: func(o *operator) {
@@ -275,4 +296,10 @@ func refusedKeyAdviceCase() adviceCase {
 			put(o, "/media/a?acl", "public-read", http.StatusForbidden) // the key cannot read
 		},
 	}
+}
+
+// withDeadMailServer names a port of the simulated network on which nothing listens.
+func withDeadMailServer(_ *operator, _ int, c *node.Config) {
+	c.SMTP = accounts.SMTPConfig{Host: "127.0.0.1", Port: 2525, From: "bin@example.com", TLS: "none"}
+	c.PasteBaseURL = "https://bin.example"
 }

@@ -88,6 +88,9 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	if warning := r.SecretsWarning(); warning != "" {
 		_, _ = fmt.Fprintf(w, "warning   %s\n", warning)
 	}
+	if r.DigestPaused {
+		_, _ = fmt.Fprintln(w, `The expiry digest is paused. If this cluster replaces the original one, start it and run "ringbin s3 target resume".`)
+	}
 	if len(r.PausedWebhooks) > 0 {
 		_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
 			strings.Join(r.PausedWebhooks, ", "))

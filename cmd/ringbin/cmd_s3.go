@@ -155,19 +155,23 @@ has no effect until you add a target with the same name.`,
 
 func webhookResumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resume", Short: "Resume event delivery after a restore", Args: cobra.NoArgs,
-		Long: `Resume the delivery of S3 events after a restore.
+		Use: "resume", Short: "Resume events and the expiry digest after a restore", Args: cobra.NoArgs,
+		Long: `Resume the delivery of S3 events and expiry digests after a restore.
 
-A restored cluster queues events without sending them, because the original
-cluster might still be using the same targets. Run this command only if the
-restored cluster replaces the original.`,
+A restored cluster queues events without sending them, and mails no digests,
+because the original cluster might still be running. Run this command only if
+the restored cluster replaces the original.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
 			Resumed []string `json:"resumed"`
+			Digest  bool     `json:"digest_resumed"`
 		},
 		) {
+			if t.Digest {
+				_, _ = fmt.Fprintln(w, "resumed the expiry digest")
+			}
 			if len(t.Resumed) == 0 {
 				_, _ = fmt.Fprintln(w, "no target was paused")
 			}

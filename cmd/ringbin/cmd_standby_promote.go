@@ -116,6 +116,9 @@ func printPromotion(w io.Writer, p standby.Promotion, hasOtherSite bool) {
 	if len(p.Drives) > 0 {
 		line("drives    start the node with --drive %s", strings.Join(p.Drives, ","))
 	}
+	if p.DigestPaused {
+		line(`mail      the expiry digest is paused until you run "ringbin s3 target resume"`)
+	}
 	if len(p.PausedWebhooks) > 0 {
 		line(`events    are paused for %s until you run "ringbin s3 target resume"`, strings.Join(p.PausedWebhooks, ", "))
 	}

@@ -188,7 +188,12 @@ groups:
         expr: max by (job) (ringbin_health_reason{code="events_paused"}) > 0
         for: 1h
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.job }} was restored from a backup and delivers no S3 events."}
+        annotations: {summary: "{{ $labels.job }} was restored from a backup and delivers no S3 events or expiry digests."}
+      - alert: RingbinDigestFailed
+        expr: max by (job) (ringbin_health_reason{code="digest_failed"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} cannot send its expiry digests."}
       - alert: RingbinAuditLog
         expr: increase(ringbin_audit_log_write_errors_total[15m]) + increase(ringbin_audit_log_dropped_total[15m]) > 0
         labels: {severity: warning}

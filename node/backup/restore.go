@@ -70,6 +70,8 @@ type RestoreReport struct {
 	Warnings    []string      `json:"warnings,omitempty"` // likewise
 	// PausedWebhooks are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
 	PausedWebhooks []string `json:"paused_targets"`
+	// DigestPaused is set if the expiry digest is paused in the same way.
+	DigestPaused bool `json:"digest_paused,omitempty"`
 	// LostSecrets are the cluster secrets that encrypted objects need, and that the restore did not have.
 	LostSecrets SecretNumbers `json:"lost_secrets,omitempty"`
 	// NeededSecrets are those that S3 keys and other stored secrets need, and that the restore did not have.
@@ -180,6 +182,9 @@ func (r *restore) beginEpoch(fsm *meta.FSM) error {
 		if t.Paused {
 			r.report.PausedWebhooks = append(r.report.PausedWebhooks, t.Name)
 		}
+	}
+	if r.report.DigestPaused, err = fsm.IsDigestPaused(); err != nil {
+		return err
 	}
 	r.report.PendingDeletions, err = findPendingDeletions(fsm)
 	return err

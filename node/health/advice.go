@@ -252,8 +252,14 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeEventsPaused, severity: SeverityWarning,
-		meaning: "This cluster was restored from a backup or promoted from a standby, so it delivers no S3 events to the original cluster's webhooks.",
-		do:      "If this cluster replaces the original one, run \"ringbin s3 target resume\". If it is a copy, leave the targets paused or remove them.",
+		meaning: "This cluster was restored from a backup or promoted from a standby, so it delivers no S3 events to the original cluster's webhooks, and no expiry digests to its users.",
+		do:      "If this cluster replaces the original one, run \"ringbin s3 target resume\", which resumes both. If it is a copy, leave them paused, or remove the targets and turn the digest off.",
+	},
+	{
+		code: CodeDigestFailed, severity: SeverityWarning,
+		meaning: "Users may get no email before their uploads and keys expire.",
+		do: "Start at least one node with --smtp-host, --smtp-from and --paste-base-url. If a node is named, correct the mail server's error in its log; it retries automatically. " +
+			"To send no digests, run \"ringbin settings set expiry_digest=false\".",
 	},
 	{
 		code: CodeScrub, severity: SeverityWarning,

@@ -84,7 +84,8 @@ const (
 	CodeBackupGap      = "backup_gap"      // a continuous backup has missed entries or content in the last day
 	CodeBackupVanished = "backup_vanished" // a target lacks backups that the cluster has stored there
 
-	CodeEventsPaused  = "events_paused" // S3 events are not delivered since a restore
+	CodeEventsPaused  = "events_paused" // S3 events and expiry digests are not delivered since a restore
+	CodeDigestFailed  = "digest_failed" // the expiry digest is on, but cannot be sent
 	CodeKeysRefused   = "keys_refused"  // S3 keys of unknown age were refused for lack of the scope lock or publish
 	CodeDriveOut      = "drive_out"     // a drive is missing or has failed
 	CodeDriveForeign  = "drive_foreign" // a listed drive belongs to another node or cluster

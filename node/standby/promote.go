@@ -49,6 +49,7 @@ type Promotion struct {
 	Lost           int64    `json:"lost_blobs"`
 	LostSecret     bool     `json:"lost_secret"`
 	PausedWebhooks []string `json:"paused_targets,omitempty"`
+	DigestPaused   bool     `json:"digest_paused,omitempty"`
 	Warnings       []string `json:"warnings,omitempty"`
 	Done           bool     `json:"done"`
 }
@@ -288,6 +289,13 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 	if _, _, err := stores.NewEpochEntry(fsm, begin, fsm.AppliedIndex()+1, fsm.AppliedTerm()); err != nil {
 		return err
 	}
+
+	digestPaused, err := fsm.IsDigestPaused()
+	if err != nil {
+		return err
+	}
+	p.report.DigestPaused = digestPaused
+
 	webhooks, err := fsm.Webhooks()
 	for _, w := range webhooks {
 		if w.Paused {

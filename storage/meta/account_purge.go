@@ -60,6 +60,7 @@ func (n *Locks) nextPass(settled int64) int64 {
 // [Condemn] still subtract.
 func (t *tx) finishDeletion(a Account) {
 	t.logAccountActivity(ActivityAccountDeleted, a)
+	t.removeDigest(a.ID)
 	if a.Email != "" {
 		t.Del(emailKey(a.Email))
 	}

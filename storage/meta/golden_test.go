@@ -137,6 +137,7 @@ func goldenCommands() []Command {
 		NewEpoch{Node: testNode("n1", 3), Ring: ring, Reason: "two of three were lost", Others: []storage.NodeID{"n2", "n3"}},
 		FenceEpoch{Floor: testStart * 1000, PauseEvents: true},
 		ResumeEvents{},
+		SetDigest{Digest{"acc_1", 300, testStart, testStart, Warned{[]uint64{1}, 2, 3}, Warned{[]uint64{4}, 5, 6}, Warned{[]uint64{7}, 8, 9}}},
 		GrantScopes{Account: "acc_1", ID: "minio-nas", Scopes: []string{S3Lock}},
 		SetKeyPolicy{Account: "acc_1", ID: "minio-nas", Policy: goldenKeyPolicy()},
 		RecordScopeRefusal{ID: "minio-nas", Scopes: []string{S3Lock}},
@@ -312,6 +313,7 @@ var laterFields = map[string]Command{
 	"UpdateAccount.Admin":                    UpdateAccount{ID: "acc_1", Admin: new(true)},
 	"AddCounts.Notes":                        AddCounts{Notes: []ViewCount{{ID: "Ab3Xy9Qk", N: 3}}},
 	"NewEpoch.Planned":                       NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster", Planned: true},
+	"SetSettings.Patch.ExpiryDigest":         SetSettings{Patch: SettingsPatch{ExpiryDigest: new(true)}},
 	"RecordActivity.Empty":                   RecordActivity{Kind: ActivityBackup, Node: "n1", Empty: EmptyTarget{Name: "/backup", Date: 1}},
 	"NewEpoch.Former":                        NewEpoch{Node: testNode("n1", 3), Ring: testRing(2, 1, "n1"), Former: "cluster"},
 	"PutNode.Node.Level":                     PutNode{Node: Node{ID: "n1", Incarnation: 3, Level: 300}},
@@ -434,7 +436,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Free.Deleted": true, "Redeemed.Account.Free.DeletedBytes": true,
 	"Account.ReversedCents": true, "Redeemed.Account.ReversedCents": true, "Activity.Token": true, "Settings.PaymentURL": true, "Settings.TermsURL": true, // in TestGoldenPayments
 	"Redeemed.Account.DepositedCents": true, "Redeemed.Account.LastUpload": true, "Key.Index": true, "Redeemed.Key.Index": true,
-	"Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,
+	"Settings.ExpiryDigest": true, "Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,
 }
 
 // TestGoldenLaterMembers checks commands with a field that was added later.

@@ -34,6 +34,7 @@ func TestStoredCommandNames(t *testing.T) {
 		151: "ObserveCluster", 160: "DeleteAccount", 161: "RestoreAccount", 175: "AdmitIdentity", 176: "BarIdentity",
 		32: "FenceEpoch", 33: "InitCluster", 148: "ResumeEvents", 149: "PutMasterKey",
 		27: "CondemnEarly", 28: "SetForm", 205: "SetRenewal", 206: "RenewDue", 207: "RetryRenewal",
+		210: "SetDigest",
 		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota", 130: "SetKeyPolicy",
 		180: "CreateGroup", 181: "ChangeGroup", 182: "DeleteGroup", 183: "SetMembers", 184: "TransferBucket", 185: "ImportS3Key",
 		190: "ReportFollower", 191: "RemoveFollower", 192: "BeginHandover", 193: "CancelHandover", 194: "CompleteHandover",

@@ -146,6 +146,8 @@ var specs = indexSpecsByType(
 	defineCommand(205, "SetRenewal", (*tx).setRenewal).withMinLevel(Level7),
 	defineCommand(206, "RenewDue", (*tx).renewDue).withMinLevel(Level7),
 	defineCommand(207, "RetryRenewal", (*tx).retryRenewal).withMinLevel(Level7),
+
+	defineCommand(210, "SetDigest", (*tx).setDigest).withMinLevel(Level7),
 )
 
 // byCommand maps the Go type of each command to its spec.

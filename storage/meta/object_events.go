@@ -194,7 +194,7 @@ func (c PassEvents) requiredLevel() Level {
 	return LevelReleased
 }
 
-// ResumeEvents resumes the delivery to all webhooks that a restore has paused. Applying it returns their names.
+// ResumeEvents resumes the webhooks and the expiry digest that a restore has paused. Applying it returns the webhooks' names.
 type ResumeEvents struct{}
 
 // IsWebhookName reports whether name is a valid name for an [Webhook]: 1 to 64 characters from a-z, A-Z,
@@ -259,7 +259,10 @@ func (t *tx) removeWebhook(_ Header, c RemoveWebhook) none {
 	return none{}
 }
 
-func (t *tx) resumeEvents(Header, ResumeEvents) []string { return t.setWebhooksPaused(false) }
+func (t *tx) resumeEvents(Header, ResumeEvents) []string {
+	t.resumeDigest()
+	return t.setWebhooksPaused(false)
+}
 
 // setWebhooksPaused pauses or resumes all webhooks, and returns the names of those that it has changed.
 func (t *tx) setWebhooksPaused(paused bool) (changed []string) {

@@ -17,7 +17,7 @@ import (
 // entry. Applying it returns nothing.
 type FenceEpoch struct {
 	Floor int64 `cbor:"1,keyasint"` // Unix microseconds; see [Epoch].Floor
-	// PauseEvents pauses all event targets, because the original cluster may still be posting to them. Only a
+	// PauseEvents pauses all event targets and the expiry digest, because the original cluster may still be sending. Only a
 	// restore or a promotion sets it. After a planned switch the targets stay as they were.
 	PauseEvents bool `cbor:"2,keyasint,omitempty"`
 }
@@ -58,6 +58,7 @@ func (t *tx) fenceEpoch(_ Header, c FenceEpoch) none {
 	t.reloadCache()
 	if planned := len(e.HandedOverBy) > 0; c.PauseEvents && !planned {
 		t.setWebhooksPaused(true)
+		t.pauseDigest()
 	}
 	if restored := c.PauseEvents; restored && t.level() >= Level5 {
 		t.forgetBackups(min(c.Floor, floorMax) / 1000)

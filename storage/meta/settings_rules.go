@@ -153,6 +153,7 @@ var settingRules = []settingRule{
 		text: "Encrypt new S3 objects (SSE-S3): if requested by a header or by the bucket's default, or always. The cluster secret is then the key to these objects: without it, neither the nodes nor a backup can return them.",
 	},
 	{name: "keys_max", maximum: keysCeiling, level: Level6, counts: "keys", text: "Maximum number of valid keys per account in each API except JSONBin. The operator can create or import up to 5000 S3 keys regardless. 0: 25."},
+	{name: "expiry_digest", level: Level7, text: "Email users about expiring uploads and keys, and about renewals that their balance will not cover. At least one node needs a mail server."},
 	{name: "single_node_ok", level: Level6, text: "Suppress the health warning about a single replica while the cluster has only one member."},
 	{name: "payment_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's payment page, to which the billing page and errors about a low balance link. The paying account's ID replaces {account}, or else is added as the parameter account."},
 	{name: "terms_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's terms of service, to which the sign-up form and the footer of the pages link."},

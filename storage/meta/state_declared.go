@@ -34,7 +34,7 @@ type declared interface {
 // declaredRecords lists every record type that is described by a records[T] value.
 var declaredRecords = []declared{
 	keys, keyRequests, sessions, identities, links, bins, collections, schemaDocs, buckets, bucketTexts, webhooks, activities, purges, keptQuotas,
-	groups, memberships,
+	groups, memberships, digests,
 }
 
 // recordTypeForRemovalKind returns the record type whose scheduled removals are of the kind `kind`, an due constant. It

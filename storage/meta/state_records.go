@@ -174,6 +174,9 @@ type Settings struct {
 	// KeysMax limits the valid keys of an account in each API. 0 means 25. It is stored only from Level6 on.
 	KeysMax int64 `cbor:"68,keyasint,omitempty" json:"keys_max"`
 
+	// ExpiryDigest turns on the mail that warns of expiring uploads and keys. It is stored only from Level7 on.
+	ExpiryDigest bool `cbor:"90,keyasint,omitempty" json:"expiry_digest"`
+
 	// SingleNodeOK declares that a cluster of one member is intended. It is stored only from Level6 on.
 	SingleNodeOK bool `cbor:"69,keyasint,omitempty" json:"single_node_ok"`
 
@@ -237,6 +240,7 @@ type SettingsPatch struct {
 	EmailLogin *EmailLogin `cbor:"75,keyasint,omitempty" json:"email_login,omitempty"`
 
 	ErasureCoding *CodingSetting `cbor:"67,keyasint,omitempty" json:"erasure_coding,omitempty"`
+	ExpiryDigest  *bool          `cbor:"90,keyasint,omitempty" json:"expiry_digest,omitempty"`
 	KeysMax       *int64         `cbor:"68,keyasint,omitempty" json:"keys_max,omitempty"`
 	SingleNodeOK  *bool          `cbor:"69,keyasint,omitempty" json:"single_node_ok,omitempty"`
 

@@ -89,6 +89,7 @@ const (
 	tableReports             byte = 0x61 // kind of item, its id -> Reported
 
 	tableActivities byte = 0x68 // kind and slot -> Activity
+	tableDigests    byte = 0x69 // account -> Digest
 
 	tableBuckets      byte = 0x70 // name -> Bucket
 	tableBucketsOf    byte = 0x71 // account, name

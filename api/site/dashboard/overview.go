@@ -45,6 +45,7 @@ type overviewPage struct {
 	CountMore     bool   // Count is too low, because not all uploads were read
 	Kept          string // the number of items of each kind, such as "3 pastes, 1 link"
 	Latest        []item
+	Warnings      *warningsCard // nil: there are none
 	Expiring      []item
 	ExpiringTotal int64
 	ExpiringMore  bool // ExpiringTotal may be too low: more items may expire soon
@@ -70,6 +71,9 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 		}
 	}
 	if err := d.addItems(v, &page); err != nil {
+		return err
+	}
+	if err := d.addWarnings(v, &page); err != nil {
 		return err
 	}
 	if page.Money = v.Caller.May(accounts.Spend) && (page.Billing || a.BalanceCents != 0); page.Money {
@@ -144,9 +148,9 @@ func (d *Dashboard) addItems(v *forms.Visit, page *overviewPage) error {
 	page.Latest = newestItems(fresh.items, latestMax)
 	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)
 
-	expiring := itemsExpiringBy(append(soon.items, uploads...), v.Now+weekMillis)
+	expiring := itemsExpiringBy(soon.items, v.Now+weekMillis)
 	page.ExpiringTotal += int64(len(expiring))
-	page.CountMore, page.ExpiringMore = more, page.ExpiringMore || more
+	page.CountMore = more
 	byKind := map[string]int{}
 	for _, t := range expiring {
 		byKind[t.Kind]++

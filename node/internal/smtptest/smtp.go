@@ -29,7 +29,8 @@ type Server struct {
 	ln       net.Listener
 	cert     tls.Certificate
 	startTLS bool
-	refuse   bool          // refuse all recipients
+	refuse   bool // refuse all recipients
+	replies  map[string]string
 	auth     bool          // require a password
 	held     chan struct{} // closed by ReleaseHeldMail
 	release  func()
@@ -38,7 +39,11 @@ type Server struct {
 
 // Mode sets how a server protects its connections and what it refuses. If Hold is true, the server
 // acknowledges mails only after [Server.ReleaseHeldMail].
-type Mode struct{ TLS, StartTLS, Refuse, Auth, Hold bool }
+type Mode struct {
+	TLS, StartTLS, Refuse, Auth, Hold bool
+
+	Replies map[string]string // with which single recipients are refused, by address
+}
 
 // ReleaseHeldMail lets a server with Mode.Hold acknowledge the mails that it has received.
 func (s *Server) ReleaseHeldMail() { s.release() }
@@ -46,7 +51,7 @@ func (s *Server) ReleaseHeldMail() { s.release() }
 // Serve runs a mail server until the test ends.
 func Serve(t *testing.T, mode Mode) *Server {
 	t.Helper()
-	s := &Server{Mails: make(chan string, 10), startTLS: mode.StartTLS, refuse: mode.Refuse, auth: mode.Auth}
+	s := &Server{Mails: make(chan string, 10), startTLS: mode.StartTLS, refuse: mode.Refuse, auth: mode.Auth, replies: mode.Replies}
 	s.held = make(chan struct{})
 	s.release = sync.OnceFunc(func() { close(s.held) })
 	if !mode.Hold {
@@ -123,11 +128,7 @@ func (s *Server) serveConn(conn net.Conn, safe bool) {
 			say("235 welcome")
 		case "MAIL", "RCPT":
 			envelope.WriteString(line + "\n")
-			if s.refuse && verb == "RCPT" {
-				say("550 nobody of that name")
-				continue
-			}
-			say("250 fine")
+			say(s.replyToEnvelope(verb, line))
 		case "DATA":
 			say("354 go ahead")
 			for {
@@ -147,6 +148,18 @@ func (s *Server) serveConn(conn net.Conn, safe bool) {
 			say("250 fine")
 		}
 	}
+}
+
+func (s *Server) replyToEnvelope(verb, line string) string {
+	if s.refuse && verb == "RCPT" {
+		return "550 nobody of that name"
+	}
+	for address, reply := range s.replies {
+		if strings.HasPrefix(line, "RCPT TO:<"+address+">") {
+			return reply
+		}
+	}
+	return "250 fine"
 }
 
 func certificateFor(t *testing.T, ip string) (tls.Certificate, *x509.CertPool) {
