@@ -82,6 +82,7 @@ type entry struct {
 	Pass int    `json:"pass,omitempty"` // the last pass that found the item at the source
 
 	ContentType string `json:"content_type,omitempty"` // of a file
+	RenewalDays int    `json:"renewal_days,omitempty"` // of a file that the source renews
 
 	Settings map[string]string `json:"settings,omitempty"` // a bucket's S3 configuration documents, by subresource name
 	// Effective is true for a bucket whose export omits public access that had no effect; see effectiveHeader.

@@ -79,6 +79,7 @@ func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 			Filename          string
 			Uploaded, Expires time.Time
 			ContentType       string `json:"content_type"`
+			RenewalDays       int    `json:"renewal_days"`
 		}](ctx, c, route)
 		if err != nil {
 			return nil, err
@@ -86,7 +87,7 @@ func listFiles(ctx context.Context, c *client.Client) (all []entry, err error) {
 		for _, u := range uploads {
 			if u.Filename == "" || route == "/api/files" { // /api/content lists only the first name of an upload
 				item := transfer.Item{Kind: kindFile, ID: u.CID.String(), Name: u.Filename, Created: u.Uploaded, Expires: u.Expires, CID: u.CID}
-				all = append(all, entry{Item: item, ContentType: u.ContentType})
+				all = append(all, entry{Item: item, ContentType: u.ContentType, RenewalDays: u.RenewalDays})
 			}
 		}
 	}

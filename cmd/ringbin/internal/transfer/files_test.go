@@ -91,6 +91,11 @@ func (h *newHost) imports(t *testing.T, files map[string]string) (Report, error)
 	t.Helper()
 	dir := t.TempDir()
 	exportOf(t, dir, files)
+	return h.importsDir(t, dir)
+}
+
+func (h *newHost) importsDir(t *testing.T, dir string) (Report, error) {
+	t.Helper()
 	c, err := client.New([]string{"http://new.example"}, "key", 10*time.Minute)
 	if err != nil {
 		t.Fatal(err)
@@ -101,6 +106,23 @@ func (h *newHost) imports(t *testing.T, files map[string]string) (Report, error)
 
 // paidFor is too long for a CID to contain it.
 var paidFor = strings.Repeat("paid for ", 10)
+
+// TestImportOfRenewedFile: the file is imported even after its exported expiry, and the report says that its renewal is not.
+func TestImportOfRenewedFile(t *testing.T) {
+	t.Parallel()
+	r := newRun(Options{Dir: t.TempDir()})
+	cid := storage.SumCID([]byte(paidFor))
+	e := entry{Item: transfer.Item{Kind: kindFile, ID: cid.String(), CID: cid, Expires: time.Now().AddDate(-1, 0, 0)}, RenewalDays: 360}
+	if _, err := r.exportIntoDir(header{}, true, func() error { return r.dir.saveContent(e, strings.NewReader(paidFor), nil) }); err != nil {
+		t.Fatal(err)
+	}
+
+	h := &newHost{}
+	report, err := h.importsDir(t, r.Dir)
+	if err != nil || fmt.Sprint(h.months) != "[1]" || !strings.Contains(fmt.Sprint(report.Remarks), "renewal is not imported") {
+		t.Errorf("uploads for %v months, remarks %q: %v", h.months, report.Remarks, err)
+	}
+}
 
 // TestImportPaysOnce: content that the account keeps long enough under another name buys no more time.
 func TestImportPaysOnce(t *testing.T) {

@@ -160,10 +160,11 @@ func (im *importer) planTasks(ctx context.Context, c *client.Client, entries []e
 			im.held[e.CID] = e
 		}
 	}
+	im.remarkRenewals(entries)
 	for _, e := range entries {
 		last := len(tasks) - 1
 		switch {
-		case !e.Expires.IsZero() && !e.Expires.After(im.began):
+		case !e.Expires.IsZero() && !e.Expires.After(im.began) && e.RenewalDays == 0:
 			im.reportSkipped([]entry{e}, "it has expired")
 		case im.token == "" && slices.Contains(transfer.Kinds, e.Kind):
 			im.reportSkipped([]entry{e}, "keeping its id requires the admin token: repeat the import with the admin token as well")
@@ -182,6 +183,19 @@ func (im *importer) planTasks(ctx context.Context, c *client.Client, entries []e
 		}
 		return headless
 	}), nil
+}
+
+// remarkRenewals reports the files that lose their renewal. The owner agreed to recurring charges only at the source's price.
+func (im *importer) remarkRenewals(entries []entry) {
+	lost := 0
+	for _, e := range entries {
+		if e.RenewalDays != 0 && im.held[e.CID].RenewalDays == 0 {
+			lost++
+		}
+	}
+	if lost > 0 {
+		im.addRemark(`renewal is not imported: choose it again with "ringbin extend" for %s, marked by renewal_days in %s`, english.Plural(lost, "file", ""), indexFile)
+	}
 }
 
 // listExistingItems lists the account's existing items, but only for the kinds that occur in `entries`, and
