@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
 
@@ -144,6 +145,11 @@ func madeUp(t *testing.T, entries int) *chronicle {
 		}
 	}
 	keepLog(t, w.log)
+	return chronicleOf(t, w)
+}
+
+func chronicleOf(t *testing.T, w *world) *chronicle {
+	t.Helper()
 	h := &chronicle{log: w.log}
 	f := openTest(t, testOptions(vfs.NewMem()))
 	h.hashes = append(h.hashes, stateHash(t, f))
@@ -188,6 +194,10 @@ func (h *chronicle) replay(t *testing.T, disk *crashDisk, minimum uint64) {
 	if stateHash(t, f) != h.finalHash() {
 		t.Errorf("replay from index %d ends in another state", index)
 	}
+	err = f.view("test", func(r table.Reader) {
+		(&check{r: r, problem: func(p string) { t.Error(p) }}).checkListIndex() // the hash does not cover it
+	})
+	equal(t, "reading the list index", err, nil)
 	if err := f.Close(); err != nil {
 		t.Error(err)
 	}
@@ -199,7 +209,11 @@ func (h *chronicle) replay(t *testing.T, disk *crashDisk, minimum uint64) {
 func TestPowerLossAtEveryWrite(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	h := madeUp(t, 45)
+	madeUp(t, 45).losePowerAtEveryWrite(t, 300)
+}
+
+func (h *chronicle) losePowerAtEveryWrite(t *testing.T, lossesMin int) {
+	t.Helper()
 	c := newCrasher()
 	c.on, c.news = true, true
 	f, err := Open(testDir, testOptions(c.fs))
@@ -236,7 +250,7 @@ func TestPowerLossAtEveryWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("%d power losses", len(c.crashes))
-	if len(c.crashes) < 300 {
+	if len(c.crashes) < lossesMin {
 		t.Error("too few power losses")
 	}
 	for i, crash := range c.crashes {
