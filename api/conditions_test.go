@@ -48,10 +48,12 @@ func (b *budgetDesk) changeContentConditionally() {
 	for _, failing := range []string{`If-Match: "other"`, "If-None-Match: *", "If-None-Match: W/" + own} {
 		b.sendExpecting(http.StatusPreconditionFailed, "hashbin", "DELETE "+path, "", failing)
 		b.sendExpecting(http.StatusPreconditionFailed, "hashbin", "POST "+path+"/extend", `{"days":30}`, failing)
+		b.sendExpecting(http.StatusPreconditionFailed, "hashbin", "PUT "+path+"/renewal", `{"days":30}`, failing)
 		b.sendExpecting(http.StatusPreconditionFailed, "admin", "DELETE /api/admin/content/"+cid, `{"reason":"a"}`, failing)
 	}
 	b.sendExpecting(http.StatusOK, "hashbin", "GET "+path, "", "")
 	b.sendExpecting(http.StatusOK, "hashbin", "POST "+path+"/extend", `{"days":30}`, `If-None-Match: "other"`)
+	b.sendExpecting(http.StatusOK, "hashbin", "PUT "+path+"/renewal", `{"days":30}`, `If-None-Match: "other"`)
 	b.sendExpecting(http.StatusOK, "hashbin", "DELETE "+path, "", `If-Match: "other", `+own)
 	b.sendExpecting(http.StatusNotFound, "hashbin", "DELETE "+path, "", "If-Match: *")
 }

@@ -100,7 +100,7 @@ func conditionRules() []HeaderRule {
 		"UploadPart", "UploadPartCopy", "AbortMultipartUpload")
 	onDeletions := rejected("Put the condition into each entry, as ETag, Size or LastModifiedTime", "DeleteObjects")
 	onBins := applied("The ETag is the revision", "/v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name")
-	onContent := applied("The ETag is the CID", "/api/content/:cid", "/api/content/:cid/extend", "/api/admin/content/:cid")
+	onContent := applied("The ETag is the CID", "/api/content/:cid", "/api/content/:cid/extend", "/api/content/:cid/renewal", "/api/admin/content/:cid")
 	onPastes := applied("The ETag is that of the raw text, and a short link has none",
 		"DELETE /p/:id", "DELETE /p/:id/:key", "DELETE /:id", "DELETE /delete/:id", "DELETE /delete/:id/:key", "/p/:id/expire", "/p/:id/expiry")
 	return []HeaderRule{
