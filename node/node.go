@@ -472,6 +472,7 @@ func (n *Node) startBackgroundLoops() {
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
 	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.checkHealth) })
 	n.wg.Go(func() { n.service.snapshots.run(n.ctx) })
+	n.wg.Go(func() { n.service.stored.run(n.ctx) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 }
 

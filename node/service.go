@@ -43,6 +43,7 @@ type Service struct {
 	logger *slog.Logger
 
 	snapshots *backupSnapshots
+	stored    *storedCounter
 
 	Accounts *accounts.Service
 	Limits   *limits.Service
@@ -61,6 +62,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	st := n.state
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.selfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
 	s.snapshots = &backupSnapshots{}
+	s.stored = newStoredCounter(n.localView, st.Now)
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,

@@ -32,6 +32,7 @@ type ClusterStatus struct {
 	Move        MoveStatus     `json:"move"`
 	Nodes       []MemberStatus `json:"nodes"`
 
+	Stored   *StoredStatus   `json:"stored,omitempty"` // nil: the first count has not finished
 	Zones    []ZoneStatus    `json:"zones,omitempty"`
 	Capacity *CapacityStatus `json:"capacity,omitempty"` // nil: the free space of a member is unknown
 	Coding   *CodingStatus   `json:"coding,omitempty"`   // nil: coding is off, no content is coded, and the ring has no places for shards
@@ -120,7 +121,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 		return ClusterStatus{}, err
 	}
 	s.n.monitor.checkHealth(ctx)
-	return s.n.clusterStatus(s.n.coding(s.n.monitor.lastStatuses()))
+	return s.n.clusterStatus(ctx, s.n.coding(s.n.monitor.lastStatuses()))
 }
 
 // MeasureClusterStatus is like [Service.ClusterStatus], but if any content is coded, the members first test their drives.
@@ -128,10 +129,10 @@ func MeasureClusterStatus(ctx context.Context, s *Service, c accounts.Caller) (C
 	if err := accounts.RequireOperator("node.MeasureClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}
-	return s.n.clusterStatus(s.n.monitor.measureCoding(ctx))
+	return s.n.clusterStatus(ctx, s.n.monitor.measureCoding(ctx))
 }
 
-func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
+func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (ClusterStatus, error) {
 	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
 	out.Findings = health.Diagnose(n.monitor.currentHealth().Reasons)
@@ -189,6 +190,7 @@ func (n *Node) clusterStatus(coding health.Coding) (ClusterStatus, error) {
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
 	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, coding, n.store.FloorBytes())
 	out.Coding = summarizeCoding(coding, n.fsm.Settings().ErasureCoding.Scheme())
+	out.Stored = n.service.stored.total(ctx)
 	return out, nil
 }
 

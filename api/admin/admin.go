@@ -74,6 +74,8 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.requireOperator(d.removeDrive))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/reclaim-drive", web.SmallBody, d.requireOperator(d.reclaimDrive))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/probe-drives", web.SmallBody, d.requireOperator(d.probeDrives))
+	rt.Handle(http.MethodGet, "/api/admin/cluster/locate", web.NoBody, d.requireOperator(d.locateObject))
+	rt.Handle(http.MethodGet, "/api/admin/cluster/locate/:cid", web.NoBody, d.requireOperator(d.locateContent))
 	rt.Handle(http.MethodGet, "/api/admin/cluster/lost", web.NoBody, d.requireOperator(d.listLost))
 	rt.Handle(http.MethodPut, "/api/admin/cluster/lost/:cid", web.FixedLimit(storage.ContentMax), d.requireOperator(d.refill))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/repair", web.NoBody, d.requireOperator(d.scheduleRepair))

@@ -3345,6 +3345,67 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/locate:
+    get:
+      operationId: locateObject
+      tags: [operator]
+      summary: Show which nodes store an S3 object
+      description: >-
+        Like locateContent, for the content of an object. A page has up to 64 parts of a multipart object. A cursor
+        becomes invalid if the object is replaced.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - {name: bucket, in: query, required: true, schema: {type: string}}
+        - {name: key, in: query, required: true, schema: {type: string}}
+        - {name: version, in: query, description: "Default: the current version", schema: {type: string}}
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: The owners and their copies
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Location'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/locate/{cid}:
+    get:
+      operationId: locateContent
+      tags: [operator]
+      summary: Show which nodes store a CID
+      description: >-
+        Every member checks which copies it has during the request, without reading their data. A CID without a record
+        has the state "unknown", and is listed with the owners that it would have.
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/cid'
+      responses:
+        "200":
+          description: The owners and their copies
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Location'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/lost:
     get:
       operationId: listLost
@@ -5082,6 +5143,54 @@ components:
       properties:
         lost: {type: array, items: {$ref: '#/components/schemas/LostContent'}}
         next_cursor: {type: string, nullable: true}
+    Location:
+      type: object
+      required: [contents, unanswered, next_cursor]
+      additionalProperties: false
+      properties:
+        object: {$ref: '#/components/schemas/LocatedObject'}
+        contents: {type: array, items: {$ref: '#/components/schemas/LocatedContent'}, description: "Empty for a delete marker"}
+        unanswered: {type: array, items: {type: string}, description: "Names of the members that did not report their copies"}
+        stale: {type: boolean, description: "No leader has confirmed that the node's metadata is current"}
+        next_cursor: {type: string, nullable: true}
+    LocatedObject:
+      type: object
+      required: [bucket, key, size, modified]
+      additionalProperties: false
+      properties:
+        bucket: {type: string}
+        key: {type: string}
+        version: {type: string}
+        size: {type: integer, format: int64, minimum: 0}
+        modified: {type: string, format: date-time}
+        parts: {type: integer, format: int64, minimum: 1}
+        encrypted: {type: boolean, description: "The CIDs and sizes of its contents are those of the ciphertext"}
+        delete_marker: {type: boolean}
+        taken_down: {type: boolean}
+    LocatedContent:
+      type: object
+      required: [cid, size, state, form, copies]
+      additionalProperties: false
+      properties:
+        cid: {type: string}
+        part: {type: integer, format: int64, minimum: 1}
+        size: {type: integer, format: int64, minimum: 0}
+        state: {type: string, enum: [live, expired, unreferenced, erased, taken_down, unknown]}
+        form: {type: string, enum: [inline, replicas, "3+3", "4+2"]}
+        partition: {type: integer, format: int64, minimum: 0, maximum: 1023, description: "Absent for inline content"}
+        copies: {type: array, items: {$ref: '#/components/schemas/LocatedCopy'}}
+    LocatedCopy:
+      type: object
+      required: [node, node_id, role, state]
+      additionalProperties: false
+      properties:
+        node: {type: string, description: "Its name, or its id if it was removed"}
+        node_id: {type: string}
+        zone: {type: string}
+        shard: {type: integer, format: int64, minimum: 1, maximum: 6, description: "Data shards come first. Absent for a whole replica"}
+        role: {type: string, enum: [owner, old_owner, new_owner, leftover]}
+        state: {type: string, enum: [present, corrupt, missing, pending, absent, unreachable, removed]}
+        offline_drives: {type: array, items: {type: string}, description: "For a missing copy, the node's drives that have blobs and are out of service"}
     LostContent:
       type: object
       required: [kind, size, cid, unanswered]
@@ -5226,6 +5335,7 @@ components:
         move: {$ref: '#/components/schemas/Move'}
         nodes: {type: array, items: {$ref: '#/components/schemas/Member'}}
         zones: {type: array, items: {$ref: '#/components/schemas/Zone'}, description: "Absent if no member has a zone"}
+        stored: {$ref: '#/components/schemas/Stored'}
         capacity: {$ref: '#/components/schemas/Capacity'}
         coding: {$ref: '#/components/schemas/Coding'}
         findings: {type: array, items: {$ref: '#/components/schemas/Finding'}, description: "The responding node's health reasons, most severe first. Absent if there are none"}
@@ -5275,6 +5385,15 @@ components:
         nodes: {type: integer, format: int64, minimum: 1}
         alive: {type: integer, format: int64, minimum: 0}
         voters: {type: integer, format: int64, minimum: 0}
+    Stored:
+      type: object
+      description: The cluster's content, each counted once, without inline, deleted and expired content. Absent until the node has finished its first count
+      required: [contents, bytes, counted_at]
+      additionalProperties: false
+      properties:
+        contents: {type: integer, format: int64, minimum: 0}
+        bytes: {type: integer, format: int64, minimum: 0}
+        counted_at: {type: string, format: date-time}
     Capacity:
       type: object
       description: How much content fits with all its replicas or shards, counting each content once. Absent while the free space of a member that stores content is unknown

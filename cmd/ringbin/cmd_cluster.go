@@ -21,15 +21,15 @@ import (
 )
 
 func clusterCommand() *cobra.Command {
-	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
+	return groupCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLocateCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
 		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand(), clusterHandoverCommand())
 }
 
 func clusterStatusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the members and their state", Args: cobra.NoArgs,
-		Long: `Show the state of each member, along with the cluster's capacity, its drives and
-the time and target of the last backup. With erasure coding, it also shows how
+		Long: `Show the state of each member, along with the cluster's total content, its
+capacity, its drives and the time and target of the last backup. With erasure coding, it also shows how
 much content is stored in each form, which failures it survives, and what is
 still to be converted. If any content is coded, the members first test their
 drives, which spins up idle ones.
@@ -75,6 +75,9 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 	}
 	printMembers(w, s)
 	printCapacity(w, s)
+	if s.Stored != nil {
+		printStored(w, *s.Stored)
+	}
 	if s.Coding != nil {
 		printCoding(w, *s.Coding)
 	}
@@ -146,6 +149,12 @@ func printCapacity(w io.Writer, s node.ClusterStatus) {
 	if c := s.Capacity; c != nil {
 		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
 	}
+}
+
+// printStored prints the cluster's total. The time matters because a large cluster is counted less often than it is asked.
+func printStored(w io.Writer, s node.StoredStatus) {
+	_, _ = fmt.Fprintf(w, "total content %s in %s, counted at %s\n",
+		humanize.IBytes(uint64(s.Bytes)), english.Plural(int(s.Contents), "blob", ""), s.CountedAt.Format(time.RFC3339))
 }
 
 // printCoding prints how much content is stored in each form, and what it survives.

@@ -113,13 +113,13 @@ func devCommand() *cobra.Command {
 		Use: "dev", Short: "Run a local cluster for development and experiments", Args: rejectUnknownCommand,
 		Long: `Run a cluster on localhost, with one process per node and a demo account. Paste the
 printed export lines into another shell to use it. There, "ringbin dev stop n2" kills
-a node and "ringbin dev start n2" restarts it.
+a node, "ringbin dev start n2" restarts it, and "ringbin dev grow 5" adds nodes.
 
 Ctrl-C stops all nodes. The next run reuses their data, and picks other ports if the
 previous ones are in use. If you remove a node or delete its directory, the next run
 replaces it with a new one.`,
 	}
-	cmd.AddCommand(devStopCommand(), devStartCommand(), devServeCommand())
+	cmd.AddCommand(devStopCommand(), devStartCommand(), devGrowCommand(), devServeCommand())
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
 	f.StringVar(&o.dir, "data-dir", "./dev", "directory for the data of all nodes")
@@ -410,17 +410,17 @@ func (d *devCluster) choosePorts(ctx context.Context) error {
 		return nil
 	}
 	for _, d.o.httpPort = range candidateBasePorts(d.state.HTTPPort) {
-		if d.o.httpPort != 0 && d.portsFree(ctx) {
+		if d.o.httpPort != 0 && d.portsFree(ctx, 0, d.state.Nodes) {
 			return nil
 		}
 	}
 	return fmt.Errorf("no free ports at or above %d: stop another program, or set --http-base-port", devHTTPPort)
 }
 
-// portsFree reports whether all ports of the nodes are free.
-func (d *devCluster) portsFree(ctx context.Context) bool {
+// portsFree reports whether all ports of the nodes from `first` to before `end` are free.
+func (d *devCluster) portsFree(ctx context.Context, first, end int) bool {
 	var lc net.ListenConfig
-	for i := range d.state.Nodes {
+	for i := first; i < end; i++ {
 		for offset := range 4 {
 			l, err := lc.Listen(ctx, "tcp", d.addr(i, offset))
 			if err != nil {

@@ -21,7 +21,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
-// "ringbin dev stop" and "ringbin dev start" send a request, called an order, to the running
+// "ringbin dev stop", "start" and "grow" send a request, called an order, to the running
 // "ringbin dev", which stays the parent process of all nodes. They use a port on loopback, because
 // the path of a Unix socket may have only 100 bytes.
 const (
@@ -36,21 +36,31 @@ type devControl struct {
 	Token   string `json:"token"`
 }
 
-// devOrder is a request to the running "ringbin dev" to stop or start nodes.
+// devOrder is a request to the running "ringbin dev" to stop, start or add nodes.
 type devOrder struct {
 	Token string   `json:"token"`
 	Start bool     `json:"start"`
 	Nodes []string `json:"nodes"`
+	Grow  int      `json:"grow,omitempty"` // the number of nodes that the cluster should have
 
 	done chan devResult
 }
 
-// devResult is the response to a request to stop or start nodes (a devOrder).
+// devResult is the response to a devOrder.
 type devResult struct {
 	Nodes   int      `json:"nodes"`
 	Running []string `json:"running"`
 	Error   string   `json:"error,omitempty"`
 	Code    int      `json:"exit_code,omitempty"`
+
+	Rebalancing bool `json:"rebalancing,omitempty"` // added nodes do not have their whole share yet
+}
+
+func (r devResult) printRunning(w io.Writer) {
+	_, _ = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", ")), ": "))
+	if len(r.Running) <= r.Nodes/2 {
+		_, _ = fmt.Fprintln(w, "Without a quorum, the cluster accepts no writes.")
+	}
 }
 
 func devStopCommand() *cobra.Command {
@@ -67,12 +77,23 @@ func devStartCommand() *cobra.Command {
 	})
 }
 
-func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
+// addDevDirFlags adds the flags that name the directory of the running "ringbin dev". The result returns that directory.
+func addDevDirFlags(cmd *cobra.Command) func() string {
 	var dir, exported string
 	cmd.Flags().StringVar(&dir, "data-dir", "./dev", "data directory of the running \"ringbin dev\"")
 	// This second flag exists for its environment variable, RINGBIN_DEV_DIR, which "ringbin dev" tells the user
 	// to export. Exporting RINGBIN_DATA_DIR instead would also affect "ringbin serve".
 	cmd.Flags().StringVar(&exported, "dev-dir", "", "default for --data-dir, set by the export lines of \"ringbin dev\"")
+	return func() string {
+		if exported != "" && !cmd.Flags().Changed("data-dir") {
+			return exported
+		}
+		return dir
+	}
+}
+
+func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
+	dir := addDevDirFlags(cmd)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 || len(args) > devNodesMax {
 			return fmt.Errorf("name 1 to %d nodes, as in \"ringbin dev %s n2\"", devNodesMax, cmd.Name())
@@ -80,24 +101,16 @@ func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
 		return nil
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if exported != "" && !cmd.Flags().Changed("data-dir") {
-			dir = exported
-		}
-		r, err := sendControlRequest(cmd.Context(), dir, devOrder{Start: start, Nodes: args})
+		r, err := sendControlRequest(cmd.Context(), dir(), devOrder{Start: start, Nodes: args})
 		if err != nil {
 			return err
 		}
-		return printResult(cmd, r, func(w io.Writer) {
-			_, _ = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", ")), ": "))
-			if len(r.Running) <= r.Nodes/2 {
-				_, _ = fmt.Fprintln(w, "Without a quorum, the cluster accepts no writes.")
-			}
-		})
+		return printResult(cmd, r, r.printRunning)
 	}
 	return cmd
 }
 
-// sendControlRequest sends a stop or start request to the "ringbin dev" process that uses dir, and waits for the
+// sendControlRequest sends an order to the "ringbin dev" process that uses dir, and waits for the
 // result.
 func sendControlRequest(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
 	notRunning := exitcode.Attach(exitcode.Unavailable,
@@ -117,7 +130,7 @@ func sendControlRequest(ctx context.Context, dir string, o devOrder) (r devResul
 	}
 	defer func() { _ = conn.Close() }() // the result has arrived, or the error is known
 	// The request may have to wait twice: for the cluster to start, and then for the requested nodes to start.
-	ctx, cancel := context.WithTimeout(ctx, 2*devReady+orderWithin)
+	ctx, cancel := context.WithTimeout(ctx, 2*devReady+devRebalanceWait+orderWithin)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends the read below
 	o.Token = c.Token
@@ -157,7 +170,7 @@ func (d *devCluster) listenForControlRequests(ctx context.Context, orders chan<-
 	}, nil
 }
 
-// handleControlConn reads one stop or start request from conn, and writes back its result. It ignores
+// handleControlConn reads one order from conn, and writes back its result. It ignores
 // connection errors, which affect only the sender.
 func handleControlConn(ctx context.Context, conn net.Conn, token string, orders chan<- devOrder) {
 	defer func() { _ = conn.Close() }()
@@ -173,10 +186,17 @@ func handleControlConn(ctx context.Context, conn net.Conn, token string, orders 
 	}
 }
 
-// executeControlRequest stops or starts the nodes that o lists. It skips nodes that are already in the requested state.
+// executeControlRequest carries out an order. It skips nodes that are already in the requested state.
 func (d *devCluster) executeControlRequest(ctx context.Context, o devOrder) devResult {
-	err := d.startOrStopNodes(ctx, o)
-	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.ForError(err)}
+	var rebalancing bool
+	var err error
+	if o.Grow > 0 {
+		rebalancing, err = d.grow(ctx, o.Grow)
+	} else {
+		err = d.startOrStopNodes(ctx, o)
+	}
+
+	r := devResult{Nodes: len(d.nodes), Running: []string{}, Code: exitcode.ForError(err), Rebalancing: rebalancing}
 	if err != nil {
 		r.Error = errorLine(err)
 	}

@@ -27,9 +27,8 @@ type clusterPage struct {
 	Missing int64 // copies
 	Lost    int64
 	Corrupt int64
-	Blobs   int64 // number of blobs on the node that has the most
-	Bytes   int64
 
+	Ring        ringView
 	Certificate certificate
 	Drives      []driveRow
 }
@@ -48,7 +47,7 @@ func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
 // newClusterPage builds the cluster page from the members' status reports and this node's findings.
 func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
-	page := clusterPage{ClusterStatus: s, Drives: driveRows(s.Nodes)}
+	page := clusterPage{ClusterStatus: s, Ring: newRingView(s), Drives: driveRows(s.Nodes)}
 	page.Nodes = unreachableFirst(s.Nodes)
 	voters := 0
 	for _, m := range s.Nodes {
@@ -63,7 +62,6 @@ func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 			page.Certificate = certificate{at.UnixMilli(), m.Name}
 		}
 		page.Missing, page.Lost, page.Corrupt = page.Missing+m.Missing, page.Lost+m.Lost, page.Corrupt+m.Corrupt
-		page.Blobs, page.Bytes = max(page.Blobs, m.Blobs), max(page.Bytes, m.Bytes)
 	}
 	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s.Nodes)
 	page.Verdict, page.Waiting, page.Others = arrangeNotices(s.Findings, now)

@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"net/http"
+
+	"github.com/julienschmidt/httprouter"
+
+	"ringbin/api/internal/rest"
+	"ringbin/node"
+	"ringbin/node/service/accounts"
+)
+
+// locateContent sends the owners of a CID and the state of their copies.
+func (d *dialect) locateContent(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	cid, err := rest.PathCID(p)
+	if err != nil {
+		return err
+	}
+	location, err := node.LocateContent(r.Context(), d.s, c, cid)
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, location)
+}
+
+// locateObject does the same for an S3 object, or for one page of its parts.
+func (d *dialect) locateObject(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	q := r.URL.Query()
+	address := node.ObjectAddress{Bucket: q.Get("bucket"), Key: q.Get("key"), Version: q.Get("version")}
+	location, err := node.LocateObject(r.Context(), d.s, c, address, q.Get("cursor"))
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, location)
+}

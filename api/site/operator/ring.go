@@ -1,0 +1,43 @@
+package operator
+
+import (
+	"ringbin/node"
+	"ringbin/storage"
+)
+
+// ringView is the drawing of the ring on the cluster page.
+type ringView struct {
+	Partitions int64
+	InPlace    int64 // partitions that the running rebalance has handed over or does not move
+	Shares     []ringShare
+}
+
+// ringShare is one member's share of the ring. Its arcs are measured in partitions.
+type ringShare struct {
+	Name       string
+	Alive      bool
+	Partitions int64
+	Percent    int64
+	Shards     int64
+	Target     int64 // partitions after the running rebalance
+	Solid      int64 // the arc that the member has both now and then
+	Reach      int64 // Solid plus the arc that it gains or loses
+	FetchBytes int64
+}
+
+func newRingView(s node.ClusterStatus) ringView {
+	view := ringView{Partitions: storage.Partitions, InPlace: int64(storage.Partitions - s.Move.Left)}
+	for _, m := range s.Nodes {
+		now := int64(m.Partitions)
+		target := now
+		if s.Move.To != 0 {
+			target = int64(m.Next)
+		}
+		view.Shares = append(view.Shares, ringShare{
+			Name: m.Name, Alive: m.Alive, Partitions: now, Shards: int64(m.Shards), FetchBytes: m.MoveBytes,
+			Percent: (100*now + storage.Partitions/2) / storage.Partitions,
+			Target:  target, Solid: min(now, target), Reach: max(now, target),
+		})
+	}
+	return view
+}
