@@ -13,6 +13,7 @@ RUN make build VERSION="$VERSION"
 # Slim rather than distroless: compose.yaml needs a shell to make the secret, and Kubernetes
 # runs sleep before it stops a node.
 FROM debian:trixie-slim
+LABEL org.opencontainers.image.description="Distributed storage cluster for files, pastes, JSON documents and S3"
 # A fixed id, so that the owner of a volume's files outlives the image. The
 # directories exist with that owner because a new named volume takes it from them.
 RUN groupadd --gid 10001 ringbin \

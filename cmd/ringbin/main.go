@@ -1,5 +1,6 @@
-// Command ringbin is the server, the operator's commands and the client in one
-// program.
+// Command ringbin runs a distributed storage cluster. Its identical nodes replicate metadata, API keys and balances
+// through Raft, shard content over a consistent-hash ring, and serve the HashBin, Paste69, JSONBin, PasteWizard and S3
+// APIs. The same program has the operator's commands and the client.
 package main
 
 import (

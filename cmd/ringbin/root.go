@@ -19,11 +19,16 @@ type streams struct {
 	out, err io.Writer
 }
 
+const rootDescription = `ringbin is a distributed storage cluster. Its identical nodes replicate metadata,
+API keys and balances through Raft, and shard content over a consistent-hash ring.
+Every node serves the HashBin, Paste69, JSONBin, PasteWizard and S3 APIs.`
+
 // newRootCommand returns the root command with all its subcommands.
 func newRootCommand(s streams) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "ringbin",
-		Short:         "A replicated object store with S3, content-addressed storage, a pastebin, a URL shortener and a JSON store",
+		Short:         "A distributed storage cluster for files, pastes, JSON documents and S3",
+		Long:          rootDescription,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       programVersion(),

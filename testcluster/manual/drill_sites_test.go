@@ -83,11 +83,11 @@ func (d *drill) startNodeWithBackup() (machine, disk) {
 	return a, target
 }
 
-// startCluster types the README's commands for three nodes.
+// startCluster types the manual's commands for three nodes.
 func (d *drill) startCluster() {
 	d.t.Helper()
 	d.startMachines(3)
-	for _, b := range blocks(d.t, "README.md") {
+	for _, b := range blocks(d.t, minimalClusterPage) {
 		if machineComment.MatchString(b.text) && !strings.Contains(b.text, "ringbin init") {
 			d.prepare(b)
 		}

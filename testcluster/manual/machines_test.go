@@ -40,8 +40,10 @@ var machinePages = []string{
 	"docs/start/cluster.md", "docs/operate/upgrading.md", "docs/operate/security.md", "docs/operate/backup.md", "docs/operate/membership.md", "docs/operate/troubleshooting.md",
 }
 
+const minimalClusterPage = "docs/start/minimal-cluster.md"
+
 // ownMachines are the pages whose commands for machines have a test of their own.
-var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage, "README.md"}
+var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage, minimalClusterPage}
 
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
@@ -288,9 +290,9 @@ func installOn(all []machine) []machine {
 	return all
 }
 
-func TestReadmeOnMachines(t *testing.T) {
+func TestMinimalClusterOnMachines(t *testing.T) {
 	needMachines(t)
 	all := startInstalledMachines(t, hosts[:3])
-	typePagesWithCopies(t, all, "README.md")
+	typePagesWithCopies(t, all, minimalClusterPage)
 	all[2].eventually("[ $(ringbin cluster status | grep -c ' up ') = 3 ]")
 }

@@ -27,8 +27,6 @@ import (
 // leftOut are the blocks that TestPages does not run: those that begin with a text, or all of a
 // page.
 var leftOut = []struct{ page, begins, why string }{
-	{"README.md", "sudo systemctl", "make try-install runs them"},
-	{"README.md", "curl -fsS --aws-sigv4", "make try-install runs it"},
 	{"README.md", "make dev", "startDev stands for it"},
 	{"docs/start/cluster.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
 	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
@@ -61,10 +59,10 @@ var leftOut = []struct{ page, begins, why string }{
 }
 
 // counts are commands whose figures depend on the moment.
-var counts = []string{"ringbin cluster status"}
+var counts = []string{"ringbin cluster status", "ringbin cluster locate"}
 
 // soon are commands that show an event within seconds. They are repeated until they do.
-var soon = []string{"ringbin cluster status", "ringbin doctor", "/stats", "/v3/l", "/api/v1/logs.php", "ringbin admin reports"}
+var soon = []string{"ringbin cluster status", "ringbin cluster locate", "ringbin doctor", "/stats", "/v3/l", "/api/v1/logs.php", "ringbin admin reports"}
 
 // files are the sample files that the pages on using and operating ringbin assume.
 var files = map[string]string{
@@ -140,6 +138,9 @@ func TestPages(t *testing.T) {
 				d := startDev(t, bin)
 				d.writeFiles(t, filesFor(t, page))
 				tryAll(t, steps, func(step) []*shell { return []*shell{d.shell} }, d.translate)
+				if page == quickStartPage {
+					checkOnlyPartMoved(t, d)
+				}
 			})
 		}
 	}
@@ -197,7 +198,7 @@ var (
 
 const (
 	devPort  = 8080
-	devPorts = 30 // ten for each node
+	devPorts = 50 // ten for each node, including the two that the quick start adds
 	devReady = 90 * time.Second
 	devStop  = 40 * time.Second
 

@@ -9,9 +9,10 @@ priority: optional
 maintainer: The ringbin project <ringbin@localhost>
 license: Apache-2.0
 description: |
-  Self-hosted cluster for S3 buckets, pastes and JSON bins
-  One program runs on each machine. Together they keep three copies of everything
-  and serve it over S3 and the HTTP APIs of HashBin, Paste69, JSONBin and PasteWizard.
+  Distributed storage cluster for files, pastes, JSON documents and S3
+  Identical nodes replicate metadata, API keys and balances through Raft, and
+  shard content over a consistent-hash ring. Every node serves the HashBin,
+  Paste69, JSONBin, PasteWizard and S3 APIs.
 umask: 0o022
 overrides:
   deb:

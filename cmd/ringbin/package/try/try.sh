@@ -1,5 +1,5 @@
 #!/bin/sh
-# try.sh runs the commands of docs/start/install.md, and the first ones of README.md. They run as root, in root directories
+# try.sh runs the commands of docs/start/install.md, and the first upload of single-node.md. They run as root, in root directories
 # that have this machine's programs, nothing of the project, and no network but loopback. A command that can't run
 # there is named with the reason.
 set -eu
@@ -47,10 +47,12 @@ if [ "$(wc -l <"$work/all")" != "$(grep -c '^    ' $page)" ]; then
 	exit 1
 fi
 
-# The README begins with an installed package. sed joins its continued lines.
-page=README.md
+# The guide continues where the installation ends. sed drops its comments and joins its continued lines.
+page=docs/start/single-node.md
 {
 	echo 'sudo dpkg -i ringbin_*_amd64.deb'
-	commands "Run a private server" | sed -e :a -e '/\\$/N; s/\\\n *//; ta'
+	echo 'sudo systemctl enable --now ringbin'
+	echo 'sudo ringbin init'
+	commands "Store an object" | sed -e '/^#/d' -e :a -e '/\\$/N; s/\\\n *//; ta'
 } >"$work/commands"
 unshare --mount --net --pid --fork sh $here/root.sh "$work" dist
