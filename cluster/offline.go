@@ -61,6 +61,9 @@ func OpenOfflineLogIn(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, 
 // Close closes the log.
 func (l *OfflineLog) Close() error { return l.log.Close() }
 
+// Snapshots returns the log's snapshots, which stay readable after Close.
+func (l *OfflineLog) Snapshots() raft.SnapshotStore { return l.log.snapshots }
+
 // ReadEntry reads an entry from the database or the archive, or returns raft.ErrLogNotFound.
 func (l *OfflineLog) ReadEntry(index uint64, e *raft.Log) error {
 	return l.log.entries.GetLog(index, e)

@@ -29,8 +29,13 @@ type Workload struct {
 // StartWorkload turns off the rate limits per address and per key. The seed determines the clients' random choices.
 func (c *Cluster) StartWorkload(spenders int, seed uint64) *Workload {
 	c.tb.Helper()
-	c.clients.Configure(c.anyRunningNode(), `{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
-	return &Workload{Clients: workload.Start(c.tb, c, c.clients, spenders, seed), c: c}
+	if c.clients.Journal.Path() == "" {
+		c.clients.Journal.CreateFile(c.tb)
+	}
+	c.Configure(`{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
+	w := &Workload{Clients: workload.Start(c.tb, c, c.clients, spenders, seed), c: c}
+	c.tb.Cleanup(func() { _ = w.Stop() }) // a test that cares about the error calls Stop itself
+	return w
 }
 
 // Audit is the result of the audits at the end of a run. Each violation also
@@ -41,6 +46,8 @@ type Audit = workload.Audit
 // succeed. All nodes must be up, and no client may be writing.
 func (w *Workload) Audit() Audit {
 	w.c.tb.Helper()
+	w.c.require(!workload.IsActive(w.Clients), "Audit needs clients that do not write: call Stop or Pause first")
+	defer w.c.faults.muteCalls()()
 	w.auditMetadata()
 	auditor := workload.NewAuditor(w.Clients)
 	auditor.CheckLedger()
@@ -74,7 +81,7 @@ func (w *Workload) auditDurability(a *workload.Auditor) {
 	a.Blobs = len(cids)
 	a.Lost = a.VerifyContent(cids, "")
 	a.CheckBuckets("")
-	if w.c.Len() < 3 {
+	if len(w.c.members()) < 3 {
 		return
 	}
 	for i := range w.c.nodes {

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,16 +14,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/testcluster/internal/replay"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
 
-// Chaos configures a run with faults.
+// Chaos configures a run with faults. The zero value injects each fault that the cluster can have once.
 type Chaos struct {
-	Seed     uint64
-	Time     time.Duration
+	// Seed determines the order of the faults. 0: the seed of the simulation, or RINGBIN_CHAOS_SEED, or a new one.
+	Seed uint64
+	// Time is the minimum length of the run. See also Kinds.
+	Time time.Duration
+	// Spenders is the number of built-in clients that spend money. 0: two.
 	Spenders int
 	// Kinds is the number of different faults that must happen before the run ends. 0 means all
 	// faults.
@@ -38,6 +45,10 @@ type Chaos struct {
 	// Coding makes RunChaos upload content that can be coded, and change erasure_coding and s3.encryption between the faults, with a short
 	// grace period. A node of Options.Later joins after a third of the run, and leaves after two thirds.
 	Coding bool
+	// Workloads are the test's own clients, which run concurrently. Each function performs one operation, and is called
+	// again and again until the last fault is healed. The test fails if a call returns an error, or outlasts its context,
+	// which expires after 90 seconds.
+	Workloads []func(ctx context.Context) error
 }
 
 // Report is the result of a run with faults.
@@ -90,18 +101,19 @@ const gapAfter = 3 * time.Second
 const simTurnPause = 200 * time.Millisecond
 
 // RunChaos injects and heals faults, one after the other, while clients work. Then it checks the
-// cluster's invariants.
+// cluster's invariants. It skips the faults that this cluster cannot have, and logs what they need.
 func (c *Cluster) RunChaos(o Chaos) Report {
 	c.tb.Helper()
-	r := rand.New(rand.NewPCG(o.Seed, 0))
-	w := c.StartWorkload(o.Spenders, o.Seed)
-	if SimOf(c.tb) != nil {
-		w.Pace(simTurnPause)
-	}
+	o = c.completeOptions(o)
+	deck := c.possibleFaults(o.Only)
+	defer c.faults.muteCalls()()
+
+	// How many numbers a fault draws depends on timing, so the schedule has a generator of its own.
+	r, schedule := rand.New(rand.NewPCG(o.Seed, 0)), rand.New(rand.NewPCG(o.Seed, 3))
+	w := c.startClients(o)
 	w.More(20)
 	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
-	deck := c.possibleFaults(o.Only)
 	run.key = c.createProgressKey(deck)
 	kinds := o.Kinds
 	if kinds == 0 {
@@ -111,12 +123,12 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	if o.Coding {
 		coding = run.startCoding(o)
 	}
-	r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+	schedule.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 	for k := 0; k < kinds || w.Elapsed() < o.Time || w.Retried.Load() < int64(o.RetriedLeast) && w.Elapsed() < 2*o.Time; k++ {
 		if k > 0 && k%len(deck) == 0 {
-			r.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+			schedule.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
-		run.injectFault(deck[k%len(deck)], randomTarget(r))
+		run.injectFault(deck[k%len(deck)], randomTarget(schedule))
 		if c.tb.Failed() {
 			break
 		}
@@ -134,12 +146,23 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	return rep
 }
 
-// possibleFaults returns the faults that can happen to this cluster. If `only` is not empty, it lists the permitted names.
-func (c *Cluster) possibleFaults(only []string) []Fault {
-	return slices.DeleteFunc(slices.Clone(Faults), func(f Fault) bool {
-		impossible := f.Drive && !c.hasDrives() || f.realTime && SimOf(c.tb) != nil
-		return impossible || len(only) > 0 && !slices.Contains(only, f.Name)
-	})
+// startClients starts the built-in clients of a run, and those of the test.
+func (c *Cluster) startClients(o Chaos) *Workload {
+	c.tb.Helper()
+	c.chaosSeed = o.Seed
+	if slices.ContainsFunc(c.members(), func(i int) bool { return c.Running(i) == nil || c.hasCutLink(i) }) {
+		c.logStep("all nodes are healed and started, because one more fault could leave no majority")
+		c.healAndRestart()
+	}
+
+	w := c.StartWorkload(o.Spenders, o.Seed)
+	if c.Sim() != nil {
+		w.Pace(simTurnPause)
+	}
+	for i, step := range o.Workloads {
+		workload.AddClient(w.Clients, fmt.Sprintf("Chaos.Workloads[%d]", i), step)
+	}
+	return w
 }
 
 func randomTarget(r *rand.Rand) Target { return []Target{Leader, Follower, Owner}[r.IntN(3)] }
@@ -169,8 +192,12 @@ type loss struct {
 // checks the cluster's invariants. Tests use it for each of [Faults] alone, and for pairs of them.
 func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	c.tb.Helper()
+	o = c.completeOptions(o)
+	faults = c.completeFaults(faults, targets)
+	defer c.faults.muteCalls()()
+
 	r := rand.New(rand.NewPCG(o.Seed, 0))
-	w := c.StartWorkload(o.Spenders, o.Seed)
+	w := c.startClients(o)
 	w.More(10)
 	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep, key: c.createProgressKey(faults)}
@@ -184,6 +211,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	var mends []func()
 	for i, f := range faults {
 		rep.Faults[f.Name]++
+		c.logStep("%s, node %d, %s", f.Name, sites[i].i, targets[i])
 		if len(faults) == 1 {
 			mends = append(mends, run.injectAlone(f, sites[i], targets[i]))
 		} else { // two faults may leave no healthy majority
@@ -219,7 +247,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 		run.losses = append(run.losses, loss{at, f.Name})
 	}
 	run.rep.Faults[f.Name]++
-	run.c.tb.Logf("%6.2f s: %s, node %d, %s", at.Seconds(), f.Name, site.i, t)
+	run.c.logStep("%s, node %d, %s", f.Name, site.i, t)
 	copied := run.c.copying.Load()
 	mend := run.injectAlone(f, site, t)
 	if d := time.Duration(run.c.copying.Load() - copied); d > 0 {
@@ -282,6 +310,11 @@ func (run *chaosRun) reportOutages() {
 // If the test failed, it saves the history.
 func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 	c.tb.Helper()
+	c.require(w != nil && w.Clients != nil, "Finish needs the result of StartWorkload")
+	if rep == nil {
+		rep = &Report{}
+	}
+	defer c.faults.muteCalls()()
 	c.healAndStop(w)
 	c.checkRun(w, o, rep)
 }
@@ -289,16 +322,10 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 // healAndStop ends all faults, and then the workload.
 func (c *Cluster) healAndStop(w *Workload) {
 	c.tb.Helper()
-	c.Heal()
 	for i := range c.nodes {
 		c.SetClock(i, 0)
-		if disk := c.nodes[i].disk; disk != nil {
-			disk.Set(Trouble{})
-		}
-		c.HealDrives(i)
-		c.Restart(i)
 	}
-	c.WaitReady()
+	c.healAndRestart()
 	if err := w.Stop(); err != nil {
 		c.tb.Error(err)
 	}
@@ -345,7 +372,11 @@ func (c *Cluster) replayLog(r *rand.Rand) Replay {
 			continue
 		}
 		c.Kill(i)
-		rep, err := replay.Run(filepath.Join(c.nodes[i].cfg.DataDir, "raft"), index, hash, r)
+		fs := vfs.Default // bbolt works only on real files
+		if c.nodes[i].cfg.RaftLog == cluster.LogPebble {
+			fs = c.dataFS(i)
+		}
+		rep, err := replay.Run(fs, filepath.Join(c.nodes[i].cfg.DataDir, "raft"), index, hash, r)
 		c.Restart(i)
 		c.WaitReady()
 		if err != nil {

@@ -148,7 +148,7 @@ func (x *chaosCoding) set(scheme storage.Scheme, grace time.Duration) {
 	if scheme == storage.Scheme42 {
 		encryption = meta.EncryptionAlways
 	}
-	x.c.tb.Logf("%6.2f s: erasure_coding=%v s3.encryption=%v", x.w.Elapsed().Seconds(), scheme, encryption)
+	x.c.logStep("erasure_coding=%v s3.encryption=%v", scheme, encryption)
 	request := fmt.Sprintf(`{"erasure_coding":%q,"s3.encryption":%q,"deletion_grace_seconds":%.0f}`, scheme, encryption, grace.Seconds())
 	wait.Until(x.c.tb, convergeWait, "the setting "+request, func() string {
 		a, err := x.c.Operator(x.c.anyRunningNode()).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(request))
@@ -184,7 +184,7 @@ func (x *chaosCoding) afterFault(f Fault, progress float64) {
 	}
 	from := x.w.Elapsed()
 	if x.rep.Coding.Resizes++; x.c.isGone(x.spare) {
-		x.c.tb.Logf("%6.2f s: node %d joins", from.Seconds(), x.spare)
+		x.c.logStep("node %d joins", x.spare)
 		x.c.Join(x.spare)
 	} else {
 		x.shrink()
@@ -198,10 +198,14 @@ func (x *chaosCoding) shrink() {
 	x.c.tb.Helper()
 	x.waitFullyReplicated()
 	victim := x.r.IntN(x.spare)
-	x.c.tb.Logf("%6.2f s: node %d leaves, and node %d loses power", x.w.Elapsed().Seconds(), x.spare, victim)
+	x.c.logStep("node %d leaves, and node %d loses power", x.spare, victim)
 	x.c.AskToLeave(x.spare, victim, false)
 	time.Sleep(time.Duration(x.r.IntN(1500)) * time.Millisecond) // random, to meet any stage of the rebalance
-	x.c.LosePower(x.r.IntN(101), x.r, victim)
+	if x.c.memoryFS(victim) != nil {
+		x.c.LosePower(x.r.IntN(101), x.r, victim)
+	} else {
+		x.c.Kill(victim)
+	}
 	x.c.Restart(victim)
 	x.c.WaitLeft(x.spare)
 }

@@ -11,14 +11,22 @@ import (
 
 // Client returns a client of one node. While the node is down, its requests
 // return errors.
-func (c *Cluster) Client(i int, key string) *Client { return c.clients.Client(i, key) }
+func (c *Cluster) Client(i int, key string) *Client {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.clients.Client(i, key)
+}
 
 // Transport returns a transport that reaches the nodes, for tests with their own
 // clients.
 func (c *Cluster) Transport() http.RoundTripper { return c.environment.transport() }
 
 // Operator returns a client of one node with the operator's token.
-func (c *Cluster) Operator(i int) *Client { return c.clients.Operator(i) }
+func (c *Cluster) Operator(i int) *Client {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.clients.Operator(i)
+}
 
 // AdminToken returns the operator's token.
 func (c *Cluster) AdminToken() string { return c.clients.OperatorToken() }
@@ -35,25 +43,36 @@ func (c *Cluster) UseSecret(file string) {
 // the account's id and the key.
 func (c *Cluster) Account(balanceCents int64) (account, key string) {
 	c.tb.Helper()
-	return c.clients.Account(c.anyRunningNode(), balanceCents)
+	return c.clients.Account(c.servingNode(), balanceCents)
 }
 
 // Token creates an account with a PasteWizard token and returns the token.
 // perMinute is its rate limit; 0: not limited.
 func (c *Cluster) Token(perMinute int64, scopes ...string) string {
 	c.tb.Helper()
-	return c.clients.Token(c.anyRunningNode(), perMinute, scopes...)
+	return c.clients.Token(c.servingNode(), perMinute, scopes...)
 }
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
 // starts with node number `first`, and moves to the next node after each try. It gives up at once
-// after a 4xx other than 409 and 429.
+// after a 4xx other than 409 and 429, and after three minutes if ctx has no deadline.
 func (c *Cluster) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
+	c.tb.Helper()
+	c.require(first >= 0, "there is no node %d: nodes are numbered from 0", first)
 	return c.clients.PutUntil(ctx, first, key, content, days)
 }
 
-// StartWriters starts writers, which run until [Writers.End].
-func (c *Cluster) StartWriters(o WritersOptions) *Writers { return workload.StartWriters(c, o) }
+// StartWriters starts writers, which run until [Writers.End] or the end of the test. Without a key, they use a new account.
+func (c *Cluster) StartWriters(o WritersOptions) *Writers {
+	c.tb.Helper()
+	c.requireNodes(o.Nodes...)
+	if o.Key == "" {
+		o.Key = c.Key(HashBin).Secret
+	}
+	w := workload.StartWriters(c, o)
+	c.tb.Cleanup(func() { _ = w.End() }) // a test that cares about the error calls End itself
+	return w
+}
 
 // Acked returns the distinct CIDs of acknowledged uploads that have not expired.
 func (c *Cluster) Acked() []storage.CID { return c.clients.Journal.Readable(c.latestClock()) }
@@ -65,6 +84,6 @@ func (c *Cluster) anyRunningNode() int {
 			return i
 		}
 	}
-	c.tb.Fatal("no node is up")
+	c.tb.Fatal("no node is running: call Restart first")
 	return 0
 }

@@ -52,7 +52,8 @@ type Options struct {
 	// Outside a simulation it implies Disks. Nodes that [Cluster.Grow] or [Cluster.JoinThrough] adds have no drives.
 	Drives func(i int) []int64
 	// Journal makes clients record acknowledged operations in an fsynced file outside the cluster.
-	// The audits at the end of the test read that file.
+	// The audits at the end of the test read that file, and search the nodes' logs for secrets. A workload creates
+	// the file even without this option.
 	Journal bool
 	// Secret, when not nil, is the cluster secret. A restored cluster needs that of the original.
 	Secret []byte
@@ -68,6 +69,8 @@ type Cluster struct {
 	log         io.Writer
 	logPath     string // the nodes' log file, in which checkNoSecretLeaks looks for secrets; "" for none
 	clients     *client.Factory
+	faults      *faultLog
+	chaosSeed   uint64 // of the latest run with faults
 
 	mu    sync.Mutex // protects nodes
 	nodes []*member
@@ -93,8 +96,12 @@ type member struct {
 // all of them are ready. When the test ends, [Cluster.Check] checks the cluster's invariants.
 func Start(tb testing.TB, n int, opts Options) *Cluster {
 	tb.Helper()
+	if n < 1 || opts.Joining < 0 || opts.Later < 0 {
+		tb.Fatalf("Start needs at least 1 node and no negative counts, and got %d nodes, %d joining and %d later", n, opts.Joining, opts.Later)
+	}
 	opts.Disks = opts.Disks || opts.Drives != nil && SimOf(tb) == nil
-	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: opts.Secret, log: opts.Log}
+	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: opts.Secret, log: opts.Log, faults: newFaultLog(tb)}
+	tb.Cleanup(c.explainFailure) // runs after all checks
 	if c.secret == nil {
 		c.secret = []byte(cluster.NewSecret())
 	}
@@ -170,7 +177,11 @@ func logFile(tb testing.TB) io.Writer {
 // newMember creates the configuration and, if needed, the simulated disk for node i. It does not start the node.
 func (c *Cluster) newMember(i, founders int) *member {
 	m := &member{cfg: c.nodeConfig(i, founders), mounts: c.newMounts(i)}
-	m.cfg.Clock = func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) }
+	machineClock := m.cfg.Clock
+	if machineClock == nil {
+		machineClock = time.Now
+	}
+	m.cfg.Clock = func() time.Time { return machineClock().Add(time.Duration(m.ahead.Load())) }
 	if c.opts.Disks {
 		m.disk = c.newDisk(i, m.cfg.DataDir)
 		m.cfg.FreeFloorBytes = simdisk.FloorBytes
@@ -223,8 +234,16 @@ func (c *Cluster) prepareMachine(i int) node.Config {
 	return cfg
 }
 
+// newHandlers returns production's handlers, through which the journal sees the requests of the test's own clients.
+func (c *Cluster) newHandlers(s *node.Service) node.Handlers {
+	h := api.New(s)
+	h.Public = client.WatchOtherClients(c.clients.Journal, h.Public)
+	h.Admin = client.WatchOtherClients(c.clients.Journal, h.Admin)
+	return h
+}
+
 func (c *Cluster) tryOpen(i int) error {
-	n, err := node.Open(context.Background(), c.prepareMachine(i), api.New)
+	n, err := node.Open(context.Background(), c.prepareMachine(i), c.newHandlers)
 	if err != nil {
 		return fmt.Errorf("node %d: %w", i, err)
 	}
@@ -235,20 +254,26 @@ func (c *Cluster) tryOpen(i int) error {
 }
 
 // Len returns the number of nodes, including those that are down.
-func (c *Cluster) Len() int { return len(c.nodes) }
+func (c *Cluster) Len() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.nodes)
+}
 
 // Node returns a running node. The test fails when the node is down.
 func (c *Cluster) Node(i int) *node.Node {
 	c.tb.Helper()
 	n := c.Running(i)
 	if n == nil {
-		c.tb.Fatalf("node %d is down", i)
+		c.tb.Fatalf("node %d is down: call Restart first", i)
 	}
 	return n
 }
 
 // Running returns a node, or nil while it is down.
 func (c *Cluster) Running(i int) *node.Node {
+	c.tb.Helper()
+	c.requireNodes(i)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes[i].node
@@ -258,6 +283,8 @@ func (c *Cluster) Running(i int) *node.Node {
 // over its leadership.
 func (c *Cluster) Kill(i int) {
 	c.tb.Helper()
+	c.requireNodes(i)
+	c.faults.addCall("Kill(%d)", i)
 	c.crash(i, killed)
 }
 
@@ -274,6 +301,8 @@ func (c *Cluster) crash(i int, how stopMode) {
 // Stop stops a node as SIGTERM does. The node has 30 seconds to close.
 func (c *Cluster) Stop(i int) {
 	c.tb.Helper()
+	c.requireNodes(i)
+	c.faults.addCall("Stop(%d)", i)
 	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(closeWait))
 	defer cancel()
 	c.stop(ctx, i)
@@ -292,6 +321,9 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	if disk := c.nodes[i].disk; disk != nil && disk.Stalled() {
 		c.unblockStalledDisk(i)
 	}
+	if sim := c.Sim(); sim != nil {
+		sim.machine(i).stall.Store(false) // a node cannot close during a sync
+	}
 	defer c.nodes[i].mounts.EndProcess()
 	if c.Sim() != nil && ctx.Err() == nil && !gone {
 		select {
@@ -305,14 +337,30 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	}
 }
 
-// Disk returns a node's disk, or nil without Options.Disks.
-func (c *Cluster) Disk(i int) *Disk { return c.nodes[i].disk }
+// Disk returns a node's disk. Without Options.Disks it returns nil, whose methods fail the test.
+func (c *Cluster) Disk(i int) *Disk {
+	c.tb.Helper()
+	c.requireNodes(i)
+	if c.nodes[i].disk == nil {
+		return simdisk.Missing(c.tb)
+	}
+	return c.nodes[i].disk
+}
 
 // Config returns the configuration that a node is started with.
-func (c *Cluster) Config(i int) node.Config { return c.nodes[i].cfg }
+func (c *Cluster) Config(i int) node.Config {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.nodes[i].cfg
+}
 
 // SetClock sets how far a node's clock is ahead of the machine's.
-func (c *Cluster) SetClock(i int, ahead time.Duration) { c.nodes[i].ahead.Store(int64(ahead)) }
+func (c *Cluster) SetClock(i int, ahead time.Duration) {
+	c.tb.Helper()
+	c.requireNodes(i)
+	c.faults.addCall("SetClock(%d, %v)", i, ahead)
+	c.nodes[i].ahead.Store(int64(ahead))
+}
 
 // latestClock returns the time on the clock that is furthest ahead.
 func (c *Cluster) latestClock() time.Time {
@@ -324,19 +372,38 @@ func (c *Cluster) latestClock() time.Time {
 }
 
 // LosePower cuts the power of the given nodes at the same moment. The given percentage of a node's
-// unsynced data reaches its disk and drives, and the rest is lost. Raft logs lose nothing, because they are
-// not on the simulated disks. The cluster needs Options.Disks.
+// unsynced data reaches its disk and drives, and the rest is lost. If rng is nil, the test's seed chooses that data. The
+// cluster needs Options.Disks or a simulation. A bbolt Raft log loses nothing, because it is not on a simulated disk.
 func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 	c.tb.Helper()
+	for _, i := range nodes {
+		c.requireMemoryDisk(i, "LosePower")
+	}
+	if len(nodes) == 0 {
+		c.tb.Logf("LosePower has no effect without the index of a node")
+	}
+	if rng == nil {
+		rng = rand.New(rand.NewPCG(c.environment.randomSeed(), 0))
+	}
+	c.faults.addCall("LosePower(%d%%, %v)", percent, nodes)
+
 	seeds := make(map[int]uint64, len(nodes))
 	for _, i := range nodes {
 		seeds[i] = rng.Uint64()
-		c.environment.crashNode(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
+		if c.nodes[i].disk != nil {
+			c.environment.crashNode(i, powerLost) // before the disks are copied: a node must not acknowledge writes that its disk loses
+		}
 	}
 	began := time.Now()
 	runConcurrently(nodes, func(i int) {
 		m, r := c.nodes[i], rand.New(rand.NewPCG(seeds[i], 0))
-		m.mounts.LosePower(percent, r, func() { m.disk.LosePower(percent, r) })
+		m.mounts.LosePower(percent, r, func() {
+			if m.disk != nil {
+				m.disk.LosePower(percent, r)
+			} else {
+				c.Sim().crashMachine(i, powerLost, percent)
+			}
+		})
 	})
 	c.copying.Add(int64(time.Since(began)))
 	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
@@ -354,14 +421,11 @@ func runConcurrently(nodes []int, do func(i int)) {
 // WipeBlobs kills a node and deletes the blobs in its data directory. Its drives keep their files.
 func (c *Cluster) WipeBlobs(i int) {
 	c.tb.Helper()
+	c.requireNodes(i)
+	c.faults.addCall("WipeBlobs(%d)", i)
+	defer c.faults.muteCalls()()
 	c.Kill(i)
-	var err error
-	if disk := c.nodes[i].disk; disk != nil {
-		err = disk.Wipe("blobs")
-	} else {
-		err = os.RemoveAll(filepath.Join(c.nodes[i].cfg.DataDir, "blobs"))
-	}
-	if err != nil {
+	if err := c.dataFS(i).RemoveAll(filepath.Join(c.DataDir(i), "blobs")); err != nil {
 		c.tb.Fatal(err)
 	}
 }
@@ -370,6 +434,8 @@ func (c *Cluster) WipeBlobs(i int) {
 // node runs or was removed.
 func (c *Cluster) Restart(i int) {
 	c.tb.Helper()
+	c.requireNodes(i)
+	c.faults.addCall("Restart(%d)", i)
 	if c.Running(i) == nil && !c.isGone(i) {
 		c.open(i)
 	}
@@ -394,6 +460,9 @@ func (c *Cluster) restartAll() {
 // to node number `through`. Restart does not start node i again.
 func (c *Cluster) Remove(i, through int) {
 	c.tb.Helper()
+	c.requireNodes(i)
+	c.requireRunning(through)
+	c.faults.addCall("Remove(%d, %d)", i, through)
 	c.mu.Lock()
 	id := c.nodes[i].id
 	c.nodes[i].gone = true
@@ -422,28 +491,12 @@ func (c *Cluster) WaitReady() {
 				break
 			}
 			if !errors.Is(err, node.ErrReopen) {
-				c.tb.Fatalf("node %d is not ready: %v", i, err)
+				c.tb.Fatalf("node %d is not ready, for which it must reach a majority of the nodes: %v", i, err)
 			}
 			c.Stop(i) // as ringbin serve does
 			c.Restart(i)
 		}
 	}
-}
-
-// WaitLeader waits for a running node to be the Raft leader, and returns its index.
-func (c *Cluster) WaitLeader() int {
-	c.tb.Helper()
-	leader := -1
-	wait.For(c.tb, startWait, "a leader", func() bool {
-		for i := range c.nodes {
-			if n := c.Running(i); n != nil && n.IsLeader() {
-				leader = i
-				return true
-			}
-		}
-		return false
-	})
-	return leader
 }
 
 // WaitConverged waits until three conditions hold. All running nodes have the same state at the same Raft log index.
@@ -491,12 +544,20 @@ func (c *Cluster) unconvergedReason() string {
 }
 
 // Addr returns the address of a node's public API.
-func (c *Cluster) Addr(i int) string { return c.nodes[i].cfg.HTTP }
+func (c *Cluster) Addr(i int) string {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.nodes[i].cfg.HTTP
+}
 
 // ID returns a node's id.
-func (c *Cluster) ID(i int) storage.NodeID { return c.Node(i).ID() }
+func (c *Cluster) ID(i int) storage.NodeID {
+	c.tb.Helper()
+	return c.Node(i).ID()
+}
 
 func (c *Cluster) closeAll() {
+	defer c.faults.muteCalls()()
 	for i := range c.nodes {
 		c.Stop(i)
 	}

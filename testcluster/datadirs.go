@@ -3,6 +3,7 @@ package testcluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"path"
 	"time"
@@ -23,8 +24,9 @@ const refusalWait = 8 * time.Second
 // simulatedMachine returns the machine of node i. The test fails unless it has the node's whole data directory.
 func (c *Cluster) simulatedMachine(i int) *machine {
 	c.tb.Helper()
+	c.requireNodes(i)
 	if c.Sim() == nil || c.nodes[i].disk != nil || c.nodes[i].cfg.RaftLog != cluster.LogPebble {
-		c.tb.Fatal("this fault needs a simulation with its default Raft log, and without Options.Disks")
+		c.tb.Fatal("this method needs a cluster inside Simulate, with the default Raft log and without Options.Disks")
 	}
 	return c.Sim().machine(i)
 }
@@ -35,6 +37,7 @@ func (c *Cluster) simulatedMachine(i int) *machine {
 func (c *Cluster) CopyDataDir(i int, to string) {
 	c.tb.Helper()
 	disk := c.simulatedMachine(i).mem
+	c.require(to != "", "CopyDataDir needs the path of the copy")
 	source := disk
 	if c.Running(i) != nil {
 		source = disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
@@ -62,6 +65,13 @@ func (c *Cluster) MoveDataDir(i int, from, to string) {
 // to refuse: if one of them fails or is not ready within 8 seconds, it stops them all and returns the reason.
 func (c *Cluster) TryRestart(nodes ...int) error {
 	c.tb.Helper()
+	for _, i := range nodes {
+		if c.Running(i) != nil {
+			return fmt.Errorf("node %d is running: call Stop or Kill first", i)
+		}
+	}
+	c.faults.addCall("TryRestart(%v)", nodes)
+
 	var err error
 	for _, i := range nodes {
 		err = errors.Join(err, c.tryOpen(i))

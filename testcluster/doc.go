@@ -3,6 +3,9 @@
 // be cut in one direction or both. Tests use the verbs Kill, PowerLoss, Restart,
 // Partition, PullDrive and Heal. Checks at the end of a test judge the result.
 //
+// [Cluster.URLs] and [Cluster.Key] connect the test's own clients, and [Cluster.RunChaos] runs them
+// under random faults. A failed test prints its seed and its faults. The guide is docs/use/chaos-testing.md.
+//
 // [Simulate] runs the same tests in virtual time, with network and disks in
 // memory, where power can be lost. [StartProcesses] starts real processes.
 //

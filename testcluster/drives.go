@@ -37,9 +37,9 @@ func (c *Cluster) addDrives(i int) {
 // The cluster must run in a simulation, or have Options.Disks or Options.Drives.
 func (c *Cluster) AddDrive(i int, size int64) int {
 	c.tb.Helper()
-	if c.Running(i) != nil || c.memoryFS(i) == nil {
-		c.tb.Fatalf("node %d can get a drive only while it is down, and only beside a simulated disk", i)
-	}
+	c.requireMemoryDisk(i, "AddDrive")
+	c.requireDown(i)
+	c.require(size > 0, "a drive needs a size above 0 bytes, and got %d", size)
 	m := c.nodes[i]
 	d, err := m.mounts.Add(c.newDrive(size))
 	if err != nil {
@@ -60,39 +60,59 @@ func (c *Cluster) newDrive(size int64) *Drive {
 }
 
 // Drives returns the drives of a node by their numbers, including those that are pulled.
-func (c *Cluster) Drives(i int) []*Drive { return c.nodes[i].mounts.Drives() }
+func (c *Cluster) Drives(i int) []*Drive {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.nodes[i].mounts.Drives()
+}
 
 // DrivePath returns the path of a node's mount point number d.
-func (c *Cluster) DrivePath(i, d int) string { return c.nodes[i].mounts.Path(d) }
+func (c *Cluster) DrivePath(i, d int) string {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.nodes[i].mounts.Path(d)
+}
 
 // PullDrive unplugs a drive. Its open files fail, and its path becomes an empty directory.
 func (c *Cluster) PullDrive(i, d int) {
-	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Pulled = true })
+	c.tb.Helper()
+	c.faults.addCall("PullDrive(%d, %d)", i, d)
+	c.requireDrive(i, d).ChangeFaults(func(f *simdisk.DriveFaults) { f.Pulled = true })
 }
 
 // ReturnDrive mounts a pulled drive again.
 func (c *Cluster) ReturnDrive(i, d int) {
-	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Pulled = false })
+	c.tb.Helper()
+	c.faults.addCall("ReturnDrive(%d, %d)", i, d)
+	c.requireDrive(i, d).ChangeFaults(func(f *simdisk.DriveFaults) { f.Pulled = false })
 }
 
 // BreakDrive makes every operation on a drive fail with EIO, until [Cluster.HealDrives].
 func (c *Cluster) BreakDrive(i, d int) {
-	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Broken = true })
+	c.tb.Helper()
+	c.faults.addCall("BreakDrive(%d, %d)", i, d)
+	c.requireDrive(i, d).ChangeFaults(func(f *simdisk.DriveFaults) { f.Broken = true })
 }
 
 // HangDrive makes every operation on a drive block, until [Cluster.HealDrives].
 func (c *Cluster) HangDrive(i, d int) {
-	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Hung = true })
+	c.tb.Helper()
+	c.faults.addCall("HangDrive(%d, %d)", i, d)
+	c.requireDrive(i, d).ChangeFaults(func(f *simdisk.DriveFaults) { f.Hung = true })
 }
 
 // FillDrive takes all free space of a drive, as another program could, until [Cluster.HealDrives].
 func (c *Cluster) FillDrive(i, d int) {
-	c.Drives(i)[d].ChangeFaults(func(f *simdisk.DriveFaults) { f.Full = true })
+	c.tb.Helper()
+	c.faults.addCall("FillDrive(%d, %d)", i, d)
+	c.requireDrive(i, d).ChangeFaults(func(f *simdisk.DriveFaults) { f.Full = true })
 }
 
 // HealDrives returns a node's pulled drives, and ends the effects of BreakDrive, HangDrive, FillDrive,
 // RemountDriveReadOnly, ExhaustInodes and ReownDrive.
 func (c *Cluster) HealDrives(i int) {
+	c.tb.Helper()
+	c.faults.addCall("HealDrives(%d)", i)
 	for _, d := range c.Drives(i) {
 		d.ChangeFaults(func(f *simdisk.DriveFaults) { *f = simdisk.DriveFaults{} })
 		d.RestoreOwner()
@@ -100,25 +120,36 @@ func (c *Cluster) HealDrives(i int) {
 }
 
 // SwapDrives exchanges the paths of two drives of a node.
-func (c *Cluster) SwapDrives(i, a, b int) { c.nodes[i].mounts.Swap(a, b) }
+func (c *Cluster) SwapDrives(i, a, b int) {
+	c.tb.Helper()
+	c.requireDrive(i, a)
+	c.requireDrive(i, b)
+	c.faults.addCall("SwapDrives(%d, %d, %d)", i, a, b)
+	c.nodes[i].mounts.Swap(a, b)
+}
 
 // ReplaceDrive mounts a new drive of the same size instead of drive d, and runs "ringbin drive add" on it.
 // It returns the old drive.
 func (c *Cluster) ReplaceDrive(i, d int) *Drive {
 	c.tb.Helper()
-	return c.MountDrive(i, d, c.newDrive(c.Drives(i)[d].Size()))
+	return c.MountDrive(i, d, c.newDrive(c.requireDrive(i, d).Size()))
 }
 
 // MountDrive mounts a drive, as it is, instead of drive d. It returns the old drive.
 func (c *Cluster) MountDrive(i, d int, other *Drive) *Drive {
-	old := c.Drives(i)[d]
+	c.tb.Helper()
+	c.faults.addCall("MountDrive(%d, %d)", i, d)
+	old := c.requireDrive(i, d)
+	c.require(other != nil, "MountDrive needs a drive, such as the result of Drive.Clone")
 	c.nodes[i].mounts.Replace(d, other)
 	return old
 }
 
 // CorruptDrive flips a bit in each of the given blobs that is on a drive. It returns the blobs that it has damaged.
 func (c *Cluster) CorruptDrive(i, d int, cids ...storage.CID) (damaged []storage.CID) {
-	volume := c.Drives(i)[d]
+	c.tb.Helper()
+	c.faults.addCall("CorruptDrive(%d, %d)", i, d)
+	volume := c.requireDrive(i, d)
 	files := blobFiles(volume)
 	for _, cid := range cids {
 		if name, ok := files[cid]; ok && volume.FlipBit(name) == nil { // the node may have just erased it
@@ -130,7 +161,8 @@ func (c *Cluster) CorruptDrive(i, d int, cids ...storage.CID) (damaged []storage
 
 // BlobsOnDrive returns the sorted CIDs of the blobs whose files are on a drive, even if the drive has a fault.
 func (c *Cluster) BlobsOnDrive(i, d int) (cids []storage.CID) {
-	for cid := range blobFiles(c.Drives(i)[d]) {
+	c.tb.Helper()
+	for cid := range blobFiles(c.requireDrive(i, d)) {
 		cids = append(cids, cid)
 	}
 	slices.SortFunc(cids, storage.CID.Compare)
@@ -158,7 +190,7 @@ func cidOfFile(name string) (storage.CID, bool) {
 // not know that drive, the result has no state.
 func (c *Cluster) DriveStatus(i, d int) storage.DriveStatus {
 	c.tb.Helper()
-	marker, _ := drive.ReadMarker(c.Drives(i)[d].Contents(), "/") // a drive without a marker has no id
+	marker, _ := drive.ReadMarker(c.requireDrive(i, d).Contents(), "/") // a drive without a marker has no id
 	var found storage.DriveStatus
 	for _, s := range c.Node(i).Drives() {
 		switch {
@@ -174,6 +206,8 @@ func (c *Cluster) DriveStatus(i, d int) storage.DriveStatus {
 // WaitDrive waits until [Cluster.DriveStatus] has one of the given states.
 func (c *Cluster) WaitDrive(i, d int, states ...storage.DriveState) {
 	c.tb.Helper()
+	c.requireDrive(i, d)
+	c.require(len(states) > 0, "WaitDrive needs at least one state, such as storage.DriveOK")
 	wait.Until(c.tb, convergeWait, fmt.Sprintf("state %q of drive %d of node %d", states, d, i), func() string {
 		if slices.Contains(states, c.DriveStatus(i, d).State) {
 			return ""

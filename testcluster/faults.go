@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/client"
 	"ringbin/testcluster/wait"
 )
 
@@ -46,6 +46,9 @@ type Fault struct {
 	// realTime is set for faults that make Pebble wait while it holds a mutex, which would stop virtual time. A
 	// simulation has [Sim.SlowDisk] and [Sim.StallDisks] instead.
 	realTime bool
+	peer     bool // needs a second node
+	disk     bool // needs Options.Disks
+	power    bool // needs Options.Disks or a simulation
 	do       func(f *faultSite) (mend func())
 }
 
@@ -99,11 +102,11 @@ var Faults = slices.Concat([]Fault{
 		f.c.Stop(f.i)
 		return f.restart
 	}},
-	{Name: "power loss", Losing: true, do: func(f *faultSite) func() {
+	{Name: "power loss", power: true, Losing: true, do: func(f *faultSite) func() {
 		f.c.LosePower(f.r.IntN(101), f.r, f.i)
 		return f.restart
 	}},
-	{Name: "power loss of all", Single: true, All: true, Losing: true, do: func(f *faultSite) func() {
+	{Name: "power loss of all", power: true, Single: true, All: true, Losing: true, do: func(f *faultSite) func() {
 		all := append(f.otherNodes(), f.i)
 		f.c.LosePower(f.r.IntN(101), f.r, all...)
 		return f.c.restartAll
@@ -124,73 +127,73 @@ var Faults = slices.Concat([]Fault{
 		f.c.WipeBlobs(f.i)
 		return f.restart
 	}},
-	{Name: "isolated", Losing: true, do: func(f *faultSite) func() {
+	{Name: "isolated", peer: true, Losing: true, do: func(f *faultSite) func() {
 		f.c.Isolate(f.i)
 		return f.c.Heal
 	}},
-	{Name: "hears nobody", Losing: true, do: func(f *faultSite) func() {
+	{Name: "hears nobody", peer: true, Losing: true, do: func(f *faultSite) func() {
 		for _, j := range f.otherNodes() {
 			f.c.Partition(j, f.i)
 		}
 		return f.c.Heal
 	}},
-	{Name: "heard by nobody", Losing: true, do: func(f *faultSite) func() {
+	{Name: "heard by nobody", peer: true, Losing: true, do: func(f *faultSite) func() {
 		for _, j := range f.otherNodes() {
 			f.c.Partition(f.i, j)
 		}
 		return f.c.Heal
 	}},
-	{Name: "one link cut", do: func(f *faultSite) func() {
+	{Name: "one link cut", peer: true, do: func(f *faultSite) func() {
 		j := f.otherNodes()[f.r.IntN(len(f.otherNodes()))]
 		f.c.Partition(f.i, j)
 		f.c.Partition(j, f.i)
 		return f.c.Heal
 	}},
-	{Name: "one direction cut", do: func(f *faultSite) func() {
+	{Name: "one direction cut", peer: true, do: func(f *faultSite) func() {
 		f.c.Partition(f.i, f.otherNodes()[f.r.IntN(len(f.otherNodes()))])
 		return f.c.Heal
 	}},
-	{Name: "gossip dead", do: func(f *faultSite) func() {
+	{Name: "gossip dead", peer: true, do: func(f *faultSite) func() {
 		f.c.CutGossip(f.i)
 		return f.c.Heal
 	}},
-	{Name: "only gossip lives", Losing: true, do: func(f *faultSite) func() {
+	{Name: "only gossip lives", peer: true, Losing: true, do: func(f *faultSite) func() {
 		f.c.CutStreams(f.i)
 		return f.c.Heal
 	}},
-	{Name: "slow network", do: func(f *faultSite) func() {
+	{Name: "slow network", peer: true, do: func(f *faultSite) func() {
 		f.c.SetLinkFaultsOf(f.i, LinkFaults{Delay: time.Duration(1+f.r.IntN(60)) * time.Millisecond, Jitter: 30 * time.Millisecond})
 		return f.c.Heal
 	}},
-	{Name: "narrow network", do: func(f *faultSite) func() {
+	{Name: "narrow network", peer: true, do: func(f *faultSite) func() {
 		f.c.SetLinkFaultsOf(f.i, LinkFaults{BytesPerSecond: 200 << 10})
 		return f.c.Heal
 	}},
-	{Name: "lossy network", do: func(f *faultSite) func() {
+	{Name: "lossy network", peer: true, do: func(f *faultSite) func() {
 		f.c.SetLinkFaultsOf(f.i, LinkFaults{Reset: 0.01 + 0.1*f.r.Float64(), Loss: 0.2 * f.r.Float64(), Jitter: 5 * time.Millisecond})
 		return f.c.Heal
 	}},
-	{Name: "slow disk", realTime: true, do: func(f *faultSite) func() {
+	{Name: "slow disk", disk: true, realTime: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{Sync: time.Duration(20+f.r.IntN(500)) * time.Millisecond})
 		return f.healDisk
 	}},
-	{Name: "stalled disk", realTime: true, do: func(f *faultSite) func() {
+	{Name: "stalled disk", disk: true, realTime: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{Stalled: true})
 		return f.healDisk
 	}},
-	{Name: "disk full", do: func(f *faultSite) func() {
+	{Name: "disk full", disk: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{Full: true})
 		return f.healDisk
 	}},
-	{Name: "large blobs fail", do: func(f *faultSite) func() {
+	{Name: "large blobs fail", disk: true, do: func(f *faultSite) func() {
 		f.c.Disk(f.i).Set(Trouble{NoBlobs: true})
 		return f.healDisk
 	}},
 	{Name: "clock an hour ahead", do: func(f *faultSite) func() { return f.skewClock(time.Hour) }},
 	{Name: "clock an hour behind", do: func(f *faultSite) func() { return f.skewClock(-time.Hour) }},
 	{Name: "clock minutes ahead", do: func(f *faultSite) func() { return f.skewClock(3 * time.Minute) }},
-	{Name: "clock a year ahead", do: func(f *faultSite) func() { return f.skewClock(365 * 24 * time.Hour) }},
-	{Name: "leadership flaps", Single: true, do: func(f *faultSite) func() {
+	{Name: "clock a year ahead", peer: true, do: func(f *faultSite) func() { return f.skewClock(365 * 24 * time.Hour) }},
+	{Name: "leadership flaps", peer: true, Single: true, do: func(f *faultSite) func() {
 		for range 3 {
 			f.c.HandOver()
 			f.pause()
@@ -214,24 +217,20 @@ func (f *faultSite) skewClock(ahead time.Duration) (mend func()) {
 	return func() { f.c.SetClock(f.i, 0) }
 }
 
-// HandOver makes the leader transfer its leadership to another node. It does
-// nothing if there is no leader.
-func (c *Cluster) HandOver() {
-	for i := range c.nodes {
-		if n := c.Running(i); n != nil && n.IsLeader() {
-			ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(closeWait))
-			_ = n.HandOver(ctx) // on an error the old leader stays
-			cancel()
-			return
-		}
+// dial connects to a node's public port, as a client does.
+func (c *Cluster) dial(i int) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if sim := c.Sim(); sim != nil {
+		return sim.clients.DialContext(ctx, "tcp", c.Addr(i))
 	}
+	return new(net.Dialer).DialContext(ctx, "tcp", c.Addr(i))
 }
 
 // abortUploadMidway starts an upload and hangs up at a random point: within the headers,
 // before the body, within the body, or before its last byte.
 func (f *faultSite) abortUploadMidway(i int) {
-	d := net.Dialer{Timeout: time.Second}
-	conn, err := d.DialContext(context.Background(), "tcp", f.c.nodes[i].cfg.HTTP)
+	conn, err := f.c.dial(i)
 	if err != nil {
 		return // another fault has taken the node down
 	}
@@ -249,7 +248,7 @@ func (f *faultSite) abortUploadMidway(i int) {
 	if f.r.IntN(2) == 0 { // otherwise the node must store the body before it knows its CID
 		head += "X-Content-Hash: " + storage.SumCID(body).String() + "\r\n"
 	}
-	head += "\r\n"
+	head += client.BuiltInHeader + ": 1\r\n\r\n"
 	all := head + string(body)
 	ends := []int{len(head) / 2, len(head), len(head) + f.r.IntN(len(body)), len(all) - 1}
 	_, _ = io.WriteString(conn, all[:ends[f.r.IntN(len(ends))]]) // the node may hang up first
@@ -260,9 +259,8 @@ const slowClientsMax = 64
 
 func (f *faultSite) startSlowClients() (mend func()) {
 	var conns []net.Conn
-	d := net.Dialer{Timeout: time.Second}
 	for k := range slowClientsMax {
-		conn, err := d.DialContext(context.Background(), "tcp", f.c.nodes[f.i].cfg.HTTP)
+		conn, err := f.c.dial(f.i)
 		if err != nil {
 			break
 		}
@@ -289,7 +287,7 @@ func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *ra
 	case Leader:
 		f.i = leader
 	case Follower:
-		f.i = c.otherMember(leader, r.IntN(len(c.members())-1))
+		f.i = c.otherMember(leader, r.IntN(max(1, len(c.members())-1)))
 	case Owner:
 		f.i = c.ownerOfLastUpload(w, leader)
 	case Everyone:

@@ -72,7 +72,7 @@ func (f *faultSite) injectAndCheckProgress(fault Fault, key string, atLeast time
 // they must make progress.
 func (run *chaosRun) injectAlone(f Fault, site *faultSite, t Target) (mend func()) {
 	run.c.tb.Helper()
-	if !f.partial || run.c.Len() < 3 {
+	if !f.partial || len(run.c.members()) < 3 {
 		return f.do(site)
 	}
 	from := run.w.Elapsed()

@@ -61,6 +61,14 @@ func (c *Cluster) memoryFS(i int) vfs.FS {
 	return nil
 }
 
+// dataFS returns the file system that has a node's data directory.
+func (c *Cluster) dataFS(i int) vfs.FS {
+	if mem := c.memoryFS(i); mem != nil {
+		return mem
+	}
+	return vfs.Default
+}
+
 // copyDataDir copies a data directory from memory to real files. A bbolt log is in real files already, at the same path.
 func copyDataDir(mem vfs.FS, from, to string) error {
 	log := filepath.Join(from, datadir.Raft)

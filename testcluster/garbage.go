@@ -22,12 +22,13 @@ func (c *Cluster) SetGrace(d time.Duration) {
 // Configure changes settings of the cluster. They are given as JSON.
 func (c *Cluster) Configure(settings string) {
 	c.tb.Helper()
-	c.clients.Configure(c.anyRunningNode(), settings)
+	c.clients.Configure(c.servingNode(), settings)
 }
 
 // Collect runs one pass of garbage collection on node i. The pass begins with a read from the leader, and a busy
 // machine can cause an election at any time, so Collect waits for a leader.
 func (c *Cluster) Collect(i int) error {
+	c.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
 	for {
@@ -86,11 +87,7 @@ func (c *Cluster) describeGarbage(live []storage.CID) string {
 // once all nodes are ready.
 func (c *Cluster) Grow() int {
 	c.tb.Helper()
-	i := len(c.nodes)
-	cfg := c.nodeConfig(i, 0)
-	cfg.Join = []string{c.nodes[c.anyRunningNode()].cfg.RPC}
-	c.nodes = append(c.nodes, &member{cfg: cfg, mounts: c.newMounts(i)})
-	c.open(i)
+	i := c.JoinThrough(c.servingNode(), "")
 	c.WaitReady()
 	return i
 }

@@ -22,6 +22,8 @@ import (
 // configures but does not start.
 func (c *Cluster) Join(i int) {
 	c.tb.Helper()
+	c.require(c.Running(i) == nil, "node %d is running: Join needs a node of Options.Later", i)
+	c.faults.addCall("Join(%d)", i)
 	c.mu.Lock()
 	c.nodes[i].gone = false
 	c.mu.Unlock()
@@ -39,6 +41,7 @@ func (c *Cluster) Leave(i int, force bool) {
 // AskToLeave asks the cluster to let node i leave. It sends the request to node number `through`.
 func (c *Cluster) AskToLeave(i, through int, force bool) {
 	c.tb.Helper()
+	c.faults.addCall("AskToLeave(%d)", i)
 	a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/cluster/nodes/"+string(c.ID(i))+"/leave", nil, bytes.NewReader(fmt.Appendf(nil, `{"force":%t}`, force)))
 	if err != nil || a.Status != http.StatusOK {
 		c.tb.Fatalf("node %d is to leave: %v %d %s", i, err, a.Status, a.Body)
@@ -54,7 +57,7 @@ func (c *Cluster) WaitLeft(i int) {
 			c.tb.Fatalf("node %d ends with %v", i, err)
 		}
 	case <-time.After(testenv.Scale(convergeWait)):
-		c.tb.Fatalf("node %d has not left within %v", i, convergeWait)
+		c.tb.Fatalf("node %d has not left within %v: it needs AskToLeave, and other nodes that can take its content", i, convergeWait)
 	}
 	c.Gone(i)
 }
@@ -63,6 +66,7 @@ func (c *Cluster) WaitLeft(i int) {
 // node that is expected to quit, for example because it has left the cluster.
 func (c *Cluster) Gone(i int) {
 	c.tb.Helper()
+	c.requireNodes(i)
 	c.mu.Lock()
 	c.nodes[i].gone = true
 	c.mu.Unlock()
@@ -75,9 +79,7 @@ func (c *Cluster) Readdress() {
 	c.tb.Helper()
 	is := map[string]string{} // new addresses by old ones
 	for i, m := range c.nodes {
-		if c.Running(i) != nil {
-			c.tb.Fatalf("node %d is running", i)
-		}
+		c.requireDown(i)
 		old := joinAddr(&m.cfg)
 		c.environment.readdress(i, &m.cfg)
 		is[old] = joinAddr(&m.cfg)
@@ -107,7 +109,7 @@ func (c *Cluster) HoldMoves(through int, hold bool) {
 	c.tb.Helper()
 	// The request is repeated while its outcome is unknown. Repeating it is
 	// harmless.
-	c.WaitFor(fmt.Sprintf("word of holding moves: %t", hold), func() bool {
+	c.WaitFor(fmt.Sprintf("response of node %d, which must be running, to HoldMoves(%t)", through, hold), func() bool {
 		a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/cluster/moves", nil, bytes.NewReader(fmt.Appendf(nil, `{"hold":%t}`, hold)))
 		return err == nil && a.Status == http.StatusOK
 	})
@@ -127,14 +129,13 @@ func (c *Cluster) Wipe(i int) {
 // its old name and address. Unlike with [Cluster.Wipe], its old identity remains a member of the cluster.
 func (c *Cluster) LoseDisk(i int) {
 	c.tb.Helper()
-	if c.Running(i) != nil {
-		c.tb.Fatalf("node %d is running", i)
+	c.faults.addCall("LoseDisk(%d)", i)
+	c.requireDown(i)
+	if m := c.nodes[i]; m.disk != nil {
+		m.disk = c.newDisk(i, m.cfg.DataDir)
 	}
 	if sim := c.Sim(); sim != nil {
 		sim.machine(i).mem = vfs.NewCrashableMem()
-		if m := c.nodes[i]; m.disk != nil {
-			m.disk = c.newDisk(i, m.cfg.DataDir)
-		}
 		if c.nodes[i].cfg.RaftLog != cluster.LogBolt {
 			return
 		}
@@ -147,6 +148,7 @@ func (c *Cluster) LoseDisk(i int) {
 // Status returns the cluster's status as one node reports it.
 func (c *Cluster) Status(through int) node.ClusterStatus {
 	c.tb.Helper()
+	c.requireRunning(through)
 	var s node.ClusterStatus
 	a, err := c.Operator(through).Do(http.MethodGet, "/api/admin/cluster", nil, nil)
 	if err == nil && a.Status != http.StatusOK {
@@ -161,19 +163,22 @@ func (c *Cluster) Status(through int) node.ClusterStatus {
 // WaitFor polls until a condition holds. The test fails after 60 seconds.
 func (c *Cluster) WaitFor(what string, holds func() bool) {
 	c.tb.Helper()
+	c.require(holds != nil, "WaitFor needs a function that reports the condition")
 	wait.For(c.tb, convergeWait, what, holds)
 }
 
 // CatchUp performs a linearizable read through a node: it returns once the node
 // has applied every write that was acknowledged before the call.
-func (c *Cluster) CatchUp(ctx context.Context, i int) error { return c.Node(i).CatchUp(ctx) }
+func (c *Cluster) CatchUp(ctx context.Context, i int) error {
+	c.tb.Helper()
+	return c.Node(i).CatchUp(ctx)
+}
 
 // Reconfigure changes the configuration of a node that is down, for all its later
 // starts.
 func (c *Cluster) Reconfigure(i int, change func(*node.Config)) {
 	c.tb.Helper()
-	if c.Running(i) != nil {
-		c.tb.Fatalf("node %d is running", i)
-	}
+	c.requireDown(i)
+	c.require(change != nil, "Reconfigure needs a function that changes the configuration")
 	change(&c.nodes[i].cfg)
 }

@@ -54,9 +54,7 @@ func (c *Cluster) Restore(i int, backupDir string) error {
 func (c *Cluster) withRealDataDir(i int, command func(dir string) error) error {
 	c.tb.Helper()
 	disk, dir := c.simulatedMachine(i).mem, filepath.Join(c.tb.TempDir(), "data")
-	if c.Running(i) != nil {
-		c.tb.Fatalf("node %d is running", i)
-	}
+	c.requireDown(i)
 	defer func() { _ = os.RemoveAll(dir) }() // the test's cleanup tries again
 	if _, err := vfs.Clone(disk, vfs.Default, c.DataDir(i), dir); err != nil && !errors.Is(err, iofs.ErrNotExist) {
 		return err

@@ -12,7 +12,11 @@ import (
 // This file has the test helpers for disaster recovery: what an operator does with stopped or permanently lost nodes.
 
 // DataDir returns a node's data directory.
-func (c *Cluster) DataDir(i int) string { return c.nodes[i].cfg.DataDir }
+func (c *Cluster) DataDir(i int) string {
+	c.tb.Helper()
+	c.requireNodes(i)
+	return c.nodes[i].cfg.DataDir
+}
 
 // Lose kills a node for good. It never becomes a member again, but its disk is kept.
 func (c *Cluster) Lose(i int) {
@@ -26,6 +30,7 @@ func (c *Cluster) Lose(i int) {
 // Resurrect starts a node that [Cluster.Lose] killed, on its old disk. The caller must close the node.
 func (c *Cluster) Resurrect(i int) *node.Node {
 	c.tb.Helper()
+	c.requireDown(i)
 	n, err := node.Open(context.Background(), c.prepareMachine(i), api.New)
 	if err != nil {
 		c.tb.Fatalf("node %d: %v", i, err)
@@ -37,11 +42,13 @@ func (c *Cluster) Resurrect(i int) *node.Node {
 // node number `through`. If dir is not empty, it is the new node's data directory.
 func (c *Cluster) JoinThrough(through int, dir string) int {
 	c.tb.Helper()
+	c.requireNodes(through)
+	c.faults.addCall("JoinThrough(%d, %q)", through, dir)
 	i := len(c.nodes)
-	m := &member{cfg: c.nodeConfig(i, 0), mounts: c.newMounts(i)}
+	m := c.newMember(i, 0)
 	m.cfg.Join = []string{c.nodes[through].cfg.RPC}
 	if dir != "" {
-		m.cfg.DataDir = dir
+		m.cfg.DataDir, m.disk = dir, nil // a new disk would hide the directory
 	}
 	m.cfg.DataDir = filepath.Clean(m.cfg.DataDir)
 	c.mu.Lock()

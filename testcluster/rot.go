@@ -2,8 +2,7 @@ package testcluster
 
 import (
 	"bytes"
-	"cmp"
-	"os"
+	"errors"
 	"path/filepath"
 	"strings"
 
@@ -19,37 +18,50 @@ const rotProbe = 48
 // node must be down. It returns the number of flipped bits.
 func (c *Cluster) RotBlobs(i int, contents ...[]byte) (places int) {
 	c.tb.Helper()
-	paths, err := filepath.Glob(filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db*", "*.sst"))
-	if err != nil {
-		c.tb.Fatal(err)
+	c.requireNodes(i)
+	for _, content := range contents {
+		c.require(len(content) >= rotProbe, "RotBlobs needs at least %d bytes of each content, and got %d", rotProbe, len(content))
 	}
-	for _, path := range paths {
-		b, err := os.ReadFile(path)
-		if err != nil {
-			c.tb.Fatal(err)
+	c.faults.addCall("RotBlobs(%d)", i)
+
+	fs := c.dataFS(i)
+	err := walkFiles(fs, filepath.Join(c.DataDir(i), "blobs"), func(path string, b []byte) {
+		if filepath.Ext(path) != ".sst" || !strings.HasPrefix(filepath.Base(filepath.Dir(path)), "db") {
+			return
 		}
-		n := 0
 		for _, content := range contents {
-			if at := bytes.Index(b, content[:rotProbe]); at >= 0 {
-				b[at+rotProbe/2] ^= 1
-				n++
+			at := bytes.Index(b, content[:rotProbe])
+			if at < 0 {
+				continue
 			}
-		}
-		if n > 0 {
-			if err := os.WriteFile(path, b, 0o600); err != nil {
+			at += rotProbe / 2
+			b[at] ^= 1
+			if err := overwriteByte(fs, path, at, b[at]); err != nil {
 				c.tb.Fatal(err)
 			}
+			places++
 		}
-		places += n
-	}
+	})
+	c.require(err == nil, "cannot read the blobs of node %d: %v", i, err)
 	return places
+}
+
+func overwriteByte(fs vfs.FS, path string, at int, b byte) error {
+	f, err := fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt([]byte{b}, int64(at))
+	return errors.Join(err, f.Sync(), f.Close())
 }
 
 // RotManifest flips a bit in the middle of the manifest of a node's blob
 // database, which then never opens again. The node must be down.
 func (c *Cluster) RotManifest(i int) {
 	c.tb.Helper()
-	fs, dir := cmp.Or(c.memoryFS(i), vfs.Default), filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
+	c.requireNodes(i)
+	c.faults.addCall("RotManifest(%d)", i)
+	fs, dir := c.dataFS(i), filepath.Join(c.nodes[i].cfg.DataDir, "blobs", "db")
 	names, err := fs.List(dir)
 	if err != nil {
 		c.tb.Fatal(err)

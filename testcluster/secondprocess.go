@@ -43,7 +43,9 @@ func (c *Cluster) StartSecondProcess(i int, change func(*node.Config)) (*SecondP
 	}
 	m.updateFreeSpace()
 	cfg.Network, cfg.FS, cfg.Logger = p.host, c.fsWithDrives(i, m.disk()), cfg.Logger.With("process", "second")
-	change(&cfg)
+	if change != nil {
+		change(&cfg)
+	}
 	p.clients = client.New(c.tb, oneAddress{cfg.HTTP, c.Transport()}, c.secret)
 
 	ctx, cancel := context.WithTimeout(context.Background(), refusalWait)

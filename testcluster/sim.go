@@ -43,6 +43,9 @@ import (
 // history to a file.
 func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 	t.Helper()
+	if test == nil {
+		t.Fatal("Simulate needs the function of the test")
+	}
 	if testenv.HasRaceDetector() {
 		defer useOneThread()()
 	}
@@ -50,8 +53,8 @@ func Simulate(t *testing.T, seed uint64, test func(t *testing.T)) SimReport {
 	var report SimReport
 	synctest.Test(t, func(t *testing.T) {
 		s := newSim(t, seed)
-		sims.Store(t, s)
-		defer sims.Delete(t)
+		sims.Store(t.Context(), s)
+		defer sims.Delete(t.Context())
 		t.Cleanup(func() { // runs after all other cleanups
 			report = s.report()
 			time.Sleep(simDrainTime)
@@ -97,7 +100,7 @@ type SimReport struct {
 }
 
 // sims maps tests to their simulations. A cluster that such a test starts runs in
-// the simulation's environment.
+// the simulation's environment. The key is the test's context, which a wrapper of testing.TB shares.
 var sims sync.Map
 
 // Parallel calls t.Parallel, because tests of clusters wait most of the time. It
@@ -112,7 +115,7 @@ func Parallel(t *testing.T) {
 // SimOf returns the simulation that a test runs in, or nil.
 func SimOf(tb testing.TB) *Sim {
 	tb.Helper()
-	s, _ := sims.Load(tb)
+	s, _ := sims.Load(tb.Context())
 	sim, _ := s.(*Sim)
 	return sim
 }
@@ -126,9 +129,11 @@ type Sim struct {
 	net     *simnet.Network
 	clients *simnet.Host
 	history *simHistory
+	faults  *faultLog
 
 	mu       sync.Mutex // protects the fields below; never held while waiting
 	rng      *rand.Rand
+	nodes    int // how many have been configured
 	machines map[int]*machine
 	raft     cluster.Tuning
 	log      cluster.LogKind
@@ -166,12 +171,16 @@ func newSim(tb testing.TB, seed uint64) *Sim {
 	n := simnet.New(rand.New(rand.NewPCG(seed, 1)))
 	return &Sim{
 		tb: tb, seed: seed, started: time.Now(), net: n, clients: n.Start(simnet.ClientMachine), history: newSimHistory(),
-		rng: rand.New(rand.NewPCG(seed, 2)), machines: map[int]*machine{}, log: cluster.LogPebble,
+		rng: rand.New(rand.NewPCG(seed, 2)), machines: map[int]*machine{}, log: cluster.LogPebble, faults: &faultLog{started: time.Now()},
 	}
 }
 
 // Rand returns a random number below n, drawn from the seed.
 func (s *Sim) Rand(n int) int {
+	s.tb.Helper()
+	if n < 1 {
+		s.tb.Fatalf("Rand needs a limit of at least 1, and got %d", n)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.rng.IntN(n)
@@ -195,10 +204,14 @@ func (s *Sim) UseLog(kind cluster.LogKind) {
 }
 
 // Note records a fault that the test injected by itself, so that it appears in the simulation's event log and report.
-func (s *Sim) Note(what string) { s.history.recordFault(what, simnet.ClientMachine) }
+func (s *Sim) Note(what string) {
+	s.faults.add("%s", what)
+	s.history.recordFault(what, simnet.ClientMachine)
+}
 
 // SetLinkFaults sets the delay, loss and connection failures of the whole network.
 func (s *Sim) SetLinkFaults(f LinkFaults) {
+	s.faults.addCall("Sim.SetLinkFaults(%+v)", f)
 	if f != (LinkFaults{}) {
 		s.history.recordFault("link faults", simnet.ClientMachine)
 	}
@@ -208,14 +221,20 @@ func (s *Sim) SetLinkFaults(f LinkFaults) {
 // SlowDisk delays each sync of a node's Raft log and staging files by a random time below d. If d
 // is 0, SlowDisk ends the delays.
 func (s *Sim) SlowDisk(i int, d time.Duration) {
+	s.tb.Helper()
+	s.requireNodes(i)
+	s.faults.addCall("Sim.SlowDisk(%d, %v)", i, d)
 	if d > 0 {
 		s.history.recordFault("slow disk", i)
 	}
 	s.machine(i).slow.Store(int64(d))
 }
 
-// StallDisks blocks the syncs that [Sim.SlowDisk] would delay, until resume is called.
+// StallDisks blocks the syncs that [Sim.SlowDisk] would delay, until resume is called or the node goes down.
 func (s *Sim) StallDisks(nodes ...int) (resume func()) {
+	s.tb.Helper()
+	s.requireNodes(nodes...)
+	s.faults.addCall("Sim.StallDisks(%v)", nodes)
 	set := func(stalled bool) {
 		for _, i := range nodes {
 			s.machine(i).stall.Store(stalled)
@@ -228,6 +247,9 @@ func (s *Sim) StallDisks(nodes ...int) (resume func()) {
 // FullDisk makes a node's disk report no free space. Writes of incoming uploads then fail with
 // ENOSPC. If the argument `full` is false, FullDisk ends the fault.
 func (s *Sim) FullDisk(i int, full bool) {
+	s.tb.Helper()
+	s.requireNodes(i)
+	s.faults.addCall("Sim.FullDisk(%d, %v)", i, full)
 	if full {
 		s.history.recordFault("full disk", i)
 	}
@@ -238,6 +260,9 @@ func (s *Sim) FullDisk(i int, full bool) {
 
 // Clock sets how far a node's wall clock is ahead. Timers are not affected.
 func (s *Sim) Clock(i int, ahead time.Duration) {
+	s.tb.Helper()
+	s.requireNodes(i)
+	s.faults.addCall("Sim.Clock(%d, %v)", i, ahead)
 	if ahead != 0 {
 		s.history.recordFault("clock jump", i)
 	}
@@ -272,6 +297,7 @@ func (s *Sim) configure(i int, c *node.Config) {
 	c.HTTP, c.RPC, c.Gossip, c.Admin = at("8080"), at("8081"), at("8082"), at("8083")
 	s.mu.Lock()
 	c.RaftLog = s.log
+	s.nodes = max(s.nodes, i+1)
 	s.mu.Unlock()
 	if c.RaftLog == cluster.LogBolt {
 		c.DataDir = s.tb.TempDir()
@@ -320,13 +346,23 @@ func exists(path string) bool {
 // crashNode crashes node i. It copies the node's disk at this moment, and the node restarts from that
 // copy. So anything that the old instance writes later is lost, even what it writes while closing.
 func (s *Sim) crashNode(i int, how stopMode) {
-	m := s.machine(i)
 	kept := 100
+	if how == powerLost {
+		kept = s.Rand(101)
+	}
+	s.crashMachine(i, how, kept)
+}
+
+// crashMachine is crashNode with the percentage of unsynced data that reaches the disk.
+func (s *Sim) crashMachine(i int, how stopMode, kept int) {
+	m := s.machine(i)
+	if m.host == nil {
+		return // it has never booted
+	}
 	switch how {
 	case stopped:
 		return
 	case powerLost:
-		kept = s.Rand(101)
 		s.history.recordFault("power loss", i)
 	case killed:
 		s.history.recordFault("kill", i)
@@ -399,10 +435,19 @@ func (m *machine) disk() vfs.FS {
 	}))
 }
 
-// PowerLoss cuts the power of a node's machine in a simulation. A random share of its unsynced data
-// is lost, and its peers get no TCP reset. Outside a simulation it is the same as Kill.
+// PowerLoss cuts the power of a node's machine. A random share of its unsynced data is lost, and in a simulation its
+// peers get no TCP reset. Without a simulation or Options.Disks it can only kill the node, and logs that.
 func (c *Cluster) PowerLoss(i int) {
 	c.tb.Helper()
+	if c.Running(i) != nil && c.nodes[i].disk != nil {
+		r := rand.New(rand.NewPCG(c.environment.randomSeed(), uint64(i)))
+		c.LosePower(r.IntN(101), r, i)
+		return
+	}
+	if c.memoryFS(i) == nil {
+		c.tb.Logf("PowerLoss only kills node %d: losing unsynced data needs Options.Disks or Simulate", i)
+	}
+	c.faults.addCall("PowerLoss(%d)", i)
 	c.crash(i, powerLost)
 }
 

@@ -29,6 +29,9 @@ const RequestTimeout = 30 * time.Second
 // RetryEvery is the pause between two tries.
 const RetryEvery = 50 * time.Millisecond
 
+// putUntilMax limits [Factory.PutUntil] if its context has no deadline.
+const putUntilMax = 3 * time.Minute
+
 // Nodes are the nodes to which clients send requests.
 type Nodes interface {
 	// Len returns the number of nodes.
@@ -129,6 +132,7 @@ func (cl *Client) Do(method, path string, header map[string]string, body io.Read
 		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") // as clients over HTTPS do
 		req = signer.SignV4(*req, cl.KeyID, cl.Key, "", s3.Region)
 	}
+	req.Header.Set(BuiltInHeader, "1")
 	sender := &http.Client{Transport: cl.Transport}
 	if cl.NoRedirects {
 		sender.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -136,6 +140,9 @@ func (cl *Client) Do(method, path string, header map[string]string, body io.Read
 	resp, err := sender.Do(req)
 	if err != nil {
 		return Answer{}, err
+	}
+	if resp.StatusCode < http.StatusMultipleChoices { // a refused request must cost nothing
+		cl.f.Journal.recordOther(req)
 	}
 	b, err := io.ReadAll(resp.Body)
 	if closeErr := resp.Body.Close(); err == nil {
@@ -189,6 +196,11 @@ func (cl *Client) PutAs(idem string, content []byte, days int) (Upload, Answer, 
 // starts with node number `first`, and moves to the next node after each try. It gives up at once
 // after a 4xx other than 409 and 429.
 func (f *Factory) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, testenv.Scale(putUntilMax))
+		defer cancel()
+	}
 	idem := rand.Text()
 	for try := 0; ; try++ {
 		cl := f.Client((first+try)%f.nodes.Len(), key)

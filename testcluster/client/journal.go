@@ -14,9 +14,10 @@ import (
 // Journal records, outside the cluster, the uploads of clients and the answers to them. It knows
 // the accounts that [Factory.Account] created.
 type Journal struct {
-	mu       sync.Mutex // protects accounts and excused
-	accounts map[string]*journalAccount
-	excused  map[storage.CID]bool // content that the test destroyed on purpose
+	mu        sync.Mutex // protects the next three fields
+	accounts  map[string]*journalAccount
+	excused   map[storage.CID]bool // content that the test destroyed on purpose
+	unwatched bool                 // other clients may reach the nodes unseen
 
 	path   string     // of the file with acknowledged operations
 	fileMu sync.Mutex // keeps each line in one piece
@@ -28,6 +29,7 @@ type journalAccount struct {
 	id      string
 	opening int64                     // balance in cents
 	uploads map[string]*journalUpload // by Idempotency-Key
+	others  otherRequests
 }
 
 type journalUpload struct {
@@ -44,7 +46,7 @@ func newJournal() *Journal {
 func (j *Journal) recordAccount(id, key string, opening int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.accounts[key] = &journalAccount{id: id, opening: opening, uploads: map[string]*journalUpload{}}
+	j.accounts[key] = &journalAccount{id: id, opening: opening, uploads: map[string]*journalUpload{}, others: otherRequests{named: map[string]bool{}}}
 }
 
 func (j *Journal) recordAttempt(key, idem string, cid storage.CID, days int) {
@@ -122,10 +124,14 @@ func (j *Journal) Forget(key string, cid storage.CID) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if a := j.accounts[key]; a != nil {
-		for _, u := range a.uploads {
-			if u.cid == cid && u.acked != nil {
-				u.acked.Expiration = time.Time{}
-			}
+		a.forget(cid)
+	}
+}
+
+func (a *journalAccount) forget(cid storage.CID) {
+	for _, u := range a.uploads {
+		if u.cid == cid && u.acked != nil {
+			u.acked.Expiration = time.Time{}
 		}
 	}
 }
@@ -142,7 +148,9 @@ func (j *Journal) ForgetAccount(key string) {
 func (j *Journal) ForgetUnknown(key string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	maps.DeleteFunc(j.accounts[key].uploads, func(_ string, u *journalUpload) bool { return u.acked == nil })
+	if a := j.accounts[key]; a != nil {
+		maps.DeleteFunc(a.uploads, func(_ string, u *journalUpload) bool { return u.acked == nil })
+	}
 }
 
 // Excuse marks content as destroyed on purpose. The checks no longer require it to be readable.

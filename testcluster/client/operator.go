@@ -6,16 +6,28 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"ringbin/node/service/accounts"
 )
 
 // Account asks node number `through` to create an account with a balance in cents and an API key.
 // It returns the account's id and the key.
 func (f *Factory) Account(through int, balanceCents int64) (account, key string) {
 	f.tb.Helper()
-	account = f.newAccount(through, balanceCents)
-	_, key = f.newKey(through, account, `{"name":"test"}`)
-	f.Journal.recordAccount(account, key, balanceCents)
+	account, _, key = CreateAccount(f, through, balanceCents, `{"name":"test"}`)
 	return account, key
+}
+
+// CreateAccount is [Factory.Account] with the JSON body of the request that creates the key. The journal knows the
+// account if that is a HashBin key, because only such a key can spend and read the balance.
+func CreateAccount(f *Factory, through int, balanceCents int64, request string) (account, keyID, key string) {
+	f.tb.Helper()
+	account = f.newAccount(through, balanceCents)
+	keyID, key = f.newKey(through, account, request)
+	if accounts.KindOfSecret(key) == accounts.KindHashBinKey {
+		f.Journal.recordAccount(account, key, balanceCents)
+	}
+	return account, keyID, key
 }
 
 // Key asks node number `through` to create an account with no balance, and an API key for it. It returns

@@ -121,7 +121,7 @@ type burst struct {
 // applyFaults applies one direction's [Faults] to a transfer of n bytes. It sleeps to simulate latency
 // and limited bandwidth, or resets the connection at random.
 func (w *faultyConn) applyFaults(from, to int, b *burst, n int, deadline func() time.Time) error {
-	now := w.l.faultsOf(from, to)
+	now := w.l.FaultsOf(from, to)
 	if now == (Faults{}) || n == 0 {
 		return nil
 	}

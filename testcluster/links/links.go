@@ -39,7 +39,7 @@ type Cuts struct{ Streams, Gossip bool }
 // Faults are the delay, loss and bandwidth of one direction between two nodes. The zero value
 // changes nothing.
 //
-// In a simulation, one Faults value applies to the whole network, and Jitter and BytesPerSecond are ignored. Delay is
+// If a Faults value applies to the whole network of a simulation, Jitter and BytesPerSecond are ignored. Delay is
 // then the longest delay of a segment or packet (0: 1 ms). Lost segments of a stream arrive 200 ms late.
 type Faults struct {
 	Delay  time.Duration // latency per burst of bytes; bytes that follow at once are not delayed again
@@ -132,14 +132,15 @@ func (l *Links) NodeAt(addr string) (int, bool) {
 	return who, ok
 }
 
-func (l *Links) faultsOf(from, to int) Faults {
+// FaultsOf returns the delay, loss and bandwidth of one direction.
+func (l *Links) FaultsOf(from, to int) Faults {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.faults[[2]int{from, to}]
 }
 
-// dropsGossipPacket reports whether a gossip packet is lost, by a cut or at random.
-func (l *Links) dropsGossipPacket(from, to int) bool {
+// DropsGossipPacket reports whether a gossip packet is lost, by a cut or at random.
+func (l *Links) DropsGossipPacket(from, to int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := [2]int{from, to}
@@ -230,7 +231,7 @@ func (g *gossip) dropsPacketTo(addr string) bool {
 	if !known {
 		return false
 	}
-	return g.network.l.dropsGossipPacket(g.network.me, to)
+	return g.network.l.DropsGossipPacket(g.network.me, to)
 }
 
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {

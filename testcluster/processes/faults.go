@@ -24,19 +24,19 @@ import (
 func (p *Cluster) Freeze(i int) {
 	p.tb.Helper()
 	p.signal(i, syscall.SIGSTOP)
-	p.procs[i].frozen = true
+	p.process(i).frozen = true
 }
 
 // Thaw resumes a frozen process.
 func (p *Cluster) Thaw(i int) {
 	p.tb.Helper()
 	p.signal(i, syscall.SIGCONT)
-	p.procs[i].frozen = false
+	p.process(i).frozen = false
 }
 
 func (p *Cluster) signal(i int, sig os.Signal) {
 	p.tb.Helper()
-	cmd := p.procs[i].cmd
+	cmd := p.process(i).cmd
 	if cmd == nil {
 		p.tb.Fatalf("node %d does not run", i)
 	}
@@ -48,7 +48,7 @@ func (p *Cluster) signal(i int, sig os.Signal) {
 // EndedWithin waits up to d for a node's process to end by itself. It reports
 // whether it ended, and its exit error. The process can then be started again.
 func (p *Cluster) EndedWithin(i int, d time.Duration) (exited bool, err error) {
-	proc := p.procs[i]
+	proc := p.process(i)
 	if proc.cmd == nil {
 		return true, nil
 	}
@@ -65,6 +65,7 @@ func (p *Cluster) EndedWithin(i int, d time.Duration) (exited bool, err error) {
 // at the given interval. The returned function stops the polling and returns the number of restarts.
 func (p *Cluster) Supervise(i int, every time.Duration) (stop func() (restarts int)) {
 	p.tb.Helper()
+	p.process(i)
 	quit, done, restarts := make(chan struct{}), make(chan struct{}), 0
 	go func() {
 		defer close(done)
@@ -88,14 +89,14 @@ func (p *Cluster) Supervise(i int, every time.Duration) (stop func() (restarts i
 }
 
 // Dir returns a node's data directory.
-func (p *Cluster) Dir(i int) string { return p.procs[i].dir }
+func (p *Cluster) Dir(i int) string { return p.process(i).dir }
 
 // LogPath returns the path of a node's log file.
-func (p *Cluster) LogPath(i int) string { return p.procs[i].log }
+func (p *Cluster) LogPath(i int) string { return p.process(i).log }
 
 // LogText returns a node's log so far.
 func (p *Cluster) LogText(i int) string {
-	b, err := os.ReadFile(p.procs[i].log)
+	b, err := os.ReadFile(p.process(i).log)
 	if err != nil {
 		p.tb.Fatal(err)
 	}
@@ -106,15 +107,15 @@ func (p *Cluster) LogText(i int) string {
 // not run. When the node starts again, it takes the place of its old member in the cluster.
 func (p *Cluster) Wipe(i int) {
 	p.tb.Helper()
-	if id := p.memberIDAt(p.Addr(i)); id != "" {
-		p.procs[i].env = []string{"RINGBIN_REPLACE=" + id}
+	if id := p.memberIDAt(p.process(i).public); id != "" {
+		p.process(i).env = []string{"RINGBIN_REPLACE=" + id}
 	}
-	entries, err := os.ReadDir(p.procs[i].dir)
+	entries, err := os.ReadDir(p.process(i).dir)
 	if err != nil {
 		p.tb.Fatal(err)
 	}
 	for _, e := range entries {
-		if err := os.RemoveAll(filepath.Join(p.procs[i].dir, e.Name())); err != nil {
+		if err := os.RemoveAll(filepath.Join(p.process(i).dir, e.Name())); err != nil {
 			p.tb.Fatal(err)
 		}
 	}
@@ -147,7 +148,7 @@ func (p *Cluster) Add(like int, args ...string) int {
 	dir := filepath.Join(p.dir, fmt.Sprintf("n%d", i))
 	p.procs = append(p.procs, &process{
 		dir: dir, log: dir + ".log", public: public, admin: admin,
-		args: slices.Concat(p.procs[like].args, []string{
+		args: slices.Concat(p.process(like).args, []string{
 			"--data-dir", dir, "--http", public, "--rpc", testenv.FreeAddr(p.tb), "--gossip", testenv.FreeAddr(p.tb), "--admin", admin, "--bootstrap-expect", "0",
 		}, args),
 	})
@@ -158,6 +159,9 @@ func (p *Cluster) Add(like int, args ...string) int {
 // WaitFor polls until a condition holds. The test fails after 60 seconds.
 func (p *Cluster) WaitFor(what string, ok func() bool) {
 	p.tb.Helper()
+	if ok == nil {
+		p.tb.Fatal("WaitFor needs a function that reports the condition")
+	}
 	wait.For(p.tb, convergeWait, what, ok)
 }
 
@@ -183,7 +187,7 @@ func (p *Cluster) Reasons(i int) (map[string]int64, error) {
 func (p *Cluster) AdminGet(i int, path string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(client.RequestTimeout))
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.procs[i].admin+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.process(i).admin+path, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -89,10 +89,21 @@ func BuildWith(tb testing.TB, flags ...string) string {
 	// Unlike "go build", "go run" keeps the linked program in the build cache. With "-exec cp", it
 	// copies the program to bin instead of running it.
 	cmd := exec.CommandContext(tb.Context(), "go", slices.Concat([]string{"run"}, flags, []string{"-exec", "cp", "ringbin/cmd/ringbin", bin})...)
+	cmd.Dir = moduleDir(tb)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		tb.Fatalf("build: %v\n%s", err, out)
 	}
 	return bin
+}
+
+// moduleDir returns the directory of ringbin's source. The go.sum of another module lacks the command's dependencies.
+func moduleDir(tb testing.TB) string {
+	tb.Helper()
+	out, err := exec.CommandContext(tb.Context(), "go", "list", "-m", "-f", "{{.Dir}}", "ringbin").Output()
+	if err != nil {
+		tb.Fatalf("Build needs the go command, and a working directory in a module that requires ringbin: %v", err)
+	}
+	return strings.TrimSpace(string(out))
 }
 
 // TagsFlag returns the go command's flag for the build tags of the running test, plus the given ones. A -tags flag
@@ -116,10 +127,13 @@ func TagsFlag(tb testing.TB, more ...string) string {
 // Processes that still run when the test ends are killed.
 func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 	tb.Helper()
+	if bin == "" || n < 1 {
+		tb.Fatalf("a cluster of processes needs the program that Build returns and at least 1 node, and got %q and %d", bin, n)
+	}
 	leaks.Watch(tb)
 	secret := cluster.NewSecret()
 	p := &Cluster{tb: tb, dir: tb.TempDir()}
-	p.clients = client.New(tb, p, []byte(secret))
+	p.clients = client.New(tb, builtInNodes{p}, []byte(secret))
 	if err := os.WriteFile(p.secretFile(), []byte(secret+"\n"), 0o600); err != nil {
 		tb.Fatal(err)
 	}
@@ -128,9 +142,9 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 	}
 	for i := range n {
 		p.addNode(bin, p.rpcs[i], o)
-		p.procs[i].args = append(p.procs[i].args, "--bootstrap-expect", strconv.Itoa(n))
+		p.process(i).args = append(p.process(i).args, "--bootstrap-expect", strconv.Itoa(n))
 		if o.Args != nil {
-			p.procs[i].args = append(p.procs[i].args, o.Args(i)...)
+			p.process(i).args = append(p.process(i).args, o.Args(i)...)
 		}
 	}
 	tb.Cleanup(func() {
@@ -183,7 +197,7 @@ var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error|SIG\w+|ringbin): `)
 // printLog prints the end of a node's log.
 func (p *Cluster) printLog(i int) {
 	const tail = 4000
-	b, err := os.ReadFile(p.procs[i].log)
+	b, err := os.ReadFile(p.process(i).log)
 	if err != nil {
 		return // the node never started
 	}
@@ -199,14 +213,40 @@ type Writers = workload.Writers
 // WritersOptions configure [Writers].
 type WritersOptions = workload.WritersOptions
 
-// StartWriters starts writers, which run until [Writers.End].
-func (p *Cluster) StartWriters(o WritersOptions) *Writers { return workload.StartWriters(p, o) }
+// StartWriters starts writers, which run until [Writers.End]. Without a key, they use a new account.
+func (p *Cluster) StartWriters(o WritersOptions) *Writers {
+	p.tb.Helper()
+	if o.Key == "" {
+		o.Key = p.Account(1_000_000)
+	}
+	return workload.StartWriters(p, o)
+}
 
 // Len returns the number of nodes, running or not.
 func (p *Cluster) Len() int { return len(p.procs) }
 
-// Addr returns the address of a node's public API.
-func (p *Cluster) Addr(i int) string { return p.procs[i].public }
+// Addr returns the address of a node's public API. The journal cannot see what the caller sends there, so
+// [Cluster.Check] then accepts ledger entries other than charges for the content of the built-in clients.
+func (p *Cluster) Addr(i int) string {
+	p.tb.Helper()
+	client.AllowOtherClients(p.clients.Journal)
+	return p.process(i).public
+}
+
+// builtInNodes gives the addresses to the built-in clients, whose requests the journal records.
+type builtInNodes struct{ *Cluster }
+
+// Addr implements client.Nodes.
+func (n builtInNodes) Addr(i int) string { return n.process(i).public }
+
+// process returns node i. The test fails if there is none.
+func (p *Cluster) process(i int) *process {
+	if i < 0 || i >= len(p.procs) {
+		p.tb.Helper()
+		p.tb.Fatalf("there is no node %d: the cluster has the nodes 0 to %d", i, len(p.procs)-1)
+	}
+	return p.procs[i]
+}
 
 // Transport returns a transport that opens a connection for each request.
 func (*Cluster) Transport() http.RoundTripper { return &http.Transport{DisableKeepAlives: true} }
@@ -227,7 +267,7 @@ func (p *Cluster) PutUntil(ctx context.Context, first int, key string, content [
 // Start starts a node's process unless it runs already.
 func (p *Cluster) Start(i int) {
 	p.tb.Helper()
-	proc := p.procs[i]
+	proc := p.process(i)
 	if proc.cmd != nil {
 		return
 	}
@@ -262,16 +302,16 @@ func (p *Cluster) Kill(i int) {
 func (p *Cluster) KillAll(nodes ...int) {
 	p.tb.Helper()
 	for _, i := range nodes {
-		if cmd := p.procs[i].cmd; cmd != nil {
+		if cmd := p.process(i).cmd; cmd != nil {
 			if err := cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 				p.tb.Errorf("kill node %d: %v", i, err)
 			}
 		}
 	}
 	for _, i := range nodes {
-		if p.procs[i].cmd != nil {
-			<-p.procs[i].exited
-			p.procs[i].cmd, p.procs[i].frozen = nil, false
+		if p.process(i).cmd != nil {
+			<-p.process(i).exited
+			p.process(i).cmd, p.process(i).frozen = nil, false
 		}
 	}
 }
@@ -280,18 +320,21 @@ func (p *Cluster) KillAll(nodes ...int) {
 // status 0.
 func (p *Cluster) Stop(i int) {
 	p.tb.Helper()
-	cmd := p.procs[i].cmd
+	cmd := p.process(i).cmd
 	if cmd == nil {
 		return
+	}
+	if p.process(i).frozen {
+		p.Thaw(i) // a frozen process would never exit
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		p.tb.Errorf("stop node %d: %v", i, err)
 	}
-	<-p.procs[i].exited
-	if err := p.procs[i].err; err != nil {
+	<-p.process(i).exited
+	if err := p.process(i).err; err != nil {
 		p.tb.Errorf("node %d was told to stop: %v", i, err)
 	}
-	p.procs[i].cmd = nil
+	p.process(i).cmd = nil
 }
 
 // WaitReady waits until every node serves requests.
@@ -419,7 +462,7 @@ func (p *Cluster) StopAndFsck() []offline.FsckReport {
 // Fsck runs "ringbin fsck" on the directory of a stopped node. The test fails if it finds a problem.
 func (p *Cluster) Fsck(i int) (report offline.FsckReport) {
 	p.tb.Helper()
-	out, err := p.Run(i, "fsck", "--data-dir", p.procs[i].dir, "--output", "json")
+	out, err := p.Run(i, "fsck", "--data-dir", p.process(i).dir, "--output", "json")
 	if err == nil {
 		err = json.Unmarshal(out, &report)
 	}
@@ -431,7 +474,7 @@ func (p *Cluster) Fsck(i int) (report offline.FsckReport) {
 
 // Run runs the program of node i with other arguments and returns its standard output.
 func (p *Cluster) Run(i int, args ...string) ([]byte, error) {
-	proc := p.procs[i]
+	proc := p.process(i)
 	cmd := exec.CommandContext(p.tb.Context(), proc.args[proc.bin], args...)
 	var stderr bytes.Buffer
 	cmd.Env, cmd.Stderr = p.environment(), &stderr
@@ -472,7 +515,7 @@ func (p *Cluster) unconvergedReason() string {
 		}
 	}
 	for i := range p.procs {
-		if p.procs[i].cmd != nil && !p.isSettled(i) {
+		if p.process(i).cmd != nil && !p.isSettled(i) {
 			return fmt.Sprintf("node %d is not settled", i)
 		}
 	}
@@ -515,7 +558,7 @@ func (p *Cluster) checkBalances() {
 			p.tb.Errorf("the upload with the key %s was given up", u.Idem)
 		}
 		for i := range p.procs {
-			balance, err := p.Client(i, a.Key).Balance()
+			balance, err := client.JournalledBalance(p.Client(i, a.Key))
 			if err != nil {
 				p.tb.Errorf("balance through node %d: %v", i, err)
 			} else if balance != a.Opening-a.Charged {

@@ -11,14 +11,14 @@ import (
 func (p *Cluster) Replace(i int, bin string) {
 	p.tb.Helper()
 	p.Stop(i)
-	p.procs[i].args[p.procs[i].bin] = bin
+	p.process(i).args[p.process(i).bin] = bin
 	p.Start(i)
 }
 
 // SetFlags adds flags to a node's command line, for its next start. If a flag is repeated, the last one
 // counts.
 func (p *Cluster) SetFlags(i int, flags ...string) {
-	p.procs[i].args = append(p.procs[i].args, flags...)
+	p.process(i).args = append(p.process(i).args, flags...)
 }
 
 // Join starts one more node, which joins the cluster, and returns its index. It does not wait until
@@ -27,16 +27,22 @@ func (p *Cluster) Join(bin string, flags ...string) int {
 	p.tb.Helper()
 	i := len(p.procs)
 	p.addNode(bin, testenv.FreeAddr(p.tb), Options{})
-	p.procs[i].args = append(p.procs[i].args, flags...)
+	p.process(i).args = append(p.process(i).args, flags...)
 	p.Start(i)
 	return i
 }
 
 // Admin returns the address of a node's admin port.
-func (p *Cluster) Admin(i int) string { return p.procs[i].admin }
+func (p *Cluster) Admin(i int) string { return p.process(i).admin }
 
 // Pid returns the process id of a running node.
-func (p *Cluster) Pid(i int) int { return p.procs[i].cmd.Process.Pid }
+func (p *Cluster) Pid(i int) int {
+	p.tb.Helper()
+	if p.process(i).cmd == nil {
+		p.tb.Fatalf("node %d is down: call Start first", i)
+	}
+	return p.process(i).cmd.Process.Pid
+}
 
 // OperatorToken returns the operator's token.
 func (p *Cluster) OperatorToken() string { return p.clients.OperatorToken() }

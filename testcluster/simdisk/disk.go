@@ -51,6 +51,7 @@ func New(dataDir string, rng *rand.Rand) *Disk {
 
 // Set replaces the disk's faults. The zero value ends them.
 func (d *Disk) Set(t Trouble) {
+	d.requireExists()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.trouble = t
@@ -62,6 +63,7 @@ func (d *Disk) Set(t Trouble) {
 // would leave: all synced data and a percentage of the rest. Later writes of the
 // running node do not reach the disk.
 func (d *Disk) LosePower(percent int, rng *rand.Rand) {
+	d.requireExists()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mem = d.mem.AfterPowerLoss(percent, rng)
@@ -69,6 +71,7 @@ func (d *Disk) LosePower(percent int, rng *rand.Rand) {
 
 // Stalled reports whether the disk blocks writes.
 func (d *Disk) Stalled() bool {
+	d.requireExists()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.trouble.Stalled
@@ -88,6 +91,7 @@ func (d *Disk) Wipe(name string) error {
 
 // FS returns the disk as a file system. A node must get a new one each time it starts.
 func (d *Disk) FS() vfs.FS {
+	d.requireExists()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return diskFS{FS: errorfs.Wrap(d.mem, errorfs.InjectorFunc(d.injectFault)), d: d}

@@ -128,7 +128,7 @@ func (s *soak) replayLog(i int) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	result, err := replay.Run(filepath.Join(s.p.Dir(i), datadir.Raft), index, hash, s.r)
+	result, err := replay.Run(vfs.Default, filepath.Join(s.p.Dir(i), datadir.Raft), index, hash, s.r)
 	if err != nil {
 		s.t.Errorf("I10: the log of node %d, applied again: %v", i, err)
 	}

@@ -3,8 +3,6 @@ package workload
 import (
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -58,6 +56,8 @@ func NewAuditor(w *Clients) *Auditor {
 	if err != nil {
 		w.tb.Fatalf("journal: %v", err)
 	}
+	accounts := w.Accounts() // an earlier workload has its own audit, and knows what it has deleted
+	lines = slices.DeleteFunc(lines, func(l client.Acknowledged) bool { return accounts[l.Account] == "" })
 	return &Auditor{Audit: Audit{Journalled: len(lines)}, w: w, lines: lines}
 }
 
@@ -169,39 +169,6 @@ func retryUntilSuccess(ask func() error) error {
 	return err
 }
 
-// entry is one ledger entry, as an account's history shows it.
-type entry struct {
-	ID     string
-	Type   string
-	Amount int64  `json:"amount_cents"`
-	After  int64  `json:"balance_after_cents"`
-	CID    string `json:"cid"`
-}
-
-// fetchLedgerHistory asks node i for all ledger entries of the account that owns the API key. The oldest comes first.
-func (w *Clients) fetchLedgerHistory(i int, key string) ([]entry, error) {
-	var all []entry
-	for cursor := ""; ; {
-		a, err := w.factory.Client(i, key).Do(http.MethodGet, "/api/balance/history?limit=100&cursor="+url.QueryEscape(cursor), nil, nil)
-		if err != nil {
-			return nil, err
-		}
-		var page struct {
-			Entries []entry
-			Next    *string `json:"next_cursor"`
-		}
-		if err := a.JSON(&page); err != nil || a.Status != http.StatusOK {
-			return nil, fmt.Errorf("history: %d %s", a.Status, a.Body)
-		}
-		all = append(all, page.Entries...)
-		if page.Next == nil {
-			slices.Reverse(all)
-			return all, nil
-		}
-		cursor = *page.Next
-	}
-}
-
 // entryOf maps an operation's name in the clients' journal to the type of the ledger entry that it creates.
 var entryOf = map[string]string{"upload": "upload_payment", "extend": "cid_extension", "deposit": "deposit"}
 
@@ -217,13 +184,13 @@ func (a *Auditor) CheckLedger() {
 	}
 	abandoned := a.w.Abandoned()
 	for id, key := range a.w.Accounts() {
-		var first []entry
+		var first []client.Entry
 		for i := range a.w.nodes.Len() {
 			if !a.w.nodes.Up(i) {
 				continue
 			}
-			var entries []entry
-			err := retryUntilSuccess(func() (err error) { entries, err = a.w.fetchLedgerHistory(i, key); return err })
+			var entries []client.Entry
+			err := retryUntilSuccess(func() (err error) { entries, err = client.FetchLedger(a.w.factory.Client(i, key)); return err })
 			switch {
 			case err != nil:
 				a.w.tb.Errorf("account %s through node %d: %v", id, i, err)
@@ -241,7 +208,7 @@ func (a *Auditor) CheckLedger() {
 type bill struct{ kind, cid string }
 
 // matchLedgerToJournal compares one account's ledger entries with the operations that its client recorded.
-func (a *Auditor) matchLedgerToJournal(id string, entries []entry, lines []client.Acknowledged, abandoned []Attempt) {
+func (a *Auditor) matchLedgerToJournal(id string, entries []client.Entry, lines []client.Acknowledged, abandoned []Attempt) {
 	a.w.tb.Helper()
 	a.Entries += len(entries)
 	paid, deposits := map[bill]int{}, map[string]int64{}

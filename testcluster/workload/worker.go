@@ -31,16 +31,10 @@ type worker struct {
 }
 
 func (cl *worker) run(turn func(*worker) error) error {
-	for {
-		select {
-		case <-cl.w.stopping:
-			return nil
-		default:
-		}
-		release := cl.w.holdGate(1)
+	for cl.w.gate.Acquire(cl.w.running, 1) == nil {
 		err := turn(cl)
 		pause := cl.w.turnPause // the gate protects it
-		release()
+		cl.w.gate.Release(1)
 		if err != nil {
 			cl.w.mu.Lock()
 			cl.w.broken = errors.Join(cl.w.broken, err)
@@ -49,6 +43,7 @@ func (cl *worker) run(turn func(*worker) error) error {
 		}
 		time.Sleep(pause)
 	}
+	return nil
 }
 
 // clientOf returns a client of node i, or of the next node that is up if the profile skips nodes that are down.

@@ -62,9 +62,11 @@ type Clients struct {
 	factory *client.Factory
 	profile
 
-	stopping chan struct{}
-	group    errgroup.Group
-	gate     *semaphore.Weighted // an operation holds 1, and Pause wholeGate; waiting for a mutex would stop virtual time
+	running context.Context // cancelled by Stop
+	stop    context.CancelFunc
+	paused  atomic.Bool
+	group   errgroup.Group
+	gate    *semaphore.Weighted // an operation holds 1, and Pause wholeGate; waiting for a mutex would stop virtual time
 
 	started       atomic.Int64 // number of clients
 	uploadedBytes atomic.Int64 // bytes uploaded
@@ -191,9 +193,10 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 
 func newClients(tb testing.TB, nodes Nodes, factory *client.Factory, p profile) *Clients {
 	tb.Helper()
+	running, stop := context.WithCancel(context.Background())
 	return &Clients{
 		History: history.New(), tb: tb, nodes: nodes, factory: factory, profile: p,
-		stopping: make(chan struct{}), gate: semaphore.NewWeighted(wholeGate), start: time.Now(), deleted: map[storage.CID]bool{},
+		running: running, stop: stop, gate: semaphore.NewWeighted(wholeGate), start: time.Now(), deleted: map[storage.CID]bool{},
 	}
 }
 
@@ -209,13 +212,23 @@ func (w *Clients) startClient(turn func(*worker) error) *worker {
 // failure. The cluster must be healthy by then, or operations end without an
 // answer.
 func (w *Clients) Stop() error {
-	close(w.stopping)
+	w.stop()
 	return w.group.Wait()
 }
 
 // Pause returns when no operation is running. No operation starts until resume is
 // called.
-func (w *Clients) Pause() (resume func()) { return w.holdGate(wholeGate) }
+func (w *Clients) Pause() (resume func()) {
+	_ = w.gate.Acquire(context.Background(), wholeGate) // fails only when its context ends
+	w.paused.Store(true)
+	return func() {
+		w.paused.Store(false)
+		w.gate.Release(wholeGate)
+	}
+}
+
+// IsActive reports whether the clients are neither stopped nor paused.
+func IsActive(w *Clients) bool { return w.running.Err() == nil && !w.paused.Load() }
 
 // Pace makes each client wait between two operations.
 func (w *Clients) Pace(pause time.Duration) {
@@ -224,11 +237,6 @@ func (w *Clients) Pace(pause time.Duration) {
 }
 
 const wholeGate = math.MaxInt64
-
-func (w *Clients) holdGate(n int64) (release func()) {
-	_ = w.gate.Acquire(context.Background(), n) // fails only when its context ends
-	return func() { w.gate.Release(n) }
-}
 
 // More waits until n more writes are acknowledged. The test fails if that
 // takes longer than 40 seconds, or if a client failed.

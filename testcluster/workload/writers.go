@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -30,6 +31,7 @@ type Writers struct {
 	s     Site
 	o     WritersOptions
 	stop  chan struct{}
+	ended sync.Once
 	group errgroup.Group
 
 	mu      sync.Mutex // protects the fields below
@@ -41,7 +43,7 @@ type Writers struct {
 
 // WritersOptions configure [Writers].
 type WritersOptions struct {
-	N        int // number of writers
+	N        int // number of writers; 0: one, whose Size defaults to 1 KiB
 	Size     int // size of each content in bytes
 	Large    int // if not 0, every seventh content has this size instead of Size
 	Key      string
@@ -52,6 +54,9 @@ type WritersOptions struct {
 
 // StartWriters starts writers, which run until [Writers.End].
 func StartWriters(s Site, o WritersOptions) *Writers {
+	if o.N <= 0 {
+		o.N, o.Size = 1, cmp.Or(o.Size, 1<<10)
+	}
 	if o.Patience == 0 {
 		o.Patience = testenv.Scale(client.RequestTimeout)
 	}
@@ -64,7 +69,7 @@ func StartWriters(s Site, o WritersOptions) *Writers {
 
 func (w *Writers) run(i int) error {
 	nodes := w.o.Nodes
-	if nodes == nil {
+	if len(nodes) == 0 {
 		for j := range w.s.Len() {
 			nodes = append(nodes, j)
 		}
@@ -139,7 +144,7 @@ func (w *Writers) upload(clients []*client.Client, i, at int, content []byte) (n
 // End stops the writers after their current uploads are acknowledged. It returns
 // the first error.
 func (w *Writers) End() error {
-	close(w.stop)
+	w.ended.Do(func() { close(w.stop) })
 	return w.group.Wait()
 }
 

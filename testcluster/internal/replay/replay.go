@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"ringbin/cluster"
@@ -41,9 +42,9 @@ const (
 //
 // The node must be down, and dir is the folder of its Raft log. If the log has no entries after the
 // newest snapshot, Run does nothing.
-func Run(dir string, index uint64, state [32]byte, r *rand.Rand) (Result, error) {
+func Run(fs vfs.FS, dir string, index uint64, state [32]byte, r *rand.Rand) (Result, error) {
 	var res Result
-	log, err := readLog(dir, index)
+	log, err := readLog(fs, dir, index)
 	if err != nil {
 		return res, err
 	}
@@ -69,9 +70,9 @@ type runLog struct {
 	entries  []*raft.Log
 }
 
-func readLog(dir string, upTo uint64) (runLog, error) {
+func readLog(fs vfs.FS, dir string, upTo uint64) (runLog, error) {
 	var l runLog
-	log, err := cluster.OpenOfflineLog(dir, slog.New(slog.DiscardHandler))
+	log, err := cluster.OpenOfflineLogIn(fs, dir, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return l, err
 	}
@@ -83,9 +84,7 @@ func readLog(dir string, upTo uint64) (runLog, error) {
 	if first == 1 {
 		return l, nil
 	}
-	if l.snapshot, err = raft.NewFileSnapshotStore(dir, 2, io.Discard); err != nil {
-		return l, err
-	}
+	l.snapshot = log.Snapshots()
 	kept, err := l.snapshot.List() // newest first
 	if err != nil {
 		return l, err

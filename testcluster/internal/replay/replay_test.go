@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 )
@@ -28,7 +29,7 @@ func TestReadLog(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dir := logWith(t, c.entries, c.snapshots)
-			l, err := readLog(dir, last)
+			l, err := readLog(vfs.Default, dir, last)
 			if c.fails {
 				if err == nil {
 					t.Fatal("a log that lacks entries was accepted")

@@ -180,6 +180,9 @@ func (s *stream) sendLocked(b []byte, delay time.Duration) {
 	if at.Before(s.last) {
 		at = s.last
 	}
+	if rate := s.net.Links.FaultsOf(s.from.machine, s.to.machine).BytesPerSecond; rate > 0 {
+		at = at.Add(time.Duration(len(b)) * time.Second / time.Duration(rate))
+	}
 	s.last = at
 	s.segments = append(s.segments, segment{b: b, at: at})
 	s.buffered += len(b)
@@ -190,14 +193,15 @@ func (s *stream) write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) {
 		delay, lost, reset := s.net.randomPacketFaults()
-		if reset && !s.to.isDown() {
+		linkDelay, linkReset := s.net.randomLinkFaults(s.from.machine, s.to.machine)
+		if (reset || linkReset) && !s.to.isDown() {
 			s.fail(errReset)
 			return written, errReset
 		}
 		if lost {
 			delay += resendAfter
 		}
-		n, err := s.sendSegment(p[written:], delay)
+		n, err := s.sendSegment(p[written:], delay+linkDelay)
 		if err != nil {
 			return written, err
 		}

@@ -3,6 +3,7 @@ package simnet
 import (
 	"context"
 	"net"
+	"os"
 	"sync"
 	"syscall"
 	"time"
@@ -55,7 +56,7 @@ func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {
 	n := g.host.net
 	delay, lost, _ := n.randomPacketFaults()
 	to, known := n.Links.NodeAt(addr)
-	if cut, _ := n.Links.Blocked(g.host.machine, to); !known || cut || lost || g.host.isDown() {
+	if cut := n.Links.DropsGossipPacket(g.host.machine, to); !known || cut || lost || g.host.isDown() {
 		return now, nil
 	}
 	b = append([]byte(nil), b...)
@@ -95,6 +96,9 @@ func (g *gossip) DialTimeout(addr string, d time.Duration) (net.Conn, error) {
 	if known {
 		if err := n.Links.WaitOpen(ctx, g.host.machine, to); err != nil {
 			return nil, err
+		}
+		if n.Links.DropsGossipPacket(g.host.machine, to) {
+			return nil, opError("dial", os.ErrDeadlineExceeded)
 		}
 	}
 	n.mu.Lock()

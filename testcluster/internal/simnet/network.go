@@ -33,8 +33,8 @@ const (
 
 // Network connects machines, which are identified by numbers.
 type Network struct {
-	// Links records which directions between machines are cut. The simulated network uses only Cuts.Streams, and
-	// applies it to all traffic, including gossip. It ignores Cuts.Gossip, and the delays and losses set on Links.
+	// Links has the cuts and faults of each direction between machines. Cuts.Streams also blocks gossip's
+	// connections, but not its packets.
 	Links *links.Links
 
 	mu        sync.Mutex // protects the fields below; never held while waiting
@@ -73,6 +73,18 @@ func (n *Network) randomPacketFaults() (delay time.Duration, lost, reset bool) {
 	}
 	delay = delayShortest + time.Duration(n.rng.Int64N(int64(maximum)))
 	return delay, n.rng.Float64() < n.faults.Loss, n.rng.Float64() < n.faults.Reset
+}
+
+// randomLinkFaults returns what the faults of one direction add to randomPacketFaults for a segment.
+func (n *Network) randomLinkFaults(from, to int) (delay time.Duration, reset bool) {
+	f := n.Links.FaultsOf(from, to)
+	if f == (links.Faults{}) {
+		return 0, false
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	jitter := time.Duration(n.rng.Float64() * float64(f.Jitter))
+	return f.Delay + jitter, n.rng.Float64() < f.Reset
 }
 
 // Host is a machine on the network, from one boot until it goes down. Each boot creates a new Host.
