@@ -108,7 +108,7 @@ func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) 
 	}
 	for _, root := range roots {
 		prefix := strings.TrimPrefix(root+"/", "/")
-		below, err := fetchAllPages[metadata](ctx, c, filesPath(prefix), "items")
+		below, err := fetchAllPages[metadata](ctx, c, filesPath(prefix, liveFiles), "items")
 		if err != nil {
 			return all, err
 		}
@@ -121,7 +121,7 @@ func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) 
 		if _, isFile := l.paths[folder]; isFile {
 			continue
 		}
-		file, err := findFile(ctx, c, folder)
+		file, err := findFile(ctx, c, folder, liveFiles)
 		if err != nil {
 			return all, err
 		}

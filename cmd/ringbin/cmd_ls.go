@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,6 +28,9 @@ type metadata struct {
 	ContentType string    `json:"content_type"`
 	Filename    string    `json:"filename,omitempty"`
 	More        bool      `json:"more_filenames,omitempty"`
+
+	RenewalDays   int  `json:"renewal_days,omitempty"`
+	RenewalUnpaid bool `json:"renewal_unpaid,omitempty"`
 }
 
 func (m metadata) label() string             { return m.Filename }
@@ -39,12 +44,15 @@ func totalSize(files []metadata) (bytes int64) {
 }
 
 func lsCommand() *cobra.Command {
-	var pastes, names bool
+	var pastes, names, byExpiry bool
 	cmd := &cobra.Command{
 		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: withS3Advice(cobra.MaximumNArgs(1)),
 		Long: `List your uploads, newest first. With NAME, list that file, or the files in that folder
 sorted by name. A dot lists all named files. Identical files share one CID, and each of
 their names has its own line.
+
+With --by-expiry, the list begins with what expires first. It shows which uploads renew
+automatically, and includes expired ones that "ringbin extend" can still bring back.
 
 When the output is piped, "ringbin ls" prints one line per upload, ending with the CID.
 Add --names to include the names. To list objects in a bucket, use an S3 client.`,
@@ -56,22 +64,28 @@ Add --names to include the names. To list objects in a bucket, use an S3 client.
 	ignoreEnvironment(cmd.Flags(), "pastes")
 	cmd.Flags().BoolVar(&names, "names", false, "print one line per name, even in a pipe")
 	ignoreEnvironment(cmd.Flags(), "names")
+	cmd.Flags().BoolVar(&byExpiry, "by-expiry", false, "sort by expiry, and show renewals and the expired uploads that can still be extended")
+	ignoreEnvironment(cmd.Flags(), "by-expiry")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {
 			return exitcode.Usagef("pastes: this option takes no operand, so omit %q", args[0])
 		}
 		if pastes {
-			return listPastes(o)
+			return listPastes(o, byExpiry)
 		}
 		c, err := o.accountClient()
 		if err != nil {
 			return explainS3Address(strings.Join(args, ""), err)
 		}
+		if byExpiry {
+			return listByExpiry(cmd, c, args)
+		}
 		names = names || len(args) > 0 || isTerminal(cmd.OutOrStdout())
-		all, err := listUploads(cmd.Context(), c, args, names)
+		all, err := listUploads(cmd.Context(), c, args, names, liveFiles)
 		if err != nil {
 			return err
 		}
+		defer hintAtExpiredUploads(cmd, c)
 		const head = "UPLOADED\tEXPIRES\tSIZE\tCID"
 		row := func(m metadata) []any {
 			return []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
@@ -86,16 +100,20 @@ Add --names to include the names. To list objects in a bucket, use an S3 client.
 
 // listUploads returns the uploads that "ringbin ls" lists for args. If eachName is true, an upload
 // appears once for each of its names.
-func listUploads(ctx context.Context, c *client.Client, args []string, eachName bool) ([]metadata, error) {
+func listUploads(ctx context.Context, c *client.Client, args []string, eachName bool, scope fileScope) ([]metadata, error) {
 	if len(args) > 0 {
-		t, err := resolveName(ctx, c, args[0])
+		t, err := resolveName(ctx, c, args[0], scope)
 		return t.files, err
 	}
-	uploads, err := fetchAllPages[metadata](ctx, c, "/api/content", "items")
+	route := "/api/content"
+	if scope == extendableFiles {
+		route = expiringPath
+	}
+	uploads, err := fetchAllPages[metadata](ctx, c, route, "items")
 	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
 		return uploads, err
 	}
-	files, err := fetchAllPages[metadata](ctx, c, filesPath(""), "items")
+	files, err := fetchAllPages[metadata](ctx, c, filesPath("", scope), "items")
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +152,14 @@ func (p pasteInfo) formatExpiry(layout string) string {
 	return p.Expires.Format(layout)
 }
 
-func listPastes(o *clientOptions) error {
+func (p pasteInfo) expirySortKey() int64 {
+	if p.Expires == nil {
+		return math.MaxInt64
+	}
+	return p.Expires.Unix()
+}
+
+func listPastes(o *clientOptions, byExpiry bool) error {
 	c, err := o.pasteClient()
 	if err != nil {
 		return err
@@ -142,6 +167,9 @@ func listPastes(o *clientOptions) error {
 	all, err := fetchPastes(o.cmd.Context(), c)
 	if err != nil {
 		return explainPasteError(err, c)
+	}
+	if byExpiry {
+		slices.SortStableFunc(all, func(a, b pasteInfo) int { return cmp.Compare(a.expirySortKey(), b.expirySortKey()) })
 	}
 	return printList(o.cmd, all, "CREATED\tEXPIRES\tSIZE\tLINK\tNAME", func(p pasteInfo) []any {
 		return []any{p.Created.Format(time.DateOnly), p.formatExpiry(time.DateOnly), humanize.IBytes(uint64(p.Size)), p.URL, p.Filename}

@@ -72,11 +72,10 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 	cmd.Flags().StringVar(&name, "name", "", "name under which to store the file, the folder or standard input")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := checkRetentionDays(days); err != nil {
+			return err
+		}
 		switch {
-		case days < 1:
-			return exitcode.Usagef("days: must be at least 1, not %d", days)
-		case days > retentionDaysMax:
-			return exitcode.Usagef("days: %d is more than the maximum retention of %d days (just under 100 years)", days, retentionDaysMax)
 		case name != "" && len(args) > 1:
 			return exitcode.Usagef("name: applies to a single file or folder, but %d were given", len(args))
 		case name != "" && !meta.ValidFilename(name):
@@ -93,20 +92,36 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 		if err := found.markClashingFilesFailed(cmd.Context(), c); err != nil {
 			return err
 		}
-		u := &uploader{cmd: cmd, days: (days + monthDays - 1) / monthDays * monthDays, progress: o.progress()}
-		if u.days != days {
-			printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, u.days, monthDays)
-		}
-		if years := days / yearDays; years > 0 && days%yearDays%monthDays == 0 { // as from 1y or 1y6mo
-			months := 12*years + days%yearDays/monthDays
-			printNotice(cmd, "warning: this pays for %d months, because a year has 365 days (360 in ringbin 1.0.0); to pay for %d, pass --days %dmo",
-				u.days/monthDays, months, months)
-		}
+		u := &uploader{cmd: cmd, days: roundUpToMonths(cmd, days), progress: o.progress()}
 		u.sending = u.progress.newTask(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)
 		return errors.Join(err, u.printSummary(found.folders))
 	}
 	return cmd
+}
+
+func checkRetentionDays(days int) error {
+	switch {
+	case days < 1:
+		return exitcode.Usagef("days: must be at least 1, not %d", days)
+	case days > retentionDaysMax:
+		return exitcode.Usagef("days: %d is more than the maximum retention of %d days (just under 100 years)", days, retentionDaysMax)
+	}
+	return nil
+}
+
+// roundUpToMonths returns the retention that --days pays for, and says so if it differs.
+func roundUpToMonths(cmd *cobra.Command, days int) int {
+	rounded := (days + monthDays - 1) / monthDays * monthDays
+	if rounded != days {
+		printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, rounded, monthDays)
+	}
+	if years := days / yearDays; years > 0 && days%yearDays%monthDays == 0 { // as from 1y or 1y6mo
+		months := 12*years + days%yearDays/monthDays
+		printNotice(cmd, "warning: this pays for %d months, because a year has 365 days (360 in ringbin 1.0.0); to pay for %d, pass --days %dmo",
+			rounded/monthDays, months, months)
+	}
+	return rounded
 }
 
 // uploader uploads the files of one command.

@@ -136,7 +136,7 @@ func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Comple
 }
 
 func completeContentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := listUploads(ctx, c, nil, true)
+	found, err := listUploads(ctx, c, nil, true, liveFiles)
 	all := make([]cobra.Completion, 0, len(found))
 	for _, m := range found {
 		all = append(all, cobra.CompletionWithDesc(m.CID, "of "+m.Uploaded.Format(time.DateTime)))

@@ -56,6 +56,18 @@ func newCIDDownload(cid storage.CID) download {
 // resolveOperand resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
 // name looks like a CID, the user must write ./NAME.
 func (o *clientOptions) resolveOperand(arg string) (operand, error) {
+	return o.resolveOperandAmong(arg, liveFiles)
+}
+
+// fileScope selects the files among which a name is looked up. It is a part of the query of /api/files.
+type fileScope string
+
+const (
+	liveFiles       fileScope = ""
+	extendableFiles fileScope = "&include_expired=true"
+)
+
+func (o *clientOptions) resolveOperandAmong(arg string, scope fileScope) (operand, error) {
 	link, key := cutDecryptionKey(arg)
 	if link = strings.Trim(link, linkPunctuation); strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
 		return o.resolveURL(link, key)
@@ -76,7 +88,7 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	if c.Key == "" {
 		return operand{}, explainS3Address(arg, exitcode.Usagef("%q is neither a CID nor a link that begins with http, and %w", arg, errNameNeedsKey))
 	}
-	t, missing := resolveName(o.cmd.Context(), c, arg)
+	t, missing := resolveName(o.cmd.Context(), c, arg, scope)
 	if exitcode.ForError(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
 		return t, exitcode.Usagef("%q is not a valid CID: %w", arg, err)
 	}
@@ -208,26 +220,26 @@ func (t operand) parsePasteLink() (pasteLink, error) {
 // resolveName resolves a name to one of the account's files, or else to the files in the folder with
 // that name. A name that ends in a slash always means the folder. If nothing has the name, resolveName tries its
 // other Unicode spellings, because macOS stores accents decomposed and keyboards compose them.
-func resolveName(ctx context.Context, c *client.Client, arg string) (operand, error) {
+func resolveName(ctx context.Context, c *client.Client, arg string, scope fileScope) (operand, error) {
 	if s3URL.MatchString(arg) { // no stored name has two slashes in a row
 		return operand{}, exitcode.Attach(exitcode.NotFound, s3AddressError(arg))
 	}
-	t, err := resolveExactName(ctx, c, arg)
+	t, err := resolveExactName(ctx, c, arg, scope)
 	for _, other := range []string{norm.NFC.String(arg), norm.NFD.String(arg)} {
 		if other != arg && exitcode.ForError(err) == exitcode.NotFound {
-			t, err = resolveExactName(ctx, c, other)
+			t, err = resolveExactName(ctx, c, other, scope)
 		}
 	}
 	return t, explainS3Address(arg, err)
 }
 
-func resolveExactName(ctx context.Context, c *client.Client, arg string) (operand, error) {
+func resolveExactName(ctx context.Context, c *client.Client, arg string, scope fileScope) (operand, error) {
 	t, name := operand{client: c}, path.Clean(arg)
 	if arg == "" || name != "." && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
 	}
 	if name != "." && !strings.HasSuffix(arg, "/") {
-		file, err := findFile(ctx, c, name)
+		file, err := findFile(ctx, c, name, scope)
 		if err != nil {
 			return t, explainUnsupportedNameLookup(err, arg)
 		}
@@ -241,7 +253,7 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string) (operan
 		t.prefix = name + "/"
 	}
 	var err error
-	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix), "items"); err != nil {
+	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix, scope), "items"); err != nil {
 		return t, explainUnsupportedNameLookup(err, arg)
 	}
 	if len(t.files) == 0 {
@@ -251,18 +263,20 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string) (operan
 }
 
 // findFile returns the one file that has exactly this name, or nil.
-func findFile(ctx context.Context, c *client.Client, name string) ([]metadata, error) {
+func findFile(ctx context.Context, c *client.Client, name string, scope fileScope) ([]metadata, error) {
 	var first struct {
 		Items []metadata `json:"items"`
 	}
-	err := c.Call(ctx, http.MethodGet, filesPath(name)+"&limit=1", nil, &first)
+	err := c.Call(ctx, http.MethodGet, filesPath(name, scope)+"&limit=1", nil, &first)
 	if err != nil || len(first.Items) == 0 || first.Items[0].Filename != name {
 		return nil, err
 	}
 	return first.Items[:1], nil
 }
 
-func filesPath(prefix string) string { return "/api/files?prefix=" + url.QueryEscape(prefix) }
+func filesPath(prefix string, scope fileScope) string {
+	return "/api/files?prefix=" + url.QueryEscape(prefix) + string(scope)
+}
 
 // explainUnsupportedNameLookup replaces a 404 error with one that says that the node is too old to look up files by
 // name. It returns other errors unchanged.

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
+)
+
+// extendRig has the folder "photos" with 13 names for 12 uploads of a cent each, which expire in 30, 60 and 90 days.
+type extendRig struct {
+	t        *testing.T
+	cluster  *testcluster.Cluster
+	key, url string
+}
+
+func newExtendRig(t *testing.T) extendRig {
+	t.Helper()
+	r := extendRig{t: t, cluster: testcluster.Start(t, 1, testcluster.Options{})}
+	r.key, r.url = customer(t, r.cluster, 1)
+	for _, days := range []string{"30", "60", "90"} {
+		files := fileSet{}
+		for i := range 4 {
+			files[fmt.Sprint(days, "/", i)] = strings.Repeat(days, 100<<i)
+		}
+		if days == "30" {
+			files["twin"] = files["30/0"]
+		}
+		r.run(exitcode.OK, "put", "--days", days, files.write(t))
+	}
+	return r
+}
+
+// run returns both outputs of a command.
+func (r extendRig) run(want int, args ...string) string {
+	r.t.Helper()
+	code, out, problems := failing(append(args, r.key, r.url)...)
+	if code != want {
+		r.t.Fatalf("%q: exit code %d, want %d: %s%s", args, code, want, out, problems)
+	}
+	return out + problems
+}
+
+func (r extendRig) says(output string, parts ...string) {
+	r.t.Helper()
+	for _, part := range parts {
+		contains(r.t, output, part)
+	}
+}
+
+func (r extendRig) setPrice(cents string) {
+	ringbin(r.t, "", "settings", "set", "price_cents_per_gib_month="+cents, "--admin-token="+r.cluster.Node(0).AdminToken(), r.url)
+}
+
+// wantExtended checks that every upload was extended by 30 days, and paid for, exactly n times.
+func (r extendRig) wantExtended(n int) {
+	r.t.Helper()
+	var files []metadata
+	if err := json.Unmarshal([]byte(r.run(exitcode.OK, "ls", "--by-expiry", "--output=json")), &files); err != nil || len(files) != 13 {
+		r.t.Fatal(files, err)
+	}
+	for i, m := range files {
+		months := 1 + max(i-1, 0)/4 + n
+		if kept := m.Expires.Sub(m.Uploaded); kept != time.Duration(months)*monthDays*24*time.Hour {
+			r.t.Errorf("%s is kept for %s, want %d months", m.Filename, kept, months)
+		}
+	}
+	r.says(r.run(exitcode.OK, "balance", "--output=json"), fmt.Sprint(100000-12*(1+n)))
+}
+
+// through returns a rig whose requests pass a proxy. Once the node has made the nth extension, the proxy calls
+// `happen`, and loses the response.
+func (r extendRig) through(nth int32, happen func()) extendRig {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: r.cluster.Addr(0)})
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+	var extensions atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if !strings.HasSuffix(req.URL.Path, "/extend") || extensions.Add(1) != nth {
+			proxy.ServeHTTP(w, req)
+			return
+		}
+		proxy.ServeHTTP(httptest.NewRecorder(), req)
+		happen()
+		panic(http.ErrAbortHandler)
+	}))
+	r.t.Cleanup(server.Close)
+	r.url = "--url=" + server.URL
+	return r
+}
+
+func TestExtendChargesWhatItShowsOnce(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newExtendRig(t)
+	finish := func(output string) {
+		t.Helper()
+		advice := regexp.MustCompile(`--expires-before \S+`).FindString(output)
+		r.run(exitcode.OK, append([]string{"extend", "photos", "--yes"}, strings.Fields(advice)...)...)
+	}
+
+	r.says(r.run(exitcode.Usage, "extend", "photos"), "$0.12 for 30 more days", "$999.88", "--yes")
+	r.says(r.run(exitcode.OK, "extend", "photos", "--dry-run", "--yes"), "photos/90/3", "$0.12")
+	r.wantExtended(0)
+
+	t.Log("a response is lost")
+	r.says(r.through(3, func() {}).run(exitcode.OK, "extend", "photos", "photos/twin", "--yes"), "extended 12 uploads for $0.12")
+	r.wantExtended(1)
+
+	t.Log("the user interrupts")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var output bytes.Buffer
+	args := []string{"extend", "photos", "--yes", "--parallel=1", r.key, r.through(6, interrupt).url}
+	if code := execute(ctx, streams{in: strings.NewReader(""), out: &output, err: &output}, args); code != exitcode.Interrupted {
+		t.Fatal(code, output.String())
+	}
+	r.says(output.String(), "extended 5 of 12 uploads for $0.05; 1 more")
+	finish(output.String())
+	r.wantExtended(2)
+
+	t.Log("another run extends a file first")
+	racing := r.through(1, func() { r.run(exitcode.OK, "extend", "photos/twin", "--yes") })
+	r.says(racing.run(exitcode.Refused, "extend", "photos", "--yes"), "extended 11 of 12", "photos/30/0")
+	r.wantExtended(3)
+
+	t.Log("the price rises")
+	stopped := r.through(1, func() { r.setPrice("1000000") }).run(exitcode.Refused, "extend", "photos", "--yes", "--parallel=1")
+	r.says(stopped, "max_cost_exceeded")
+	r.says(r.run(exitcode.OK, "extend", "photos", "--dry-run", "--days=300"), "$0.87") // 3 × (2 + 4 + 8 + 15)
+	r.setPrice("3")
+	finish(stopped)
+	r.wantExtended(4)
+}
+
+func TestExtendRescuesAndRenews(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newExtendRig(t)
+	plain := r.run(exitcode.OK, "ls")
+	r.says(r.run(exitcode.OK, "extend", "photos/90", "--renew=on", "--days=60", "--yes"), "$0.04 every 60 days", "on for 4 uploads")
+	r.run(exitcode.OK, "extend", "photos/90/0", "photos/60", "--renew=off")
+	same(t, "renewals", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry"), "renews for 60 days"), 3)
+	same(t, "the list for scripts", r.run(exitcode.OK, "ls"), plain)
+	r.wantExtended(0)
+
+	r.run(exitcode.OK, "put", "--name=large", fileSet{"file": strings.Repeat("x", largeFile)}.write(t))
+	r.setPrice("1000000")
+	balance := r.run(exitcode.OK, "balance")
+	r.says(r.run(exitcode.Refused, "extend", ".", "--days=3600", "--yes"), "nothing was extended")
+	same(t, "the balance", r.run(exitcode.OK, "balance"), balance)
+
+	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
+	r.setPrice("3")
+	r.run(exitcode.NotFound, "get", "photos/twin")
+	same(t, "expired names", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry", "photos"), "expired; can be extended"), 5)
+	r.says(r.run(exitcode.Refused, "extend", "photos", "--renew=on", "--yes"), "first extend it")
+	r.says(r.run(exitcode.OK, "extend", "photos", "--yes"), "(4 expired)", "extended 12 uploads")
+	r.says(r.run(exitcode.OK, "get", "photos/twin"), strings.Repeat("30", 100))
+}
+
+func TestExtendRefusesAnOlderNode(t *testing.T) {
+	t.Parallel()
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error":"Endpoint not found","code":"endpoint_not_found"}`, http.StatusNotFound)
+	}))
+	defer old.Close()
+	r := extendRig{t: t, key: "--key=k", url: "--url=" + old.URL}
+	r.says(r.run(exitcode.Refused, "extend", "photos", "--yes"), "needs version 1.4.0")
+	r.says(r.run(exitcode.Refused, "ls", "--by-expiry"), "needs version 1.4.0")
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// expiringPath lists all uploads that can be extended, by expiry.
+const expiringPath = "/api/expiring?include_expired=true"
+
+// listByExpiry prints the uploads that args select, including those that have just expired.
+func listByExpiry(cmd *cobra.Command, c *client.Client, args []string) error {
+	all, err := listUploads(cmd.Context(), c, args, true, extendableFiles)
+	if err != nil {
+		return explainNoExpiryList(err, "--by-expiry", "omit the option")
+	}
+	slices.SortStableFunc(all, func(a, b metadata) int { return a.Expires.Compare(b.Expires) })
+
+	return printList(cmd, all, "EXPIRES\tSTATE\tSIZE\tCID\tNAME", func(m metadata) []any {
+		return []any{m.Expires.Format(time.DateOnly), m.retentionState(), humanize.IBytes(uint64(m.Size)), m.CID, m.Filename}
+	})
+}
+
+func (m metadata) isExpired() bool { return m.Status == "expired" }
+
+func (m metadata) retentionState() string {
+	switch {
+	case m.isExpired():
+		return "expired; can be extended"
+	case m.RenewalUnpaid:
+		return "balance too low to renew"
+	case m.RenewalDays > 0:
+		return fmt.Sprintf("renews for %d days", m.RenewalDays)
+	}
+	return "no renewal"
+}
+
+// fetchSoonestExpiring returns the first page of the list by expiry.
+func fetchSoonestExpiring(ctx context.Context, c *client.Client) ([]metadata, error) {
+	var page struct {
+		Items []metadata `json:"items"`
+	}
+	err := c.Call(ctx, http.MethodGet, expiringPath, nil, &page)
+	return page.Items, err
+}
+
+// hintAtExpiredUploads tells a user at a terminal about the uploads that the ordinary list omits.
+func hintAtExpiredUploads(cmd *cobra.Command, c *client.Client) {
+	if !isTerminal(cmd.OutOrStdout()) {
+		return
+	}
+	soonest, _ := fetchSoonestExpiring(cmd.Context(), c) // an older node has no such list
+	if slices.ContainsFunc(soonest, metadata.isExpired) {
+		printHint(cmd, `some uploads have expired, but can still be extended: see "ringbin ls --by-expiry"`)
+	}
+}
+
+// explainNoExpiryList replaces the error of a node that is too old for a feature.
+func explainNoExpiryList(err error, feature, alternative string) error {
+	e, responded := errors.AsType[*client.Error](err)
+	if !responded || !isMissingRoute(e) {
+		return err
+	}
+	return exitcode.Attach(exitcode.Refused,
+		fmt.Errorf("%s needs version 1.4.0, but %s runs an older one: ask the operator to upgrade it, or %s", feature, e.Node, alternative))
+}
