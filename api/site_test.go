@@ -217,7 +217,7 @@ func TestFormsOfOtherSitesAreRefused(t *testing.T) {
 	forms := 0
 	for _, path := range []string{
 		"/submit", "/login", "/logout", "/api_keys.php", "/dashboard/links", "/dashboard/links/abcdef", "/dashboard/files/paste/abcdefgh", "/dashboard/bins", "/dashboard/bins/abc", "/dashboard/buckets", "/dashboard/buckets/abc", "/dashboard/buckets/abc/versions",
-		"/dashboard/upload", "/dashboard/keys", "/dashboard/keys/key_x", "/dashboard/account", "/admin", "/admin/login", "/admin/logout", "/admin/accounts", "/admin/accounts/" + d.account,
+		"/dashboard/upload", "/dashboard/folder", "/dashboard/keys", "/dashboard/keys/key_x", "/dashboard/account", "/admin", "/admin/login", "/admin/logout", "/admin/accounts", "/admin/accounts/" + d.account,
 		"/admin/settings", "/admin/takedowns", "/admin/nodes/n0", "/admin/api_tokens", "/login/link",
 	} {
 		for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Sec-Fetch-Site", "", "Origin", "https://evil.example"}, {"Sec-Fetch-Site", "", "Origin", "null"}} {

@@ -16,9 +16,10 @@ import (
 type filePage struct {
 	item
 
-	Extensions []extension // options, with prices, for keeping an upload longer
-	Billing    bool        // billing is on
-	Ready      site.Ready  // the card with the link to share; only for uploads
+	// These are only for uploads.
+	Offer   *retentionOffer
+	Folders []uploadFolder
+	Ready   site.Ready // the card with the link to share
 }
 
 // extension is an offer to keep an upload for additional days, and its price.
@@ -51,20 +52,7 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		shown := noteItem(v, n)
 		return v.Show("file", shown.Name, filePage{item: shown})
 	case kindUpload:
-		cid, err := storage.ParseCID(id)
-		if err != nil {
-			return state.NotFoundError("dashboard.showItem")
-		}
-		r, err := d.s.Content.OwnReference(ctx, v.Caller, cid)
-		if err != nil {
-			return err
-		}
-		page := filePage{item: uploadItem(v, r), Billing: d.isBillingOn()}
-		page.Ready = site.Ready{Link: page.Link, Facts: []string{"Anyone with the link can read it"}, Expires: r.Expires}
-		for _, days := range extensionDays {
-			page.Extensions = append(page.Extensions, extension{days, d.s.Content.Quote(cid.Size(), days)})
-		}
-		return v.Show("file", page.Name, page)
+		return d.showUpload(v)
 	}
 	return state.NotFoundError("dashboard.showItem")
 }
@@ -82,16 +70,7 @@ func (d *Dashboard) findOwnNote(v *forms.Visit, hash string) (meta.Note, error) 
 func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
 	ctx, id := v.R.Context(), v.Params.ByName("id")
 	if v.Params.ByName("kind") == kindUpload {
-		cid, err := storage.ParseCID(id)
-		if err != nil {
-			return state.NotFoundError("dashboard.changeFileExpiry")
-		}
-		days, err := v.IntField("days", 0)
-		if err != nil {
-			return err
-		}
-		_, _, err = d.s.Content.Extend(ctx, v.Caller, cid, int(min(days, 1<<20)), nil)
-		return err
+		return d.extendUpload(v)
 	}
 	if v.Params.ByName("kind") == kindPaste {
 		e, err := chosenExpiry(v, func() (int64, error) {

@@ -27,12 +27,22 @@ type item struct {
 	Private bool
 	Created int64
 	Expires int64 // 0: never
+
+	// These are only for uploads.
+	Folder    string // path of its folder's page, or ""
+	RenewDays int    // 0: it is not renewed automatically
+	Unpaid    bool   // the balance has not covered its renewal
+	Expired   bool
+	Deadline  int64 // estimated end of its grace period; 0: unknown
 }
 
 // Action returns the label of the link to the item's page.
 func (t item) Action() string {
 	if t.Kind == kindObject {
 		return "View"
+	}
+	if t.Expired {
+		return "Extend"
 	}
 	return "Edit"
 }
@@ -101,10 +111,18 @@ func noteItem(v *forms.Visit, n meta.Note) item {
 func uploadItem(v *forms.Visit, r meta.Reference) item {
 	cid := r.CID.String()
 	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
-	return item{
+	t := item{
 		Kind: kindUpload, What: "upload", Name: cmp.Or(r.Filename, unnamed), Link: v.URL("/" + cid),
 		More: "/dashboard/files/upload/" + cid, Size: r.CID.Size(), Created: r.Uploaded, Expires: r.Expires,
+		RenewDays: r.RenewDays, Unpaid: r.RenewalUnpaid, Expired: r.Expired,
 	}
+	if r.Expired {
+		t.Link = ""
+	}
+	if folder := path.Dir(r.Filename); folder != "." {
+		t.Folder = uploadFolderPath(folder)
+	}
+	return t
 }
 
 func linkItem(v *forms.Visit, l meta.Link) item {
@@ -168,7 +186,7 @@ func (d *Dashboard) listPastesAndLinks(v *forms.Visit, order lists.Order) (k kep
 }
 
 // uploadsMax is how many of an account's newest uploads are loaded for the overview page and for
-// the combined list of pastes, notes and uploads.
+// the combined list of pastes, notes and uploads, unless it is sorted by expiry.
 const uploadsMax = 1000
 
 // listUploads returns the caller's uploads, the newest first. The result `more` is true if the list was

@@ -29,6 +29,8 @@ type filesPage struct {
 	Cursor     string // of the next page of uploads; "": there is none
 	Deeper     bool   // the mixed list ends here, but the lists of single kinds have more items
 	UploadsCut int64  // if only the newest uploads were searched and sorted, their number; else 0
+	SearchCut  bool   // the search in the order of expiry has not reached the last upload
+	HasExpired bool   // this list omits uploads that have expired and can still be extended
 }
 
 // parseOrder reads a list's page number, sort order and search text from the URL.
@@ -79,8 +81,21 @@ func (d *Dashboard) showFiles(v *forms.Visit) error {
 			return err
 		}
 		page.Items, page.Cursor = toItems(v, found.Items, uploadItem), found.Next
+	case page.Kind == kindUpload && o.Sort == byExpiry:
+		found, next, err := d.listUploadsByExpiry(v, o.Search, v.Field("cursor"), perPage)
+		if err != nil {
+			return err
+		}
+		page.Items, page.Cursor = found, next
 	default:
 		if err := d.fillSortedPage(v, o, &page); err != nil {
+			return err
+		}
+	}
+
+	if showsUploads := page.Kind == "" || page.Kind == kindUpload; showsUploads && o.Sort != byExpiry {
+		var err error
+		if page.HasExpired, err = d.hasExpiredUploads(v); err != nil {
 			return err
 		}
 	}
@@ -91,16 +106,10 @@ func (d *Dashboard) showFiles(v *forms.Visit) error {
 // applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
 func (d *Dashboard) fillSortedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
 	o.Page = min(o.Page, mixedPagesMax)
-	uploads, more, err := d.listUploads(v)
+	uploads, err := d.sortedUploads(v, o, page)
 	if err != nil {
 		return err
 	}
-	if more {
-		page.UploadsCut = int64(len(uploads))
-	}
-	search := strings.ToLower(o.Search)
-	uploads = slices.DeleteFunc(uploads, func(t item) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
-	slices.SortStableFunc(uploads, itemComparator(o.Sort))
 	kinds, total := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
 		err = accounts.RequirePermission("dashboard.fillSortedPage", v.Caller, accounts.Spend)
@@ -117,6 +126,24 @@ func (d *Dashboard) fillSortedPage(v *forms.Visit, o lists.Order, page *filesPag
 		page.Next, page.Deeper = 0, true
 	}
 	return nil
+}
+
+// sortedUploads returns the matching uploads in the list's order, and notes on the page if it could not search all.
+func (d *Dashboard) sortedUploads(v *forms.Visit, o lists.Order, page *filesPage) ([]item, error) {
+	if o.Sort == byExpiry && v.Caller.May(accounts.Spend) {
+		wanted := o.Page*o.Limit + 1 // one more shows that there is a next page
+		uploads, next, err := d.listUploadsByExpiry(v, o.Search, "", wanted)
+		page.SearchCut = next != "" && len(uploads) < wanted
+		return uploads, err
+	}
+
+	uploads, more, err := d.listUploads(v)
+	if more {
+		page.UploadsCut = int64(len(uploads))
+	}
+	uploads = keepMatches(uploads, o.Search)
+	slices.SortStableFunc(uploads, itemComparator(o.Sort))
+	return uploads, err
 }
 
 // listsToMerge returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.
@@ -140,7 +167,7 @@ func itemComparator(sort string) func(a, b item) int {
 	return func(a, b item) int {
 		by := 0
 		switch sort {
-		case "expires_at":
+		case byExpiry:
 			by = cmp.Compare(cmp.Or(a.Expires, math.MaxInt64), cmp.Or(b.Expires, math.MaxInt64))
 		case "size":
 			by = cmp.Compare(b.Size, a.Size)
