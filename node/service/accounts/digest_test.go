@@ -198,7 +198,7 @@ func TestDigestReportsEverythingOnce(t *testing.T) {
 	r.expectMails()
 
 	r.advance(24 * digestGap)
-	expectText(t, r.expectMails("ann"), "without renewal: 249", "and 239 more", "Keys: 2", `"sharex", a Paste69 key`, "https://bin.example/dashboard/keys")
+	expectText(t, r.expectMails("ann"), "without renewal: 249", "and 239 more", `"photo-`, "Keys: 2", `"sharex", a Paste69 key`, "https://bin.example/dashboard/keys")
 	r.advance(3 * digestGap)
 	r.expectMails()
 
