@@ -42,7 +42,7 @@ type Server struct {
 type Mode struct {
 	TLS, StartTLS, Refuse, Auth, Hold bool
 
-	Replies map[string]string // with which single recipients are refused, by address
+	Unknown, Busy string // addresses that are refused permanently and temporarily
 }
 
 // ReleaseHeldMail lets a server with Mode.Hold acknowledge the mails that it has received.
@@ -51,7 +51,7 @@ func (s *Server) ReleaseHeldMail() { s.release() }
 // Serve runs a mail server until the test ends.
 func Serve(t *testing.T, mode Mode) *Server {
 	t.Helper()
-	s := &Server{Mails: make(chan string, 10), startTLS: mode.StartTLS, refuse: mode.Refuse, auth: mode.Auth, replies: mode.Replies}
+	s := &Server{Mails: make(chan string, 10), startTLS: mode.StartTLS, refuse: mode.Refuse, auth: mode.Auth, replies: map[string]string{mode.Unknown: "550 unknown user", mode.Busy: "450 try later"}}
 	s.held = make(chan struct{})
 	s.release = sync.OnceFunc(func() { close(s.held) })
 	if !mode.Hold {

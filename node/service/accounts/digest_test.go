@@ -113,7 +113,7 @@ type digestRig struct {
 
 func newDigestRig(t *testing.T) *digestRig {
 	t.Helper()
-	server := smtptest.Serve(t, smtptest.Mode{Replies: map[string]string{"bounce@example.com": "550 unknown", "busy@example.com": "450 later"}})
+	server := smtptest.Serve(t, smtptest.Mode{Unknown: "bounce@example.com", Busy: "busy@example.com"})
 	r := &digestRig{t: t, s: newRig(t, meta.Level7).s, server: server, onDial: func() error { return nil }}
 	r.now = clock.Record{}.TimesAt(time.Now().UnixMilli())
 
