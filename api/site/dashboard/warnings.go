@@ -30,8 +30,8 @@ func (d *Dashboard) addWarnings(v *forms.Visit, page *overviewPage) error {
 	page.Warnings = &warningsCard{
 		Warnings:    w,
 		Days:        accounts.WarningDays,
-		UploadRows:  toItems(v, w.Uploads.First, uploadItem),
-		RenewalRows: toItems(v, w.Renewals.First, uploadItem),
+		UploadRows:  toItems(v, w.Uploads.First, d.uploadItemWithDeadline),
+		RenewalRows: toItems(v, w.Renewals.First, d.uploadItemWithDeadline),
 	}
 	for _, k := range w.Keys.First {
 		page.Warnings.KeyRows = append(page.Warnings.KeyRows, keyRow{Credential: k, Own: k.ID == v.Caller.Key})
