@@ -33,7 +33,10 @@ func pageRoutes() []route {
 // siteData returns the data about the request that every page needs.
 func (d *Dialect) siteData(r *http.Request) pages.Site {
 	user, _ := d.logins().CurrentUser(r.Context(), r) // on an error, a public page just lacks the user's name
-	return pages.Site{Base: d.baseURL(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact, Visitor: d.logins().HeaderInfo(user)}
+	return pages.Site{
+		Base: d.baseURL(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact,
+		Offer: site.OfferOf(d.s.Settings()), Visitor: d.logins().HeaderInfo(user),
+	}
 }
 
 func (d *Dialect) logins() site.Logins { return site.Logins{Accounts: d.s.Accounts} }

@@ -20,7 +20,7 @@ import (
 func adminCommand() *cobra.Command {
 	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
 	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."
-	return groupCommand("admin", "Print the admin token, and handle abuse reports and takedowns", token, adminRemoveCommand(), adminReportsCommand())
+	return groupCommand("admin", "Manage operator tokens, abuse reports and takedowns", token, paymentTokenCommand(), adminRemoveCommand(), adminReportsCommand())
 }
 
 // tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
@@ -96,7 +96,7 @@ func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/10
 
 func accountCommand() *cobra.Command {
 	cmd := groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountInviteCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
-		accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
+		accountReverseCommand(), accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
 	cmd.Long = "Manage, export and import accounts. Wherever a command takes an ACCOUNT, give its id or its email address."
 	return cmd
 }
@@ -156,7 +156,7 @@ func accountDepositCommand() *cobra.Command {
 		Reference   string `json:"reference"`
 	}
 	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Add credit to an account, once per payment reference", Args: cobra.ExactArgs(1)}
-	cmd.Long = "Add credit to an account's balance. Each payment reference is credited only once, so the command is safe to repeat."
+	cmd.Long = "Add credit to an account's balance. Each payment reference is credited only once, so the command is safe to repeat. A payment token works in place of the admin token."
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")

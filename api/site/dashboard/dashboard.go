@@ -141,6 +141,7 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 		v.R = v.R.WithContext(state.WithOneBarrier(v.R.Context()))
 	}
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
+	v.Offer = site.OfferOf(d.s.Settings())
 	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err
 	}

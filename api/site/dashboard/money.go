@@ -24,6 +24,8 @@ type moneyPage struct {
 	Months  []accounts.Month
 	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
 	Prices  []price // nil: billing is off
+
+	PaymentLink string // "": the operator has no payment page
 }
 
 type price struct {
@@ -47,6 +49,7 @@ func (d *Dashboard) showBalance(v *forms.Visit) error {
 		return err
 	}
 	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.samplePrices()}
+	page.PaymentLink = accounts.PaymentLink(d.s.Settings(), v.Caller.Account)
 	months, more, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore, movementsMax)
 	if err != nil {
 		return err

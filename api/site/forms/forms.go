@@ -406,6 +406,9 @@ type view struct {
 // CanSpend reports whether the logged-in user has permission to spend the account's balance.
 func (v view) CanSpend() bool { return v.Caller.May(accounts.Spend) }
 
+// LacksFunds reports whether the form was refused because of the account's balance.
+func (v view) LacksFunds() bool { return v.status == http.StatusPaymentRequired }
+
 // Show responds with a page.
 func (v *Visit) Show(name, title string, body any) error { return v.show(name, title, body, false) }
 

@@ -55,7 +55,7 @@ func New(s *node.Service) *Pages {
 		{Pattern: site.OperatorPath + "/accounts", Show: p.showAccounts, Do: do{"create": p.createAccount}},
 		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{
 			"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey, "undo": p.undoDeletion, "stop": p.stopDeletion,
-			"invite": p.invite,
+			"invite": p.invite, "reverse": p.reverseDeposit,
 		}},
 		{Pattern: site.OperatorPath + "/accounts/:id/delete", Show: p.showDeletion, Do: do{"delete": p.deleteAccount}},
 		{Pattern: bucketsPath, Show: p.showBuckets},
