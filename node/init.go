@@ -48,7 +48,8 @@ func (c InitConfig) invalidOption() (field, want string) {
 type Initialized struct {
 	meta.InitResult
 
-	Warnings []string // ways in which uninvited people can still get an account on a private server
+	Warnings []string    // ways in which uninvited people can still get an account on a private server
+	Missing  []SetupStep // what a public service still lacks
 }
 
 // Init creates the first account of a new cluster, as [accounts.Service.Init] describes. Unless a.Public is set, it
@@ -65,6 +66,9 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 		}
 	}
 	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings)
+	if err == nil && a.Public {
+		done.Missing, err = s.n.missingSetupSteps(done.Account)
+	}
 	return done, err
 }
 

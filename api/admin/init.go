@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
@@ -18,6 +19,8 @@ type initJSON struct {
 	URL        string   `json:"url"`
 	S3Endpoint string   `json:"s3_endpoint"`
 	Warnings   []string `json:"warnings"`
+
+	Missing []node.SetupStep `json:"missing"`
 }
 
 func (d *dialect) initCluster(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -38,6 +41,7 @@ func (d *dialect) initCluster(w http.ResponseWriter, r *http.Request, _ httprout
 		return err
 	}
 	out := initJSON{Account: done.Account, Email: a.Email, Buckets: append([]string{}, a.Buckets...), Warnings: append([]string{}, done.Warnings...)}
+	out.Missing = append([]node.SetupStep{}, done.Missing...)
 	out.URL, out.S3Endpoint = d.clientURLs(r)
 	rest.MarkReplayed(w, done.Repeated)
 	return rest.RespondJSON(w, http.StatusCreated, out)

@@ -1392,7 +1392,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [account, email, buckets, url, s3_endpoint, warnings]
+                required: [account, email, buckets, url, s3_endpoint, warnings, missing]
                 additionalProperties: false
                 properties:
                   account: {type: string, maxLength: 64, pattern: '^user_'}
@@ -1401,6 +1401,17 @@ paths:
                   url: {type: string}
                   s3_endpoint: {type: string}
                   warnings: {type: array, items: {type: string}, description: Options of the node with which people can still sign up}
+                  missing:
+                    type: array
+                    description: What a public service still lacks
+                    items:
+                      type: object
+                      required: [code, text, command]
+                      additionalProperties: false
+                      properties:
+                        code: {type: string}
+                        text: {type: string}
+                        command: {type: string, description: "The arguments of the ringbin command that supplies it, or empty"}
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":

@@ -50,6 +50,8 @@ type initResult struct {
 	AccessKey  string   `json:"access_key"`
 	Secret     string   `json:"secret"`
 	Warnings   []string `json:"warnings"`
+
+	Missing []node.SetupStep `json:"missing,omitempty"`
 }
 
 func initCommand() *cobra.Command {
@@ -69,7 +71,7 @@ through ` + packagedConfig + `, which requires sudo, and falls back to
 	}
 	o := addOperatorFlags(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&first.Public, "public", false, "keep the settings of a public service: billing, anonymous pastes and the free quota")
+	f.BoolVar(&first.Public, "public", false, "keep the settings of a public service (billing, anonymous pastes and the free quota), and list what it still lacks")
 	f.StringVar(&first.Email, "email", accounts.FirstEmail, "email address that identifies the account; it does not have to exist")
 	f.StringSliceVar(&first.Buckets, "bucket", []string{"files"}, "buckets to create, separated by commas; --bucket= creates none")
 	f.StringVar(&dataDir, "data-dir", "", "data directory of a node that generated its own cluster secret")
@@ -216,7 +218,21 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	if err := printResult(cmd, r, func(w io.Writer) { r.print(w, o.operatorCommandLine("admin token", false)) }); err != nil {
 		return fmt.Errorf("%w. The cluster is initialized, and \"%s\" creates another key", err, newKey)
 	}
+	if len(r.Missing) > 0 {
+		printNotice(cmd, "%s", o.describeMissingSteps(r.Missing))
+	}
 	return nil
+}
+
+func (o *clientOptions) describeMissingSteps(steps []node.SetupStep) string {
+	lines := []string{`still missing (see "Run a public service" in the manual):`}
+	for _, step := range steps {
+		lines = append(lines, "  - "+step.Text)
+		if step.Command != "" {
+			lines = append(lines, "      "+o.operatorCommandLine(step.Command, true))
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // operatorCommandLine returns a command line that uses the same secret file as this command and, if withURL is set, the
