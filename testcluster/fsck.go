@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/node/offline"
 )
@@ -37,7 +38,7 @@ func (c *Cluster) fsck(i int, blobs bool) (offline.FsckReport, error) {
 	if mem := c.memoryFS(i); mem != nil {
 		o.DataDir = c.tb.TempDir()
 		defer func() { _ = os.RemoveAll(o.DataDir) }() // the test's cleanup tries again
-		if err := copyDataDir(mem, c.DataDir(i), o.DataDir); err != nil {
+		if err := copyDataDir(mem, c.DataDir(i), o.DataDir, c.nodes[i].cfg.RaftLog); err != nil {
 			return offline.FsckReport{}, err
 		}
 	}
@@ -70,7 +71,12 @@ func (c *Cluster) dataFS(i int) vfs.FS {
 }
 
 // copyDataDir copies a data directory from memory to real files. A bbolt log is in real files already, at the same path.
-func copyDataDir(mem vfs.FS, from, to string) error {
+func copyDataDir(mem vfs.FS, from, to string, kind cluster.LogKind) error {
+	if kind == cluster.LogPebble { // real files at that path would belong to another program
+		_, err := vfs.Clone(mem, vfs.Default, from, to)
+		return err
+	}
+
 	log := filepath.Join(from, datadir.Raft)
 	err := os.CopyFS(filepath.Join(to, datadir.Raft), os.DirFS(log))
 	inMemory := errors.Is(err, iofs.ErrNotExist)
