@@ -92,7 +92,7 @@ lint:
 
 CHAOS_TIME ?= 60s
 # make check skips the tests in CHAOS_ONLY or runs them briefly. It runs those in CHAOS_ALSO just as make chaos does.
-CHAOS_ONLY  := TestChaos$$|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
+CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
 CHAOS_ALSO  := TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 

@@ -218,7 +218,7 @@ func (a *Auditor) matchLedgerToJournal(id string, entries []client.Entry, lines 
 		if e.After != balance || balance < 0 {
 			a.w.tb.Errorf("I5, I6: account %s: entry %d, %s, leaves %d, and they add up to %d", id, i, e.ID, e.After, balance)
 		}
-		if e.Type == "deposit" {
+		if e.Type == "deposit" || e.Type == "deposit_reversal" {
 			deposits[e.ID] = e.Amount
 			continue
 		}
@@ -247,7 +247,7 @@ func (a *Auditor) matchLedgerToJournal(id string, entries []client.Entry, lines 
 	}
 	if len(deposits) > depositsOpen {
 		a.DoubleCharges += len(deposits) - depositsOpen
-		a.w.tb.Errorf("I8: account %s: %d deposits that nobody made", id, len(deposits)-depositsOpen)
+		a.w.tb.Errorf("I8: account %s: %d deposits or reversals that nobody made", id, len(deposits)-depositsOpen)
 	}
 	for b, n := range paid {
 		if maximum := owed[b] + open[b]; n > maximum {

@@ -126,9 +126,11 @@ func (cl *worker) ensureAccount() error {
 	return cl.newAccount()
 }
 
-func (cl *worker) newAccount() error {
+func (cl *worker) newAccount() error { return cl.newAccountWith(openingCents) }
+
+func (cl *worker) newAccountWith(cents int64) error {
 	var made struct{ ID string }
-	idem, body := cryptorand.Text(), fmt.Sprintf(`{"email":"%s@example.com","name":"Test","balance_cents":%d}`, cryptorand.Text(), openingCents)
+	idem, body := cryptorand.Text(), fmt.Sprintf(`{"email":"%s@example.com","name":"Test","balance_cents":%d}`, cryptorand.Text(), cents)
 	call := cl.w.History.Now()
 	a, i, err := cl.retryUntilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodPost, "/api/admin/accounts", map[string]string{"Idempotency-Key": idem}, bytes.NewReader([]byte(body)))
@@ -139,7 +141,7 @@ func (cl *worker) newAccount() error {
 	if err := a.JSON(&made); err != nil || a.Status != http.StatusCreated {
 		return fmt.Errorf("I8: make an account, asked again under one key: %d %s", a.Status, a.Body)
 	}
-	cl.w.History.Add(history.Operation{Object: history.AccountObject(made.ID), Client: cl.id, What: "open", Cents: openingCents, Call: call, Node: i})
+	cl.w.History.Add(history.Operation{Object: history.AccountObject(made.ID), Client: cl.id, What: "open", Cents: cents, Call: call, Node: i})
 	k, err := cl.makeKey(cl.w.factory.OperatorToken(), "/api/admin/accounts/"+made.ID+"/apikeys", fmt.Sprintf(`{"name":"test","expiresInDays":%d}`, longDays))
 	if err != nil {
 		return err
@@ -233,7 +235,7 @@ func (cl *worker) upload(content []byte, days int) error {
 		charge.Unknown, put.Unknown, charge.Cents = true, true, cl.w.price(cid.Size(), days)
 		cl.w.History.Add(charge)
 		cl.w.History.Add(put)
-		cl.recordAbandoned("upload", cid)
+		cl.me.recordAbandoned("upload", cid)
 		return fmt.Errorf("upload: %w", err)
 	}
 	if err := a.JSON(&u); err != nil || a.Status != http.StatusOK || u.CID != cid || u.Balance == nil {
@@ -270,10 +272,10 @@ func (cl *worker) recordAcknowledged(node int, a client.Acknowledged) error {
 	return nil
 }
 
-func (cl *worker) recordAbandoned(what string, cid storage.CID) {
-	cl.me.mu.Lock()
-	defer cl.me.mu.Unlock()
-	cl.me.abandoned = append(cl.me.abandoned, Attempt{what, cid})
+func (c *customer) recordAbandoned(what string, cid storage.CID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.abandoned = append(c.abandoned, Attempt{what, cid})
 }
 
 // extendRetention extends the retention of an earlier upload. Each upload is extended at most one time.
@@ -300,7 +302,7 @@ func (cl *worker) extendRetention() error {
 	if err != nil {
 		o.Unknown, o.Cents = true, cl.w.price(cid.Size(), retentionDays)
 		cl.w.History.Add(o)
-		cl.recordAbandoned("extend", cid)
+		cl.me.recordAbandoned("extend", cid)
 		return fmt.Errorf("extend: %w", err)
 	}
 	var got struct {
@@ -320,17 +322,18 @@ func (cl *worker) extendRetention() error {
 
 // deposit pays in a random amount. The deposit's "reference" field acts as an Idempotency-Key that
 // never expires.
-func (cl *worker) deposit() error {
-	idem, cents := cryptorand.Text(), 1+cl.r.Int64N(50)
-	o := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "deposit", Cents: cents, Call: cl.w.History.Now()}
+func (cl *worker) deposit() error { return cl.depositAs(cl.me, cryptorand.Text(), 1+cl.r.Int64N(50)) }
+
+func (cl *worker) depositAs(to *customer, idem string, cents int64) error {
+	o := history.Operation{Object: history.AccountObject(to.id), Client: cl.id, What: "deposit", Cents: cents, Call: cl.w.History.Now()}
 	a, i, err := cl.retryUntilFinal(cl.w.factory.OperatorToken(), func(c *client.Client) (client.Answer, error) {
-		return c.Do(http.MethodPost, "/api/admin/accounts/"+cl.me.id+"/deposit", map[string]string{"Idempotency-Key": idem},
+		return c.Do(http.MethodPost, "/api/admin/accounts/"+to.id+"/deposit", map[string]string{"Idempotency-Key": idem},
 			bytes.NewReader(fmt.Appendf(nil, `{"amount_cents":%d,"reference":%q}`, cents, idem)))
 	})
 	if err != nil {
 		o.Unknown = true
 		cl.w.History.Add(o)
-		cl.recordAbandoned("deposit", storage.CID{})
+		to.recordAbandoned("deposit", storage.CID{})
 		return fmt.Errorf("deposit: %w", err)
 	}
 	var got struct {
@@ -342,7 +345,7 @@ func (cl *worker) deposit() error {
 	}
 	o.Got, o.Node = got.After, i
 	cl.w.History.Add(o)
-	return cl.recordAcknowledged(i, client.Acknowledged{What: "deposit", Account: cl.me.id, Idem: idem, Cents: cents, Entry: got.ID})
+	return cl.recordAcknowledged(i, client.Acknowledged{What: "deposit", Account: to.id, Idem: idem, Cents: cents, Entry: got.ID})
 }
 
 // uploadOrDeleteFixedContent uploads or deletes one of a few fixed contents, at random. The linearizability check

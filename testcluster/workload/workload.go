@@ -161,19 +161,7 @@ type Cluster interface {
 // the clients' random choices. All clients share one address, so the caller must turn off the rate limits.
 func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed uint64) *Clients {
 	tb.Helper()
-	p := profile{seed: seed, now: time.Now, opsPerAccount: opsPerAccount, uploadedBytesMax: uploadedBytesMax, burnExpiry: "never"}
-	for i := range c.Len() {
-		if n := c.Running(i); n != nil {
-			p.price = n.Service().Content.Quote
-		}
-	}
-	p.applied = func(i int) (index uint64) {
-		if n := c.Running(i); n != nil {
-			index, _, _ = n.StateHash() // 0 if the node is closing
-		}
-		return index
-	}
-	w := newClients(tb, runningNodes{c}, factory, p)
+	w := newClients(tb, runningNodes{c}, factory, faultProfile(c, seed))
 	for range spenders {
 		w.startClient((*worker).randomPaidOperation)
 	}
@@ -189,6 +177,22 @@ func Start(tb testing.TB, c Cluster, factory *client.Factory, spenders int, seed
 		w.startClient((*worker).performRandomRead)
 	}
 	return w
+}
+
+func faultProfile(c Cluster, seed uint64) profile {
+	p := profile{seed: seed, now: time.Now, opsPerAccount: opsPerAccount, uploadedBytesMax: uploadedBytesMax, burnExpiry: "never"}
+	for i := range c.Len() {
+		if n := c.Running(i); n != nil {
+			p.price = n.Service().Content.Quote
+		}
+	}
+	p.applied = func(i int) (index uint64) {
+		if n := c.Running(i); n != nil {
+			index, _, _ = n.StateHash() // 0 if the node is closing
+		}
+		return index
+	}
+	return p
 }
 
 func newClients(tb testing.TB, nodes Nodes, factory *client.Factory, p profile) *Clients {
