@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/internal/smtptest"
+	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -32,15 +35,19 @@ type linkSite struct {
 
 var loginLinkIn = regexp.MustCompile(`https://files\.example/login/link\?token=([0-9a-f]{64})`)
 
-func openLinkSite(t *testing.T, mode smtptest.Mode) *linkSite {
+func openLinkSite(t *testing.T, mode smtptest.Mode, edits ...func(*node.Config)) *linkSite {
 	t.Helper()
 	s := &linkSite{t: t, smtp: smtptest.Serve(t, mode)}
-	n, err := node.Open(t.Context(), node.Config{
+	cfg := node.Config{
 		DataDir: t.TempDir(), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
 		FreeFloorBytes: -1, CacheBytes: 8 << 20, PasteBaseURL: "https://files.example",
 		SMTP:   accounts.SMTPConfig{Host: "127.0.0.1", Port: s.smtp.Addr.Port, From: "ringbin@files.example", TLS: "none"},
 		Logger: slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-	}, api.New)
+	}
+	for _, edit := range edits {
+		edit(&cfg)
+	}
+	n, err := node.Open(t.Context(), cfg, api.New)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +115,7 @@ func TestSignUpByLoginLink(t *testing.T) {
 	s.expect("GET /login/signup", "", http.StatusOK, `accept the <a href="https://files.example/terms">`)
 	s.expect("GET /", "", http.StatusOK, "/login/signup")
 	s.expect("GET /login", "", http.StatusOK, "/login/signup")
-	for _, bad := range []string{"", "x<kate@example.org>", "\u212Aate@example.org", "\xff@example.org", accounts.FirstEmail} {
+	for _, bad := range []string{"", "x<kate@example.org>", "\u212Aate@example.org", "\xff@example.org", accounts.FirstEmail, "dev@localhost"} {
 		s.expect("POST /login/signup", "email="+url.QueryEscape(bad), http.StatusBadRequest, "email must be")
 	}
 
@@ -182,6 +189,20 @@ func TestOperatorsLoginLinkRecoversAnAccount(t *testing.T) {
 	s.expect("POST /dashboard/keys/"+user.Key, "do=revoke", http.StatusSeeOther, "")
 	s.expect("GET /dashboard", "", http.StatusSeeOther, "")
 	s.expect("GET /api/balance", "", http.StatusOK, "", "Authorization", "Bearer "+secret)
+}
+
+func TestLoginLinkDoesNotBypassTheProvidersRole(t *testing.T) {
+	t.Parallel()
+	secretFile := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(secretFile, []byte("not-a-secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := openLinkSite(t, smtptest.Mode{}, func(c *node.Config) {
+		c.OIDC = openid.Config{Issuer: "https://" + freeAddr(t), ClientID: "ringbin", ClientSecretFile: secretFile, UserRole: "staff"}
+	})
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup"}`, http.StatusOK)
+	s.expect("POST /login/email", "email=kate@example.org", http.StatusForbidden, "oidc-user-role")
+	s.operate("POST /api/admin/accounts/kate@example.org/invitations", `{}`, http.StatusCreated)
 }
 
 func TestLoginLinkNeedsAUsableAddress(t *testing.T) {

@@ -110,13 +110,13 @@ func accountCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "create", Short: "Create an account", Args: cobra.NoArgs}
 	cmd.Long = "Create an account and print its id. The account has no keys yet; create one with \"ringbin key create --account EMAIL --name NAME\"."
 	o := addOperatorFlags(cmd)
-	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); it does not have to exist")
+	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); with email_login, its mailbox can log in, so use NAME@localhost if there is none")
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if in.Email == "" {
-			return exitcode.Usagef("email: required. It identifies the account and need not exist, for example: --email backup@example.com")
+			return exitcode.Usagef("email: required. It identifies the account. For one without a mailbox, use an address such as --email backup@localhost")
 		}
 		if in.Name == "" {
 			in.Name, _, _ = strings.Cut(in.Email, "@")

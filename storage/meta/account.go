@@ -119,6 +119,9 @@ func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
 		t.requireEmailFree(*c.Email, c.ID)
 		t.Del(emailKey(a.Email))
 		t.Set(emailKey(*c.Email), []byte(c.ID))
+		if lowerASCII(a.Email) != lowerASCII(*c.Email) { // the old address may have been another person's
+			t.closeLinkSessions(a.ID)
+		}
 		a.Email = *c.Email
 	}
 	assignIfSet(&a.Name, c.Name)

@@ -54,6 +54,10 @@ func (t *tx) pruneRevokedAndExpiredKeys(account string) {
 			ended = append(ended, k)
 		}
 	}
+	if t.level() >= Level7 {
+		barsLinks := firstIdentityKey(t, account)
+		ended = slices.DeleteFunc(ended, func(k Key) bool { return k.ID == barsLinks })
+	}
 	slices.SortStableFunc(ended, func(a, b Key) int { return cmp.Compare(a.revokedOrExpiresAt(), b.revokedOrExpiresAt()) })
 	ended = ended[:min(len(ended), len(rows)-kept)]
 	// Creators go first, so that removeKeyRecord does not pass the same keys up a chain many times.

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -107,13 +108,22 @@ func requireOpensByLink(r table.Reader, a Account, email string) {
 	refuseIf(a.Disabled, storage.KindForbidden, "account_disabled")
 
 	// Revoked and barred identities count, or a link would readmit a person who was locked out.
-	linked := accountIdentitiesPrefix(a.ID)
-	hasIdentity := len(table.Keys(r, linked, table.PrefixEnd(linked), 1)) > 0
-	refuseIf(hasIdentity, storage.KindConflict, CodeAccountUsesSSO)
+	refuseIf(firstIdentityKey(r, a.ID) != "", storage.KindConflict, CodeAccountUsesSSO)
 
 	// The stranger who created the account may still have a key, whatever address it has been given since.
 	refuseIf(a.UnverifiedEmail != "", storage.KindConflict, CodeEmailUnverified)
 	refuseIf(lowerASCII(a.Email) != lowerASCII(email), storage.KindConflict, CodeEmailAmbiguous)
+}
+
+// firstIdentityKey returns the id of a key that shows that an account has or had an [Identity], or "". Unlike the
+// identity, which can move to another account once it is revoked, that key's record stays.
+func firstIdentityKey(r table.Reader, account string) string {
+	prefix := accountKeysPrefix(account, APIIdentity)
+	rows := table.Keys(r, prefix, table.PrefixEnd(prefix), 1)
+	if len(rows) == 0 {
+		return ""
+	}
+	return lastKeyString(rows[0][len(prefix):])
 }
 
 // lowerASCII folds only A to Z. The index of addresses folds all letters, which joins different mailboxes: the Kelvin
@@ -139,6 +149,26 @@ func (t *tx) ensureLoginLinkKey(account string, c RedeemLogin) Key {
 	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)
 	return k
+}
+
+// closeLinkSessions closes the sessions that links have opened. There are none below Level7.
+func (t *tx) closeLinkSessions(account string) {
+	for _, k := range liveKeys(t, account, APILoginLink, t.now.Date) {
+		t.removeSessions(k.ID)
+	}
+}
+
+// warnOfLoginLinks reports an account that a mailbox can open again in the past state.
+func (a *amendment) warnOfLoginLinks(was, later Account) {
+	if a.level() < Level7 || later.IsDeleted() {
+		return
+	}
+	if was.Email != "" && lowerASCII(was.Email) != lowerASCII(later.Email) {
+		a.warn("account", was.ID, fmt.Sprintf("login links go to %q again, although its address was changed to %q later", was.Email, later.Email))
+	}
+	if firstIdentityKey(a, was.ID) == "" && firstIdentityKey(a.later, was.ID) != "" {
+		a.warn("account", was.ID, "login links open it again, although it was connected to single sign-on later")
+	}
 }
 
 // makeRoomForSession closes the oldest session of a key that is at its limit. A user who needs a link has no other

@@ -3,10 +3,12 @@ package meta
 import (
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 const katesAddress = "kate@example.org"
@@ -120,8 +122,9 @@ func TestLoginLinksAndKeyLinksStayApart(t *testing.T) {
 	w.must(w.request("ann@example.org", 3))
 	w.must(w.requestLogin("", "ann@example.org", 4))
 	w.must(w.requestLogin("", "Ann@example.org", 5))
+	w.must(w.request(katesAddress, 6))
 
-	for _, replacedOrForKey := range []byte{1, 3, 4} {
+	for _, replacedOrForKey := range []byte{1, 3, 4, 6} {
 		w.refused(Header{}, w.redeemLogin(replacedOrForKey), storage.KindNotFound, CodeLinkInvalid)
 	}
 	for _, token := range []byte{2, 5} {
@@ -159,6 +162,50 @@ func TestLoginLinkNeverOpensAStrangersAccount(t *testing.T) {
 	w.must(open)
 	w.must(w.requestLogin("", katesAddress, 1))
 	equal(t, "the owner of the address", w.mustLogIn(1).Account, "signed-up")
+}
+
+func TestLoginLinkStaysRefusedAfterAnIdentityMoves(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	w := newClusterWithSignUp(t)
+	identity := mustBe[Key](w, person("a", 1, withAnnsAddress))
+	w.must(RevokeKey{Account: "ann", ID: identity.ID})
+	w.must(w.requestLogin("", katesAddress, 1))
+	other := w.mustLogIn(1)
+	w.mustAs(Header{Actor: Actor{Account: other.Account, Key: other.Key}}, person("a", 2, nil))
+
+	w.now += minute
+	w.must(w.requestLogin("", "ann@example.org", 2))
+	for n := range keyRecordsKept + keysPerCleanup { // until old records are pruned
+		w.must(numberedKey(n))
+		w.must(RevokeKey{Account: "ann", ID: numberedKey(n).ID})
+	}
+	w.refused(Header{}, w.redeemLogin(2), storage.KindConflict, CodeAccountUsesSSO)
+}
+
+func TestNewAddressClosesLoginLinkSessions(t *testing.T) {
+	t.Parallel()
+	for email, staysOpen := range map[string]bool{"Ann@example.org": true, katesAddress: false} {
+		w := newClusterWithSignUp(t)
+		w.must(w.requestLogin("", "ann@example.org", 1))
+		session := w.mustLogIn(1)
+		w.must(UpdateAccount{ID: "ann", Email: &email})
+		if _, open, err := w.f.Session(session.Hash); err != nil || open != staysOpen {
+			t.Errorf("%s: the session is open: %t, %v", email, open, err)
+		}
+	}
+}
+
+func TestRestoreWarnsOfLoginLinks(t *testing.T) {
+	t.Parallel()
+	past, later := newClusterWithSignUp(t), newClusterWithSignUp(t)
+	later.must(person("a", 1, withAnnsAddress))
+	later.must(UpdateAccount{ID: "ann", Email: new(katesAddress)})
+
+	found, err := past.f.KeepProtections(later.f)
+	if err != nil || len(found) != 2 || !strings.Contains(found[0].Text, katesAddress) || !strings.Contains(found[1].Text, "single sign-on") {
+		t.Errorf("a restore reports %v, %v", found, err)
+	}
 }
 
 func TestLoginLinksWorkAtTheLimits(t *testing.T) {

@@ -94,6 +94,9 @@ func (a *amendment) keepAccounts() {
 			a.updateAccount(Header{}, UpdateAccount{ID: was.ID, Admin: new(false)})
 			a.changed("account", was.ID, "no longer an administrator")
 		}
+		if known {
+			a.warnOfLoginLinks(was, later)
+		}
 		if cents := later.DepositedCents - was.DepositedCents; cents > 0 && a.level() >= Level2 {
 			a.warn("account", was.ID, fmt.Sprintf("its balance lacks %d cents that were deposited later", cents))
 		}

@@ -20,13 +20,14 @@ import (
 // LoginLinkPath is the page that a login link opens. The token is in the query, which no log contains.
 const LoginLinkPath = "/login/link"
 
-// Error codes for options that login links need.
+// Error codes for options that prevent login links.
 const (
 	codeNoMailServer = "no_mail_server"
+	codeProviderOnly = "provider_only"
 	codeNoSiteURL    = "no_site_url"
 )
 
-// EmailLoginMode returns the setting email_login, or off if this node cannot mail links.
+// EmailLoginMode returns the setting email_login, or off if this node does not mail links.
 func EmailLoginMode(s *Service) meta.EmailLogin {
 	if CheckEmailLogin(s) != nil {
 		return meta.EmailLoginOff
@@ -39,6 +40,13 @@ func CheckEmailLogin(s *Service) error {
 	const op = "accounts.CheckEmailLogin"
 	if !s.state.Settings().EmailLogin.IsOn() {
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeEmailLoginOff}
+	}
+	// An account has no identity before its first login, so a link would admit a person who lacks the role.
+	if s.provider != nil && s.provider.UserRole != "" {
+		return &storage.Error{
+			Op: op, Kind: storage.KindForbidden, Code: codeProviderOnly,
+			Text: "Login by email is not available, because this server requires a role at its provider (oidc-user-role). Log in through the provider",
+		}
 	}
 	if !CanMail(s) {
 		return &storage.Error{
@@ -85,7 +93,8 @@ func checkMailbox(op, email string) error {
 	}
 	parsed, err := netmail.ParseAddress(email)
 	isPlain := err == nil && parsed.Address == email && !imitatesASCII(email)
-	isPlaceholder := strings.EqualFold(email, FirstEmail) // its mail would go to the mail server's administrator
+	// The default addresses of init and dev would reach the administrator of the mail server.
+	isPlaceholder := strings.HasSuffix(strings.ToLower(email), "@localhost")
 	if !isPlain || isPlaceholder {
 		return invalidMailboxError(op)
 	}
