@@ -148,7 +148,7 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	v.Caller.Facts = web.Facts(v.R, node.ProxiesOf(d.s.Service))
 	v.Visitor = d.logins.HeaderInfo(v.Caller)
 	if v.Caller.Account == "" {
-		return "/login?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
+		return "/login?" + url.Values{"to": {v.R.URL.RequestURI()}}.Encode(), nil
 	}
 	v.Tabs = site.UserTabs(v.Caller, v.Visitor)
 	return "", nil
