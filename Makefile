@@ -133,8 +133,8 @@ moments: ## restores 20 random moments of a journal and of a restic repository, 
 	RINGBIN_MOMENTS=20 $(GO) test -vet=off -count=1 -v -timeout 30m -run 'TestRestoredMomentsMatchJournal|TestResticAtAnyMoment' ./cmd/ringbin
 	RINGBIN_FOLLOW_RUNS=$(FOLLOW_RUNS) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimFollowing$$' ./testcluster
 
-screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of api/paste69/pages and api/pastewizard
-	RINGBIN_SCREENS=1 $(GO) test -vet=off -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard
+screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of each package
+	RINGBIN_SCREENS=1 $(GO) test -vet=off -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard ./testcluster
 
 images: ## the screenshots in docs/images
 	RINGBIN_IMAGES=1 $(GO) test -vet=off -count=1 -v -run TestManualScreenshots ./api
