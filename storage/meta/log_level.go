@@ -80,7 +80,8 @@ const (
 	// buckets, imported keys, the [Follower] and the [SiteHandover].
 	Level6 Level = 6
 
-	// Level7 records whether an [Epoch] began with a planned switch, and the [EmptyTarget].
+	// Level7 records whether an [Epoch] began with a planned switch, and the [EmptyTarget]. It also adds login links,
+	// payment tokens, [ReverseDeposit], late and conditional extensions, [SetRenewal], and the [Digest].
 	Level7 Level = 7
 
 	// LevelNewest is the highest feature level that this program supports.
