@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
@@ -59,6 +60,31 @@ func TestPaymentTokenOpensOnlyPayments(t *testing.T) {
 		a := d.post(path, url.Values{"token": {token}, "key": {token}}.Encode(), "")
 		if a.status != http.StatusForbidden || a.header.Get("Set-Cookie") != "" {
 			t.Errorf("%s: %d %v", path, a.status, a.header)
+		}
+	}
+}
+
+func TestPaymentsDoNotShareTheVisitorsSlots(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	token := d.operator("/api/admin/payment-tokens", `{"name":"shop"}`)["token"]
+	full := &tenants{s: d.n.Service(), anonymous: make(chan struct{})}
+	for _, tt := range []struct {
+		path, token string
+		admitted    bool
+	}{
+		{"/api/admin/accounts/a/deposit", token, true},
+		{"/api/admin/accounts/a/deposit", "rb_payment_" + strings.Repeat("x", 43), false},
+		{"/v3/b", token, false},
+	} {
+		r := httptest.NewRequest(http.MethodPost, tt.path, nil)
+		r.Header.Set("Authorization", "Bearer "+tt.token)
+		_, leave, err := full.admitRequest(r)
+		if err == nil {
+			leave()
+		}
+		if (err == nil) != tt.admitted {
+			t.Errorf("%s: got %v, want admitted=%t", tt.path, err, tt.admitted)
 		}
 	}
 }

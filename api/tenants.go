@@ -13,6 +13,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/fairshare"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
@@ -89,9 +90,17 @@ func (c *tenants) withTenantAndSlot(r *http.Request, who fairshare.Tenant, own f
 }
 
 // findKnownKey looks for the first known secret in a request's headers. For a key it returns the key's
-// account. For the operator's token or the backup token it sets isOperator.
+// account. For the operator's token or the backup token it sets isOperator. A payment token counts as an account of
+// its own, but only in the admin API, so that it lifts no limit elsewhere.
 func (c *tenants) findKnownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range credentialHeaders(r.Header) {
+		if accounts.IsPaymentToken(secret) {
+			id := accounts.PaymentTokensOf(c.s.Accounts).Recognize(r.Context(), secret)
+			if id != "" && strings.HasPrefix(r.URL.Path, "/api/admin/accounts/") {
+				return id, false
+			}
+			continue
+		}
 		if account := c.s.Accounts.AccountOf(r.Context(), secret); account != "" {
 			return account, false
 		}

@@ -54,7 +54,7 @@ var settingRules = []settingRule{
 	{name: "concurrent_requests_ip", maximum: rateMax, level: Level2, counts: "requests", text: "Concurrent anonymous requests from each client address except loopback, on each node. 0: no limit."},
 	{name: "hide_after_reports", maximum: ReportersMax, level: Level2, expected: "0, or a number of reports from 2 to 10", text: "Number of abuse reports after which an item is hidden until the operator reviews it. 0: never hide."},
 	{name: "contact", maximum: urlMaxBytes, level: Level2, expected: "an email address, an http or https URL without a query, or empty", text: "The operator's email address or URL, shown on every page."},
-	{name: "admin_api", text: "Serve the admin API and the admin pages on the public port. The admin port always serves the API."},
+	{name: "admin_api", text: "Serve the admin API and the admin pages on the public port. The admin port always serves the API, and payment tokens always work on both ports."},
 	{name: "unlimited_ok", level: Level2, text: "Suppress the health warning about missing quotas and rate limits."},
 	{name: "hide_after_reports", wrong: func(s *Settings) string {
 		return requirementIfViolated(s.HideAfterReports != 1, "0, or 2 to 10: one person alone must not hide anything")

@@ -104,6 +104,18 @@ func (p PaymentTokens) Authenticate(ctx context.Context, secret string) (Caller,
 	return Caller{payments: &token}, nil
 }
 
+// Recognize is [Service.AccountOf] for a payment token, and returns its id in the logs, or "". The result may be
+// outdated, so it must never grant access.
+func (p PaymentTokens) Recognize(ctx context.Context, secret string) string {
+	token, found, err := p.state.Applied.PaymentTokenByHash(sha256.Sum256([]byte(secret)))
+	if err != nil || !found {
+		return ""
+	}
+	who := paymentIdentity(token, "")
+	audit.From(ctx).Presume(who)
+	return who.Key
+}
+
 // refuse returns the error for a payment token in a request that needs the admin token. It names the token in the
 // request's log line, because such a request suggests that the token was stolen.
 func (p PaymentTokens) refuse(ctx context.Context, op, secret string) error {
