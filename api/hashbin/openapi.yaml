@@ -4892,7 +4892,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, expiry_digest, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
