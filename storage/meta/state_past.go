@@ -75,6 +75,7 @@ func (f *FSM) KeepProtections(later *FSM) ([]Correction, error) {
 			for _, keep := range []func(){a.keepAccounts, a.keepKeys, a.keepPaymentTokens, a.keepLogouts, a.keepNotes, a.keepBins, a.keepTakedowns, a.keepBuckets, a.keepGroups} {
 				keep()
 			}
+			a.warnOfRevivedRenewals()
 		}))
 	})
 }
@@ -291,6 +292,7 @@ func (f *FSM) UnlockAccount(id string) error {
 			a.restoreAccount(Header{}, RestoreAccount{ID: id, Partly: true})
 		}
 		a.updateAccount(Header{}, UpdateAccount{ID: id, Disabled: new(false)})
+		a.servePausedUploads(id)
 		for _, k := range selectRecords(a, tableKeys, func(k Key) bool { return k.Account == id }) { // they may have reached their limit
 			a.revokeKeyAndSessions(keys.MustGet(a, k.ID))
 		}
