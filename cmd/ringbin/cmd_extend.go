@@ -122,8 +122,12 @@ func (o *extendOptions) confirmPlan(plan *extensionPlan) error {
 		return nil
 	}
 	silent := isFlagTrue(o.cmd, "quiet") || wantsJSON(o.cmd)
-	if !silent || !*o.yes {
+	mayResume := o.before != "" && plan.Renew == "" // the command cannot tell whether this is the second time
+	if !silent || !*o.yes || mayResume {
 		plan.printPrice(o.cmd.ErrOrStderr())
+	}
+	if mayResume {
+		warn(o.cmd, "warning: if you have already run this command with the same --expires-before, it may buy more days for the same files")
 	}
 	if err := plan.check(); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -108,7 +109,8 @@ func TestExtendChargesWhatItShowsOnce(t *testing.T) {
 	finish := func(output string) {
 		t.Helper()
 		advice := regexp.MustCompile(`--expires-before \S+`).FindString(output)
-		r.run(exitcode.OK, append([]string{"extend", "photos", "--yes"}, strings.Fields(advice)...)...)
+		args := append([]string{"extend", "photos", "--yes", "--quiet"}, strings.Fields(advice)...)
+		r.says(r.run(exitcode.OK, args...), "for 30 more days", "may buy more days")
 	}
 
 	r.says(r.run(exitcode.Usage, "extend", "photos"), "$0.12 for 30 more days", "$999.88", "--yes")
@@ -180,4 +182,32 @@ func TestExtendRefusesAnOlderNode(t *testing.T) {
 	r := extendRig{t: t, key: "--key=k", url: "--url=" + old.URL}
 	r.says(r.run(exitcode.Refused, "extend", "photos", "--yes"), "needs version 1.4.0")
 	r.says(r.run(exitcode.Refused, "ls", "--by-expiry"), "needs version 1.4.0")
+}
+
+func TestPutAndRmKnowOfRenewals(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newExtendRig(t)
+	r.run(exitcode.OK, "extend", "photos/90", "--renew=on", "--days=3600", "--yes")
+	replaced := r.run(exitcode.OK, "put", "--days=90", fileSet{"90/0": "changed"}.write(t))
+	r.says(replaced, "keeps renewing", "does not renew")
+	for _, advice := range regexp.MustCompile(`extend --renew .*`).FindAllString(replaced, -1) {
+		r.run(exitcode.OK, append(strings.Fields(advice), "--yes")...)
+	}
+	same(t, "renewals", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry", "photos/90"), "renews for 3600 days"), 4)
+
+	large := fileSet{}
+	for _, name := range []string{"a", "b", "c"} {
+		large["30/"+name] = strings.Repeat(name, 1<<20)
+	}
+	r.run(exitcode.OK, "put", large.write(t))
+	r.run(exitcode.OK, "extend", "photos/30/a", "photos/30/b", "photos/30/c", "--renew=on", "--days=3600", "--yes")
+	r.cluster.Configure(`{"price_cents_per_gib_month":1000000,"clock_proof_seconds":1}`)
+	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
+	list := func() string { return r.run(exitcode.OK, "ls", "--by-expiry", "photos/30") }
+	r.cluster.WaitFor("unpaid renewals", func() bool { return strings.Count(list(), "expired;") == 7 })
+
+	r.run(exitcode.OK, "rm", "photos/30/a", storage.SumCID([]byte(large["30/b"])).String())
+	r.says(r.run(exitcode.OK, "rm", "-r", "photos/30"), "photos/30/c")
+	same(t, "files that expired without renewal", strings.Count(list(), "photos/30/"), 4)
 }

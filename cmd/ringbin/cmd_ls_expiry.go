@@ -74,3 +74,13 @@ func explainNoExpiryList(err error, feature, alternative string) error {
 	return exitcode.Attach(exitcode.Refused,
 		fmt.Errorf("%s needs version 1.4.0, but %s runs an older one: ask the operator to upgrade it, or %s", feature, e.Node, alternative))
 }
+
+// fetchRenewalDays returns the period of an upload's renewal, or 0 if the node knows of no such upload or renewal.
+func fetchRenewalDays(ctx context.Context, c *client.Client, cid string) (int, error) {
+	var own metadata
+	err := c.Call(ctx, http.MethodGet, "/api/content/"+cid+"/renewal", nil, &own)
+	if hasStatus(err, http.StatusNotFound) {
+		return 0, nil
+	}
+	return own.RenewalDays, err
+}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -35,6 +36,8 @@ type stored struct {
 	CostCents  int64     `json:"cost_cents"`
 	Expiration time.Time `json:"expiration"`
 	URL        string    `json:"url"` // of the content, on the node that accepted the upload
+
+	warning string
 }
 
 // monthDays is the unit of an upload's retention.
@@ -174,7 +177,28 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if s.CID != in.cid.String() {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
+	s.warning = describeRenewalLeftBehind(u.cmd.Context(), c, s)
 	return s, nil
+}
+
+// describeRenewalLeftBehind returns a warning if an upload took its name from content that is renewed, and otherwise "".
+func describeRenewalLeftBehind(ctx context.Context, c *client.Client, s stored) string {
+	if s.Former == "" {
+		return ""
+	}
+	days, err := fetchRenewalDays(ctx, c, s.Former)
+	if err != nil {
+		return `a renewal stays with the previous content: check with "ringbin ls --by-expiry"`
+	}
+	if days == 0 {
+		return ""
+	}
+
+	text := "the previous content keeps renewing from your balance. To stop that, run:\n  ringbin extend --renew off " + s.Former
+	if own, _ := fetchRenewalDays(ctx, c, s.CID); own == 0 { // after an error, the advice does no harm
+		text += fmt.Sprintf("\nThe new content does not renew. To renew it, run:\n  ringbin extend --renew on --days %d %s", days, s.CID)
+	}
+	return text
 }
 
 // reportUploaded adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the
@@ -186,6 +210,13 @@ func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 	}
 	if s.Former != "" {
 		u.renamed++
+	}
+	if s.warning != "" {
+		u.progress.printAbove(func() {
+			for line := range strings.SplitSeq("warning: "+f.name+": "+s.warning, "\n") {
+				warn(u.cmd, "%s", sanitizeForTerminal(line))
+			}
+		})
 	}
 	if s.Filename != f.name {
 		u.nameless++

@@ -110,7 +110,7 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 		if err := checkRemovable(arg); err != nil {
 			return nil, err
 		}
-		t, err := o.resolveOperand(arg)
+		t, err := o.resolveOperandAmong(arg, removableFiles)
 		switch {
 		case err != nil:
 			return nil, err

@@ -55,7 +55,15 @@ func (r *removalCheck) ownsUpload(ctx context.Context, c *client.Client, cid str
 			r.uploads[m.CID] = true
 		}
 	}
-	if !r.uploads[cid] {
+	if r.uploads[cid] {
+		return nil
+	}
+
+	days, err := fetchRenewalDays(ctx, c, cid) // it may have expired
+	if err != nil {
+		return err
+	}
+	if days == 0 {
 		return exitcode.Attach(exitcode.NotFound, errors.New("your account has no upload with this CID"))
 	}
 	return nil

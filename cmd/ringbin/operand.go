@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
@@ -59,13 +60,19 @@ func (o *clientOptions) resolveOperand(arg string) (operand, error) {
 	return o.resolveOperandAmong(arg, liveFiles)
 }
 
-// fileScope selects the files among which a name is looked up. It is a part of the query of /api/files.
-type fileScope string
+// fileScope selects the files among which a name is looked up.
+type fileScope int
 
 const (
-	liveFiles       fileScope = ""
-	extendableFiles fileScope = "&include_expired=true"
+	liveFiles       fileScope = iota
+	extendableFiles           // also those that have just expired
+	removableFiles            // also expired ones that their renewal would bring back
 )
+
+// omits reports whether a file in the list at [filesPath] is outside the scope.
+func (s fileScope) omits(m metadata) bool {
+	return s == removableFiles && m.isExpired() && m.RenewalDays == 0
+}
 
 func (o *clientOptions) resolveOperandAmong(arg string, scope fileScope) (operand, error) {
 	link, key := cutDecryptionKey(arg)
@@ -256,6 +263,7 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix, scope), "items"); err != nil {
 		return t, explainUnsupportedNameLookup(err, arg)
 	}
+	t.files = slices.DeleteFunc(t.files, scope.omits)
 	if len(t.files) == 0 {
 		return t, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
 	}
@@ -268,14 +276,18 @@ func findFile(ctx context.Context, c *client.Client, name string, scope fileScop
 		Items []metadata `json:"items"`
 	}
 	err := c.Call(ctx, http.MethodGet, filesPath(name, scope)+"&limit=1", nil, &first)
-	if err != nil || len(first.Items) == 0 || first.Items[0].Filename != name {
+	if err != nil || len(first.Items) == 0 || first.Items[0].Filename != name || scope.omits(first.Items[0]) {
 		return nil, err
 	}
 	return first.Items[:1], nil
 }
 
 func filesPath(prefix string, scope fileScope) string {
-	return "/api/files?prefix=" + url.QueryEscape(prefix) + string(scope)
+	route := "/api/files?prefix=" + url.QueryEscape(prefix)
+	if scope != liveFiles {
+		route += "&include_expired=true"
+	}
+	return route
 }
 
 // explainUnsupportedNameLookup replaces a 404 error with one that says that the node is too old to look up files by
