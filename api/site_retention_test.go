@@ -95,20 +95,20 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 	b.shows(file, "In folder trip")
 
 	for _, path := range []string{file, folder} {
-		form := b.retentionForm(path, "keep")
+		form := b.retentionForm(path, "extend")
 		var clicks sync.WaitGroup
 		for range 4 {
-			clicks.Go(func() { b.post(path, "do=keep&days=30&offer="+form[5], b.cookie) })
+			clicks.Go(func() { b.post(path, "do=extend&days=30&offer="+form[5], b.cookie) })
 		}
 		clicks.Wait()
 		b.wantText(b.fill(http.StatusConflict, path, form...), "already sent")
 	}
 	b.shows(folder, "balance is $12.42")
 
-	cheap := b.retentionForm(folder, "keep")
+	cheap := b.retentionForm(folder, "extend")
 	b.setSettings(`{"price_cents_per_gib_month":1000000}`)
 	b.fill(http.StatusConflict, folder, cheap...)
-	b.wantText(b.fill(http.StatusPaymentRequired, folder, b.retentionForm(folder, "keep")...), "costs $19.55")
+	b.wantText(b.fill(http.StatusPaymentRequired, folder, b.retentionForm(folder, "extend")...), "costs $19.55")
 
 	b.fill(http.StatusSeeOther, folder, b.retentionForm(folder, "renew")...)
 	b.shows(file, "Renews every 30 days")
@@ -118,7 +118,7 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 	b.shows(folder, "Automatic renewal off", "balance is $12.42")
 
 	b.cookie = b.login("paste69")
-	b.fill(http.StatusForbidden, folder, "do", "keep", "days", "30")
+	b.fill(http.StatusForbidden, folder, "do", "extend", "days", "30")
 	b.fill(http.StatusForbidden, file, "do", "renew", "days", "30")
 }
 
@@ -129,7 +129,7 @@ func TestFolderFormReportsThatItStopped(t *testing.T) {
 	b.uploadNamed("trip/century", strings.Repeat("a", 100), 1216)
 	b.uploadNamed("trip/month", strings.Repeat("b", 100), 1)
 
-	stopped := b.fill(http.StatusOK, folder, b.retentionForm(folder, "keep")...)
+	stopped := b.fill(http.StatusOK, folder, b.retentionForm(folder, "extend")...)
 	b.wantText(stopped, "36500 days", "0 of 2 uploads")
 	b.shows(targetOfLink(stopped, "Review the remaining files"), "trip/century", "trip/month", "balance is $12.46")
 	b.shows(folder+"&before="+time.Now().AddDate(1, 0, 0).Format(time.DateOnly), "!trip/century", "trip/month")
@@ -152,7 +152,37 @@ func TestDashboardExtendsExpiredUploads(t *testing.T) {
 	b.shows(file, "has expired", "extend it by", "!Turn on renewal", "!Copy link")
 	for _, path := range []string{file, folder} {
 		b.fill(http.StatusConflict, path, "do", "renew", "days", "30")
-		b.fill(http.StatusSeeOther, path, b.retentionForm(path, "keep")...)
+		b.fill(http.StatusSeeOther, path, b.retentionForm(path, "extend")...)
 	}
 	b.shows("/dashboard/files", "single", "trip/b", "!expired")
+}
+
+func TestDashboardExplainsStalledRenewal(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	var ahead atomic.Int64
+	b := newBucketDesk(t, func(c *node.Config) {
+		c.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		c.Monotonic = c.Clock
+	})
+	file := b.uploadNamed("stuck", strings.Repeat("a", 2048), 1)
+	b.fill(http.StatusSeeOther, file, b.retentionForm(file, "renew")...)
+	b.setSettings(`{"price_cents_per_gib_month":1000000000}`)
+	account := func(method, body string) string {
+		return request(t, method, b.base+"/api/admin/accounts/"+b.account, body, "X-Admin-Token", b.n.AdminToken()).body
+	}
+	account(http.MethodPatch, `{"quota_bytes":1000}`)
+
+	ahead.Store(int64(30*24*time.Hour + 10*time.Minute))
+	b.cookie = b.login("hashbin")
+	for began := time.Now(); strings.Contains(account(http.MethodGet, ""), `"used_bytes":2048`); time.Sleep(200 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatal("the upload has not lapsed")
+		}
+	}
+	b.shows(file, "Add credit, and")
+
+	b.setSettings(`{"price_cents_per_gib_month":3}`)
+	b.shows(file, "make room in your quota", "!Add credit, and")
+	b.shows("/dashboard", "stuck", "make room in your quota", "!balance too low")
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/internal/ids"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -17,7 +16,6 @@ const (
 	sweepEvery   = 5 * time.Second // between two checks for work; a tenth of the deletion grace period if that is less
 	reportsEvery = time.Minute     // between searches for abuse reports of items that no longer exist
 	sweepLimit   = 500             // expired records that one command removes
-	renewBatch   = 200             // renewals that one command tries
 	condemnBatch = 200             // CIDs that one command marks for erasure
 	dropBatch    = 500             // records of erased content that one command deletes
 
@@ -69,7 +67,6 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		failure string
 		turn    func(context.Context) (more bool, err error)
 	}{
-		{"renewing uploads failed", j.renewUploads},
 		{"removing expired records failed", j.sweepExpired},
 		{"expiring objects failed", j.expireObjects},
 		{"marking dead content for erasure failed", j.markBlobsForErasure},
@@ -81,22 +78,6 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		more = more || again && err == nil
 	}
 	return more
-}
-
-// renewUploads charges the renewals that are due. The [renewalRetrier] takes over those that cannot be charged.
-func (j *janitor) renewUploads(ctx context.Context) (more bool, err error) {
-	now := j.clock.estimateTimes()
-	due, err := j.fsm.CountDueRenewals(now.Settled, renewBatch)
-	if err != nil || due == 0 {
-		return false, err
-	}
-
-	var c meta.RenewDue
-	for range due {
-		c.EntryIDs = append(c.EntryIDs, ids.NewLedgerEntryID(now.Date))
-	}
-	tried, err := state.Submit[int](ctx, j.state, state.Nobody{}, c)
-	return tried == renewBatch, err
 }
 
 // sweepExpired removes expired records from the metadata.

@@ -443,6 +443,7 @@ func (n *Node) startBackgroundLoops() {
 		if n.cfg.past != nil {
 			return
 		}
+		n.wg.Go(func() { n.renewWhileLeader(n.ctx, raft) })
 		n.wg.Go(func() { newRenewalRetrier(n.localView, raft, n.service.Content).runWhileLeader(n.ctx) })
 		n.wg.Go(func() { newJanitor(n.localView, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
 		if n.cfg.Init.isSet() {

@@ -9,14 +9,33 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/content"
+	"ringbin/storage"
 )
+
+// renewWhileLeader charges the renewals that are due, until ctx ends. It is no task of the janitor, because it waits for
+// other nodes. The [renewalRetrier] takes over the renewals that cannot be charged.
+func (n *Node) renewWhileLeader(ctx context.Context, raft *cluster.Raft) {
+	uploads := content.RetentionOf(n.service.Content)
+	var checked time.Time
+	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
+		more := time.Since(checked) >= cleanupInterval(n.fsm.Settings())
+		for more && ctx.Err() == nil && raft.IsLeader() && n.fsm.Handover().Index == 0 {
+			checked = time.Now()
+			var err error
+			more, err = uploads.RenewDue(ctx, n.clock.estimateTimes().Settled)
+			warnOfFailure(n.logger, "renewing uploads failed", err)
+		}
+	})
+}
 
 // Limits of the retries of renewals.
 const (
-	renewalsPerTurn     = 16     // that one account retries before the next account has its turn
-	renewingAccountsMax = 10_000 // a search stops adding accounts at this number, and continues there the next time
-	renewalFailurePause = 3      // cleanup intervals that an account waits after a turn in which all retries failed
-	renewalSearchFactor = 100    // searching for accounts may take 1/renewalSearchFactor of the time
+	renewalsPerTurn     = 16          // that one account retries before the next account has its turn
+	renewalTurnTime     = time.Second // after which a turn begins no further retry, because each may copy content
+	renewalsSurveyed    = 256         // whose copies a turn looks for, to pass over lost content quickly
+	renewingAccountsMax = 10_000      // a search stops adding accounts at this number, and continues there the next time
+	renewalFailurePause = 3           // cleanup intervals that an account waits after a turn in which all retries failed
+	renewalSearchFactor = 100         // searching for accounts may take 1/renewalSearchFactor of the time
 )
 
 // renewalRetrier runs on the leader, and retries the renewals that could not be charged when they were due. It is no task
@@ -117,14 +136,34 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 
 // takeTurn retries an account's next renewals. It returns the number of applied retries, and the last error.
 func (r *renewalRetrier) takeTurn(ctx context.Context, account string, turn *renewalTurn) (retried int, failure error) {
-	cids, next, err := r.fsm.RenewalsToRetry(account, turn.from, renewalsPerTurn)
+	page, next, err := r.fsm.RenewalsToRetry(account, turn.from, renewalsSurveyed)
 	if err != nil {
 		return 0, err
 	}
 	turn.from, turn.finished = next, next == nil
 
-	for _, cid := range cids {
-		if err := r.uploads.RetryRenewal(ctx, account, cid); err != nil {
+	cids := make([]storage.CID, len(page))
+	for i, w := range page {
+		cids[i] = w.CID
+	}
+	unreadable, err := r.uploads.FindUnreadable(ctx, cids)
+	if err != nil {
+		return 0, err
+	}
+
+	began, attempts := time.Now(), 0
+	for _, w := range page {
+		_, lost := unreadable[w.CID]
+		if lost && w.Paused {
+			continue
+		}
+		if attempts == renewalsPerTurn || time.Since(began) > renewalTurnTime {
+			turn.from, turn.finished = w.Position, false
+			break
+		}
+
+		attempts++
+		if err := r.uploads.RetryRenewal(ctx, account, w.CID, lost); err != nil {
 			failure = err
 			continue
 		}

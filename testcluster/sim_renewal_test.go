@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -195,5 +196,130 @@ func TestSimExtensionDuringUpgrade(t *testing.T) {
 		s.send(http.MethodPost, uploadPath(b)+"/extend", `{"days":30,"if_expires":"1999-01-01T00:00:00Z"}`, http.StatusConflict)
 		s.send(http.MethodPost, uploadPath(b)+"/extend", `{"days":30,"max_cost_cents":1}`, http.StatusOK)
 		s.expect("after one extension", 8)
+
+		var upload struct{ Expires string }
+		if err := s.send(http.MethodGet, uploadPath(b)+"/renewal", "", http.StatusOK).JSON(&upload); err != nil {
+			t.Fatal(err)
+		}
+		c.Configure(`{"price_cents_per_gib_month":10000}`)
+		const request = `{"conditional_days":%d,"if_expires":%q}`
+		s.send(http.MethodPost, uploadPath(b)+"/extend", fmt.Sprintf(request, 30000, upload.Expires), http.StatusPaymentRequired)
+
+		var clicks sync.WaitGroup
+		for range 6 {
+			clicks.Go(func() {
+				body := strings.NewReader(fmt.Sprintf(request, 30, upload.Expires))
+				a, err := c.Client(0, s.key).Do(http.MethodPost, uploadPath(b)+"/extend", map[string]string{"Content-Type": "application/json"}, body)
+				if err != nil || a.Status != http.StatusOK && a.Status != http.StatusConflict {
+					t.Errorf("%d %s (%v)", a.Status, a.Body, err)
+				}
+			})
+		}
+		clicks.Wait()
+		s.expect("after concurrent extensions", 7)
+	})
+}
+
+func passFirstExpiry(c *testcluster.Cluster) {
+	jumpClocks(c, 31*24*time.Hour)
+	settleClocks(c)
+}
+
+func TestSimRenewalWaitsForLostContent(t *testing.T) {
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
+		s := newSubscriber(c.t, c.Cluster, 10)
+		lost, intact := c.contents[c.cids[0]], content(100, 5000)
+		s.subscribe("lost", lost)
+		c.Code(storage.Scheme42)
+		pulled := c.pullThreeShards()
+		s.subscribe("intact", intact)
+
+		passFirstExpiry(c.Cluster)
+		s.expect("while shards are missing", 7, intact)
+		s.send(http.MethodPost, uploadPath(lost)+"/extend", `{"days":30}`, http.StatusServiceUnavailable)
+		c.passGracePeriods(3)
+
+		for _, p := range pulled {
+			c.ReturnDrive(p.node, p.drive)
+		}
+		c.WaitConverged()
+		s.expect("after the drives have returned", 6, lost)
+
+		c.Kill(2)
+		c.WaitLeader()
+		jumpClocks(c.Cluster, 62*24*time.Hour)
+		settleClocks(c.Cluster)
+		s.expect("while a node is down", 4, lost, intact)
+		c.Restart(2)
+	})
+}
+
+func TestSimLateExtensionOfCodedContent(t *testing.T) {
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
+		s := newSubscriber(c.t, c.Cluster, 2)
+		extended, renewed := content(100, codedBytes), content(101, codedBytes)
+		s.upload("extended", extended)
+		s.subscribe("renewed", renewed)
+		c.Code(storage.Scheme42)
+		c.SetGrace(time.Hour)
+		passFirstExpiry(c.Cluster)
+		s.expect("after the expiry", 0)
+
+		s.deposit(5)
+		s.send(http.MethodPost, uploadPath(extended)+"/extend", `{"days":30}`, http.StatusOK)
+		s.expect("after the extension", 3, extended, renewed)
+		c.Code(storage.Scheme42)
+		s.expect("after coding it again", 3, extended, renewed)
+	})
+}
+
+// expireTwoUploads returns a function that brings them back, one by an extension and one by its renewal.
+func expireTwoUploads(t *testing.T, c *testcluster.Cluster) (bringBack func()) {
+	t.Helper()
+	s, extended := newSubscriber(t, c, 2), content(1, 5000)
+	s.upload("extended", extended)
+	s.subscribe("renewed", content(2, 5000))
+	passFirstExpiry(c)
+	s.expect("after the expiry", 0)
+
+	return func() {
+		s.deposit(5)
+		s.send(http.MethodPost, uploadPath(extended)+"/extend", `{"days":30}`, http.StatusOK)
+		s.expect("after the extension", 3)
+	}
+}
+
+func TestSimLateExtensionReachesStandby(t *testing.T) {
+	simulateStandby(t, 1, 1, func(c *standbyRig) {
+		bringBack := expireTwoUploads(c.t, c.Cluster)
+		c.follow()
+		bringBack()
+		c.catchUp()
+		c.wantComplete()
+	})
+}
+
+func TestSimLateExtensionReachesBackup(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := &followedRig{t: t}
+		c.Cluster = testcluster.Start(t, 1, testcluster.Options{})
+		bringBack := expireTwoUploads(t, c.Cluster)
+
+		c.Kill(0)
+		c.target = node.BackupSchedule{To: t.TempDir(), Follow: true, Every: followPeriod}
+		c.Reconfigure(0, func(cfg *node.Config) { cfg.Backup = c.target })
+		c.Restart(0)
+		c.WaitReady()
+		c.awaitShipped()
+		before := c.verify("", c.timeline().Ranges[0].Last)
+
+		bringBack()
+		index, _, _ := c.Node(0).StateHash()
+		c.WaitFor("the extension in the backup", func() bool { return c.awaitShipped() >= index })
+		if after := c.verify("", c.timeline().Ranges[0].Last); after.Checked != before.Checked+2 {
+			t.Errorf("the backup had %d blobs and has %d, want two more", before.Checked, after.Checked)
+		}
 	})
 }

@@ -237,6 +237,8 @@ type Request struct {
 	// Once marks a write to an API that does not support Idempotency-Key. Such a request is retried
 	// only if it is certain that no node has carried it out.
 	Once bool
+
+	copiedBytes int64 // that the node may have to copy before it responds, which takes as long as an upload
 }
 
 // Do sends a request, retrying until it succeeds, times out, or a node rejects it permanently with an
@@ -342,7 +344,7 @@ func (c *Client) Probe(ctx context.Context, method, path string) (*http.Response
 		return nil, err
 	}
 	req.Close = true
-	return c.roundTrip(req, func() {})
+	return c.roundTrip(req, req.ContentLength, func() {})
 }
 
 // shouldRetry reports whether the request may be sent again after an error, and how long the node wants
@@ -444,7 +446,7 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 	if idem != "" {
 		req.Header.Set("Idempotency-Key", idem)
 	}
-	resp, err := c.roundTrip(req, limit.renew)
+	resp, err := c.roundTrip(req, req.ContentLength+r.copiedBytes, limit.renew)
 	if sent != nil && err != nil {
 		if fault := sent.fault.Load(); fault != nil {
 			return nil, &Error{message: (*fault).Error(), err: *fault}
@@ -464,9 +466,9 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 }
 
 // roundTrip sends a request and reports it to c.Tried. For onAlive, see [Client.awaitResponse].
-func (c *Client) roundTrip(req *http.Request, onAlive func()) (*http.Response, error) {
+func (c *Client) roundTrip(req *http.Request, size int64, onAlive func()) (*http.Response, error) {
 	began := time.Now()
-	watched, stop := c.watchResponse(req, onAlive)
+	watched, stop := c.watchResponse(req, size, onAlive)
 	resp, err := c.http.Do(watched)
 	stop()
 	switch {

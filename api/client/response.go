@@ -18,8 +18,9 @@ const (
 
 var errNoResponse = fmt.Errorf("timeout awaiting response headers: %w", context.DeadlineExceeded)
 
-// watchResponse returns a request that fails if its response is overdue. Call stop once the response has begun.
-func (c *Client) watchResponse(req *http.Request, onAlive func()) (watched *http.Request, stop func()) {
+// watchResponse returns a request that fails if its response is overdue, given that the node has to store size bytes.
+// Call stop once the response has begun.
+func (c *Client) watchResponse(req *http.Request, size int64, onAlive func()) (watched *http.Request, stop func()) {
 	ctx, fail := context.WithCancelCause(req.Context())
 	waiting, responded := context.WithCancel(ctx)
 	written := make(chan struct{})
@@ -28,7 +29,7 @@ func (c *Client) watchResponse(req *http.Request, onAlive func()) (watched *http
 	wg.Go(func() {
 		select {
 		case <-written:
-			if !c.awaitResponse(waiting, req.ContentLength, onAlive) {
+			if !c.awaitResponse(waiting, size, onAlive) {
 				fail(errNoResponse)
 			}
 		case <-waiting.Done():

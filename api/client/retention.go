@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -19,9 +20,9 @@ func (c *Client) Price(ctx context.Context, size int64, days int) (cents int64, 
 	return quote.Cents, err
 }
 
-// Extension asks for more time for an upload. Nodes before version 1.4.0 ignore its two conditions.
+// Extension asks for more time for an upload. Nodes before version 1.4.0 refuse it if it has a condition.
 type Extension struct {
-	Days         int       `json:"days"`                     // a multiple of 30
+	Days         int       `json:"days,omitempty"`           // a multiple of 30
 	MaxCostCents *int64    `json:"max_cost_cents,omitempty"` // nil: any price
 	IfExpires    time.Time `json:"if_expires,omitzero"`      // the expiry that the upload must still have; zero: any
 }
@@ -34,8 +35,24 @@ type Extended struct {
 
 // Extend extends the account's upload, which may just have expired. The account is charged once even if Extend retries.
 func (c *Client) Extend(ctx context.Context, cid storage.CID, e Extension) (Extended, error) {
+	body := struct {
+		Extension
+
+		ConditionalDays int `json:"conditional_days,omitempty"`
+	}{Extension: e}
+	if e.MaxCostCents != nil || !e.IfExpires.IsZero() {
+		body.Days, body.ConditionalDays = 0, e.Days
+	}
+
 	var result Extended
-	err := c.Call(ctx, http.MethodPost, "/api/content/"+cid.String()+"/extend", e, &result)
+	r := Request{Method: http.MethodPost, Path: "/api/content/" + cid.String() + "/extend", Write: true, copiedBytes: cid.Size()}
+	err := c.callJSON(ctx, r, body, &result)
+
+	refusal, responded := errors.AsType[*Error](err)
+	missesDays := responded && refusal.Status == http.StatusBadRequest && refusal.Detail("days") != nil
+	if missesDays && body.ConditionalDays != 0 {
+		return result, fmt.Errorf("a node is older than version 1.4.0 and cannot check the price, so try again after its upgrade: %w", err)
+	}
 	return result, err
 }
 

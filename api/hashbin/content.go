@@ -161,8 +161,12 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 	if err != nil {
 		if e, ok := errors.AsType[*storage.Error](err); ok && e.Field == "days" && !in.Has("days") {
 			// Extend reports the error for the field "days", but the client sent
-			// "additional_months" instead. Report it under the name that the client used.
-			return storage.Invalid(e.Op, e.Code, "additional_months", fmt.Sprint(e.Details["days"]))
+			// another one instead. Report it under the name that the client used.
+			field := "additional_months"
+			if in.Has(conditionalDays) {
+				field = conditionalDays
+			}
+			return storage.Invalid(e.Op, e.Code, field, fmt.Sprint(e.Details["days"]))
 		}
 		return err
 	}
@@ -184,15 +188,21 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 // additional_months, not both.
 func requestedExtraDays(in *web.Object) (int, error) {
 	const op = "hashbin.extendRetention"
-	days, months := in.IntMember("days"), in.IntMember("additional_months")
+	field := "days"
+	if in.Has(conditionalDays) {
+		field = conditionalDays
+	}
+	days, months := in.IntMember(field), in.IntMember("additional_months")
 	if err := in.Err(); err != nil {
 		return 0, err
 	}
 	switch {
+	case field == conditionalDays && (in.Has("days") || months != nil):
+		return 0, storage.Invalid(op, "invalid_parameter", field, "not together with days or additional_months")
 	case (days == nil) == (months == nil):
 		return 0, storage.Invalid(op, "invalid_parameter", "days", "exactly one of days and additional_months is required")
 	case days != nil && (*days < 1 || *days%daysOfMonth != 0 || *days > retentionMax):
-		return 0, storage.Invalid(op, "invalid_parameter", "days", "a positive multiple of 30, at most 36480")
+		return 0, storage.Invalid(op, "invalid_parameter", field, "a positive multiple of 30, at most 36480")
 	case days != nil:
 		return int(*days), nil
 	case *months < 1 || *months > monthsMax:

@@ -5697,6 +5697,7 @@ components:
       properties:
         days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}
         additional_months: {type: integer, minimum: 1, maximum: 1216}
+        conditional_days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30, description: "Instead of days. Nodes before 1.4.0, which ignore the conditions, refuse it"}
         max_cost_cents: {type: integer, format: int64, minimum: 0, description: "A more expensive extension fails with 409 max_cost_exceeded"}
         if_expires: {type: string, description: "If the upload has another expiry, the extension fails with 409 expiry_changed"}
     RenewalWish:

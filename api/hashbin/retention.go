@@ -40,6 +40,10 @@ func (d *dialect) listExpiring(w http.ResponseWriter, r *http.Request, _ httprou
 	})
 }
 
+// conditionalDays is another name for an extension's "days". Nodes before version 1.4.0 ignore the conditions, and this
+// name makes them refuse the request instead.
+const conditionalDays = "conditional_days"
+
 // requestedExtension returns the extension that the body of a request describes.
 func requestedExtension(cid storage.CID, in *web.Object) (content.Extension, error) {
 	costMax := in.IntMember("max_cost_cents")

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"slices"
+
 	"ringbin/storage"
 	"ringbin/storage/table"
 )
@@ -26,8 +28,8 @@ const (
 	// renewalScheduled has not been tried yet. The upload is served even after its expiry, which downtime or a wrong
 	// clock can cause.
 	renewalScheduled renewalState = 1
-	// renewalPaused was due while the account was disabled or the content was taken down. The owner can neither use nor
-	// revoke it, so nothing is charged. The upload expires, but keeps its reference.
+	// renewalPaused was due while the account was disabled, or the content was taken down or lost. The owner cannot
+	// use it, so nothing is charged. The upload expires, but keeps its reference.
 	renewalPaused renewalState = 2
 	// renewalUnpaid cost more than the balance. The upload expires and lapses like any other.
 	renewalUnpaid renewalState = 3
@@ -110,7 +112,8 @@ func (t *tx) putRenewal(u ownUpload, n renewal) {
 // RenewDue tries the renewals that are due, the earliest first, and at most one for each ledger entry id. Applying it
 // returns how many it has tried, as an int.
 type RenewDue struct {
-	EntryIDs []string `cbor:"1,keyasint"`
+	EntryIDs []string      `cbor:"1,keyasint"`
+	Lost     []storage.CID `cbor:"2,keyasint,omitempty"` // content without a copy, whose renewals are paused
 }
 
 func (t *tx) renewDue(h Header, c RenewDue) int {
@@ -122,7 +125,7 @@ func (t *tx) renewDue(h Header, c RenewDue) int {
 		id := splitExpiryKey(k[1:])
 		u, found := findOwnUpload(t, id.holder, id.cid)
 		abortDamagedIf(!found || u.lapsed, "renewal without its reference")
-		t.tryRenewal(u, c.EntryIDs[i], nil)
+		t.tryRenewal(u, RetryRenewal{EntryID: c.EntryIDs[i], Lost: slices.Contains(c.Lost, id.cid)})
 	}
 	return len(due)
 }
@@ -132,10 +135,14 @@ func dueRenewalKeys(r table.Reader, settled int64, limit int) [][]byte {
 	return table.Keys(r, renewalsPrefix(renewalScheduled), end, limit)
 }
 
-// CountDueRenewals returns how many renewals, up to limit, a [RenewDue] would try at a settled date.
-func (f *FSM) CountDueRenewals(settled int64, limit int) (n int, err error) {
-	err = f.view("CountDueRenewals", func(r table.Reader) { n = len(dueRenewalKeys(r, settled, limit)) })
-	return n, err
+// DueRenewals returns the content of each renewal, up to limit, that a [RenewDue] would try at a settled date.
+func (f *FSM) DueRenewals(settled int64, limit int) (cids []storage.CID, err error) {
+	err = f.view("DueRenewals", func(r table.Reader) {
+		for _, k := range dueRenewalKeys(r, settled, limit) {
+			cids = append(cids, splitExpiryKey(k[1:]).cid)
+		}
+	})
+	return cids, err
 }
 
 // RetryRenewal tries a paused or unpaid renewal again. It does nothing if the renewal no longer waits. Applying it returns
@@ -145,18 +152,19 @@ type RetryRenewal struct {
 	CID      storage.CID       `cbor:"2,keyasint"`
 	EntryID  string            `cbor:"3,keyasint"`
 	Receipts []storage.Receipt `cbor:"4,keyasint,omitempty"` // as for [Extend]
+	Lost     bool              `cbor:"5,keyasint,omitempty"` // no copy was found, so the renewal is paused
 }
 
 func (t *tx) retryRenewal(h Header, c RetryRenewal) none {
 	requireOperator(h)
 	if u, _ := findOwnUpload(t, c.Account, c.CID); u.ref.Renewal.isWaiting() {
-		t.tryRenewal(u, c.EntryID, c.Receipts)
+		t.tryRenewal(u, c)
 	}
 	return none{}
 }
 
 // tryRenewal charges one period, or records why it cannot.
-func (t *tx) tryRenewal(u ownUpload, entryID string, receipts []storage.Receipt) {
+func (t *tx) tryRenewal(u ownUpload, c RetryRenewal) {
 	a := t.mustGetOwner(u.id.holder)
 	days := u.ref.Renewal.Days
 
@@ -166,9 +174,13 @@ func (t *tx) tryRenewal(u ownUpload, entryID string, receipts []storage.Receipt)
 		if u.ref.Renewal.keepsReference() {
 			t.putRenewal(u, renewal{Days: days, State: renewalPaused})
 		}
+	case c.Lost:
+		if !u.needsReceipts(t.now.Date) {
+			t.putRenewal(u, renewal{Days: days, State: renewalPaused})
+		}
 	case t.priceCents(a, u.id.cid, days) > a.BalanceCents:
 		t.putRenewal(u, renewal{Days: days, State: renewalUnpaid})
 	default:
-		t.extend(Header{}, Extend{Account: a.ID, CID: u.id.cid, Days: days, EntryID: entryID, Receipts: receipts})
+		t.extend(Header{}, Extend{Account: a.ID, CID: u.id.cid, Days: days, EntryID: c.EntryID, Receipts: c.Receipts})
 	}
 }

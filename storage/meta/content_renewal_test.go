@@ -191,10 +191,10 @@ func TestSearchFindsOnlyPossibleRenewals(t *testing.T) {
 		equal(t, "error", err, nil)
 		var sizes []int64
 		for _, account := range accounts {
-			cids, _, err := w.f.RenewalsToRetry(account, nil, 10)
+			page, _, err := w.f.RenewalsToRetry(account, nil, 10)
 			equal(t, "error", err, nil)
-			for _, cid := range cids {
-				sizes = append(sizes, cid.Size())
+			for _, waiting := range page {
+				sizes = append(sizes, waiting.CID.Size())
 			}
 		}
 		equal(t, when, sizes, want)
@@ -204,13 +204,13 @@ func TestSearchFindsOnlyPossibleRenewals(t *testing.T) {
 	w.deposit("ann", 249)
 	expect("a cent short")
 	w.deposit("ann", 750)
-	expect("money for either", gib/2)
+	expect("money for either", gib/2, 3*gib/2)
 	w.must(SetSettings{Patch: SettingsPatch{PriceCentsPerGiB: new(int64(1))}})
 	expect("at a lower price", gib/2, 3*gib/2)
 
 	_, next, _ := w.f.RenewalsToRetry("ann", nil, 1)
 	rest, _, _ := w.f.RenewalsToRetry("ann", next, 1)
-	equal(t, "second page", rest, []storage.CID{sized(3*gib/2, 1)})
+	equal(t, "second page", rest, []WaitingRenewal{{CID: sized(3*gib/2, 1), Position: next}})
 
 	w.must(UpdateAccount{ID: "ann", QuotaBytes: new(gib)})
 	w.must(BlockContent{CID: sized(2, 1)})
@@ -268,4 +268,51 @@ func TestPowerLossDuringRenewals(t *testing.T) {
 	equal(t, "balance after two renewals", w.account("ann").BalanceCents, int64(0))
 
 	chronicleOf(t, w).losePowerAtEveryWrite(t, 100)
+}
+
+func TestLostContentIsKeptWithoutCharge(t *testing.T) {
+	t.Parallel()
+	w := newRenewingCluster(t)
+	early, late := sized(gib, 1), sized(gib, 2)
+	w.uploadWithRenewal("ann", early)
+	w.uploadWithRenewal("ann", late)
+	w.passTime(29*dayMillis + minute)
+	w.must(RenewDue{EntryIDs: []string{"a", "b"}, Lost: []storage.CID{early}})
+	w.deposit("ann", 1000)
+	w.must(RetryRenewal{Account: "ann", CID: late, EntryID: "c", Lost: true})
+
+	for range 2 {
+		w.passTime(10 * dayMillis)
+		w.sweepAll()
+	}
+	equal(t, "balance", w.account("ann").BalanceCents, int64(1000))
+	equal(t, "kept uploads", len(w.byExpiry("ann", true)), 2)
+	w.sound(t)
+}
+
+func TestRestoreWarnsOfRevivedRenewals(t *testing.T) {
+	t.Parallel()
+	w, past := withAllRenewalStates(t), newWorld(t)
+	equal(t, "restore", restore(past.f, snapshotOf(t, w.f)), nil)
+	w.must(SetRenewal{Account: "ann", CID: sized(1, 1)})
+	w.must(DeleteReference{Account: "ann", CID: sized(gib/2, 1)})
+
+	found, err := past.f.KeepProtections(w.f)
+	if err != nil || len(found) != 1 || !strings.Contains(found[0].Text, "on again for 2 of") {
+		t.Errorf("corrections: %v, %v", found, err)
+	}
+}
+
+func TestUnlockedAccountReadsPausedUploads(t *testing.T) {
+	t.Parallel()
+	w := newRenewingCluster(t)
+	w.uploadWithRenewal("ann", sized(gib, 1))
+	w.must(UpdateAccount{ID: "ann", Disabled: new(true)})
+	w.passTime(31 * dayMillis)
+	w.renewDue()
+	equal(t, "uploads while disabled", len(w.byExpiry("ann", false)), 0)
+
+	equal(t, "error", w.f.UnlockAccount("ann"), nil)
+	equal(t, "uploads", len(w.byExpiry("ann", false)), 1)
+	equal(t, "problems", len(problemsOf(t, w.f)), 0)
 }

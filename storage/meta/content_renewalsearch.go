@@ -59,9 +59,18 @@ func (f *FSM) AccountsAbleToRenew(after string) (accounts []string, next string,
 	return accounts, next, err
 }
 
+// WaitingRenewal is a renewal that could not be charged when it was due.
+type WaitingRenewal struct {
+	CID      storage.CID
+	Paused   bool
+	Position []byte // where a page that begins with this renewal starts
+}
+
 // RenewalsToRetry returns up to limit uploads of an account for which a [RetryRenewal] can have an effect, the cheapest
 // first. Pass nil as `from` for the first page, and then `next` until it is nil. A page may be empty.
-func (f *FSM) RenewalsToRetry(account string, from []byte, limit int) (cids []storage.CID, next []byte, err error) {
+//
+// The balance covers each of them, but maybe not all: a retry that fails must leave its money to the next.
+func (f *FSM) RenewalsToRetry(account string, from []byte, limit int) (page []WaitingRenewal, next []byte, err error) {
 	s := f.state.Load()
 	prefix := key(tableRenewalsWaiting).str(account)
 	if from == nil {
@@ -76,7 +85,7 @@ func (f *FSM) RenewalsToRetry(account string, from []byte, limit int) (cids []st
 			if !a.canPay(cents) {
 				return false
 			}
-			if len(cids) == limit || rows == renewalRowsMax {
+			if len(page) == limit || rows == renewalRowsMax {
 				next = bytes.Clone(k)
 				return false
 			}
@@ -84,11 +93,10 @@ func (f *FSM) RenewalsToRetry(account string, from []byte, limit int) (cids []st
 
 			u, _ := findOwnUpload(r, account, id.cid)
 			if !u.isWithdrawn() && u.quotaError(&s.cached, a, cents) == nil {
-				cids = append(cids, id.cid)
-				a.BalanceCents -= cents
+				page = append(page, WaitingRenewal{CID: id.cid, Paused: u.ref.Renewal.State == renewalPaused, Position: bytes.Clone(k)})
 			}
 			return true
 		})
 	})
-	return cids, next, err
+	return page, next, err
 }

@@ -20,7 +20,8 @@ type retentionOffer struct {
 	Uploads      []meta.Reference // each content once
 	Balance      int64
 	Renewing     int64 // how many of the uploads renew automatically
-	Unpaid       int64 // how many of those the balance has not covered
+	Unpaid       int64 // how many of those the balance does not cover
+	Stalled      int64 // how many of those have expired although it does
 	Lapsed       int64 // how many have expired without renewal, and must be extended before they can have it
 	Bytes        int64
 	monthlyPrice int64 // cents per GiB
@@ -46,8 +47,13 @@ func (d *Dashboard) newRetentionOffer(v *forms.Visit, uploads ...meta.Reference)
 		} else if r.Expired {
 			o.Lapsed++
 		}
-		if r.RenewalUnpaid {
+
+		isCovered := meta.PriceCents(r.CID.Size(), r.RenewDays, o.monthlyPrice) <= o.Balance
+		switch {
+		case r.RenewalUnpaid && !isCovered:
 			o.Unpaid++
+		case r.Expired && r.RenewDays > 0 && isCovered:
+			o.Stalled++
 		}
 	}
 	return o, nil
@@ -172,6 +178,7 @@ func (d *Dashboard) showUpload(v *forms.Visit) error {
 	return v.Show("file", page.Name, page)
 }
 
+// extendUpload has an action of its own, because nodes before version 1.4.0 accept "keep" without checking the offer.
 func (d *Dashboard) extendUpload(v *forms.Visit) error {
 	offer, err := d.offerForUpload(v)
 	if err != nil {

@@ -36,6 +36,10 @@ func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
 		topics = append(topics, "expiring uploads")
 		text.addUploads(w.Uploads)
 	}
+	if w.Stalled > 0 {
+		text.linef("\nYour balance covers the renewal of %d of them, but it has failed.", w.Stalled)
+		text.linef("Make room in your quota. If there is room, upload the content again.")
+	}
 	if w.Keys.Count() > 0 {
 		topics = append(topics, "expiring keys")
 		text.addKeys(w.Keys)
@@ -72,7 +76,10 @@ func (t *digestText) listUploads(uploads Expiring[meta.Reference]) {
 		if upload.Filename != "" {
 			name = quoteName(upload.Filename)
 		}
-		if upload.Expired {
+		isKept := upload.RenewDays > 0 && !upload.RenewalUnpaid
+		if upload.Expired && isKept {
+			name += " (expired)"
+		} else if upload.Expired {
 			name += " (expired; it will soon be erased)"
 		}
 		t.listItem(upload.Expires, name)

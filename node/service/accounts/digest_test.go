@@ -93,6 +93,14 @@ func TestShortfallWarning(t *testing.T) {
 	}
 }
 
+func TestStalledRenewalWarning(t *testing.T) {
+	t.Parallel()
+	w := &Warnings{}
+	upload := meta.Reference{CID: storage.SumCID(make([]byte, 100)), Filename: "stuck", RenewDays: 30, RenewalUnpaid: true, Expired: true}
+	w.addUpload(upload, meta.Account{BalanceCents: 5}, 3)
+	expectText(t, composeDigest("a@example.com", w, "https://bin.example/", "").Body, "stuck", "Make room in your quota")
+}
+
 func expectText(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {

@@ -26,6 +26,7 @@ type Warnings struct {
 	Renewals Expiring[meta.Reference] // that the balance will not cover
 	Keys     Expiring[Credential]
 
+	Stalled      int64 // how many of Uploads have expired although the balance covers their renewal
 	BalanceCents int64
 	RenewalCents int64 // the price of all coming renewals
 	Incomplete   bool  // more uploads expire than were read, so counts and sums may be too low
@@ -131,6 +132,12 @@ func (w *Warnings) addUpload(upload meta.Reference, a meta.Account, priceCentsPe
 	if cents > 0 && w.RenewalCents > a.BalanceCents {
 		// An owner who has made a deposit considers the matter closed, so a shortfall after it is news.
 		w.Renewals = w.Renewals.with(upload, newExpiry(upload.CID.String(), upload.Expires, a.DepositedCents))
+		return
+	}
+
+	if upload.Expired {
+		w.Stalled++
+		w.Uploads = w.Uploads.with(upload, newExpiry(upload.CID.String(), upload.Expires, 0))
 	}
 }
 

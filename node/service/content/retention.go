@@ -2,6 +2,7 @@ package content
 
 import (
 	"context"
+	"fmt"
 
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
@@ -74,10 +75,10 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 		CostMax: e.CostMax, IfExpires: e.IfExpires,
 	}
 	if meta.RequiredLevel(cmd) > r.s.state.Applied.Level() {
-		if err := r.checkConditions(ctx, c, cmd, idem); err != nil {
-			return got, false, err
-		}
-		cmd.CostMax, cmd.IfExpires = nil, 0
+		return r.extendBelowLevel7(ctx, c, cmd, e.Idem)
+	}
+	if err := r.checkNotLost(ctx, cmd, idem); err != nil {
+		return got, false, err
 	}
 
 	got, replayed, err = proposeForStoredContent[meta.ExtendResult](ctx, r.s, c, r.unconfirmed(e.CID), idem, func(receipts []storage.Receipt) meta.Command {
@@ -89,6 +90,32 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 			Op: op, Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Err: err,
 			Text: "The upload has expired, and too few nodes confirm its content, so nothing was charged: retry, or upload it again",
 		}
+	}
+	return got, replayed, err
+}
+
+// extendBelowLevel7 makes a conditional extension while Apply cannot check conditions. Concurrent requests all pass this
+// node's check, so those that expect the same expiry share an idempotency key, which only the first can use.
+func (r Retention) extendBelowLevel7(
+	ctx context.Context, c accounts.Caller, cmd meta.Extend, sent *state.Idempotency,
+) (got meta.ExtendResult, replayed bool, err error) {
+	idem := sent.Hashed(c, "")
+	expectsExpiry := cmd.IfExpires != 0
+	if expectsExpiry {
+		shared := &state.Idempotency{Key: fmt.Sprintln("extend", cmd.CID, cmd.IfExpires), Request: cmd.EntryID}
+		if sent != nil {
+			shared.Request = fmt.Sprintln(sent.Key, sent.Request)
+		}
+		idem = shared.Hashed(c, "")
+	}
+
+	err = r.checkConditions(ctx, c, cmd, idem)
+	if err == nil {
+		cmd.CostMax, cmd.IfExpires = nil, 0
+		got, replayed, err = state.SubmitIdempotent[meta.ExtendResult](ctx, r.s.state, c, cmd, idem)
+	}
+	if expectsExpiry && storage.CodeOf(err) == "idempotency_conflict" {
+		return got, false, &storage.Error{Op: "content.Extend", Kind: storage.KindConflict, Code: "expiry_changed"}
 	}
 	return got, replayed, err
 }
@@ -138,14 +165,4 @@ func (r Retention) SetRenewal(ctx context.Context, c accounts.Caller, cid storag
 		return ref, state.NotFoundError(op)
 	}
 	return ref, err
-}
-
-// RetryRenewal tries a renewal again that its owner has chosen, and that could not be charged when it was due.
-func (r Retention) RetryRenewal(ctx context.Context, account string, cid storage.CID) error {
-	cmd := meta.RetryRenewal{Account: account, CID: cid, EntryID: ids.NewLedgerEntryID(r.s.state.Now())}
-	_, _, err := proposeForStoredContent[any](ctx, r.s, accounts.Caller{}, r.unconfirmed(cid), nil, func(receipts []storage.Receipt) meta.Command {
-		cmd.Receipts = receipts
-		return cmd
-	})
-	return err
 }

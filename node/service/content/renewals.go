@@ -1,0 +1,95 @@
+package content
+
+import (
+	"context"
+	"slices"
+
+	"ringbin/node/errcode"
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// renewBatch is how many renewals one command tries.
+const renewBatch = 200
+
+// Unreadable maps referenced content that cannot be read now to the nodes that may have it, but did not respond.
+type Unreadable map[storage.CID][]storage.NodeID
+
+// isLost reports whether all nodes have responded that they cannot restore the content.
+func (u Unreadable) isLost(cid storage.CID) bool {
+	silent, unreadable := u[cid]
+	return unreadable && len(silent) == 0
+}
+
+// FindUnreadable asks the nodes about up to [storage.CopyStatusMax] contents.
+func (r Retention) FindUnreadable(ctx context.Context, cids []storage.CID) (Unreadable, error) {
+	stored := slices.DeleteFunc(slices.Clone(cids), storage.CID.Inline)
+	if len(stored) == 0 {
+		return Unreadable{}, nil
+	}
+	return r.s.replicas.FindLost(ctx, stored)
+}
+
+// RenewDue charges a batch of the renewals that are due at a settled date, and pauses those of lost content. If it fails,
+// the uploads are still served.
+func (r Retention) RenewDue(ctx context.Context, settled int64) (more bool, err error) {
+	due, err := r.s.state.Applied.DueRenewals(settled, renewBatch)
+	if err != nil || len(due) == 0 {
+		return false, err
+	}
+	unreadable, err := r.FindUnreadable(ctx, due)
+	if err != nil {
+		return false, err
+	}
+
+	// An owner may have changed a renewal during the search, and the command would then reach unchecked content.
+	stillDue, err := r.s.state.Applied.DueRenewals(settled, len(due))
+	if err != nil || !slices.Equal(due, stillDue) {
+		return false, err
+	}
+
+	var cmd meta.RenewDue
+	for _, cid := range due {
+		cmd.EntryIDs = append(cmd.EntryIDs, ids.NewLedgerEntryID(r.s.state.Now()))
+		if unreadable.isLost(cid) {
+			cmd.Lost = append(cmd.Lost, cid)
+		}
+	}
+	tried, err := state.Submit[int](ctx, r.s.state, state.Nobody{}, cmd)
+	return tried == renewBatch, err
+}
+
+// RetryRenewal tries a renewal again that could not be charged when it was due. It charges nothing for lost content.
+func (r Retention) RetryRenewal(ctx context.Context, account string, cid storage.CID, lost bool) error {
+	cmd := meta.RetryRenewal{Account: account, CID: cid, EntryID: ids.NewLedgerEntryID(r.s.state.Now()), Lost: lost}
+	_, _, err := proposeForStoredContent[any](ctx, r.s, accounts.Caller{}, r.unconfirmed(cid), nil, func(receipts []storage.Receipt) meta.Command {
+		cmd.Receipts = receipts
+		return cmd
+	})
+	return err
+}
+
+// checkNotLost refuses to extend lost content that its renewal keeps for free. Other uploads need the extension, or
+// they would be erased when their drive returns.
+func (r Retention) checkNotLost(ctx context.Context, cmd meta.Extend, idem *meta.Idempotency) error {
+	ref, _, err := r.s.state.Applied.ExtendableUpload(cmd.Account, cmd.CID, r.s.state.Now())
+	isKept := ref.RenewDays > 0 && !ref.RenewalUnpaid
+	if err != nil || !isKept {
+		return err
+	}
+	if replayed, err := r.s.hasIdempotentResult(idem); err != nil || replayed {
+		return err
+	}
+
+	unreadable, err := r.FindUnreadable(ctx, []storage.CID{cmd.CID})
+	if err != nil || !unreadable.isLost(cmd.CID) {
+		return err
+	}
+	return &storage.Error{
+		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas,
+		Text: "No node has this content, so nothing was charged: upload it again, or ask the operator to restore it",
+	}
+}
