@@ -215,9 +215,16 @@ func (t *tx) checkIdempotencyQuota(h Header) {
 // requireStoredResultQuota refuses the command if the account's quota allows no more stored responses.
 func (t *tx) requireStoredResultQuota(a Account) {
 	for _, q := range t.cache.settings.quotas(a, true) {
-		if q.bytes != 0 && q.used.Answers >= q.maxReferences() {
+		allowed := q.maxReferences()
+		// Each paid request costs at least a cent, so paid requests do not use up the free quota.
+		if q.reason == freeQuotaReason && t.level() >= Level7 {
+			spentCents := a.DepositedCents - a.ReversedCents - a.BalanceCents
+			allowed += spentCents
+		}
+
+		if q.bytes != 0 && q.used.Answers >= allowed {
 			table.AbortOnError(setRefusalOp(opResultQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
-				"reason": q.reason + "_answers", "quota_answers": q.maxReferences(), "used_answers": q.used.Answers,
+				"reason": q.reason + "_answers", "quota_answers": allowed, "used_answers": q.used.Answers,
 			})))
 		}
 	}
@@ -267,6 +274,8 @@ func (t *tx) subtractReference(a *Account, id refID) {
 	a.usageOfClass(r.Class).addReferences(id.cid, -1)
 }
 
+const freeQuotaReason = "free_quota"
+
 // quota is a limit on what an account stores.
 type quota struct {
 	reason string // names the quota in refusals
@@ -286,7 +295,7 @@ func (s Settings) quotas(a Account, free bool) []quota {
 	if !free || a.ID == anonymous || a.QuotaBytes != 0 {
 		return []quota{all}
 	}
-	unpaid := quota{reason: "free_quota", bytes: s.FreeQuotaBytes, used: a.Free}
+	unpaid := quota{reason: freeQuotaReason, bytes: s.FreeQuotaBytes, used: a.Free}
 	unpaid.used.References += a.Strangers.References
 	unpaid.used.Bytes += a.Strangers.Bytes
 	return []quota{all, unpaid}

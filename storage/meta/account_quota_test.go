@@ -359,3 +359,18 @@ func TestAnonymousClientsLeaveTheQuota(t *testing.T) {
 	}
 	w.sound(t)
 }
+
+func TestPaidRequestsDoNotUseUpStoredResults(t *testing.T) {
+	t.Parallel()
+	for level, allowed := range map[Level]byte{Level6: 1, Level7: 4} {
+		w := newLimited(t, SettingsPatch{FreeQuotaBytes: new(int64(1000))})
+		w.must(w.raise(level))
+		equal(t, "cost", w.mustUpload(w.upload("ann", sized(gib, 1), 30)).CostCents, int64(3))
+
+		request := func(n byte) Header { return Header{Idem: &Idempotency{Scope: "ann", Key: [32]byte{n}}} }
+		for n := range allowed {
+			w.mustAs(request(n), Tick{})
+		}
+		w.refused(request(allowed), Tick{}, storage.KindFull, "insufficient_storage")
+	}
+}
