@@ -79,6 +79,8 @@ type Report struct {
 	// Pauses has the longest write pause of the healthy nodes for each partial failure and target.
 	Pauses map[string]float64 `json:"partial_failure_pause_seconds,omitempty"`
 	Coding CodingReport       `json:"coding,omitzero"`
+	// Skipped lists the faults in Chaos.Only that this cluster cannot have.
+	Skipped []string `json:"skipped_faults,omitempty"`
 }
 
 // Gap is the write outage after the loss of one leader: the longest time without an acknowledged
@@ -113,6 +115,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	w := c.startClients(o)
 	w.More(20)
 	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
+	rep.Skipped = slices.DeleteFunc(slices.Clone(o.Only), func(name string) bool { return c.missingFor(c.faultNamed(name)) == "" })
 	run := &chaosRun{c: c, w: w, r: r, rep: &rep}
 	run.key = c.createProgressKey(deck)
 	kinds := o.Kinds
@@ -160,7 +163,8 @@ func (c *Cluster) startClients(o Chaos) *Workload {
 		w.Pace(simTurnPause)
 	}
 	for i, step := range o.Workloads {
-		workload.AddClient(w.Clients, fmt.Sprintf("Chaos.Workloads[%d]", i), step)
+		name := fmt.Sprintf("Chaos.Workloads[%d]", i)
+		workload.AddClient(w.Clients, name, step, func() { c.faults.add("%s fails", name) })
 	}
 	return w
 }
@@ -211,7 +215,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	var mends []func()
 	for i, f := range faults {
 		rep.Faults[f.Name]++
-		c.logStep("%s, node %d, %s", f.Name, sites[i].i, targets[i])
+		c.logFault(f, sites[i].i, targets[i])
 		if len(faults) == 1 {
 			mends = append(mends, run.injectAlone(f, sites[i], targets[i]))
 		} else { // two faults may leave no healthy majority
@@ -247,7 +251,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 		run.losses = append(run.losses, loss{at, f.Name})
 	}
 	run.rep.Faults[f.Name]++
-	run.c.logStep("%s, node %d, %s", f.Name, site.i, t)
+	run.c.logFault(f, site.i, t)
 	copied := run.c.copying.Load()
 	mend := run.injectAlone(f, site, t)
 	if d := time.Duration(run.c.copying.Load() - copied); d > 0 {
@@ -327,13 +331,14 @@ func (c *Cluster) healAndStop(w *Workload) {
 	}
 	c.healAndRestart()
 	if err := w.Stop(); err != nil {
-		c.tb.Error(err)
+		workload.ReportFailures(w.Clients)
 	}
 }
 
 // checkRun checks everything that happened, after the workload has stopped.
 func (c *Cluster) checkRun(w *Workload, o Chaos, rep *Report) {
 	c.tb.Helper()
+	c.tb.Logf("the faults are healed; the final checks restart each node, and can take a minute")
 	c.WaitConverged()
 	// Replay the Raft log first. The other checks take minutes, and a snapshot in that time would truncate the log.
 	rep.Replayed = c.replayLog(rand.New(rand.NewPCG(o.Seed, 1)))
@@ -469,6 +474,7 @@ func (rep Report) Print(to io.Writer) {
 	var w bytes.Buffer
 	line := func(name string, v any) { fmt.Fprintf(&w, "  %-46s %v\n", name, v) }
 	fmt.Fprintf(&w, "chaos: %d nodes, %.0f s, seed %d\n", rep.Nodes, rep.Seconds, rep.Seed)
+	fmt.Fprintln(&w, "  these figures cover only the built-in clients")
 	line("operations acknowledged", rep.Writes)
 	line("contents acknowledged, and lost", fmt.Sprintf("%d, %d", rep.Audit.Blobs, rep.Audit.Lost))
 	line("likewise, lost with any one node stopped", rep.Audit.LostWithout)
@@ -485,7 +491,7 @@ func (rep Report) Print(to io.Writer) {
 		line("contents coded, recoded, decoded", fmt.Sprintf("%d, %d, %d", x.Coded, x.Recoded, x.Decoded))
 		line("replaced blobs erased, shards audited", fmt.Sprintf("%d, %d", x.Erased, rep.Audit.Shards))
 	}
-	line("log entries replayed, ways, other states", fmt.Sprintf("%d, %d, %d", rep.Replayed.Entries, rep.Replayed.Ways, rep.Replayed.Differ))
+	line("Raft log entries, replays, wrong results", fmt.Sprintf("%d, %d, %d", rep.Replayed.Entries, rep.Replayed.Ways, rep.Replayed.Differ))
 	line("write gap around a lost leader, p50/p99/max", fmt.Sprintf("%.2f/%.2f/%.2f s of %d", rep.GapP50, rep.GapP99, rep.GapMax, rep.Losses))
 	for _, g := range rep.Gaps[:min(len(rep.Gaps), gapsShown)] {
 		line("  among the longest", fmt.Sprintf("%.2f s, %s; %.2f s with machines off", g.Seconds, g.Fault, g.WithOff))
@@ -501,9 +507,12 @@ func (rep Report) Print(to io.Writer) {
 	for _, n := range rep.Faults {
 		total += n
 	}
-	fmt.Fprintf(&w, "  %d faults of %d kinds of %d\n", total, len(rep.Faults), len(Faults))
+	fmt.Fprintf(&w, "  faults injected: %d, covering %d of %d kinds\n", total, len(rep.Faults), len(Faults))
 	for _, name := range slices.Sorted(maps.Keys(rep.Faults)) {
 		fmt.Fprintf(&w, "    %-24s%s %d\n", name, strings.Repeat(" ", 20), rep.Faults[name])
+	}
+	if len(rep.Skipped) > 0 {
+		fmt.Fprintf(&w, "  requested, but skipped: %q\n", rep.Skipped)
 	}
 	if b, err := json.Marshal(rep); err == nil {
 		fmt.Fprintf(&w, "%s\n", b)

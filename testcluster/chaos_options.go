@@ -82,8 +82,8 @@ func (c *Cluster) possibleFaults(only []string) (possible []Fault) {
 	}
 
 	c.require(len(possible) > 0, "none of the faults can happen to this cluster: %s", strings.Join(skipped, "; "))
-	if len(skipped) > 0 {
-		c.tb.Logf("skipped faults: %s", strings.Join(skipped, "; "))
+	for _, reason := range skipped {
+		c.tb.Logf("skipped: %s", reason)
 	}
 	return possible
 }

@@ -205,6 +205,7 @@ func (c *Cluster) nodeConfig(i, founders int) node.Config {
 	if c.opts.Configure != nil {
 		c.opts.Configure(i, &cfg)
 	}
+	c.keepOffRealDataDir(&cfg)
 	return cfg
 }
 
@@ -386,7 +387,11 @@ func (c *Cluster) LosePower(percent int, rng *rand.Rand, nodes ...int) {
 		rng = rand.New(rand.NewPCG(c.environment.randomSeed(), 0))
 	}
 	c.faults.addCall("LosePower(%d%%, %v)", percent, nodes)
+	c.losePower(percent, rng, nodes...)
+}
 
+func (c *Cluster) losePower(percent int, rng *rand.Rand, nodes ...int) {
+	c.tb.Helper()
 	seeds := make(map[int]uint64, len(nodes))
 	for _, i := range nodes {
 		seeds[i] = rng.Uint64()

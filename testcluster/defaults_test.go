@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/cluster"
+	"ringbin/node"
 	"ringbin/testcluster/testenv"
 )
 
@@ -220,4 +222,28 @@ func TestFaultsTakeEffectInSimulation(t *testing.T) {
 			t.Error("WipeBlobs has left the blobs")
 		}
 	})
+}
+
+func TestDiskFaultsAreListed(t *testing.T) {
+	failures, log := recordSimulated(t, func(r *recorder) {
+		c := Start(r, 1, Options{Disks: true})
+		key := c.Key(HashBin)
+		c.Disk(0).Set(Trouble{Full: true})
+		c.WaitFor("full disk", func() bool { return c.Node(0).Full() != "" })
+		_, a, _ := c.Client(0, key.Secret).Put(make([]byte, 100), 30)
+		c.PowerLoss(0)
+		r.Errorf("status %d", a.Status)
+	})
+	want := regexp.MustCompile(`Disk\(0\).Set\(.*Full:true.*\n.* PowerLoss\(0\)\n$`)
+	if failures != "status 507" || !want.MatchString(log) {
+		t.Errorf("got %s, and the log:\n%s", failures, log)
+	}
+}
+
+func TestSimulatedBoltLogIsTemporary(t *testing.T) {
+	c := &Cluster{tb: t, environment: newSim(t, 1)}
+	c.opts.Configure = func(_ int, cfg *node.Config) { cfg.RaftLog = cluster.LogBolt }
+	if dir := c.nodeConfig(0, 1).DataDir; dir == simDataDir {
+		t.Errorf("the log would be in the machine's own %s", dir)
+	}
 }

@@ -87,6 +87,9 @@ func (c *Cluster) explainFailure() {
 		seed = c.chaosSeed
 		repeat = fmt.Sprintf("with Chaos.Seed = %d, %s", seed, repeat)
 	}
+	for i := range c.Len() {
+		c.tb.Logf("node %d had the address %s", i, c.Addr(i))
+	}
 	c.tb.Logf("the test failed with seed %d\nto repeat it: %s\n%s", seed, repeat, c.faults)
 }
 
@@ -95,4 +98,13 @@ func (c *Cluster) logStep(format string, args ...any) {
 	c.tb.Helper()
 	c.faults.add(format, args...)
 	c.tb.Logf("%6.2f s: %s", time.Since(c.faults.started).Seconds(), fmt.Sprintf(format, args...))
+}
+
+func (c *Cluster) logFault(f Fault, i int, target Target) {
+	c.tb.Helper()
+	if f.Single {
+		c.logStep("%s", f.Name)
+	} else {
+		c.logStep("%s, node %d, %s", f.Name, i, target)
+	}
 }

@@ -181,4 +181,5 @@ func (c *Cluster) Reconfigure(i int, change func(*node.Config)) {
 	c.requireDown(i)
 	c.require(change != nil, "Reconfigure needs a function that changes the configuration")
 	change(&c.nodes[i].cfg)
+	c.keepOffRealDataDir(&c.nodes[i].cfg)
 }

@@ -105,7 +105,7 @@ func TestKeyOfEachAPI(t *testing.T) {
 func TestFailurePrintsSeedAndFaults(t *testing.T) {
 	testenv.Long(t)
 	want := regexp.MustCompile(`failed with seed 42\nto repeat it: with Chaos.Seed = 42, .*-run '\^TestFailure.*\nfaults in order:\n` +
-		` +1\. .* Stop\(0\)\n +2\. .* Restart\(0\)\n +3\. .* kill, node 0, \w+\n$`)
+		` +1\. .* Stop\(0\)\n +2\. .* Restart\(0\)\n(.* fails\n)?.* kill, node 0, \w+\n$`)
 	for failure, step := range map[string]func(context.Context) error{
 		"an assertion":              func(context.Context) error { return nil },
 		"Workloads[0]: lost":        func(context.Context) error { return errors.New("lost") },
@@ -119,7 +119,7 @@ func TestFailurePrintsSeedAndFaults(t *testing.T) {
 			c.RunChaos(Chaos{Seed: 42, Only: []string{"kill"}, Workloads: []func(context.Context) error{step}})
 			r.Fatal("an assertion")
 		})
-		if first, _, _ := strings.Cut(failures, "\n"); !strings.Contains(first, failure) || !want.MatchString(log) {
+		if first, rest, _ := strings.Cut(failures, "\n"); !strings.Contains(first, failure) || strings.Contains(rest, failure) || !want.MatchString(log) {
 			t.Errorf("want the failure %q with its seed and faults, got:\n%s\n%s", failure, failures, log)
 		}
 	}

@@ -29,7 +29,8 @@ type Upload = client.Upload
 type Acknowledged = client.Acknowledged
 
 // LinkFaults are the delay, loss and bandwidth of one direction between two nodes, or of the whole
-// simulated network.
+// simulated network. Its fields are Delay, Jitter, BytesPerSecond, and the probabilities Reset (of a connection, for
+// each write) and Loss (of a gossip packet).
 type LinkFaults = links.Faults
 
 // Weather is the name that LinkFaults had in an earlier release.
@@ -67,7 +68,8 @@ func FreeAddr(tb testing.TB) string {
 // Disk is the simulated disk of a node, for clusters with Options.Disks.
 type Disk = simdisk.Disk
 
-// Trouble is the set of faults that a simulated disk has.
+// Trouble is the set of faults that a simulated disk has. Its fields are Sync (the duration of each sync), Stalled
+// (writes block), Full, NoBlobs (writes of large blobs fail) and BadReads (the probability that a read fails).
 type Trouble = simdisk.Trouble
 
 // Drive is a simulated drive of a node, for clusters with Options.Drives.

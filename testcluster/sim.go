@@ -293,7 +293,7 @@ var _ environment = (*Sim)(nil)
 
 func (s *Sim) configure(i int, c *node.Config) {
 	at := func(port string) string { return net.JoinHostPort(simnet.IP(i), port) }
-	c.DataDir = "/data"
+	c.DataDir = simDataDir
 	c.HTTP, c.RPC, c.Gossip, c.Admin = at("8080"), at("8081"), at("8082"), at("8083")
 	s.mu.Lock()
 	c.RaftLog = s.log
@@ -305,6 +305,17 @@ func (s *Sim) configure(i int, c *node.Config) {
 	c.FreeFloorBytes, c.NoLibraryMetrics = simFloorBytes, true
 	m := s.machine(i)
 	c.Clock = func() time.Time { return time.Now().Add(time.Duration(m.clock.Load())) }
+}
+
+// simDataDir is the data directory on a simulated disk.
+const simDataDir = "/data"
+
+// keepOffRealDataDir gives a temporary directory to a simulated node that the test has configured for bbolt. That log
+// is in real files, which the cluster would otherwise write and delete in the machine's own simDataDir.
+func (c *Cluster) keepOffRealDataDir(cfg *node.Config) {
+	if c.Sim() != nil && cfg.RaftLog != cluster.LogPebble && cfg.DataDir == simDataDir {
+		cfg.DataDir = c.tb.TempDir()
+	}
 }
 
 // simMoveBy is added to a machine's port numbers to simulate a move to another host. Changing the
@@ -439,15 +450,15 @@ func (m *machine) disk() vfs.FS {
 // peers get no TCP reset. Without a simulation or Options.Disks it can only kill the node, and logs that.
 func (c *Cluster) PowerLoss(i int) {
 	c.tb.Helper()
+	c.faults.addCall("PowerLoss(%d)", i)
 	if c.Running(i) != nil && c.nodes[i].disk != nil {
 		r := rand.New(rand.NewPCG(c.environment.randomSeed(), uint64(i)))
-		c.LosePower(r.IntN(101), r, i)
+		c.losePower(r.IntN(101), r, i)
 		return
 	}
 	if c.memoryFS(i) == nil {
 		c.tb.Logf("PowerLoss only kills node %d: losing unsynced data needs Options.Disks or Simulate", i)
 	}
-	c.faults.addCall("PowerLoss(%d)", i)
 	c.crash(i, powerLost)
 }
 

@@ -14,9 +14,10 @@ import (
 const returnWait = 5 * time.Second
 
 // AddClient starts a client of the test's own, which calls `step` repeatedly. It pauses and stops with the other clients.
-func AddClient(w *Clients, name string, step func(context.Context) error) {
+func AddClient(w *Clients, name string, step func(context.Context) error, onFailure func()) {
 	w.startClient(func(*worker) error {
 		if err := runStep(step); err != nil {
+			onFailure()
 			return fmt.Errorf("%s: %w", name, err)
 		}
 		time.Sleep(tryPause) // a step that never waits would starve the nodes, and stop virtual time

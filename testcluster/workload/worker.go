@@ -37,7 +37,7 @@ func (cl *worker) run(turn func(*worker) error) error {
 		cl.w.gate.Release(1)
 		if err != nil {
 			cl.w.mu.Lock()
-			cl.w.broken = errors.Join(cl.w.broken, err)
+			cl.w.broken = append(cl.w.broken, err)
 			cl.w.mu.Unlock()
 			return err
 		}

@@ -81,7 +81,8 @@ type Clients struct {
 	mu       sync.Mutex      // protects the fields below
 	acks     []time.Duration // times of acknowledged writes, since start
 	reads    []time.Duration // times of successful reads of content, since start
-	broken   error           // errors of clients that ended before Stop
+	broken   []error         // errors of clients that ended before Stop
+	reported int             // how many of them have failed the test
 	refusals [][]string      // by client: its newest tries without a final answer
 	acked    []expiring      // a sample of acknowledged uploads, for readers
 	last     storage.CID     // the newest acknowledged upload
@@ -251,16 +252,26 @@ func (w *Clients) More(n int) {
 	w.mu.Unlock()
 	wait.Until(w.tb, stuckAfter, "writes", func() string {
 		w.mu.Lock()
-		now, broken := len(w.acks), w.broken
+		now := len(w.acks)
 		w.mu.Unlock()
-		if broken != nil {
-			w.tb.Errorf("a client ended: %v", broken)
-		}
-		if now >= until || broken != nil {
+		broken := ReportFailures(w)
+		if now >= until || broken {
 			return ""
 		}
 		return fmt.Sprintf("%d of %d acknowledged; the last tries without an answer:\n%s", now, until, w.describeRecentFailures())
 	})
+}
+
+// ReportFailures fails the test once for each client that has failed, and reports whether any has.
+func ReportFailures(w *Clients) bool {
+	w.tb.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, err := range w.broken[w.reported:] {
+		w.tb.Errorf("a client ended: %v", err)
+	}
+	w.reported = len(w.broken)
+	return w.reported > 0
 }
 
 // UploadLarge makes the next n uploads large enough to be stored on drives. It does not wait for them.
