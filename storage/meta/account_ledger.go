@@ -29,6 +29,8 @@ type Entry struct {
 
 	// Token is the name of the [PaymentToken] that recorded a deposit or a reversal, if any. From Level7 on.
 	Token string `cbor:"20,keyasint,omitempty"`
+	// RequestedCents is what a reversal asked for, which exceeds AmountCents if the balance was lower.
+	RequestedCents int64 `cbor:"21,keyasint,omitempty"`
 }
 
 // Kinds of entries. Clients see these names in the history of their account.

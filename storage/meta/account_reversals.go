@@ -40,7 +40,7 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 	refuseInvalidIf(cents < 1 || cents > deposit.AmountCents, "amount_cents", "at most the amount of the deposit")
 
 	if first, reversed := findPayment(t, EntryReversal, c.Reference); reversed {
-		satisfiesRequest := first.AmountCents == cents || c.UpToBalance && first.AmountCents < cents
+		satisfiesRequest := first.AmountCents == cents || c.UpToBalance && first.RequestedCents == cents
 		if !satisfiesRequest {
 			refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference", "reversed_cents": first.AmountCents})
 		}
@@ -50,6 +50,7 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 	// The account may be deleted: its balance stays in the ledger, and a chargeback can arrive months later.
 	a, found := t.getAccount(c.Account)
 	abortDamagedIf(!found, "deposit of account "+c.Account+", which is not there")
+	requested := cents
 	if c.UpToBalance && a.BalanceCents > 0 {
 		cents = min(cents, a.BalanceCents)
 	}
@@ -57,7 +58,10 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 		refuse(storage.KindConflict, CodeDepositSpent, shortfallDetails(a, cents))
 	}
 
-	e := Entry{ID: c.EntryID, Debit: deposit.Credit, Credit: ledgerCash, Kind: EntryReversal, AmountCents: cents, Reference: c.Reference, Token: sender}
+	e := Entry{
+		ID: c.EntryID, Debit: deposit.Credit, Credit: ledgerCash, Kind: EntryReversal,
+		AmountCents: cents, RequestedCents: requested, Reference: c.Reference, Token: sender,
+	}
 	e = t.postLedgerEntry(&a, e)
 	t.putAccount(a)
 	return newReversal(a.ID, deposit, e)

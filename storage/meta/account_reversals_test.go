@@ -8,6 +8,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // paidWorld returns a cluster in which bob has deposited 300 cents with the reference r1, and spent some of them.
@@ -152,7 +153,7 @@ func TestGoldenPayments(t *testing.T) {
 	b, err := table.Marshal([]any{
 		Reversal{EntryID: "txn_5", Account: "acc_1", AmountCents: 1, DepositCents: 2, BalanceAfterCents: 3, Reference: "wire 17", Created: testStart},
 		PaymentToken{Name: "shop", Hash: [32]byte{1}, Created: testStart},
-		Entry{Kind: EntryReversal, Token: "shop"},
+		Entry{Kind: EntryReversal, Token: "shop", RequestedCents: 2},
 		Activity{Kind: ActivityReversal, Token: "shop"},
 		Account{ReversedCents: 300},
 		Settings{PaymentURL: "p", TermsURL: "t"},
@@ -161,4 +162,42 @@ func TestGoldenPayments(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "value-payments", b)
+}
+
+func TestPartialReversalIsNotReplayedForMore(t *testing.T) {
+	t.Parallel()
+	for _, spent := range []int64{0, 210} { // the second leaves an empty balance, as if it had limited the reversal
+		w := paidWorld(t, spent)
+		c := ReverseDeposit{EntryID: "v1", Account: "bob", Reference: "r1", AmountCents: 90}
+		first := w.must(c)
+		c.EntryID = "v2"
+		equal(t, "the retry", w.must(c), first)
+
+		c.AmountCents, c.UpToBalance = 0, true
+		w.refused(Header{}, c, storage.KindMismatch, "idempotency_conflict")
+	}
+}
+
+func TestPowerLossDuringPaymentsLoginsAndDigests(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	w := paidWorld(t, 30)
+	w.must(CreatePaymentToken{Name: "shop", Hash: secret(7)})
+	w.must(ReverseDeposit{EntryID: "v1", Account: "bob", Reference: "r1", UpToBalance: true, Token: secret(7)})
+	w.must(Deposit{EntryID: "d2", Account: "bob", AmountCents: 50, Reference: "r2", Token: secret(7)})
+	w.must(RevokePaymentToken{Name: "shop"})
+	equal(t, "balance", w.account("bob").BalanceCents, int64(50))
+
+	w.must(setEmailLogin(EmailLoginSignUp))
+	w.must(w.requestLogin("", katesAddress, 1))
+	w.must(w.requestLogin("ann", "ann@example.org", 2))
+	w.mustLogIn(1)
+	w.mustLogIn(2)
+	w.must(person("a", 1, withAnnsAddress))
+
+	w.must(SetSettings{Patch: SettingsPatch{ExpiryDigest: new(true)}})
+	w.must(SetDigest{Digest{Account: "bob", Revision: 1, NotBefore: 5}})
+	w.must(SetDigest{Digest{Account: "bob", Revision: 2, Sent: w.now}})
+
+	chronicleOf(t, w).losePowerAtEveryWrite(t, 100)
 }
