@@ -151,3 +151,31 @@ func TestPaymentLinkNamesTheAccount(t *testing.T) {
 		}
 	}
 }
+
+func TestPaymentRoutesRefuseMistakes(t *testing.T) {
+	t.Parallel()
+	d := newSettingsDesk(t)
+	shop, admin := d.operator("/api/admin/payment-tokens", `{"name":"shop"}`)["token"], d.n.AdminToken()
+	account := "/api/admin/accounts/" + d.account
+	const inYen = `{"amount_cents":500,"reference":"r1","currency":"jpy"}`
+	for _, c := range []struct {
+		path, token, body string
+		status            int
+		part              string
+	}{
+		{account + "/deposit", shop[:len(shop)-1], inYen, http.StatusUnauthorized, "payment-token create"},
+		{account + "/deposit", shop[1:], inYen, http.StatusUnauthorized, "payment-token create"},
+		{account + "/deposit", d.keys["hashbin"], inYen, http.StatusUnauthorized, "payment-token create"},
+		{account + "/deposit", shop, inYen, http.StatusBadRequest, "currency"},
+		{account + "/deposit", admin, inYen, http.StatusOK, "r1"},
+		{account + "/reversal", admin, `{"reference":"r1","amount":10}`, http.StatusBadRequest, "takes only"},
+		{account + "/reversal", shop, `{"reference":"r1","amount_cents":null}`, http.StatusBadRequest, "not be null"},
+		{account + "/invitations", admin, `{"email":true}`, http.StatusBadRequest, "takes only"},
+		{"/api/admin/payment-tokens", admin, `{"name":"x","days":1}`, http.StatusBadRequest, "days"},
+	} {
+		a := request(t, http.MethodPost, d.base+c.path, c.body, "X-Admin-Token", c.token)
+		if a.status != c.status || !strings.Contains(a.body, c.part) {
+			t.Errorf("%s %s: got %d %s, want %d %q", c.path, c.body, a.status, a.body, c.status, c.part)
+		}
+	}
+}

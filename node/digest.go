@@ -7,27 +7,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
-
-// checkDigestSetting refuses to turn the expiry digest on if no member could send it.
-func (s *Service) checkDigestSetting(ctx context.Context, p meta.SettingsPatch) error {
-	turnsOn := p.ExpiryDigest != nil && *p.ExpiryDigest && !s.Settings().ExpiryDigest
-	if !turnsOn || s.n.digest.CanSend() {
-		return nil
-	}
-
-	s.n.monitor.checkHealth(ctx) // a member may just have been restarted with one
-	for _, status := range s.n.monitor.lastStatuses() {
-		if status.Digest.CanSend {
-			return nil
-		}
-	}
-	return &storage.Error{
-		Op: "node.checkDigestSetting", Kind: storage.KindConflict,
-		Text: "expiry_digest needs a mail server: first restart at least one node with smtp-host, smtp-from and paste-base-url",
-	}
-}
 
 func (n *Node) digestStatus() peer.DigestStatus {
 	return peer.DigestStatus{CanSend: n.digest.CanSend(), Failing: n.digest.IsFailing()}

@@ -221,3 +221,32 @@ func TestLoginLinkNeedsAUsableAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginLinksNeedAMailServer(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{}, func(c *node.Config) { c.SMTP = accounts.SMTPConfig{} })
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup"}`, http.StatusConflict)
+	s.operate("PATCH /api/admin/settings", `{"email_login":"off","paste69":{"keys_mode":"open"}}`, http.StatusOK)
+
+	must(s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org"))(t)
+	s.expect("GET /api/admin/accounts", "", http.StatusOK, `"unverified_email":"kate@example.org"`, "X-Admin-Token", s.n.AdminToken())
+}
+
+func TestKeyRequestsCanBeOffWithAMailServer(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	s.operate("PATCH /api/admin/settings", `{"paste69":{"keys_mode":"off"}}`, http.StatusOK)
+	if _, err := s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org"); storage.CodeOf(err) != "key_requests_closed" {
+		t.Errorf("requesting a key: %v", err)
+	}
+}
+
+func TestInvitationChecksANewAddress(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	for _, bad := range []string{"ann@example.com.", "ann@example.com;", "<ann@example.com>", "mailto:ann@example.com", "ann@example,com"} {
+		s.operate("POST /api/admin/accounts/"+url.PathEscape(bad)+"/invitations", `{}`, http.StatusBadRequest)
+	}
+	s.operate("POST /api/admin/accounts/%20Ann@Example.COM%20/invitations", `{}`, http.StatusCreated)
+	s.operate("GET /api/admin/accounts/ann@example.com", "", http.StatusOK)
+}

@@ -26,7 +26,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.Settings(), p, name)
 	}
-	if err := s.checkDigestSetting(ctx, p); err != nil {
+	if err := s.checkMailSettings(ctx, p); err != nil {
 		return meta.Settings{}, err
 	}
 	if needsPlan(p) {
@@ -90,7 +90,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 			return plan, err
 		}
 	}
-	if err := s.checkDigestSetting(ctx, p); err != nil {
+	if err := s.checkMailSettings(ctx, p); err != nil {
 		return plan, err
 	}
 	now := s.Settings()
@@ -122,7 +122,7 @@ func malformedSetting(p meta.SettingsPatch) string {
 		return "pastewizard.base_url"
 	case p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isEmailAddress(*p.Contact):
 		return "contact"
-	case isMalformedLink(p.PaymentURL):
+	case isMalformedLink(p.PaymentURL), p.PaymentURL != nil && accounts.HasUnknownPlaceholder(*p.PaymentURL):
 		return "payment_url"
 	case isMalformedLink(p.TermsURL):
 		return "terms_url"

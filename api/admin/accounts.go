@@ -27,6 +27,8 @@ type accountJSON struct {
 	UsedBytes int64            `json:"used_bytes"`
 	Quotas    []rest.QuotaJSON `json:"quotas"`   // those in effect
 	Deletion  *deletionJSON    `json:"deletion"` // null: not deleted
+
+	UnverifiedEmail string `json:"unverified_email,omitempty"`
 }
 
 // Roles that an account can have in the PasteWizard API.
@@ -39,6 +41,7 @@ func (d *dialect) renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
 		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.FormatTime(a.Created),
 		Number: web.OrNull(a.Number), UsedBytes: a.UsedBytes, Quotas: rest.RenderQuotas(d.s.Settings().Rooms(a)), Deletion: renderDeletion(d.s.Accounts.Deletion(a)),
+		UnverifiedEmail: a.UnverifiedEmail,
 	}
 	if a.Admin {
 		shown.Role = roleAdmin

@@ -19,7 +19,7 @@ type invitationJSON struct {
 }
 
 func (d *dialect) invite(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadJSONObject(r)
+	in, err := readStrictObject(r, "name", "mail")
 	if err != nil {
 		return err
 	}

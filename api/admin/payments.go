@@ -26,8 +26,8 @@ func (d *dialect) requirePaymentToken(h rest.CallerHandler) web.Handler {
 	asOperator := d.requireOperator(h)
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		token := requestToken(r)
-		if !accounts.IsPaymentToken(token) {
-			return asOperator(w, r, p)
+		if accounts.KindOfSecret(token) != accounts.KindPaymentToken {
+			return advisePaymentToken(asOperator(w, r, p), token)
 		}
 
 		c, err := accounts.PaymentTokensOf(d.s.Accounts).Authenticate(r.Context(), token)
@@ -38,9 +38,30 @@ func (d *dialect) requirePaymentToken(h rest.CallerHandler) web.Handler {
 	}
 }
 
+// advisePaymentToken replaces the advice to get the admin token, which a payment script should not have.
+func advisePaymentToken(err error, token string) error {
+	const code = "auth_invalid"
+	meantAdminToken := accounts.KindOfSecret(token) == accounts.KindAdminToken
+	if err == nil || storage.CodeOf(err) != code || meantAdminToken {
+		return err
+	}
+	return &storage.Error{
+		Op: "admin.requirePaymentToken", Kind: storage.KindUnauthenticated, Code: code,
+		Text: `Invalid token: this request takes a payment token. The operator can create one with "ringbin admin payment-token create NAME"`,
+	}
+}
+
+// readDeposit ignores unknown fields from the operator, whose scripts may rely on that.
+func readDeposit(r *http.Request, c accounts.Caller) (*web.Object, error) {
+	if c.Operator {
+		return web.ReadJSONObject(r)
+	}
+	return readStrictObject(r, "amount_cents", "reference")
+}
+
 func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	const op = "admin.deposit"
-	in, err := web.ReadJSONObject(r)
+	in, err := readDeposit(r, c)
 	if err != nil {
 		return err
 	}
@@ -72,7 +93,7 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 }
 
 func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadJSONObject(r)
+	in, err := readStrictObject(r, "reference", "amount_cents", "up_to_balance")
 	if err != nil {
 		return err
 	}
@@ -115,7 +136,7 @@ func renderPaymentToken(token meta.PaymentToken) paymentTokenJSON {
 }
 
 func (d *dialect) createPaymentToken(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	in, err := web.ReadJSONObject(r)
+	in, err := readStrictObject(r, "name")
 	if err != nil {
 		return err
 	}

@@ -1595,6 +1595,7 @@ paths:
           application/json:
             schema:
               type: object
+              additionalProperties: false
               properties:
                 name: {type: string, description: Display name of a new account}
                 mail: {type: boolean, description: Mail the link instead of returning it}
@@ -1669,6 +1670,7 @@ paths:
       operationId: deposit
       tags: [operator]
       summary: Credit an account, once per payment reference
+      description: With a payment token, unknown fields are refused.
       security: [{operator: []}, {operatorHeader: []}, {payment: []}]
       parameters:
         - $ref: '#/components/parameters/account'
@@ -4709,6 +4711,7 @@ components:
       properties:
         id: {type: string, maxLength: 64, pattern: '^user_'}
         email: {type: string}
+        unverified_email: {type: string, description: "The unverified address under which the account was created, if any"}
         name: {type: string}
         balance_cents: {type: integer, format: int64, minimum: 0}
         disabled: {type: boolean}
@@ -5070,7 +5073,7 @@ components:
         key_max_days: {type: integer, format: int64, minimum: 1}
         retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
         retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
-        keys_mode: {type: string, enum: [closed, log, open], description: "How keys are issued without a mail server"}
+        keys_mode: {type: string, enum: [closed, log, open, "off"], description: "How keys are issued without a mail server; off refuses requests even with one"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}
@@ -5095,7 +5098,7 @@ components:
         key_max_days: {type: integer, format: int64, minimum: 1}
         retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
         retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
-        keys_mode: {type: string, enum: [closed, log, open], description: "How keys are issued without a mail server"}
+        keys_mode: {type: string, enum: [closed, log, open, "off"], description: "How keys are issued without a mail server; off refuses requests even with one"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}
@@ -5728,6 +5731,7 @@ components:
         reference: {type: string, minLength: 1}
     ReversalWish:
       type: object
+      additionalProperties: false
       required: [reference]
       properties:
         reference: {type: string, minLength: 1, description: The reference of the deposit}
@@ -5735,6 +5739,7 @@ components:
         up_to_balance: {type: boolean, default: false, description: "Take less if the balance is lower. An empty balance still fails with deposit_spent"}
     PaymentTokenWish:
       type: object
+      additionalProperties: false
       required: [name]
       properties:
         name: {type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$'}

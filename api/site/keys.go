@@ -9,6 +9,9 @@ import (
 // KeyDeliveryMode returns how a visitor who requests an API key receives it: "email", "log", "open", or "closed" if
 // the server takes no requests.
 func KeyDeliveryMode(cfg node.Config, settings meta.Settings) string {
+	if settings.Paste69.KeysMode == meta.KeysModeOff {
+		return "closed"
+	}
 	if cfg.SMTP.Host != "" {
 		return "email"
 	}

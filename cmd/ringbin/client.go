@@ -362,7 +362,7 @@ func addAdviceToError(err error) error {
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
 	case responded && adviceForOldNode(e) != "":
 		return fmt.Errorf("%w. %s", err, adviceForOldNode(e))
-	case responded && e.Detail("payment_url") != nil: // the message includes the details
+	case responded && e.Code() == "insufficient_balance" && e.Detail("payment_url") != nil: // the message includes the details
 		return fmt.Errorf("%w. Add funds at that URL", err)
 	case responded && e.Code() == "insufficient_balance":
 		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)

@@ -77,6 +77,8 @@ type account struct {
 	UsedBytes int64            `json:"used_bytes"`
 	Quotas    []transfer.Quota `json:"quotas"` // nil: the node runs a version that does not report usage
 	Deletion  *deletion        `json:"deletion"`
+
+	UnverifiedEmail string `json:"unverified_email,omitempty"`
 }
 
 func (a account) state() string {
@@ -174,11 +176,17 @@ func accountDepositCommand() *cobra.Command {
 			credited := "credited"
 			if c.Replayed() {
 				credited = "was credited before:"
+				noteEarlierBalance(cmd, d.CreatedAt)
 			}
 			_, _ = fmt.Fprintf(w, "%s %s %s; balance %s\n", d.ID, credited, formatDollars(d.AmountCents), formatDollars(d.BalanceAfter))
 		})
 	})
 	return cmd
+}
+
+// noteEarlierBalance explains the result of a repeated payment, whose line scripts parse.
+func noteEarlierBalance(cmd *cobra.Command, recorded time.Time) {
+	printNotice(cmd, `nothing changed, and the balance shown is from %s. "ringbin account show" has the current one`, formatMoment(recorded))
 }
 
 func accountDisableCommand() *cobra.Command {

@@ -55,6 +55,7 @@ works in place of the admin token.`,
 			verb := "reversed"
 			if c.Replayed() {
 				verb = "was reversed before:"
+				noteEarlierBalance(cmd, r.CreatedAt)
 			}
 			_, _ = fmt.Fprintf(w, "%s %s %s of %s; balance %s\n", r.ID, verb, formatDollars(r.AmountCents), formatDollars(r.DepositCents), formatDollars(r.BalanceAfter))
 		})

@@ -96,6 +96,9 @@ func accountShowCommand() *cobra.Command {
 				{"balance", formatDollars(a.BalanceCents)},
 				{"quota", a.describeQuotas()},
 			}, a.contentFields()...)
+			if a.UnverifiedEmail != "" {
+				fields = append(fields, [2]string{"unverified", a.UnverifiedEmail + " (no login link opens this account)"})
+			}
 			if l := a.Contents.Locked; l.Versions > 0 {
 				fields = append(fields, [2]string{"locked versions", l.String()})
 			}

@@ -204,9 +204,13 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	refused, responded := errors.AsType[*client.Error](err)
 	switch {
 	case responded && refused.Code() == meta.CodeAlreadyInitialized:
+		guide := ""
+		if first.Public {
+			guide = `. For the remaining steps, see "Run a public service" in the manual`
+		}
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("nothing was changed, because this cluster already has or had accounts. "+
-			"\"%s\" lists them. To create a new key for one, run \"%s\"", o.operatorCommandLine("account list", true),
-			o.operatorCommandLine("key create --account EMAIL --name new", true)))
+			"\"%s\" lists them. To create a new key for one, run \"%s\"%s", o.operatorCommandLine("account list", true),
+			o.operatorCommandLine("key create --account EMAIL --name new", true), guide))
 	case client.Unclear(err):
 		return fmt.Errorf("%w. Run init again. If it then reports existing accounts, this attempt succeeded, and \"%s\" creates a key", err, newKey)
 	case err != nil:

@@ -139,7 +139,7 @@ admin.`,
 func (o *clientOptions) createKey(account string, in keyRequest) error {
 	connect, path := o.accountClient, in.ownPath()
 	if account != "" {
-		connect, path = o.operatorClient, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
+		connect, path = o.operatorClientOrKey, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
 	}
 	c, err := connect()
 	switch {
@@ -160,6 +160,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
 		warn(o.cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
 	}
+	replaces := account != "" && in.API == accounts.APIJSONBin && o.hasMasterKey(c, account)
 	var k apiKey
 	switch err := c.CallOnce(o.cmd.Context(), http.MethodPost, path, in, &k); {
 	case client.Unclear(err):
@@ -171,11 +172,33 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	case err != nil:
 		return err
 	}
+	if replaces {
+		printNotice(o.cmd, "the account's previous JSONBin master key was replaced, and no longer works")
+	}
 	var p storedPolicy
 	if in.Policy != "" && c.Call(o.cmd.Context(), http.MethodGet, keysPath(account != "")+"/s3keys/"+url.PathEscape(k.ID)+"/policy", nil, &p) == nil {
 		p.warnOfLifecycle(o.cmd)
 	}
 	return printNewKey(o.cmd, in.API, k)
+}
+
+// operatorClientOrKey also accepts the admin token in place of the API key, because a caller who sends it there is
+// advised to run "key create --account".
+func (o *clientOptions) operatorClientOrKey() (*client.Client, error) {
+	c, err := o.operatorClient()
+	if !errors.Is(err, errNoSecret) {
+		return c, err
+	}
+	if key, keyErr := o.apiKey(); keyErr == nil && accounts.KindOfSecret(key) == accounts.KindAdminToken {
+		return o.accountClient()
+	}
+	return nil, err
+}
+
+// hasMasterKey reports whether an account is known to have a JSONBin master key.
+func (o *clientOptions) hasMasterKey(c *client.Client, account string) bool {
+	all, err := fetchAllPages[credential](o.cmd.Context(), c, accountPath(account)+"/credentials", "credentials")
+	return err == nil && slices.ContainsFunc(all, func(k credential) bool { return k.Kind == string(accounts.KindMasterKey) })
 }
 
 // printNewKey prints a key. Scripts parse standard output, so the explanations go to standard error.

@@ -164,7 +164,18 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)
 	identities.put(t, Identity{Issuer: c.Issuer, Subject: c.Subject, Account: account, Key: k.ID})
+	if t.level() >= Level7 {
+		t.endAccessByMail(account)
+	}
 	return k
+}
+
+// endAccessByMail keeps whoever reads an account's mail from bypassing its provider.
+func (t *tx) endAccessByMail(account string) {
+	a := t.mustGetOwner(account)
+	a.NoKeyLinks = true
+	t.putAccount(a)
+	t.closeLinkSessions(account)
 }
 
 // setIdentityRole grants or revokes the administrator role as the OpenID Connect provider reports it. It updates both

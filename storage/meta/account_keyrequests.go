@@ -140,10 +140,13 @@ func (t *tx) storeKeyRequest(r KeyRequest) {
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	r, ok := keyRequests.Get(t, string(c.Token[:]))
 	refuseMissingIf(!ok || r.Purpose != forKey || r.Expires <= t.now.Date)
+	refuseMissingIf(t.cache.settings.Paste69.KeysMode == KeysModeOff)
 	a, joins := t.accountByEmail(r.Email)
 	switch {
 	case a.Disabled:
 		refuse(storage.KindUnauthenticated, "account_disabled", nil)
+	case a.NoKeyLinks:
+		refuse(storage.KindUnauthenticated, CodeAccountUsesSSO, nil)
 	case !joins:
 		t.requireAccountIDUnused(c.Account)
 		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}

@@ -227,3 +227,55 @@ func TestLoginLinksWorkAtTheLimits(t *testing.T) {
 	w.must(w.requestLogin("", "ann@example.org", 200))
 	equal(t, "key after a revocation", w.mustLogIn(200).Key, "link200")
 }
+
+func TestIdentityClosesLoginLinkSessions(t *testing.T) {
+	t.Parallel()
+	w := newClusterWithSignUp(t)
+	w.must(w.requestLogin("", "ann@example.org", 1))
+	session := w.mustLogIn(1)
+	w.must(person("a", 1, withAnnsAddress))
+	if _, open, err := w.f.Session(session.Hash); err != nil || open {
+		t.Errorf("the session is open: %t, %v", open, err)
+	}
+}
+
+func TestKeyLinksEndWithAnIdentityFromLevel7(t *testing.T) {
+	t.Parallel()
+	connect := person("a", 1, withAnnsAddress)
+	w := newClusterWithSignUp(t)
+	w.must(w.request("ann@example.org", 1))
+	w.must(connect)
+	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, CodeAccountUsesSSO)
+	w.must(RevokeKey{Account: "ann", ID: connect.KeyID})
+	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, CodeAccountUsesSSO)
+
+	older := newCluster(t)
+	older.must(older.raise(Level6))
+	older.must(connect)
+	older.must(older.raise(Level7))
+	older.must(connect)
+	older.must(older.request("ann@example.org", 1))
+	older.must(redeem(1, 1))
+}
+
+func TestKeyLinksCanBeTurnedOffFromLevel7(t *testing.T) {
+	t.Parallel()
+	off := SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{KeysMode: new(KeysModeOff)}}}
+	w := newCluster(t)
+	w.must(w.raise(Level6))
+	w.must(w.request("ann@example.org", 1))
+	w.refused(Header{}, off, storage.KindInvalid, "invalid_parameter")
+
+	w.must(w.raise(Level7))
+	w.must(off)
+	w.refused(Header{}, redeem(1, 1), storage.KindNotFound, "not_found")
+}
+
+func TestGoldenNoKeyLinks(t *testing.T) {
+	t.Parallel()
+	b, err := table.Marshal(Account{NoKeyLinks: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "value-Account.NoKeyLinks", b)
+}

@@ -434,6 +434,7 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Paid.Deleted": true, "Redeemed.Account.Paid.DeletedBytes": true,
 	"Redeemed.Account.Free.References": true, "Redeemed.Account.Free.Bytes": true,
 	"Redeemed.Account.Free.Deleted": true, "Redeemed.Account.Free.DeletedBytes": true,
+	"Account.NoKeyLinks": true, "Redeemed.Account.NoKeyLinks": true, // in TestGoldenNoKeyLinks
 	"Account.ReversedCents": true, "Redeemed.Account.ReversedCents": true, "Activity.Token": true, "Settings.PaymentURL": true, "Settings.TermsURL": true, // in TestGoldenPayments
 	"Redeemed.Account.DepositedCents": true, "Redeemed.Account.LastUpload": true, "Key.Index": true, "Redeemed.Key.Index": true,
 	"Settings.ExpiryDigest": true, "Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,

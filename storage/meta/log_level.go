@@ -81,7 +81,8 @@ const (
 	Level6 Level = 6
 
 	// Level7 records whether an [Epoch] began with a planned switch, and the [EmptyTarget]. It also adds login links,
-	// payment tokens, [ReverseDeposit], late and conditional extensions, [SetRenewal], and the [Digest].
+	// payment tokens, [ReverseDeposit], late and conditional extensions, [SetRenewal], and the [Digest]. Key links
+	// end with [KeysModeOff], and for an account that gets an [Identity].
 	Level7 Level = 7
 
 	// LevelNewest is the highest feature level that this program supports.

@@ -124,7 +124,7 @@ var settingRules = []settingRule{
 	{name: "paste69.rates.read_key.per_second", maximum: rateMax, counts: "requests per second", text: "Reads per second for each key. 0: no limit."},
 	{name: "paste69.rates.read_key.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.ReadKey.burstMin() }, counts: "requests", text: "Maximum burst of reads for each key."},
 	{name: "paste69.retention_never", choices: []string{"key", "nobody", "anyone"}, text: "Who may create pastes that never expire: clients with a key, nobody, or anyone."},
-	{name: "paste69.keys_mode", choices: []string{"closed", "log", "open"}, text: "How POST /keys/request works without a mail server: closed rejects the request, log writes the key's link to the node's log, and open returns the key."},
+	{name: "paste69.keys_mode", choices: keysModeChoices, wrong: checkKeysMode, text: "How POST /keys/request works without a mail server: closed rejects the request, log writes the key's link to the node's log, and open returns the key. With a mail server, all three mail the link. off always rejects the request, and needs cluster level 7."},
 	{name: "paste69.fetch_deny", wrong: func(s *Settings) string {
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
@@ -155,7 +155,7 @@ var settingRules = []settingRule{
 	{name: "keys_max", maximum: keysCeiling, level: Level6, counts: "keys", text: "Maximum number of valid keys per account in each API except JSONBin. The operator can create or import up to 5000 S3 keys regardless. 0: 25."},
 	{name: "expiry_digest", level: Level7, text: "Email users about expiring uploads and keys, and about renewals that their balance will not cover. At least one node needs a mail server."},
 	{name: "single_node_ok", level: Level6, text: "Suppress the health warning about a single replica while the cluster has only one member."},
-	{name: "payment_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's payment page, to which the billing page and errors about a low balance link. The paying account's ID replaces {account}, or else is added as the parameter account."},
+	{name: "payment_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL with no placeholder other than {account}, or empty", text: "The operator's payment page, to which the billing page and errors about a low balance link. The paying account's ID replaces {account}, or else is added as the parameter account."},
 	{name: "terms_url", maximum: urlMaxBytes, level: Level7, expected: "an http or https URL, or empty", text: "The operator's terms of service, to which the sign-up form and the footer of the pages link."},
 	{name: "email_login", choices: emailLoginChoices, level: Level7, wrong: checkEmailLogin, text: "Let visitors request a login link by email, which gives full access to the account with that address: login opens existing accounts, and signup also creates new ones. Needs a mail server. Invitations work regardless."},
 }
@@ -236,6 +236,9 @@ func jsonName(f reflect.StructField) string {
 
 func (t *tx) setSettings(_ Header, c SetSettings) Settings {
 	s := t.cache.settings.patched(c.Patch)
+	if t.level() < Level7 && s.Paste69.KeysMode == KeysModeOff {
+		s.Paste69.KeysMode = "" // an older member can propose it, and refuses it like any invalid value
+	}
 	table.AbortOnError(checkSettings(&s))
 	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
 		table.Put(t, singletonKey(singleGraceSince), t.now.Running)

@@ -46,6 +46,9 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	NewKeys int64 `cbor:"20,keyasint,omitempty"`
 	// Deletion is zero unless the operator has deleted the account. From Level5 on.
 	Deletion AccountDeletion `cbor:"21,keyasint,omitzero"`
+
+	// NoKeyLinks is set once the account gets an [Identity], from Level7 on. [RedeemToken] then refuses it.
+	NoKeyLinks bool `cbor:"31,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache; see [table.Plain].

@@ -124,5 +124,6 @@ func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings m
 // IsPrivateServer reports whether visitors can neither store anything nor get an account, as after "ringbin init".
 func IsPrivateServer(s *Service) bool {
 	settings := s.state.Settings().Paste69
-	return !settings.AnonymousUploads && settings.KeysMode == "closed"
+	isClosed := settings.KeysMode == "closed" || settings.KeysMode == meta.KeysModeOff
+	return !settings.AnonymousUploads && isClosed
 }

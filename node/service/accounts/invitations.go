@@ -50,6 +50,7 @@ func Invite(ctx context.Context, s *Service, c Caller, in NewInvitation) (Invita
 	}
 
 	var made Invitation
+	in.Account = strings.TrimSpace(in.Account)
 	made.Account, err = s.Find(ctx, c, in.Account)
 	email := made.Account.Email
 	if strings.Contains(in.Account, "@") {
@@ -59,7 +60,7 @@ func Invite(ctx context.Context, s *Service, c Caller, in NewInvitation) (Invita
 	if err != nil && !made.Created {
 		return Invitation{}, err
 	}
-	if in.Mail && checkMailbox(op, email) != nil {
+	if in.Mail && !made.Created && checkMailbox(op, email) != nil {
 		return Invitation{}, storage.Invalid(op, "invalid_parameter", "mail", "off, because the account has no address that receives mail")
 	}
 	if made.Created {
@@ -99,6 +100,9 @@ func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
 }
 
 func (s *Service) createInvitedAccount(ctx context.Context, c Caller, in NewInvitation) (meta.Account, error) {
+	if err := checkMailbox("accounts.createInvitedAccount", in.Account); err != nil {
+		return meta.Account{}, err
+	}
 	if in.Name == "" {
 		in.Name = nameFromEmail(in.Account)
 	}

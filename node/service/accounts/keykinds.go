@@ -63,6 +63,11 @@ func WrongKindAdvice(want KeyKind, secret string) string {
 func howToGet(want, got KeyKind) string {
 	const forAccount = " --account EMAIL"
 	command := kindHelp[want].command
+	caution := ""
+	if want == KindMasterKey {
+		caution = "A new master key replaces the account's current one, which stops working. "
+	}
+
 	_, belongsToAccount := grants[want]
 	switch {
 	case !belongsToAccount:
@@ -72,11 +77,11 @@ func howToGet(want, got KeyKind) string {
 	case want == KindAccessKey: // the operator cannot create one
 		return "A JSONBin master key also works, in X-Master-Key. " + howToGet(KindMasterKey, got)
 	case got == KindAdminToken:
-		return "Get it with: " + command + forAccount
+		return caution + "Get it with: " + command + forAccount
 	case want == KindToken && got == KindPaste69Key:
 		return "Log in with this key at /login and create one at /api_keys.php, or ask the operator to run: " + command + forAccount
 	}
-	return "This key cannot create one. Use the dashboard if /login offers you a login with full access, such as by email, or ask the operator to run: " +
+	return "This key cannot create one. " + caution + "Use the dashboard if /login offers you a login with full access, such as by email, or ask the operator to run: " +
 		command + forAccount
 }
 

@@ -17,6 +17,10 @@ func TestAdviceFitsTheCallersKey(t *testing.T) {
 				t.Errorf("%s for %s names the wrong person: %s", got, want, advice)
 			}
 
+			if strings.Contains(advice, "--api jsonbin --account") != strings.Contains(advice, "replaces") {
+				t.Errorf("%s for %s is wrong about replacing a key: %s", got, want, advice)
+			}
+
 			byOperator := createsKey && !grants[got].request.keys
 			if strings.Contains(advice, "--account") != byOperator || byOperator && strings.Contains(advice, APIJSONBinAccess) {
 				t.Errorf("%s for %s names a command that fails: %s", got, want, advice)

@@ -39,7 +39,7 @@ type KeyRequested struct {
 }
 
 // RequestKey handles a request for a Paste69 API key by e-mailing a link to the key. If there is no mail
-// server, the setting keys_mode decides whether it logs the link, returns the key, or refuses.
+// server, the setting keys_mode decides whether it logs the link, returns the key, or refuses. Its value "off" always refuses.
 // RequestKey returns KindUnavailable if keys can't be requested (key_requests_closed) or
 // the mail could not be sent (mail_failed).
 func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
@@ -58,7 +58,8 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	}
 	mode := s.state.Settings().Paste69.KeysMode
 	byMail := s.mails.isConfigured()
-	if !byMail && mode != keysLog && mode != keysOpen {
+	canDeliver := byMail || mode == keysLog || mode == keysOpen
+	if !canDeliver || mode == meta.KeysModeOff {
 		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.KeyRequestsClosed}
 	}
 	if err := s.admitEmail(email); err != nil {

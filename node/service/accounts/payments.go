@@ -110,6 +110,11 @@ func explainRefusedReversal(err error) error {
 // accountPlaceholder stands for the id of the paying account in the setting payment_url.
 const accountPlaceholder = "{account}"
 
+// HasUnknownPlaceholder reports whether a value of payment_url has braces that [PaymentLink] would leave in the link.
+func HasUnknownPlaceholder(paymentURL string) bool {
+	return strings.ContainsAny(strings.ReplaceAll(paymentURL, accountPlaceholder, ""), "{}")
+}
+
 // PaymentLink returns the URL at which an account can add funds, or "" if the operator has no payment page.
 func PaymentLink(settings meta.Settings, account string) string {
 	id := url.QueryEscape(account)

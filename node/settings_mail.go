@@ -1,0 +1,44 @@
+package node
+
+import (
+	"context"
+
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// checkMailSettings refuses a change of what is mailed if the cluster could not carry it out.
+func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) error {
+	endsKeyLinks := p.Paste69 != nil && p.Paste69.KeysMode != nil && *p.Paste69.KeysMode == meta.KeysModeOff
+	if endsKeyLinks && s.n.fsm.Level() < meta.Level7 {
+		return &storage.Error{Op: "node.checkMailSettings", Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+	}
+
+	now := s.Settings()
+	switch {
+	case p.ExpiryDigest != nil && *p.ExpiryDigest && !now.ExpiryDigest:
+		return s.requireMailServer(ctx, "expiry_digest")
+	case p.EmailLogin != nil && p.EmailLogin.IsOn() && !now.EmailLogin.IsOn():
+		return s.requireMailServer(ctx, "email_login")
+	}
+	return nil
+}
+
+// requireMailServer refuses to turn a setting on if no member can send mail.
+func (s *Service) requireMailServer(ctx context.Context, setting string) error {
+	if accounts.CanMail(s.Accounts) {
+		return nil
+	}
+
+	s.n.monitor.checkHealth(ctx) // a member may just have been restarted with one
+	for _, status := range s.n.monitor.lastStatuses() {
+		if status.Digest.CanSend {
+			return nil
+		}
+	}
+	return &storage.Error{
+		Op: "node.requireMailServer", Kind: storage.KindConflict,
+		Text: setting + " needs a mail server: first restart at least one node with smtp-host, smtp-from and paste-base-url",
+	}
+}
