@@ -184,8 +184,9 @@ func (n *Node) locate(ctx context.Context, contents []LocatedContent) (Location,
 	}
 
 	survey := n.surveyCopies(ctx, blobs)
-	for i, form := range forms {
+	for i := range contents {
 		c := &contents[i]
+		form := forms[i]
 		c.Size = c.CID.Size()
 		c.Form = describeForm(form)
 		c.Copies = survey.copiesOf(form, c.State)

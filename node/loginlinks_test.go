@@ -92,9 +92,9 @@ func (s *linkSite) expect(request, body string, status int, part string, header 
 	return string(text)
 }
 
-func (s *linkSite) operate(request, body string, status int) string {
+func (s *linkSite) operate(request, body string, status int) {
 	s.t.Helper()
-	return s.expect(request, body, status, "", "X-Admin-Token", s.n.AdminToken(), "Content-Type", "application/json")
+	s.expect(request, body, status, "", "X-Admin-Token", s.n.AdminToken(), "Content-Type", "application/json")
 }
 
 // tokenIn returns the token of the login link in a page or a mail.

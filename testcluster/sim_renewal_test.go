@@ -60,10 +60,10 @@ func (s subscriber) subscribe(name string, b []byte) {
 	s.send(http.MethodPut, uploadPath(b)+"/renewal", `{"days":30}`, http.StatusOK)
 }
 
-func (s subscriber) deposit(cents int) {
+func (s subscriber) depositFiveCents() {
 	s.t.Helper()
 	s.key = s.c.AdminToken()
-	s.send(http.MethodPost, "/api/admin/accounts/"+s.id+"/deposit", fmt.Sprintf(`{"amount_cents":%d,"reference":%q}`, cents, s.id), http.StatusOK)
+	s.send(http.MethodPost, "/api/admin/accounts/"+s.id+"/deposit", fmt.Sprintf(`{"amount_cents":5,"reference":%q}`, s.id), http.StatusOK)
 }
 
 // expect lets the leader's loops run several times, and then checks the balance and that the contents are served.
@@ -138,7 +138,7 @@ func TestSimRenewalsSurviveAYearsJump(t *testing.T) {
 			}
 		}
 		poor.send(http.MethodGet, uploadPath(unpaid), "", http.StatusNotFound)
-		poor.deposit(5)
+		poor.depositFiveCents()
 		poor.expect("after a deposit", 4, unpaid)
 
 		rich.send(http.MethodPost, uploadPath(plain)+"/extend", `{"days":30,"max_cost_cents":1}`, http.StatusOK)
@@ -172,7 +172,7 @@ func TestSimExpiredContentNeedsItsBytes(t *testing.T) {
 		wipe(1)
 		s.send(http.MethodPut, uploadPath(lost)+"/renewal", `{"days":36000}`, http.StatusOK)
 		c.Configure(`{"price_cents_per_gib_month":10000}`) // only the long renewal costs more than the deposit
-		s.deposit(5)
+		s.depositFiveCents()
 		s.send(http.MethodPost, uploadPath(saved)+"/extend", `{"days":30}`, http.StatusOK)
 
 		wipe(2)
@@ -265,7 +265,7 @@ func TestSimLateExtensionOfCodedContent(t *testing.T) {
 		passFirstExpiry(c.Cluster)
 		s.expect("after the expiry", 0)
 
-		s.deposit(5)
+		s.depositFiveCents()
 		s.send(http.MethodPost, uploadPath(extended)+"/extend", `{"days":30}`, http.StatusOK)
 		s.expect("after the extension", 3, extended, renewed)
 		c.Code(storage.Scheme42)
@@ -283,7 +283,7 @@ func expireTwoUploads(t *testing.T, c *testcluster.Cluster) (bringBack func()) {
 	s.expect("after the expiry", 0)
 
 	return func() {
-		s.deposit(5)
+		s.depositFiveCents()
 		s.send(http.MethodPost, uploadPath(extended)+"/extend", `{"days":30}`, http.StatusOK)
 		s.expect("after the extension", 3)
 	}

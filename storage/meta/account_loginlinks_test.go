@@ -38,7 +38,11 @@ func (w *world) redeemLogin(token byte) RedeemLogin {
 
 func (w *world) mustLogIn(token byte) Session {
 	w.t.Helper()
-	return w.must(w.redeemLogin(token)).(Session)
+	session, ok := w.must(w.redeemLogin(token)).(Session)
+	if !ok {
+		w.t.Fatal("the result is no session")
+	}
+	return session
 }
 
 func TestGoldenLoginLink(t *testing.T) {

@@ -37,7 +37,8 @@ func (w *world) renewDue() (tried int) {
 	return mustBe[int](w, c)
 }
 
-func (w *world) uploadWithRenewal(account string, cid storage.CID) {
+func (w *world) uploadWithRenewal(cid storage.CID) {
+	const account = "ann"
 	w.must(w.named(account, fmt.Sprint(w.ids), cid))
 	w.must(SetRenewal{Account: account, CID: cid, Days: 30})
 }
@@ -171,7 +172,7 @@ func withAllRenewalStates(t *testing.T) *world {
 	t.Helper()
 	w := newRenewingCluster(t)
 	for _, size := range []int64{1, 2, gib / 2, 3 * gib / 2} {
-		w.uploadWithRenewal("ann", sized(size, 1))
+		w.uploadWithRenewal(sized(size, 1))
 	}
 	w.passTime(30 * dayMillis)
 	w.must(BlockContent{CID: sized(2, 1), Block: true})
@@ -274,8 +275,8 @@ func TestLostContentIsKeptWithoutCharge(t *testing.T) {
 	t.Parallel()
 	w := newRenewingCluster(t)
 	early, late := sized(gib, 1), sized(gib, 2)
-	w.uploadWithRenewal("ann", early)
-	w.uploadWithRenewal("ann", late)
+	w.uploadWithRenewal(early)
+	w.uploadWithRenewal(late)
 	w.passTime(29*dayMillis + minute)
 	w.must(RenewDue{EntryIDs: []string{"a", "b"}, Lost: []storage.CID{early}})
 	w.deposit("ann", 1000)
@@ -306,7 +307,7 @@ func TestRestoreWarnsOfRevivedRenewals(t *testing.T) {
 func TestUnlockedAccountReadsPausedUploads(t *testing.T) {
 	t.Parallel()
 	w := newRenewingCluster(t)
-	w.uploadWithRenewal("ann", sized(gib, 1))
+	w.uploadWithRenewal(sized(gib, 1))
 	w.must(UpdateAccount{ID: "ann", Disabled: new(true)})
 	w.passTime(31 * dayMillis)
 	w.renewDue()

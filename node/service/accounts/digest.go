@@ -20,7 +20,7 @@ import (
 const (
 	// After a pass over the accounts, a node rests digestRestFactor times as long as it has searched.
 	digestRestFactor = 200
-	digestRestMin    = 5 * time.Second
+	digestRestLeast  = 5 * time.Second
 	digestRestMax    = 6 * time.Hour
 
 	digestUploadsMax = 1_000_000              // uploads that are read for one account
@@ -28,7 +28,7 @@ const (
 	digestClaim      = mailTimeout + 5*time.Minute
 	digestCloseWait  = 5 * time.Second
 
-	outageWaitMax      = 10 * time.Minute // the wait doubles from digestRestMin while the mail server fails
+	outageWaitMax      = 10 * time.Minute // the wait doubles from digestRestLeast while the mail server fails
 	deferredRetryAfter = 10 * time.Minute // for a mail that the server has refused temporarily
 	rejectedRetryAfter = 24 * time.Hour
 )
@@ -63,13 +63,13 @@ func (d *DigestSender) Run(ctx context.Context) {
 		return
 	}
 
-	rest := digestRestMin
+	rest := digestRestLeast
 	for periodic.Sleep(ctx, rest) == nil {
 		searched, err := d.SendDue(ctx)
 		if err != nil && ctx.Err() == nil {
 			d.s.logger.Warn("sending the expiry digests failed, and will be retried", "err", err)
 		}
-		rest = min(max(digestRestFactor*searched, digestRestMin), digestRestMax)
+		rest = min(max(digestRestFactor*searched, digestRestLeast), digestRestMax)
 	}
 }
 
@@ -228,7 +228,7 @@ func (p *digestPass) noteOutage(outage bool) {
 		return
 	}
 	p.sawOutage = true
-	p.outageWait = min(max(2*p.outageWait, digestRestMin), outageWaitMax)
+	p.outageWait = min(max(2*p.outageWait, digestRestLeast), outageWaitMax)
 }
 
 // recordResult retries for as long as a claim lasts, because an election must not cause a second mail.

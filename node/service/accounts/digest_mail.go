@@ -53,7 +53,7 @@ func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
 }
 
 func (t *digestText) linef(format string, args ...any) {
-	t.WriteString(fmt.Sprintf(format, args...) + "\n")
+	fmt.Fprintf(&t.Builder, format+"\n", args...)
 }
 
 func (t *digestText) addRenewals(w *Warnings) {

@@ -274,7 +274,10 @@ func TestDigestAfterCrash(t *testing.T) {
 	t.Parallel()
 	r := newDigestRig(t)
 	r.addUser("ann", 5)
-	log := r.s.state.Log.(*statetest.Log)
+	log, ok := r.s.state.Log.(*statetest.Log)
+	if !ok {
+		t.Fatalf("the log is a %T", r.s.state.Log)
+	}
 
 	life, crash := context.WithCancel(t.Context())
 	defer crash()
