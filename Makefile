@@ -81,7 +81,6 @@ precompile: export GOGC := 300
 precompile: ## fills the build cache for the targets that compile with other flags or from other sources
 	$(GO) list -export ./cmd/ringbin >/dev/null
 	for release in $(RELEASES); do $(WITH_RELEASE) $$release true; done
-	$(GO) list -export -test -tags=$(TAGS),mutants ./testcluster ./cmd/ringbin ./cluster ./storage/meta ./storage/blob ./node/backup >/dev/null
 	$(GO) list -export -test $(RACE_QUICK) >/dev/null
 
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
