@@ -177,7 +177,10 @@ func TestSimExpiredContentNeedsItsBytes(t *testing.T) {
 
 		wipe(2)
 		s.send(http.MethodPut, uploadPath(lost)+"/renewal", `{"days":30}`, http.StatusOK)
-		s.send(http.MethodPost, uploadPath(lost)+"/extend", `{"days":30}`, http.StatusServiceUnavailable)
+		refusal := s.send(http.MethodPost, uploadPath(lost)+"/extend", `{"days":30}`, http.StatusServiceUnavailable)
+		if !strings.Contains(string(refusal.Body), "content_lost") {
+			t.Errorf("the refusal invites a retry: %s", refusal.Body)
+		}
 		s.expect("without a replica", 4, saved)
 	})
 }

@@ -225,6 +225,9 @@ func (e *Error) eachDetail(yield func(name, value string) bool) {
 
 // isRetryable reports whether the same request may succeed later or through another node.
 func (e *Error) isRetryable() bool {
+	if e.Detail("reason") == "content_lost" {
+		return false
+	}
 	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == errcode.IdempotencyInProgress
 }
 

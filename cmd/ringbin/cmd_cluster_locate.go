@@ -26,8 +26,8 @@ func clusterLocateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "locate WHAT", Short: "Show which nodes store a CID or an S3 object", Args: cobra.ExactArgs(1),
 		Long: `Show the partition of some content, its owners, and the state of each replica or
-shard. WHAT is a CID, or an S3 object written as BUCKET/KEY or s3://BUCKET/KEY.
-Each part of a multipart object is listed separately.
+shard. WHAT is a CID, the URL of an upload, or an S3 object written as BUCKET/KEY
+or s3://BUCKET/KEY. Each part of a multipart object is listed separately.
 
 Every member checks which copies it has, without reading their data. During a
 rebalance, the list has both the old and the new owners.
@@ -67,7 +67,7 @@ content that cannot be read.`,
 // locatePath returns the request for an operand. Its errors omit the operand, which may be a URL with a secret.
 func locatePath(what, version string) (string, error) {
 	const route = "/api/admin/cluster/locate"
-	if cid, err := storage.ParseCID(what); err == nil {
+	if cid, err := parseUploadAddress(what); err == nil {
 		if version != "" {
 			return "", exitcode.Usagef("version-id: a CID has no versions; give the object as BUCKET/KEY")
 		}
@@ -76,13 +76,26 @@ func locatePath(what, version string) (string, error) {
 
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(what, "s3://"), "/")
 	if !meta.IsBucketName(bucket) || key == "" {
-		return "", exitcode.Usagef(`expected a CID, or an object as BUCKET/KEY; "ringbin cid FILE" prints the CID of a file`)
+		return "", exitcode.Usagef(`expected a CID, the URL of an upload, or an object as BUCKET/KEY; "ringbin cid FILE" prints the CID of a file`)
 	}
 	query := url.Values{"bucket": {bucket}, "key": {key}}
 	if version != "" {
 		query.Set("version", version)
 	}
 	return route + "?" + query.Encode(), nil
+}
+
+// parseUploadAddress parses a CID, which may have a file extension, or the URL of an upload. It refuses other paths,
+// because the key of an object may end in a CID too.
+func parseUploadAddress(what string) (storage.CID, error) {
+	if u, err := url.Parse(what); err == nil && (u.Scheme == "http" || u.Scheme == "https") {
+		what = strings.TrimPrefix(u.Path, "/")
+		what = strings.TrimPrefix(what, "api/content/")
+	}
+	if !strings.Contains(what, "/") {
+		what, _, _ = strings.Cut(what, ".")
+	}
+	return storage.ParseCID(what)
 }
 
 // fetchLocation joins all pages of a location.

@@ -61,6 +61,10 @@ func TestLocateObjects(t *testing.T) {
 	r.wantLocation(exitcode.NotFound, "has no version", "bkt/parts", "--version-id", old)
 	r.wantLocation(exitcode.NotFound, "no bucket", "other/parts")
 	r.wantLocation(exitcode.Usage, "BUCKET/KEY", "bkt/")
+	r.wantLocation(exitcode.Usage, "BUCKET/KEY", "https://bin.example/bkt/"+cid.String())
+	for _, prefix := range []string{"", "https://bin.example/", "https://bin.example/api/content/"} {
+		r.wantLocation(exitcode.OK, cid.String(), prefix+cid.String()+".txt")
+	}
 	r.wantLocation(exitcode.Usage, "has no versions", cid.String(), "--version-id", old)
 
 	r.putOnBothDrives("large", 1)

@@ -120,8 +120,13 @@ func explainLocalPath(arg string, err error) error {
 	if code != exitcode.NotFound && !errors.Is(err, errBadName) {
 		return err
 	}
-	if _, missing := os.Lstat(arg); missing != nil {
+	info, missing := os.Stat(arg)
+	if missing != nil {
 		return err
+	}
+	if info.Mode().IsRegular() {
+		return exitcode.Attach(code, fmt.Errorf("%q is a local path, and no upload has this name. "+
+			"If you have uploaded the file, run: ringbin extend $(ringbin cid %s)", arg, quotePathForShell(arg)))
 	}
 	return exitcode.Attach(code, fmt.Errorf(`%q is a local path, and no upload has this name: `+
 		`give the name that "ringbin ls --by-expiry" shows, or upload it with "ringbin put"`, arg))

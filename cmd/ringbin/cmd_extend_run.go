@@ -28,9 +28,10 @@ type extensionRun struct {
 	progress *progress
 	task     *task
 
-	mu      sync.Mutex
-	plan    *extensionPlan
-	skipped []error // failures that did not stop the run
+	mu        sync.Mutex
+	plan      *extensionPlan
+	skipped   []error // failures that did not stop the run
+	overtaken int     // uploads whose expiry has changed since they were listed
 }
 
 func (r *extensionRun) run() error {
@@ -41,11 +42,19 @@ func (r *extensionRun) run() error {
 	} else {
 		err = r.switchAll()
 	}
+
+	if r.overtaken > 0 {
+		overtaken := fmt.Errorf("%d of %d uploads were extended in the meantime, so this run did not charge for them", r.overtaken, len(r.plan.Uploads))
+		if err == nil && len(r.skipped) == 0 {
+			return exitcode.Attach(exitcode.Refused, overtaken)
+		}
+		warn(r.cmd, "%v", overtaken)
+	}
 	if err != nil || len(r.skipped) == 0 {
 		return err
 	}
 	return exitcode.Attach(exitcode.ForError(r.skipped[0]),
-		fmt.Errorf("%d of %d uploads failed, see above. To try again, name only those", len(r.skipped), len(r.plan.Uploads)))
+		fmt.Errorf("%d of %d uploads failed, see above. To try again, name only those that failed", len(r.skipped), len(r.plan.Uploads)))
 }
 
 func (r *extensionRun) extendAll() error {
@@ -84,9 +93,9 @@ func (r *extensionRun) switchAll() error {
 		return c.SetRenewal(ctx, u.CID, r.plan.Days)
 	})
 	if err != nil {
-		warn(r.cmd, "stopped early. To finish, repeat the command")
+		return fmt.Errorf("%w. Repeat the command later to finish", err)
 	}
-	return err
+	return nil
 }
 
 // forEach changes uploads concurrently. Unlike a [batch], it stops at every error that is not known to concern one
@@ -137,6 +146,10 @@ func (r *extensionRun) record(u *plannedUpload, failure error) error {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if e, responded := errors.AsType[*client.Error](failure); responded && e.Code() == "expiry_changed" {
+		r.overtaken++
+		return nil
+	}
 	r.skipped = append(r.skipped, failure)
 	r.progress.printAbove(func() { warn(r.cmd, "%s", errorLineFor(r.cmd.ErrOrStderr(), failure)) })
 	return nil

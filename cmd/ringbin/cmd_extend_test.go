@@ -135,7 +135,9 @@ func TestExtendChargesWhatItShowsOnce(t *testing.T) {
 
 	t.Log("another run extends a file first")
 	racing := r.through(1, func() { r.run(exitcode.OK, "extend", "photos/twin", "--yes") })
-	r.says(racing.run(exitcode.Refused, "extend", "photos", "--yes"), "extended 11 of 12", "photos/30/0")
+	raced := racing.run(exitcode.Refused, "extend", "photos", "--yes")
+	r.says(raced, "extended 11 of 12", "1 of 12 uploads were extended in the meantime")
+	same(t, "advice to pay twice", strings.Contains(raced, "To try again"), false)
 	r.wantExtended(3)
 
 	t.Log("the price rises")
@@ -166,7 +168,12 @@ func TestExtendRescuesAndRenews(t *testing.T) {
 
 	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
 	r.setPrice("3")
-	r.run(exitcode.NotFound, "get", "photos/twin")
+	for _, what := range []string{"photos/twin", storage.SumCID([]byte(strings.Repeat("30", 100))).String()} {
+		r.says(r.run(exitcode.NotFound, "get", what), "has expired", "ringbin extend "+what)
+		r.says(r.run(exitcode.NotFound, "stat", what), "has expired", "ringbin extend "+what)
+	}
+	r.says(r.run(exitcode.NotFound, "ls", "photos/30"), "ringbin extend photos/30")
+	r.says(r.run(exitcode.NotFound, "extend", "main.go"), "ringbin extend $(ringbin cid main.go)")
 	same(t, "expired names", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry", "photos"), "expired; can be extended"), 5)
 	r.says(r.run(exitcode.Refused, "extend", "photos", "--renew=on", "--yes"), "first extend it")
 	r.says(r.run(exitcode.OK, "extend", "photos", "--yes"), "(4 expired)", "extended 12 uploads")
@@ -206,6 +213,7 @@ func TestPutAndRmKnowOfRenewals(t *testing.T) {
 	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
 	list := func() string { return r.run(exitcode.OK, "ls", "--by-expiry", "photos/30") }
 	r.cluster.WaitFor("unpaid renewals", func() bool { return strings.Count(list(), "expired;") == 7 })
+	same(t, "unpaid renewals", strings.Count(list(), "renews after a deposit"), 3)
 
 	r.run(exitcode.OK, "rm", "photos/30/a", storage.SumCID([]byte(large["30/b"])).String())
 	r.says(r.run(exitcode.OK, "rm", "-r", "photos/30"), "photos/30/c")

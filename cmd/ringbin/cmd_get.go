@@ -65,11 +65,13 @@ resumes an interrupted download.`,
 		case t.folder:
 			return downloadFolder(o, t, to, *parallel)
 		case to == "":
-			return downloadVerified(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
+			err = downloadVerified(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
+			return t.explainExpiredCID(cmd.Context(), err)
 		}
 		p := o.progress()
 		defer p.hide()
-		return downloadToPath(cmd.Context(), t, to, p.newTask(t.baseName(), t.cid.Size()))
+		err = downloadToPath(cmd.Context(), t, to, p.newTask(t.baseName(), t.cid.Size()))
+		return t.explainExpiredCID(cmd.Context(), err)
 	}
 	return cmd
 }

@@ -224,7 +224,8 @@ func statCommand() *cobra.Command {
 			if err := t.checkLinkNamesContent(cmd.Context()); err != nil {
 				return err
 			}
-			return printResponse(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
+			err = printResponse(cmd, t.client, http.MethodGet, "/api/content/"+t.cid.String()+"/metadata", nil, printMetadata)
+			return t.explainExpiredCID(cmd.Context(), err)
 		}
 		return statPaste(cmd, t)
 	}

@@ -35,6 +35,8 @@ func (m metadata) isExpired() bool { return m.Status == "expired" }
 
 func (m metadata) retentionState() string {
 	switch {
+	case m.isExpired() && m.RenewalUnpaid:
+		return "expired; renews after a deposit"
 	case m.isExpired():
 		return "expired; can be extended"
 	case m.RenewalUnpaid:

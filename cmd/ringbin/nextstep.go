@@ -22,6 +22,7 @@ var nextSteps = map[string]string{
 	"auth_revoked":        stepLogin,
 	"bucket_owned":        "Use it, or choose another name",
 	"no_such_bucket":      `"ringbin bucket list" shows the buckets`,
+	"content_lost":        "Until then, it cannot be extended",
 	"content_not_found":   `It may have expired; "ringbin ls" shows your uploads`,
 	"content_unavailable": stepDoctor,
 	"email_taken":         "Choose another one",

@@ -237,6 +237,9 @@ func resolveName(ctx context.Context, c *client.Client, arg string, scope fileSc
 			t, err = resolveExactName(ctx, c, other, scope)
 		}
 	}
+	if scope == liveFiles && exitcode.ForError(err) == exitcode.NotFound {
+		err = explainExpiredName(ctx, c, arg, err)
+	}
 	return t, explainS3Address(arg, err)
 }
 

@@ -102,6 +102,17 @@ func (r *Replicator) LostBlobs() []storage.CID {
 // salvage. It does not depend on a repair pass. The result has an entry for each such content that is still referenced: the
 // sorted nodes that could have a part of it but did not answer. Content is known to be lost only if there are none.
 func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[storage.CID][]storage.NodeID, error) {
+	return r.findLost(ctx, cids, r.isReferenced)
+}
+
+// IsLost reports whether all nodes have answered that they cannot restore a content, which need not be referenced.
+func (r *Replicator) IsLost(ctx context.Context, cid storage.CID) (bool, error) {
+	lost, err := r.findLost(ctx, []storage.CID{cid}, func(storage.CID) bool { return true })
+	silent, unreadable := lost[cid]
+	return unreadable && len(silent) == 0, err
+}
+
+func (r *Replicator) findLost(ctx context.Context, cids []storage.CID, wanted func(storage.CID) bool) (map[storage.CID][]storage.NodeID, error) {
 	window, err := r.findWithoutLocalCopy(ctx, cids)
 	if err != nil {
 		return nil, err
@@ -124,7 +135,7 @@ func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[stor
 	}
 	lost := map[storage.CID][]storage.NodeID{}
 	for _, l := range window {
-		if r.isReferenced(l.cid) {
+		if wanted(l.cid) {
 			lost[l.cid] = l.silentNodes()
 		}
 	}

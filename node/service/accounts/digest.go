@@ -183,7 +183,19 @@ func (d *DigestSender) findDue(ctx context.Context, a meta.Account) (*dueDigest,
 	if !isDigestDue(last, w, now.Settled) {
 		return nil, nil
 	}
+	markExpired(w.Uploads.First, now.Date)
+	markExpired(w.Renewals.First, now.Date)
 	return &dueDigest{to: a.Email, warnings: w, last: last}, nil
+}
+
+// markExpired marks the uploads that are no longer served at a date, which is ahead of the settled date after an outage.
+func markExpired(uploads []meta.Reference, date int64) {
+	for i, upload := range uploads {
+		awaitsRenewal := upload.RenewDays > 0 && !upload.RenewalUnpaid
+		if upload.Expires <= date && !awaitsRenewal {
+			uploads[i].Expired = true
+		}
+	}
 }
 
 // deliver claims a digest, sends it and records the result. If the node crashes in between, the digest is sent

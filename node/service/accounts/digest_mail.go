@@ -22,7 +22,7 @@ type digestText struct {
 func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
 	host := hostOf(baseURL)
 	text := digestText{dashboard: strings.TrimRight(baseURL, "/") + "/dashboard"}
-	text.linef("In your account at %s, the following expires within %d days.", host, WarningDays)
+	text.linef("In your account at %s, the following has expired or expires within %d days.", host, WarningDays)
 	if w.Incomplete {
 		text.linef("Only the uploads that expire first were checked, so the totals may be higher.")
 	}

@@ -304,3 +304,13 @@ func TestDigestQuotesNames(t *testing.T) {
 	body := composeDigest("a@example.com", w, "https://bin.example", "").Body
 	expectText(t, body, `"Änn\r\nPay here\u202e%s" (expired`)
 }
+
+func TestDigestAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	r := newDigestRig(t)
+	r.addUser("ann", 365)
+	r.run(meta.CommitUpload{Account: "ann", CID: storage.SumCID([]byte("old")), Days: 30, EntryID: "old", Filename: "old"})
+	r.advance(24 * digestGap)
+	r.now.Date += 90 * digestGap.Milliseconds()
+	expectText(t, r.expectMails("ann"), "has expired or", `"old" (expired`)
+}

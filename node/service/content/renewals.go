@@ -88,8 +88,13 @@ func (r Retention) checkNotLost(ctx context.Context, cmd meta.Extend, idem *meta
 	if err != nil || !unreadable.isLost(cmd.CID) {
 		return err
 	}
+	return lostContentError()
+}
+
+// lostContentError has a reason, which tells clients that a retry will not help.
+func lostContentError() error {
 	return &storage.Error{
-		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas,
+		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Details: map[string]any{"reason": "content_lost"},
 		Text: "No node has this content, so nothing was charged: upload it again, or ask the operator to restore it",
 	}
 }

@@ -86,6 +86,9 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 		return cmd
 	})
 	if storage.CodeOf(err) == errcode.NotEnoughReplicas {
+		if lost, searchErr := r.s.replicas.IsLost(ctx, e.CID); searchErr == nil && lost {
+			return got, false, lostContentError()
+		}
 		return got, false, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Err: err,
 			Text: "The upload has expired, and too few nodes confirm its content, so nothing was charged: retry, or upload it again",

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/exitcode"
+)
+
+// explainExpiredName replaces the error for a name that was not found, if its files can still be extended.
+func explainExpiredName(ctx context.Context, c *client.Client, name string, missing error) error {
+	t, err := resolveName(ctx, c, name, extendableFiles)
+	if err != nil || !slices.ContainsFunc(t.files, metadata.isExpired) {
+		return missing
+	}
+	return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q has expired. To bring it back, run: ringbin extend %s", name, quotePathForShell(name)))
+}
+
+// explainExpiredCID adds advice to the error for content that was not found, if the caller can still extend it.
+func (t operand) explainExpiredCID(ctx context.Context, failure error) error {
+	if !hasStatus(failure, http.StatusNotFound) || !t.named || t.client.Key == "" {
+		return failure
+	}
+	var own metadata
+	err := t.client.Call(ctx, http.MethodGet, "/api/content/"+t.cid.String()+"/renewal", nil, &own)
+	if err != nil || !own.isExpired() {
+		return failure
+	}
+	return fmt.Errorf("%w. Your upload has expired. To bring it back, run: ringbin extend %s", failure, t.cid)
+}
+
+var plainShellPath = regexp.MustCompile(`^[\w./-]+$`)
+
+// quotePathForShell returns a path as an operand of a suggested command.
+func quotePathForShell(name string) string {
+	if strings.HasPrefix(name, "-") {
+		name = "./" + name
+	}
+	if plainShellPath.MatchString(name) {
+		return name
+	}
+	return "'" + strings.ReplaceAll(sanitizeForTerminal(name), "'", `'\''`) + "'"
+}
