@@ -20,13 +20,18 @@ type otherRequests struct {
 }
 
 // WatchOtherClients wraps a node's handler, so that the journal learns what the test's own clients may have changed.
-// It records a request before the node sees it, because a request can take effect without a response.
+// It ignores the responses, because a request can take effect without one.
 func WatchOtherClients(j *Journal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(BuiltInHeader) == "" {
+		switch {
+		case r.Header.Get(BuiltInHeader) != "":
+			next.ServeHTTP(w, r)
+		case isUnnamedUpload(r):
+			j.serveUnnamedUpload(next, w, r)
+		default:
 			j.recordOther(r)
+			next.ServeHTTP(w, r)
 		}
-		next.ServeHTTP(w, r)
 	})
 }
 
