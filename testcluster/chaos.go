@@ -111,7 +111,8 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	defer c.faults.muteCalls()()
 
 	// How many numbers a fault draws depends on timing, so the schedule has a generator of its own.
-	r, schedule := rand.New(rand.NewPCG(o.Seed, 0)), rand.New(rand.NewPCG(o.Seed, 3))
+	schedule := rand.New(rand.NewPCG(o.Seed, 0))
+	r := rand.New(rand.NewPCG(o.Seed, 3))
 	w := c.startClients(o)
 	w.More(20)
 	rep := Report{Seed: o.Seed, Nodes: len(c.members()), Faults: map[string]int{}}
@@ -491,7 +492,7 @@ func (rep Report) Print(to io.Writer) {
 		line("contents coded, recoded, decoded", fmt.Sprintf("%d, %d, %d", x.Coded, x.Recoded, x.Decoded))
 		line("replaced blobs erased, shards audited", fmt.Sprintf("%d, %d", x.Erased, rep.Audit.Shards))
 	}
-	line("Raft log entries, replays, wrong results", fmt.Sprintf("%d, %d, %d", rep.Replayed.Entries, rep.Replayed.Ways, rep.Replayed.Differ))
+	line("log entries replayed, ways, other states", fmt.Sprintf("%d, %d, %d", rep.Replayed.Entries, rep.Replayed.Ways, rep.Replayed.Differ))
 	line("write gap around a lost leader, p50/p99/max", fmt.Sprintf("%.2f/%.2f/%.2f s of %d", rep.GapP50, rep.GapP99, rep.GapMax, rep.Losses))
 	for _, g := range rep.Gaps[:min(len(rep.Gaps), gapsShown)] {
 		line("  among the longest", fmt.Sprintf("%.2f s, %s; %.2f s with machines off", g.Seconds, g.Fault, g.WithOff))
@@ -507,7 +508,7 @@ func (rep Report) Print(to io.Writer) {
 	for _, n := range rep.Faults {
 		total += n
 	}
-	fmt.Fprintf(&w, "  faults injected: %d, covering %d of %d kinds\n", total, len(rep.Faults), len(Faults))
+	fmt.Fprintf(&w, "  %d faults of %d kinds of %d\n", total, len(rep.Faults), len(Faults))
 	for _, name := range slices.Sorted(maps.Keys(rep.Faults)) {
 		fmt.Fprintf(&w, "    %-24s%s %d\n", name, strings.Repeat(" ", 20), rep.Faults[name])
 	}

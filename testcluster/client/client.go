@@ -29,7 +29,7 @@ const RequestTimeout = 30 * time.Second
 // RetryEvery is the pause between two tries.
 const RetryEvery = 50 * time.Millisecond
 
-// putUntilMax limits [Factory.PutUntil] if its context has no deadline.
+// putUntilMax limits [Factory.PutUntil] if its context can never end.
 const putUntilMax = 3 * time.Minute
 
 // Nodes are the nodes to which clients send requests.
@@ -196,7 +196,7 @@ func (cl *Client) PutAs(idem string, content []byte, days int) (Upload, Answer, 
 // starts with node number `first`, and moves to the next node after each try. It gives up at once
 // after a 4xx other than 409 and 429.
 func (f *Factory) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
-	if _, limited := ctx.Deadline(); !limited {
+	if ctx.Done() == nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, testenv.Scale(putUntilMax))
 		defer cancel()
