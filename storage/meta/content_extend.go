@@ -50,10 +50,17 @@ func (u ownUpload) quotaError(c *cached, a Account, cost int64) *storage.Error {
 }
 
 func (c Extend) requiredLevel() Level {
-	if c.CostMax != nil || c.IfExpires != 0 || len(c.Receipts) > 0 {
+	if c.CostMax != nil || c.IfExpires != 0 || c.Receipts != nil {
 		return Level7
 	}
 	return LevelReleased
+}
+
+func (c Extend) receipts() []storage.Receipt {
+	if c.Receipts == nil {
+		return nil
+	}
+	return *c.Receipts
 }
 
 // CheckConditions returns KindConflict unless the upload's expiry and the cost are what the command accepts.
@@ -88,7 +95,7 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 
 	// Receipts come last, because the proposer collects them only after this refusal, and may have to copy the content.
 	if u.needsReceipts(t.now.Date) {
-		u.blob, _ = t.requireContentAllowed(c.CID, c.Receipts)
+		u.blob, _ = t.requireContentAllowed(c.CID, c.receipts())
 	}
 
 	if u.lapsed {

@@ -44,7 +44,7 @@ func (w *world) uploadWithRenewal(cid storage.CID) {
 }
 
 func (w *world) lateExtension(cid storage.CID) Extend {
-	return Extend{Account: "ann", CID: cid, Days: 30, EntryID: fmt.Sprint("late-", w.ids), Receipts: w.receipts(cid, "n1", "n2")}
+	return Extend{Account: "ann", CID: cid, Days: 30, EntryID: fmt.Sprint("late-", w.ids), Receipts: new(w.receipts(cid, "n1", "n2"))}
 }
 
 // byExpiry reads an account's uploads, two on a page.
@@ -101,7 +101,7 @@ func TestLateExtension(t *testing.T) {
 		"at the price":     {func(_ *world, e *Extend) { e.CostMax, e.IfExpires = new(int64(500)), testStart+30*dayMillis }, ""},
 		"above the price":  {func(_ *world, e *Extend) { e.CostMax = new(int64(499)) }, "max_cost_exceeded"},
 		"another expiry":   {func(_ *world, e *Extend) { e.IfExpires = testStart }, "expiry_changed"},
-		"one replica":      {func(_ *world, e *Extend) { e.Receipts = e.Receipts[:1] }, "not_enough_replicas"},
+		"one replica":      {func(_ *world, e *Extend) { e.Receipts = new(e.receipts()[:1]) }, "not_enough_replicas"},
 		"another account":  {func(_ *world, e *Extend) { e.Account = "bob" }, "not_found"},
 		"taken down":       {func(w *world, _ *Extend) { w.must(BlockContent{CID: cid, Block: true}) }, "not_found"},
 		"account deleted":  {func(w *world, _ *Extend) { w.must(DeleteAccount{ID: "ann"}) }, CodeAccountDeleted},

@@ -176,9 +176,10 @@ type Extend struct {
 
 	// The fields below are set from Level7 on.
 
-	CostMax   *int64            `cbor:"5,keyasint,omitempty"` // most cents that it may cost
-	IfExpires int64             `cbor:"6,keyasint,omitempty"` // the expiry that the upload must have
-	Receipts  []storage.Receipt `cbor:"7,keyasint,omitempty"` // needed only if the upload has expired
+	CostMax   *int64 `cbor:"5,keyasint,omitempty"` // most cents that it may cost
+	IfExpires int64  `cbor:"6,keyasint,omitempty"` // the expiry that the upload must have
+	// Receipts are needed only if the upload has expired. The pointer keeps this released type comparable.
+	Receipts *[]storage.Receipt `cbor:"7,keyasint,omitempty"`
 }
 
 // ExtendResult is the result of Extend.

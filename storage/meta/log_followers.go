@@ -122,7 +122,7 @@ func newContentOf(command Command) (cid storage.CID, burnable bool) {
 	case CommitUpload:
 		receipts = c.Receipts
 	case Extend:
-		receipts = c.Receipts
+		receipts = c.receipts()
 	case RetryRenewal:
 		receipts = c.Receipts
 	case CreatePaste:

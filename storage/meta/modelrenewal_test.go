@@ -196,7 +196,11 @@ func (m *renewalModel) step() {
 		if m.isExtendable(id) {
 			code = m.pay(id, u, 30, proven)
 		}
-		m.expect(Extend{Account: id.holder, CID: id.cid, Days: 30, EntryID: entry, Receipts: receipts}, code)
+		c := Extend{Account: id.holder, CID: id.cid, Days: 30, EntryID: entry}
+		if len(receipts) > 0 {
+			c.Receipts = &receipts
+		}
+		m.expect(c, code)
 	case 19:
 		code := "not_found"
 		if u != nil && (m.isServed(u) || u.days != 0) {

@@ -82,7 +82,9 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 	}
 
 	got, replayed, err = proposeForStoredContent[meta.ExtendResult](ctx, r.s, c, r.unconfirmed(e.CID), idem, func(receipts []storage.Receipt) meta.Command {
-		cmd.Receipts = receipts
+		if len(receipts) > 0 {
+			cmd.Receipts = &receipts
+		}
 		return cmd
 	})
 	if storage.CodeOf(err) == errcode.NotEnoughReplicas {
