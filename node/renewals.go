@@ -36,6 +36,8 @@ const (
 	renewingAccountsMax = 10_000      // a search stops adding accounts at this number, and continues there the next time
 	renewalFailurePause = 3           // cleanup intervals that an account waits after a turn in which all retries failed
 	renewalSearchFactor = 100         // searching for accounts may take 1/renewalSearchFactor of the time
+	futileTurnFactor    = 10          // the turns that renew nothing may together take 1/futileTurnFactor of the time
+	restsPerGrace       = 100         // an account has at least this many turns in a grace period
 )
 
 // renewalRetrier runs on the leader, and retries the renewals that could not be charged when they were due. It is no task
@@ -119,6 +121,7 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 			continue
 		}
 
+		began := time.Now()
 		retried, err := r.takeTurn(ctx, account, turn)
 		pause := cleanupInterval(r.fsm.Settings())
 		if err != nil {
@@ -128,10 +131,18 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 		if retried > 0 {
 			progress = true
 		} else {
-			turn.notBefore = time.Now().Add(pause)
+			grace := time.Duration(r.fsm.Settings().DeletionGraceSeconds) * time.Second
+			rest := restAfterFutileTurn(time.Since(began), len(r.turns), grace)
+			turn.notBefore = time.Now().Add(max(pause, rest))
 		}
 	}
 	return progress
+}
+
+// restAfterFutileTurn paces the turns that renew nothing, which go on for as long as content stays lost. The rest is
+// short against the grace period, so that a deposit still saves what has expired.
+func restAfterFutileTurn(took time.Duration, accounts int, grace time.Duration) time.Duration {
+	return min(futileTurnFactor*took*time.Duration(accounts), grace/restsPerGrace)
 }
 
 // takeTurn retries an account's next renewals. It returns the number of applied retries, and the last error.
