@@ -44,7 +44,7 @@ func (r *extensionRun) run() error {
 	}
 
 	if r.overtaken > 0 {
-		overtaken := fmt.Errorf("%d of %d uploads were extended in the meantime, so this run did not charge for them", r.overtaken, len(r.plan.Uploads))
+		overtaken := fmt.Errorf("%d of %d uploads were extended in the meantime, so this run did not charge for them again", r.overtaken, len(r.plan.Uploads))
 		if err == nil && len(r.skipped) == 0 {
 			return exitcode.Attach(exitcode.Refused, overtaken)
 		}

@@ -218,4 +218,8 @@ func TestPutAndRmKnowOfRenewals(t *testing.T) {
 	r.run(exitcode.OK, "rm", "photos/30/a", storage.SumCID([]byte(large["30/b"])).String())
 	r.says(r.run(exitcode.OK, "rm", "-r", "photos/30"), "photos/30/c")
 	same(t, "files that expired without renewal", strings.Count(list(), "photos/30/"), 4)
+
+	r.run(exitcode.OK, "put", fileSet{"30/0/inner": "now a folder"}.write(t))
+	r.run(exitcode.OK, "extend", "photos/30/0", "--renew=on", "--days=60", "--yes")
+	r.says(r.run(exitcode.OK, "ls", "--by-expiry", "photos/30/0/"), "renews for 60 days")
 }

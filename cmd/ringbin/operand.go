@@ -253,6 +253,12 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 		if err != nil {
 			return t, explainUnsupportedNameLookup(err, arg)
 		}
+		if file != nil && file[0].isExpired() { // a folder may have taken its name since
+			folder, err := resolveExactName(ctx, c, name+"/", scope)
+			if exitcode.ForError(err) != exitcode.NotFound {
+				return folder, err
+			}
+		}
 		if file != nil {
 			cid, err := storage.ParseCID(file[0].CID)
 			t.download, t.files = newCIDDownload(cid), file
