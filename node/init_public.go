@@ -51,12 +51,15 @@ func (p publicSetup) missingSteps() (steps []SetupStep) {
 	}
 	s := p.settings
 
+	providerOnly := p.config.OIDC.UserRole != ""
 	providerSignsUp := p.config.OIDC.Issuer != "" && p.config.OIDC.FirstLogin == openid.FirstCreate
 	addIf(!strings.HasPrefix(p.config.PasteBaseURL, "https://"), "public_url",
 		"A public HTTPS URL for login links. Set the option paste-base-url on every node.", "")
 	addIf(p.config.SMTP.Host == "", "mail_server",
 		"A mail server for sign-up and warnings. Set the options smtp-host and smtp-from on every node.", "")
-	addIf(s.EmailLogin != meta.EmailLoginSignUp && !providerSignsUp, "sign_up",
+	addIf(providerOnly && !providerSignsUp, "sign_up",
+		"Sign-up. oidc-user-role rules out links by email, so set oidc-first-login to create on every node.", "")
+	addIf(s.EmailLogin != meta.EmailLoginSignUp && !providerOnly && !providerSignsUp, "sign_up",
 		"Sign-up, which needs the mail server.", "settings set email_login=signup")
 	addIf(!s.ExpiryDigest, "expiry_digest",
 		"Warnings before content expires, which need the mail server.", "settings set expiry_digest=true")
