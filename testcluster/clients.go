@@ -55,7 +55,7 @@ func (c *Cluster) Token(perMinute int64, scopes ...string) string {
 
 // PutUntil uploads content under one Idempotency-Key until it is acknowledged or ctx ends. It
 // starts with node number `first`, and moves to the next node after each try. It gives up at once
-// after a 4xx other than 409 and 429, and after three minutes if ctx has no deadline.
+// after a 4xx other than 409 and 429, and after three minutes if ctx can never end.
 func (c *Cluster) PutUntil(ctx context.Context, first int, key string, content []byte, days int) (Upload, error) {
 	c.tb.Helper()
 	c.require(first >= 0, "there is no node %d: nodes are numbered from 0", first)

@@ -22,6 +22,7 @@ func TestPauseInVirtualTime(t *testing.T) {
 		time.Sleep(time.Minute)
 		atEnd := done.Load()
 		resume()
+		synctest.Wait() // Stop cancels a client that has not begun its operation
 		if err := w.Stop(); err != nil || atStart != 1 || atEnd != 1 || done.Load() != 2 {
 			t.Errorf("%d operations ended before the pause, %d by its end and %d in all; want 1, 1 and 2 (%v)", atStart, atEnd, done.Load(), err)
 		}

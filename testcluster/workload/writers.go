@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -43,7 +42,7 @@ type Writers struct {
 
 // WritersOptions configure [Writers].
 type WritersOptions struct {
-	N        int // number of writers; 0: one, whose Size defaults to 1 KiB
+	N        int // number of writers; if it and Size are 0, one writer uploads 1 KiB at a time
 	Size     int // size of each content in bytes
 	Large    int // if not 0, every seventh content has this size instead of Size
 	Key      string
@@ -54,8 +53,9 @@ type WritersOptions struct {
 
 // StartWriters starts writers, which run until [Writers.End].
 func StartWriters(s Site, o WritersOptions) *Writers {
-	if o.N <= 0 {
-		o.N, o.Size = 1, cmp.Or(o.Size, 1<<10)
+	if o.N == 0 && o.Size == 0 {
+		o.N = 1
+		o.Size = 1 << 10
 	}
 	if o.Patience == 0 {
 		o.Patience = testenv.Scale(client.RequestTimeout)
