@@ -32,7 +32,7 @@ func PaymentTokensOf(s *Service) PaymentTokens { return PaymentTokens{s.state} }
 
 // Create adds a token for the operator, and returns its secret, which is not stored.
 func (p PaymentTokens) Create(ctx context.Context, c Caller, name string) (meta.PaymentToken, string, error) {
-	const op = "accounts.CreatePaymentToken"
+	const op = "accounts.Create"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.PaymentToken{}, "", err
 	}
@@ -61,7 +61,7 @@ func checkPaymentTokenName(op, name string) error {
 
 // List returns the valid tokens to the operator, oldest first.
 func (p PaymentTokens) List(ctx context.Context, c Caller) ([]meta.PaymentToken, error) {
-	if err := RequireOperator("accounts.ListPaymentTokens", c); err != nil {
+	if err := RequireOperator("accounts.List", c); err != nil {
 		return nil, err
 	}
 	if err := p.state.CatchUp(ctx); err != nil {
@@ -72,7 +72,7 @@ func (p PaymentTokens) List(ctx context.Context, c Caller) ([]meta.PaymentToken,
 
 // Revoke removes a token for the operator. No payment with it is committed afterwards.
 func (p PaymentTokens) Revoke(ctx context.Context, c Caller, name string) (meta.PaymentToken, error) {
-	const op = "accounts.RevokePaymentToken"
+	const op = "accounts.Revoke"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.PaymentToken{}, err
 	}
@@ -89,7 +89,7 @@ func (p PaymentTokens) Revoke(ctx context.Context, c Caller, name string) (meta.
 // Authenticate returns a caller who can only record and reverse deposits, or KindUnauthenticated (auth_invalid).
 func (p PaymentTokens) Authenticate(ctx context.Context, secret string) (Caller, error) {
 	invalid := &storage.Error{
-		Op: "accounts.AuthenticatePayments", Kind: storage.KindUnauthenticated, Code: "auth_invalid",
+		Op: "accounts.Authenticate", Kind: storage.KindUnauthenticated, Code: "auth_invalid",
 		Text: `The payment token is unknown or was revoked. The operator can create one with "ringbin admin payment-token create NAME"`,
 	}
 	hash := sha256.Sum256([]byte(secret))

@@ -182,9 +182,27 @@ func TestRights(t *testing.T) {
 		}
 		tested[keyKindOf(identity)] = true
 	}
+	tested[KindLoginLink] = true // by TestLoginLinkNeverAdministers
 	for kind := range grants {
 		if !tested[kind] {
 			t.Errorf("%s is not tested", kind)
+		}
+	}
+}
+
+func TestLoginLinkNeverAdministers(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, meta.Level7)
+	link := meta.Key{Account: r.account, API: meta.APILoginLink}
+	for _, admin := range []bool{false, true} {
+		login := r.s.callerForKey(link, meta.Account{Admin: admin}, true)
+		if got := rightsIn(login, r.account); got != "read write keys" || !login.May(Spend) {
+			t.Errorf("role admin %t, in a login: %q", admin, got)
+		}
+
+		request := r.s.callerForKey(link, meta.Account{Admin: admin}, false)
+		if got := rightsIn(request, r.account); got != "" {
+			t.Errorf("role admin %t, in a request: %q", admin, got)
 		}
 	}
 }
