@@ -253,16 +253,8 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 		if err != nil {
 			return t, explainUnsupportedNameLookup(err, arg)
 		}
-		if file != nil && file[0].isExpired() { // a folder may have taken its name since
-			folder, err := resolveExactName(ctx, c, name+"/", scope)
-			if exitcode.ForError(err) != exitcode.NotFound {
-				return folder, err
-			}
-		}
 		if file != nil {
-			cid, err := storage.ParseCID(file[0].CID)
-			t.download, t.files = newCIDDownload(cid), file
-			return t, err
+			return resolveFoundFile(ctx, c, file, scope)
 		}
 	}
 	if t.folder = true; name != "." {
@@ -277,6 +269,19 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 		return t, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
 	}
 	return t, nil
+}
+
+// resolveFoundFile returns the operand for the result of findFile, or for a folder that has taken an expired file's name.
+func resolveFoundFile(ctx context.Context, c *client.Client, file []metadata, scope fileScope) (operand, error) {
+	if file[0].isExpired() {
+		folder, err := resolveExactName(ctx, c, file[0].Filename+"/", scope)
+		if exitcode.ForError(err) != exitcode.NotFound {
+			return folder, err
+		}
+	}
+
+	cid, err := storage.ParseCID(file[0].CID)
+	return operand{client: c, download: newCIDDownload(cid), files: file}, err
 }
 
 // findFile returns the one file that has exactly this name, or nil.
