@@ -14,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
 )
 
 // uploadNamed stores a paid upload, and returns the path of its page.
@@ -175,11 +176,9 @@ func TestDashboardExplainsStalledRenewal(t *testing.T) {
 
 	ahead.Store(int64(30*24*time.Hour + 10*time.Minute))
 	b.cookie = b.login("hashbin")
-	for began := time.Now(); strings.Contains(account(http.MethodGet, ""), `"used_bytes":2048`); time.Sleep(200 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
-			t.Fatal("the upload has not lapsed")
-		}
-	}
+	wait.For(t, time.Minute, "the upload's expiry", func() bool {
+		return !strings.Contains(account(http.MethodGet, ""), `"used_bytes":2048`)
+	})
 	b.shows(file, "Add credit, and")
 
 	b.setSettings(`{"price_cents_per_gib_month":3}`)
