@@ -182,6 +182,6 @@ func TestDashboardExplainsStalledRenewal(t *testing.T) {
 	b.shows(file, "Add credit, and")
 
 	b.setSettings(`{"price_cents_per_gib_month":3}`)
-	b.shows(file, "make room in your quota", "!Add credit, and")
-	b.shows("/dashboard", "stuck", "make room in your quota", "!balance too low")
+	b.shows(file, "free up quota", "!Add credit, and")
+	b.shows("/dashboard", "stuck", "free up quota", "!balance too low")
 }

@@ -38,7 +38,7 @@ func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
 	}
 	if w.Stalled > 0 {
 		text.linef("\nYour balance covers the renewal of %d of them, but it has failed.", w.Stalled)
-		text.linef("Make room in your quota. If there is room, upload the content again.")
+		text.linef("Free up quota. If enough is free, upload the content again.")
 	}
 	if w.Keys.Count() > 0 {
 		topics = append(topics, "expiring keys")

@@ -98,7 +98,7 @@ func TestStalledRenewalWarning(t *testing.T) {
 	w := &Warnings{}
 	upload := meta.Reference{CID: storage.SumCID(make([]byte, 100)), Filename: "stuck", RenewDays: 30, RenewalUnpaid: true, Expired: true}
 	w.addUpload(upload, meta.Account{BalanceCents: 5}, 3)
-	expectText(t, composeDigest("a@example.com", w, "https://bin.example/", "").Body, "stuck", "Make room in your quota")
+	expectText(t, composeDigest("a@example.com", w, "https://bin.example/", "").Body, "stuck", "Free up quota")
 }
 
 func expectText(t *testing.T, text string, parts ...string) {
