@@ -14,7 +14,6 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"ringbin/storage"
 	"ringbin/storage/durable"
 )
 
@@ -49,7 +48,7 @@ func boltOptions(readOnly bool) *bbolt.Options {
 
 func (b *boltLog) open() error {
 	store, err := raftboltdb.New(raftboltdb.Options{
-		Path: b.path, BoltOptions: boltOptions(false), NoSync: storage.BugEnabled(storage.BugLogUnsynced), MsgpackUseNewTimeFormat: true,
+		Path: b.path, BoltOptions: boltOptions(false), MsgpackUseNewTimeFormat: true,
 	})
 	if err != nil {
 		return fmt.Errorf("open raft log: %w", restoreDiskFullErrno(err))

@@ -24,7 +24,7 @@ func (r *Raft) CommittedEntry(index uint64) (Entry, error) {
 	}
 	defer r.releaseLog()
 	// The FSM's index is no proof: during the installation of a snapshot it passes the obsolete entries before they are deleted.
-	if index > r.raft.AppliedIndex() && !storage.BugEnabled(storage.BugFeedUncommitted) {
+	if index > r.raft.AppliedIndex() {
 		return Entry{}, storage.E(op, storage.KindUnavailable, fmt.Errorf("entry %d is not applied yet", index))
 	}
 	var e raft.Log

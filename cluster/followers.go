@@ -271,7 +271,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			part.PrevLogEntry, part.PrevLogTerm = part.Entries[n-1].Index, part.Entries[n-1].Term
 		}
 		f.contacts.recordAckedIndex(storage.NodeID(id), part.PrevLogEntry)
-		if len(rest) == 0 || storage.BugEnabled(storage.BugPartAsWhole) {
+		if len(rest) == 0 {
 			f.lag(storage.NodeID(id), args)
 			return nil
 		}

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
-
-	"ringbin/storage"
 )
 
 // inbound passes the requests of other nodes to Raft. It corrects the places where hashicorp/raft, as the receiver of
@@ -51,9 +49,7 @@ func (in *inbound) enqueue(rpc raft.RPC) {
 // clampCommitIndex lowers the commit index of an append to its last entry, as figure 2 of the Raft paper requires. Raft
 // would commit up to the end of the follower's log, where an entry may remain that a later append replaces.
 func clampCommitIndex(a *raft.AppendEntriesRequest) {
-	if !storage.BugEnabled(storage.BugSplitCommit) {
-		a.LeaderCommitIndex = min(a.LeaderCommitIndex, a.PrevLogEntry+uint64(len(a.Entries)))
-	}
+	a.LeaderCommitIndex = min(a.LeaderCommitIndex, a.PrevLogEntry+uint64(len(a.Entries)))
 }
 
 // trimCompactedEntries makes an append acceptable whose previous entry this node has only in a snapshot. Raft would

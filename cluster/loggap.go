@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
-
-	"ringbin/storage"
 )
 
 // A follower that installs a snapshot continues its log after the snapshot's index, and Raft leaves the older entries
@@ -35,7 +33,7 @@ func logRange(logs raft.LogStore, snapshot position) (first, last uint64, err er
 	if last, err = logs.LastIndex(); err != nil {
 		return 0, 0, fmt.Errorf("last index: %w", err)
 	}
-	for i := snapshot.index; i >= max(first, 1) && !storage.BugEnabled(storage.BugLogGap); i-- {
+	for i := snapshot.index; i >= max(first, 1); i-- {
 		var e raft.Log
 		err := logs.GetLog(i, &e) // readEntries reports any other error as damage
 		if errors.Is(err, raft.ErrLogNotFound) || err == nil && i == snapshot.index && e.Term != snapshot.term {

@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 
-	"ringbin/storage"
 	"ringbin/storage/pebbledb"
 )
 
@@ -163,11 +162,7 @@ func (p *pebbleLog) StoreLogs(logs []*raft.Log) error {
 		}
 	}
 	defer p.lock()()
-	sync := p.sync
-	if storage.BugEnabled(storage.BugLogUnsynced) {
-		sync = pebble.NoSync
-	}
-	if err := b.Commit(sync); err != nil {
+	if err := b.Commit(p.sync); err != nil {
 		return fmt.Errorf("write raft log: %w", err)
 	}
 	return nil

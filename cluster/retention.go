@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"ringbin/storage"
 )
 
 // Entries that a snapshot covers are kept only for the log's readers. Every node keeps them, because it may be the
@@ -103,7 +101,7 @@ func (c *compactor) truncateLog() error {
 		return err
 	}
 	through := snapshot.Index - min(snapshot.Index, c.trailing)
-	if retention := r.opts.Retention; retention.MayArchive() && !storage.BugEnabled(storage.BugLogIgnoresReaders) {
+	if retention := r.opts.Retention; retention.MayArchive() {
 		space, err := retention.Space()
 		if err != nil {
 			space = LogSpace{Total: retainedDiskParts * snapshotLogMax, Spare: snapshotLogMax + snapshot.Size}

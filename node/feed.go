@@ -137,7 +137,7 @@ func (r feedReader) findBreak(after feed.Position) (feed.Break, error) {
 		return feed.Fork, nil
 	}
 	e, _, err := r.read(after.Index)
-	if err == nil && e.Position().Digest != after.Digest && !storage.BugEnabled(storage.BugFeedSplicesForks) {
+	if err == nil && e.Position().Digest != after.Digest {
 		return feed.Fork, nil
 	}
 	return "", err

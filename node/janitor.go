@@ -7,7 +7,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -82,7 +81,7 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 
 // sweepExpired removes expired records from the metadata.
 func (j *janitor) sweepExpired(ctx context.Context) (more bool, err error) {
-	if !j.fsm.IsSweepDue(j.clock.estimateTimes().Settled) || storage.BugEnabled(storage.BugExpiredServed) {
+	if !j.fsm.IsSweepDue(j.clock.estimateTimes().Settled) {
 		return false, nil
 	}
 	r, err := state.Submit[meta.SweepResult](ctx, j.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
@@ -96,7 +95,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.estimateTimes().Settled)
-	if err != nil || !due || storage.BugEnabled(storage.BugExpiredServed) {
+	if err != nil || !due {
 		return false, err
 	}
 	if c.IsEmpty() {

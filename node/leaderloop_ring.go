@@ -143,9 +143,6 @@ func (v *localView) ringMembers(members []meta.Node) []storage.RingNode {
 	draining, replaced := v.fsm.DrainingNodes(), v.fsm.Replacements()
 	nodes := make([]storage.RingNode, 0, len(members))
 	for _, m := range members {
-		if storage.BugEnabled(storage.BugRingFromGossip) && !(placement{v}).Alive(m.ID) {
-			continue
-		}
 		if _, dead := replaced[m.ID]; dead {
 			continue
 		}

@@ -69,8 +69,6 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 	}
 	switch same := membersNamed(others, name); {
 	case len(same) == 0:
-	case storage.BugEnabled(storage.BugEvictByName):
-		dead = append(dead, slices.DeleteFunc(same, func(m meta.Node) bool { return mm.isResponsive(ctx, m.ID) })...)
 	case !given:
 		name = unusedName(name, others)
 	default:
@@ -261,8 +259,6 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	ordered := mm.orders[old] == successor
 	mm.mu.Unlock()
 	switch {
-	case storage.BugEnabled(storage.BugEvictByName):
-		return true
 	case mm.isAliveInGossip(old):
 		return false
 	case ordered || successor == mm.selfID() && matchesMember(mm.cfg.Replace, dead):

@@ -24,7 +24,7 @@ func checkMayFoundCluster(cfg Config) error {
 	}
 	wg.Wait()
 	for i, m := range markers {
-		if !m.Claimed() || storage.BugEnabled(storage.BugFoundBesideDrives) {
+		if !m.Claimed() {
 			continue
 		}
 		return &storage.Error{

@@ -504,7 +504,7 @@ func (mon *monitor) notServingReasons() []health.Reason {
 	}
 	add(leaderless, health.CodeNoLeader, why)
 	behind := !mon.follower.isProven(raft) || mon.reads.staleness() > behindMax
-	add(behind && !leaderless && !storage.BugEnabled(storage.BugReadyEarly), health.CodeBehind, "this node has not applied all committed entries yet")
+	add(behind && !leaderless, health.CodeBehind, "this node has not applied all committed entries yet")
 	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock differs from those of the other nodes", Count: skew})
 	}

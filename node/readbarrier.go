@@ -160,14 +160,9 @@ func (b *readBarrier) readIndex(ctx context.Context, confirm func(ctx context.Co
 	if !ok || !raft.IsLeader() {
 		return 0, state.NoLeaderError(op, nil)
 	}
-	if storage.BugEnabled(storage.BugStaleLeaderRead) {
-		return b.fsm.AppliedIndex(), nil
-	}
 	term := raft.Term()
-	if !storage.BugEnabled(storage.BugNoBarrier) {
-		if err := b.waitTermStart(ctx, term); err != nil {
-			return 0, state.NoLeaderError(op, err)
-		}
+	if err := b.waitTermStart(ctx, term); err != nil {
+		return 0, state.NoLeaderError(op, err)
 	}
 	index, err := raft.ReadIndex()
 	if err != nil {

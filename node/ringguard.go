@@ -72,9 +72,6 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 }
 
 func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
-	if storage.BugEnabled(storage.BugRingUnchecked) {
-		return ringVerdict{ring: g.wanted.ring}, nil
-	}
 	coding := g.monitor.coding(g.monitor.lastStatuses())
 	demands, urgent := coding.Demands(g.wanted.ring, g.monitor.store.FloorBytes()), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {

@@ -212,7 +212,7 @@ func (c CID) appendText(b []byte) []byte {
 	binary.BigEndian.PutUint64(length[:], c.size)
 	b = cidText.AppendEncode(b, length[2:])
 	b = cidText.AppendEncode(b, c.payload[:c.payloadBytes()])
-	if c.IsShard() && !BugEnabled(BugShardNamedAsCID) {
+	if c.IsShard() {
 		return append(b, shardSuffix...)
 	}
 	return b

@@ -114,9 +114,6 @@ func (r *Ring) CountPartitions(id NodeID) int {
 // QuorumFor returns the write quorum W for R copies: R/2+1. For R > 1, an acknowledged blob
 // survives the loss of one copy.
 func QuorumFor(r int) int {
-	if BugEnabled(BugOneCopy) {
-		return 1
-	}
 	return r/2 + 1
 }
 

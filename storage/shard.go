@@ -129,7 +129,7 @@ func (c CID) SiblingPrefix() []byte { return c.AppendKey(nil)[:lengthBytes+shard
 // Storable reports whether a blob can have this name. Inline content is never stored. Neither is content of
 // 128 TiB or more, because shards have its keys.
 func (c CID) Storable() bool {
-	return !c.Inline() && (c.IsShard() || c.size < shardKeyBit || BugEnabled(BugHugeCIDIsShard))
+	return !c.Inline() && (c.IsShard() || c.size < shardKeyBit)
 }
 
 // AppendKey appends the name of a storable blob as CIDBinaryMax bytes, which sort like [CID.Compare]. They are the

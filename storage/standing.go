@@ -81,7 +81,7 @@ func (f Fate) String() string {
 // disks and bugs.
 func (s Standing) Fate(copied BlobInfo) Fate {
 	age := s.Now - copied.Time
-	untouched := age >= s.Grace || BugEnabled(BugEraseConfirmed) && s.Replaced
+	untouched := age >= s.Grace
 	switch {
 	case s.Referenced && !s.Owned && s.Settled && untouched:
 		return FateMoved

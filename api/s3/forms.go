@@ -430,10 +430,6 @@ func (c *call) storeFormFile(minimum int64) (objects.Object, error) {
 	if err := c.s.Objects.Check(c.r.Context(), c.caller, to, b.size); err != nil {
 		return objects.Object{}, err
 	}
-	skips := storage.BugEnabled(storage.BugFormStaysPlain) && to.Protection.Cluster
-	if skips {
-		to.Protection.Cluster = false
-	}
 	o, err := c.s.Objects.Put(c.r.Context(), c.caller, to, b.size, b, func() (string, meta.ObjectChecksum, error) {
 		etag, sum, err := b.verify()
 		if err == nil && b.read < minimum {
@@ -443,9 +439,6 @@ func (c *call) storeFormFile(minimum int64) (objects.Object, error) {
 	})
 	if err != nil {
 		return objects.Object{}, b.explainStoreError(err)
-	}
-	if skips {
-		o.Encryption = meta.WithClusterKey
 	}
 	return o, nil
 }

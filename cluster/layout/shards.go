@@ -42,9 +42,6 @@ func storageNodes(ring *storage.Ring) []storage.RingNode {
 func shardLimits(nodes []storage.RingNode, parity int) (z zones, perNode []int) {
 	z, perNode = newZones(nodes, 1), make([]int, len(nodes))
 	most := max(parity, divideUp(storage.ShardCount, len(nodes)))
-	if storage.BugEnabled(storage.BugRingUnchecked) {
-		most = storage.ShardCount
-	}
 	for z.cap = ShardsPerZone(nodes); ; z.cap++ { // ends, because `most` on every node is enough
 		room := 0
 		for _, in := range z.in {

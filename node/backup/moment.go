@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"ringbin/storage"
 )
 
 // Latest selects the last moment that a target can restore.
@@ -93,7 +91,7 @@ func (a *archive) locate(ctx context.Context, t *Timeline, m moment) (place, err
 	switch {
 	case found == nil:
 		return t.locateSnapshot(m.time)
-	case len(found) > 1 && !storage.BugEnabled(storage.BugFirstMatchingTime):
+	case len(found) > 1:
 		return place{}, ambiguousError(m.time, choices)
 	}
 	return found[0], nil

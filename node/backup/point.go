@@ -133,14 +133,11 @@ func (p *pastState) protect(ctx context.Context) error {
 		p.warn("a copy of the cluster seems to have run beside it, and that copy's revocations, burns and takedowns are not kept: %v", h)
 	}
 	for _, end := range states {
-		if storage.BugEnabled(storage.BugPastRevives) {
-			continue
-		}
 		if err := p.keepProtectionsOf(ctx, end); err != nil {
 			return err
 		}
 	}
-	if err := p.addCorrections(p.fsm.BurnNotesWithout(p.burned)); err != nil || storage.BugEnabled(storage.BugPastExpiresAgain) {
+	if err := p.addCorrections(p.fsm.BurnNotesWithout(p.burned)); err != nil {
 		return err
 	}
 	return p.addCorrections(p.fsm.DisableLifecycleRules())

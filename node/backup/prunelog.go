@@ -71,9 +71,6 @@ func (b *backup) markNeededLogs(ctx context.Context, kept catalog, all logs, tai
 			return blockedByLog(replayError("the segment after index %d of log %s is missing", reached, l.Log))
 		}
 	}
-	if storage.BugEnabled(storage.BugPruneIgnoresLog) {
-		return nil
-	}
 	for _, log := range all {
 		staying := slices.DeleteFunc(slices.Clone(log), func(f segmentFile) bool { return b.hasExpired(f, kept) })
 		err := readInOrder(ctx, staying, segmentsAtOnce, b.readSegment, func(s *segment) error { return b.markContent(to, archiveBlobs, s.blobs()) })
@@ -112,7 +109,7 @@ func (s *shipper) stopSparing() {
 // spare protects the blobs of the next segment from pruning. The caller has the turn.
 func (s *shipper) spare(blobs []storage.CID) error {
 	s.lastBlobs = blobs
-	if s.spared == nil || storage.BugEnabled(storage.BugPruneRacesLog) {
+	if s.spared == nil {
 		return nil
 	}
 	return s.markContent(*s.spared, archiveBlobs, blobs)

@@ -106,7 +106,7 @@ func (l segmentList) end() segmentFile {
 func (l segmentList) following(index uint64) segmentList {
 	l = l[sort.Search(len(l), func(i int) bool { return l[i].last > index }):]
 	for i, f := range l {
-		if f.after > index && !storage.BugEnabled(storage.BugSilentGap) {
+		if f.after > index {
 			return l[:i]
 		}
 		index = f.last

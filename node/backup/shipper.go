@@ -233,10 +233,8 @@ func (s *shipper) store(ctx context.Context, next segment) error {
 	if err := s.copyBlobs(ctx, &next); err != nil {
 		return err
 	}
-	if !storage.BugEnabled(storage.BugSegmentUnsynced) {
-		if err := s.files.sync(); err != nil {
-			return err
-		}
+	if err := s.files.sync(); err != nil {
+		return err
 	}
 	end := next.end()
 	f := segmentFile{log: s.log, after: s.tail.Index, last: end.Index, from: s.tail.Date, to: end.Date, missing: len(next.Missing)}
@@ -272,8 +270,6 @@ func (s *shipper) copyBlobs(ctx context.Context, next *segment) error {
 		case err == nil && result == blobKept && len(s.unreadable) < retriesMax/2:
 			s.retryLater(cid) // a store can carry out a deletion after its request has timed out
 		case err != nil, result == blobKept, result == blobFetched:
-		case storage.BugEnabled(storage.BugLostBlobStalls):
-			return fmt.Errorf("blob %s is missing", cid)
 		case result == blobDeleted && burnable[cid]:
 			next.Burned = append(next.Burned, cid)
 		default:

@@ -296,11 +296,6 @@ func (a *archive) checkFile(ctx context.Context, name string, cid storage.CID) e
 func forEachLiveBlobParallel(ctx context.Context, fsm *meta.FSM, each func(context.Context, storage.CID) error) error {
 	return forEachBlobParallel(ctx, func(ctx context.Context, start func(storage.CID) error) error {
 		return stores.ForEachLiveBlob(ctx, fsm, func(b meta.Blob) error {
-			if storage.BugEnabled(storage.BugBackupSkipsCoded) {
-				if form, err := fsm.Form(b.CID); err != nil || form.Scheme.IsCoded() {
-					return err
-				}
-			}
 			return start(b.CID)
 		})
 	}, each)

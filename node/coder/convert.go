@@ -172,7 +172,7 @@ func (c *Converter) readBack(ctx context.Context, cid storage.CID, shards []stor
 		c.Blobs.RequestRepair(cid) // hashes this node's replica, which may be the cause
 		return storage.E("coder.readBack", storage.KindCorrupt, errors.New("the new data shards do not reproduce the content"))
 	}
-	if err == nil && !storage.BugEnabled(storage.BugParityUnread) {
+	if err == nil {
 		err = erasure.VerifyParity(onlyShards{c, ctx, shards}, shards)
 	}
 	if errors.Is(err, erasure.ErrWrongParity) {

@@ -95,9 +95,6 @@ func (c *Coder) findRoom(j job) (grant, *shortage) {
 	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
 		return nil, nil // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
 	}
-	if storage.BugEnabled(storage.BugDecodeFillsDisks) {
-		return nil, nil
-	}
 	ring, _ := c.o.FSM.Ring()
 	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
 	if j.to.IsCoded() {

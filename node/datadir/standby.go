@@ -81,7 +81,7 @@ func (d *Dir) readMemberIdentity() error {
 	switch err := d.readIdentity(); {
 	case isNotExist(err) && d.Exists(States):
 		return d.lostIdentityError()
-	case err != nil, d.id.Format != FormatStandby, storage.BugEnabled(storage.BugStandbyServed):
+	case err != nil, d.id.Format != FormatStandby:
 		return err
 	}
 	return &storage.Error{

@@ -75,7 +75,7 @@ func (f *follower) step(ctx context.Context) (caughtUp bool, err error) {
 	}
 	entries, why := f.checkHistory(st, b)
 	switch {
-	case why != "" && !storage.BugEnabled(storage.BugStandbyFollowsFork):
+	case why != "":
 		return false, f.stop(why)
 	case f.halted != nil:
 		f.view.setReporting(true, st.position().Index)
@@ -259,7 +259,7 @@ func (f *follower) storeAndApply(ctx context.Context, b feed.Batch, entries []fe
 	}
 	// Only a batch that was read after an erasure is certain to include the deletion. Notes are burned too often to wait for one.
 	burned := slices.DeleteFunc(slices.Clone(short.erased), func(cid storage.CID) bool { return !burnable[cid] })
-	complete := len(burned) == len(short.erased) || storage.BugEnabled(storage.BugStandbySkipsContent)
+	complete := len(burned) == len(short.erased)
 	if f.next == nil && !complete {
 		f.upkeep.spare(nil, true)
 		if f.next, err = f.copyState(f.current); err != nil {
@@ -332,7 +332,7 @@ func (f *follower) switchToNext(ctx context.Context) error {
 		return err
 	}
 	old, was := f.current, f.record()
-	keep := was.Resync && !f.supersedes(old) && !storage.BugEnabled(storage.BugReuseErases)
+	keep := was.Resync && !f.supersedes(old)
 	released := f.drivesReleasedBy(was.State)
 	f.upkeep.stop()
 	err := f.save(func(r *datadir.Standby) {

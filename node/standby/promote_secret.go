@@ -16,7 +16,7 @@ func (p *promotion) checkSecret(marks []string) error {
 		return err
 	}
 	p.report.LostSecret = !sufficient
-	if sufficient || p.o.AllowLostSecret || storage.BugEnabled(storage.BugPromoteUnchecked) {
+	if sufficient || p.o.AllowLostSecret {
 		return nil
 	}
 

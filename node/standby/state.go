@@ -222,7 +222,7 @@ func (st *state) apply(entries []feed.Entry, hash []byte) error {
 			return err
 		}
 	}
-	if err := st.fsm.ApplyIfHash(logs[last:], hash); err != nil || len(logs) == 0 || storage.BugEnabled(storage.BugStandbyUnsynced) {
+	if err := st.fsm.ApplyIfHash(logs[last:], hash); err != nil || len(logs) == 0 {
 		return err
 	}
 	_, err := st.fsm.Sync()

@@ -93,11 +93,8 @@ func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 	all, err := u.current.fsm.Standings("", cids)
 	for i := range all {
 		s := &all[i]
-		if s.Replaced && storage.BugEnabled(storage.BugStandbyErasesCoded) {
-			s.Referenced = false
-		}
 		s.Owned, s.Replaced = true, false
-		incoming := u.incoming[cids[i]] && !storage.BugEnabled(storage.BugStandbyErasesPending)
+		incoming := u.incoming[cids[i]]
 		s.Waiting = s.Waiting || incoming || !mayErase
 	}
 	return all, err

@@ -143,7 +143,7 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 	a.age, e.issued = s.stamps.AgeOf(e.marker)
 	var err error
 	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
-		a.unproven = isUnstamped(d) && !storage.BugEnabled(storage.BugCopyOwnsDrives) && !storage.BugEnabled(storage.BugUnstampedIsOwn)
+		a.unproven = isUnstamped(d)
 		err = s.findOtherUsers(d, &e)
 	}
 	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
@@ -208,10 +208,8 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 // stampAtAttach begins a period of use. From then on, other copies of the data directory leave the drive alone.
 func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	d, v := a.drive, &a.verdict
-	if !storage.BugEnabled(storage.BugCopyOwnsDrives) {
-		if err := d.Lock(); err != nil {
-			return err
-		}
+	if err := d.Lock(); err != nil {
+		return err
 	}
 	d.RestoreStaging()
 	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
@@ -223,7 +221,7 @@ func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	if a.otherCopy {
 		v.protectFor = cmp.Or(v.protectFor, otherCopy)
 	}
-	if v.protectFor != "" && (d.IsEmpty() || storage.BugEnabled(storage.BugFoundBesideDrives)) {
+	if v.protectFor != "" && d.IsEmpty() {
 		v.protectFor = ""
 	}
 	if s.drives.wasForgotten(a.slot, d.ID()) { // it has recovered, so its blobs can be moved after all

@@ -179,7 +179,7 @@ func (s *Store) readMark(cid storage.CID) (copyState, error) {
 // caller holds the CID's lock.
 func (s *Store) readCopyStateAndCheckFile(cid storage.CID) (copyState, bool, error) {
 	c, ok, err := s.readCopyState(cid)
-	if err != nil || !ok || c.Corrupt || c.place == inDatabase || storage.BugEnabled(storage.BugReceiptWithoutFile) {
+	if err != nil || !ok || c.Corrupt || c.place == inDatabase {
 		return c, ok, err
 	}
 	d := s.drives.activeDrive(c.place)

@@ -89,9 +89,6 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 		t = s.stageHardLink(ctx, cid)
 	}
 	linked := t != nil
-	if storage.BugEnabled(storage.BugSiblingsOnMove) && cid.IsShard() {
-		t, _ = s.stageOnDrive(cid, nil) // after a failure, stageTable reports the error
-	}
 	if t == nil {
 		if t, err = s.stageTable(cid); err != nil {
 			return err

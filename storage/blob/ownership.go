@@ -52,7 +52,7 @@ func (e encounter) wasTakenFromSelf() bool {
 
 // showsOtherCopy reports whether the drive proves that another copy of this data directory has been in use.
 func (e encounter) showsOtherCopy() bool {
-	return (!e.issued || e.locked) && (e.namesSelf() || e.wasTakenFromSelf()) && !storage.BugEnabled(storage.BugCopyOwnsDrives)
+	return (!e.issued || e.locked) && (e.namesSelf() || e.wasTakenFromSelf())
 }
 
 // judge is the complete rule for the ownership of drives. A node writes to a drive only if the operator
@@ -87,9 +87,6 @@ func (e encounter) judge() verdict {
 func (e encounter) judgeOwn() verdict {
 	m := e.marker
 	removal := cmp.Or(m.Removal, e.known.Removal)
-	if storage.BugEnabled(storage.BugCopyOwnsDrives) {
-		e.other, e.locked, e.issued, e.listed = drive.NoOtherOwner, false, true, true
-	}
 	switch {
 	case e.locked, e.other == drive.OwnerRunning: // versions up to 1.2.0 lock only their data directory
 		return inUseVerdict(m)

@@ -54,7 +54,7 @@ func (s *Store) hashFile(ctx context.Context, d *drive.Drive, cid storage.CID) e
 // whether it has done so; a read-only store only reports the match. It does nothing for any other blob.
 func (s *Store) Recheck(ctx context.Context, cid storage.CID) bool {
 	c, _, err := s.readCopyState(cid)
-	if err != nil || !c.Corrupt || c.fault != nil || storage.BugEnabled(storage.BugFinalVerdict) {
+	if err != nil || !c.Corrupt || c.fault != nil {
 		return false // after a fault of its rows, the copy's generation is lost, and only a scan has a new one
 	}
 	d := s.drives.readableDrive(c.place)
@@ -72,7 +72,7 @@ func (s *Store) Recheck(ctx context.Context, cid storage.CID) bool {
 // checks say, and reports whether the store now has a copy to serve or to salvage. Callers use it before they
 // call content lost. The mark is as for [Store.IndexDriveFiles].
 func (s *Store) Rediscover(ctx context.Context, cid storage.CID, m Mark) bool {
-	if !s.IsLarge(cid) || storage.BugEnabled(storage.BugFinalVerdict) {
+	if !s.IsLarge(cid) {
 		return false
 	}
 	exists := func(d *drive.Drive) bool { return d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size())) == nil }

@@ -138,7 +138,7 @@ func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([
 // blob's copies in which the range's first chunk passes its checksum, and has loaded that chunk when it returns.
 func (s *Store) OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	r, err := loadFirstChunk(s.Open(ctx, cid, offset, length))
-	if err == nil || storage.KindOf(err) == storage.KindRange || s.lay.chunkCount(cid.Size()) <= 1 || storage.BugEnabled(storage.BugFinalVerdict) {
+	if err == nil || storage.KindOf(err) == storage.KindRange || s.lay.chunkCount(cid.Size()) <= 1 {
 		return r, err
 	}
 	places := []*drive.Drive{nil}

@@ -196,7 +196,7 @@ func (s *Store) adoptFile(ctx context.Context, d *drive.Drive, cid storage.CID, 
 	defer s.locks.lock(cid)()
 	old, held, err := s.readCopyState(cid)
 	switch {
-	case err != nil, old.place == d.ID() && (!old.Corrupt || storage.BugEnabled(storage.BugFinalVerdict)):
+	case err != nil, old.place == d.ID() && !old.Corrupt:
 		return fileUnchanged, false, err
 	case held && !old.Corrupt:
 		return fileDuplicate, false, nil

@@ -148,7 +148,7 @@ var beforeShards, _ = storage.CIDFromKey(append([]byte{0x7f}, bytes.Repeat([]byt
 // separateSiblings moves each shard that shares its drive with a sibling to a drive that has none, if one has free space. It
 // reads only the index, unless there is a shard to move.
 func (s *Store) separateSiblings(ctx context.Context) error {
-	if !s.hasSeveralDrives() || storage.BugEnabled(storage.BugSiblingsStay) {
+	if !s.hasSeveralDrives() {
 		return nil
 	}
 	var set storage.CID

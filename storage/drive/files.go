@@ -148,7 +148,7 @@ func (d *Drive) CommitStagedFile(staged string, cid storage.CID) error {
 	}
 	d.written.Store(true)
 	err := d.runOperation(func() error {
-		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil || storage.BugEnabled(storage.BugDriveDirUnsynced) {
+		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil {
 			return err
 		}
 		return durable.SyncDir(d.fs, d.shardPath(shardOf(cid)))

@@ -20,9 +20,6 @@ var codes = map[storage.Scheme]reedsolomon.Encoder{storage.Scheme33: newCode(sto
 
 func newCode(s storage.Scheme) reedsolomon.Encoder {
 	code, err := reedsolomon.New(s.Data(), s.Parity(), reedsolomon.WithMaxGoroutines(1))
-	if storage.BugEnabled(storage.BugOtherMatrix) {
-		code, err = reedsolomon.New(s.Data(), s.Parity(), reedsolomon.WithCauchyMatrix())
-	}
 	if err != nil {
 		panic(err) // the arguments are constants
 	}

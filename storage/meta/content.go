@@ -85,11 +85,6 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	cost := t.priceCents(a, c.CID, days)
 	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindUpload, AmountCents: cost, CID: &c.CID, Days: int64(days)}
-	if storage.BugEnabled(storage.BugChargeFirst) {
-		t.charge(&a, entry)
-		t.putQuotaAccount(a)
-		entry.AmountCents = 0
-	}
 	if !held {
 		t.requireWithinQuota(a, c.CID, cost == 0, nil)
 	}

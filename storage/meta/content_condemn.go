@@ -288,9 +288,6 @@ func (s *state) erasureStanding(self storage.NodeID, name, content storage.CID, 
 	if st.Replaced && form.Scheme.IsCoded() && (!s.wantedScheme(content).IsCoded() || !s.ring.Protects(content.Partition(), form.Scheme)) {
 		st.Settled = false // the content is about to be decoded, or its shards would not survive the loss of a zone
 	}
-	if storage.BugEnabled(storage.BugEraseAtCommand) && st.Replaced {
-		st.Settled = true
-	}
 	for _, o := range s.ring.OwnersOf(name) {
 		st.Owners = append(st.Owners, o.ID)
 	}

@@ -128,9 +128,6 @@ func (t *tx) setForm(_ Header, c SetForm) none {
 	}
 	shards := shardRecord{Scheme: c.Scheme, Hashes: c.Hashes, Current: t.cache.restores + 1}
 	for _, name := range shards.names(c.CID) {
-		if storage.BugEnabled(storage.BugFiveReceipts) && name.ShardIndex() == storage.ShardCount-1 {
-			break
-		}
 		t.checkReceipts(name, c.Receipts, b)
 	}
 	for _, ring := range []*storage.Ring{t.cache.ring, t.cache.next} {
@@ -170,9 +167,6 @@ func (t *tx) updateCodedContent(cid storage.CID, old, now blobRecord) {
 // resetForms makes replicas the form of all content, without touching its records. The caller reloads the cache.
 func (t *tx) resetForms() {
 	if rec, ok := readCodingRecord(t); ok {
-		if storage.BugEnabled(storage.BugRestoreKeepsForm) {
-			rec.Restores--
-		}
 		table.Put(t, singletonKey(singleCoding), codingRecord{Restores: rec.Restores + 1})
 	}
 }

@@ -178,9 +178,7 @@ func (t *tx) requireContentAllowed(cid storage.CID, receipts []storage.Receipt) 
 	b, known = readBlobRecord(t, cid)
 	refuseIf(b.Blocked, storage.KindForbidden, "content_blocked")
 	t.checkReceipts(cid, receipts, b)
-	if !storage.BugEnabled(storage.BugUploadKeepsShards) {
-		t.makeReplicated(cid, &b)
-	}
+	t.makeReplicated(cid, &b)
 	return b, known
 }
 

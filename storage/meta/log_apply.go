@@ -43,14 +43,11 @@ func (t *tx) storeClockAndCounts() {
 }
 
 func (t *tx) applyCommand(b []byte) applied {
-	if len(b) > 0 && specs[b[0]] == nil && storage.BugEnabled(storage.BugSkipUnknown) {
-		return applied{}
-	}
 	d, err := decodeCommand(b)
 	table.AbortOnError(err)
 	// A request takes effect only one time. If it is repeated, it gets the first
 	// answer.
-	if known, ok := t.findStoredResult(d.header.ID); ok && !storage.BugEnabled(storage.BugNoRequestIDs) {
+	if known, ok := t.findStoredResult(d.header.ID); ok {
 		return applied{d.header.ID, known.toResult()}
 	}
 	r := t.executeCommand(d)
@@ -65,10 +62,9 @@ func (t *tx) executeCommand(d decoded) Result {
 	var replay bool
 	var value any
 	t.actor, t.sender = d.header.Actor, Client{}
-	bug := storage.BugEnabled(storage.BugNoRequestIDs)
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)
-		if known, replay = t.replayIdempotent(d); replay && !bug {
+		if known, replay = t.replayIdempotent(d); replay {
 			return
 		}
 		if d.spec.requiredLevel(d.body) > t.level() {
@@ -79,7 +75,7 @@ func (t *tx) executeCommand(d decoded) Result {
 		value = d.spec.apply(t, d.header, d.body)
 	})
 	if err == nil {
-		if replay && !bug {
+		if replay {
 			return known
 		}
 		return Result{Value: value}

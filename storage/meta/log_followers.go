@@ -144,9 +144,7 @@ func newContentOf(command Command) (cid storage.CID, burnable bool) {
 	case PutObject:
 		receipts = c.Receipts
 	case PutPart:
-		if !storage.BugEnabled(storage.BugFeedOmitsParts) {
-			receipts = c.Receipts
-		}
+		receipts = c.Receipts
 	case CopyObject:
 		if c.Content != nil {
 			receipts = c.Content.Receipts

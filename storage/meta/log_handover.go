@@ -56,7 +56,7 @@ func (t *tx) beginHandover(_ Header, c BeginHandover) none {
 }
 
 func (t *tx) cancelHandover(_ Header, c CancelHandover) none {
-	refuseIf(t.cache.handover.Successor != "" && !c.Force && !storage.BugEnabled(storage.BugCancelAfterPromotion), storage.KindConflict, "conflict")
+	refuseIf(t.cache.handover.Successor != "" && !c.Force, storage.KindConflict, "conflict")
 	t.Del(singletonKey(singleHandover))
 	t.reloadCache()
 	return none{}
@@ -84,7 +84,7 @@ func (t *tx) putHandover(h SiteHandover) none {
 // checkNotHandedOver refuses every command that the successor would miss. The others keep the cluster itself running,
 // or record what has already happened.
 func (t *tx) checkNotHandedOver(command Command) {
-	if t.cache.handover.Index == 0 || storage.BugEnabled(storage.BugHandoverAllowsWrites) {
+	if t.cache.handover.Index == 0 {
 		return
 	}
 	switch command.(type) {

@@ -281,9 +281,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	t.checkProperties(h, b, c.Traits, false)
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
-	if !storage.BugEnabled(storage.BugMatchEarly) {
-		c.Match.check(seen)
-	}
+	c.Match.check(seen)
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, c.Key, old, c.Import)
 		t.requireImportedLock(h, b, c.Traits.Lock)

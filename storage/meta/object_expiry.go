@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/storage"
 	"ringbin/storage/table"
 )
 
@@ -200,7 +199,7 @@ func (t *tx) objectUnlessExpired(b Bucket, o *Object) *Object {
 // isNoncurrentExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version
 // does not expire until its lock ends. `locate` returns the place of o, and is called at most once.
 func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPosition) bool {
-	if o.Traits.Lock.isInForce(now) && !storage.BugEnabled(storage.BugRulesUnlock) {
+	if o.Traits.Lock.isInForce(now) {
 		return false
 	}
 	var position versionPosition

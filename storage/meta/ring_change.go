@@ -239,7 +239,7 @@ func canMovePartition(cur, next *storage.Ring, p int, reports map[storage.NodeID
 		return ok && rec.Incarnation == o.Incarnation && rec.Partitions.Has(p)
 	}
 	for _, o := range cur.NewShardOwners(next, p) {
-		if !hasReported(o) && !storage.BugEnabled(storage.BugShardLeftBehind) {
+		if !hasReported(o) {
 			return false
 		}
 	}
@@ -290,9 +290,6 @@ func mergeRings(cur, next *storage.Ring, flip PartitionSet) storage.Ring {
 		out.Owners[p] = placesOf(from.PartitionOwners(p))
 		if out.Shards != nil {
 			out.Shards[p] = placesOf(from.ShardOwners(p))
-			if was := cur.ShardOwners; storage.BugEnabled(storage.BugAbortMixesPlaces) {
-				copy(out.Shards[p], placesOf(was(p)[:len(was(p))/2]))
-			}
 		}
 	}
 	return out

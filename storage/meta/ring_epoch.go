@@ -61,7 +61,7 @@ const (
 
 func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	t.checkEpoch(c)
-	if c.Former != "" || storage.BugEnabled(storage.BugRecoverDropsShards) {
+	if c.Former != "" {
 		t.resetForms()
 	}
 	t.requireShardPlaces(&c.Ring)

@@ -237,7 +237,7 @@ func (f *FSM) applyBatch(logs []*raft.Log, want []byte) error {
 }
 
 func (t *tx) requireHash(want []byte) {
-	if want == nil || storage.BugEnabled(storage.BugStandbyIgnoresHash) {
+	if want == nil {
 		return
 	}
 	if hash := t.Hash(); !bytes.Equal(hash[:], want) {

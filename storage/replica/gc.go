@@ -247,9 +247,6 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.Blob
 	var g errgroup.Group
 	g.SetLimit(erasersMax)
 	for i := range page {
-		if storage.BugEnabled(storage.BugPurgeRemains) && slices.ContainsFunc(r.LostBlobs(), page[i].CID.IsShardOf) {
-			_, _ = r.o.Owner.store.EraseIf(ctx, page[i].CID, func(storage.BlobInfo) (bool, error) { return true, nil }) // the next pass retries
-		}
 		r.collector.revisitIfReplaced(standings[i])
 		if standings[i].Fate(page[i]) != storage.FateKeep {
 			g.Go(func() error { return r.eraseIfUnneeded(ctx, page[i].CID) })

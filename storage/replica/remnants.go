@@ -134,11 +134,6 @@ func (r *Replicator) listRemnantsOn(ctx context.Context, id storage.NodeID, cont
 		if err != nil {
 			return all, partial, err
 		}
-		if storage.BugEnabled(storage.BugRecordedNamesOnly) {
-			if found, err = r.statRecordedNames(ctx, id, batch); err != nil {
-				return all, partial, err
-			}
-		}
 		all = append(all, found...)
 	}
 	return all, partial, nil

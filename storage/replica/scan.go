@@ -44,11 +44,6 @@ type localCopies struct {
 func (c *localCopies) find(cid storage.CID) (storage.BlobInfo, bool, error) {
 	for {
 		for len(c.page) > 0 && c.page[0].CID.Compare(cid) < 0 {
-			if storage.BugEnabled(storage.BugDeleteByAbsence) {
-				if _, err := c.store.Erase(c.page[0].CID, ^uint64(0)); err != nil {
-					return storage.BlobInfo{}, false, err
-				}
-			}
 			c.page = c.page[1:]
 		}
 		switch {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"ringbin/storage"
 	"ringbin/storage/pebbledb"
 )
 
@@ -99,7 +98,7 @@ func (t *Tx) tx() *Tx { return t }
 func (t *Tx) RunWithRollback(do func()) error {
 	t.undo, t.read = t.undoBuffer[:0], 0
 	err := Try(do)
-	if err != nil && !storage.BugEnabled(storage.BugChargeFirst) {
+	if err != nil {
 		for _, f := range slices.Backward(t.undo) {
 			if f.unread {
 				f.row.written = false

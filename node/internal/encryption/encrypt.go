@@ -44,8 +44,6 @@ func (s *strictReader) Read(p []byte) (int, error) {
 	s.read += int64(n)
 	ended := err == io.EOF // an error that only wraps io.EOF means that the source was cut off
 	switch {
-	case storage.BugEnabled(storage.BugTruncationSealed):
-		return n, err
 	case err != nil && !ended:
 		s.failed = fmt.Errorf("%w", storage.WithoutEOF(err))
 	case s.size >= 0 && (s.read > s.size || ended && s.read < s.size):

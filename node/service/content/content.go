@@ -157,9 +157,6 @@ func (s *Service) lookUpBlob(ctx context.Context, cid storage.CID) (b meta.Blob,
 // localBlobRecord returns this node's metadata record of a CID, and whether the content is live. Live content
 // has an upload that is unexpired at the time `now`, and was not taken down.
 func (s *Service) localBlobRecord(cid storage.CID, now int64) (meta.Blob, bool, error) {
-	if storage.BugEnabled(storage.BugExpiredServed) {
-		now = 0
-	}
 	b, found, err := s.state.Applied.Blob(cid, now)
 	return b, found && b.HasLiveUpload && !b.Blocked, err
 }
