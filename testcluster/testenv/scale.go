@@ -9,11 +9,13 @@ import (
 	"time"
 )
 
+const scaleVariable = "RINGBIN_TEST_SCALE"
+
 // raceFactor is the default factor under the race detector.
 const raceFactor = 3
 
 var factor = sync.OnceValue(func() float64 {
-	f, err := parseFactor(os.Getenv("RINGBIN_TEST_SCALE"), HasRaceDetector())
+	f, err := parseFactor(os.Getenv(scaleVariable), HasRaceDetector())
 	if err != nil {
 		panic(err)
 	}
@@ -42,8 +44,21 @@ func Scale(limit time.Duration) time.Duration {
 	return time.Duration(float64(limit) * factor())
 }
 
-// RaftMultiplier returns the multiplier of Raft's timeouts that matches [Scale], for a test that expects no election.
+// RaftMultiplier returns the multiplier of Raft's timeouts that matches [Scale].
+// To configure a node, use [RaftMultiplierFor].
 func RaftMultiplier() int { return int(Scale(time.Second) / time.Second) }
+
+// RaftMultiplierFor returns the multiplier of Raft's timeouts for a test cluster that grows to the given number of
+// nodes, so that a busy machine causes no election. It is RINGBIN_TEST_SCALE, rounded down.
+//
+// It is 1 without that variable, also under the race detector, and in virtual time. It is also 1 for a single node,
+// which is its own quorum: no delay can end its leadership, and longer timeouts would only slow its start.
+func RaftMultiplierFor(nodes int) int {
+	if nodes == 1 || os.Getenv(scaleVariable) == "" {
+		return 1
+	}
+	return RaftMultiplier()
+}
 
 // inVirtualTime reports whether the caller is in a synctest bubble, whose clock has no monotonic reading.
 func inVirtualTime() bool { return !strings.Contains(time.Now().String(), " m=") }

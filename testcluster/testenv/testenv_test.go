@@ -75,6 +75,31 @@ func TestScaleSparesVirtualTime(t *testing.T) {
 	})
 }
 
+func TestRaftMultiplierFor(t *testing.T) {
+	usual := factor
+	defer func() { factor = usual }()
+	factor = func() float64 { return raceFactor }
+
+	for _, c := range []struct {
+		name, variable string
+		nodes, want    int
+	}{
+		{"the race detector's default", "", 2, 1},
+		{"a single node", "3", 1, 1},
+		{"a cluster", "3", 2, 3},
+	} {
+		t.Setenv(scaleVariable, c.variable)
+		if got := RaftMultiplierFor(c.nodes); got != c.want {
+			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
+		}
+		synctest.Test(t, func(t *testing.T) {
+			if got := RaftMultiplierFor(c.nodes); got != 1 {
+				t.Errorf("%s in virtual time: got %d", c.name, got)
+			}
+		})
+	}
+}
+
 func TestParseFactor(t *testing.T) {
 	for _, c := range []struct {
 		text string
