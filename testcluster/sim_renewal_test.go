@@ -14,6 +14,7 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/secondsite"
 	"ringbin/testcluster/testenv"
 )
 
@@ -293,12 +294,25 @@ func expireTwoUploads(t *testing.T, c *testcluster.Cluster) (bringBack func()) {
 }
 
 func TestSimLateExtensionReachesStandby(t *testing.T) {
-	simulateStandby(t, 1, 1, func(c *standbyRig) {
-		bringBack := expireTwoUploads(c.t, c.Cluster)
-		c.follow()
+	testenv.Long(t)
+	seed := simSeed(t)
+	testcluster.Simulate(t, seed, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 1, testcluster.Options{Drives: func(int) []int64 { return []int64{1 << 30} }})
+		bringBack := expireTwoUploads(t, c)
+
+		site := secondsite.New(t, c, seed, 1)
+		if err := site.Start(); err != nil {
+			t.Fatal(err)
+		}
+		site.Await("the first copy", secondsite.CaughtUp())
+
 		bringBack()
-		c.catchUp()
-		c.wantComplete()
+		site.Await("the extension", secondsite.CaughtUp())
+		site.Stop()
+		if site.Check() > 0 {
+			t.Fatal("the standby is not promotable without a loss")
+		}
 	})
 }
 

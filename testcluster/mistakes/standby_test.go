@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"ringbin/node/standby"
-	"ringbin/testcluster/internal/secondsite"
+	"ringbin/testcluster/secondsite"
 )
 
 // The standby sees every mistake at the primary's address: other clusters, older histories and missing content.

@@ -1,4 +1,5 @@
-package testcluster_test
+//nolint:paralleltest // a simulation never waits, so a second one would only add memory
+package standby_test
 
 import (
 	"context"

@@ -1,4 +1,5 @@
-package testcluster_test
+//nolint:paralleltest // a simulation never waits, so a second one would only add memory
+package standby_test
 
 import (
 	"context"
@@ -26,7 +27,7 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 	"ringbin/testcluster"
-	"ringbin/testcluster/internal/secondsite"
+	"ringbin/testcluster/secondsite"
 	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/testenv"
 )
@@ -36,32 +37,68 @@ type standbyRig struct {
 	*testcluster.Cluster
 
 	t    *testing.T
-	key  bucketKey
+	key  testcluster.Key
 	site *secondsite.Site
 }
 
 func simulateStandby(t *testing.T, nodes, drives int, test func(c *standbyRig)) {
 	t.Helper()
 	testenv.Long(t)
-	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
+	testcluster.Simulate(t, testenv.Seed(t), func(t *testing.T) {
 		t.Helper()
 		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 16, TrailingLogs: 8, SnapshotInterval: time.Second, RetainedBytes: 20 << 10})
 		c := &standbyRig{t: t, Cluster: testcluster.Start(t, nodes, testcluster.Options{
 			Later: 1, Drives: func(int) []int64 { return slices.Repeat([]int64{1 << 30}, drives) },
 		})}
-		c.key, c.site = newBucketKey(t, c.Cluster), secondsite.New(t, c, simSeed(t), drives)
+		c.key, c.site = c.Key(testcluster.S3), secondsite.New(t, c, testenv.Seed(t), drives)
 		c.site.Options.Logger = c.Config(0).Logger.With("process", "standby")
-		c.key.put(t, c.Cluster, 0, "/photos", "", nil)
+		c.putThrough(0, "/photos", "")
 		c.put("first", 100)
 		test(c)
 	})
+}
+
+const codedBytes = storage.CodedMin + 1
+
+func numberedSecret(number int, secret string) string {
+	_, text, _ := strings.Cut(secret, ":")
+	return fmt.Sprint(number, ":", text)
+}
+
+func setSecrets(lines []string) func(*node.Config) {
+	return func(c *node.Config) { c.Secret = []byte(strings.Join(lines, "\n")) }
+}
+
+// send sends an S3 request to a node, requires a status, and returns the body of the response.
+func (c *standbyRig) send(through int, method, path string, body io.Reader, status int) string {
+	c.t.Helper()
+	client := c.Client(through, c.key.Secret)
+	client.KeyID = c.key.ID
+
+	a, err := client.Do(method, path, nil, body)
+	if err != nil || a.Status != status {
+		c.t.Fatalf("%s %s through node %d: %d %s (%v), want %d", method, path, through, a.Status, a.Body, err, status)
+	}
+	return string(a.Body)
+}
+
+func (c *standbyRig) putThrough(through int, path, body string) {
+	c.t.Helper()
+	c.send(through, http.MethodPut, path, strings.NewReader(body), http.StatusOK)
+}
+
+func (c *standbyRig) wantObject(through int, name string, size int) {
+	c.t.Helper()
+	if got := c.send(through, http.MethodGet, "/photos/"+name, nil, http.StatusOK); got != textOf(name, size) {
+		c.t.Fatalf("node %d has other content for %s: %q", through, name, got)
+	}
 }
 
 func textOf(name string, size int) string { return strings.Repeat(name, size)[:size] }
 
 func (c *standbyRig) put(name string, size int) storage.CID {
 	c.t.Helper()
-	c.key.put(c.t, c.Cluster, 0, "/photos/"+name, textOf(name, size), nil)
+	c.putThrough(0, "/photos/"+name, textOf(name, size))
 	return storage.SumCID([]byte(textOf(name, size)))
 }
 
@@ -74,7 +111,7 @@ func (c *standbyRig) must(err error) {
 
 func (c *standbyRig) remove(name string) {
 	c.t.Helper()
-	c.must(c.key.expect(c.Cluster, 0, http.MethodDelete, "/photos/"+name, http.StatusNoContent, nil))
+	c.send(0, http.MethodDelete, "/photos/"+name, nil, http.StatusNoContent)
 }
 
 // awaitErased waits until the primary tells followers that content is gone.
@@ -196,7 +233,7 @@ func TestSimStandbySurvivesPowerCuts(t *testing.T) {
 			c.must(err)
 		})
 		promoted := c.servePromoted()
-		c.must(c.key.expect(c.Cluster, promoted, http.MethodGet, "/photos/missed", http.StatusOK, []byte(textOf("missed", 100))))
+		c.wantObject(promoted, "missed", 100)
 		c.JoinThrough(promoted, "") // it needs a real snapshot
 		c.WaitReady()
 	})
@@ -420,7 +457,7 @@ func TestSimSuccessorIsFollowed(t *testing.T) {
 		second.ForgetHistory()
 		c.Kill(0)
 		const size = 1 << 20
-		c.key.put(c.t, c.Cluster, c.servePromoted(), "/photos/new", textOf("new", size), nil)
+		c.putThrough(c.servePromoted(), "/photos/new", textOf("new", size))
 
 		c.moveToOldPrimary()
 		c.site.Options.Name, c.site.Options.FreeFloorBytes = "a", secondsite.VolumeBytes-size/4
@@ -474,7 +511,7 @@ func TestSimOldPrimaryKeepsItsLastWrites(t *testing.T) {
 		c.wantRefusal("add --force", standby.PromoteOptions{})
 		_, err := c.promote(standby.PromoteOptions{Force: true})
 		c.must(err)
-		c.key.put(c.t, c.Cluster, c.servePromoted(), "/photos/new", textOf("new", 100), nil)
+		c.putThrough(c.servePromoted(), "/photos/new", textOf("new", 100))
 
 		c.moveToOldPrimary()
 		if err := c.site.Start(); err == nil {
@@ -516,7 +553,7 @@ func TestSimStandbySurvivesMistakes(t *testing.T) {
 		c.must(standby.Reclaim(c.t.Context(), c.site.Machine(), func(standby.Former) error { return nil }))
 		_, err = c.promote(standby.PromoteOptions{Force: true})
 		c.must(err)
-		c.must(c.key.expect(c.Cluster, c.servePromoted(), http.MethodGet, "/photos/first", http.StatusOK, []byte(textOf("first", 100))))
+		c.wantObject(c.servePromoted(), "first", 100)
 	})
 }
 
@@ -627,9 +664,9 @@ func TestSimOnlyOneSideAcknowledges(t *testing.T) {
 		if c.WaitReady(); cancel() == nil || c.Node(0).Service().Ready() {
 			c.t.Fatal("both sides acknowledge writes after a cancellation")
 		}
-		c.must(c.key.expect(c.Cluster, 0, http.MethodGet, "/photos/first", http.StatusServiceUnavailable, nil))
+		c.send(0, http.MethodGet, "/photos/first", nil, http.StatusServiceUnavailable)
 		promoted := c.servePromoted()
-		c.must(c.key.expect(c.Cluster, promoted, http.MethodGet, "/photos/between", http.StatusOK, []byte(textOf("between", 100))))
-		c.key.put(c.t, c.Cluster, promoted, "/photos/new", "new", nil)
+		c.wantObject(promoted, "between", 100)
+		c.putThrough(promoted, "/photos/new", "new")
 	})
 }
