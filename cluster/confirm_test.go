@@ -135,20 +135,20 @@ func TestConfirmTerm(t *testing.T) {
 	if err := leader.raft.ConfirmTerm(ctx, term-1); storage.CodeOf(err) != "not_leader" {
 		t.Errorf("of another term: %v", err)
 	}
-	var followers []*raftNode
+	var peers []*raftNode
 	for _, node := range rt.nodes[:3] {
 		if node != leader {
-			followers = append(followers, node)
+			peers = append(peers, node)
 		}
 	}
-	if err := followers[0].raft.ConfirmTerm(ctx, term); storage.CodeOf(err) != "not_leader" {
+	if err := peers[0].raft.ConfirmTerm(ctx, term); storage.CodeOf(err) != "not_leader" {
 		t.Errorf("of a follower: %v", err)
 	}
-	rt.stop(followers[0])
+	rt.stop(peers[0])
 	if err := leader.raft.ConfirmTerm(ctx, term); err != nil {
 		t.Errorf("with two of three voters: %v", err)
 	}
-	rt.stop(followers[1])
+	rt.stop(peers[1])
 	if err := leader.raft.ConfirmTerm(ctx, term); storage.CodeOf(err) != "not_leader" {
 		t.Errorf("with one voter and two non-voters: %v", err)
 	}

@@ -49,7 +49,7 @@ func (r *Raft) onPeerDisconnect(id storage.NodeID) {
 	default:
 		return // there is no leader yet
 	}
-	if r.ctx.Err() != nil || !r.isFollowerOf(id) || !r.electing.CompareAndSwap(false, true) {
+	if r.ctx.Err() != nil || !r.isLedBy(id) || !r.electing.CompareAndSwap(false, true) {
 		return
 	}
 	r.wg.Go(func() {
@@ -67,7 +67,7 @@ func (r *Raft) watchLeader() {
 	defer stop()
 	for {
 		wait := r.scaleTimeout(silenceMax)
-		if leader, _, _ := r.Leader(); r.isFollowerOf(leader) {
+		if leader, _, _ := r.Leader(); r.isLedBy(leader) {
 			wait -= r.leaderSilence()
 			if wait <= 0 && r.electing.CompareAndSwap(false, true) {
 				r.electAfterSilence(leader, r.scaleTimeout(silenceMax))
@@ -87,7 +87,7 @@ func (r *Raft) watchLeader() {
 // stagger their elections. A follower refuses to vote for another one until it, too, considers the leader lost.
 func (r *Raft) electAfterSilence(id storage.NodeID, silence time.Duration) {
 	wait := silence + r.scaleTimeout(electionStagger)*time.Duration(r.electionRank(id)) - r.leaderSilence()
-	if !r.sleep(wait) || !r.isFollowerOf(id) || r.leaderSilence() < silence {
+	if !r.sleep(wait) || !r.isLedBy(id) || r.leaderSilence() < silence {
 		return // another node was faster, or the leader is back
 	}
 	r.opts.Logger.Info("the leader is gone: starting an election immediately", "leader", string(id), "silent", r.leaderSilence())
@@ -131,7 +131,7 @@ func (r *Raft) shortenElectionTimeouts() {
 	}
 }
 
-func (r *Raft) isFollowerOf(id storage.NodeID) bool {
+func (r *Raft) isLedBy(id storage.NodeID) bool {
 	leader, _, ok := r.Leader()
 	return ok && leader == id && id != r.opts.ID
 }

@@ -91,14 +91,14 @@ func TestAppendAfterSnapshotIsRepeated(t *testing.T) {
 	t.Parallel()
 	onBothLogs(t, func(t *testing.T, tt *tailTest) {
 		t.Helper()
-		follower, leader := tt.deadTail(0)
+		peer, leader := tt.deadTail(0)
 		tt.checkAgreement()
-		snapshot, err := follower.raft.log.newestSnapshot()
+		snapshot, err := peer.raft.log.newestSnapshot()
 		next := new(raft.Log)
 		if err = errors.Join(err, leader.raft.log.disk.GetLog(snapshot.index+1, next)); err != nil {
 			t.Fatal(err)
 		}
-		if err := follower.raft.log.disk.GetLog(snapshot.index, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+		if err := peer.raft.log.disk.GetLog(snapshot.index, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 			t.Fatalf("the follower has not installed a snapshot: %v", err)
 		}
 		req := &raft.AppendEntriesRequest{
@@ -106,7 +106,7 @@ func TestAppendAfterSnapshotIsRepeated(t *testing.T) {
 			Term:      leader.raft.Term(), PrevLogEntry: snapshot.index, PrevLogTerm: snapshot.term, Entries: []*raft.Log{next},
 		}
 		var resp raft.AppendEntriesResponse
-		err = leader.raft.transport.NetworkTransport.AppendEntries(raft.ServerID(follower.id), raft.ServerAddress(follower.id), req, &resp)
+		err = leader.raft.transport.NetworkTransport.AppendEntries(raft.ServerID(peer.id), raft.ServerAddress(peer.id), req, &resp)
 		if err != nil || !resp.Success {
 			t.Errorf("the repeated append was rejected: %+v, %v", resp, err)
 		}

@@ -25,25 +25,25 @@ const (
 //
 // The transfer continues even if this node loses its leadership. A snapshot has only committed entries, so the follower
 // can use it under any leader. Otherwise a leader that steps down for a moment would send gigabytes again.
-func (f *followers) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *replicationTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	began := time.Now()
 	// If the response to an earlier transfer was lost, or the follower restarted while loading it, it has the snapshot.
 	probe := raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
 	var has raft.AppendEntriesResponse
-	err := f.snapshots.AppendEntries(id, target, &probe, &has)
+	err := t.snapshots.AppendEntries(id, target, &probe, &has)
 	if err == nil && (has.Success || has.Term > args.Term) {
 		*resp = raft.InstallSnapshotResponse{Term: has.Term, Success: has.Success}
 		return nil
 	}
 	if err == nil {
-		err = f.snapshots.InstallSnapshot(id, target, args, resp, data)
+		err = t.snapshots.InstallSnapshot(id, target, args, resp, data)
 	}
 	if err != nil {
 		pause := retryPauseFirst
 		if responded := resp.Term != 0; responded {
 			pause += min(resendPauseFactor*time.Since(began), resendPauseMax)
 		}
-		f.waitBeforeRetry(storage.NodeID(id), args.Term, began, pause)
+		t.waitBeforeRetry(storage.NodeID(id), args.Term, began, pause)
 	}
 	return err
 }

@@ -65,13 +65,13 @@ func (r *Raft) expediteToVoters() {
 // delayNextAppend blocks for a short time, so that the next append carries more entries.
 func (r *Raft) delayNextAppend(id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	<-r.opened
-	if canDelayFollower(id, sent, r.Voters(), r.CommitIndex()) {
+	if canDelayPeer(id, sent, r.Voters(), r.CommitIndex()) {
 		r.lags.pause(r.ctx, id, sent)
 	}
 }
 
-// canDelayFollower reports whether commits can go on without a follower that has just accepted an append.
-func canDelayFollower(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage.NodeID, committed uint64) bool {
+// canDelayPeer reports whether commits can go on without a follower that has just accepted an append.
+func canDelayPeer(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []storage.NodeID, committed uint64) bool {
 	n := len(sent.Entries)
 	if n == 0 || n == appendEntriesMax { // a full append means that the follower is catching up
 		return false

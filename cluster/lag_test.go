@@ -35,7 +35,7 @@ func TestWhoMayLag(t *testing.T) {
 		"only a commit index was sent": {"x", five, appendOf(5, 4, 4), 4, false},
 		"catching up":                  {"x", five, appendOf(1, appendEntriesMax, 900), 900, false},
 	} {
-		if got := canDelayFollower(c.id, c.sent, c.voters, c.committed); got != c.want {
+		if got := canDelayPeer(c.id, c.sent, c.voters, c.committed); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
@@ -75,8 +75,8 @@ func TestPauseEnds(t *testing.T) {
 	}
 }
 
-// TestPauseOfFollowerBehind: a follower can't use a commit index beyond its own log, so a read still ends its pause.
-func TestPauseOfFollowerBehind(t *testing.T) {
+// TestPauseOfPeerBehind: a follower can't use a commit index beyond its own log, so a read still ends its pause.
+func TestPauseOfPeerBehind(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l, began := newAppendDelays(), time.Now()

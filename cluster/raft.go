@@ -89,7 +89,7 @@ type Raft struct {
 	log       *Log
 	logInUse  sync.RWMutex // protects logClosed; see holdLog
 	logClosed bool
-	transport *followers
+	transport *replicationTransport
 	compactor *compactor
 	warnings  hclog.Logger // drops repetitions
 
@@ -139,7 +139,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	r.log.snapshots.start.Store(start)
 	hlog := newHCLog(o.Logger, "raft")
 	r.compactor, r.warnings = newCompactor(r), hlog
-	r.transport = newFollowers(r, hlog)
+	r.transport = newReplicationTransport(r, hlog)
 	entries := &truncationWatch{LogStore: r.log.entries, stuck: o.OnStuck}
 	rf, err := raft.NewRaft(r.raftConfig(hlog), installer{o.FSM, r}, entries, r.log.stable, r.log.snapshots, r.transport)
 	if err != nil {

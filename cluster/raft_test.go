@@ -441,7 +441,7 @@ func TestRaftMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if now := rt.leader(); now == leader {
-		t.Error("leadership was not handed over")
+		t.Error("leadership was not transferred")
 	}
 	index = rt.apply("b")
 	rt.mustReach(joiner, index, []string{"a", "b"})

@@ -67,7 +67,7 @@ func (r *Raft) isAbstaining() bool {
 // stopAbstainingIfReplaced lets this node take part in elections again once it follows a successor.
 func (r *Raft) stopAbstainingIfReplaced() {
 	last := r.resigned.Load()
-	if leader, _, _ := r.Leader(); last != nil && r.isFollowerOf(leader) {
+	if leader, _, _ := r.Leader(); last != nil && r.isLedBy(leader) {
 		r.resigned.CompareAndSwap(last, &resignation{term: last.term})
 	}
 }

@@ -38,7 +38,7 @@ func TestLeaderWithHungDiskResigns(t *testing.T) {
 	})
 }
 
-func TestLeaderOutwaitsDisksOfFollowers(t *testing.T) {
+func TestLeaderOutwaitsDisksOfPeers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
@@ -68,7 +68,7 @@ func TestAbstentionExpires(t *testing.T) {
 		defer tt.stopAll()
 		old := tt.leader(nil)
 		tt.apply(old, 1, "before")
-		tt.net.set(string(tt.follower(old).id), true)
+		tt.net.set(string(tt.nonLeader(old).id), true)
 		began := time.Now()
 		old.raft.resign(old.raft.Term(), "a test")
 		tt.stallEntry(old, time.Second)

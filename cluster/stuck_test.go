@@ -10,8 +10,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// stallFollower makes the disk of one follower hang, and commits entries without that follower.
-func (tt *tailTest) stallFollower() (leader, stalled *tailNode) {
+// stallPeer makes the disk of one follower hang, and commits entries without that follower.
+func (tt *tailTest) stallPeer() (leader, stalled *tailNode) {
 	tt.t.Helper()
 	leader, stalled = tt.nodes[0], tt.nodes[1]
 	tt.lead(leader)
@@ -28,7 +28,7 @@ func TestSecondTransferToStalledVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
 		defer tt.stopAll()
-		leader, stalled := tt.stallFollower()
+		leader, stalled := tt.stallPeer()
 		defer stalled.logHeld.Store(false)
 		for range 2 {
 			if err := leader.raft.TransferLeadership(t.Context(), stalled.id); err == nil {
@@ -54,7 +54,7 @@ func TestEndlessTransferIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
 		defer tt.stopAll()
-		leader, stalled := tt.stallFollower()
+		leader, stalled := tt.stallPeer()
 		for range 2 {
 			_ = leader.raft.raft.LeadershipTransferToServer(raft.ServerID(stalled.id), raft.ServerAddress(stalled.id)).Error() // times out
 			time.Sleep(time.Second)

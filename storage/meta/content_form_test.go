@@ -254,7 +254,7 @@ func TestReplacedReplicaGoesLast(t *testing.T) {
 		"a node has three shards": {func(w *world, _ *storage.BlobInfo) {
 			w.must(SetRing{From: 2, Ring: withShards(testRing(3, 3, "n1", "n2", "n3"), 0, 0, 1, 1, 2, 0)})
 			w.must(set("3+3"))
-			equal(w.t, "handed over", w.synced("n1", 3, allPartitions()).Done, true)
+			equal(w.t, "moved", w.synced("n1", 3, allPartitions()).Done, true)
 			w.passGrace(2)
 		}, storage.FateKeep},
 	} {

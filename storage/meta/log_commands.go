@@ -281,7 +281,7 @@ type PartitionsSynced struct {
 	Node        storage.NodeID `cbor:"1,keyasint"`
 	Incarnation uint64         `cbor:"2,keyasint"`
 	Version     uint64         `cbor:"3,keyasint"`
-	Partitions  PartitionSet   `cbor:"4,keyasint"` // empty: only check whether anything is left to hand over
+	Partitions  PartitionSet   `cbor:"4,keyasint"` // empty: only check whether anything is left to move
 }
 
 // HoldRing blocks changes of the placement ring and cancels any change in progress. The block lasts until the members

@@ -69,13 +69,13 @@ type releasedLog struct {
 // releasedLogs returns the logs of each release, which keepLog wrote.
 func releasedLogs(t *testing.T) map[string][]releasedLog {
 	t.Helper()
-	archives, err := filepath.Glob("testdata/released/*.tar.gz")
-	if err != nil || len(archives) == 0 {
-		t.Fatal(err, archives)
+	tarballs, err := filepath.Glob("testdata/released/*.tar.gz")
+	if err != nil || len(tarballs) == 0 {
+		t.Fatal(err, tarballs)
 	}
 	all := map[string][]releasedLog{}
-	for _, archive := range archives {
-		encoded, err := os.ReadFile(archive)
+	for _, tarball := range tarballs {
+		encoded, err := os.ReadFile(tarball)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +83,7 @@ func releasedLogs(t *testing.T) map[string][]releasedLog {
 		if err != nil {
 			t.Fatal(err)
 		}
-		release := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+		release := strings.TrimSuffix(filepath.Base(tarball), ".tar.gz")
 		for r := tar.NewReader(z); ; {
 			h, err := r.Next()
 			if errors.Is(err, io.EOF) {

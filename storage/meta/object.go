@@ -335,7 +335,7 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 		t.chargeVersion(b, replaced, -replaced.References)
 	}
 	t.chargeVersion(b, &o, o.References)
-	t.archiveOrDropCurrentVersion(&b, old, replaced)
+	t.keepOrDropCurrentVersion(&b, old, replaced)
 	t.putCurrentVersion(&b, o)
 	t.putBucket(b)
 	t.storeS3Result(b.Account, call, b.objectWrittenResult(o))

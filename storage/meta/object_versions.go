@@ -218,10 +218,10 @@ func (t *tx) removeNoncurrentVersion(b *Bucket, o Object) {
 	}
 }
 
-// archiveOrDropCurrentVersion prepares an object's existing versions for the write of a new one. It keeps `current`,
+// keepOrDropCurrentVersion prepares an object's existing versions for the write of a new one. It keeps `current`,
 // the current version, as an old version, unless it is the one being overwritten. It discards `replaced`, the version
 // being overwritten. Either may be nil. The caller must overwrite or delete the object's row in tableObjects.
-func (t *tx) archiveOrDropCurrentVersion(b *Bucket, current, replaced *Object) {
+func (t *tx) keepOrDropCurrentVersion(b *Bucket, current, replaced *Object) {
 	if current != nil {
 		t.uncountCurrentVersion(b, *current)
 		if current != replaced {
@@ -240,7 +240,7 @@ func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object, in *Import
 	in.stamp(&m)
 	m.References = quotaCostOfText(len(name) + len(m.Origin.ID))
 	replaced := t.assignVersionSequence(*b, current, &m, in)
-	t.archiveOrDropCurrentVersion(b, current, replaced)
+	t.keepOrDropCurrentVersion(b, current, replaced)
 	if current != nil {
 		t.Del(b.objectKey(name))
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Changing the ring. A ring assigns each partition of the content to several nodes, its owners.
-// During a change there are two rings, cur and next, and partitions are handed over one by one.
+// During a change there are two rings, cur and next, and partitions are moved one by one.
 // Once enough of next's owners of a partition have reported that they hold its content, cur gets
 // next's owners for that partition. So cur becomes a mixture of both rings. The rules for two rings
 // still apply, partition by partition: writes need W owners in each ring (invariant I12), and reads
@@ -23,7 +23,7 @@ import (
 //
 //   - Commit. Apply counts the receipts against cur and next at the commit's own log
 //     index, not as the rings were when the bytes were sent. So (*) holds for cur as it
-//     is at that index. It also holds after a later hand-over, because blobs committed
+//     is at that index. It also holds after a later move, because blobs committed
 //     while next exists are held by W of next's owners, too.
 //   - SetRing leaves cur unchanged. From then on each commit also needs W owners
 //     in next.
@@ -32,30 +32,30 @@ import (
 //     N that have reported p, and Q the owners in both C and N that have not. At least
 //     W(C) of C hold each blob. All of S hold it, since each of them read the catalogue
 //     at or after SetRing. At least W(C) - |C without Q| of Q hold it. So at least |S|
-//     + max(0, W(C) - |C without Q|) of N hold it, and p is handed over when that is
+//     + max(0, W(C) - |C without Q|) of N hold it, and p is moved when that is
 //     W(N) or more. R is the number of copies. If R stays the same, this takes exactly
 //     the reports of all new owners. If R falls from 3 to 2, it takes those of both
 //     remaining owners. New owners must report in any case, so that the partition has R
 //     copies again and not only W.
-//   - An upload during a hand-over. Before the hand-over its commit needs W
+//   - An upload during a move. Before the move its commit needs W
 //     owners in cur and in next. Afterwards cur equals next in this partition,
 //     and the commit needs no more than that. An upload that began before SetRing
 //     and commits after it may lack receipts of new owners. Its commit is
 //     refused. The node then asks the present owners for receipts, and owners
 //     without the bytes fetch them from others first.
 //   - AbortRing and HoldRing drop next. cur stays a mixture: partitions that were
-//     handed over stay so, and (*) was about cur all the time. The version of cur
+//     moved stay so, and (*) was about cur all the time. The version of cur
 //     rises above next's, so that no report about the dropped ring counts for a
 //     later one.
 //   - A node that lost its blobs, for example with its disk, gets a higher incarnation
 //     number and counts as another node. It is not among the remaining owners, and its
 //     earlier reports do not count.
 //   - A node that leaves the address book stays an owner in cur until the
-//     hand-over. Its receipts no longer count. Its copies are lost as if its disk
+//     move. Its receipts no longer count. Its copies are lost as if its disk
 //     had failed.
 //
 // For coded content, (*) says that the owner of each shard in cur holds it. [SetForm] needs receipts for the whole new
-// form in both rings, like a commit. A shard has no other owner that could vouch for it, so p is handed over only after
+// form in both rings, like a commit. A shard has no other owner that could vouch for it, so p is moved only after
 // every new owner of one of its shards has reported. If cur has no places for p's shards, no content of p can be coded.
 // A next ring without places is accepted only while no content is coded, and no content can be coded while it exists.
 
@@ -76,8 +76,8 @@ func (s PartitionSet) Has(p int) bool { return p/8 < len(s) && s[p/8]&(1<<(p%8))
 
 // Handover is the result of [PartitionsSynced].
 type Handover struct {
-	Flipped int  `cbor:"1,keyasint"` // partitions that this command handed over
-	Left    int  `cbor:"2,keyasint"` // partitions still to be handed over
+	Flipped int  `cbor:"1,keyasint"` // partitions that this command moved
+	Left    int  `cbor:"2,keyasint"` // partitions still to be moved
 	Done    bool `cbor:"3,keyasint"` // the next ring has become the current one
 }
 
@@ -360,7 +360,7 @@ func (t *tx) releaseRing() {
 // RingChange is the progress of a ring change.
 type RingChange struct {
 	Since int64 // date in Unix milliseconds when the ring last changed; 0: never
-	Left  int   // partitions still to be handed over; 0 without a change
+	Left  int   // partitions still to be moved; 0 without a change
 	Mixed bool  // the current ring has owners from a change that is in progress, or was aborted half-way
 	Held  bool  // the operator has stopped ring changes
 }

@@ -51,10 +51,10 @@ func ringOwnedBy(version uint64, nodes []storage.NodeID, owners ...storage.NodeI
 	return ring
 }
 
-// TestHandOverByPartition checks that a partition is handed over as soon as its
+// TestMoveByPartition checks that a partition is moved as soon as its
 // new owner reports it, and that the others stay. Earlier reports keep counting.
 // The last partition makes next the current ring.
-func TestHandOverByPartition(t *testing.T) {
+func TestMoveByPartition(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(PutNode{Node: testNode("n4", 1)})
@@ -77,7 +77,7 @@ func TestHandOverByPartition(t *testing.T) {
 	}
 	for p := range storage.Partitions {
 		if got := cur.SameOwners(pending, p); got != (p == 5 || p == 700) {
-			t.Fatalf("partition %d handed over: %t", p, got)
+			t.Fatalf("partition %d moved: %t", p, got)
 		}
 	}
 	equal(t, "said again", w.synced("n4", 2, partitionSet(5)), Handover{Left: storage.Partitions - 2})
@@ -105,10 +105,10 @@ func TestHandOverByPartition(t *testing.T) {
 	}
 }
 
-// TestHandOverToFewer checks a change from three copies to two. Both remaining
+// TestMoveToFewer checks a change from three copies to two. Both remaining
 // owners must report, because a blob may be only on the leaving one and on one of
 // them.
-func TestHandOverToFewer(t *testing.T) {
+func TestMoveToFewer(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(SetRing{From: 1, Ring: ringOwnedBy(2, []storage.NodeID{"n1", "n2", "n3"}, "n1", "n2")})
@@ -164,7 +164,7 @@ func TestBlankNodeIsAnother(t *testing.T) {
 }
 
 // TestHold checks that holding the ring drops the change, keeps partitions that
-// were handed over, and lasts until the operator ends it or the members change.
+// were moved, and lasts until the operator ends it or the members change.
 func TestHold(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
@@ -242,10 +242,10 @@ type ringModel struct {
 	seeds     byte
 }
 
-// TestModelHandOver checks I12: each committed blob always has W holders among
+// TestModelOfMoves checks I12: each committed blob always has W holders among
 // its owners in the current ring, and each shard its one owner. That must hold for any order of uploads, changes of form, rings,
 // reports, aborts and holds, and for any change of R.
-func TestModelHandOver(t *testing.T) {
+func TestModelOfMoves(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {

@@ -48,7 +48,7 @@ type formBug struct {
 	fourReceipts bool // shards are committed without the receipts for the last pair
 	noWitnesses  bool // a node does not ask for the other blobs
 	uploadKeeps  bool // an upload leaves the shards as the form
-	silentOwner  bool // a hand-over does not wait for a's report
+	silentOwner  bool // a move does not wait for a's report
 	noCatchUp    bool // a node erases by its state from before a crash
 	restoreKeeps bool // a restore leaves the shards as the form
 }
@@ -437,7 +437,7 @@ func TestSearchOfFormsCatchesMutants(t *testing.T) {
 		"committed without all receipts":   {formUploaded, formBug{fourReceipts: true}},
 		"erased without witnesses":         {formDamaged, formBug{noWitnesses: true}},
 		"an upload rests on shards":        {formDecoding, formBug{uploadKeeps: true}},
-		"handed over without a shard":      {formCodedRing, formBug{silentOwner: true}},
+		"moved without a shard":            {formCodedRing, formBug{silentOwner: true}},
 		"erased by a state before a crash": {formReturning, formBug{noCatchUp: true}},
 		"a restore keeps the form":         {formBoth, formBug{restoreKeeps: true}},
 	} {

@@ -17,15 +17,15 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// follower returns a node other than the leader.
-func (tt *tailTest) follower(leader *tailNode) *tailNode {
+// nonLeader returns a node other than the leader.
+func (tt *tailTest) nonLeader(leader *tailNode) *tailNode {
 	i := slices.IndexFunc(tt.nodes, func(n *tailNode) bool { return n != leader })
 	return tt.nodes[i]
 }
 
-// TestFollowerIsBack checks that a follower that was down for a minute, under
+// TestPeerIsBack checks that a follower that was down for a minute, under
 // load, has all entries within a second after its return.
-func TestFollowerIsBack(t *testing.T) {
+func TestPeerIsBack(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for name, away := range map[string]func(tt *tailTest, node *tailNode) (back func()){
@@ -51,7 +51,7 @@ func TestFollowerIsBack(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				tt := newTailTest(t)
 				leader := tt.leader(nil)
-				node := tt.follower(leader)
+				node := tt.nonLeader(leader)
 				tt.apply(leader, 5, "before")
 				back := away(tt, node)
 				for i := range 600 {
@@ -97,7 +97,7 @@ func TestWaitingAppendEnds(t *testing.T) {
 		"the leader is cut off": func(tt *tailTest, leader, _ *tailNode) {
 			tt.net.set(string(leader.id), true)
 		},
-		"leadership is handed over": func(tt *tailTest, leader, _ *tailNode) {
+		"leadership is transferred": func(tt *tailTest, leader, _ *tailNode) {
 			if err := leader.raft.TransferLeadership(tt.t.Context()); err != nil {
 				tt.t.Error(err)
 			}
@@ -113,7 +113,7 @@ func TestWaitingAppendEnds(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				tt := newTailTest(t)
 				leader := tt.leader(nil)
-				away := tt.follower(leader)
+				away := tt.nonLeader(leader)
 				tt.apply(leader, 5, "before")
 				tt.net.set(string(away.id), true)
 				req := &raft.AppendEntriesRequest{Term: leader.raft.Term(), PrevLogEntry: 1, PrevLogTerm: 1}
@@ -141,10 +141,10 @@ func TestWaitingAppendEnds(t *testing.T) {
 	}
 }
 
-// TestHandOverToOneThatAnswers checks that leadership never goes to a follower
+// TestTransferToOneThatAnswers checks that leadership never goes to a follower
 // that has just stopped answering, and that the cluster takes entries again at
 // once.
-func TestHandOverToOneThatAnswers(t *testing.T) {
+func TestTransferToOneThatAnswers(t *testing.T) {
 	t.Parallel()
 	for i := range 3 {
 		synctest.Test(t, func(t *testing.T) {
@@ -257,7 +257,7 @@ func TestAppendsInParts(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				wires := &pipes{listeners: map[string]*bubbleListener{}, conns: map[net.Conn][2]string{}, cut: map[string]bool{}}
 				trust := mustTrust(t, secretLine(1))
-				open := func(id storage.NodeID) (*followers, *Mux) {
+				open := func(id storage.NodeID) (*replicationTransport, *Mux) {
 					identity, logger := mustIssue(t, trust, id), slog.New(slog.DiscardHandler)
 					mux := NewMux(wires.listen(string(id)), identity, logger)
 					r := &Raft{opened: make(chan struct{}), opts: Options{
@@ -265,7 +265,7 @@ func TestAppendsInParts(t *testing.T) {
 						Resolve: func(id storage.NodeID) (string, bool) { return string(id), true },
 					}}
 					r.ctx, r.cancel = context.WithCancel(t.Context())
-					f := newFollowers(r, newHCLog(logger, "raft"))
+					f := newReplicationTransport(r, newHCLog(logger, "raft"))
 					f.lag = func(storage.NodeID, *raft.AppendEntriesRequest) {}
 					f.sends = func(storage.NodeID, uint64) bool { return true }
 					return f, mux
@@ -302,7 +302,7 @@ func TestAppendsInParts(t *testing.T) {
 				if len(req.Entries) != whole {
 					t.Errorf("Raft's request has %d entries left, and Raft may read it again", len(req.Entries))
 				}
-				for _, f := range []*followers{leader, node} {
+				for _, f := range []*replicationTransport{leader, node} {
 					_ = f.Close()
 					f.CloseStreams()
 				}
@@ -322,7 +322,7 @@ func TestPartIsNotTheWhole(t *testing.T) {
 		tt := newTailTest(t)
 		leader := tt.leader(nil)
 		tt.apply(leader, 5, "before")
-		only := tt.follower(leader)
+		only := tt.nonLeader(leader)
 		for _, n := range tt.nodes {
 			if n != leader && n != only {
 				tt.net.set(string(n.id), true)
@@ -373,7 +373,7 @@ func TestSlowLink(t *testing.T) {
 				const missed = 12 << 20
 				tt := newTailTest(t)
 				leader := tt.leader(nil)
-				node := tt.follower(leader)
+				node := tt.nonLeader(leader)
 				tt.apply(leader, 5, "before")
 				tt.net.set(string(node.id), true)
 				for range missed / size {
@@ -400,7 +400,7 @@ func TestClosingWaitsForNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tt := newTailTest(t)
 		leader := tt.leader(nil)
-		node := tt.follower(leader)
+		node := tt.nonLeader(leader)
 		conn, err := leader.raft.transport.leading.Dial(raft.ServerAddress(node.id), 0)
 		if err != nil {
 			t.Fatal(err)

@@ -34,7 +34,7 @@ const (
 	retryPauseLast  = 250 * time.Millisecond
 )
 
-// followers is the transport that Raft uses. It bypasses Raft's backoff after a failed append, which doubles
+// replicationTransport is Raft's transport. It bypasses Raft's backoff after a failed append, which doubles
 // up to 10 s. A follower that came back would get nothing until the backoff ends. So this transport does not
 // report a failed append to Raft. It waits until there is contact with the follower again, and then resends
 // the append at once. Contact means that the follower answers a heartbeat or opens a connection.
@@ -42,7 +42,7 @@ const (
 // An append stops waiting when this node no longer leads in the append's term, when the follower is
 // removed, when leadership is transferred, and on close. Raft then gets the error of the last
 // attempt.
-type followers struct {
+type replicationTransport struct {
 	*raft.NetworkTransport // for votes, and for the requests of other nodes
 	entries, snapshots     *raft.NetworkTransport
 	// heartbeats is the transport for heartbeats. Its timeout is short, so a follower that is back is noticed soon.
@@ -67,29 +67,29 @@ type followers struct {
 	inbound  *inbound
 }
 
-func newFollowers(r *Raft, log hclog.Logger) *followers {
-	f := &followers{
+func newReplicationTransport(r *Raft, log hclog.Logger) *replicationTransport {
+	t := &replicationTransport{
 		sends: r.replicatesTo, watch: r.WatchLeadership, lag: r.delayNextAppend, nextTurn: r.awaitNextTurn, contacts: newContacts(),
 		resigned: r.hasResigned, abstains: r.isAbstaining, stalls: &r.stalls,
 	}
-	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.inbound = &inbound{r: r, ctx: f.ctx, mainLoop: make(chan raft.RPC)}
-	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: f.ctx, onOpen: f.contacts.recordContact, onClose: r.onPeerDisconnect, votes: r.mayVote}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.inbound = &inbound{r: r, ctx: t.ctx, mainLoop: make(chan raft.RPC)}
+	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: t.ctx, onOpen: t.contacts.recordContact, onClose: r.onPeerDisconnect, votes: r.mayVote}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream: s, MaxPool: pool, Timeout: timeout, Logger: log, MsgpackUseNewTimeFormat: true,
 		})
 	}
-	f.NetworkTransport = transport(stream, poolMax, rpcTimeout)
-	f.leading = &leaderStream{streamLayer: stream}
-	f.leading.disconnect()
-	f.entries = transport(f.leading, 1, rpcTimeout)
-	f.heartbeats = transport(f.leading, heartbeatsPool, r.scaleTimeout(heartbeatRPCTimeout))
-	f.snapshots = transport(snapshotStream{f.leading}, 0, rpcTimeout)
-	f.testing = &leaderStream{streamLayer: stream}
-	f.testing.disconnect()
-	f.linkTests = transport(f.testing, 0, r.scaleTimeout(linkTestTimeout))
-	return f
+	t.NetworkTransport = transport(stream, poolMax, rpcTimeout)
+	t.leading = &leaderStream{streamLayer: stream}
+	t.leading.disconnect()
+	t.entries = transport(t.leading, 1, rpcTimeout)
+	t.heartbeats = transport(t.leading, heartbeatsPool, r.scaleTimeout(heartbeatRPCTimeout))
+	t.snapshots = transport(snapshotStream{t.leading}, 0, rpcTimeout)
+	t.testing = &leaderStream{streamLayer: stream}
+	t.testing.disconnect()
+	t.linkTests = transport(t.testing, 0, r.scaleTimeout(linkTestTimeout))
+	return t
 }
 
 // replicatesTo reports whether this node should still replicate to the node with this id. That requires that
@@ -157,9 +157,9 @@ func (l *leaderStream) Dial(address raft.ServerAddress, _ time.Duration) (net.Co
 	return l.dial(term, address)
 }
 
-// predialFollowers opens the connections that this node needs if it wins the election: one for entries, the
+// predialPeer opens the connections that this node needs if it wins the election: one for entries, the
 // others for heartbeats.
-func (l *leaderStream) predialFollowers(address raft.ServerAddress) {
+func (l *leaderStream) predialPeer(address raft.ServerAddress) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil || len(l.ahead[address]) > 0 {
@@ -185,30 +185,30 @@ func (l *leaderStream) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (*leaderStream) Close() error { return nil }
 
-// abortRequests cancels f's context, which ends all requests and retries that are waiting for other nodes.
-func (f *followers) abortRequests() { f.cancel() }
+// abortRequests cancels t's context, which ends all requests and retries that are waiting for other nodes.
+func (t *replicationTransport) abortRequests() { t.cancel() }
 
 // SetHeartbeatHandler implements raft.Transport.
-func (f *followers) SetHeartbeatHandler(handle func(raft.RPC)) {
-	f.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) { f.inbound.handleHeartbeat(rpc, handle) })
+func (t *replicationTransport) SetHeartbeatHandler(handle func(raft.RPC)) {
+	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) { t.inbound.handleHeartbeat(rpc, handle) })
 }
 
 // Consumer implements raft.Transport.
-func (f *followers) Consumer() <-chan raft.RPC { return f.inbound.mainLoop }
+func (t *replicationTransport) Consumer() <-chan raft.RPC { return t.inbound.mainLoop }
 
 // Close implements raft.WithClose.
-func (f *followers) Close() error {
-	f.abortRequests()
-	f.leading.disconnect()
-	f.leading.opening.Wait()
-	return errors.Join(f.linkTests.Close(), f.heartbeats.Close(), f.entries.Close(), f.snapshots.Close(), f.NetworkTransport.Close())
+func (t *replicationTransport) Close() error {
+	t.abortRequests()
+	t.leading.disconnect()
+	t.leading.opening.Wait()
+	return errors.Join(t.linkTests.Close(), t.heartbeats.Close(), t.entries.Close(), t.snapshots.Close(), t.NetworkTransport.Close())
 }
 
 // CloseStreams implements raft's interface for transports that pool connections.
-func (f *followers) CloseStreams() {
-	f.heartbeats.CloseStreams()
-	f.entries.CloseStreams()
-	f.NetworkTransport.CloseStreams()
+func (t *replicationTransport) CloseStreams() {
+	t.heartbeats.CloseStreams()
+	t.entries.CloseStreams()
+	t.NetworkTransport.CloseStreams()
 }
 
 // RequestPreVote implements raft.WithPreVote. If the pre-vote is granted, it also opens the connections that
@@ -217,20 +217,20 @@ func (f *followers) CloseStreams() {
 //
 // A refused request is repeated, because a follower refuses until its own turn to start an election. If its log
 // is shorter, it can't win that election, and the cluster would have no leader until Raft's randomized timer fires.
-func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	if f.abstains() {
+func (t *replicationTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if t.abstains() {
 		*resp = raft.RequestPreVoteResponse{Term: args.Term}
 		return nil
 	}
-	err := f.NetworkTransport.RequestPreVote(id, target, args, resp)
+	err := t.NetworkTransport.RequestPreVote(id, target, args, resp)
 	for range preVoteRetriesMax {
-		if err != nil || resp.Granted || resp.Term > args.Term || !f.nextTurn(args.Term) {
+		if err != nil || resp.Granted || resp.Term > args.Term || !t.nextTurn(args.Term) {
 			break
 		}
-		err = f.NetworkTransport.RequestPreVote(id, target, args, resp)
+		err = t.NetworkTransport.RequestPreVote(id, target, args, resp)
 	}
 	if err == nil && resp.Granted {
-		f.leading.predialFollowers(target)
+		t.leading.predialPeer(target)
 	}
 	return err
 }
@@ -238,26 +238,26 @@ func (f *followers) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 // AppendEntries implements raft.Transport. It splits a large append into several requests. Success
 // means that the follower has all entries of args, because Raft then counts all of them. If a later
 // request fails, AppendEntries resends that request only, so the follower gets each part once.
-func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if f.resigned(args.Term) {
+func (t *replicationTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if t.resigned(args.Term) {
 		return errResigned
 	}
 	if isHeartbeat(args) {
-		err := f.heartbeats.AppendEntries(id, target, args, resp)
+		err := t.heartbeats.AppendEntries(id, target, args, resp)
 		if err == nil {
-			f.contacts.recordContact(storage.NodeID(id))
+			t.contacts.recordContact(storage.NodeID(id))
 		}
 		if err == nil && *overdueFlagOf(resp) {
-			f.stalls.recordOverdue()
+			t.stalls.recordOverdue()
 		}
 		return err
 	}
 	part, rest := *args, args.Entries
 	for {
 		part.Entries = rest[:countFittingEntries(rest)]
-		err := f.retry(storage.NodeID(id), args.Term, func() error {
+		err := t.retry(storage.NodeID(id), args.Term, func() error {
 			var response raft.AppendEntriesResponse
-			err := f.entries.AppendEntries(id, target, &part, &response)
+			err := t.entries.AppendEntries(id, target, &part, &response)
 			if err == nil {
 				*resp = response
 			}
@@ -270,9 +270,9 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if n := len(part.Entries); n > 0 {
 			part.PrevLogEntry, part.PrevLogTerm = part.Entries[n-1].Index, part.Entries[n-1].Term
 		}
-		f.contacts.recordAckedIndex(storage.NodeID(id), part.PrevLogEntry)
+		t.contacts.recordAckedIndex(storage.NodeID(id), part.PrevLogEntry)
 		if len(rest) == 0 {
-			f.lag(storage.NodeID(id), args)
+			t.lag(storage.NodeID(id), args)
 			return nil
 		}
 	}
@@ -281,7 +281,7 @@ func (f *followers) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 // AppendEntriesPipeline implements raft.Transport. It turns pipelining off. Pipelining would gain
 // nothing, because only one entry is in flight at a time. It would also slow a lagging follower, to
 // which Raft's pipeline sends only one request for each new entry.
-func (*followers) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+func (*replicationTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
@@ -303,14 +303,14 @@ func countFittingEntries(entries []*raft.Log) int {
 }
 
 // retry calls the function `try` until it succeeds, or until this node stops replicating to the given node.
-func (f *followers) retry(id storage.NodeID, term uint64, try func() error) error {
+func (t *replicationTransport) retry(id storage.NodeID, term uint64, try func() error) error {
 	for pause := retryPauseFirst; ; pause = min(2*pause, retryPauseLast) {
 		began := time.Now()
 		err := try()
-		if err != nil && !errors.Is(err, errNotConnected) && f.sends(id, term) {
+		if err != nil && !errors.Is(err, errNotConnected) && t.sends(id, term) {
 			err = try() // the first attempt may have used an idle connection to an ended process
 		}
-		if err == nil || !f.waitBeforeRetry(id, term, began, pause) {
+		if err == nil || !t.waitBeforeRetry(id, term, began, pause) {
 			return err
 		}
 	}
@@ -318,20 +318,20 @@ func (f *followers) retry(id storage.NodeID, term uint64, try func() error) erro
 
 // waitBeforeRetry delays a retry to a follower. It returns true once the follower has been in contact at or after the
 // time `since`, and `pause` has elapsed. It returns false as soon as this node stops replicating to the follower.
-func (f *followers) waitBeforeRetry(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
-	ticks, stop := f.watch()
+func (t *replicationTransport) waitBeforeRetry(id storage.NodeID, term uint64, since time.Time, pause time.Duration) bool {
+	ticks, stop := t.watch()
 	defer stop()
 	rested := time.NewTimer(pause)
 	defer rested.Stop()
-	contact, rest := f.contacts.notifyOnContact(id, since), rested.C
-	for f.ctx.Err() == nil && f.sends(id, term) {
+	contact, rest := t.contacts.notifyOnContact(id, since), rested.C
+	for t.ctx.Err() == nil && t.sends(id, term) {
 		select {
 		case <-contact:
 			contact = nil
 		case <-rest:
 			rest = nil
 		case <-ticks:
-		case <-f.ctx.Done():
+		case <-t.ctx.Done():
 		}
 		if contact == nil && rest == nil {
 			return true
