@@ -178,7 +178,7 @@ func (c *compactor) archiveLog(ctx context.Context) error {
 		return err
 	}
 	last, err := r.log.disk.LastIndex()
-	through := min(committed, durable, last-min(last, stay))
+	through := lastArchivable(committed, durable, last, stay)
 	for more := true; more && err == nil && ctx.Err() == nil; {
 		more, err = r.log.archiveSegment(through, c.threshold)
 	}
@@ -186,6 +186,12 @@ func (c *compactor) archiveLog(ctx context.Context) error {
 		c.archivedAt = stored
 	}
 	return err
+}
+
+// lastArchivable returns the index up to which entries may leave the database. They must be committed, durable in the
+// FSM, and not among the newest `stay` entries of a log that ends at `last`.
+func lastArchivable(committed, durable, last, stay uint64) uint64 {
+	return min(committed, durable, last-min(last, stay))
 }
 
 // Snapshot takes a snapshot now, and deletes the entries that are no longer needed.

@@ -135,8 +135,14 @@ func filterAccessKeys(all []Key) []Key {
 func (t *tx) requireAccessKey(h Header, account, id string) Key {
 	requireOwnAccount(h, account)
 	k, ok := keys.Get(t, id)
-	refuseIf(!ok || k.Account != account || k.API != APIJSONBin || k.isMaster() || k.Revoked != 0, storage.KindNotFound, "key_not_found")
+	refuseIf(!ok || !k.isAccessKeyOf(account), storage.KindNotFound, "key_not_found")
 	return k
+}
+
+// isAccessKeyOf reports whether k is a valid JSONBin key of the account, other than its master key.
+func (k Key) isAccessKeyOf(account string) bool {
+	isAccessKey := k.API == APIJSONBin && !k.isMaster()
+	return isAccessKey && k.Account == account && k.Revoked == 0
 }
 
 func (t *tx) updateAccessKey(h Header, c UpdateAccessKey) Key {

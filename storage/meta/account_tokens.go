@@ -131,7 +131,13 @@ func (t *tx) requireAdmin(h Header) {
 	}
 	k, _ := keys.Get(t, h.Actor.Key)
 	a, _ := t.getAccount(h.Actor.Account)
-	refuseIf(!a.Admin || k.API != APIPasteWizard && k.API != APIIdentity || !slices.Contains(k.Scopes, TokenAdmin), storage.KindForbidden, "scope_missing")
+	refuseIf(!a.Admin || !k.hasAdminScope(), storage.KindForbidden, "scope_missing")
+}
+
+// hasAdminScope reports whether k has the scope admin, and is of a kind in which that scope has a meaning.
+func (k Key) hasAdminScope() bool {
+	hasTokenScopes := k.API == APIPasteWizard || k.API == APIIdentity
+	return hasTokenScopes && slices.Contains(k.Scopes, TokenAdmin)
 }
 
 // grantAdminRole gives an account the role of an administrator.

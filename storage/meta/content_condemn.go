@@ -117,7 +117,7 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 	var res CondemnResult
 	for _, cid := range c.CIDs {
 		b, known := readBlobRecord(t, cid)
-		if !known || b.Unreferenced == 0 || t.now.Running-b.Unreferenced < t.cache.settings.deletionGraceMillis() {
+		if !known || !b.isGraceOver(t.now.Running, t.cache.settings) {
 			continue // it has a reference again, was condemned already, or was deleted too recently
 		}
 		if b.References > 0 { // only content that was taken down can still have references here
@@ -139,6 +139,11 @@ func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 		res.Condemned++
 	}
 	return res
+}
+
+// isGraceOver reports whether the content is deleted or taken down, and has been for a whole grace period.
+func (b blobRecord) isGraceOver(running int64, s Settings) bool {
+	return b.Unreferenced != 0 && running-b.Unreferenced >= s.deletionGraceMillis()
 }
 
 // markCondemned allows all nodes to erase content that has no references. The retention of its record starts at `at`.

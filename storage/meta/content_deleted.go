@@ -37,7 +37,7 @@ func (t *tx) condemnEarly(_ Header, c CondemnEarly) CondemnResult {
 	var res CondemnResult
 	for _, cid := range c.CIDs {
 		b, _ := readBlobRecord(t, cid)
-		if b.References > 0 || b.Deleted.Class == classNone || b.Deleted.Account != c.Account {
+		if !b.isDeletedContentOf(c.Account) {
 			continue
 		}
 		if a, ok := t.accountForQuota(c.Account); ok && s.hasExcessDeleted(a, b.Deleted.Class, true) {
@@ -46,6 +46,14 @@ func (t *tx) condemnEarly(_ Header, c CondemnEarly) CondemnResult {
 		}
 	}
 	return res
+}
+
+// isDeletedContentOf reports whether the content has no references, and still counts toward the account's quota.
+func (b blobRecord) isDeletedContentOf(account string) bool {
+	if b.References > 0 {
+		return false
+	}
+	return b.Deleted.Class != classNone && b.Deleted.Account == account
 }
 
 // hasExcessDeleted reports whether an account's deleted content exceeds a quota toward which the class counts.

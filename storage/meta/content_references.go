@@ -197,8 +197,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	floor, _ := table.Get[uint64](t, singletonKey(singleFloor))
 	good := map[storage.NodeID]bool{}
 	for _, r := range receipts {
-		n, known := t.cache.nodes[r.Node]
-		if known && n.Incarnation == r.Incarnation && r.CID == cid && r.Time >= t.oldestValidReceiptTime() && r.Generation >= max(b.Condemned, floor, 1) {
+		if t.provesCopy(r, cid, max(b.Condemned, floor)) {
 			good[r.Node] = true
 		}
 	}
@@ -216,6 +215,15 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 			enough(ring.CountOwners(cid, func(o storage.RingNode) bool { return good[o.ID] }), ring.WriteQuorum(cid))
 		}
 	}
+}
+
+// provesCopy reports whether a receipt shows that a member still stores cid. `condemned` is the log index of the last
+// command that may have allowed its erasure.
+func (t *tx) provesCopy(r storage.Receipt, cid storage.CID, condemned uint64) bool {
+	n, known := t.cache.nodes[r.Node]
+	isFromMember := known && n.Incarnation == r.Incarnation
+	isRecent := r.Time >= t.oldestValidReceiptTime() && r.Generation >= max(condemned, 1)
+	return isFromMember && isRecent && r.CID == cid
 }
 
 func refOrNil(held bool, r refRecord) *refRecord {

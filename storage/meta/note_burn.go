@@ -34,10 +34,16 @@ type ResealNote struct {
 func (t *tx) burnNote(h Header, c BurnNote) Burn {
 	n, ok := readNote(t, c.Hash)
 	refuseMissingIf(!ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays))
-	if n.Burned != 0 || !n.Burn || n.Revision != c.Revision || n.Expired(t.now.Date) {
+	if !n.burnsOnRead(c.Revision, t.now.Date) {
 		return Burn{Note: n.redacted(), Won: n.Burned != 0 && n.BurnedBy == h.ID}
 	}
 	return Burn{Note: t.burn(n, h.ID), Won: true}
+}
+
+// burnsOnRead reports whether a reader who has fetched this revision destroys the note.
+func (n Note) burnsOnRead(revision uint64, now int64) bool {
+	isReadable := n.Burned == 0 && !n.Expired(now)
+	return n.Burn && isReadable && n.Revision == revision
 }
 
 func (t *tx) burn(n Note, by RequestID) Note {

@@ -301,7 +301,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	}
 	for _, id := range c.Uploads {
 		u, ok := table.Get[Upload](t, uploadKey(id))
-		if ok && u.Number == b.Number && u.Ends > t.now.Settled && b.isUploadExpired(u, t.now.Settled) {
+		if ok && b.rulesAbort(u, t.now.Settled) {
 			b.uncountUpload(u)
 			t.abortUploadNow(u)
 		}
@@ -311,6 +311,12 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 	}
 	buckets.put(t, b)
 	return none{}
+}
+
+// rulesAbort reports whether u is an unfinished upload of this bucket that a lifecycle rule has expired.
+func (b Bucket) rulesAbort(u Upload, settled int64) bool {
+	isUnfinished := u.Ends > settled
+	return u.Number == b.Number && isUnfinished && b.isUploadExpired(u, settled)
 }
 
 // IsEmpty reports whether the command would change nothing.

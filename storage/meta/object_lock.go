@@ -182,8 +182,14 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, b Bucket, o *Object, l ObjectLock, bypass bool) {
-	if was := o.Traits.Lock; was.Mode != LockNone && was.Until > t.now.Settled && (l.Mode != was.Mode || l.Until < was.Until) {
+	if was := o.Traits.Lock; was.resistsChangeTo(l, t.now.Settled) {
 		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
 	}
 	o.Traits.Lock.Mode, o.Traits.Lock.Until = l.Mode, l.Until
+}
+
+// resistsChangeTo reports whether l has a retention period in force that `next` would shorten or give another mode.
+func (l ObjectLock) resistsChangeTo(next ObjectLock, settled int64) bool {
+	isRetained := l.Mode != LockNone && l.Until > settled
+	return isRetained && (next.Mode != l.Mode || next.Until < l.Until)
 }
