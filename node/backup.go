@@ -70,7 +70,7 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 func (v *localView) awaitFounding(ctx context.Context) (founded bool) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	periodic.Repeat(ctx, followEvery, v.fsm.Watch, func(context.Context) {
+	periodic.Repeat(ctx, logCheckEvery, v.fsm.Watch, func(context.Context) {
 		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
 		if ring, _ := v.fsm.Ring(); v.clusterID() != "" && (ring != nil || v.fsm.HasAllSettings()) {
 			founded = true

@@ -64,7 +64,7 @@ func (c *clusterClock) estimateTimes() clock.Times {
 }
 
 // nowForExpiry returns the wall-clock time by which this node decides what has expired. Normally that is the node's own
-// clock, because the cluster's replicated time reaches followers late. If the two differ by more than SkewMax,
+// clock, because the cluster's replicated time reaches non-leaders late. If the two differ by more than SkewMax,
 // nowForExpiry returns the cluster's time, so that one wrong clock can't change what expires. The exception is a
 // restarted node that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while
 // it was down.

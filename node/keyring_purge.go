@@ -43,7 +43,7 @@ const purgeDelayMax = 90 * time.Second
 func (kr *keyring) awaitFollowers(ctx context.Context, index uint64) {
 	ctx, stop := context.WithTimeout(ctx, purgeDelayMax)
 	defer stop()
-	periodic.Repeat(ctx, followEvery, kr.fsm.Watch, func(context.Context) {
+	periodic.Repeat(ctx, logCheckEvery, kr.fsm.Watch, func(context.Context) {
 		if !slices.ContainsFunc(kr.followers(), func(f meta.Follower) bool { return f.Last.Index <= index }) {
 			stop()
 		}

@@ -40,7 +40,7 @@ type monitorOptions struct {
 	keys       *keyring
 	clock      *clusterClock
 	reads      *readBarrier
-	follower   *follower
+	logCheck   *logCheck
 	proposer   *propose.Proposer
 	backups    *scheduledBackups
 	store      *blob.Store
@@ -503,7 +503,7 @@ func (mon *monitor) notServingReasons() []health.Reason {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
 	add(leaderless, health.CodeNoLeader, why)
-	behind := !mon.follower.isProven(raft) || mon.reads.staleness() > behindMax
+	behind := !mon.logCheck.isProven(raft) || mon.reads.staleness() > behindMax
 	add(behind && !leaderless, health.CodeBehind, "this node has not applied all committed entries yet")
 	if skew := mon.skew.Load(); skew != 0 {
 		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock differs from those of the other nodes", Count: skew})

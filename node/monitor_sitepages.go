@@ -34,7 +34,7 @@ func SetSiteSegments(s *Service, names []string) {
 }
 
 func (mon *monitor) downloadedPageReasons() []health.Reason {
-	if mon.cfg.S3Domain != "" || mon.cfg.S3 != "" || mon.fsm.Settings().S3.ConfinePublicObjects || !mon.follower.proven.Load() {
+	if mon.cfg.S3Domain != "" || mon.cfg.S3 != "" || mon.fsm.Settings().S3.ConfinePublicObjects || !mon.logCheck.proven.Load() {
 		return nil // the pages have another address, are not wanted at this one, or are not known yet
 	}
 	p := &mon.sitePages

@@ -14,9 +14,9 @@ import (
 // Delays that limit when a leader with a slow disk hands leadership to another node.
 const (
 	// slowDiskLasts is how long another voter's disk must stay much faster than the leader's before leadership moves.
-	// If all disks slow down together, some nodes notice it a little later. The delay avoids a handover in that case.
+	// If all disks slow down together, some nodes notice it a little later. The delay avoids a transfer in that case.
 	slowDiskLasts = 4 * time.Second
-	// slowDiskPause is the minimum time between two handovers by one node because of its disk. It
+	// slowDiskPause is the minimum time between two transfers by one node because of its disk. It
 	// keeps leadership from going round in circles if each disk is slow only while its node leads.
 	slowDiskPause = 5 * time.Minute
 )

@@ -23,7 +23,7 @@ func TestMonitorReadiness(t *testing.T) {
 	p := newFoundedParts(t)
 	expect(p, false, health.CodeBehind)
 	p.monitor.checkHealth(t.Context())
-	p.follower.updateCaughtUp(t.Context(), p.group)
+	p.logCheck.updateCaughtUp(t.Context(), p.group)
 	expect(p, true, health.CodeSingleCopy)
 	if st := p.monitor.lastStatuses()[p.selfID()]; st.Name != "first" || st.Leader != p.selfID() {
 		t.Errorf("own status: %+v", st)

@@ -92,7 +92,7 @@ type Node struct {
 	clock       *clusterClock
 	proposer    *propose.Proposer
 	state       *state.State // gives the services access to the replicated metadata
-	follower    *follower
+	logCheck    *logCheck
 	keys        *keyring
 	membership  *membership
 	backups     *scheduledBackups
@@ -318,8 +318,8 @@ func (n *Node) buildConsensus() {
 		Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
 	})
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
-	n.follower = newFollower(n.localView, n.reads, n.state)
-	n.follower.awaitsInit.Store(n.cfg.Init.isSet())
+	n.logCheck = newLogCheck(n.localView, n.reads, n.state)
+	n.logCheck.awaitsInit.Store(n.cfg.Init.isSet())
 	n.keys = newKeyring(n.localView, n.trust, n.state)
 }
 
@@ -368,7 +368,7 @@ func (n *Node) buildBackgroundLoops() {
 	}
 	n.monitor = newMonitor(monitorOptions{
 		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
-		reads: n.reads, follower: n.follower, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
+		reads: n.reads, logCheck: n.logCheck, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
 	})
 	n.manager = newMemberManager(memberManagerOptions{
 		localView: n.localView, cfg: n.cfg, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
@@ -437,7 +437,7 @@ func (n *Node) startBackgroundLoops() {
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.selfID()))
 		n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
 		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, followEvery, raft.WatchLeadership, func(ctx context.Context) { n.follower.updateCaughtUp(ctx, raft) })
+			periodic.Repeat(n.ctx, logCheckEvery, raft.WatchLeadership, func(ctx context.Context) { n.logCheck.updateCaughtUp(ctx, raft) })
 		})
 		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		if n.cfg.past != nil {
@@ -524,7 +524,7 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 // fault when the node must stop, and KindUnavailable when ctx ends first.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
-		if cur, _ := n.fsm.Ring(); cur != nil && n.follower.proven.Load() && n.reads.catchUp(ctx) == nil {
+		if cur, _ := n.fsm.Ring(); cur != nil && n.logCheck.proven.Load() && n.reads.catchUp(ctx) == nil {
 			n.monitor.checkHealth(ctx)
 			return nil
 		}
@@ -631,7 +631,7 @@ func (n *Node) close(ctx context.Context) error {
 // Timeouts for the steps of shutting down a node.
 const (
 	flushTimeout    = time.Second
-	handOverTimeout = 3 * time.Second
+	transferTimeout = 3 * time.Second
 	peerDrain       = 5 * time.Second
 )
 
@@ -651,7 +651,7 @@ func transferLeadership(ctx context.Context, raft *cluster.Raft, to ...storage.N
 	if len(raft.Voters()) < 2 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	return raft.TransferLeadership(ctx, to...)
 }

@@ -40,7 +40,7 @@ type testParts struct {
 	clock      *clusterClock
 	proposer   *propose.Proposer
 	state      *state.State
-	follower   *follower
+	logCheck   *logCheck
 	membership *membership
 	monitor    *monitor
 	manager    *memberManager
@@ -124,7 +124,7 @@ func newTestParts(t *testing.T) *testParts {
 		Applied: v.fsm, Log: p.proposer, CatchUp: p.reads.catchUp, Within: p.reads.waitFreshWithin, Leaderless: p.reads.isLeaderless,
 		Now: p.clock.nowForExpiry, Running: p.clock.monotonicMillis,
 	})
-	p.follower = newFollower(v, p.reads, p.state)
+	p.logCheck = newLogCheck(v, p.reads, p.state)
 	p.buildLoops(t)
 
 	log, err := cluster.OpenLog(cluster.LogOptions{Dir: v.dir.Path(datadir.Raft), Logger: v.logger})
@@ -163,7 +163,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 	}
 	p.monitor = newMonitor(monitorOptions{
 		localView: v, cfg: ab.cfg, reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,
-		follower: p.follower, proposer: p.proposer, backups: newScheduledBackups(v, BackupSchedule{}, nil, nil), store: store,
+		logCheck: p.logCheck, proposer: p.proposer, backups: newScheduledBackups(v, BackupSchedule{}, nil, nil), store: store,
 		logWrites: reporter.logWrites, faults: p.faults,
 	})
 	p.manager = newMemberManager(memberManagerOptions{

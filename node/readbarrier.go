@@ -27,8 +27,8 @@ type readBarrier struct {
 	peers *peer.Client
 	relay *relay
 
-	followerReads *cluster.SharedRound[uint64]
-	leaderReads   *cluster.SharedRound[uint64]
+	ownReads    *cluster.SharedRound[uint64]
+	leaderReads *cluster.SharedRound[uint64]
 	// caughtUp is the last time at which this node was known to be up to date. It has applied every
 	// entry that was committed before then.
 	caughtUp atomic.Pointer[time.Time]
@@ -41,14 +41,14 @@ type readBarrier struct {
 // newReadBarrier returns a readBarrier whose requests run in goroutines of wg.
 func newReadBarrier(view *localView, peers *peer.Client, relay *relay, wg *sync.WaitGroup) *readBarrier {
 	b := &readBarrier{localView: view, peers: peers, relay: relay, ticked: make(chan struct{})}
-	b.followerReads = cluster.NewSharedRound(wg, readIndexTimeout, b.requestReadIndex)
+	b.ownReads = cluster.NewSharedRound(wg, readIndexTimeout, b.requestReadIndex)
 	b.leaderReads = cluster.NewSharedRound(wg, readIndexTimeout, b.confirmReadIndex)
 	return b
 }
 
 // cancelReadIndexRequests cancels the requests for the read index that are in progress, after a change of leader.
 func (b *readBarrier) cancelReadIndexRequests() {
-	b.followerReads.Abandon()
+	b.ownReads.Abandon()
 	b.leaderReads.Abandon()
 }
 
@@ -66,7 +66,7 @@ func (b *readBarrier) catchUp(ctx context.Context) error {
 	defer cancel()
 	for {
 		asked := time.Now()
-		index, err := b.followerReads.Get(ctx)
+		index, err := b.ownReads.Get(ctx)
 		if err == nil {
 			if b.fsm.AppliedIndex() < index && b.isLogFailing() {
 				return state.NoLeaderError(op, propose.ErrLogFails)

@@ -1,0 +1,87 @@
+package node
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+// Timing of the readiness check that tests whether this node keeps up with the Raft log.
+const (
+	logCheckEvery   = time.Second     // between two checks that this node receives new log entries
+	logCheckTimeout = 2 * time.Second // timeout of one check
+	// behindMax is how long a node may lag behind the Raft log before it reports that it is not ready.
+	// High load alone does not cause such a long lag.
+	behindMax = 5 * time.Second
+)
+
+// logCheck checks that this node has all committed Raft log entries and receives new
+// ones. Contact with a leader is no proof: heartbeats reach a node long before entries
+// do.
+type logCheck struct {
+	*localView
+
+	reads *readBarrier
+	state *state.State
+
+	// proven is set once a log entry that this node proposed has been committed and applied here.
+	// It is reset when the node lacks committed entries for longer than behindMax.
+	proven atomic.Bool
+	// provenAfter is the last term in which this node had resigned as the leader when it began that proof.
+	provenAfter atomic.Uint64
+	// awaitsInit delays the first proof until the cluster has accepted or refused Config.Init.
+	awaitsInit atomic.Bool
+}
+
+func newLogCheck(view *localView, reads *readBarrier, st *state.State) *logCheck {
+	return &logCheck{localView: view, reads: reads, state: st}
+}
+
+// isProven reports whether the proof still holds. A leader that resigns knows that it cannot write.
+func (c *logCheck) isProven(raft *cluster.Raft) bool {
+	return c.proven.Load() && c.provenAfter.Load() == raft.ResignedTerm()
+}
+
+// updateCaughtUp tests whether this node keeps up with the Raft log, and updates c.proven.
+func (c *logCheck) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
+	if c.isProven(raft) {
+		if raft.WriteStall() > behindMax {
+			// A node that is not ready gets no requests, so only its own writes can show whether the stall continues.
+			ctx, cancel := context.WithTimeout(ctx, logCheckEvery)
+			_ = c.state.RunCommand(ctx, meta.Tick{}) // WriteStall gives the result
+			cancel()
+		}
+		if c.reads.staleness() > logCheckEvery/2 { // otherwise a recent read has already caught up with the log
+			ctx, cancel := context.WithTimeout(ctx, logCheckTimeout)
+			_ = c.reads.catchUp(ctx) // staleness below gives the result
+			cancel()
+		}
+		if c.reads.staleness() <= behindMax {
+			return
+		}
+		c.logger.Warn("not ready: this node does not keep up with the log", "applied", c.fsm.AppliedIndex())
+	}
+	c.proven.Store(false)
+	c.provenAfter.Store(raft.ResignedTerm())
+	if c.isSoleVoterWithFailingLog() {
+		c.proven.Store(c.reads.catchUp(ctx) == nil)
+		return
+	}
+	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
+	// it, and this node receives it with all entries before it.
+	asked := time.Now()
+	if err := c.state.RunCommand(ctx, meta.Tick{}); err != nil {
+		c.logger.Debug("not ready: this node has not committed and applied an entry of its own yet", "err", err)
+		return
+	}
+	c.reads.recordCaughtUp(asked)
+	if c.awaitsPromotion(raft) || c.awaitsInit.Load() {
+		return
+	}
+	c.proven.Store(true)
+	c.logger.Info("this node follows the log", "applied", c.fsm.AppliedIndex())
+}
