@@ -149,7 +149,7 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	var unusable error // no retry can succeed until the operator acts
 	if err != nil && backup.IsDirectory(s.To) {
-		unusable = cmp.Or(pathcheck.Lasting(s.To), pathcheck.Writable(s.To))
+		unusable = checkTargetDirectory(s.To)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/backup"
 	"ringbin/node/health"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -76,4 +77,12 @@ func (s *scheduledBackups) vanishedReasons() []health.Reason {
 		return nil
 	}
 	return []health.Reason{{Code: health.CodeBackupVanished, Count: 1, Text: backup.DescribeEmptyTarget(target)}}
+}
+
+// checkTargetDirectory returns an error if backups in a directory would not last, or cannot be written.
+func checkTargetDirectory(path string) error {
+	if err := pathcheck.Lasting(path); err != nil {
+		return err
+	}
+	return pathcheck.Writable(path)
 }

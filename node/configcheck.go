@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -19,7 +18,13 @@ func (c Config) Check() error {
 	if err := c.withDefaults().validate(); err != nil {
 		return err
 	}
-	if err := cmp.Or(c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackupOptions()); err != nil {
+	if err := c.checkPortConflicts(); err != nil {
+		return err
+	}
+	if err := checkDirectory("data-dir", c.DataDir); err != nil {
+		return err
+	}
+	if err := c.checkBackupOptions(); err != nil {
 		return err
 	}
 	for _, path := range c.Drives { // a drive may be absent, because the node starts without it
@@ -47,7 +52,10 @@ func (c Config) checkBackupOptions() error {
 	if c.Backup.To == "" {
 		return nil
 	}
-	return cmp.Or(backup.CheckAccess(c.Backup.To, c.Backup.Access), checkDirectory("backup-to", c.Backup.To))
+	if err := backup.CheckAccess(c.Backup.To, c.Backup.Access); err != nil {
+		return err
+	}
+	return checkDirectory("backup-to", c.Backup.To)
 }
 
 // checkDirectory returns an error if a file is in the way of a directory, which need not exist yet. It ignores

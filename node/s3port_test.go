@@ -1,9 +1,6 @@
 package node
 
-import (
-	"cmp"
-	"testing"
-)
+import "testing"
 
 // TestS3PortOptions checks that the S3 port has the public port's rule for plain HTTP, and an address of its own.
 func TestS3PortOptions(t *testing.T) {
@@ -21,7 +18,11 @@ func TestS3PortOptions(t *testing.T) {
 		{"127.0.0.1:8080", false, false},
 	} {
 		cfg := Config{HTTP: "127.0.0.1:8080", RPC: "127.0.0.1:8081", Gossip: "127.0.0.1:8082", S3: tt.addr, BehindTLS: tt.behindTLS}
-		if err := cmp.Or(cfg.withDefaults().validate(), cfg.checkPortConflicts()); (err == nil) != tt.ok {
+		err := cfg.withDefaults().validate()
+		if err == nil {
+			err = cfg.checkPortConflicts()
+		}
+		if (err == nil) != tt.ok {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
