@@ -87,6 +87,7 @@ func openAlone(t *testing.T, dir string) (*Node, error) {
 	t.Helper()
 	return Open(t.Context(), Config{
 		DataDir: dir, Name: "alone", HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", FreeFloorBytes: -1, Logger: slog.New(slog.DiscardHandler),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}, func(*Service) Handlers { return Handlers{Public: http.NotFoundHandler()} })
 }
 

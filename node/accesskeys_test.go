@@ -157,6 +157,7 @@ func openIn(t *testing.T, dir, secret string, edit func(*node.Config)) *node.Nod
 		DataDir: dir, Name: "n", Secret: []byte(secret),
 		HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t), Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 8 << 20, Logger: testLogger(0),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	if edit != nil {
 		edit(&cfg)

@@ -35,6 +35,7 @@ func newPlace(t *testing.T, secret string) *place {
 func (p *place) start(join ...string) (n *node.Node, stop func()) {
 	p.t.Helper()
 	p.cfg.Join = join
+	p.cfg.RaftMultiplier = testenv.RaftMultiplierFor(1 + len(join))
 	n, err := node.Open(p.t.Context(), p.cfg, plain)
 	if err != nil {
 		p.t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/testcluster/testenv"
 )
 
 // TestFaultsWhileWaiting reports faults from several goroutines. Failed must still
@@ -18,6 +19,7 @@ func TestFaultsWhileWaiting(t *testing.T) {
 		DataDir: t.TempDir(), Secret: []byte(cluster.NewSecret()), FreeFloorBytes: -1, CacheBytes: 8 << 20,
 		HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t), Logger: testLogger(0),
 		Join: []string{freeAddr(t)}, BootstrapExpect: 3, // the others never come
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}, plain)
 	if err != nil {
 		t.Fatal(err)

@@ -44,6 +44,7 @@ func openWith(t *testing.T, with func(c *node.Config)) *pasteRig {
 	cfg := node.Config{
 		DataDir: filepath.Join(t.TempDir(), "n"), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
 		FreeFloorBytes: -1, CacheBytes: 8 << 20,
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	with(&cfg)
 	n, err := node.Open(t.Context(), cfg, plain)

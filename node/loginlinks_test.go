@@ -22,6 +22,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // linkSite is a node with its web pages and a mail server, and one browser.
@@ -41,8 +42,9 @@ func openLinkSite(t *testing.T, mode smtptest.Mode, edits ...func(*node.Config))
 	cfg := node.Config{
 		DataDir: t.TempDir(), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
 		FreeFloorBytes: -1, CacheBytes: 8 << 20, PasteBaseURL: "https://files.example",
-		SMTP:   accounts.SMTPConfig{Host: "127.0.0.1", Port: s.smtp.Addr.Port, From: "ringbin@files.example", TLS: "none"},
-		Logger: slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		SMTP:           accounts.SMTPConfig{Host: "127.0.0.1", Port: s.smtp.Addr.Port, From: "ringbin@files.example", TLS: "none"},
+		Logger:         slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	for _, edit := range edits {
 		edit(&cfg)

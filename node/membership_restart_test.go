@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"ringbin/testcluster/testenv"
 )
 
 func TestRestartKeepsANumberedNameSilently(t *testing.T) {
@@ -17,6 +19,7 @@ func TestRestartKeepsANumberedNameSilently(t *testing.T) {
 	numbered := defaultName(l.Addr().String()) + "-2"
 	n, err := Open(t.Context(), Config{
 		DataDir: t.TempDir(), Name: numbered, HTTP: "127.0.0.1:0", RPC: l.Addr().String(), Gossip: "127.0.0.1:0", FreeFloorBytes: -1,
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}, func(*Service) Handlers { return Handlers{Public: http.NotFoundHandler()} })
 	if err != nil {
 		t.Fatal(err)

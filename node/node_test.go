@@ -51,10 +51,11 @@ func openEdited(t *testing.T, n int, edit func(*node.Config)) []*node.Node {
 			DataDir: filepath.Join(dir, fmt.Sprint(i)), Name: fmt.Sprint("n", i), Secret: secret,
 			HTTP: "127.0.0.1:0", RPC: join[i], Gossip: freeAddr(t), Admin: "127.0.0.1:0",
 			FreeFloorBytes: -1, CacheBytes: 8 << 20,
-			Logger: testLogger(i),
+			Logger:         testLogger(i),
+			RaftMultiplier: testenv.RaftMultiplierFor(n),
 		}
 		if n > 1 {
-			cfg.Join, cfg.BootstrapExpect, cfg.RaftMultiplier = join, n, testenv.RaftMultiplier()
+			cfg.Join, cfg.BootstrapExpect = join, n
 		}
 		if edit != nil {
 			edit(&cfg)

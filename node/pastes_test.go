@@ -423,6 +423,7 @@ func TestStopWritesCounts(t *testing.T) {
 	cfg := node.Config{
 		DataDir: filepath.Join(t.TempDir(), "n"), Secret: []byte(cluster.NewSecret()), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
 		FreeFloorBytes: -1, CacheBytes: 8 << 20, Logger: testLogger(0),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	start := func() *node.Node {
 		n, err := node.Open(t.Context(), cfg, plain)

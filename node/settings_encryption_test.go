@@ -11,6 +11,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // TestEncryptingNodeCreatesNoSecret restarts a node without its secret, and then with the secret in its data directory.
@@ -20,6 +21,7 @@ func TestEncryptingNodeCreatesNoSecret(t *testing.T) {
 	cfg := node.Config{
 		DataDir: t.TempDir(), Name: "n0", Secret: secret, HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Logger: slog.New(slog.NewTextHandler(log, nil)),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	n := must(node.Open(t.Context(), cfg, plain))(t)
 	if err := n.WaitReady(t.Context()); err != nil {

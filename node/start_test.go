@@ -25,6 +25,7 @@ import (
 	"ringbin/storage/durable"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
+	"ringbin/testcluster/testenv"
 )
 
 // Sizes of the node that is started.
@@ -148,6 +149,7 @@ func BenchmarkStart(b *testing.B) {
 		n, err := Open(ctx, Config{
 			DataDir: dir, Secret: []byte(benchSecret), FreeFloorBytes: -1,
 			HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
+			RaftMultiplier: testenv.RaftMultiplierFor(1),
 		}, handlers)
 		if err == nil {
 			err = n.WaitReady(ctx)
