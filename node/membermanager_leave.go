@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,11 +49,11 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	warnings, grave := n.manager.describeRedundancyLoss(id)
 	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
 	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
-		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: strings.Join(append(grave, codedGrave...), "; ") + "; or use --force to continue"}
+		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
 	}
 	warnings, grave = append(warnings, codedWarnings...), append(grave, codedGrave...)
 	if len(grave) > 0 && !force {
-		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: grave[0] + ": use --force to continue"}
+		return Leaving{}, refuseLeave(grave[0], ": use --force to continue")
 	}
 	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
 		if storage.CodeOf(err) == errcode.LastNode {
@@ -202,4 +203,29 @@ func (mm *memberManager) voteReplacementPending(ctx context.Context, raft *clust
 		}
 	}
 	return false
+}
+
+// leaveRefusedError is a refusal of [Service.Leave] that force overrides.
+type leaveRefusedError struct {
+	refusal *storage.Error
+	loss    string
+}
+
+func (e *leaveRefusedError) Error() string { return e.refusal.Error() }
+
+func (e *leaveRefusedError) Unwrap() error { return e.refusal }
+
+func refuseLeave(loss, advice string) error {
+	refusal := &storage.Error{Op: "node.Leave", Kind: storage.KindConflict, Text: loss + advice}
+	return &leaveRefusedError{refusal: refusal, loss: loss}
+}
+
+// LossOfForcedLeave reports whether force would override an error of [Service.Leave], and describes what the cluster
+// would then lose.
+func LossOfForcedLeave(err error) (loss string, ok bool) {
+	refused, ok := errors.AsType[*leaveRefusedError](err)
+	if !ok {
+		return "", false
+	}
+	return refused.loss, true
 }

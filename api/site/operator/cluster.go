@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -205,11 +204,9 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 	if err == nil {
 		_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), v.Field("force") != "")
 	}
-	if e, ok := errors.AsType[*storage.Error](err); ok {
-		if cost, found := strings.CutSuffix(e.Text, " use --force to continue"); found {
-			cost = strings.TrimSuffix(strings.TrimSuffix(cost, ":"), "; or")
-			return &storage.Error{Op: "operator.drainMember", Kind: e.Kind, Text: toSentence(cost) + " To drain it anyway, select the checkbox below", Err: err}
-		}
+	if loss, ok := node.LossOfForcedLeave(err); ok {
+		text := toSentence(loss) + " To drain it anyway, select the checkbox below"
+		return &storage.Error{Op: "operator.drainMember", Kind: storage.KindConflict, Text: text, Err: err}
 	}
 	v.Next = site.OperatorPath
 	return err
