@@ -5,11 +5,8 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
-	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -89,26 +86,7 @@ func RecordBackup(ctx context.Context, s *Service, c accounts.Caller, target str
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
 	}
-	if len(target) > backupTargetMax || backup.MayHaveCredentials(target) {
-		return storage.Invalid(op, "invalid_parameter", "target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
-	}
-	if s.n.fsm.Level() < meta.Level6 {
-		target = ""
-	}
-	record := meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.n.selfID(), Target: printable(target)}
-	if s.n.fsm.Level() >= meta.Level7 {
-		record.Empty = s.n.backups.emptyTargetAfter(record.Target, foundEmpty)
-	}
-	return s.state.RunCommand(ctx, record)
-}
-
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, text)
+	return s.n.backups.RecordBackup(ctx, target, foundEmpty)
 }
 
 // RecordOperatorChange adds a change that the operator has made to the history. The change has taken effect, so a
@@ -123,9 +101,6 @@ func RecordOperatorChange(ctx context.Context, s *Service, change string) {
 		s.logger.Warn("a change by the operator may be missing from the cluster's events", "change", change, "err", err)
 	}
 }
-
-// backupTargetMax is the longest name of a backup's target that is accepted, in bytes. The metadata keeps only its start.
-const backupTargetMax = 8192
 
 // RecordLogin records that the operator has logged in on this node. Logins must also work without a majority;
 // they then appear only in the node's log. `who` is the OpenID Connect user, or "" for a login with the token.
@@ -163,7 +138,7 @@ func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
 		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if l.monitor.unreachable.DowntimeInTerm(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
+		if l.monitor.Unreachable().DowntimeInTerm(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}

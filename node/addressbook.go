@@ -16,11 +16,28 @@ import (
 	"ringbin/storage"
 )
 
+// addressConfig has the node's options that concern addresses. Package node documents them.
+type addressConfig struct {
+	Join            []string
+	AdvertiseHost   string
+	BootstrapExpect int
+	ServesTLS       bool // the public port has a certificate
+	DataDir         string
+	Version         string
+	Network         addressNetwork
+}
+
+// addressNetwork opens the node's ports and its connections to others.
+type addressNetwork interface {
+	httpserver.Network
+
+	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
+}
+
 // addressBookOptions are the dependencies of an addressBook.
 type addressBookOptions struct {
 	*localView
-
-	cfg       Config
+	cfg       addressConfig
 	trust     *cluster.Trust
 	identity  *cluster.Identity
 	listeners *httpserver.Listeners // already open
@@ -30,7 +47,12 @@ type addressBookOptions struct {
 // addressBook knows at which addresses this node and its peers are reached, and connects to the peers.
 // It learns addresses by probing the --join entries, from gossip and from the replicated member list.
 type addressBook struct {
-	addressBookOptions
+	*localView
+	cfg       addressConfig
+	trust     *cluster.Trust
+	identity  *cluster.Identity
+	listeners *httpserver.Listeners
+	faults    *faults
 
 	peers         *peer.Client       // dials the addresses that resolve returns
 	former        *cluster.Formation // finds the founders of a new cluster, or a cluster to join
@@ -43,7 +65,16 @@ type addressBook struct {
 // newAddressBook determines this node's addresses, and loads the peers' addresses that the previous run
 // saved. It does not read the metadata, which may still be closed.
 func newAddressBook(ctx context.Context, o addressBookOptions) *addressBook {
-	ab := &addressBook{addressBookOptions: o, hints: newAddressHints(), discovery: newDiscovery()}
+	ab := &addressBook{
+		localView: o.localView,
+		cfg:       o.cfg,
+		trust:     o.trust,
+		identity:  o.identity,
+		listeners: o.listeners,
+		faults:    o.faults,
+		hints:     newAddressHints(),
+		discovery: newDiscovery(),
+	}
 	ab.own = newOwnAddresses(ownOptions{
 		Join: o.cfg.Join, Host: o.cfg.AdvertiseHost, Lookup: ab.lookupMemberHost, Last: func() string { return o.dir.Identity().Peers[o.selfID()] },
 	})
@@ -85,7 +116,7 @@ func (ab *addressBook) refreshAdvertisedAddresses(ctx context.Context) {
 	ab.advertisedNow.Store(&is)
 	ab.former.SetAddress(is.RPC)
 	ab.logger.Info("other nodes reach this one at", "rpc", is.RPC, "gossip", is.Gossip, "was", was.RPC)
-	if ab.gossipNow.Load() == nil {
+	if ab.gossip() == nil {
 		return
 	}
 	if err := ab.reopenGossip(ctx); err != nil {
@@ -124,6 +155,22 @@ func (ab *addressBook) recordLocalIPOfCall(ctx context.Context) {
 		ab.own.recordLocalIP(addr)
 	}
 }
+
+// Peers returns the client that connects to other nodes at their addresses in the book.
+func (ab *addressBook) Peers() *peer.Client { return ab.peers }
+
+// RecordDial records whether a node was reached at an address. After a failure, its other addresses are tried first.
+func (ab *addressBook) RecordDial(id storage.NodeID, addr string, err error) {
+	ab.hints.recordDial(id, addr, err)
+}
+
+// RecordReported stores an address that a running node has sent.
+func (ab *addressBook) RecordReported(id storage.NodeID, addr string) {
+	ab.hints.recordReported(id, addr)
+}
+
+// RecordSaved stores an address that [addressBook.savePeerAddresses] keeps for the next start.
+func (ab *addressBook) RecordSaved(id storage.NodeID, addr string) { ab.hints.recordSaved(id, addr) }
 
 // resolve returns a node's address as host:port. In order of preference it uses: an address at
 // which the node has answered, the gossiped address, one that other nodes sent, the replicated
@@ -225,7 +272,7 @@ func (ab *addressBook) dialTLS(ctx context.Context, addr string, id storage.Node
 // ownURL returns the URL of this node's public port. Verification links for new API keys start with it if
 // no base URL is configured. They do not use the request's Host header, because a client can forge it.
 func (ab *addressBook) ownURL() string {
-	if ab.cfg.TLSCert != "" {
+	if ab.cfg.ServesTLS {
 		return "https://" + ab.advertisedAddresses().HTTP
 	}
 	return "http://" + ab.advertisedAddresses().HTTP
@@ -235,4 +282,26 @@ func (ab *addressBook) ownURL() string {
 // Other nodes may rely on that agreement only after the write has finished.
 func (ab *addressBook) saveFounders(ids []storage.NodeID) error {
 	return ab.dir.UpdateIdentity(func(r *datadir.Identity) { r.Promise = ids })
+}
+
+// FindCluster probes the --join addresses until it finds a cluster to join, or the founders of a new one.
+func (ab *addressBook) FindCluster(ctx context.Context) (cluster.FormResult, error) {
+	return ab.former.Run(ctx)
+}
+
+// NextJoinAddress returns the address to try after an attempt to join through m.Via.
+func (ab *addressBook) NextJoinAddress(m cluster.JoinableCluster) string {
+	return ab.discovery.nextJoinAddress(m)
+}
+
+// SaveClusterID records the cluster that this node has founded or joined, and accepts the --join list that led to it.
+func (ab *addressBook) SaveClusterID(id string) error {
+	ab.former.MarkAsMember(id)
+
+	line := ab.canonicalJoinList()
+	return ab.dir.UpdateIdentity(func(r *datadir.Identity) {
+		r.Cluster = id
+		r.Join = &line
+		r.WrongJoin = ""
+	})
 }

@@ -31,6 +31,9 @@ const (
 	discoveryWithin   = time.Second      // for all answers of a round
 	discoveryAddrsMax = 64               // addresses asked in a round
 	joinLogEvery      = time.Minute      // between two log lines about a wrong --join line
+
+	formEvery    = 500 * time.Millisecond // between two attempts to find founders or a cluster
+	helloTimeout = 5 * time.Second        // for one request to a possible member
 )
 
 // discovery records which clusters answered at the --join addresses. It also detects other
@@ -70,7 +73,7 @@ func (ab *addressBook) sendHello(ctx context.Context, addr string, q cluster.Hel
 	if err != nil {
 		return reply, storage.E(op, storage.KindInternal, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, memberRPC)
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	b, err := ab.peers.SendHello(ctx, addr, body)
 	if err != nil {
@@ -121,9 +124,10 @@ func (ab *addressBook) recordHello(addr string, r cluster.HelloReply) {
 	}
 }
 
-// completeHelloReply finishes the reply to a node that has introduced itself. It adds the identity of this
+// ReplyToHello replies to a node that has introduced itself. The reply includes the identity of this
 // process and the members that seem alive. It also records the sender's address.
-func (ab *addressBook) completeHelloReply(ctx context.Context, q cluster.HelloRequest, reply *cluster.HelloReply) {
+func (ab *addressBook) ReplyToHello(ctx context.Context, q cluster.HelloRequest) cluster.HelloReply {
+	reply := ab.former.ReplyToHello(q)
 	reply.Run = ab.discovery.processRun()
 	reply.Alive = ab.aliveMembers()
 	ab.recordLocalIPOfCall(ctx)
@@ -135,6 +139,7 @@ func (ab *addressBook) completeHelloReply(ctx context.Context, q cluster.HelloRe
 	case id != ab.selfID() && q.Run.Since != 0:
 		ab.hints.recordReported(id, q.From.RPC)
 	}
+	return reply
 }
 
 // probeAddresses sends a HelloRequest to all addresses at the same time. It opens new
@@ -237,7 +242,7 @@ func (ab *addressBook) discoveryInterval() time.Duration {
 		return discoveryPending
 	}
 	for _, m := range ab.fsm.Nodes() {
-		if !(placement{ab.localView}).Alive(m.ID) {
+		if !ab.placement().Alive(m.ID) {
 			return discoveryPending
 		}
 	}

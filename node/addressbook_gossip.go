@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringbin/cluster"
+	"ringbin/storage"
 )
 
 // openGossip starts gossip with the currently advertised addresses. If ctx, the node's lifetime, has
@@ -21,7 +22,7 @@ func (ab *addressBook) openGossip(ctx context.Context) error {
 		return err
 	}
 	ab.listeners.GossipHandedOver = true
-	ab.gossipNow.Store(g)
+	ab.setGossip(g)
 	if ctx.Err() != nil {
 		return g.Close()
 	}
@@ -31,7 +32,7 @@ func (ab *addressBook) openGossip(ctx context.Context) error {
 // reopenGossip restarts gossip with new addresses, since a running memberlist can't
 // change its addresses. Only the goroutine of runDiscovery calls it.
 func (ab *addressBook) reopenGossip(ctx context.Context) error {
-	if err := ab.gossipNow.Load().Close(); err != nil {
+	if err := ab.gossip().Close(); err != nil {
 		return err
 	}
 	transport, _, err := ab.cfg.Network.ListenGossip(ctx, ab.listeners.GossipBind)
@@ -58,4 +59,14 @@ func (ab *addressBook) gossipPeers() []cluster.GossipPeer {
 		peers = append(peers, cluster.GossipPeer{ID: m.ID, Addr: addr})
 	}
 	return peers
+}
+
+// gossipedAddress returns the address that a node gossips, or "".
+func (ab *addressBook) gossipedAddress(id storage.NodeID) string {
+	g := ab.gossip()
+	if g == nil {
+		return ""
+	}
+	addr, _ := g.RPCAddr(id)
+	return addr
 }

@@ -18,7 +18,7 @@ type busyNetwork struct {
 	tries int // calls of ListenGossip
 }
 
-func (b *busyNetwork) ListenGossip(context.Context, string) (GossipTransport, string, error) {
+func (b *busyNetwork) ListenGossip(context.Context, string) (cluster.GossipTransport, string, error) {
 	b.tries++
 	return nil, "", errors.New("address already in use")
 }
@@ -51,12 +51,12 @@ func TestGossipIsTriedAgain(t *testing.T) {
 	ip := "192.0.2.1" // nothing connects to it
 	network := &busyNetwork{}
 	ab := &addressBook{former: cluster.NewFormation(cluster.FormOptions{})}
-	ab.localView, ab.cfg = &localView{logger: logger}, Config{Network: network}
+	ab.localView, ab.cfg = &localView{logger: logger}, addressConfig{Network: network}
 	ab.listeners = &httpserver.Listeners{HTTP: ln, RPC: ln, GossipBind: bound}
 	ab.own = newOwnAddresses(ownOptions{
 		Host: "node.example", Lookup: func(context.Context, string) ([]string, error) { return []string{ip}, nil },
 	})
-	ab.gossipNow.Store(gossip)
+	ab.setGossip(gossip)
 	at := ab.computeAdvertisedAddresses(t.Context())
 	ab.advertisedNow.Store(&at)
 	for i, next := range []string{"192.0.2.1", "192.0.2.2", "192.0.2.1"} {

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"ringbin/node/errcode"
-	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -61,23 +60,8 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	}
 	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, release: s.snapshots.keep(stream), sent: func() {
 		s.snapshots.recordRead()
-		s.n.reporter.backupRead.Store(s.n.clock.wallMillis())
+		s.n.reporter.RecordBackupRead()
 	}}, nil
-}
-
-// awaitFounding waits until this node knows its cluster's id and first settings, and reports whether it does before ctx
-// ends. An earlier backup would lack both, and could not be recorded because the cluster level is not raised yet.
-func (v *localView) awaitFounding(ctx context.Context) (founded bool) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	periodic.Repeat(ctx, logCheckEvery, v.fsm.Watch, func(context.Context) {
-		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
-		if ring, _ := v.fsm.Ring(); v.clusterID() != "" && (ring != nil || v.fsm.HasAllSettings()) {
-			founded = true
-			stop()
-		}
-	})
-	return founded
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken

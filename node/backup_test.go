@@ -37,7 +37,7 @@ func TestSnapshotAwaitsFounding(t *testing.T) {
 				mustSucceed(t, p.dir.UpdateIdentity(func(id *datadir.Identity) { id.Cluster = "" }))
 			}
 
-			s := &Service{n: &Node{localView: p.localView, reads: p.reads}, snapshots: &backupSnapshots{stopped: true}}
+			s := &Service{n: &Node{localView: p.localView, fsm: p.fsm, reads: p.reads}, snapshots: &backupSnapshots{stopped: true}}
 			snapshot, err := s.Snapshot(t.Context(), backupCaller)
 			if err == nil {
 				snapshot.Close()

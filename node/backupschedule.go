@@ -14,16 +14,30 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/node/feed"
 	"ringbin/node/health"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/pathcheck"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// BackupSchedule makes a node back up the cluster while it is the leader. It is a node option and not a
-// replicated setting. So the credentials and the key stay out of the Raft log and out of the backup itself.
-type BackupSchedule struct {
+// Intervals and limits of scheduled backups. A period is the configured time between two backups.
+const (
+	defaultBackupEvery = 24 * time.Hour
+	minBackupInterval  = time.Second
+	backupChecks       = 10 // a node checks at least this many times per period whether a backup is due
+	backupCheckMax     = time.Minute
+	backupRetries      = 4  // minimum number of attempts per period while backups fail
+	backupFailuresSeen = 3  // this many failures in a row show in the health report, even before a backup is late
+	recordTries        = 15 // attempts to record a backup; they outlast the leader's pause before it raises the level
+	recordRetryPause   = time.Second
+	chargeCheckEvery   = time.Second // between two checks, during a backup, that this node is still in charge
+)
+
+// backupConfig says where, how often and how a node makes backups. It has the fields of node.BackupSchedule.
+type backupConfig struct {
 	To     string        // a directory, or s3:URL/BUCKET/PREFIX; "": no backups
 	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
 	Keep   time.Duration // older backups are removed; 0: all are kept
@@ -33,23 +47,9 @@ type BackupSchedule struct {
 	KeepProblem string
 }
 
-// Intervals and limits of scheduled backups. A period is the configured time between two backups.
-const (
-	defaultBackupEvery = 24 * time.Hour
-	minBackupInterval  = time.Second
-	backupChecks       = 10 // a node checks at least this many times per period whether a backup is due
-	backupCheckMax     = time.Minute
-	backupRetries      = 4 // minimum number of attempts per period while backups fail
-	backupFailuresSeen = 3 // this many failures in a row show in the health report, even before a backup is late
-	blobTries          = 5 // attempts to find a copy of a blob
-	blobRetryPause     = time.Second
-	recordTries        = 15 // attempts to record a backup; they outlast levelEvery
-	recordRetryPause   = time.Second
-)
-
 // invalidOption returns the name of the first invalid option and the requirement that it violates, or two empty
 // strings. It does not open files, because a node should serve its users even if it can't make backups.
-func (b BackupSchedule) invalidOption(dataDir string) (field, want string) {
+func (b backupConfig) invalidOption(dataDir string) (field, want string) {
 	every := cmp.Or(b.Every, defaultBackupEvery)
 	switch wrong := backup.InvalidTargetReason(b.To, dataDir); {
 	case b.To != "" && wrong != "":
@@ -64,17 +64,22 @@ func (b BackupSchedule) invalidOption(dataDir string) (field, want string) {
 	return "", ""
 }
 
+// backupSource is the cluster as any backup reads it, whether in a node or over HTTP.
+type backupSource interface {
+	backup.Source
+	feed.Source
+}
+
 // scheduledBackups makes the scheduled backups while this node leads. On every node it checks that they are on time.
 //
 // The time of the last backup comes from the manifest file at the backup destination. So a new leader continues the
 // schedule, and a backup to another destination can't hide a missed one. Reading the manifest also tests each node's
 // credentials for the destination.
 type scheduledBackups struct {
-	BackupSchedule
 	*localView
-
-	service *Service
-	full    func() string // see Node.Full
+	cfg    backupConfig
+	state  *state.State
+	source backupSource
 
 	retry   time.Time // the leader makes no attempt before it; used only by run
 	locked  bool      // an attempt may have left a lock at the destination; used only by run
@@ -90,19 +95,20 @@ type scheduledBackups struct {
 	vanished bool          // the target was empty despite that backup
 }
 
-func newScheduledBackups(view *localView, schedule BackupSchedule, service *Service, full func() string) *scheduledBackups {
-	return &scheduledBackups{BackupSchedule: schedule, localView: view, service: service, full: full}
+// newScheduledBackups returns a scheduler that backs up `source`.
+func newScheduledBackups(view *localView, cfg backupConfig, st *state.State, source backupSource) *scheduledBackups {
+	return &scheduledBackups{localView: view, cfg: cfg, state: st, source: source}
 }
 
 // run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
 func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
-	if s.To == "" {
+	if s.cfg.To == "" {
 		return
 	}
-	if s.KeepProblem != "" {
-		s.logger.Warn("older backups will not be removed", "why", s.KeepProblem)
+	if s.cfg.KeepProblem != "" {
+		s.logger.Warn("older backups will not be removed", "why", s.cfg.KeepProblem)
 	}
-	s.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
+	s.cfg.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	if !s.awaitFounding(ctx) {
 		return
 	}
@@ -110,21 +116,21 @@ func (s *scheduledBackups) run(ctx context.Context, raft *cluster.Raft) {
 }
 
 func (s *scheduledBackups) checkInterval() time.Duration {
-	return min(s.Every/backupChecks, backupCheckMax)
+	return min(s.cfg.Every/backupChecks, backupCheckMax)
 }
 
 func (s *scheduledBackups) isDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return backup.IsDue(s.last, s.Every)
+	return backup.IsDue(s.last, s.cfg.Every)
 }
 
 func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 	if s.locked { // also on a former leader, whose lock would hold up the next one
-		s.locked = backup.RemoveLocks(ctx, s.To, s.Access) != nil
+		s.locked = backup.RemoveLocks(ctx, s.cfg.To, s.cfg.Access) != nil
 	}
 	leads := s.isInCharge(raft)
-	follows := leads && s.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
+	follows := leads && s.cfg.Follow && s.fsm.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
 	backsOff := leads && time.Now().Before(s.retry)
 	if !follows && (!s.isDue() || backsOff) {
 		s.watchTarget(ctx)
@@ -148,13 +154,13 @@ func (s *scheduledBackups) backUpIfDue(ctx context.Context, raft *cluster.Raft) 
 // recordAttempt records the outcome of an access to the target for the health report, and schedules the next after a failure.
 func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	var unusable error // no retry can succeed until the operator acts
-	if err != nil && backup.IsDirectory(s.To) {
-		unusable = checkTargetDirectory(s.To)
+	if err != nil && backup.IsDirectory(s.cfg.To) {
+		unusable = checkTargetDirectory(s.cfg.To)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if unusable != nil && s.vanished { // the advice to create the path would lead to the wrong disk
-		unusable = errors.New(backup.DescribeEmptyTarget(s.To))
+		unusable = errors.New(backup.DescribeEmptyTarget(s.cfg.To))
 	}
 	s.unusable = unusable != nil || storage.KindOf(err) == storage.KindFull
 	if err == nil {
@@ -163,11 +169,11 @@ func (s *scheduledBackups) recordAttempt(leads bool, err error) {
 	}
 	if cause := backup.ErrorMessage(cmp.Or(unusable, err)); leads || cause != s.cause {
 		s.cause = cause
-		s.logger.Warn("backup failed", "to", s.To, "err", cause)
+		s.logger.Warn("backup failed", "to", s.cfg.To, "err", cause)
 	}
 	if s.failures++; leads {
 		const doublingsMax = 10
-		s.retry = time.Now().Add(min(s.checkInterval()<<min(s.failures-1, doublingsMax), s.Every/backupRetries))
+		s.retry = time.Now().Add(min(s.checkInterval()<<min(s.failures-1, doublingsMax), s.cfg.Every/backupRetries))
 	}
 }
 
@@ -204,11 +210,11 @@ func (s *scheduledBackups) setLastBackupTime(m backup.Manifest) error {
 // leaves the target to its successor.
 func (s *scheduledBackups) isInCharge(raft *cluster.Raft) bool {
 	h := s.fsm.Handover()
-	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.To && f.Last.Index < h.Index }
+	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.cfg.To && f.Last.Index < h.Index }
 	if h.Successor == "" {
 		return raft.IsLeader()
 	}
-	return raft.IsLeader() && s.Follow && slices.ContainsFunc(s.followers(), isBehind)
+	return raft.IsLeader() && s.cfg.Follow && slices.ContainsFunc(s.followers(), isBehind)
 }
 
 // runWhileInCharge calls the function `work` with a context that ends when this node stops being in charge.
@@ -218,7 +224,7 @@ func (s *scheduledBackups) runWhileInCharge(ctx context.Context, raft *cluster.R
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
-		periodic.Repeat(ctx, leaderLoopEvery, raft.WatchLeadership, func(context.Context) {
+		periodic.Repeat(ctx, chargeCheckEvery, raft.WatchLeadership, func(context.Context) {
 			if !s.isInCharge(raft) {
 				cancel()
 			}
@@ -230,11 +236,11 @@ func (s *scheduledBackups) runWhileInCharge(ctx context.Context, raft *cluster.R
 // prepare returns the options of a run, or an error if the target would not last.
 func (s *scheduledBackups) prepare() (o backup.CreateOptions, err error) {
 	s.locked = true
-	if backup.IsDirectory(s.To) {
-		err = pathcheck.Lasting(s.To)
+	if backup.IsDirectory(s.cfg.To) {
+		err = pathcheck.Lasting(s.cfg.To)
 	}
-	prunes := s.Keep > 0 && s.KeepProblem == ""
-	o = backup.CreateOptions{Dir: s.To, Access: s.Access, Source: ownSource{s.service, s.full}, Prune: prunes, Keep: s.Keep, Shared: true, Logger: s.logger}
+	prunes := s.cfg.Keep > 0 && s.cfg.KeepProblem == ""
+	o = backup.CreateOptions{Dir: s.cfg.To, Access: s.cfg.Access, Source: s.source, Prune: prunes, Keep: s.cfg.Keep, Shared: true, Logger: s.logger}
 	spool := s.dir.Path(datadir.Spool)              // each start empties it
 	if _, absent := os.Stat(spool); absent == nil { // the data directory of a simulation is not on the disk
 		o.WorkDir = spool
@@ -247,7 +253,7 @@ func (s *scheduledBackups) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.logger.Info("backup begins", "to", s.To)
+	s.logger.Info("backup begins", "to", s.cfg.To)
 	r, err := backup.Create(ctx, o)
 	if err != nil {
 		return err
@@ -262,8 +268,8 @@ func (s *scheduledBackups) follow(ctx context.Context) error {
 		return err
 	}
 	return backup.Follow(ctx, backup.FollowOptions{
-		CreateOptions: o, Feed: ownSource{s: s.service}, Name: s.To, Every: s.Every,
-		OnStart:   func(backup.Manifest) { s.logger.Info("continuous backup begins", "to", s.To) },
+		CreateOptions: o, Feed: s.source, Name: s.cfg.To, Every: s.cfg.Every,
+		OnStart:   func(backup.Manifest) { s.logger.Info("continuous backup begins", "to", s.cfg.To) },
 		OnResumed: func() { s.recordAttempt(true, nil) },
 		OnSnapshot: func(ctx context.Context, r backup.CreateReport, err error) {
 			if err == nil {
@@ -279,7 +285,7 @@ func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateRe
 	if err := s.setLastBackupTime(r.Manifest); err != nil {
 		return err
 	}
-	s.logger.Info("backup finished", "to", s.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
+	s.logger.Info("backup finished", "to", s.cfg.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
 		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
 	if r.NotPruned != "" {
 		s.logger.Warn("failed to remove older backups", "err", r.NotPruned)
@@ -289,7 +295,7 @@ func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateRe
 	}
 	foundEmpty := !r.FoundEmpty.IsZero()
 	if foundEmpty {
-		s.logger.Warn("the target lacks earlier backups", "why", backup.DescribeEmptyTarget(s.To))
+		s.logger.Warn("the target lacks earlier backups", "why", backup.DescribeEmptyTarget(s.cfg.To))
 	}
 	s.mu.Lock()
 	s.unpruned, s.vanished = r.NotPruned, false
@@ -304,7 +310,7 @@ func (s *scheduledBackups) recordFinished(ctx context.Context, r backup.CreateRe
 // upgrade can finish before the leader has raised the cluster level.
 func (s *scheduledBackups) recordEvent(ctx context.Context, foundEmpty bool) error {
 	for try := 1; ; try++ {
-		err := RecordBackup(ctx, s.service, backupCaller, backup.TargetName(s.To), foundEmpty)
+		err := s.RecordBackup(ctx, backup.TargetName(s.cfg.To), foundEmpty)
 		if storage.KindOf(err) != storage.KindUnavailable || try == recordTries {
 			return err
 		}
@@ -320,30 +326,30 @@ func (s *scheduledBackups) recordEvent(ctx context.Context, foundEmpty bool) err
 // a target has lost its backups.
 func (s *scheduledBackups) healthReasons(now time.Time) (reasons []health.Reason) {
 	reasons = s.vanishedReasons()
-	if s.To == "" {
+	if s.cfg.To == "" {
 		return reasons
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if why := cmp.Or(s.KeepProblem, s.unpruned); why != "" {
+	if why := cmp.Or(s.cfg.KeepProblem, s.unpruned); why != "" {
 		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + why})
 	}
 	due, last := s.opened, "none is known"
 	if !s.last.IsZero() {
-		due, last = s.last.Truncate(s.Every).Add(s.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
+		due, last = s.last.Truncate(s.cfg.Every).Add(s.cfg.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
 	}
 	late := now.Sub(due)
-	if late < s.Every/2 && s.failures < backupFailuresSeen && !s.unusable {
+	if late < s.cfg.Every/2 && s.failures < backupFailuresSeen && !s.unusable {
 		return reasons
 	}
-	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.To)
-	if late < 0 && s.Follow {
-		text = "the continuous backup to " + s.To + " has stopped"
+	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.cfg.To)
+	if late < 0 && s.cfg.Follow {
+		text = "the continuous backup to " + s.cfg.To + " has stopped"
 	}
 	if s.cause != "" {
 		text += ": " + s.cause
-	} else if backup.IsDirectory(s.To) && s.recorded.Date > due.UnixMilli() {
+	} else if backup.IsDirectory(s.cfg.To) && s.recorded.Date > due.UnixMilli() {
 		text += fmt.Sprintf(": %s has finished one since then, so check that all nodes share this directory", s.recorded.Subject)
 	}
-	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.Every), 0) + 1, Text: text})
+	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.cfg.Every), 0) + 1, Text: text})
 }

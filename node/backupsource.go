@@ -5,12 +5,18 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"time"
 
 	"ringbin/node/errcode"
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+)
+
+const (
+	blobTries      = 5 // attempts to find a copy of a blob
+	blobRetryPause = time.Second
 )
 
 // backupCaller is the identity under which a node makes its own backups.

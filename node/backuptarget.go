@@ -23,7 +23,7 @@ const (
 // readTarget returns the target's latest manifest, and records whether this node sees the backups that were stored there.
 func (s *scheduledBackups) readTarget(ctx context.Context) (backup.Manifest, error) {
 	recorded := s.lastRecordedBackup() // first, so that a backup that finishes meanwhile does not count as missing
-	m, err := backup.LatestManifest(ctx, s.To, s.Access)
+	m, err := backup.LatestManifest(ctx, s.cfg.To, s.cfg.Access)
 	s.checked = time.Now()
 
 	s.mu.Lock()
@@ -35,7 +35,7 @@ func (s *scheduledBackups) readTarget(ctx context.Context) (backup.Manifest, err
 
 // watchTarget notices between two backups that the target has vanished or returned.
 func (s *scheduledBackups) watchTarget(ctx context.Context) {
-	if backup.IsDirectory(s.To) || time.Since(s.checked) >= min(s.Every/backupChecks, bucketCheckMax) {
+	if backup.IsDirectory(s.cfg.To) || time.Since(s.checked) >= min(s.cfg.Every/backupChecks, bucketCheckMax) {
 		_, _ = s.readTarget(ctx) // other errors count only while a backup is due
 	}
 }
@@ -43,7 +43,7 @@ func (s *scheduledBackups) watchTarget(ctx context.Context) {
 // lastRecordedBackup returns the zero value if no node has finished a backup to the target.
 func (s *scheduledBackups) lastRecordedBackup() meta.Activity {
 	all, _ := s.fsm.BackupActivities() // after an error the node halts
-	at := slices.IndexFunc(all, func(a meta.Activity) bool { return backup.IsNameOf(a.Text, s.To) })
+	at := slices.IndexFunc(all, func(a meta.Activity) bool { return backup.IsNameOf(a.Text, s.cfg.To) })
 	if at < 0 {
 		return meta.Activity{}
 	}
@@ -56,7 +56,7 @@ func (s *scheduledBackups) emptyTargetAfter(target string, foundEmpty bool) meta
 		return meta.EmptyTarget{Name: target, Date: s.fsm.Now()}
 	}
 	_, last, _ := s.fsm.LastObservation() // after an error the node halts
-	bothScheduled := s.To != "" && backup.IsNameOf(target, s.To) && backup.IsNameOf(last.Empty.Name, s.To)
+	bothScheduled := s.cfg.To != "" && backup.IsNameOf(target, s.cfg.To) && backup.IsNameOf(last.Empty.Name, s.cfg.To)
 	if last.Empty.Name == target || bothScheduled {
 		return meta.EmptyTarget{}
 	}
@@ -72,7 +72,7 @@ func (s *scheduledBackups) vanishedReasons() []health.Reason {
 	defer s.mu.Unlock()
 	target := last.Empty.Name
 	if s.vanished {
-		target = s.To
+		target = s.cfg.To
 	} else if target == "" || !isRecent {
 		return nil
 	}
@@ -85,4 +85,23 @@ func checkTargetDirectory(path string) error {
 		return err
 	}
 	return pathcheck.Writable(path)
+}
+
+// backupTargetMax is the longest name of a backup's target that is accepted, in bytes. The metadata keeps only its start.
+const backupTargetMax = 8192
+
+// RecordBackup adds a finished backup, scheduled or not, to the cluster's events.
+func (s *scheduledBackups) RecordBackup(ctx context.Context, target string, foundEmpty bool) error {
+	const op = "node.RecordBackup"
+	if len(target) > backupTargetMax || backup.MayHaveCredentials(target) {
+		return storage.Invalid(op, "invalid_parameter", "target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
+	}
+	if s.fsm.Level() < meta.Level6 {
+		target = ""
+	}
+	record := meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.selfID(), Target: printable(target)}
+	if s.fsm.Level() >= meta.Level7 {
+		record.Empty = s.emptyTargetAfter(record.Target, foundEmpty)
+	}
+	return s.state.RunCommand(ctx, record)
 }

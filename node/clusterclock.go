@@ -139,7 +139,7 @@ func (c *clusterClock) voterClockOffsets(ctx context.Context, r clockReading) []
 	asking, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	ahead := []int64{0}
-	for _, a := range c.queryStatuses(asking, others, r) {
+	for _, a := range c.queryStatusesAt(asking, others, r) {
 		if a.Err == nil {
 			ahead = append(ahead, a.Value.Clock)
 		}
@@ -150,9 +150,17 @@ func (c *clusterClock) voterClockOffsets(ctx context.Context, r clockReading) []
 	return ahead
 }
 
-// queryStatuses asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
+// statusTimeout is the timeout for asking members for their status.
+const statusTimeout = 2 * time.Second
+
+// QueryStatuses asks nodes for their status. In each answer it replaces Status.Clock by an offset: the
 // number of milliseconds by which that node's clock is ahead of this node's.
-func (c *clusterClock) queryStatuses(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.NodeResult[peer.Status] {
+func (c *clusterClock) QueryStatuses(ctx context.Context, ids []storage.NodeID) []peer.NodeResult[peer.Status] {
+	return c.queryStatusesAt(ctx, ids, c.readClock())
+}
+
+// queryStatusesAt is [clusterClock.QueryStatuses] with offsets from a given reading.
+func (c *clusterClock) queryStatusesAt(ctx context.Context, ids []storage.NodeID, r clockReading) []peer.NodeResult[peer.Status] {
 	return peer.FanOut(ctx, ids, len(ids), func(ctx context.Context, id storage.NodeID) (peer.Status, error) {
 		before := time.Now()
 		st, err := c.peers.Status(ctx, id)

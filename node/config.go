@@ -132,6 +132,21 @@ type Config struct {
 	DriveCheckEvery  time.Duration // between two looks at the drives that are out of service; 0: 10 s
 }
 
+// PackagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
+const PackagedSecretFile = packagedSecretFile
+
+// BackupSchedule makes a node back up the cluster while it is the leader. It is a node option and not a
+// replicated setting. So the credentials and the key stay out of the Raft log and out of the backup itself.
+type BackupSchedule struct {
+	To     string        // a directory, or s3:URL/BUCKET/PREFIX; "": no backups
+	Every  time.Duration // a backup is due at each multiple of it, in UTC; 0: a day
+	Keep   time.Duration // older backups are removed; 0: all are kept
+	Access backup.Access
+	Follow bool // also store the log continuously, so that any moment can be restored
+	// KeepProblem is why Keep may not be what the operator meant. Nothing is then removed, and health says so.
+	KeepProblem string
+}
+
 // Network opens the node's ports and its connections to others.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
@@ -211,7 +226,7 @@ func (c Config) validate() error {
 	if field, want := c.OIDC.Fault(); field != "" {
 		return bad(field, want)
 	}
-	if field, want := c.Backup.invalidOption(c.DataDir); field != "" {
+	if field, want := backupConfig(c.Backup).invalidOption(c.DataDir); field != "" {
 		return bad(field, want)
 	}
 	if field, want := c.Init.invalidOption(); field != "" {
@@ -352,7 +367,7 @@ func (n *Node) keepSecret(created []byte) error {
 				"do", "unless that secret is lost, restart the node with --cluster-secret-file and the original file")
 		}
 		return n.dir.WriteSecret(created)
-	case encrypts && n.secretPlace() != peer.SecretElsewhere:
+	case encrypts && n.keys.secretPlace() != peer.SecretElsewhere:
 		n.logger.Warn("the cluster secret is stored with the data, so anyone who obtains the data can decrypt the objects",
 			"do", "keep the secret file only outside the data directory and the drives, and name it with --cluster-secret-file")
 	}
@@ -400,11 +415,11 @@ func isLoopback(addr string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-// worldReadableSecrets returns the configured secret files that every user of this machine can read.
-func (c Config) worldReadableSecrets() []health.OpenSecret {
+// secretFiles returns the files with secrets that the options name. Unset options give "".
+func (c Config) secretFiles() []string {
 	files := []string{c.TLSKey, c.SMTP.PasswordFile, c.OIDC.ClientSecretFile, c.Backup.Access.KeyFile, c.Backup.Access.CredentialsFile, c.Init.SecretFile}
 	if len(c.Secret) == 0 {
 		files = append(files, c.SecretFile)
 	}
-	return health.WorldReadableSecrets(files...)
+	return files
 }

@@ -66,7 +66,7 @@ func (m *driveManager) canUseBlobIndex() bool {
 
 // attachNewDrives attaches the drives that are new or have returned.
 func (m *driveManager) attachNewDrives(ctx context.Context) {
-	if !m.member.Load() || !m.canUseBlobIndex() {
+	if !m.hasJoined() || !m.canUseBlobIndex() {
 		return
 	}
 	if err := m.store.EnableIndex(); err != nil {
@@ -92,17 +92,6 @@ func (m *driveManager) probeAndAttachDrives(ctx context.Context, lostOnPeers boo
 	}
 }
 
-// statuses returns the state of each drive, without any I/O on them.
-func (m *driveManager) statuses() []storage.DriveStatus {
-	drives := m.store.Drives()
-	for i := range drives {
-		if !drives[i].Displaced {
-			drives[i].Scrubbed = m.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
-		}
-	}
-	return drives
-}
-
 // recordDriveEvents keeps the cluster's event log in step with this node's drives until ctx ends.
 func (n *Node) recordDriveEvents(ctx context.Context) {
 	if len(n.store.DrivePaths()) > 0 {
@@ -112,7 +101,7 @@ func (n *Node) recordDriveEvents(ctx context.Context) {
 }
 
 // Drives returns the state of the node's drives. It causes no I/O on them.
-func (n *Node) Drives() []storage.DriveStatus { return n.drives.statuses() }
+func (n *Node) Drives() []storage.DriveStatus { return n.reporter.Drives() }
 
 // ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
 // removed, exchanged or added while it had no reason to access them.

@@ -24,20 +24,8 @@ func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
 func (n *Node) WaitSealed(ctx context.Context) error {
 	for {
 		applied := n.fsm.AppliedIndex()
-		stale := 0
-		for _, of := range n.keys.encryptedSecretKinds() {
-			sealer, err := n.keys.sealer(of.kind)
-			if err != nil {
-				return err
-			}
-			old, err := of.old(sealer)
-			if err != nil {
-				return err
-			}
-			stale += len(old.again)
-		}
-		if stale == 0 {
-			return nil
+		if _, stale, err := n.keys.checkStoredSecrets(); err != nil || !stale {
+			return err
 		}
 		if err := n.fsm.WaitApplied(ctx, applied+1); err != nil {
 			return err
@@ -107,14 +95,14 @@ func (n *Node) Term() uint64 {
 // Joining makes the node behave as if a member were joining through it, until done
 // is called.
 func (n *Node) Joining() (done func()) {
-	n.manager.joinLock <- struct{}{}
-	return func() { <-n.manager.joinLock }
+	done, _ = n.manager.LockJoins(context.Background()) // it fails only if the context ends
+	return done
 }
 
 // AdmitPartly does what the leader does for a joining node, but stops before it adds the node to Raft.
 func (n *Node) AdmitPartly(ctx context.Context, joining *Node) (err error) {
 	record := joining.membership.ownMemberRecord()
-	record.Level = n.manager.levelForMemberRecord(joining.fsm.KnownLevel())
+	record.Level = n.levelForMemberRecord(joining.fsm.KnownLevel())
 	if record.Name, err = n.manager.chooseJoinName(ctx, joining.membership.joinRequest()); err != nil {
 		return err
 	}

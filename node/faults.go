@@ -17,9 +17,13 @@ type faults struct {
 	onFatal func(error) // see Config.OnFatal
 }
 
-func newFaults(logger *slog.Logger) *faults {
-	return &faults{logger: logger, failed: make(chan error, failedMax)}
+// newFaults returns a recorder that also passes each fault to onFatal, which may be nil.
+func newFaults(logger *slog.Logger, onFatal func(error)) *faults {
+	return &faults{logger: logger, failed: make(chan error, failedMax), onFatal: onFatal}
 }
+
+// Failed returns the channel that yields the fault.
+func (f *faults) Failed() <-chan error { return f.failed }
 
 // recordFatal records the first fault after which this node must stop. The caller of
 // [Open] receives it from [Node.Failed] and closes the node.

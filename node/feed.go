@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/cluster/peer"
 	"ringbin/node/backup"
 	"ringbin/node/feed"
 	"ringbin/node/internal/stores"
@@ -189,16 +188,10 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "The report has reached another cluster than the one that is followed: check the URLs"}
 	}
 	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
-
-	census := s.n.monitor.followerCensus(nil)
-	report := peer.FollowerReport{Log: shortenForStatus(p.Log), Date: census.now, Level: p.Level, Warning: shortenForStatus(printable(p.Warning))}
-	if census.isNameTaken(p.Name, p.Log) {
-		report.RefusedName = p.Name
-		s.n.followerReports.add(report)
-		text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. If this one replaces it, stop the other, which frees the name within %v", p.Name, nameHeldFor)
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: text}
+	p.Warning = printable(p.Warning)
+	if err := s.n.monitor.AcceptFollowerReport(p); err != nil {
+		return err
 	}
-	s.n.followerReports.add(report)
 
 	err := s.state.RunCommand(ctx, meta.ReportFollower{Name: p.Name, Log: p.Log, Index: p.Index, Reaches: p.Reaches, Problem: p.Problem, Standby: p.Standby})
 	if storage.KindOf(err) == storage.KindConflict {
@@ -229,11 +222,6 @@ type FollowerStatus struct {
 	Reported   time.Time  `json:"reported"`
 	LagSeconds int64      `json:"lag_seconds"`
 	Standby    bool       `json:"standby,omitempty"`
-}
-
-func (v *localView) followers() []meta.Follower {
-	all, _ := v.fsm.Followers() // after an error the node halts
-	return all
 }
 
 func describeFollowers(followers []meta.Follower, now int64) (all []FollowerStatus) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/feed"
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -52,6 +53,37 @@ func shortenForStatus(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), followerTextMax)], "")
 }
 
+// AcceptFollowerReport adds a follower's report to this node's status. It returns KindConflict if another standby
+// reports under the same name. The texts must be printable.
+func (mon *monitor) AcceptFollowerReport(p feed.Progress) error {
+	census := mon.followerCensus(nil)
+	report := peer.FollowerReport{
+		Log:     shortenForStatus(p.Log),
+		Date:    census.now,
+		Level:   p.Level,
+		Warning: shortenForStatus(p.Warning),
+	}
+	if !census.isNameTaken(p.Name, p.Log) {
+		mon.reporter.followerReports.add(report)
+		return nil
+	}
+
+	report.RefusedName = p.Name
+	mon.reporter.followerReports.add(report)
+	text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. If this one replaces it, stop the other, which frees the name within %v", p.Name, nameHeldFor)
+	return &storage.Error{Op: "node.AcceptFollowerReport", Kind: storage.KindConflict, Code: "conflict", Text: text}
+}
+
+// FollowersBelowLevel describes the followers that a feature level would cut off.
+func (mon *monitor) FollowersBelowLevel(level meta.Level) []string {
+	return mon.followerCensus(mon.lastStatuses()).belowLevel(level)
+}
+
+// FollowersWithClashes returns the recorded followers. A name that two of them ask for counts as a problem.
+func (mon *monitor) FollowersWithClashes() []meta.Follower {
+	return mon.followerCensus(mon.lastStatuses()).withClashes()
+}
+
 // followerCensus is what the state and the members know about the followers at one date.
 type followerCensus struct {
 	recorded    []meta.Follower
@@ -68,7 +100,7 @@ func (mon *monitor) followerCensus(statuses map[storage.NodeID]peer.Status) foll
 		justStarted: time.Since(mon.opened) < reconnectWait,
 	}
 
-	reports := mon.followerReports.list() // newer than this node's own status
+	reports := mon.reporter.followerReports.list() // newer than this node's own status
 	for _, status := range statuses {
 		reports = append(reports, status.Followers...)
 	}

@@ -85,7 +85,7 @@ func awaitReadyStandby(ctx context.Context, s *Service, to string) error {
 }
 
 func checkStandbyIsReady(s *Service, to string) error {
-	for _, f := range s.n.monitor.followerCensus(s.n.monitor.lastStatuses()).withClashes() {
+	for _, f := range s.n.monitor.FollowersWithClashes() {
 		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
 		case !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
 		case f.Last.Problem != "":

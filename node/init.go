@@ -113,7 +113,7 @@ const initWait = 10 * time.Second
 // AwaitInit delays a request while Config.Init is about to initialize a new cluster. Until then, the first key would be
 // unknown, and the server would accept anonymous uploads. The error is KindUnavailable.
 func AwaitInit(ctx context.Context, s *Service) error {
-	for began := time.Now(); s.n.logCheck.awaitsInit.Load(); time.Sleep(initRetryPause / 4) {
+	for began := time.Now(); s.n.logCheck.AwaitsInit(); time.Sleep(initRetryPause / 4) {
 		if isNew, err := s.n.IsClusterNew(); err != nil || !isNew {
 			return err
 		}
@@ -130,7 +130,7 @@ const initRetryPause = 200 * time.Millisecond
 // initFromOptions applies Config.Init, and retries until the cluster has accepted or refused it. Until then the node is
 // not ready, so a client that waits for readiness can use the key and the buckets immediately.
 func (n *Node) initFromOptions(ctx context.Context) {
-	defer n.logCheck.awaitsInit.Store(false)
+	defer n.logCheck.SetAwaitsInit(false)
 	for {
 		done, err := n.service.Init(ctx, accounts.Caller{Operator: true}, n.cfg.Init.account())
 		switch code := storage.CodeOf(err); {
@@ -148,7 +148,7 @@ func (n *Node) initFromOptions(ctx context.Context) {
 				`use "ringbin key create" and "ringbin bucket create" instead`)
 			return
 		case code == meta.CodeUpgradeUnfinished:
-			if n.logCheck.awaitsInit.Swap(false) { // a rolling upgrade continues only once this node is ready
+			if n.logCheck.SetAwaitsInit(false) { // a rolling upgrade continues only once this node is ready
 				n.logger.Warn("the init options will be applied once all members are upgraded")
 			}
 		default:

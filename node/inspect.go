@@ -122,7 +122,7 @@ func (n *Node) Now() int64 { return n.fsm.Now() }
 func (n *Node) Times() clock.Times { return n.fsm.Times() }
 
 // GossipAlive reports whether gossip considers a node alive, which can be wrong.
-func (n *Node) GossipAlive(id storage.NodeID) bool { return placement{n.localView}.Alive(id) }
+func (n *Node) GossipAlive(id storage.NodeID) bool { return n.placement().Alive(id) }
 
 // Held lists copies on this node with the metadata stored beside them, sorted by CID.
 // It begins after the given CID, or with the first one for nil.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"context"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -10,19 +12,30 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/internal/encryption"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
+// keyringConfig says where the node got its cluster secret, and where it keeps its data.
+type keyringConfig struct {
+	SecretGiven bool   // the secret is not from a file
+	SecretFile  string // "": the file in the data directory
+	DataDir     string
+	Drives      []string
+}
+
 // keyring derives the keys that encrypt stored secrets from the cluster secret. It also re-encrypts
 // stored secrets after a rotation, and finds those that none of its keys decrypts.
 type keyring struct {
 	*localView
 
+	cfg   keyringConfig
 	trust *cluster.Trust
 	state *state.State
+	file  secretFile
 
 	sealers      sync.Map    // *secrets.Sealer by sealerName
 	secretProven atomic.Bool // set once this node has reached a leader since its start
@@ -35,8 +48,11 @@ type keyring struct {
 	fileStatus atomic.Pointer[peer.SecretsStatus] // nil before the first [keyring.checkSecretFile]
 }
 
-func newKeyring(view *localView, trust *cluster.Trust, st *state.State) *keyring {
-	return &keyring{localView: view, trust: trust, state: st}
+// newKeyring returns the keyring for the cluster secrets in `trust`.
+func newKeyring(view *localView, cfg keyringConfig, trust *cluster.Trust, st *state.State) *keyring {
+	kr := &keyring{localView: view, cfg: cfg, trust: trust, state: st}
+	kr.file = kr.findSecretFile(cfg, os.Getenv("CREDENTIALS_DIRECTORY"), packagedSecretFile).withTimeLimit()
+	return kr
 }
 
 // sealer returns the object that encrypts and decrypts one kind of stored secrets. See [secrets.Derive].
@@ -113,3 +129,54 @@ func (kr *keyring) reporterHashKey() ([]byte, error) {
 
 // reporterAddresses is the label from which [cluster.Trust] derives the key that hashes abuse reporters' addresses.
 const reporterAddresses cluster.SealInfo = "ringbin/abuse/reporters/v1"
+
+// checkNewestMasterKey returns an error if there is a master key for new objects, and this node cannot unseal it.
+func (kr *keyring) checkNewestMasterKey() error {
+	all := kr.fsm.MasterKeys()
+	sealer, err := kr.sealer(cluster.SealMasterKeys)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	_, _, err = encryption.OpenMasterKey(sealer, all[len(all)-1])
+	return err
+}
+
+// createFirstMasterKey does nothing if the cluster has a master key, or another node creates one concurrently.
+func (kr *keyring) createFirstMasterKey(ctx context.Context) error {
+	sealer, err := kr.sealer(cluster.SealMasterKeys)
+	if err != nil || len(kr.fsm.MasterKeys()) > 0 {
+		return err
+	}
+	if err := kr.state.RunCommand(ctx, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)}); storage.KindOf(err) != storage.KindConflict {
+		return err
+	}
+	return nil
+}
+
+// IsSecretProven reports whether this node has reached a leader with its cluster secret since its start.
+func (kr *keyring) IsSecretProven() bool { return kr.secretProven.Load() }
+
+// IsSecretOutvoted reports whether this node's cluster secret is the wrong one, given how many reachable members have
+// another secret and how many have the same.
+func (kr *keyring) IsSecretOutvoted(otherSecret, same int) bool {
+	if kr.IsSecretProven() {
+		return false
+	}
+	return hasWrongSecret(otherSecret, same, kr.dir.Identity().SecretMarks, kr.trust.Fingerprints())
+}
+
+// hasWrongSecret reports whether more members use a different cluster secret (`otherSecret`) than use this node's
+// (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
+// that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
+func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
+	if !wasSecretReplaced(proven, marks) {
+		same++
+	}
+	return otherSecret > same
+}
+
+// wasSecretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
+// earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
+func wasSecretReplaced(proven, marks []string) bool {
+	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
+}

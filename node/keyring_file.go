@@ -25,8 +25,8 @@ import (
 // A node reads its cluster secret only when it starts. If the file is overwritten later, the node's memory may have the
 // last copy, so each health check reads the file again.
 
-// PackagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
-const PackagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a path
+// packagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
+const packagedSecretFile = "/etc/ringbin/cluster.secret" //nolint:gosec // a path
 
 // secretFile is the file from which a node would get its cluster secret at its next start.
 type secretFile struct {
@@ -71,13 +71,13 @@ func (f secretFile) withTimeLimit() secretFile {
 
 // findSecretFile returns the file to watch. `credentials` is the directory of systemd's private copies, or "", and
 // `original` is where the copy may be from.
-func (kr *keyring) findSecretFile(cfg Config, credentials, original string) secretFile {
+func (kr *keyring) findSecretFile(cfg keyringConfig, credentials, original string) secretFile {
 	at := func(path string) secretFile {
 		path, _ = filepath.Abs(path) // without a working directory, the node could not have read a relative path
 		return secretFile{path, func() (*cluster.Trust, error) { return optionfile.LoadClusterSecret(nil, path) }}
 	}
 	switch {
-	case len(cfg.Secret) > 0:
+	case cfg.SecretGiven:
 		return secretFile{}
 	case cfg.SecretFile == "":
 		return secretFile{kr.dir.Path(datadir.SecretFile), func() (*cluster.Trust, error) {
@@ -120,10 +120,10 @@ func (kr *keyring) secretsStatus() peer.SecretsStatus {
 }
 
 // checkSecretFile compares the file with the secrets in use. While it lacks one, the operator can ask for them.
-func (kr *keyring) checkSecretFile(file secretFile) {
-	st := peer.SecretsStatus{Running: secretIDs(kr.trust), Path: file.path}
-	if file.load != nil {
-		switch next, err := file.load(); {
+func (kr *keyring) checkSecretFile() {
+	st := peer.SecretsStatus{Running: secretIDs(kr.trust), Path: kr.file.path}
+	if kr.file.load != nil {
+		switch next, err := kr.file.load(); {
 		case err == nil:
 			st.File, st.Lost = secretIDs(next), kr.lostByRestart(next)
 		case errors.Is(err, errSecretFileSlow): // the last result stays
@@ -188,4 +188,40 @@ func (kr *keyring) losesMasterKey(next *cluster.Trust) bool {
 		return err == nil
 	}
 	return slices.ContainsFunc(kr.fsm.MasterKeys(), func(m meta.MasterKey) bool { return opens(kr.trust, m) && !opens(next, m) })
+}
+
+// secretPlace reports whether the data directory has the cluster secret. A secret file on a drive counts as one there.
+func (kr *keyring) secretPlace() peer.SecretPlace {
+	if !kr.cfg.SecretGiven && (kr.cfg.SecretFile == "" || kr.isSecretFileWithData()) {
+		return peer.SecretOnlyInDataDir
+	}
+	text, err := kr.dir.ReadFile(datadir.SecretFile)
+	if err != nil {
+		return peer.SecretElsewhere
+	}
+	if kept, err := cluster.ParseTrust(text); err != nil || wasSecretReplaced(kept.Fingerprints(), kr.trust.Fingerprints()) {
+		return peer.SecretElsewhere
+	}
+	return peer.SecretCopyInDataDir
+}
+
+// isSecretFileWithData reports whether the secret file is below the data directory or a drive. Every status report asks,
+// so it compares the paths of drives only as text: a drive that hangs must not block the report.
+func (kr *keyring) isSecretFileWithData() bool {
+	named, resolved := absolutePaths(kr.cfg.SecretFile)
+	_, dataDir := absolutePaths(kr.cfg.DataDir)
+	return slices.ContainsFunc(append([]string{dataDir}, kr.cfg.Drives...), func(dir string) bool {
+		prefix := filepath.Clean(dir) + string(filepath.Separator)
+		return strings.HasPrefix(resolved, prefix) || dir != dataDir && strings.HasPrefix(named, prefix)
+	})
+}
+
+// absolutePaths returns a path before and after its symbolic links. Both are the same if the file was moved or deleted
+// since the start, so that the node has yet to prove that the secret exists elsewhere.
+func absolutePaths(path string) (named, resolved string) {
+	named, _ = filepath.Abs(path) // without a working directory, no relative path is usable
+	if target, err := filepath.EvalSymlinks(named); err == nil {
+		return named, target
+	}
+	return named, named
 }

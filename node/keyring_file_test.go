@@ -45,7 +45,7 @@ func TestWhichSecretFilesAreLost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kr := newKeyring(&localView{fsm: log.FSM, dir: dir}, parseTrust(t, c.running...), st)
+		kr := newKeyring(&localView{fsm: log.FSM, dir: dir}, keyringConfig{SecretGiven: true}, parseTrust(t, c.running...), st)
 		if c.masterKey != "" {
 			sealer, err := secrets.Derive(parseTrust(t, c.masterKey), cluster.SealMasterKeys)
 			if err != nil {
@@ -78,16 +78,16 @@ func TestHangingSecretFileBlocksNoHealthCheck(t *testing.T) {
 			<-mounted
 			return trust, nil
 		}}.withTimeLimit()
-		kr := &keyring{trust: trust}
+		kr := &keyring{trust: trust, file: file}
 		for range 3 {
-			kr.checkSecretFile(file)
+			kr.checkSecretFile()
 		}
 		if st := kr.secretsStatus(); reads.Load() != 1 || st.Lost != "" || len(st.Running) != 1 || st.File != nil {
 			t.Errorf("after %d reads that hang: %+v", reads.Load(), st)
 		}
 		close(mounted)
 		synctest.Wait()
-		if kr.checkSecretFile(file); len(kr.secretsStatus().File) != 1 {
+		if kr.checkSecretFile(); len(kr.secretsStatus().File) != 1 {
 			t.Errorf("once the file responds: %+v", kr.secretsStatus())
 		}
 	})
@@ -97,8 +97,8 @@ func TestHangingSecretFileBlocksNoHealthCheck(t *testing.T) {
 func TestServiceWatchesTheOriginalSecret(t *testing.T) {
 	t.Parallel()
 	credentials, secret := t.TempDir(), cluster.NewSecret()
-	cfg, original := Config{SecretFile: filepath.Join(credentials, "cluster.secret")}, filepath.Join(t.TempDir(), "cluster.secret")
-	kr := newKeyring(&localView{logger: slog.New(slog.DiscardHandler)}, parseTrust(t, secret), nil)
+	cfg, original := keyringConfig{SecretFile: filepath.Join(credentials, "cluster.secret")}, filepath.Join(t.TempDir(), "cluster.secret")
+	kr := newKeyring(&localView{logger: slog.New(slog.DiscardHandler)}, keyringConfig{SecretGiven: true}, parseTrust(t, secret), nil)
 	for text, want := range map[string]string{secret: original, cluster.NewSecret(): ""} {
 		if err := os.WriteFile(original, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

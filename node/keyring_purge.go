@@ -39,11 +39,14 @@ func (kr *keyring) purgeRetired(ctx context.Context, masters []meta.MasterKey) e
 // purgeDelayMax is enough for a follower of an idle cluster to report.
 const purgeDelayMax = 90 * time.Second
 
+// followerCheckEvery is the longest pause between two looks at the followers during that delay.
+const followerCheckEvery = time.Second
+
 // awaitFollowers gives the followers a short time to get past an index, so that a purge leaves no gap in their logs.
 func (kr *keyring) awaitFollowers(ctx context.Context, index uint64) {
 	ctx, stop := context.WithTimeout(ctx, purgeDelayMax)
 	defer stop()
-	periodic.Repeat(ctx, logCheckEvery, kr.fsm.Watch, func(context.Context) {
+	periodic.Repeat(ctx, followerCheckEvery, kr.fsm.Watch, func(context.Context) {
 		if !slices.ContainsFunc(kr.followers(), func(f meta.Follower) bool { return f.Last.Index <= index }) {
 			stop()
 		}

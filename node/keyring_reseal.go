@@ -129,7 +129,9 @@ func (kr *keyring) apiKeysToReencrypt(sealer *secrets.Sealer, api string, again 
 		secret, current, err := accounts.DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
 		switch {
 		case err != nil:
-			old.unopened += boolToInt(k.Revoked == 0)
+			if k.Revoked == 0 {
+				old.unopened++
+			}
 		case !current:
 			old.again = append(old.again, again(k, accounts.EncryptKey(sealer, k.Account, k.Hash, secret)))
 		}

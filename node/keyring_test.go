@@ -14,15 +14,15 @@ func TestKeyringFollowsRotation(t *testing.T) {
 	t.Parallel()
 	p := newFoundedParts(t)
 	first, second := cluster.NewSecret(), "2"+strings.TrimPrefix(cluster.NewSecret(), "1")
-	sealer, err := newKeyring(p.localView, parseTrust(t, first), p.state).sealer(cluster.SealWebhooks)
+	sealer, err := newKeyring(p.localView, keyringConfig{SecretGiven: true}, parseTrust(t, first), p.state).sealer(cluster.SealWebhooks)
 	mustSucceed(t, err)
 	mustSucceed(t, p.state.RunCommand(t.Context(), meta.SetWebhook{Name: "hook", URL: "http://localhost/", Sealed: sealer.Seal([]byte("token"), []byte("hook"))}))
 
-	rotated := newKeyring(p.localView, parseTrust(t, second), p.state)
+	rotated := newKeyring(p.localView, keyringConfig{SecretGiven: true}, parseTrust(t, second), p.state)
 	if reason, _, err := rotated.checkStoredSecrets(); err != nil || reason.Count != 1 {
 		t.Errorf("before re-encryption: %+v, %v; want one unreadable secret", reason, err)
 	}
-	rotating := newKeyring(p.localView, parseTrust(t, second, first), p.state)
+	rotating := newKeyring(p.localView, keyringConfig{SecretGiven: true}, parseTrust(t, second, first), p.state)
 	for _, want := range []bool{true, false} {
 		if _, stale, err := rotating.checkStoredSecrets(); err != nil || stale != want {
 			t.Errorf("the old secret is needed: %v, %v; want %v", stale, err, want)

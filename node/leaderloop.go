@@ -8,14 +8,12 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/service/state"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
-// Intervals and limits of the background tasks that only the leader runs.
-const (
-	leaderLoopEvery = time.Second // the tasks run this often even if nothing has changed in the metadata
-	caughtUpWithin  = 256         // a member that lacks at most this many committed entries counts as caught up
-)
+// leaderLoopEvery is how often the leader's tasks run even if nothing has changed in the metadata.
+const leaderLoopEvery = time.Second
 
 // leaderLoopOptions are the dependencies of a leaderLoop.
 type leaderLoopOptions struct {
@@ -28,6 +26,7 @@ type leaderLoopOptions struct {
 	reporter *statusReporter
 	monitor  *monitor
 	manager  *memberManager
+	store    *blob.Store
 }
 
 // leaderLoop runs the tasks that only the leader does. It begins its term by committing a Tick,
@@ -46,7 +45,7 @@ type leaderLoop struct {
 }
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop {
-	return &leaderLoop{leaderLoopOptions: o, guard: &ringGuard{monitor: o.monitor}}
+	return &leaderLoop{leaderLoopOptions: o, guard: &ringGuard{localView: o.localView, monitor: o.monitor, store: o.store}}
 }
 
 // runTasksWhileLeader does the tasks until ctx ends, whenever this node is the leader.

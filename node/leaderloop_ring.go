@@ -20,9 +20,9 @@ type ringRequest struct {
 }
 
 // requestedRing returns the request that the members and the settings call for, and the pending ring, if any.
-func (v *localView) requestedRing() (q ringRequest, next *storage.Ring, err error) {
+func requestedRing(v *localView) (q ringRequest, next *storage.Ring, err error) {
 	q.cur, next = v.fsm.Ring()
-	q.mixed, q.nodes = v.fsm.RingChange().Mixed, v.ringMembers(v.fsm.Nodes())
+	q.mixed, q.nodes = v.fsm.RingChange().Mixed, ringMembers(v, v.fsm.Nodes())
 	q.copies = min(v.fsm.Settings().Copies, countStorageNodes(q.nodes))
 	coding, err := v.fsm.UsesCoding()
 	if coding {
@@ -70,7 +70,7 @@ func (q ringRequest) compute() (*storage.Ring, error) {
 func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	var verdict ringVerdict
 	defer func() { l.reportHeldRing(verdict.held) }()
-	q, next, err := l.requestedRing()
+	q, next, err := requestedRing(l.localView)
 	switch {
 	case err != nil:
 		return err
@@ -96,9 +96,8 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 
 // reportHeldRing puts the reason for which a ring is held, or "", into this node's status, and logs when a hold begins.
 func (l *leaderLoop) reportHeldRing(why string) {
-	if why == "" {
-		l.reporter.ringHeld.Store(nil)
-	} else if l.reporter.ringHeld.Swap(&why) == nil {
+	begins := l.reporter.SetRingHeld(why)
+	if begins {
 		l.logger.Warn("rebalance held", "why", why)
 	}
 }
@@ -139,7 +138,7 @@ func (l *leaderLoop) awaitsSuccessor() bool {
 
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
-func (v *localView) ringMembers(members []meta.Node) []storage.RingNode {
+func ringMembers(v *localView, members []meta.Node) []storage.RingNode {
 	draining, replaced := v.fsm.DrainingNodes(), v.fsm.Replacements()
 	nodes := make([]storage.RingNode, 0, len(members))
 	for _, m := range members {
@@ -169,14 +168,6 @@ func isPendingRingValid(next *storage.Ring, now []storage.RingNode) bool {
 		}
 	}
 	return true
-}
-
-// allServersAreMembers reports whether every server in Raft's configuration is in members, the replicated list of
-// members.
-func allServersAreMembers(members []meta.Node, servers []cluster.Server) bool {
-	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
-		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
-	})
 }
 
 // sameRingMembers reports whether two lists of hash ring members have the same nodes, with the same capacities.

@@ -23,9 +23,9 @@ func (n *Node) listen(ctx context.Context) error {
 		return err
 	}
 	n.addresses = newAddressBook(ctx, addressBookOptions{
-		localView: n.localView, cfg: n.cfg, trust: n.trust, identity: n.identity, listeners: &n.listeners, faults: n.faults,
+		localView: n.localView, cfg: n.cfg.forAddresses(), trust: n.trust, identity: n.identity, listeners: &n.listeners, faults: n.faults,
 	})
-	n.peers = n.addresses.peers
+	n.peers = n.addresses.Peers()
 	return nil
 }
 

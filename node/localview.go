@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -10,6 +11,8 @@ import (
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
+	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -26,14 +29,27 @@ type localView struct {
 	raftNow   atomic.Pointer[cluster.Raft]   // nil until it is open
 	gossipNow atomic.Pointer[cluster.Gossip] // nil until the cluster's id is known
 	member    atomic.Bool                    // set once this node is a member
-
-	followerReports followerReports
 }
 
 func (v *localView) raft() (*cluster.Raft, bool) {
 	r := v.raftNow.Load()
 	return r, r != nil
 }
+
+// setRaft adds Raft to the view, once it is open.
+func (v *localView) setRaft(raft *cluster.Raft) { v.raftNow.Store(raft) }
+
+// gossip returns the gossip protocol, or nil if it has not started yet.
+func (v *localView) gossip() *cluster.Gossip { return v.gossipNow.Load() }
+
+// setGossip adds gossip to the view, or replaces it after a change of address.
+func (v *localView) setGossip(g *cluster.Gossip) { v.gossipNow.Store(g) }
+
+// hasJoined reports whether this node has become a member since its start.
+func (v *localView) hasJoined() bool { return v.member.Load() }
+
+// markJoined records that this node is a member.
+func (v *localView) markJoined() { v.member.Store(true) }
 
 func (v *localView) selfID() storage.NodeID { return v.dir.Identity().Node }
 
@@ -50,16 +66,6 @@ func (v *localView) leaderTerm() (leads bool, term uint64) {
 		return false, 0
 	}
 	return true, term
-}
-
-// gossipedAddress returns the address that a node gossips, or "".
-func (v *localView) gossipedAddress(id storage.NodeID) string {
-	g := v.gossipNow.Load()
-	if g == nil {
-		return ""
-	}
-	addr, _ := g.RPCAddr(id)
-	return addr
 }
 
 // memberIDs returns the ids of all nodes in the replicated member list, sorted. It returns nil
@@ -105,40 +111,11 @@ func (v *localView) isLeaving(id storage.NodeID) bool {
 	return replaced
 }
 
-// knownMembers returns the other members, from both the replicated member list and Raft's configuration.
-// The member list alone is not enough: it may be empty on a node that was killed soon after joining.
-func (v *localView) knownMembers(raft *cluster.Raft) []storage.NodeID {
-	var ids []storage.NodeID
-	for _, m := range v.fsm.Nodes() {
-		ids = append(ids, m.ID)
-	}
-	for _, sv := range raft.Servers() {
-		ids = append(ids, sv.ID)
-	}
-	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == v.selfID() })
-}
-
 // isAliveInGossip reports whether the gossip protocol considers a member alive. A member is replaced only
 // if this is false and the member also does not answer requests.
 func (v *localView) isAliveInGossip(id storage.NodeID) bool {
-	g := v.gossipNow.Load()
+	g := v.gossip()
 	return g != nil && g.IsAlive(id)
-}
-
-// respondingVoters returns the number of voters, and how many of them answered the last health
-// check.
-func (v *localView) respondingVoters(statuses map[storage.NodeID]peer.Status) (voters, responding int) {
-	raft, ok := v.raft()
-	if !ok {
-		return 0, 0
-	}
-	all := raft.Voters()
-	for _, id := range all {
-		_, responded := statuses[id]
-		responding += boolToInt(responded)
-	}
-	return len(all), responding
 }
 
 // otherMembers returns the other members, those that seem alive first.
@@ -149,7 +126,7 @@ func (v *localView) otherMembers() []storage.NodeID {
 			others = append(others, m.ID)
 		}
 	}
-	return placement{v}.SortAliveFirst(others)
+	return v.placement().SortAliveFirst(others)
 }
 
 // isLogFailing reports whether writes to this node's Raft log fail. The node then applies no
@@ -164,18 +141,6 @@ func (v *localView) isLogFailing() bool {
 func (v *localView) isSoleVoterWithFailingLog() bool {
 	raft, ok := v.raft()
 	return ok && raft.IsLogFailing() && raft.IsSoleVoter()
-}
-
-// awaitsPromotion reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
-// not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
-func (v *localView) awaitsPromotion(raft *cluster.Raft) bool {
-	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return v.isLeaving(s.ID) })
-	voters, waits := 0, false
-	for _, s := range servers {
-		voters += boolToInt(s.Voter)
-		waits = waits || s.ID == v.selfID() && !s.Voter
-	}
-	return waits && voters < v.desiredVoterCount(len(servers))
 }
 
 // hasPeers reports whether this node's cluster has other members. It skips removed members, because
@@ -207,51 +172,64 @@ func (v *localView) inRaftConfiguration(id storage.NodeID) bool {
 	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
 }
 
-// pausedWebhooks returns the names of the targets that a restore has paused.
-func (v *localView) pausedWebhooks() (names []string) {
-	all, _ := v.fsm.Webhooks() // after an error the node halts
-	for _, t := range all {
-		if t.Paused {
-			names = append(names, t.Name)
+// raftMembersWithZones returns the members of Raft's configuration with their zones. None is marked as healthy.
+func (v *localView) raftMembersWithZones() []layout.Seat {
+	raft, ok := v.raft()
+	if !ok {
+		return nil
+	}
+	var seats []layout.Seat
+	for _, sv := range raft.Servers() {
+		m, _ := v.fsm.Node(sv.ID)
+		seats = append(seats, layout.Seat{ID: sv.ID, Zone: m.Zone, Voter: sv.Voter})
+	}
+	return seats
+}
+
+func (v *localView) followers() []meta.Follower {
+	all, _ := v.fsm.Followers() // after an error the node halts
+	return all
+}
+
+// coding combines this node's metadata with the statuses of the members that respond.
+func (v *localView) coding(statuses map[storage.NodeID]peer.Status) health.Coding {
+	content, _ := v.fsm.CodedContent() // after an error the node halts
+	cur, _ := v.fsm.Ring()
+	return health.Coding{Ring: cur, Content: content, Members: v.fsm.Nodes(), Statuses: statuses}
+}
+
+// storageNodesWithout returns the members that would store content without the member `id`.
+func (v *localView) storageNodesWithout(id storage.NodeID) (nodes []storage.RingNode) {
+	for _, m := range v.fsm.Nodes() {
+		if m.ID != id && m.Capacity > 0 && !v.isLeaving(m.ID) {
+			nodes = append(nodes, storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity})
 		}
 	}
-	return names
+	return nodes
 }
 
-// placement lets the replicator look up the hash rings, and which members seem alive.
-type placement struct{ view *localView }
-
-func (p placement) Rings() (cur, next *storage.Ring) { return p.view.fsm.Ring() }
-
-func (p placement) Members() (ids []storage.NodeID) {
-	for _, m := range p.view.fsm.Nodes() {
-		ids = append(ids, m.ID)
-	}
-	return ids
+// allServersAreMembers reports whether every server in Raft's configuration is in members, the replicated list of
+// members.
+func allServersAreMembers(members []meta.Node, servers []cluster.Server) bool {
+	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
+		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
+	})
 }
 
-func (p placement) Alive(id storage.NodeID) bool {
-	g := p.view.gossipNow.Load()
-	return g == nil || g.IsAlive(id)
-}
+// foundingCheckEvery is how often awaitFounding looks at node.json, whose changes cannot be watched.
+const foundingCheckEvery = time.Second
 
-func (p placement) WasRemoved(id storage.NodeID) bool { return p.view.wasRemoved(id) }
-
-// SortAliveFirst puts members that seem alive first, and among them those in this node's zone. It drops none,
-// since gossip can be wrong.
-func (p placement) SortAliveFirst(ids []storage.NodeID) []storage.NodeID {
-	self, _ := p.view.fsm.Node(p.view.selfID())
-	near := make([]storage.NodeID, 0, len(ids))
-	var far, down []storage.NodeID
-	for _, id := range ids {
-		switch m, _ := p.view.fsm.Node(id); {
-		case !p.Alive(id):
-			down = append(down, id)
-		case self.Zone == "" || m.Zone == self.Zone:
-			near = append(near, id)
-		default:
-			far = append(far, id)
+// awaitFounding waits until this node knows its cluster's id and first settings, and reports whether it does before ctx
+// ends. An earlier backup would lack both, and could not be recorded because the cluster level is not raised yet.
+func (v *localView) awaitFounding(ctx context.Context) (founded bool) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	periodic.Repeat(ctx, foundingCheckEvery, v.fsm.Watch, func(context.Context) {
+		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
+		if ring, _ := v.fsm.Ring(); v.clusterID() != "" && (ring != nil || v.fsm.HasAllSettings()) {
+			founded = true
+			stop()
 		}
-	}
-	return append(append(near, far...), down...)
+	})
+	return founded
 }

@@ -15,13 +15,13 @@ func TestReadsAskTheirOwnZoneFirst(t *testing.T) {
 	for id, zone := range map[storage.NodeID]string{"far": "b", "none": "", "near": "a"} {
 		mustSucceed(t, p.state.RunCommand(t.Context(), meta.PutNode{Node: meta.Node{ID: id, Incarnation: 1, Zone: zone, Level: meta.LevelNewest}}))
 	}
-	if got := (placement{p.localView}).SortAliveFirst(ids); !slices.Equal(got, ids) {
+	if got := p.placement().SortAliveFirst(ids); !slices.Equal(got, ids) {
 		t.Errorf("without a zone: %v", got)
 	}
 	self := p.membership.ownMemberRecord()
 	self.Zone = "a"
 	mustSucceed(t, p.state.RunCommand(t.Context(), meta.PutNode{Node: self}))
-	if got := (placement{p.localView}).SortAliveFirst(ids); !slices.Equal(got, []storage.NodeID{"near", "far", "none"}) {
+	if got := p.placement().SortAliveFirst(ids); !slices.Equal(got, []storage.NodeID{"near", "far", "none"}) {
 		t.Errorf("in zone a: %v", got)
 	}
 }

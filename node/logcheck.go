@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
@@ -40,6 +42,20 @@ type logCheck struct {
 func newLogCheck(view *localView, reads *readBarrier, st *state.State) *logCheck {
 	return &logCheck{localView: view, reads: reads, state: st}
 }
+
+// Run repeats the check until ctx ends.
+func (c *logCheck) Run(ctx context.Context, raft *cluster.Raft) {
+	periodic.Repeat(ctx, logCheckEvery, raft.WatchLeadership, func(ctx context.Context) { c.updateCaughtUp(ctx, raft) })
+}
+
+// AwaitsInit reports whether the check waits until the cluster has accepted or refused the node's init options.
+func (c *logCheck) AwaitsInit() bool { return c.awaitsInit.Load() }
+
+// SetAwaitsInit begins or ends that wait, and returns the previous value.
+func (c *logCheck) SetAwaitsInit(awaits bool) (was bool) { return c.awaitsInit.Swap(awaits) }
+
+// HasPassed reports whether the last check has passed.
+func (c *logCheck) HasPassed() bool { return c.proven.Load() }
 
 // isProven reports whether the proof still holds. A leader that resigns knows that it cannot write.
 func (c *logCheck) isProven(raft *cluster.Raft) bool {
@@ -84,4 +100,18 @@ func (c *logCheck) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 	}
 	c.proven.Store(true)
 	c.logger.Info("this node follows the log", "applied", c.fsm.AppliedIndex())
+}
+
+// awaitsPromotion reports whether this node is waiting to be promoted to a Raft voter. Such a node reports that it is
+// not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
+func (c *logCheck) awaitsPromotion(raft *cluster.Raft) bool {
+	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return c.isLeaving(s.ID) })
+	voters, waits := 0, false
+	for _, s := range servers {
+		if s.Voter {
+			voters++
+		}
+		waits = waits || s.ID == c.selfID() && !s.Voter
+	}
+	return waits && voters < c.desiredVoterCount(len(servers))
 }

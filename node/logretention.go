@@ -7,6 +7,9 @@ import (
 	"ringbin/storage/meta"
 )
 
+// LogRetention returns what tells Raft which entries of its log are still needed.
+func (mon *monitor) LogRetention() cluster.Retention { return logRetention{mon} }
+
 // logRetention implements [cluster.Retention] with the results of the health checks.
 type logRetention struct{ mon *monitor }
 

@@ -15,11 +15,16 @@ import (
 	"ringbin/storage/meta"
 )
 
+const (
+	askWithin      = time.Second // timeout of a request to another member
+	caughtUpWithin = 256         // a member that lacks at most this many committed entries counts as caught up
+)
+
 // memberManagerOptions are the dependencies of a memberManager.
 type memberManagerOptions struct {
 	*localView
-
-	cfg      Config
+	version  string // of this node
+	replace  string // this node's option --replace
 	peers    *peer.Client
 	state    *state.State
 	proposer *propose.Proposer
@@ -31,7 +36,15 @@ type memberManagerOptions struct {
 // memberManager changes the cluster's membership on the leader: it admits, promotes, replaces and
 // removes members. It serves both the leader's loop and the requests of operators and joining nodes.
 type memberManager struct {
-	memberManagerOptions
+	*localView
+	version  string
+	replace  string
+	peers    *peer.Client
+	state    *state.State
+	proposer *propose.Proposer
+	reads    *readBarrier
+	reporter *statusReporter
+	monitor  *monitor
 
 	joinLock chan struct{} // held while a node joins, or while the cluster's feature level is raised
 	voteLock chan struct{} // held while the voters change; see lockVoterChanges
@@ -48,22 +61,41 @@ type memberManager struct {
 
 func newMemberManager(o memberManagerOptions) *memberManager {
 	return &memberManager{
-		memberManagerOptions: o, joinLock: make(chan struct{}, 1), voteLock: make(chan struct{}, 1), orders: map[storage.NodeID]storage.NodeID{},
+		localView:     o.localView,
+		version:       o.version,
+		replace:       o.replace,
+		peers:         o.peers,
+		state:         o.state,
+		proposer:      o.proposer,
+		reads:         o.reads,
+		reporter:      o.reporter,
+		monitor:       o.monitor,
+		joinLock:      make(chan struct{}, 1),
+		voteLock:      make(chan struct{}, 1),
+		orders:        map[storage.NodeID]storage.NodeID{},
 		keptForShards: map[storage.NodeID]storage.NodeID{},
+	}
+}
+
+// LockJoins waits until no node is joining. Nodes are admitted one at a time, so that two can't get the same name or
+// replace the same dead member. The lock also keeps nodes from joining while the leader raises the feature level.
+func (mm *memberManager) LockJoins(ctx context.Context) (unlock func(), err error) {
+	select {
+	case mm.joinLock <- struct{}{}:
+		return func() { <-mm.joinLock }, nil
+	case <-ctx.Done():
+		return nil, storage.E("node.LockJoins", storage.KindUnavailable, context.Cause(ctx))
 	}
 }
 
 // addMember admits a node on the leader, adds it to the member list, and makes it a non-voter.
 func (mm *memberManager) addMember(ctx context.Context, raft *cluster.Raft, q peer.JoinRequest) (peer.JoinReply, error) {
-	const op = "node.Join"
-	// Admit one node at a time, so that two can't get the same name or replace the same dead member.
-	// The lock also keeps nodes from joining while the leader is raising the cluster's feature level.
-	select {
-	case mm.joinLock <- struct{}{}:
-		defer func() { <-mm.joinLock }()
-	case <-ctx.Done():
-		return peer.JoinReply{}, storage.E(op, storage.KindUnavailable, context.Cause(ctx))
+	unlock, err := mm.LockJoins(ctx)
+	if err != nil {
+		return peer.JoinReply{}, err
 	}
+	defer unlock()
+
 	if err := mm.checkSupportsClusterLevel(ctx, q); err != nil {
 		return peer.JoinReply{}, err
 	}

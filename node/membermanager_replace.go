@@ -25,17 +25,10 @@ import (
 // node with its name takes its place.
 const replaceAfter = 10 * time.Minute
 
-// Error codes with which the leader refuses a joining node. The node retries only after codeNameWaits.
-const (
-	codeNameTaken   = "name_taken"
-	codeNotReplaced = "not_replaced"
-	codeNameWaits   = "name_waits"
-)
-
 // chooseJoinName decides, on the leader, which name a joining node gets. It also records in the
 // metadata which dead members the node replaces.
 func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest) (string, error) {
-	const op = "node.Join"
+	const op = "node.addMember"
 	leads, term := mm.leaderTerm()
 	if !leads {
 		return "", state.NoLeaderError(op, nil)
@@ -88,7 +81,7 @@ func (mm *memberManager) chooseJoinName(ctx context.Context, q peer.JoinRequest)
 // or too few zones for its shards.
 func (mm *memberManager) markMembersReplaced(ctx context.Context, dead []meta.Node, q peer.JoinRequest) error {
 	for _, m := range dead {
-		text := mm.shardsNeededMessage(m.ID)
+		text := shardsNeededMessage(mm.localView, m.ID)
 		if mm.fsm.IsNeededForReplicas(m.ID) {
 			text = tooFewStorageNodesMessage(mm.fsm, m.ID)
 		}
@@ -137,7 +130,7 @@ func (mm *memberManager) memberToReplace(ctx context.Context, others []meta.Node
 // checkNameTakeover returns nil if a joining node may replace the members in `same`, which all have the name that it
 // asks for. There can be several such members if earlier replacement nodes died before they took over.
 func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node) error {
-	const op = "node.Join"
+	const op = "node.addMember"
 	name := same[0].Name
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: codeNameTaken, Field: "name", Text: fmt.Sprintf("name: "+format, args...)}
@@ -157,7 +150,7 @@ func (mm *memberManager) checkNameTakeover(ctx context.Context, same []meta.Node
 	}
 	_, term := mm.leaderTerm()
 	for _, m := range same {
-		if left := replaceAfter - mm.monitor.unreachable.DowntimeInTerm(m.ID, term); left > 0 {
+		if left := replaceAfter - mm.monitor.Unreachable().DowntimeInTerm(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: codeNameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
@@ -261,7 +254,7 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	switch {
 	case mm.isAliveInGossip(old):
 		return false
-	case ordered || successor == mm.selfID() && matchesMember(mm.cfg.Replace, dead):
+	case ordered || successor == mm.selfID() && matchesMember(mm.replace, dead):
 		return true
 	case hasDefaultName(dead):
 		return false
@@ -273,5 +266,5 @@ func (mm *memberManager) canRemoveReplaced(old, successor storage.NodeID) bool {
 		}
 	}
 	_, term := mm.leaderTerm()
-	return mm.monitor.unreachable.DowntimeInTerm(old, term) >= replaceAfter
+	return mm.monitor.Unreachable().DowntimeInTerm(old, term) >= replaceAfter
 }

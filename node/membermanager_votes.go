@@ -15,20 +15,6 @@ import (
 // spreadRetry is the pause after the leader wanted to move a vote, but a member was not healthy enough.
 const spreadRetry = 2 * time.Second
 
-// raftMembersWithZones returns the members of Raft's configuration with their zones. None is marked as healthy.
-func (v *localView) raftMembersWithZones() []layout.Seat {
-	raft, ok := v.raft()
-	if !ok {
-		return nil
-	}
-	var seats []layout.Seat
-	for _, sv := range raft.Servers() {
-		m, _ := v.fsm.Node(sv.ID)
-		seats = append(seats, layout.Seat{ID: sv.ID, Zone: m.Zone, Voter: sv.Voter})
-	}
-	return seats
-}
-
 // lockVoterChanges waits until no other change of the voters is in progress. A change that counted the voters
 // halfway through another one would give or take one vote too many.
 func (mm *memberManager) lockVoterChanges(ctx context.Context) (unlock func(), err error) {
@@ -98,7 +84,7 @@ func (mm *memberManager) balanceVotersAcrossZones(ctx context.Context, raft *clu
 	}
 	// The leader's loop calls this after every commit, so ask the members only if a step seems possible.
 	for i, s := range seats {
-		_, unreachable := mm.monitor.unreachable.Since(s.ID)
+		_, unreachable := mm.monitor.Unreachable().Since(s.ID)
 		seats[i].Healthy = !unreachable
 	}
 	target := mm.desiredVoterCount(len(seats))

@@ -3,11 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
-	"net"
-	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
@@ -20,17 +19,31 @@ import (
 
 // Intervals and timeouts for joining a cluster, and for a member's periodic tasks.
 const (
-	formEvery     = 500 * time.Millisecond // between two attempts to find founders or a cluster
-	joinEvery     = 2 * time.Second        // between two requests to join
-	announceEvery = 2 * time.Second        // between two checks of a member's own tasks
-	memberRPC     = 5 * time.Second        // timeout of a request to a possible member; joining may take twice as long
+	joinEvery     = 2 * time.Second  // between two requests to join
+	announceEvery = 2 * time.Second  // between two checks of a member's own tasks
+	joinTimeout   = 10 * time.Second // for one request to join
 )
+
+// membershipConfig has the node's options that concern its membership. Package node documents them.
+type membershipConfig struct {
+	Name      string
+	Zone      string
+	Capacity  uint64
+	NoContent bool
+	Join      []string
+	Replace   string
+	Version   string
+
+	DataDir      string
+	Drives       []string
+	DriveTimeout time.Duration
+	FS           vfs.FS
+}
 
 // membershipOptions are the dependencies of a membership.
 type membershipOptions struct {
 	*localView
-
-	cfg       Config
+	cfg       membershipConfig
 	addresses *addressBook
 	peers     *peer.Client
 	state     *state.State
@@ -43,7 +56,15 @@ type membershipOptions struct {
 // membership manages this node's own membership. It founds or joins a cluster, keeps the node's name and
 // its entry in the member list current, and stops the node once it has been removed.
 type membership struct {
-	membershipOptions
+	*localView
+	cfg       membershipConfig
+	addresses *addressBook
+	peers     *peer.Client
+	state     *state.State
+	reads     *readBarrier
+	replicas  *replica.Replicator
+	keys      *keyring
+	faults    *faults
 
 	name        atomic.Pointer[string] // see preferredName
 	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
@@ -58,7 +79,17 @@ type membership struct {
 }
 
 func newMembership(o membershipOptions) *membership {
-	ms := &membership{membershipOptions: o}
+	ms := &membership{
+		localView: o.localView,
+		cfg:       o.cfg,
+		addresses: o.addresses,
+		peers:     o.peers,
+		state:     o.state,
+		reads:     o.reads,
+		replicas:  o.replicas,
+		keys:      o.keys,
+		faults:    o.faults,
+	}
 	ms.setName(ms.preferredName())
 	return ms
 }
@@ -87,7 +118,7 @@ func (ms *membership) bootstrapOrJoin(ctx context.Context, raft *cluster.Raft) e
 			return err
 		}
 	}
-	res, err := ms.addresses.former.Run(ctx)
+	res, err := ms.addresses.FindCluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -114,7 +145,7 @@ func (ms *membership) bootstrap(raft *cluster.Raft, res cluster.FormResult) erro
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {
 		ids = append(ids, c.ID)
-		ms.addresses.hints.recordSaved(c.ID, c.RPC)
+		ms.addresses.RecordSaved(c.ID, c.RPC)
 	}
 	if err := ms.addresses.savePeerAddresses(); err != nil {
 		return err
@@ -124,7 +155,7 @@ func (ms *membership) bootstrap(raft *cluster.Raft, res cluster.FormResult) erro
 	if err := raft.Bootstrap(ids); err != nil && storage.KindOf(err) != storage.KindConflict {
 		return err
 	}
-	return ms.setClusterID(cluster.DeriveID(ids))
+	return ms.addresses.SaveClusterID(cluster.DeriveID(ids))
 }
 
 // recoverClusterID writes the cluster's id to node.json if the node crashed after
@@ -137,21 +168,15 @@ func (ms *membership) recoverClusterID() error {
 	if len(id.Promise) == 0 {
 		return storage.E("node.recoverClusterID", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
 	}
-	return ms.setClusterID(cluster.DeriveID(id.Promise))
-}
-
-func (ms *membership) setClusterID(id string) error {
-	ms.addresses.former.MarkAsMember(id)
-	line := ms.addresses.canonicalJoinList() // the accepted --join line: see checkJoinList
-	return ms.dir.UpdateIdentity(func(r *datadir.Identity) { r.Cluster, r.Join, r.WrongJoin = id, &line, "" })
+	return ms.addresses.SaveClusterID(cluster.DeriveID(id.Promise))
 }
 
 func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.WatchLeadership()
 	defer stop()
-	for ; ; m.Via = ms.addresses.discovery.nextJoinAddress(m) { // the node at the first address may be gone by now
+	for ; ; m.Via = ms.addresses.NextJoinAddress(m) { // the node at the first address may be gone by now
 		if raft.HasState() && ms.inRaftConfiguration(ms.selfID()) {
-			return ms.setClusterID(m.ClusterID)
+			return ms.addresses.SaveClusterID(m.ClusterID)
 		}
 		if err := ms.sendJoinRequest(ctx, m.Via); err != nil {
 			if refused := permanentJoinError(err); refused != nil {
@@ -169,7 +194,7 @@ func (ms *membership) join(ctx context.Context, raft *cluster.Raft, m cluster.Jo
 }
 
 func (ms *membership) sendJoinRequest(ctx context.Context, via string) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*memberRPC)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	reply, err := ms.peers.RequestJoin(ctx, via, ms.joinRequest())
 	if err != nil {
@@ -177,7 +202,7 @@ func (ms *membership) sendJoinRequest(ctx context.Context, via string) error {
 	}
 	ms.adoptName(reply)
 	for _, a := range reply.Nodes {
-		ms.addresses.hints.recordSaved(a.ID, a.RPC)
+		ms.addresses.RecordSaved(a.ID, a.RPC)
 	}
 	return ms.addresses.savePeerAddresses()
 }
@@ -202,7 +227,7 @@ func (ms *membership) runPeriodicTasks(ctx context.Context) {
 	defer timer.Stop()
 	for {
 		var peersChanged <-chan struct{}
-		if g := ms.gossipNow.Load(); g != nil { // reopenGossip replaces it
+		if g := ms.gossip(); g != nil { // reopenGossip replaces it
 			peersChanged = g.Changes()
 		}
 		ms.runTasksOnce(ctx)
@@ -264,22 +289,6 @@ func (ms *membership) updateOwnRecord(ctx context.Context) error {
 	return ms.state.RunCommand(ctx, meta.PutNode{Node: ms.ownMemberRecord()})
 }
 
-// ClusterHosts returns the names and addresses of all nodes' hosts, sorted. Requests
-// that a node makes on behalf of a user must not go to these hosts.
-func (s *Service) ClusterHosts() []string {
-	known := s.n.fsm.Nodes()
-	known = append(known, s.n.membership.ownMemberRecord())
-	seen := map[string]bool{}
-	for _, m := range known {
-		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {
-			if host, _, err := net.SplitHostPort(addr); err == nil && host != "" {
-				seen[host] = true
-			}
-		}
-	}
-	return slices.Sorted(maps.Keys(seen))
-}
-
 // joinRequest returns the request with which this node joins a cluster.
 func (ms *membership) joinRequest() peer.JoinRequest {
 	self := ms.ownMemberRecord()
@@ -289,6 +298,13 @@ func (ms *membership) joinRequest() peer.JoinRequest {
 		Level: uint64(ms.fsm.KnownLevel()), WantedName: self.Name, NameGiven: ms.cfg.Name != "", Replace: ms.cfg.Replace,
 	}
 }
+
+// Error codes with which the leader refuses a joining node. The node retries only after codeNameWaits.
+const (
+	codeNameTaken   = "name_taken"
+	codeNotReplaced = "not_replaced"
+	codeNameWaits   = "name_waits"
+)
 
 // permanentJoinError returns the leader's error if it has refused a join for good. It returns nil if a retry may
 // succeed.
@@ -310,6 +326,14 @@ func (ms *membership) recordJoinWaitReason(via string, err error) {
 	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
 		ms.logger.Warn("still joining the cluster", "via", via, "why", text, "err", err)
 	}
+}
+
+// JoinProblem returns why this node has not joined yet, or "" if no attempt has failed.
+func (ms *membership) JoinProblem() string {
+	if why := ms.joinProblem.Load(); why != nil {
+		return *why
+	}
+	return ""
 }
 
 // adoptName adopts the name that the leader chose for this node.

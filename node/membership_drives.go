@@ -11,7 +11,7 @@ import (
 
 // checkMayFoundCluster returns an error if a listed drive belongs to a node. An empty data directory beside
 // such a drive is usually a mount point, and a new cluster would look healthy while it serves none of the content.
-func checkMayFoundCluster(cfg Config) error {
+func checkMayFoundCluster(cfg membershipConfig) error {
 	markers := make([]drive.Marker, len(cfg.Drives))
 	var wg sync.WaitGroup
 	for i, path := range cfg.Drives {

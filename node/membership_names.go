@@ -1,8 +1,6 @@
 package node
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -11,8 +9,6 @@ import (
 	"strings"
 
 	"ringbin/node/health"
-	"ringbin/node/service/accounts"
-	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -74,23 +70,6 @@ func (ms *membership) resolveNameConflict() {
 		}
 		ms.setName(name)
 	}
-}
-
-// MemberID returns the id of the member whose id or name is `ref`. The lookup sees every write that
-// was committed before the call.
-func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (storage.NodeID, error) {
-	const op = "node.MemberID"
-	if err := accounts.RequireOperator(op, c); err != nil {
-		return "", err
-	}
-	if err := s.n.reads.catchUp(ctx); err != nil {
-		return "", err
-	}
-	m, err := findMember(op, s.n.fsm.Nodes(), ref)
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeNoMember {
-		return "", state.NotFoundError(op)
-	}
-	return m.ID, err
 }
 
 // unusedName returns base if no member has that name. Otherwise it adds the first free

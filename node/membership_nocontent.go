@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -43,7 +42,7 @@ func (ms *membership) checkShardsNotNeeded(ctx context.Context) error {
 	if listed, _ := ms.fsm.Node(ms.selfID()); listed.Capacity == 0 {
 		return nil
 	}
-	if text := ms.shardsNeededMessage(ms.selfID()); text != "" {
+	if text := shardsNeededMessage(ms.localView, ms.selfID()); text != "" {
 		err := &storage.Error{Op: "node.checkShardsNotNeeded", Kind: storage.KindConflict, Field: "no-content", Text: text}
 		ms.faults.recordFatal("the cluster needs its shards", err)
 		return err
@@ -62,7 +61,7 @@ func (ms *membership) checkShardsNotNeeded(ctx context.Context) error {
 
 // shardsNeededMessage explains why coded content keeps a node with Config.NoContent from taking the place of the member
 // `id`. It returns "" if it does not.
-func (v *localView) shardsNeededMessage(id storage.NodeID) string {
+func shardsNeededMessage(v *localView, id storage.NodeID) string {
 	text := v.coding(nil).DescribeUnprotected(v.storageNodesWithout(id))
 	if m, _ := v.fsm.Node(id); text == "" || m.Capacity == 0 {
 		return ""
@@ -74,10 +73,4 @@ func (v *localView) shardsNeededMessage(id storage.NodeID) string {
 func tooFewStorageNodesMessage(fsm *meta.FSM, id storage.NodeID) string {
 	return fmt.Sprintf("no-content: the setting copies is %d, and the number of nodes that store content would fall to %d: "+
 		"start this node without --no-content, then add a node or lower the setting", fsm.Settings().Copies, fsm.CountOtherStorageNodes(id))
-}
-
-// noMemberStoresContent reports whether there are members, and none of them stores content.
-func (v *localView) noMemberStoresContent() bool {
-	members := v.fsm.Nodes()
-	return len(members) > 0 && !slices.ContainsFunc(members, func(m meta.Node) bool { return m.Capacity > 0 })
 }

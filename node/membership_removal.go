@@ -7,17 +7,24 @@ import (
 	"slices"
 	"time"
 
+	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
 	"ringbin/storage"
 )
 
-// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
+// errLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
 // failure: the node has nothing more to do.
-var ErrLeft = errors.New("this node has left the cluster: its id is not used again, and its data directory can be wiped")
+var errLeft = errors.New("this node has left the cluster: its id is not used again, and its data directory can be wiped")
 
-// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
-var ErrRemoved = errors.New("this node was removed")
+// errRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
+var errRemoved = errors.New("this node was removed")
+
+// Timing of the check whether this node was removed.
+const (
+	outsideAfter        = 3 * time.Second // without contact with a leader, before the node asks the others
+	removalCheckTimeout = time.Second     // for their answers
+)
 
 // detectRemoval checks whether this node was removed from the cluster. A removed
 // node gets no more log entries, so it has to ask the others.
@@ -26,7 +33,7 @@ func (ms *membership) detectRemoval(ctx context.Context) {
 	if !ok || ms.removed || ms.inRaftConfiguration(ms.selfID()) && time.Since(raft.LastContact()) < outsideAfter {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	ctx, cancel := context.WithTimeout(ctx, removalCheckTimeout)
 	defer cancel()
 	others := ms.knownMembers(raft)
 	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.WasRemoved) {
@@ -48,25 +55,28 @@ func (ms *membership) refreshLeavingFlag() {
 	}
 }
 
-// stopAfterRemoval stops this node once it is no longer a member. The error on [Node.Failed] is [ErrLeft]
-// if the node was asked to leave, and wraps [ErrRemoved] otherwise.
+// stopAfterRemoval stops this node once it is no longer a member. The error on [Node.Failed] is [errLeft]
+// if the node was asked to leave, and wraps [errRemoved] otherwise.
 func (ms *membership) stopAfterRemoval() {
 	if _, draining := ms.fsm.DrainingNodes()[ms.selfID()]; draining || ms.leaving.Load() {
 		ms.logger.Info("this node has left the cluster")
-		ms.faults.signalFailed(ErrLeft)
+		ms.faults.signalFailed(errLeft)
 		return
 	}
 	if err := recordRemoval(ms.dir, true); err != nil {
 		ms.logger.Warn("failed to save the removal", "err", err)
 	}
 	err := fmt.Errorf("%w from cluster %s, and cannot rejoin under its old id. To bring this machine back as a new member, %s",
-		ErrRemoved, ms.clusterID(), datadir.RejoinInstructions(ms.cfg.DataDir))
+		errRemoved, ms.clusterID(), datadir.RejoinInstructions(ms.cfg.DataDir))
 	ms.logger.Error("removed from the cluster", "err", err)
 	ms.faults.signalFailed(err)
 }
 
+// clearRemovalMark must be called when a node starts, because only the other members know for certain that it was removed.
+func clearRemovalMark(dir *datadir.Dir) error { return recordRemoval(dir, false) }
+
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
-// the mark while no node runs. A starting node clears it, because only the other members know for certain.
+// the mark while no node runs.
 func recordRemoval(dir *datadir.Dir, removed bool) error {
 	id := dir.Identity()
 	if slices.Contains(id.Removed, id.Node) == removed {
@@ -78,4 +88,18 @@ func recordRemoval(dir *datadir.Dir, removed bool) error {
 			r.Removed = append(others, r.Node)
 		}
 	})
+}
+
+// knownMembers returns the other members, from both the replicated member list and Raft's configuration.
+// The member list alone is not enough: it may be empty on a node that was killed soon after joining.
+func (ms *membership) knownMembers(raft *cluster.Raft) []storage.NodeID {
+	var ids []storage.NodeID
+	for _, m := range ms.fsm.Nodes() {
+		ids = append(ids, m.ID)
+	}
+	for _, sv := range raft.Servers() {
+		ids = append(ids, sv.ID)
+	}
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id storage.NodeID) bool { return id == ms.selfID() })
 }

@@ -189,7 +189,7 @@ func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
 		byScheme("coded_bytes", "Size of the contents in the cluster that are stored as shards, without parity.", func(t meta.CodedTally) int64 { return t.Bytes })
 	}
 	gauge("coded_margin_shards", "How many more shards the worst coded content can lose, at least; lost content is not counted. NaN while no content is coded.", func() float64 {
-		if m := n.monitor.codedMargin.Load(); m != nil {
+		if m := n.monitor.CodedMargin(); m != nil {
 			return float64(m.Shards)
 		}
 		return math.NaN()
@@ -276,4 +276,12 @@ func (n *Node) registerEventMetrics(gauge gaugeFunc) {
 	}
 	gauge("events_waiting", "S3 events that their webhooks have not accepted yet.", sum(func(t meta.Webhook) int64 { return t.Waiting }))
 	gauge("events_lost", "S3 events that were dropped because their queue was full or they were too old. Events of removed targets are not counted.", sum(func(t meta.Webhook) int64 { return t.Lost }))
+}
+
+// boolToInt converts true to 1 and false to 0.
+func boolToInt(holds bool) int {
+	if holds {
+		return 1
+	}
+	return 0
 }

@@ -50,7 +50,7 @@ func (mon *monitor) checkRoundTrips(ctx context.Context, statuses map[storage.No
 func (mon *monitor) measureRoundTrip(ctx context.Context, id storage.NodeID, limit time.Duration) (fastest time.Duration) {
 	for range roundTripSamples {
 		began := time.Now()
-		if _, err := mon.addresses.peers.Term(ctx, id); err != nil {
+		if _, err := mon.addresses.Peers().Term(ctx, id); err != nil {
 			break
 		}
 		took := time.Since(began)

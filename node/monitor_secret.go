@@ -31,7 +31,7 @@ func (mon *monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID,
 			otherSecret = append(otherSecret, addr)
 		}
 	}
-	wrong := !mon.keys.secretProven.Load() && hasWrongSecret(len(otherSecret), responded, mon.dir.Identity().SecretMarks, mon.keys.trust.Fingerprints())
+	wrong := mon.keys.IsSecretOutvoted(len(otherSecret), responded)
 	slices.Sort(otherSecret)
 	mon.mu.Lock()
 	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
@@ -51,25 +51,12 @@ func (mon *monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID,
 	}
 }
 
-// hasWrongSecret reports whether more members use a different cluster secret (`otherSecret`) than use this node's
-// (`same`). Both count only reachable members. This node counts itself, too, if its secret has worked before:
-// that is, if one of its current secret fingerprints (`marks`) is among those saved by earlier runs (`proven`).
-func hasWrongSecret(otherSecret, same int, proven, marks []string) bool {
-	return otherSecret > same+boolToInt(!wasSecretReplaced(proven, marks))
-}
-
-// wasSecretReplaced reports whether none of this node's secret fingerprints (`marks`) is among those saved by
-// earlier runs (`proven`). A rotation always keeps one. Older versions saved none, which counts as unchanged.
-func wasSecretReplaced(proven, marks []string) bool {
-	return len(proven) > 0 && !slices.ContainsFunc(proven, func(mark string) bool { return slices.Contains(marks, mark) })
-}
-
 // serversMissingFromMetadata returns the other servers of Raft's configuration that the metadata does not list, until
 // this node has reached a leader. The metadata is not synced to disk, so after a crash it may lack members,
 // and without a leader the node can't apply its log again.
 func (mon *monitor) serversMissingFromMetadata() []storage.NodeID {
 	raft, ok := mon.raft()
-	if !ok || mon.keys.secretProven.Load() {
+	if !ok || mon.keys.IsSecretProven() {
 		return nil
 	}
 	var ids []storage.NodeID

@@ -25,16 +25,16 @@ type sitePages struct {
 	buckets  []string // found by the last search
 }
 
-// SetSiteSegments tells a node the first path segments of its own routes, for its health report.
-func SetSiteSegments(s *Service, names []string) {
-	p := &s.n.monitor.sitePages
+// SetSiteSegments sets the first path segments of the site's own routes.
+func (mon *monitor) SetSiteSegments(names []string) {
+	p := &mon.sitePages
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.segments, p.searched = names, time.Time{}
 }
 
 func (mon *monitor) downloadedPageReasons() []health.Reason {
-	if mon.cfg.S3Domain != "" || mon.cfg.S3 != "" || mon.fsm.Settings().S3.ConfinePublicObjects || !mon.logCheck.proven.Load() {
+	if mon.cfg.S3Domain != "" || mon.cfg.S3 != "" || mon.fsm.Settings().S3.ConfinePublicObjects || !mon.logCheck.HasPassed() {
 		return nil // the pages have another address, are not wanted at this one, or are not known yet
 	}
 	p := &mon.sitePages

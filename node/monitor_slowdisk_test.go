@@ -51,7 +51,7 @@ func TestTransferWithUnknownOutcomeIsNoFailure(t *testing.T) {
 	} {
 		var log strings.Builder
 		logger := slog.New(slog.NewTextHandler(&log, nil))
-		mon := &monitor{monitorOptions: monitorOptions{localView: &localView{logger: logger}}}
+		mon := &monitor{localView: &localView{logger: logger}}
 		err := mon.acceptUnconfirmed(c.err)
 		if (err != nil) != c.failed || strings.Contains(log.String(), "may have succeeded") != c.logged {
 			t.Errorf("%s: returned %v and logged %q", c.name, err, log.String())

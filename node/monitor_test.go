@@ -28,6 +28,6 @@ func TestMonitorReadiness(t *testing.T) {
 	if st := p.monitor.lastStatuses()[p.selfID()]; st.Name != "first" || st.Leader != p.selfID() {
 		t.Errorf("own status: %+v", st)
 	}
-	p.monitor.shutdown.Store(true)
+	p.monitor.MarkClosing()
 	expect(p, false, health.CodeClosing)
 }

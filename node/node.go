@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	iofs "io/fs"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/coder"
 	"ringbin/node/datadir"
+	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/periodic"
@@ -56,6 +58,7 @@ type Node struct {
 	*localView
 
 	cfg    Config
+	logger *slog.Logger
 	memory memoryPlan
 	fs     vfs.FS
 
@@ -63,6 +66,8 @@ type Node struct {
 	identity  *cluster.Identity
 	listeners httpserver.Listeners
 
+	dir       *datadir.Dir
+	fsm       *meta.FSM
 	ballast   *disk.Ballast
 	diskFS    vfs.FS // like fs, but takes space from the ballast when the volume is full
 	slow      disk.Slow
@@ -130,10 +135,14 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		return nil, err
 	}
 	n := &Node{
-		localView: &localView{logger: cfg.Logger, opened: time.Now()}, cfg: cfg, memory: planMemory(cfg), fs: cfg.FS,
-		registry: prometheus.NewRegistry(), faults: newFaults(cfg.Logger),
+		localView: &localView{logger: cfg.Logger, opened: time.Now()},
+		cfg:       cfg,
+		logger:    cfg.Logger,
+		memory:    planMemory(cfg),
+		fs:        cfg.FS,
+		registry:  prometheus.NewRegistry(),
+		faults:    newFaults(cfg.Logger, cfg.OnFatal),
 	}
-	n.faults.onFatal = cfg.OnFatal
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	if err := n.open(ctx, handlers); err != nil {
@@ -149,14 +158,15 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error {
 	_, err := n.fs.Stat(n.fs.PathJoin(n.cfg.DataDir, datadir.IdentityFile))
 	if errors.Is(err, iofs.ErrNotExist) && len(n.cfg.Join) == 0 { // before anything is written to what may be a mount point
-		if err := checkMayFoundCluster(n.cfg); err != nil {
+		if err := checkMayFoundCluster(n.cfg.forMembership()); err != nil {
 			return err
 		}
 	}
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
 	}
-	if err := recordRemoval(n.dir, false); err != nil {
+	n.localView.dir = n.dir
+	if err := clearRemovalMark(n.dir); err != nil {
 		return err
 	}
 	createdSecret, err := n.openTrust()
@@ -289,6 +299,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	if err != nil {
 		return n.dir.ExplainDamage(err, n.hasPeers())
 	}
+	n.localView.fsm = n.fsm
 	return nil
 }
 
@@ -305,12 +316,7 @@ func (n *Node) buildConsensus() {
 			r, ok := n.raft()
 			return r, ok
 		},
-		Send: func(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
-			return sendToLeader(ctx, n.relay, leader, cluster.WriteRequest, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
-				p.Forward = forward
-				return n.peers.Propose(ctx, to, p)
-			})
-		},
+		Send: n.relay.Propose,
 	})
 	n.withdrawals = newWithdrawals(n.ctx, n.proposer, n.reads, n.cfg.RaftMultiplier, &n.wg)
 	n.state = state.New(state.Options{
@@ -319,8 +325,8 @@ func (n *Node) buildConsensus() {
 	})
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
 	n.logCheck = newLogCheck(n.localView, n.reads, n.state)
-	n.logCheck.awaitsInit.Store(n.cfg.Init.isSet())
-	n.keys = newKeyring(n.localView, n.trust, n.state)
+	n.logCheck.SetAwaitsInit(n.cfg.Init.isSet())
+	n.keys = newKeyring(n.localView, n.cfg.forKeyring(), n.trust, n.state)
 }
 
 // buildReplication creates the parts that copy content between nodes.
@@ -328,7 +334,7 @@ func (n *Node) buildReplication() {
 	n.owner = replica.NewOwner(n.selfID(), n.store, n.stateForReceipt)
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
-		Owner: n.owner, Peers: n.peers, Placement: placement{n.localView}, Logger: n.logger,
+		Owner: n.owner, Peers: n.peers, Placement: n.placement(), Logger: n.logger,
 		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.erasureStandings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
@@ -356,26 +362,26 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 // [Node.startBackgroundLoops] runs them.
 func (n *Node) buildBackgroundLoops() {
 	n.membership = newMembership(membershipOptions{
-		localView: n.localView, cfg: n.cfg, addresses: n.addresses, peers: n.peers, state: n.state, reads: n.reads,
+		localView: n.localView, cfg: n.cfg.forMembership(), addresses: n.addresses, peers: n.peers, state: n.state, reads: n.reads,
 		replicas: n.replicas, keys: n.keys, faults: n.faults,
 	})
-	n.backups = newScheduledBackups(n.localView, n.cfg.Backup, n.service, n.Full)
+	n.backups = newScheduledBackups(n.localView, backupConfig(n.cfg.Backup), n.state, ownSource{n.service, n.Full})
 	n.coder = n.newCoder()
-	n.reporter = &statusReporter{
+	n.reporter = newStatusReporter(reporterOptions{
 		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
-		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing, drives: n.drives.statuses,
-		coderStatus: n.coder.Status, secretPlace: n.secretPlace, digestStatus: n.digestStatus,
-	}
+		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing,
+		coderStatus: n.coder.Status, keys: n.keys, canSendDigests: n.digest.CanSend, digestsFail: n.digest.IsFailing,
+	})
 	n.monitor = newMonitor(monitorOptions{
-		localView: n.localView, cfg: n.cfg, reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
+		localView: n.localView, cfg: n.cfg.forMonitor(), reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
 		reads: n.reads, logCheck: n.logCheck, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
 	})
 	n.manager = newMemberManager(memberManagerOptions{
-		localView: n.localView, cfg: n.cfg, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
+		localView: n.localView, version: n.cfg.Version, replace: n.cfg.Replace, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
 		reporter: n.reporter, monitor: n.monitor,
 	})
 	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
-		localView: n.localView, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager,
+		localView: n.localView, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager, store: n.store,
 	})
 }
 
@@ -396,8 +402,8 @@ func (n *Node) openRaft() error {
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
 		ID: n.selfID(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
-		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.hints.recordDial,
-		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Retention: logRetention{n.monitor}, Logger: n.logger,
+		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.RecordDial,
+		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Retention: n.monitor.LogRetention(), Logger: n.logger,
 		IsRemoved: n.wasRemoved,
 		OnRemoved: n.membership.stopAfterRemoval,
 		OnStuck:   func(err error) { n.faults.recordFatal("Raft is stuck", raftStuckError(err)) },
@@ -405,7 +411,7 @@ func (n *Node) openRaft() error {
 	if err != nil {
 		return err
 	}
-	n.raftNow.Store(raft)
+	n.setRaft(raft)
 	return nil
 }
 
@@ -433,12 +439,10 @@ func (n *Node) startBackgroundLoops() {
 			n.faults.recordFatal("can't become a member", err)
 			return
 		}
-		n.member.Store(true)
+		n.markJoined()
 		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.selfID()))
 		n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
-		n.wg.Go(func() {
-			periodic.Repeat(n.ctx, logCheckEvery, raft.WatchLeadership, func(ctx context.Context) { n.logCheck.updateCaughtUp(ctx, raft) })
-		})
+		n.wg.Go(func() { n.logCheck.Run(n.ctx, raft) })
 		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
 		if n.cfg.past != nil {
 			return
@@ -508,7 +512,7 @@ func (n *Node) handlePanic(value any, stack []byte) {
 // Failed returns a channel that yields one error: the fault after which the node must stop
 // (invariant I16), an error that wraps [ErrRemoved], or [ErrLeft]. If the error wraps [ErrReopen], the
 // caller closes the node and opens it again with the same configuration.
-func (n *Node) Failed() <-chan error { return n.faults.failed }
+func (n *Node) Failed() <-chan error { return n.faults.Failed() }
 
 // ID returns the node's id.
 func (n *Node) ID() storage.NodeID { return n.selfID() }
@@ -524,14 +528,14 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 // fault when the node must stop, and KindUnavailable when ctx ends first.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
-		if cur, _ := n.fsm.Ring(); cur != nil && n.logCheck.proven.Load() && n.reads.catchUp(ctx) == nil {
+		if cur, _ := n.fsm.Ring(); cur != nil && n.logCheck.HasPassed() && n.reads.catchUp(ctx) == nil {
 			n.monitor.checkHealth(ctx)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return storage.E("node.WaitReady", storage.KindUnavailable, ctx.Err())
-		case err := <-n.faults.failed:
+		case err := <-n.faults.Failed():
 			n.faults.signalFailed(err) // [Node.Failed] still yields it, or a fault that came after it
 			return err
 		case <-time.After(propose.RetryPause):
@@ -553,12 +557,12 @@ func (n *Node) close(ctx context.Context) error {
 	// 1. Not ready: load balancers choose other nodes while requests drain.
 	n.beginClosing()
 	if n.monitor != nil {
-		n.monitor.shutdown.Store(true)
+		n.monitor.MarkClosing()
 	}
 	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))
 	// 3. Flush the in-memory usage counters, and record a digest that is being sent, while the Raft log still accepts writes.
-	if n.member.Load() && ctx.Err() == nil {
+	if n.hasJoined() && ctx.Err() == nil {
 		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
 		n.service.Counts.FlushLast(flushing)
 		cancel()
@@ -575,7 +579,7 @@ func (n *Node) close(ctx context.Context) error {
 	// 5. The node's own goroutines stop while everything that they call is still
 	// open.
 	n.stop(errClosed)
-	if g := n.gossipNow.Load(); g != nil {
+	if g := n.gossip(); g != nil {
 		errs = append(errs, g.Close())
 	}
 	// 6. Stop serving other nodes. Their RPCs in progress, such as confirming a stored blob or proposing
@@ -630,9 +634,8 @@ func (n *Node) close(ctx context.Context) error {
 
 // Timeouts for the steps of shutting down a node.
 const (
-	flushTimeout    = time.Second
-	transferTimeout = 3 * time.Second
-	peerDrain       = 5 * time.Second
+	flushTimeout = time.Second
+	peerDrain    = 5 * time.Second
 )
 
 var errClosed = errors.New("node is closing")
@@ -644,16 +647,6 @@ func (n *Node) HandOver(ctx context.Context) error {
 		return nil
 	}
 	return transferLeadership(ctx, raft)
-}
-
-// transferLeadership transfers leadership to one of the given voters, or to any if none is given.
-func transferLeadership(ctx context.Context, raft *cluster.Raft, to ...storage.NodeID) error {
-	if len(raft.Voters()) < 2 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
-	defer cancel()
-	return raft.TransferLeadership(ctx, to...)
 }
 
 // stateForReceipt returns the part of this node's state that goes into a receipt, the confirmation
@@ -685,7 +678,7 @@ func (n *Node) warnOfFilePermissions() {
 	if err := n.dir.RestrictPermissions(); err != nil {
 		n.logger.Warn("other users may have access to the data directory", "err", err)
 	}
-	for _, s := range n.cfg.worldReadableSecrets() {
+	for _, s := range health.WorldReadableSecrets(n.cfg.secretFiles()...) {
 		n.logger.Warn("every user of this machine can read a secret", "file", s.File, "run", s.Mend)
 	}
 }

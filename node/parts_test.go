@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
-	"ringbin/cluster/peer"
 	"ringbin/node/coder"
 	"ringbin/node/datadir"
 	"ringbin/node/httpserver"
@@ -92,8 +91,8 @@ func newTestAddressBook(t *testing.T, v *localView) *addressBook {
 	t.Helper()
 	secret := cluster.NewSecret()
 	o := addressBookOptions{
-		localView: v, cfg: Config{Name: "first", Secret: []byte(secret)}.withDefaults(), trust: parseTrust(t, secret),
-		listeners: &httpserver.Listeners{}, faults: newFaults(v.logger),
+		localView: v, cfg: partsConfig.forAddresses(), trust: parseTrust(t, secret),
+		listeners: &httpserver.Listeners{}, faults: newFaults(v.logger, nil),
 	}
 	var err error
 	o.identity, err = o.trust.IssueIdentity(v.selfID())
@@ -136,7 +135,7 @@ func newTestParts(t *testing.T) *testParts {
 	})
 	mustSucceed(t, err)
 	closeLater(t, p.group)
-	v.raftNow.Store(p.group)
+	v.setRaft(p.group)
 	wg.Go(func() { p.proposer.Run(t.Context()) })
 	return p
 }
@@ -148,29 +147,29 @@ func (p *testParts) buildLoops(t *testing.T) {
 	mustSucceed(t, err)
 	closeLater(t, store)
 	replicas := replica.New(replica.Options{
-		Owner: replica.NewOwner(v.selfID(), store, nil), Peers: ab.peers, Placement: placement{v}, Logger: v.logger,
+		Owner: replica.NewOwner(v.selfID(), store, nil), Peers: ab.peers, Placement: v.placement(), Logger: v.logger,
 	})
 	t.Cleanup(replicas.Close)
-	keys := newKeyring(v, ab.trust, p.state)
+	keys := newKeyring(v, keyringConfig{SecretGiven: true}, ab.trust, p.state)
 	p.membership = newMembership(membershipOptions{
-		localView: v, cfg: ab.cfg, addresses: ab, peers: ab.peers, state: p.state, reads: p.reads, replicas: replicas, keys: keys, faults: p.faults,
+		localView: v, cfg: partsConfig.forMembership(), addresses: ab, peers: ab.peers, state: p.state, reads: p.reads, replicas: replicas, keys: keys, faults: p.faults,
 	})
 	reporter := &statusReporter{
 		localView: v, membership: p.membership, clock: p.clock, store: store, replicas: replicas,
-		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false }, drives: store.Drives,
-		coderStatus: func() coder.Status { return coder.Status{} }, secretPlace: func() peer.SecretPlace { return peer.SecretElsewhere },
-		digestStatus: func() peer.DigestStatus { return peer.DigestStatus{} },
+		ballast: &disk.Ballast{}, slow: &disk.Slow{}, logWrites: &disk.Writes{}, requestLogFails: func() bool { return false },
+		coderStatus: func() coder.Status { return coder.Status{} }, keys: keys,
+		canSendDigests: func() bool { return false }, digestsFail: func() bool { return false },
 	}
 	p.monitor = newMonitor(monitorOptions{
-		localView: v, cfg: ab.cfg, reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,
-		logCheck: p.logCheck, proposer: p.proposer, backups: newScheduledBackups(v, BackupSchedule{}, nil, nil), store: store,
+		localView: v, cfg: partsConfig.forMonitor(), reporter: reporter, addresses: ab, membership: p.membership, keys: keys, clock: p.clock, reads: p.reads,
+		logCheck: p.logCheck, proposer: p.proposer, backups: newScheduledBackups(v, backupConfig{}, nil, nil), store: store,
 		logWrites: reporter.logWrites, faults: p.faults,
 	})
 	p.manager = newMemberManager(memberManagerOptions{
-		localView: v, cfg: ab.cfg, peers: ab.peers, state: p.state, proposer: p.proposer, reads: p.reads, reporter: reporter, monitor: p.monitor,
+		localView: v, peers: ab.peers, state: p.state, proposer: p.proposer, reads: p.reads, reporter: reporter, monitor: p.monitor,
 	})
 	p.loop = newLeaderLoop(leaderLoopOptions{
-		localView: v, peers: ab.peers, state: p.state, reads: p.reads, clock: p.clock, reporter: reporter, monitor: p.monitor, manager: p.manager,
+		localView: v, peers: ab.peers, state: p.state, reads: p.reads, clock: p.clock, reporter: reporter, monitor: p.monitor, manager: p.manager, store: store,
 	})
 }
 
@@ -178,7 +177,7 @@ func (p *testParts) buildLoops(t *testing.T) {
 func (p *testParts) elect(t *testing.T) {
 	t.Helper()
 	mustSucceed(t, p.membership.bootstrapOrJoin(t.Context(), p.group))
-	p.member.Store(true)
+	p.markJoined()
 	wait.For(t, partsTimeout, "leadership", p.group.IsLeader)
 }
 
@@ -199,9 +198,11 @@ func newFoundedParts(t *testing.T) *testParts {
 // fault returns the error that would stop the node, or nil.
 func (p *testParts) fault() error {
 	select {
-	case err := <-p.faults.failed:
+	case err := <-p.faults.Failed():
 		return err
 	default:
 		return nil
 	}
 }
+
+var partsConfig = Config{Name: "first"}.withDefaults()

@@ -84,6 +84,15 @@ func (r *relay) isActive(leader storage.NodeID, term uint64) bool {
 	return r.leader == leader && r.term == term
 }
 
+// Propose sends commands to the leader, or has another member forward them.
+func (r *relay) Propose(ctx context.Context, leader storage.NodeID, p peer.ProposalBatch) (peer.ProposalReply, error) {
+	send := func(ctx context.Context, to storage.NodeID, forward bool) (peer.ProposalReply, error) {
+		p.Forward = forward
+		return r.peers.Propose(ctx, to, p)
+	}
+	return sendToLeader(ctx, r, leader, cluster.WriteRequest, send)
+}
+
 // sendToLeader sends a request to the leader, or has another member forward it.
 func sendToLeader[A any](
 	ctx context.Context, r *relay, leader storage.NodeID, kind cluster.RequestKind,

@@ -11,11 +11,8 @@ import (
 	"ringbin/storage/pebbledb"
 )
 
-// Limits of repair.
-const (
-	setAsideMax      = 2  // damaged databases moved aside at startup; a blob store has at most two
-	scrubLatePercent = 25 // how much longer than configured the scrub (a check of all copies) may take
-)
+// setAsideMax is how many damaged databases are moved aside at startup. A blob store has at most two.
+const setAsideMax = 2
 
 // ErrReopen means that the node has failed, but can continue if the caller closes it and opens it again.
 // The error that [Node.Failed] delivers then wraps ErrReopen.

@@ -8,6 +8,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -20,7 +21,9 @@ const roomReportWait = 10 * time.Second
 // It never holds the rebuild of a failed member's content, or a departure that the operator has forced. Changes that
 // it would hold do not slip through with those, nor do they block harmless ones: it then chooses a ring without them.
 type ringGuard struct {
+	*localView
 	monitor *monitor
+	store   *blob.Store
 
 	// A hold can last for months, and computing a ring is expensive, so the guard keeps its work on the last request.
 	wanted, reduced plannedRing
@@ -72,8 +75,8 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 }
 
 func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
-	coding := g.monitor.coding(g.monitor.lastStatuses())
-	demands, urgent := coding.Demands(g.wanted.ring, g.monitor.store.FloorBytes()), g.isUrgent(q)
+	coding := g.coding(g.monitor.lastStatuses())
+	demands, urgent := coding.Demands(g.wanted.ring, g.store.FloorBytes()), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
 		return ringVerdict{}, nil
 	}
@@ -96,7 +99,7 @@ func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
 // findObjections judges a planned ring. A departure may lower the tolerance for nodes, provided that nothing else
 // changes, because "cluster leave" and --no-content have always done so with a warning.
 func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) health.Objections {
-	o := coding.JudgeRing(planned, g.monitor.fsm.Settings().ErasureCoding.Scheme(), g.monitor.store.FloorBytes())
+	o := coding.JudgeRing(planned, g.fsm.Settings().ErasureCoding.Scheme(), g.store.FloorBytes())
 	departs, changes := false, false
 	for _, n := range planned.Nodes {
 		was, _ := coding.Ring.Node(n.ID)
@@ -116,7 +119,7 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 
 // isUrgent reports whether an owner in the current ring was removed or replaced, has lost its blobs, or is forced to leave.
 func (g *ringGuard) isUrgent(q ringRequest) bool {
-	draining := g.monitor.fsm.DrainingNodes()
+	draining := g.fsm.DrainingNodes()
 	return slices.ContainsFunc(q.cur.Nodes, func(n storage.RingNode) bool {
 		return q.cur.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
 	})
@@ -127,7 +130,7 @@ func (g *ringGuard) isUrgent(q ringRequest) bool {
 func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
 	reduced, before := q, countStorageNodes(q.cur.Nodes)
 	additional, successors := countStorageNodes(q.nodes)-before, map[storage.NodeID]bool{}
-	for _, id := range g.monitor.fsm.Replacements() {
+	for _, id := range g.fsm.Replacements() {
 		successors[id] = true
 	}
 	reduced.nodes = nil
@@ -166,7 +169,7 @@ func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepte
 		return "", err
 	}
 	n.monitor.measureCoding(ctx)
-	q, next, err := n.requestedRing()
+	q, next, err := requestedRing(n.localView)
 	switch {
 	case err != nil || q.cur == nil || !q.needsRing():
 		return "", err

@@ -135,8 +135,7 @@ func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 	if err := cbor.Unmarshal(body, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)
 	}
-	response := s.n.addresses.former.ReplyToHello(q)
-	s.n.addresses.completeHelloReply(ctx, q, &response)
+	response := s.n.addresses.ReplyToHello(ctx, q)
 	reply, err := cbor.Marshal(response)
 	return reply, storage.Wrap(op, storage.KindInternal, err)
 }
@@ -161,7 +160,7 @@ func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply
 	if id, ok := peer.CallingNode(ctx); ok && id != q.ID && !n.isMember(id) {
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
-	n.addresses.hints.recordReported(q.ID, q.RPC)
+	n.addresses.RecordReported(q.ID, q.RPC)
 	return n.manager.addMember(ctx, raft, q)
 }
 
@@ -223,4 +222,13 @@ func (n *Node) requireMember(ctx context.Context) error {
 		return nil
 	}
 	return &storage.Error{Op: "node.requireMember", Kind: storage.KindForbidden, Code: "not_a_member"}
+}
+
+// RecordWithdrawal makes this node's local reads wait for a log index.
+func (s rpcServer) RecordWithdrawal(ctx context.Context, index uint64) (bool, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return false, err
+	}
+	s.n.withdrawals.Record(index)
+	return true, nil
 }

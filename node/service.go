@@ -7,12 +7,10 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/openid"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
@@ -140,7 +138,7 @@ func (s *Service) Now() int64 { return s.state.Now() }
 // ignored, as a client that tries to fake its address.
 func (s *Service) ReportForwarder(addr netip.Addr) {
 	if s.mayBeProxy(addr) {
-		s.n.monitor.untrustedProxy.Store(&health.Forwarder{Addr: addr, At: time.Now()})
+		s.n.monitor.ReportForwarder(addr)
 	}
 }
 
@@ -148,7 +146,7 @@ func (s *Service) ReportForwarder(addr netip.Addr) {
 // a client, for the reason `why`. It does so only if the request's sender could be the operator's reverse proxy.
 func (s *Service) ReportWrongLinks(sender netip.Addr, why string) {
 	if s.mayBeProxy(sender) {
-		s.n.monitor.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})
+		s.n.monitor.ReportWrongLinks(why)
 	}
 }
 

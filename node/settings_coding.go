@@ -36,7 +36,7 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 	if text := health.DescribeTooFewZones(change.To, change.Nodes); text != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
 	}
-	err := n.countLargeContent(ctx, change.Content)
+	err := countLargeContent(ctx, n.localView, change.Content)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 		return nil, err
 	}
 	if change.DescribeMisfit() != "" { // small content can take long to list, and is needed only for an exact figure
-		if err := n.countSmallContent(ctx, change.Content); err != nil {
+		if err := countSmallContent(ctx, n.localView, change.Content); err != nil {
 			return nil, err
 		}
 	}
@@ -58,7 +58,7 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 }
 
 // countLargeContent adds the content that is large enough to be coded to an inventory.
-func (v *localView) countLargeContent(ctx context.Context, to *health.Inventory) error {
+func countLargeContent(ctx context.Context, v *localView, to *health.Inventory) error {
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
 		page, err := v.fsm.CodableContent(after, inventoryPage, v.fsm.Times().Settled)
 		for _, form := range page {
@@ -73,7 +73,7 @@ func (v *localView) countLargeContent(ctx context.Context, to *health.Inventory)
 }
 
 // countSmallContent adds all other content, which sorts first.
-func (v *localView) countSmallContent(ctx context.Context, to *health.Inventory) error {
+func countSmallContent(ctx context.Context, v *localView, to *health.Inventory) error {
 	to.CountSmall()
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
 		page, err := v.fsm.Blobs(after, inventoryPage, v.fsm.Times().Settled)

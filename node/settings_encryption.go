@@ -3,15 +3,12 @@ package node
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
-	"ringbin/node/internal/encryption"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -85,53 +82,6 @@ func (n *Node) membersWithSecret(place peer.SecretPlace) string {
 	return strings.Join(names, ", ")
 }
 
-// secretPlace reports whether the data directory has the cluster secret. A secret file on a drive counts as one there.
-func (n *Node) secretPlace() peer.SecretPlace {
-	if len(n.cfg.Secret) == 0 && (n.cfg.SecretFile == "" || n.isSecretFileWithData()) {
-		return peer.SecretOnlyInDataDir
-	}
-	text, err := n.dir.ReadFile(datadir.SecretFile)
-	if err != nil {
-		return peer.SecretElsewhere
-	}
-	if kept, err := cluster.ParseTrust(text); err != nil || wasSecretReplaced(kept.Fingerprints(), n.trust.Fingerprints()) {
-		return peer.SecretElsewhere
-	}
-	return peer.SecretCopyInDataDir
-}
-
-// isSecretFileWithData reports whether the secret file is below the data directory or a drive. Every status report asks,
-// so it compares the paths of drives only as text: a drive that hangs must not block the report.
-func (n *Node) isSecretFileWithData() bool {
-	named, resolved := absolutePaths(n.cfg.SecretFile)
-	_, dataDir := absolutePaths(n.cfg.DataDir)
-	return slices.ContainsFunc(append([]string{dataDir}, n.cfg.Drives...), func(dir string) bool {
-		prefix := filepath.Clean(dir) + string(filepath.Separator)
-		return strings.HasPrefix(resolved, prefix) || dir != dataDir && strings.HasPrefix(named, prefix)
-	})
-}
-
-// absolutePaths returns a path before and after its symbolic links. Both are the same if the file was moved or deleted
-// since the start, so that the node has yet to prove that the secret exists elsewhere.
-func absolutePaths(path string) (named, resolved string) {
-	named, _ = filepath.Abs(path) // without a working directory, no relative path is usable
-	if target, err := filepath.EvalSymlinks(named); err == nil {
-		return named, target
-	}
-	return named, named
-}
-
-// checkNewestMasterKey returns an error if there is a master key for new objects, and this node cannot unseal it.
-func (kr *keyring) checkNewestMasterKey() error {
-	all := kr.fsm.MasterKeys()
-	sealer, err := kr.sealer(cluster.SealMasterKeys)
-	if err != nil || len(all) == 0 {
-		return err
-	}
-	_, _, err = encryption.OpenMasterKey(sealer, all[len(all)-1])
-	return err
-}
-
 // prepareEncryption does what must precede a change of s3.encryption to a value that is on.
 func (n *Node) prepareEncryption(ctx context.Context) error {
 	if err := n.keys.createFirstMasterKey(ctx); err != nil || n.fsm.Settings().S3.Encryption.IsOn() || len(n.otherMembers()) == 0 {
@@ -144,16 +94,4 @@ func (n *Node) prepareEncryption(ctx context.Context) error {
 	case <-time.After(objects.PlaintextLease + objects.PlaintextLease/10): // the members' clocks may run at different rates
 		return nil
 	}
-}
-
-// createFirstMasterKey does nothing if the cluster has a master key, or another node creates one concurrently.
-func (kr *keyring) createFirstMasterKey(ctx context.Context) error {
-	sealer, err := kr.sealer(cluster.SealMasterKeys)
-	if err != nil || len(kr.fsm.MasterKeys()) > 0 {
-		return err
-	}
-	if err := kr.state.RunCommand(ctx, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)}); storage.KindOf(err) != storage.KindConflict {
-		return err
-	}
-	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"ringbin/cluster/layout"
-	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
 )
@@ -65,23 +64,6 @@ func (s CodingStatus) MarginText() string {
 		return "some content is lost; the remaining " + text
 	}
 	return text
-}
-
-// coding combines this node's metadata with the statuses of the members that respond.
-func (v *localView) coding(statuses map[storage.NodeID]peer.Status) health.Coding {
-	content, _ := v.fsm.CodedContent() // after an error the node halts
-	cur, _ := v.fsm.Ring()
-	return health.Coding{Ring: cur, Content: content, Members: v.fsm.Nodes(), Statuses: statuses}
-}
-
-// storageNodesWithout returns the members that would store content without the member `id`.
-func (v *localView) storageNodesWithout(id storage.NodeID) (nodes []storage.RingNode) {
-	for _, m := range v.fsm.Nodes() {
-		if m.ID != id && m.Capacity > 0 && !v.isLeaving(m.ID) {
-			nodes = append(nodes, storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity})
-		}
-	}
-	return nodes
 }
 
 // summarizeCoding returns nil if coding is off, no content is coded, and the ring has no places for shards.

@@ -13,13 +13,12 @@ import (
 	"ringbin/storage/replica"
 )
 
-// statusReporter collects the status that this node reports to its peers. Its fields, except
-// the atomic ones, are the sources of that status.
-type statusReporter struct {
+// reporterOptions are the sources of a node's status.
+type reporterOptions struct {
 	*localView
-
 	version         string
 	membership      *membership
+	keys            *keyring
 	clock           *clusterClock
 	store           *blob.Store
 	replicas        *replica.Replicator
@@ -28,14 +27,67 @@ type statusReporter struct {
 	logWrites       *disk.Writes
 	certs           *httpserver.Certificate // nil without TLS on the public port
 	requestLogFails func() bool
-	drives          func() []storage.DriveStatus
 	coderStatus     func() coder.Status
-	secretPlace     func() peer.SecretPlace
-	digestStatus    func() peer.DigestStatus
+	canSendDigests  func() bool
+	digestsFail     func() bool
+}
+
+// statusReporter collects the status that this node reports to its peers.
+type statusReporter struct {
+	*localView
+	version         string
+	membership      *membership
+	keys            *keyring
+	clock           *clusterClock
+	store           *blob.Store
+	replicas        *replica.Replicator
+	ballast         *disk.Ballast
+	slow            *disk.Slow
+	logWrites       *disk.Writes
+	certs           *httpserver.Certificate
+	requestLogFails func() bool
+	coderStatus     func() coder.Status
+	canSendDigests  func() bool
+	digestsFail     func() bool
+
+	followerReports followerReports
 
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 
 	ringHeld atomic.Pointer[string] // why the leader's loop holds the next ring; nil: it does not
+}
+
+// newStatusReporter returns a reporter that reads the given sources.
+func newStatusReporter(o reporterOptions) *statusReporter {
+	return &statusReporter{
+		localView:       o.localView,
+		version:         o.version,
+		membership:      o.membership,
+		keys:            o.keys,
+		clock:           o.clock,
+		store:           o.store,
+		replicas:        o.replicas,
+		ballast:         o.ballast,
+		slow:            o.slow,
+		logWrites:       o.logWrites,
+		certs:           o.certs,
+		requestLogFails: o.requestLogFails,
+		coderStatus:     o.coderStatus,
+		canSendDigests:  o.canSendDigests,
+		digestsFail:     o.digestsFail,
+	}
+}
+
+// RecordBackupRead records that a backup has just read all metadata.
+func (sr *statusReporter) RecordBackupRead() { sr.backupRead.Store(sr.clock.wallMillis()) }
+
+// SetRingHeld sets why the leader holds the next ring, or "", and reports whether a hold begins with this call.
+func (sr *statusReporter) SetRingHeld(why string) (begins bool) {
+	if why == "" {
+		sr.ringHeld.Store(nil)
+		return false
+	}
+	return sr.ringHeld.Swap(&why) == nil
 }
 
 // status returns what this node reports to its peers.
@@ -53,7 +105,7 @@ func (sr *statusReporter) status() peer.Status {
 	if free, total, err := sr.store.FreeBytes(); err == nil {
 		st.FreeBytes, st.TotalBytes = free, total
 	}
-	st.Drives, st.LargeBlobs = sr.drives(), sr.store.IndexStatus().LargeBlobs
+	st.Drives, st.LargeBlobs = sr.Drives(), sr.store.IndexStatus().LargeBlobs
 	if index, hash, err := sr.fsm.StateHash(); err == nil {
 		st.StateIndex, st.StateHash = index, hash
 	}
@@ -82,10 +134,10 @@ func (sr *statusReporter) status() peer.Status {
 	blockedBy := sr.replicas.RebuildBlockedBy()
 	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
 	st.NoContent, st.FloorBytes = sr.membership.capacity() == 0, new(sr.store.FloorBytes())
-	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.secretPlace()
-	st.Secrets = sr.membership.keys.secretsStatus()
+	st.Coder, st.SecretPlace = reportCoder(sr.coderStatus()), sr.keys.secretPlace()
+	st.Secrets = sr.keys.secretsStatus()
 	st.Followers = sr.followerReports.list()
-	st.Digest = sr.digestStatus()
+	st.Digest = peer.DigestStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
 	return st
 }
 
@@ -97,9 +149,23 @@ func reportCoder(c coder.Status) peer.CoderStatus {
 	return st
 }
 
+// scrubLatePercent is how much longer than configured the scrub may take.
+const scrubLatePercent = 25
+
 // isScrubLate reports whether the scrub, which reads and checks all copies, takes more
 // than scrubLatePercent longer than configured.
 func (sr *statusReporter) isScrubLate() bool {
 	every := sr.replicas.ScrubInterval()
 	return every > 0 && sr.replicas.ScrubStatus().Age(time.Now()) > every+every/100*scrubLatePercent
+}
+
+// Drives returns the state of each drive, without any I/O on them.
+func (sr *statusReporter) Drives() []storage.DriveStatus {
+	drives := sr.store.Drives()
+	for i := range drives {
+		if !drives[i].Displaced {
+			drives[i].Scrubbed = sr.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
+		}
+	}
+	return drives
 }

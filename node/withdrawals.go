@@ -146,14 +146,9 @@ func (w *withdrawals) await(ctx context.Context) error {
 	return w.reads.catchUp(ctx)
 }
 
-// RecordWithdrawal makes this node's local reads wait for a log index.
-func (s rpcServer) RecordWithdrawal(ctx context.Context, index uint64) (bool, error) {
-	if err := s.n.requireMember(ctx); err != nil {
-		return false, err
-	}
-	w := s.n.withdrawals
+// Record makes this node's local reads wait for a log index that another member has announced.
+func (w *withdrawals) Record(index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.required.Store(max(w.required.Load(), index))
-	return true, nil
 }

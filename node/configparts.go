@@ -1,0 +1,53 @@
+package node
+
+// The functions in this file give each part of a node the options that it needs.
+
+func (c Config) forAddresses() addressConfig {
+	return addressConfig{
+		Join:            c.Join,
+		AdvertiseHost:   c.AdvertiseHost,
+		BootstrapExpect: c.BootstrapExpect,
+		ServesTLS:       c.TLSCert != "",
+		DataDir:         c.DataDir,
+		Version:         c.Version,
+		Network:         c.Network,
+	}
+}
+
+func (c Config) forKeyring() keyringConfig {
+	return keyringConfig{
+		SecretGiven: len(c.Secret) > 0,
+		SecretFile:  c.SecretFile,
+		DataDir:     c.DataDir,
+		Drives:      c.Drives,
+	}
+}
+
+func (c Config) forMembership() membershipConfig {
+	return membershipConfig{
+		Name:         c.Name,
+		Zone:         c.Zone,
+		Capacity:     c.Capacity,
+		NoContent:    c.NoContent,
+		Join:         c.Join,
+		Replace:      c.Replace,
+		Version:      c.Version,
+		DataDir:      c.DataDir,
+		Drives:       c.Drives,
+		DriveTimeout: c.DriveTimeout,
+		FS:           c.FS,
+	}
+}
+
+func (c Config) forMonitor() monitorConfig {
+	return monitorConfig{
+		RaftMultiplier: c.RaftMultiplier,
+		MaxStale:       c.MaxStale,
+		LongLogEntries: c.LongLogEntries,
+		TrustedProxies: c.TrustedProxies,
+		IgnoredSecret:  c.IgnoredSecret,
+		SecretFiles:    c.secretFiles(),
+		S3:             c.S3,
+		S3Domain:       c.S3Domain,
+	}
+}

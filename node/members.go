@@ -1,0 +1,157 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"ringbin/node/errcode"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
+// failure: the node has nothing more to do.
+var ErrLeft = errLeft
+
+// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
+var ErrRemoved = errRemoved
+
+// MemberID returns the id of the member whose id or name is `ref`. The lookup sees every write that
+// was committed before the call.
+func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (storage.NodeID, error) {
+	const op = "node.MemberID"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return "", err
+	}
+	if err := s.n.reads.catchUp(ctx); err != nil {
+		return "", err
+	}
+	m, err := findMember(op, s.n.fsm.Nodes(), ref)
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeNoMember {
+		return "", state.NotFoundError(op)
+	}
+	return m.ID, err
+}
+
+// ClusterHosts returns the names and addresses of all nodes' hosts, sorted. Requests
+// that a node makes on behalf of a user must not go to these hosts.
+func (s *Service) ClusterHosts() []string {
+	known := s.n.fsm.Nodes()
+	known = append(known, s.n.membership.ownMemberRecord())
+	seen := map[string]bool{}
+	for _, m := range known {
+		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {
+			if host, _, err := net.SplitHostPort(addr); err == nil && host != "" {
+				seen[host] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(seen))
+}
+
+// Leaving is the result of [Service.Leave].
+type Leaving struct {
+	ID       string   `json:"id"`
+	Leaving  bool     `json:"leaving"`
+	Warnings []string `json:"warnings"` // what the cluster loses with the member
+}
+
+// Leave starts the graceful removal of a member. The member's content moves to other nodes, it gives up
+// its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
+// removal then continues in the background, even across leader changes and restarts.
+//
+// Without `force`, Leave returns KindConflict if content would have fewer copies than now, if the cluster could no
+// longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the coded content.
+func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
+	const op = "node.Leave"
+	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
+		return Leaving{}, err
+	}
+	n := s.n
+	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.CountOtherStorageNodes(id) == 0 {
+		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
+	}
+	warnings, grave := n.manager.describeRedundancyLoss(id)
+	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
+	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
+		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
+	}
+	warnings, grave = append(warnings, codedWarnings...), append(grave, codedGrave...)
+	if len(grave) > 0 && !force {
+		return Leaving{}, refuseLeave(grave[0], ": use --force to continue")
+	}
+	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
+		if storage.CodeOf(err) == errcode.LastNode {
+			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
+		}
+		return Leaving{}, err
+	}
+	n.logger.Info("node is leaving", "node", string(id), "warnings", append(grave, warnings...))
+	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
+}
+
+// leaveRefusedError is a refusal of [Service.Leave] that force overrides.
+type leaveRefusedError struct {
+	refusal *storage.Error
+	loss    string
+}
+
+func (e *leaveRefusedError) Error() string { return e.refusal.Error() }
+
+func (e *leaveRefusedError) Unwrap() error { return e.refusal }
+
+func refuseLeave(loss, advice string) error {
+	refusal := &storage.Error{Op: "node.Leave", Kind: storage.KindConflict, Text: loss + advice}
+	return &leaveRefusedError{refusal: refusal, loss: loss}
+}
+
+// LossOfForcedLeave reports whether force would override an error of [Service.Leave], and describes what the cluster
+// would then lose.
+func LossOfForcedLeave(err error) (loss string, ok bool) {
+	refused, ok := errors.AsType[*leaveRefusedError](err)
+	if !ok {
+		return "", false
+	}
+	return refused.loss, true
+}
+
+// describeCodedLoss is like [memberManager.describeRedundancyLoss] for coded content.
+func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnings, grave []string) {
+	if len(n.coding(nil).Schemes()) == 0 {
+		return nil, nil
+	}
+	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
+		return nil, nil
+	}
+	coding, remaining := n.monitor.measureCoding(ctx), n.storageNodesWithout(id)
+	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
+	if err != nil {
+		return nil, nil // no node would remain, which DrainNode refuses even with force
+	}
+	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned, n.store.FloorBytes())}
+	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
+}
+
+// AbortLeave cancels the draining of a member that was asked to leave.
+func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
+	if err := s.requireOperatorAndMember(ctx, "node.AbortLeave", c, id); err != nil {
+		return err
+	}
+	return s.n.state.RunCommand(ctx, meta.DrainNode{ID: id})
+}
+
+// HoldMoves pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
+// rebalancing in progress; data that has already moved stays on its new nodes. No new rebalancing begins
+// until the operator calls HoldMoves with false, or the membership changes.
+func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
+	if err := accounts.RequireOperator("node.HoldMoves", c); err != nil {
+		return err
+	}
+	return s.n.state.RunCommand(ctx, meta.HoldRing{Hold: hold})
+}
