@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -97,7 +98,7 @@ func RecordOperatorChange(ctx context.Context, s *Service, change string) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeRecorded) // hanging up must not hide the change
 	defer cancel()
-	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.selfID(), Change: printable(change)}); err != nil {
+	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: printable.Text(change)}); err != nil {
 		s.logger.Warn("a change by the operator may be missing from the cluster's events", "change", change, "err", err)
 	}
 }
@@ -107,34 +108,34 @@ func RecordOperatorChange(ctx context.Context, s *Service, change string) {
 func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
-	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.selfID(), Who: who})
+	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.view.SelfID(), Who: who})
 	s.logger.Info("operator logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }
 
 // recordClusterObservations records in the metadata who leads, which members are down, and which health problems
 // persist. It writes only if one of these has changed.
 func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
-	if l.fsm.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
+	if l.view.FSM.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
 		return nil
 	}
-	statuses, reasons := l.monitor.lastHealthCheck()
+	statuses, reasons := l.monitor.LastHealthCheck()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
 	// After a restore, the leader's record has no name until the node has updated it, and the event log needs one.
-	if !slices.ContainsFunc(l.fsm.Nodes(), func(m meta.Node) bool { return m.ID == l.selfID() && m.Name != "" }) {
+	if !slices.ContainsFunc(l.view.FSM.Nodes(), func(m meta.Node) bool { return m.ID == l.view.SelfID() && m.Name != "" }) {
 		return nil
 	}
-	was, _, err := l.fsm.LastObservation()
+	was, _, err := l.view.FSM.LastObservation()
 	if err != nil {
 		return err
 	}
 	knows := func(code string, id storage.NodeID) bool {
 		return slices.ContainsFunc(was.Conditions, func(c meta.Condition) bool { return c.Code == code && c.Node == id })
 	}
-	_, term := l.leaderTerm()
-	now := meta.ObserveCluster{Leader: l.selfID()}
-	for _, m := range l.fsm.Nodes() {
+	_, term := l.view.LeaderTerm()
+	now := meta.ObserveCluster{Leader: l.view.SelfID()}
+	for _, m := range l.view.FSM.Nodes() {
 		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"ringbin/node/errcode"
+	"ringbin/node/internal/consensus"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -46,19 +47,19 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	founding, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	founding, cancel := context.WithTimeout(ctx, consensus.CatchUpTimeout)
 	defer cancel()
-	if !s.n.awaitFounding(founding) {
+	if !s.n.view.AwaitFounding(founding) {
 		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_leader", Text: "the cluster is still being founded: check that all its nodes are running"}
 	}
 	stream, err := s.n.fsm.OpenSnapshotStream()
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Cluster: s.n.clusterID(), stream: stream, release: s.snapshots.keep(stream), sent: func() {
+	return &Snapshot{Cluster: s.n.view.ClusterID(), stream: stream, release: s.snapshots.keep(stream), sent: func() {
 		s.snapshots.recordRead()
 		s.n.reporter.RecordBackupRead()
 	}}, nil
@@ -80,7 +81,7 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if unreadable == nil {
 		return stored, nil
 	}
-	if s.n.reads.catchUp(ctx) != nil {
+	if s.n.reads.CatchUp(ctx) != nil {
 		return nil, unreadable
 	}
 	// Backups select their blobs by the settled date, too.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/node/datadir"
+	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -23,27 +24,27 @@ func TestSnapshotAwaitsFounding(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			p := newTestParts(t)
-			p.elect(t)
+			p.Elect(t)
 			if tc.settings {
-				member := p.membership.ownMemberRecord()
+				member := p.Membership.OwnMemberRecord()
 				member.Capacity = 0
-				mustSucceed(t, p.state.RunCommand(t.Context(), meta.PutNode{Node: member}))
+				viewtest.Must(t, p.State.RunCommand(t.Context(), meta.PutNode{Node: member}))
 			}
-			p.loop.runTasksOnce(t.Context(), p.group)
-			if ring, _ := p.fsm.Ring(); ring != nil || p.fsm.HasAllSettings() != tc.settings {
-				t.Fatalf("ring %v, settings stored %t", ring, p.fsm.HasAllSettings())
+			p.loop.runTasksOnce(t.Context(), p.Raft)
+			if ring, _ := p.View.FSM.Ring(); ring != nil || p.View.FSM.HasAllSettings() != tc.settings {
+				t.Fatalf("ring %v, settings stored %t", ring, p.View.FSM.HasAllSettings())
 			}
 			if !tc.id {
-				mustSucceed(t, p.dir.UpdateIdentity(func(id *datadir.Identity) { id.Cluster = "" }))
+				viewtest.Must(t, p.View.Dir.UpdateIdentity(func(id *datadir.Identity) { id.Cluster = "" }))
 			}
 
-			s := &Service{n: &Node{localView: p.localView, fsm: p.fsm, reads: p.reads}, snapshots: &backupSnapshots{stopped: true}}
+			s := &Service{n: &Node{view: p.View, fsm: p.View.FSM, reads: p.Reads}, snapshots: &backupSnapshots{stopped: true}}
 			snapshot, err := s.Snapshot(t.Context(), backupCaller)
 			if err == nil {
 				snapshot.Close()
 			}
 			if tc.settings && tc.id {
-				mustSucceed(t, err)
+				viewtest.Must(t, err)
 			} else if storage.KindOf(err) != storage.KindUnavailable || !strings.Contains(err.Error(), "still being founded") {
 				t.Errorf("got %v, want a temporary error that names the founding", err)
 			}

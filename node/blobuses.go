@@ -21,8 +21,8 @@ const (
 func (n *Node) clusterBlobUses(ctx context.Context, cids []storage.CID) ([]storage.BlobUse, error) {
 	ctx, cancel := context.WithTimeout(ctx, blobUsesTimeout)
 	defer cancel()
-	replies := peer.FanOut(ctx, n.otherMembers(), blobUsesFanOut, func(ctx context.Context, id storage.NodeID) ([]storage.BlobUse, error) {
-		if !n.isAliveInGossip(id) {
+	replies := peer.FanOut(ctx, n.view.OtherMembers(), blobUsesFanOut, func(ctx context.Context, id storage.NodeID) ([]storage.BlobUse, error) {
+		if !n.view.IsAliveInGossip(id) {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, blobUsesDeadTimeout)
 			defer cancel()

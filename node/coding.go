@@ -11,8 +11,8 @@ import (
 // newCoder returns the node's coder. It asks the monitor for statuses only once it runs.
 func (n *Node) newCoder() *coder.Coder {
 	return coder.New(coder.Options{
-		Self: n.selfID(), FSM: n.fsm, Stat: n.store.Stat, Logger: n.logger,
-		Statuses:  func() map[storage.NodeID]peer.Status { return n.monitor.lastStatuses() },
+		Self: n.view.SelfID(), FSM: n.fsm, Stat: n.store.Stat, Logger: n.logger,
+		Statuses:  func() map[storage.NodeID]peer.Status { return n.monitor.LastStatuses() },
 		Converter: &coder.Converter{Blobs: n.replicas, Receipts: n.service.Content, Propose: n.state.RunCommand},
 	})
 }

@@ -19,7 +19,7 @@ func (n *Node) runGarbageCollection(ctx context.Context) {
 
 // awaitCurrentMetadata waits until the node has applied all committed log entries. It reports false if ctx ends first.
 func (n *Node) awaitCurrentMetadata(ctx context.Context) bool {
-	for n.reads.catchUp(ctx) != nil {
+	for n.reads.CatchUp(ctx) != nil {
 		select {
 		case <-ctx.Done():
 			return false
@@ -35,5 +35,5 @@ func (n *Node) erasureStandings(cids []storage.CID) ([]storage.Standing, error) 
 	if n.proposer.IsFrozen() {
 		return nil, storage.E("node.erasureStandings", storage.KindUnavailable, propose.ErrDiverged)
 	}
-	return n.fsm.Standings(n.selfID(), cids)
+	return n.fsm.Standings(n.view.SelfID(), cids)
 }

@@ -25,6 +25,9 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
+	"ringbin/node/internal/addresses"
+	"ringbin/node/internal/backupschedule"
+	"ringbin/node/internal/keyring"
 	"ringbin/node/openid"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
@@ -133,7 +136,7 @@ type Config struct {
 }
 
 // PackagedSecretFile is the file of which the packaged systemd service gets a private copy at each start.
-const PackagedSecretFile = packagedSecretFile
+const PackagedSecretFile = keyring.PackagedSecretFile
 
 // BackupSchedule makes a node back up the cluster while it is the leader. It is a node option and not a
 // replicated setting. So the credentials and the key stay out of the Raft log and out of the backup itself.
@@ -187,7 +190,7 @@ func (c Config) withDefaults() Config {
 	}
 	c.Join = normalizeJoinAddresses(c.Join)
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)
-	c.Backup.Every = cmp.Or(c.Backup.Every, defaultBackupEvery)
+	c.Backup.Every = cmp.Or(c.Backup.Every, backupschedule.DefaultEvery)
 	return c
 }
 
@@ -226,7 +229,7 @@ func (c Config) validate() error {
 	if field, want := c.OIDC.Fault(); field != "" {
 		return bad(field, want)
 	}
-	if field, want := backupConfig(c.Backup).invalidOption(c.DataDir); field != "" {
+	if field, want := backupschedule.Config(c.Backup).InvalidOption(c.DataDir); field != "" {
 		return bad(field, want)
 	}
 	if field, want := c.Init.invalidOption(); field != "" {
@@ -297,7 +300,7 @@ func (c Config) invalidDomainReason() string {
 	case !isDomain(c.S3Domain):
 		return "a domain in small letters, without scheme and port, such as s3.example.com"
 	}
-	for _, site := range []string{"localhost", hostOf(c.HTTP), hostOfURL(c.PasteBaseURL), hostOfURL(c.ContentBaseURL)} {
+	for _, site := range []string{"localhost", addresses.HostOf(c.HTTP), hostOfURL(c.PasteBaseURL), hostOfURL(c.ContentBaseURL)} {
 		if site == c.S3Domain || strings.HasSuffix(site, "."+c.S3Domain) {
 			return "a domain apart from the site, because uploaded pages run there: " + site + " would belong to it"
 		}
@@ -312,7 +315,7 @@ func (c Config) siteHostSharingS3Domain() string {
 	if err != nil {
 		return ""
 	}
-	for _, site := range []string{hostOf(c.HTTP), hostOfURL(c.PasteBaseURL)} {
+	for _, site := range []string{addresses.HostOf(c.HTTP), hostOfURL(c.PasteBaseURL)} {
 		if domain, err := publicsuffix.EffectiveTLDPlusOne(site); err == nil && domain == buckets {
 			return site
 		}
@@ -367,7 +370,7 @@ func (n *Node) keepSecret(created []byte) error {
 				"do", "unless that secret is lost, restart the node with --cluster-secret-file and the original file")
 		}
 		return n.dir.WriteSecret(created)
-	case encrypts && n.keys.secretPlace() != peer.SecretElsewhere:
+	case encrypts && n.keys.SecretPlace() != peer.SecretElsewhere:
 		n.logger.Warn("the cluster secret is stored with the data, so anyone who obtains the data can decrypt the objects",
 			"do", "keep the secret file only outside the data directory and the drives, and name it with --cluster-secret-file")
 	}

@@ -1,9 +1,16 @@
 package node
 
+import (
+	"ringbin/node/internal/addresses"
+	"ringbin/node/internal/keyring"
+	"ringbin/node/internal/membership"
+	"ringbin/node/internal/monitor"
+)
+
 // The functions in this file give each part of a node the options that it needs.
 
-func (c Config) forAddresses() addressConfig {
-	return addressConfig{
+func (c Config) forAddresses() addresses.Config {
+	return addresses.Config{
 		Join:            c.Join,
 		AdvertiseHost:   c.AdvertiseHost,
 		BootstrapExpect: c.BootstrapExpect,
@@ -14,8 +21,8 @@ func (c Config) forAddresses() addressConfig {
 	}
 }
 
-func (c Config) forKeyring() keyringConfig {
-	return keyringConfig{
+func (c Config) forKeyring() keyring.Config {
+	return keyring.Config{
 		SecretGiven: len(c.Secret) > 0,
 		SecretFile:  c.SecretFile,
 		DataDir:     c.DataDir,
@@ -23,8 +30,8 @@ func (c Config) forKeyring() keyringConfig {
 	}
 }
 
-func (c Config) forMembership() membershipConfig {
-	return membershipConfig{
+func (c Config) forMembership() membership.Config {
+	return membership.Config{
 		Name:         c.Name,
 		Zone:         c.Zone,
 		Capacity:     c.Capacity,
@@ -39,8 +46,8 @@ func (c Config) forMembership() membershipConfig {
 	}
 }
 
-func (c Config) forMonitor() monitorConfig {
-	return monitorConfig{
+func (c Config) forMonitor() monitor.Config {
+	return monitor.Config{
 		RaftMultiplier: c.RaftMultiplier,
 		MaxStale:       c.MaxStale,
 		LongLogEntries: c.LongLogEntries,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/node/internal/localview"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -12,7 +13,7 @@ import (
 
 // driveEvents records in the cluster's event log when a drive of this node leaves or enters service.
 type driveEvents struct {
-	*localView
+	view *localview.View
 
 	state   *state.State
 	catchUp func(context.Context) error
@@ -26,11 +27,11 @@ type driveEvents struct {
 // recordChanges writes an event for each path whose state differs from its last event. What fails is
 // written by a later call.
 func (e *driveEvents) recordChanges(ctx context.Context) {
-	if e.fsm.Level() < meta.Level5 || e.out == nil && e.readLog(ctx) != nil {
+	if e.view.FSM.Level() < meta.Level5 || e.out == nil && e.readLog(ctx) != nil {
 		return
 	}
 	for _, d := range e.drives() {
-		event := meta.RecordActivity{Kind: meta.ActivityDriveBack, Node: e.selfID(), Drive: d.Path}
+		event := meta.RecordActivity{Kind: meta.ActivityDriveBack, Node: e.view.SelfID(), Drive: d.Path}
 		switch {
 		case d.Displaced:
 			continue
@@ -40,7 +41,7 @@ func (e *driveEvents) recordChanges(ctx context.Context) {
 			continue
 		}
 		if err := e.state.RunCommand(ctx, event); err != nil {
-			e.logger.Debug("the state of a drive is not in the event log yet", "drive", d.Path, "err", err)
+			e.view.Logger.Debug("the state of a drive is not in the event log yet", "drive", d.Path, "err", err)
 			return
 		}
 		e.out[d.Path] = d.Out()
@@ -51,8 +52,8 @@ func (e *driveEvents) readLog(ctx context.Context) error {
 	if err := e.catchUp(ctx); err != nil {
 		return err
 	}
-	self, _ := e.fsm.Node(e.selfID())
-	events, err := e.fsm.DriveActivities(e.fsm.Now())
+	self, _ := e.view.FSM.Node(e.view.SelfID())
+	events, err := e.view.FSM.DriveActivities(e.view.FSM.Now())
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/internal/monitor"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
@@ -15,12 +16,12 @@ func (s *Service) ProbeDrives(ctx context.Context, c accounts.Caller, id storage
 	if err := accounts.RequireOperator("node.ProbeDrives", c); err != nil {
 		return nil, err
 	}
-	statuses := s.n.monitor.lastStatuses()
+	statuses := s.n.monitor.LastStatuses()
 	if id != "" {
 		statuses = map[storage.NodeID]peer.Status{id: statuses[id]}
 	}
 	unfinished = []string{}
-	for member := range callMembersWithDrives(ctx, statuses, s.n.peers.ProbeDrives) {
+	for member := range monitor.CallMembersWithDrives(ctx, statuses, s.n.peers.ProbeDrives) {
 		unfinished = append(unfinished, statuses[member].Name)
 	}
 	slices.Sort(unfinished)
@@ -30,8 +31,8 @@ func (s *Service) ProbeDrives(ctx context.Context, c accounts.Caller, id storage
 // MeasureMargin makes the members test their drives if any content is coded, so that [Service.Health] reports idle
 // drives that are gone.
 func MeasureMargin(ctx context.Context, s *Service) {
-	if s.n.hasJoined() && s.n.hasCodedContent() {
-		s.n.monitor.measureCoding(ctx)
+	if s.n.view.HasJoined() && s.n.hasCodedContent() {
+		s.n.monitor.MeasureCoding(ctx)
 	}
 }
 

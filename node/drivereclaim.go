@@ -16,7 +16,7 @@ func (s *Service) ReclaimDrive(ctx context.Context, c accounts.Caller, id storag
 		return storage.DriveReclaim{}, err
 	}
 	q := peer.ReclaimDriveRequest{Path: path, Confirm: confirm}
-	if id == s.n.selfID() {
+	if id == s.n.view.SelfID() {
 		return s.n.reclaimDrive(ctx, q)
 	}
 	return s.n.peers.ReclaimDrive(ctx, id, q)
@@ -43,7 +43,7 @@ func (n *Node) reclaimDrive(ctx context.Context, q peer.ReclaimDriveRequest) (st
 	if !found {
 		return storage.DriveReclaim{}, noSuchDriveError("node.reclaimDrive", q.Path)
 	}
-	if err := n.reads.catchUp(ctx); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return storage.DriveReclaim{}, err
 	}
 	r := storage.DriveReclaim{Path: d.Path, ProtectedFor: cmp.Or(d.ProtectedFor, n.store.KeepsFilesFor(d.Path))}

@@ -24,7 +24,7 @@ func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage
 		return storage.DriveStatus{}, err
 	}
 	q := peer.RemoveDriveRequest{Path: path, Force: force}
-	if id == s.n.selfID() {
+	if id == s.n.view.SelfID() {
 		return s.n.startDriveRemoval(ctx, q)
 	}
 	return s.n.peers.RemoveDrive(ctx, id, q)
@@ -124,7 +124,7 @@ func (n *Node) mostSiblings() (most int) {
 		return 0
 	}
 	for p := range storage.Partitions {
-		own := slices.DeleteFunc(cur.ShardOwners(p), func(o storage.RingNode) bool { return o.ID != n.selfID() })
+		own := slices.DeleteFunc(cur.ShardOwners(p), func(o storage.RingNode) bool { return o.ID != n.view.SelfID() })
 		most = max(most, len(own))
 	}
 	return most

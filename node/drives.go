@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringbin/node/internal/localview"
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -18,14 +19,14 @@ const defaultDriveCheckEvery = 10 * time.Second
 
 // driveManager enables the store's index once the cluster level allows it, and from then on attaches drives.
 type driveManager struct {
-	*localView
+	view     *localview.View
 	store    *blob.Store
 	replicas *replica.Replicator
 	every    time.Duration
 }
 
-func newDriveManager(v *localView, store *blob.Store, replicas *replica.Replicator, every time.Duration) *driveManager {
-	return &driveManager{localView: v, store: store, replicas: replicas, every: cmp.Or(every, defaultDriveCheckEvery)}
+func newDriveManager(v *localview.View, store *blob.Store, replicas *replica.Replicator, every time.Duration) *driveManager {
+	return &driveManager{view: v, store: store, replicas: replicas, every: cmp.Or(every, defaultDriveCheckEvery)}
 }
 
 // run must begin after the node has become a member. It returns when ctx ends.
@@ -48,7 +49,7 @@ func (m *driveManager) run(ctx context.Context) {
 
 // awaitIndexLevel waits until no member can be a version without the index. It returns false if ctx ends first.
 func (m *driveManager) awaitIndexLevel(ctx context.Context) bool {
-	changes, stop := m.fsm.Watch()
+	changes, stop := m.view.FSM.Watch()
 	defer stop()
 	for !m.canUseBlobIndex() {
 		select {
@@ -61,19 +62,19 @@ func (m *driveManager) awaitIndexLevel(ctx context.Context) bool {
 }
 
 func (m *driveManager) canUseBlobIndex() bool {
-	return m.fsm.Level() >= meta.Level4 || m.store.IndexStatus().Enabled
+	return m.view.FSM.Level() >= meta.Level4 || m.store.IndexStatus().Enabled
 }
 
 // attachNewDrives attaches the drives that are new or have returned.
 func (m *driveManager) attachNewDrives(ctx context.Context) {
-	if !m.hasJoined() || !m.canUseBlobIndex() {
+	if !m.view.HasJoined() || !m.canUseBlobIndex() {
 		return
 	}
 	if err := m.store.EnableIndex(); err != nil {
-		m.logger.Error("cannot enable the blob index", "err", err)
+		m.view.Logger.Error("cannot enable the blob index", "err", err)
 		return
 	}
-	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.clusterID(), Node: m.selfID(), WasRemoved: m.wasRemoved})
+	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.view.ClusterID(), Node: m.view.SelfID(), WasRemoved: m.view.WasRemoved})
 }
 
 // probeAndAttachDrives is like attachNewDrives, but first tests the drives in service, which wakes them. If
@@ -95,7 +96,7 @@ func (m *driveManager) probeAndAttachDrives(ctx context.Context, lostOnPeers boo
 // recordDriveEvents keeps the cluster's event log in step with this node's drives until ctx ends.
 func (n *Node) recordDriveEvents(ctx context.Context) {
 	if len(n.store.DrivePaths()) > 0 {
-		events := &driveEvents{localView: n.localView, state: n.state, catchUp: n.reads.catchUp, drives: n.store.Drives}
+		events := &driveEvents{view: n.view, state: n.state, catchUp: n.reads.CatchUp, drives: n.store.Drives}
 		periodic.Repeat(ctx, n.drives.every, n.driveChanges.Watch, events.recordChanges)
 	}
 }
@@ -106,7 +107,7 @@ func (n *Node) Drives() []storage.DriveStatus { return n.reporter.Drives() }
 // ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
 // removed, exchanged or added while it had no reason to access them.
 func (n *Node) ProbeDrives(ctx context.Context) {
-	n.drives.probeAndAttachDrives(ctx, n.monitor.isAnyContentLost())
+	n.drives.probeAndAttachDrives(ctx, n.monitor.IsAnyContentLost())
 }
 
 // RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If

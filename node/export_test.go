@@ -16,7 +16,7 @@ func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return health.Reason{}, err
 	}
-	reason, _, err := n.keys.checkStoredSecrets()
+	reason, _, err := n.keys.CheckStoredSecrets()
 	return reason, err
 }
 
@@ -24,7 +24,7 @@ func (n *Node) FindUnreadable(ctx context.Context) (health.Reason, error) {
 func (n *Node) WaitSealed(ctx context.Context) error {
 	for {
 		applied := n.fsm.AppliedIndex()
-		if _, stale, err := n.keys.checkStoredSecrets(); err != nil || !stale {
+		if _, stale, err := n.keys.CheckStoredSecrets(); err != nil || !stale {
 			return err
 		}
 		if err := n.fsm.WaitApplied(ctx, applied+1); err != nil {
@@ -56,7 +56,7 @@ func EventToken(n *Node, target string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.keys.webhookToken(t)
+	return n.keys.WebhookToken(t)
 }
 
 // WaitRing returns once the current ring has the given number of nodes and no ring
@@ -82,13 +82,13 @@ func (n *Node) Levels() (level, knows meta.Level) { return n.fsm.Level(), n.fsm.
 // RaiseAs raises the cluster's level like a leader that has asked the members in
 // the given term.
 func (n *Node) RaiseAs(ctx context.Context, term uint64, level meta.Level) error {
-	raft, _ := n.raft()
-	return n.manager.commitLevel(ctx, raft, term, n.memberIDs(raft), level)
+	raft, _ := n.view.Raft()
+	return n.manager.CommitLevel(ctx, raft, term, n.view.MemberIDs(raft), level)
 }
 
 // Term returns the node's Raft term.
 func (n *Node) Term() uint64 {
-	raft, _ := n.raft()
+	raft, _ := n.view.Raft()
 	return raft.Term()
 }
 
@@ -101,9 +101,9 @@ func (n *Node) Joining() (done func()) {
 
 // AdmitPartly does what the leader does for a joining node, but stops before it adds the node to Raft.
 func (n *Node) AdmitPartly(ctx context.Context, joining *Node) (err error) {
-	record := joining.membership.ownMemberRecord()
-	record.Level = n.levelForMemberRecord(joining.fsm.KnownLevel())
-	if record.Name, err = n.manager.chooseJoinName(ctx, joining.membership.joinRequest()); err != nil {
+	record := joining.membership.OwnMemberRecord()
+	record.Level = n.view.LevelForMemberRecord(joining.fsm.KnownLevel())
+	if record.Name, err = n.manager.ChooseJoinName(ctx, joining.membership.JoinRequest()); err != nil {
 		return err
 	}
 	return n.state.RunCommand(ctx, meta.PutNode{Node: record})
@@ -115,11 +115,11 @@ func (n *Node) OpenGossip(ctx context.Context) error {
 	if n.listeners.Gossip, _, err = n.cfg.Network.ListenGossip(ctx, n.listeners.GossipBind); err != nil {
 		return err
 	}
-	return n.addresses.openGossip(n.ctx)
+	return n.addresses.OpenGossip(n.ctx)
 }
 
 // End reports an error through [Node.Failed], as a fault does.
-func (n *Node) End(err error) { n.faults.signalFailed(err) }
+func (n *Node) End(err error) { n.faults.SignalFailed(err) }
 
 // CountedLong makes the node behave as if it had counted requests for an hour.
 func (n *Node) CountedLong() { n.service.Limits.SkipCounterDelay() }
@@ -135,7 +135,7 @@ func (n *Node) AdmittedAlone(token int64) int64 {
 
 // SendDigests makes one pass over the accounts, beside those of the node's own loop.
 func SendDigests(ctx context.Context, n *Node) error {
-	_, err := accounts.NewDigestSender(n.service.Accounts, n.clock.estimateTimes).SendDue(ctx)
+	_, err := accounts.NewDigestSender(n.service.Accounts, n.clock.EstimateTimes).SendDue(ctx)
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/feed"
+	"ringbin/node/internal/printable"
 	"ringbin/node/internal/stores"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -25,12 +26,12 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return feed.Batch{}, err
 	}
-	now := s.n.clock.nowForExpiry()
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	now := s.n.clock.NowForExpiry()
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return feed.Batch{}, err
 	}
-	raft, ok := s.n.raft()
-	if !ok || s.n.fsm.Level() < meta.Level6 || s.n.clusterID() == "" {
+	raft, ok := s.n.view.Raft()
+	if !ok || s.n.fsm.Level() < meta.Level6 || s.n.view.ClusterID() == "" {
 		return feed.Batch{}, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished, Text: "Following the log needs version 1.3.0 on all nodes: finish the upgrade",
 		}
@@ -43,7 +44,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	times := s.n.fsm.Times()
 	r := feedReader{raft: raft, applied: applied, clocksAhead: times.Clocks - times.Running}
 	b := feed.Batch{
-		Cluster: s.n.clusterID(), Epoch: epoch.Number, StateHash: hash[:],
+		Cluster: s.n.view.ClusterID(), Epoch: epoch.Number, StateHash: hash[:],
 		Now: now, Former: epoch.FormerClusters, Secrets: s.n.trust.Fingerprints(), HandedTo: s.n.fsm.Handover().Log,
 		Promoted: s.n.dir.Identity().Promoted || isFromPromotion(epoch), HandedOverBy: epoch.HandedOverBy, EpochIndex: epoch.Index,
 	}
@@ -55,7 +56,7 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	}
 	if b.Break != "" {
 		b.Reported = map[string]uint64{}
-		for _, f := range s.n.followers() {
+		for _, f := range s.n.view.Followers() {
 			b.Reported[f.Last.Log] = f.Last.Index
 			if !f.Last.Standby && f.Last.Reaches != 0 {
 				b.Backups = append(b.Backups, f.Last.Name)
@@ -184,11 +185,11 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	if backup.MayHaveCredentials(p.Name) {
 		return storage.Invalid(op, "invalid_parameter", "name", "a path, or a URL without @, ? and #")
 	}
-	if p.Cluster != "" && p.Cluster != s.n.clusterID() {
+	if p.Cluster != "" && p.Cluster != s.n.view.ClusterID() {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "The report has reached another cluster than the one that is followed: check the URLs"}
 	}
-	p.Name, p.Problem = printable(p.Name), printable(p.Problem)
-	p.Warning = printable(p.Warning)
+	p.Name, p.Problem = printable.Text(p.Name), printable.Text(p.Problem)
+	p.Warning = printable.Text(p.Warning)
 	if err := s.n.monitor.AcceptFollowerReport(p); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
+	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -36,7 +37,7 @@ func describeHandover(h meta.SiteHandover) *HandoverStatus {
 // CheckNotHandedOver returns the error that clients get during a handover. Reads are refused too, because they may be outdated.
 func CheckNotHandedOver(ctx context.Context, s *Service) error {
 	if s.n.fsm.Handover().Index != 0 {
-		_ = s.n.reads.catchUp(ctx) // another node may have acknowledged a cancellation
+		_ = s.n.reads.CatchUp(ctx) // another node may have acknowledged a cancellation
 	}
 	if s.n.fsm.Handover().Index == 0 {
 		return nil
@@ -55,7 +56,7 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return nil, err
 	}
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
 	if !force {
@@ -86,7 +87,7 @@ func awaitReadyStandby(ctx context.Context, s *Service, to string) error {
 
 func checkStandbyIsReady(s *Service, to string) error {
 	for _, f := range s.n.monitor.FollowersWithClashes() {
-		switch lag := time.Duration(f.Lag(s.n.clock.nowForExpiry())) * time.Millisecond; {
+		switch lag := time.Duration(f.Lag(s.n.clock.NowForExpiry())) * time.Millisecond; {
 		case !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
 		case f.Last.Problem != "":
 			return handoverConflict("The standby has a problem: %s. Solve that first, because this cluster may have the only complete copy. "+
@@ -136,7 +137,7 @@ func CompleteHandover(ctx context.Context, s *Service, c accounts.Caller, t feed
 	if err := accounts.RequireBackupAccess("node.CompleteHandover", c); err != nil {
 		return err
 	}
-	t.Successor = printable(t.Successor)
+	t.Successor = printable.Text(t.Successor)
 	err := s.state.RunCommand(ctx, meta.CompleteHandover(t))
 	if storage.KindOf(err) == storage.KindConflict {
 		return handoverConflict(`The cluster is not handed over to this standby, or a copy of it was promoted: see "ringbin cluster status" at the primary`)

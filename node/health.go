@@ -8,7 +8,7 @@ type Health = health.Health
 // Health returns the node's health report. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check, a few seconds ago.
 func (s *Service) Health() Health {
-	out := s.n.monitor.currentHealth()
+	out := s.n.monitor.CurrentHealth()
 	out.Lost = s.n.lostBlobs()
 	return out
 }

@@ -56,7 +56,7 @@ func (n *Node) runAudits(ctx context.Context, raft *cluster.Raft) {
 		}
 		began := time.Now()
 		if _, err := n.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt && err != nil {
-			n.faults.recordFatal("metadata audit failed", err)
+			n.faults.RecordFatal("metadata audit failed", err)
 		} else if err != nil && ctx.Err() == nil {
 			n.logger.Warn("metadata not audited", "err", err)
 		}
@@ -73,11 +73,11 @@ func (n *Node) StateHash() (index uint64, hash [32]byte, err error) {
 
 // CatchUp returns once this node has applied everything that was committed when CatchUp
 // was called. Without a leader it returns KindUnavailable.
-func (n *Node) CatchUp(ctx context.Context) error { return n.reads.catchUp(ctx) }
+func (n *Node) CatchUp(ctx context.Context) error { return n.reads.CatchUp(ctx) }
 
 // IsLeader reports whether this node is the leader.
 func (n *Node) IsLeader() bool {
-	raft, ok := n.raft()
+	raft, ok := n.view.Raft()
 	return ok && raft.IsLeader()
 }
 
@@ -105,7 +105,7 @@ func (n *Node) Placed() bool {
 			return false
 		}
 	}
-	return n.isMember(n.selfID())
+	return n.view.IsMember(n.view.SelfID())
 }
 
 // Catalogued returns the replicas and shards of live content in this node's metadata, sorted.
@@ -122,7 +122,7 @@ func (n *Node) Now() int64 { return n.fsm.Now() }
 func (n *Node) Times() clock.Times { return n.fsm.Times() }
 
 // GossipAlive reports whether gossip considers a node alive, which can be wrong.
-func (n *Node) GossipAlive(id storage.NodeID) bool { return n.placement().Alive(id) }
+func (n *Node) GossipAlive(id storage.NodeID) bool { return n.view.Placement().Alive(id) }
 
 // Held lists copies on this node with the metadata stored beside them, sorted by CID.
 // It begins after the given CID, or with the first one for nil.
@@ -147,7 +147,7 @@ func (n *Node) Erased(f storage.Fate) (blobs, bytes int64) {
 
 // Collect checks all copies on this node once, and erases those that may be erased.
 func (n *Node) Collect(ctx context.Context) error {
-	if err := n.reads.catchUp(ctx); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	return n.replicas.CollectGarbage(ctx)
@@ -193,7 +193,7 @@ func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
 		for i := range page {
 			cids[i] = page[i].CID
 		}
-		standings, err := n.fsm.Standings(n.selfID(), cids)
+		standings, err := n.fsm.Standings(n.view.SelfID(), cids)
 		if err != nil {
 			return all, err
 		}

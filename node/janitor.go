@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/consensus"
+	"ringbin/node/internal/localview"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
@@ -27,11 +29,11 @@ const (
 // the janitor has a goroutine of its own. Its tasks take turns, and each turn proposes at most one command of limited
 // size. A backlog in one task therefore delays neither the other tasks nor the clients' writes.
 type janitor struct {
-	*localView
+	view *localview.View
 
 	raft  *cluster.Raft
 	state *state.State
-	clock *clusterClock
+	clock *consensus.Clock
 
 	checked         time.Time // when it last checked for work
 	reports         time.Time // when it last searched the abuse reports
@@ -39,15 +41,15 @@ type janitor struct {
 	searchPaidUntil time.Time // the search for expired objects pauses while this is in the future
 }
 
-func newJanitor(view *localView, raft *cluster.Raft, st *state.State, clock *clusterClock) *janitor {
-	return &janitor{localView: view, raft: raft, state: st, clock: clock}
+func newJanitor(view *localview.View, raft *cluster.Raft, st *state.State, clock *consensus.Clock) *janitor {
+	return &janitor{view: view, raft: raft, state: st, clock: clock}
 }
 
 // runCleanupWhileLeader does the janitor's tasks until ctx ends, whenever this node is the leader.
 func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
-	periodic.Repeat(ctx, leaderLoopEvery, j.fsm.Watch, func(ctx context.Context) {
-		more := time.Since(j.checked) >= cleanupInterval(j.fsm.Settings())
-		for more && ctx.Err() == nil && j.raft.IsLeader() && j.fsm.Handover().Index == 0 {
+	periodic.Repeat(ctx, leaderLoopEvery, j.view.FSM.Watch, func(ctx context.Context) {
+		more := time.Since(j.checked) >= cleanupInterval(j.view.FSM.Settings())
+		for more && ctx.Err() == nil && j.raft.IsLeader() && j.view.FSM.Handover().Index == 0 {
 			j.checked = time.Now()
 			more = j.runTasksOnce(ctx)
 		}
@@ -73,7 +75,7 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		{"dropping settled abuse reports failed", j.dropStaleReports},
 	} {
 		again, err := task.turn(ctx)
-		warnOfFailure(j.logger, task.failure, err)
+		warnOfFailure(j.view.Logger, task.failure, err)
 		more = more || again && err == nil
 	}
 	return more
@@ -81,7 +83,7 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 
 // sweepExpired removes expired records from the metadata.
 func (j *janitor) sweepExpired(ctx context.Context) (more bool, err error) {
-	if !j.fsm.IsSweepDue(j.clock.estimateTimes().Settled) {
+	if !j.view.FSM.IsSweepDue(j.clock.EstimateTimes().Settled) {
 		return false, nil
 	}
 	r, err := state.Submit[meta.SweepResult](ctx, j.state, state.Nobody{}, meta.Sweep{Limit: sweepLimit})
@@ -94,7 +96,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	if began.Before(j.searchPaidUntil) {
 		return false, nil
 	}
-	c, due, err := j.fsm.ExpiredObjects(&j.expiry, j.clock.estimateTimes().Settled)
+	c, due, err := j.view.FSM.ExpiredObjects(&j.expiry, j.clock.EstimateTimes().Settled)
 	if err != nil || !due {
 		return false, err
 	}
@@ -118,7 +120,7 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 // down for the whole deletion grace period. The selection uses this node's estimate of the cluster's clock, so the FSM
 // checks each CID again against the timestamp of the log entry, and may find that none is due yet.
 func (j *janitor) markBlobsForErasure(ctx context.Context) (more bool, err error) {
-	cids, err := j.fsm.CIDsDueForErasure(j.clock.monotonicMillis(), condemnBatch)
+	cids, err := j.view.FSM.CIDsDueForErasure(j.clock.MonotonicMillis(), condemnBatch)
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
@@ -128,7 +130,7 @@ func (j *janitor) markBlobsForErasure(ctx context.Context) (more bool, err error
 
 // dropErasedBlobRecords deletes the records of content that was marked for erasure long ago.
 func (j *janitor) dropErasedBlobRecords(ctx context.Context) (more bool, err error) {
-	due, err := j.fsm.HasExpiredErasureRecords(j.clock.monotonicMillis())
+	due, err := j.view.FSM.HasExpiredErasureRecords(j.clock.MonotonicMillis())
 	if err != nil || !due {
 		return false, err
 	}
@@ -143,7 +145,7 @@ func (j *janitor) dropStaleReports(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	j.reports = time.Now()
-	gone, err := j.fsm.StaleReports(j.clock.estimateTimes().Settled)
+	gone, err := j.view.FSM.StaleReports(j.clock.EstimateTimes().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err
 	}

@@ -7,6 +7,10 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/internal/consensus"
+	"ringbin/node/internal/localview"
+	"ringbin/node/internal/membermanager"
+	"ringbin/node/internal/monitor"
 	"ringbin/node/service/state"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
@@ -17,15 +21,15 @@ const leaderLoopEvery = time.Second
 
 // leaderLoopOptions are the dependencies of a leaderLoop.
 type leaderLoopOptions struct {
-	*localView
+	view *localview.View
 
 	peers    *peer.Client
 	state    *state.State
-	reads    *readBarrier
-	clock    *clusterClock
-	reporter *statusReporter
-	monitor  *monitor
-	manager  *memberManager
+	reads    *consensus.ReadBarrier
+	clock    *consensus.Clock
+	reporter *monitor.Reporter
+	monitor  *monitor.Monitor
+	manager  *membermanager.Manager
 	store    *blob.Store
 }
 
@@ -45,19 +49,19 @@ type leaderLoop struct {
 }
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop {
-	return &leaderLoop{leaderLoopOptions: o, guard: &ringGuard{localView: o.localView, monitor: o.monitor, store: o.store}}
+	return &leaderLoop{leaderLoopOptions: o, guard: &ringGuard{view: o.view, monitor: o.monitor, store: o.store}}
 }
 
 // runTasksWhileLeader does the tasks until ctx ends, whenever this node is the leader.
 func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft) {
 	leadership, stopLeadership := raft.WatchLeadership()
 	defer stopLeadership()
-	changes, stopChanges := l.fsm.Watch()
+	changes, stopChanges := l.view.FSM.Watch()
 	defer stopChanges()
 	timer := time.NewTicker(leaderLoopEvery)
 	defer timer.Stop()
 	for {
-		l.clock.estimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
+		l.clock.EstimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			l.runTasksOnce(ctx, raft)
 		}
@@ -75,14 +79,14 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	if !l.commitTermStart(ctx, raft) {
 		return
 	}
-	warnOfFailure(l.logger, "advancing the cluster's time failed", l.advanceClusterClock(ctx))
-	warnOfFailure(l.logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
-	warnOfFailure(l.logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
-	warnOfFailure(l.logger, "changing the ring failed", l.proposeRing(ctx, raft))
-	warnOfFailure(l.logger, "changing the voters failed", l.manager.adjustVoters(ctx, raft))
-	warnOfFailure(l.logger, "removing replaced members failed", l.manager.removeReplacedMembers(ctx, raft))
-	warnOfFailure(l.logger, "removing leaving members failed", l.manager.removeDrainedMembers(ctx, raft))
-	warnOfFailure(l.logger, "updating the activity log failed", l.recordClusterObservations(ctx))
+	warnOfFailure(l.view.Logger, "advancing the cluster's time failed", l.advanceClusterClock(ctx))
+	warnOfFailure(l.view.Logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
+	warnOfFailure(l.view.Logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
+	warnOfFailure(l.view.Logger, "changing the ring failed", l.proposeRing(ctx, raft))
+	warnOfFailure(l.view.Logger, "changing the voters failed", l.manager.AdjustVoters(ctx, raft))
+	warnOfFailure(l.view.Logger, "removing replaced members failed", l.manager.RemoveReplacedMembers(ctx, raft))
+	warnOfFailure(l.view.Logger, "removing leaving members failed", l.manager.RemoveDrainedMembers(ctx, raft))
+	warnOfFailure(l.view.Logger, "updating the activity log failed", l.recordClusterObservations(ctx))
 }
 
 // warnOfFailure logs the error of a background task, if there is one.
@@ -96,17 +100,17 @@ func warnOfFailure(logger *slog.Logger, msg string, err error) {
 // It reports whether the command is committed.
 func (l *leaderLoop) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
-	if l.reads.hasTermStarted(term) {
+	if l.reads.HasTermStarted(term) {
 		return true
 	}
 	if err := l.state.RunCommand(ctx, meta.Tick{}); err != nil {
-		l.logger.Debug("tick not committed", "term", term, "err", err)
+		l.view.Logger.Debug("tick not committed", "term", term, "err", err)
 		return false
 	}
 	if raft.Term() != term || !raft.IsLeader() {
 		return false
 	}
-	l.reads.markTermStarted(term)
+	l.reads.MarkTermStarted(term)
 	return true
 }
 
@@ -117,10 +121,10 @@ const idleTick = time.Minute
 // advanceClusterClock updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
 func (l *leaderLoop) advanceClusterClock(ctx context.Context) error {
-	s, now := l.fsm.Settings(), l.clock.estimateTimes()
+	s, now := l.view.FSM.Settings(), l.clock.EstimateTimes()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
-	idle := now.Running-l.fsm.Times().Running >= pause
-	if !idle && !l.clock.clocksJumped(ctx, now) {
+	idle := now.Running-l.view.FSM.Times().Running >= pause
+	if !idle && !l.clock.ClocksJumped(ctx, now) {
 		return nil
 	}
 	return l.state.RunCommand(ctx, meta.Tick{})

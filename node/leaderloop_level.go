@@ -8,6 +8,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
+	"ringbin/node/internal/consensus"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -22,7 +23,7 @@ import (
 //   - The leader asks every node in the replicated member list and in Raft's configuration. It
 //     continues only when all have answered that they support the level.
 //   - No node can join through this leader between its last check of the member list and
-//     the commit (memberManager.joinLock).
+//     the commit (membermanager.Manager.joinLock).
 //   - The entry belongs to the term in which the members were asked. A deposed leader can't
 //     commit it, and nobody proposes it again.
 //   - A node that joins through another leader must enter the member list before Raft's configuration.
@@ -39,30 +40,30 @@ const (
 // raiseLevel raises the cluster's feature level to the highest one that every member
 // supports. It waits for continuous backups and standbys too, which would stop at the entry.
 func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
-	cur, _ := l.fsm.Ring()
+	cur, _ := l.view.FSM.Ring()
 	founding := cur == nil // the first settings and the first ring follow at once
-	if l.fsm.Level() >= l.fsm.KnownLevel() {
+	if l.view.FSM.Level() >= l.view.FSM.KnownLevel() {
 		return nil
 	}
 	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
 	// does not support the next level. Asking such a member again would only block the leader.
-	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.membersBelowLevel(l.fsm.Level()+1)) > 0) {
+	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.MembersBelowLevel(l.view.FSM.Level()+1)) > 0) {
 		return nil
 	}
 	l.levels = time.Now()
-	term, asked := raft.Term(), l.memberIDs(raft)
-	level := l.manager.highestCommonLevel(ctx, asked)
-	if level <= l.fsm.Level() {
+	term, asked := raft.Term(), l.view.MemberIDs(raft)
+	level := l.manager.HighestCommonLevel(ctx, asked)
+	if level <= l.view.FSM.Level() {
 		return nil
 	}
 
-	if err := l.reads.catchUp(ctx); err != nil { // a new leader may not have applied a follower's record yet
+	if err := l.reads.CatchUp(ctx); err != nil { // a new leader may not have applied a follower's record yet
 		return err
 	}
 	if len(l.monitor.FollowersBelowLevel(level)) > 0 {
 		return nil
 	}
-	return l.manager.commitLevel(ctx, raft, term, asked, level)
+	return l.manager.CommitLevel(ctx, raft, term, asked, level)
 }
 
 // storeInitialSettings stores the cluster's settings in the metadata if none are stored yet.
@@ -71,7 +72,7 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 // it was running with. So the leader commits an empty settings update, which makes every node, even an older version,
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
 func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
-	fsm := l.fsm
+	fsm := l.view.FSM
 	if fsm.HasAllSettings() {
 		return nil
 	}
@@ -89,18 +90,18 @@ func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raf
 // initialSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
 // of its founding nodes. `ready` is false while the leader waits for their answers, at most foundingWait.
 func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
-	founders := l.memberIDs(raft)
+	founders := l.view.MemberIDs(raft)
 	if founders == nil {
 		return s, false
 	}
 	if l.founding.IsZero() {
 		l.founding = time.Now()
 	}
-	statuses := map[storage.NodeID]peer.Status{l.selfID(): l.reporter.status()}
-	level, responded := l.fsm.KnownLevel(), true
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	statuses := map[storage.NodeID]peer.Status{l.view.SelfID(): l.reporter.Status()}
+	level, responded := l.view.FSM.KnownLevel(), true
+	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
 	defer cancel()
-	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.selfID() })
+	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.view.SelfID() })
 	for _, a := range peer.FanOut(ctx, others, len(others), l.peers.Status) {
 		if a.Err != nil {
 			responded = false
@@ -109,8 +110,8 @@ func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s
 		level = min(level, meta.Level(a.Value.Level))
 		statuses[a.ID] = a.Value
 	}
-	if (!responded || l.fsm.Level() < level) && time.Since(l.founding) < foundingWait {
+	if (!responded || l.view.FSM.Level() < level) && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
-	return meta.NewClusterSettings(l.fsm.Level(), health.SmallestVolume(statuses)), true
+	return meta.NewClusterSettings(l.view.FSM.Level(), health.SmallestVolume(statuses)), true
 }

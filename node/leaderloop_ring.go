@@ -6,6 +6,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
+	"ringbin/node/internal/localview"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -20,13 +21,13 @@ type ringRequest struct {
 }
 
 // requestedRing returns the request that the members and the settings call for, and the pending ring, if any.
-func requestedRing(v *localView) (q ringRequest, next *storage.Ring, err error) {
-	q.cur, next = v.fsm.Ring()
-	q.mixed, q.nodes = v.fsm.RingChange().Mixed, ringMembers(v, v.fsm.Nodes())
-	q.copies = min(v.fsm.Settings().Copies, countStorageNodes(q.nodes))
-	coding, err := v.fsm.UsesCoding()
+func requestedRing(v *localview.View) (q ringRequest, next *storage.Ring, err error) {
+	q.cur, next = v.FSM.Ring()
+	q.mixed, q.nodes = v.FSM.RingChange().Mixed, ringMembers(v, v.FSM.Nodes())
+	q.copies = min(v.FSM.Settings().Copies, countStorageNodes(q.nodes))
+	coding, err := v.FSM.UsesCoding()
 	if coding {
-		q.parity = v.coding(nil).Parity()
+		q.parity = v.Coding(nil).Parity()
 	}
 	return q, next, err
 }
@@ -70,17 +71,17 @@ func (q ringRequest) compute() (*storage.Ring, error) {
 func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	var verdict ringVerdict
 	defer func() { l.reportHeldRing(verdict.held) }()
-	q, next, err := requestedRing(l.localView)
+	q, next, err := requestedRing(l.view)
 	switch {
 	case err != nil:
 		return err
 	case next != nil:
 		return l.superviseRingChange(ctx, next, q.nodes, q.parity > 0)
-	case l.fsm.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.needsRing():
+	case l.view.FSM.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.needsRing():
 		return nil
 	case q.cur != nil:
 		verdict, err = l.guard.decide(ctx, q)
-	case allServersAreMembers(l.fsm.Nodes(), raft.Servers()) && l.fsm.HasAllSettings(): // the first ring waits for both
+	case localview.AllServersAreMembers(l.view.FSM.Nodes(), raft.Servers()) && l.view.FSM.HasAllSettings(): // the first ring waits for both
 		verdict.ring, err = q.compute()
 	}
 	if err != nil || verdict.ring == nil {
@@ -89,7 +90,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 	set := meta.SetRing{Ring: *verdict.ring}
 	if q.cur != nil {
 		set.From = q.cur.Version
-		l.logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.cur, &set.Ring))
+		l.view.Logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.cur, &set.Ring))
 	}
 	return l.state.RunCommand(ctx, set)
 }
@@ -98,7 +99,7 @@ func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error 
 func (l *leaderLoop) reportHeldRing(why string) {
 	begins := l.reporter.SetRingHeld(why)
 	if begins {
-		l.logger.Warn("rebalance held", "why", why)
+		l.view.Logger.Warn("rebalance held", "why", why)
 	}
 }
 
@@ -110,16 +111,16 @@ func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring
 	}
 	switch {
 	case !isPendingRingValid(next, nodes):
-		l.logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
+		l.view.Logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
 		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
 	case coding && slices.ContainsFunc(nodes, isNew):
 		// Fewer nodes each hold more shards, which may never fit. The new member may have been added for that reason.
-		l.logger.Info("rebalance restarted to include a new member", "version", next.Version)
+		l.view.Logger.Info("rebalance restarted to include a new member", "version", next.Version)
 		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
-	case l.fsm.RingChange().Left == 0:
+	case l.view.FSM.RingChange().Left == 0:
 		// A ring change normally completes when nodes report that they have fetched their new partitions.
 		// Here no partition has to move, so the leader sends that report itself.
-		self, _ := l.fsm.Node(l.selfID())
+		self, _ := l.view.FSM.Node(l.view.SelfID())
 		return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
 	}
 	return nil
@@ -128,8 +129,8 @@ func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring
 // awaitsSuccessor reports whether a dead member's replacement has yet to become a member. A ring without either of them
 // would make the others rebuild the dead member's shards, and perhaps decode all content.
 func (l *leaderLoop) awaitsSuccessor() bool {
-	for _, successor := range l.fsm.Replacements() {
-		if !l.isMember(successor) {
+	for _, successor := range l.view.FSM.Replacements() {
+		if !l.view.IsMember(successor) {
 			return true
 		}
 	}
@@ -138,8 +139,8 @@ func (l *leaderLoop) awaitsSuccessor() bool {
 
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
-func ringMembers(v *localView, members []meta.Node) []storage.RingNode {
-	draining, replaced := v.fsm.DrainingNodes(), v.fsm.Replacements()
+func ringMembers(v *localview.View, members []meta.Node) []storage.RingNode {
+	draining, replaced := v.FSM.DrainingNodes(), v.FSM.Replacements()
 	nodes := make([]storage.RingNode, 0, len(members))
 	for _, m := range members {
 		if _, dead := replaced[m.ID]; dead {

@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"ringbin/node/internal/viewtest"
 	"ringbin/storage/meta"
 )
 
@@ -11,14 +12,14 @@ import (
 func TestLeaderLoopFoundsCluster(t *testing.T) {
 	t.Parallel()
 	p := newTestParts(t)
-	p.elect(t)
-	p.loop.runTasksOnce(t.Context(), p.group)
-	if ring, _ := p.fsm.Ring(); ring != nil || p.fsm.HasAllSettings() || !p.reads.hasTermStarted(p.group.Term()) {
-		t.Fatalf("without members: ring %v, settings stored %t, term begun %t", ring, p.fsm.HasAllSettings(), p.reads.hasTermStarted(p.group.Term()))
+	p.Elect(t)
+	p.loop.runTasksOnce(t.Context(), p.Raft)
+	if ring, _ := p.View.FSM.Ring(); ring != nil || p.View.FSM.HasAllSettings() || !p.Reads.HasTermStarted(p.Raft.Term()) {
+		t.Fatalf("without members: ring %v, settings stored %t, term begun %t", ring, p.View.FSM.HasAllSettings(), p.Reads.HasTermStarted(p.Raft.Term()))
 	}
-	mustSucceed(t, p.state.RunCommand(t.Context(), meta.PutNode{Node: p.membership.ownMemberRecord()}))
-	p.loop.runTasksOnce(t.Context(), p.group)
-	if ring, _ := p.fsm.Ring(); ring == nil || ring.R != 1 || !p.fsm.HasAllSettings() || p.fsm.Level() != p.fsm.KnownLevel() {
-		t.Errorf("with its founder: ring %v, settings stored %t, level %d", ring, p.fsm.HasAllSettings(), p.fsm.Level())
+	viewtest.Must(t, p.State.RunCommand(t.Context(), meta.PutNode{Node: p.Membership.OwnMemberRecord()}))
+	p.loop.runTasksOnce(t.Context(), p.Raft)
+	if ring, _ := p.View.FSM.Ring(); ring == nil || ring.R != 1 || !p.View.FSM.HasAllSettings() || p.View.FSM.Level() != p.View.FSM.KnownLevel() {
+		t.Errorf("with its founder: ring %v, settings stored %t, level %d", ring, p.View.FSM.HasAllSettings(), p.View.FSM.Level())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/drain"
 	"ringbin/node/httpserver"
+	"ringbin/node/internal/addresses"
 )
 
 // GossipTransport carries the messages of memberlist.
@@ -22,8 +23,8 @@ func (n *Node) listen(ctx context.Context) error {
 	if err := n.listeners.Open(ctx, n.cfg.Network, at); err != nil {
 		return err
 	}
-	n.addresses = newAddressBook(ctx, addressBookOptions{
-		localView: n.localView, cfg: n.cfg.forAddresses(), trust: n.trust, identity: n.identity, listeners: &n.listeners, faults: n.faults,
+	n.addresses = addresses.New(ctx, addresses.Options{
+		View: n.view, Config: n.cfg.forAddresses(), Trust: n.trust, Identity: n.identity, Listeners: &n.listeners, Faults: n.faults,
 	})
 	n.peers = n.addresses.Peers()
 	return nil
@@ -90,7 +91,7 @@ func (n *Node) serveHTTP(h Handlers) {
 func (n *Node) runHTTP(ln net.Listener, serve func(net.Listener) error) {
 	n.wg.Go(func() {
 		if err := serve(ln); err != nil && !errors.Is(err, http.ErrServerClosed) && n.ctx.Err() == nil {
-			n.faults.recordFatal("the HTTP server failed", err)
+			n.faults.RecordFatal("the HTTP server failed", err)
 		}
 	})
 }

@@ -84,7 +84,7 @@ func LocateContent(ctx context.Context, s *Service, c accounts.Caller, cid stora
 	if err := accounts.RequireOperator("node.LocateContent", c); err != nil {
 		return Location{}, err
 	}
-	noLeader := s.n.reads.catchUp(ctx)
+	noLeader := s.n.reads.CatchUp(ctx)
 
 	l, err := s.n.locate(ctx, []LocatedContent{{CID: cid}})
 	l.Stale = noLeader != nil
@@ -100,7 +100,7 @@ func LocateObject(ctx context.Context, s *Service, c accounts.Caller, a ObjectAd
 	if err := a.check(op); err != nil {
 		return Location{}, err
 	}
-	noLeader := s.n.reads.catchUp(ctx)
+	noLeader := s.n.reads.CatchUp(ctx)
 
 	o, err := s.n.fsm.ObjectParts(a.Bucket, a.Key, a.Version, s.Now())
 	if err != nil {
@@ -202,7 +202,7 @@ func (n *Node) contentState(cid storage.CID) (ContentState, error) {
 	if err != nil {
 		return "", err
 	}
-	standings, err := n.fsm.Standings(n.selfID(), []storage.CID{cid})
+	standings, err := n.fsm.Standings(n.view.SelfID(), []storage.CID{cid})
 	if err != nil {
 		return "", err
 	}

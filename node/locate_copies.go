@@ -84,7 +84,7 @@ func (n *Node) surveyCopies(ctx context.Context, blobs []storage.CID) copySurvey
 	}
 	s.cur, s.next = n.fsm.Ring()
 
-	ids := append(n.otherMembers(), n.selfID())
+	ids := append(n.view.OtherMembers(), n.view.SelfID())
 	replies := peer.FanOut(ctx, ids, locateFanOut, func(ctx context.Context, id storage.NodeID) (memberCopies, error) {
 		return n.askForCopies(ctx, id, blobs)
 	})
@@ -103,7 +103,7 @@ func (n *Node) surveyCopies(ctx context.Context, blobs []storage.CID) copySurvey
 func (n *Node) askForCopies(ctx context.Context, id storage.NodeID, blobs []storage.CID) (memberCopies, error) {
 	member, _ := n.fsm.Node(id)
 	m := memberCopies{id: id, name: cmp.Or(member.Name, string(id)), zone: member.Zone}
-	if id != n.selfID() && !n.isAliveInGossip(id) {
+	if id != n.view.SelfID() && !n.view.IsAliveInGossip(id) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, locateDeadTimeout)
 		defer cancel()

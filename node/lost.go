@@ -42,7 +42,7 @@ func (s *Service) LostContent(ctx context.Context, c accounts.Caller, cursor str
 		return page, err
 	}
 	began := time.Now()
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return page, err
 	}
 	if cursor == "" {

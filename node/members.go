@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/errcode"
+	"ringbin/node/internal/membership"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -17,10 +18,10 @@ import (
 
 // ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
 // failure: the node has nothing more to do.
-var ErrLeft = errLeft
+var ErrLeft = membership.ErrLeft
 
 // ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
-var ErrRemoved = errRemoved
+var ErrRemoved = membership.ErrRemoved
 
 // MemberID returns the id of the member whose id or name is `ref`. The lookup sees every write that
 // was committed before the call.
@@ -29,11 +30,11 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return "", err
 	}
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return "", err
 	}
-	m, err := findMember(op, s.n.fsm.Nodes(), ref)
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == codeNoMember {
+	m, err := membership.FindMember(op, s.n.fsm.Nodes(), ref)
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == membership.CodeNoMember {
 		return "", state.NotFoundError(op)
 	}
 	return m.ID, err
@@ -43,7 +44,7 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 // that a node makes on behalf of a user must not go to these hosts.
 func (s *Service) ClusterHosts() []string {
 	known := s.n.fsm.Nodes()
-	known = append(known, s.n.membership.ownMemberRecord())
+	known = append(known, s.n.membership.OwnMemberRecord())
 	seen := map[string]bool{}
 	for _, m := range known {
 		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {
@@ -77,7 +78,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.CountOtherStorageNodes(id) == 0 {
 		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
-	warnings, grave := n.manager.describeRedundancyLoss(id)
+	warnings, grave := n.manager.DescribeRedundancyLoss(id)
 	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
 	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
 		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
@@ -121,15 +122,15 @@ func LossOfForcedLeave(err error) (loss string, ok bool) {
 	return refused.loss, true
 }
 
-// describeCodedLoss is like [memberManager.describeRedundancyLoss] for coded content.
+// describeCodedLoss is like [membermanager.Manager.DescribeRedundancyLoss] for coded content.
 func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnings, grave []string) {
-	if len(n.coding(nil).Schemes()) == 0 {
+	if len(n.view.Coding(nil).Schemes()) == 0 {
 		return nil, nil
 	}
 	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
 		return nil, nil
 	}
-	coding, remaining := n.monitor.measureCoding(ctx), n.storageNodesWithout(id)
+	coding, remaining := n.monitor.MeasureCoding(ctx), n.view.StorageNodesWithout(id)
 	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
 	if err != nil {
 		return nil, nil // no node would remain, which DrainNode refuses even with force

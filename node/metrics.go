@@ -13,6 +13,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/drivemetrics"
+	"ringbin/node/internal/monitor"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
@@ -31,7 +32,7 @@ func (n *Node) registerMetrics() {
 	n.registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		healthReasons{n.monitor.currentHealth},
+		healthReasons{n.monitor.CurrentHealth},
 		buildInfoMetric(n.cfg.Version),
 		drivemetrics.New(n.Drives),
 		&totals{fsm: n.fsm, logger: n.logger},
@@ -43,8 +44,8 @@ func (n *Node) registerMetrics() {
 	gauge("cluster_level", "Cluster level: the feature level that all members support.", func() float64 { return float64(n.fsm.Level()) })
 	gauge("known_level", "Highest cluster level that this node's version supports.", func() float64 { return float64(n.fsm.KnownLevel()) })
 	gauge("follower_lag_seconds", "How far the slowest continuous backup or standby is behind the cluster; 0 if there is none.", func() (lag float64) {
-		for _, f := range n.followers() {
-			lag = max(lag, float64(f.Lag(n.clock.nowForExpiry()))/1000)
+		for _, f := range n.view.Followers() {
+			lag = max(lag, float64(f.Lag(n.clock.NowForExpiry()))/1000)
 		}
 		return lag
 	})
@@ -106,7 +107,7 @@ func (r healthReasons) Collect(out chan<- prometheus.Metric) {
 type gaugeFunc func(name, help string, read func() float64)
 
 func (n *Node) registerRaftMetrics(gauge gaugeFunc) {
-	raft, _ := n.raft()
+	raft, _ := n.view.Raft()
 	gauge("raft_term", "Current Raft term.", func() float64 { return float64(raft.Term()) })
 	gauge("raft_commit_index", "Commit index that this node knows.", func() float64 { return float64(raft.CommitIndex()) })
 	gauge("raft_is_leader", "1 on the leader.", func() float64 { return float64(boolToInt(raft.IsLeader())) })
@@ -161,7 +162,7 @@ func (n *Node) registerRingMetrics(gauge gaugeFunc) {
 	})
 	gauge("ring_partitions_owned", "Partitions that this node owns.", func() float64 {
 		cur, _ := n.fsm.Ring()
-		return float64(cur.CountPartitions(n.selfID()))
+		return float64(cur.CountPartitions(n.view.SelfID()))
 	})
 	gauge("ring_change", "1 while the cluster is rebalancing.", func() float64 {
 		_, next := n.fsm.Ring()
@@ -183,7 +184,7 @@ func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
 		byScheme := func(name, help string, read func(meta.CodedTally) int64) {
 			n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Namespace: "ringbin", Name: name, Help: help, ConstLabels: prometheus.Labels{"scheme": s.String()},
-			}, func() float64 { return float64(read(n.coding(nil).Tally(s))) }))
+			}, func() float64 { return float64(read(n.view.Coding(nil).Tally(s))) }))
 		}
 		byScheme("coded_contents", "Contents in the cluster that are stored as shards.", func(t meta.CodedTally) int64 { return t.Contents })
 		byScheme("coded_bytes", "Size of the contents in the cluster that are stored as shards, without parity.", func(t meta.CodedTally) int64 { return t.Bytes })
@@ -197,7 +198,7 @@ func (n *Node) registerCodingMetrics(gauge gaugeFunc) {
 	gauge("coding_due_bytes", "Size of the content that this node should convert between replicas and shards now.", func() float64 { return float64(n.coder.Status().Due.Bytes) })
 	gauge("coding_waiting_bytes", "Size of the content that this node will code after its grace period.", func() float64 { return float64(n.coder.Status().Recent.Bytes) })
 	gauge("coding_stalled_seconds", "How long an obstacle has kept this node from converting content. ringbin cluster status names it.", func() float64 {
-		return float64(reportCoder(n.coder.Status()).StalledMillis) / 1000
+		return float64(monitor.ReportCoder(n.coder.Status()).StalledMillis) / 1000
 	})
 	n.registerCounter("coding_converted_bytes_total", "Size of the content that this node has converted.", func() float64 { return float64(n.coder.Status().Converted.Bytes) })
 	gauge("store_shard_bytes", "The part of ringbin_store_bytes that is shards.", func() float64 { return float64(n.store.Stats().ShardBytes) })

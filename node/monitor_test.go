@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"sync"
 	"testing"
 
 	"ringbin/node/health"
@@ -14,7 +15,7 @@ func TestMonitorReadiness(t *testing.T) {
 	expect := func(p *testParts, ready bool, code string) {
 		t.Helper()
 		wait.For(t, partsTimeout, "the reason "+code, func() bool {
-			report := p.monitor.currentHealth()
+			report := p.Monitor.CurrentHealth()
 			return report.Ready == ready && slices.ContainsFunc(report.Reasons, func(r health.Reason) bool { return r.Code == code })
 		})
 	}
@@ -22,12 +23,14 @@ func TestMonitorReadiness(t *testing.T) {
 
 	p := newFoundedParts(t)
 	expect(p, false, health.CodeBehind)
-	p.monitor.checkHealth(t.Context())
-	p.logCheck.updateCaughtUp(t.Context(), p.group)
+	p.Monitor.CheckHealth(t.Context())
+	var checking sync.WaitGroup
+	t.Cleanup(checking.Wait)
+	checking.Go(func() { p.LogCheck.Run(t.Context(), p.Raft) })
 	expect(p, true, health.CodeSingleCopy)
-	if st := p.monitor.lastStatuses()[p.selfID()]; st.Name != "first" || st.Leader != p.selfID() {
+	if st := p.Monitor.LastStatuses()[p.View.SelfID()]; st.Name != "first" || st.Leader != p.View.SelfID() {
 		t.Errorf("own status: %+v", st)
 	}
-	p.monitor.MarkClosing()
+	p.Monitor.MarkClosing()
 	expect(p, false, health.CodeClosing)
 }

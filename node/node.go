@@ -34,7 +34,16 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
+	"ringbin/node/internal/addresses"
+	"ringbin/node/internal/backupschedule"
+	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
+	"ringbin/node/internal/faults"
+	"ringbin/node/internal/keyring"
+	"ringbin/node/internal/localview"
+	"ringbin/node/internal/membermanager"
+	"ringbin/node/internal/membership"
+	"ringbin/node/internal/monitor"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/propose"
 	"ringbin/node/internal/webhook"
@@ -55,7 +64,7 @@ import (
 // Node is one running member of a cluster. It opens, connects and closes the parts that do the work.
 // No part refers back to the Node, except [Service] and the RPC server.
 type Node struct {
-	*localView
+	view *localview.View
 
 	cfg    Config
 	logger *slog.Logger
@@ -89,23 +98,23 @@ type Node struct {
 	raftLog *cluster.Log // nil after openRaft has passed it to Raft
 
 	// The parts of the node. Each depends only on those above it, except where buildConsensus says otherwise.
-	faults      *faults
-	addresses   *addressBook
-	relay       *relay
-	reads       *readBarrier
-	withdrawals *withdrawals
-	clock       *clusterClock
+	faults      *faults.Recorder
+	addresses   *addresses.Book
+	relay       *consensus.Relay
+	reads       *consensus.ReadBarrier
+	withdrawals *consensus.Withdrawals
+	clock       *consensus.Clock
 	proposer    *propose.Proposer
 	state       *state.State // gives the services access to the replicated metadata
-	logCheck    *logCheck
-	keys        *keyring
-	membership  *membership
-	backups     *scheduledBackups
+	logCheck    *consensus.LogCheck
+	keys        *keyring.Keyring
+	membership  *membership.Member
+	backups     *backupschedule.Scheduler
 	coder       *coder.Coder
-	reporter    *statusReporter
+	reporter    *monitor.Reporter
 	digest      *accounts.DigestSender
-	monitor     *monitor
-	manager     *memberManager
+	monitor     *monitor.Monitor
+	manager     *membermanager.Manager
 	leaderLoop  *leaderLoop
 
 	registry *prometheus.Registry
@@ -135,18 +144,18 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		return nil, err
 	}
 	n := &Node{
-		localView: &localView{logger: cfg.Logger, opened: time.Now()},
-		cfg:       cfg,
-		logger:    cfg.Logger,
-		memory:    planMemory(cfg),
-		fs:        cfg.FS,
-		registry:  prometheus.NewRegistry(),
-		faults:    newFaults(cfg.Logger, cfg.OnFatal),
+		view:     &localview.View{Logger: cfg.Logger, Opened: time.Now()},
+		cfg:      cfg,
+		logger:   cfg.Logger,
+		memory:   planMemory(cfg),
+		fs:       cfg.FS,
+		registry: prometheus.NewRegistry(),
+		faults:   faults.New(cfg.Logger, cfg.OnFatal),
 	}
 	n.ctx, n.stop = context.WithCancelCause(context.WithoutCancel(ctx))
 	n.closing, n.beginClosing = context.WithCancel(n.ctx)
 	if err := n.open(ctx, handlers); err != nil {
-		err = n.faults.announce(datadir.ExplainAccessError(cfg.DataDir, err))
+		err = n.faults.Announce(datadir.ExplainAccessError(cfg.DataDir, err))
 		closing, cancel := context.WithCancel(context.Background())
 		cancel()                                       // nothing to drain
 		return nil, errors.Join(err, n.Close(closing)) // closing without draining, whatever ctx is
@@ -158,15 +167,15 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error {
 	_, err := n.fs.Stat(n.fs.PathJoin(n.cfg.DataDir, datadir.IdentityFile))
 	if errors.Is(err, iofs.ErrNotExist) && len(n.cfg.Join) == 0 { // before anything is written to what may be a mount point
-		if err := checkMayFoundCluster(n.cfg.forMembership()); err != nil {
+		if err := membership.CheckMayFoundCluster(n.cfg.forMembership()); err != nil {
 			return err
 		}
 	}
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
 	}
-	n.localView.dir = n.dir
-	if err := clearRemovalMark(n.dir); err != nil {
+	n.view.Dir = n.dir
+	if err := membership.ClearRemovalMark(n.dir); err != nil {
 		return err
 	}
 	createdSecret, err := n.openTrust()
@@ -190,7 +199,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	probed := make(chan struct{})
 	n.wg.Go(func() {
 		defer close(probed)
-		n.addresses.probeAtStart(probing)
+		n.addresses.ProbeAtStart(probing)
 	})
 	if err := n.openDisks(probed); err != nil { // a store outlives the call that opens it
 		return err
@@ -203,7 +212,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	n.buildBackgroundLoops()
 	n.serveRPC()
 	<-probed
-	if err := n.addresses.markInConsensus(ctx); err != nil {
+	if err := n.addresses.MarkInConsensus(ctx); err != nil {
 		return err
 	}
 	if err := n.openRaft(); err != nil {
@@ -229,7 +238,7 @@ func (n *Node) openTrust() (createdSecret []byte, err error) {
 	if n.trust, createdSecret, err = n.loadTrust(); err != nil {
 		return nil, err
 	}
-	n.identity, err = n.trust.IssueIdentity(n.selfID())
+	n.identity, err = n.trust.IssueIdentity(n.view.SelfID())
 	return createdSecret, err
 }
 
@@ -243,12 +252,12 @@ func (n *Node) openDisks(probed <-chan struct{}) error {
 	fs := n.diskFS
 	var all errgroup.Group
 	begin := func(open func() error) { // a disk that fails one database may hang another
-		all.Go(func() error { return n.faults.announce(open()) })
+		all.Go(func() error { return n.faults.Announce(open()) })
 	}
 	begin(func() error {
 		if len(n.cfg.Drives) > 0 { // a copy of a running node's data directory must not take its drives
 			<-probed
-			if err := n.addresses.checkNotACopy(); err != nil {
+			if err := n.addresses.CheckNotACopy(); err != nil {
 				return err
 			}
 		}
@@ -269,7 +278,7 @@ func (n *Node) openRaftLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, MemTableBytes: n.memory.memTable, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-		OnFatal: func(err error) { n.faults.recordFatal("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
+		OnFatal: func(err error) { n.faults.RecordFatal("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
 	})
 	if err != nil {
 		return err
@@ -283,7 +292,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level, CacheBytes: n.memory.metaCache, MemTableBytes: n.memory.memTable,
 		OnHalt: func(err error) {
-			n.faults.recordFatal("the metadata database failed", n.dir.ExplainDamage(err, n.hasPeers()))
+			n.faults.RecordFatal("the metadata database failed", n.dir.ExplainDamage(err, n.view.HasPeers()))
 		},
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
@@ -297,50 +306,50 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 		},
 	})
 	if err != nil {
-		return n.dir.ExplainDamage(err, n.hasPeers())
+		return n.dir.ExplainDamage(err, n.view.HasPeers())
 	}
-	n.localView.fsm = n.fsm
+	n.view.FSM = n.fsm
 	return nil
 }
 
 // buildConsensus creates the parts through which this node reads and changes the replicated metadata.
 func (n *Node) buildConsensus() {
-	n.relay = newRelay(n.localView, n.peers, n.cfg.RaftMultiplier)
-	n.reads = newReadBarrier(n.localView, n.peers, n.relay, &n.wg)
-	n.clock = newClusterClock(n.localView, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
+	n.relay = consensus.NewRelay(n.view, n.peers, n.cfg.RaftMultiplier)
+	n.reads = consensus.NewReadBarrier(n.view, n.peers, n.relay, &n.wg)
+	n.clock = consensus.NewClock(n.view, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.proposer = propose.New(propose.Options{
-		Self: n.selfID(), FSM: n.fsm, Running: n.clock.monotonicMillis, Stamp: n.clock.entryTimestamps, CutOff: n.relay.isLeaderUnreachable, LogFails: n.isLogFailing,
-		Behind: func(level meta.Level) []string { return n.monitor.membersBelowLevel(level) }, // the monitor is built later
+		Self: n.view.SelfID(), FSM: n.fsm, Running: n.clock.MonotonicMillis, Stamp: n.clock.EntryTimestamps, CutOff: n.relay.IsLeaderUnreachable, LogFails: n.view.IsLogFailing,
+		Behind: func(level meta.Level) []string { return n.monitor.MembersBelowLevel(level) }, // the monitor is built later
 		Logger: n.logger,
 		Raft: func() (propose.Log, bool) {
-			r, ok := n.raft()
+			r, ok := n.view.Raft()
 			return r, ok
 		},
 		Send: n.relay.Propose,
 	})
-	n.withdrawals = newWithdrawals(n.ctx, n.proposer, n.reads, n.cfg.RaftMultiplier, &n.wg)
+	n.withdrawals = consensus.NewWithdrawals(n.ctx, n.proposer, n.reads, n.cfg.RaftMultiplier, &n.wg)
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.withdrawals, CatchUp: n.reads.catchUp, Within: n.reads.waitFreshWithin, AwaitWithdrawals: n.withdrawals.await,
-		Leaderless: n.reads.isLeaderless, Now: n.clock.nowForExpiry, Running: n.clock.monotonicMillis,
+		Applied: n.fsm, Log: n.withdrawals, CatchUp: n.reads.CatchUp, Within: n.reads.WaitFreshWithin, AwaitWithdrawals: n.withdrawals.Await,
+		Leaderless: n.reads.IsLeaderless, Now: n.clock.NowForExpiry, Running: n.clock.MonotonicMillis,
 	})
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
-	n.logCheck = newLogCheck(n.localView, n.reads, n.state)
+	n.logCheck = consensus.NewLogCheck(n.view, n.reads, n.state)
 	n.logCheck.SetAwaitsInit(n.cfg.Init.isSet())
-	n.keys = newKeyring(n.localView, n.cfg.forKeyring(), n.trust, n.state)
+	n.keys = keyring.New(n.view, n.cfg.forKeyring(), n.trust, n.state)
 }
 
 // buildReplication creates the parts that copy content between nodes.
 func (n *Node) buildReplication() {
-	n.owner = replica.NewOwner(n.selfID(), n.store, n.stateForReceipt)
+	n.owner = replica.NewOwner(n.view.SelfID(), n.store, n.stateForReceipt)
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
-		Owner: n.owner, Peers: n.peers, Placement: n.placement(), Logger: n.logger,
-		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.localView, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.erasureStandings, CatchUp: n.reads.catchUp, CollectEvery: n.cfg.CollectEvery,
+		Owner: n.owner, Peers: n.peers, Placement: n.view.Placement(), Logger: n.logger,
+		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.view, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Standings: n.erasureStandings, CatchUp: n.reads.CatchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
-	n.drives = newDriveManager(n.localView, n.store, n.replicas, n.cfg.DriveCheckEvery)
+	n.drives = newDriveManager(n.view, n.store, n.replicas, n.cfg.DriveCheckEvery)
 }
 
 // openService creates the Service that the HTTP APIs call.
@@ -354,34 +363,34 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 		return err
 	}
 	n.service = newService(n, geoIP, bodies)
-	n.digest = accounts.NewDigestSender(n.service.Accounts, n.clock.estimateTimes)
+	n.digest = accounts.NewDigestSender(n.service.Accounts, n.clock.EstimateTimes)
 	return nil
 }
 
 // buildBackgroundLoops creates the parts that manage and watch the cluster in the background.
 // [Node.startBackgroundLoops] runs them.
 func (n *Node) buildBackgroundLoops() {
-	n.membership = newMembership(membershipOptions{
-		localView: n.localView, cfg: n.cfg.forMembership(), addresses: n.addresses, peers: n.peers, state: n.state, reads: n.reads,
-		replicas: n.replicas, keys: n.keys, faults: n.faults,
+	n.membership = membership.New(membership.Options{
+		View: n.view, Config: n.cfg.forMembership(), Addresses: n.addresses, Peers: n.peers, State: n.state, Reads: n.reads,
+		Replicas: n.replicas, Keys: n.keys, Faults: n.faults,
 	})
-	n.backups = newScheduledBackups(n.localView, backupConfig(n.cfg.Backup), n.state, ownSource{n.service, n.Full})
+	n.backups = backupschedule.New(n.view, backupschedule.Config(n.cfg.Backup), n.state, ownSource{n.service, n.Full})
 	n.coder = n.newCoder()
-	n.reporter = newStatusReporter(reporterOptions{
-		localView: n.localView, version: n.cfg.Version, membership: n.membership, clock: n.clock, store: n.store, replicas: n.replicas,
-		ballast: n.ballast, slow: &n.slow, logWrites: &n.logWrites, certs: n.certs, requestLogFails: n.service.Requests.Failing,
-		coderStatus: n.coder.Status, keys: n.keys, canSendDigests: n.digest.CanSend, digestsFail: n.digest.IsFailing,
+	n.reporter = monitor.NewReporter(monitor.ReporterOptions{
+		View: n.view, Version: n.cfg.Version, Membership: n.membership, Clock: n.clock, Store: n.store, Replicas: n.replicas,
+		Ballast: n.ballast, Slow: &n.slow, LogWrites: &n.logWrites, Certs: n.certs, RequestLogFails: n.service.Requests.Failing,
+		CoderStatus: n.coder.Status, Keys: n.keys, CanSendDigests: n.digest.CanSend, DigestsFail: n.digest.IsFailing,
 	})
-	n.monitor = newMonitor(monitorOptions{
-		localView: n.localView, cfg: n.cfg.forMonitor(), reporter: n.reporter, addresses: n.addresses, membership: n.membership, keys: n.keys, clock: n.clock,
-		reads: n.reads, logCheck: n.logCheck, proposer: n.proposer, backups: n.backups, store: n.store, logWrites: &n.logWrites, faults: n.faults,
+	n.monitor = monitor.New(monitor.Options{
+		View: n.view, Config: n.cfg.forMonitor(), Reporter: n.reporter, Addresses: n.addresses, Membership: n.membership, Keys: n.keys, Clock: n.clock,
+		Reads: n.reads, LogCheck: n.logCheck, Proposer: n.proposer, Backups: n.backups, Store: n.store, LogWrites: &n.logWrites, Faults: n.faults,
 	})
-	n.manager = newMemberManager(memberManagerOptions{
-		localView: n.localView, version: n.cfg.Version, replace: n.cfg.Replace, peers: n.peers, state: n.state, proposer: n.proposer, reads: n.reads,
-		reporter: n.reporter, monitor: n.monitor,
+	n.manager = membermanager.New(membermanager.Options{
+		View: n.view, Version: n.cfg.Version, Replace: n.cfg.Replace, Peers: n.peers, State: n.state, Proposer: n.proposer, Reads: n.reads,
+		Reporter: n.reporter, Monitor: n.monitor,
 	})
 	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
-		localView: n.localView, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager, store: n.store,
+		view: n.view, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager, store: n.store,
 	})
 }
 
@@ -391,7 +400,7 @@ func (n *Node) serveRPC() {
 	n.server = peer.NewServer(rpcServer{n}, peer.ServerOptions{Logger: n.logger, PeerID: cluster.PeerID, OnPanic: n.handlePanic})
 	n.wg.Go(func() {
 		if err := n.server.Serve(n.mux.PeerListener()); err != nil && n.ctx.Err() == nil {
-			n.faults.recordFatal("the peer RPC server failed", err)
+			n.faults.RecordFatal("the peer RPC server failed", err)
 		}
 	})
 }
@@ -401,17 +410,17 @@ func (n *Node) openRaft() error {
 	log := n.raftLog
 	n.raftLog = nil
 	raft, err := cluster.OpenRaft(cluster.Options{
-		ID: n.selfID(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
-		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.resolve, OnDial: n.addresses.RecordDial,
+		ID: n.view.SelfID(), Log: log, FSM: n.fsm, FSMIndex: n.fsm.AppliedIndex(),
+		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.Resolve, OnDial: n.addresses.RecordDial,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Retention: n.monitor.LogRetention(), Logger: n.logger,
-		IsRemoved: n.wasRemoved,
-		OnRemoved: n.membership.stopAfterRemoval,
-		OnStuck:   func(err error) { n.faults.recordFatal("Raft is stuck", raftStuckError(err)) },
+		IsRemoved: n.view.WasRemoved,
+		OnRemoved: n.membership.StopAfterRemoval,
+		OnStuck:   func(err error) { n.faults.RecordFatal("Raft is stuck", raftStuckError(err)) },
 	})
 	if err != nil {
 		return err
 	}
-	n.setRaft(raft)
+	n.view.SetRaft(raft)
 	return nil
 }
 
@@ -424,37 +433,37 @@ func raftStuckError(err error) error {
 
 // startBackgroundLoops starts the node's own goroutines. They end with n.ctx, and Close waits for them.
 func (n *Node) startBackgroundLoops() {
-	raft, _ := n.raft()
+	raft, _ := n.view.Raft()
 	n.wg.Go(func() { n.proposer.Run(n.ctx) })
 	n.wg.Go(func() { n.cancelRequestsOnLeaderChange(n.ctx, raft) })
 	n.wg.Go(func() {
-		err := n.membership.bootstrapOrJoin(n.ctx, raft)
+		err := n.membership.BootstrapOrJoin(n.ctx, raft)
 		if n.ctx.Err() != nil {
 			return
 		}
 		if err == nil {
-			err = n.addresses.openGossip(n.ctx)
+			err = n.addresses.OpenGossip(n.ctx)
 		}
 		if err != nil {
-			n.faults.recordFatal("can't become a member", err)
+			n.faults.RecordFatal("can't become a member", err)
 			return
 		}
-		n.markJoined()
-		n.logger.Info("member of the cluster", "cluster", n.clusterID(), "node", string(n.selfID()))
+		n.view.MarkJoined()
+		n.logger.Info("member of the cluster", "cluster", n.view.ClusterID(), "node", string(n.view.SelfID()))
 		n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
 		n.wg.Go(func() { n.logCheck.Run(n.ctx, raft) })
-		n.wg.Go(func() { n.membership.runPeriodicTasks(n.ctx) })
+		n.wg.Go(func() { n.membership.RunPeriodicTasks(n.ctx) })
 		if n.cfg.past != nil {
 			return
 		}
 		n.wg.Go(func() { n.renewWhileLeader(n.ctx, raft) })
-		n.wg.Go(func() { newRenewalRetrier(n.localView, raft, n.service.Content).runWhileLeader(n.ctx) })
-		n.wg.Go(func() { newJanitor(n.localView, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
+		n.wg.Go(func() { newRenewalRetrier(n.view, raft, n.service.Content).runWhileLeader(n.ctx) })
+		n.wg.Go(func() { newJanitor(n.view, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
 		if n.cfg.Init.isSet() {
 			n.wg.Go(func() { n.initFromOptions(n.ctx) })
 		}
-		n.wg.Go(func() { n.relay.monitorLeaderReachability(n.ctx, raft) })
-		n.wg.Go(func() { n.addresses.runDiscovery(n.ctx) })
+		n.wg.Go(func() { n.relay.MonitorLeaderReachability(n.ctx, raft) })
+		n.wg.Go(func() { n.addresses.RunDiscovery(n.ctx) })
 		n.wg.Go(func() { n.drives.run(n.ctx) })
 		n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
 		n.wg.Go(func() { n.replicas.Run(n.ctx) })
@@ -463,19 +472,19 @@ func (n *Node) startBackgroundLoops() {
 		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
 		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
 		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
-		n.wg.Go(func() { n.keys.runReencryption(n.ctx, raft) })
-		n.wg.Go(func() { n.keys.watchStoredSecrets(n.ctx) })
+		n.wg.Go(func() { n.keys.RunReencryption(n.ctx, raft) })
+		n.wg.Go(func() { n.keys.WatchStoredSecrets(n.ctx) })
 		n.wg.Go(func() {
 			webhook.Run(n.ctx, webhook.Options{
-				State: n.state, Raft: raft, WaitTick: n.reads.waitTermStart, Token: n.keys.webhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
+				State: n.state, Raft: raft, WaitTick: n.reads.WaitTermStart, Token: n.keys.WebhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
 			})
 		})
 		n.wg.Go(func() { n.runAudits(n.ctx, raft) })
 		n.wg.Go(func() { n.digest.Run(n.ctx) })
-		n.wg.Go(func() { n.backups.run(n.ctx, raft) })
+		n.wg.Go(func() { n.backups.Run(n.ctx, raft) })
 	})
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, healthCheckEvery, n.fsm.Watch, n.monitor.checkHealth) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, monitor.CheckEvery, n.fsm.Watch, n.monitor.CheckHealth) })
 	n.wg.Go(func() { n.service.snapshots.run(n.ctx) })
 	n.wg.Go(func() { n.service.stored.run(n.ctx) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
@@ -492,7 +501,7 @@ func (n *Node) cancelRequestsOnLeaderChange(ctx context.Context, raft *cluster.R
 			return
 		case <-changes:
 			n.proposer.OnLeaderChange()
-			n.reads.cancelReadIndexRequests()
+			n.reads.CancelReadIndexRequests()
 			if id, term, ok := raft.Leader(); ok && term != logged {
 				logged = term
 				n.logger.Info("leader", "node", string(id), "term", term)
@@ -505,7 +514,7 @@ func (n *Node) cancelRequestsOnLeaderChange(ctx context.Context, raft *cluster.R
 // inside a database the node must stop: the database's locks may never be released.
 func (n *Node) handlePanic(value any, stack []byte) {
 	if pebbledb.PanickedInDatabase(stack) && n.closing.Err() == nil {
-		n.faults.recordFatal("a database panicked", fmt.Errorf("%v", value))
+		n.faults.RecordFatal("a database panicked", fmt.Errorf("%v", value))
 	}
 }
 
@@ -515,7 +524,7 @@ func (n *Node) handlePanic(value any, stack []byte) {
 func (n *Node) Failed() <-chan error { return n.faults.Failed() }
 
 // ID returns the node's id.
-func (n *Node) ID() storage.NodeID { return n.selfID() }
+func (n *Node) ID() storage.NodeID { return n.view.SelfID() }
 
 // Service returns the operations that the HTTP APIs call.
 func (n *Node) Service() *Service { return n.service }
@@ -528,15 +537,15 @@ func (n *Node) AdminToken() string { return n.trust.AdminToken() }
 // fault when the node must stop, and KindUnavailable when ctx ends first.
 func (n *Node) WaitReady(ctx context.Context) error {
 	for {
-		if cur, _ := n.fsm.Ring(); cur != nil && n.logCheck.HasPassed() && n.reads.catchUp(ctx) == nil {
-			n.monitor.checkHealth(ctx)
+		if cur, _ := n.fsm.Ring(); cur != nil && n.logCheck.HasPassed() && n.reads.CatchUp(ctx) == nil {
+			n.monitor.CheckHealth(ctx)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return storage.E("node.WaitReady", storage.KindUnavailable, ctx.Err())
 		case err := <-n.faults.Failed():
-			n.faults.signalFailed(err) // [Node.Failed] still yields it, or a fault that came after it
+			n.faults.SignalFailed(err) // [Node.Failed] still yields it, or a fault that came after it
 			return err
 		case <-time.After(propose.RetryPause):
 		}
@@ -562,7 +571,7 @@ func (n *Node) close(ctx context.Context) error {
 	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
 	errs = append(errs, shutdownHTTP(ctx, n.public))
 	// 3. Flush the in-memory usage counters, and record a digest that is being sent, while the Raft log still accepts writes.
-	if n.hasJoined() && ctx.Err() == nil {
+	if n.view.HasJoined() && ctx.Err() == nil {
 		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
 		n.service.Counts.FlushLast(flushing)
 		cancel()
@@ -570,16 +579,16 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	// 4. Leadership is handed over before Raft stops, so that the others need not
 	// wait for an election timeout.
-	raft, haveRaft := n.raft()
+	raft, haveRaft := n.view.Raft()
 	if haveRaft && ctx.Err() == nil && raft.IsLeader() {
-		if err := transferLeadership(ctx, raft); err != nil {
+		if err := consensus.TransferLeadership(ctx, raft); err != nil {
 			n.logger.Warn("leadership not handed over", "err", err)
 		}
 	}
 	// 5. The node's own goroutines stop while everything that they call is still
 	// open.
 	n.stop(errClosed)
-	if g := n.gossip(); g != nil {
+	if g := n.view.Gossip(); g != nil {
 		errs = append(errs, g.Close())
 	}
 	// 6. Stop serving other nodes. Their RPCs in progress, such as confirming a stored blob or proposing
@@ -642,11 +651,11 @@ var errClosed = errors.New("node is closing")
 
 // HandOver transfers leadership to another voter if this node is the leader.
 func (n *Node) HandOver(ctx context.Context) error {
-	raft, ok := n.raft()
+	raft, ok := n.view.Raft()
 	if !ok || !raft.IsLeader() {
 		return nil
 	}
-	return transferLeadership(ctx, raft)
+	return consensus.TransferLeadership(ctx, raft)
 }
 
 // stateForReceipt returns the part of this node's state that goes into a receipt, the confirmation

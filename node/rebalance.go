@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/internal/localview"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -12,13 +13,13 @@ import (
 // rebalancing gives the replicator what it needs for rebalancing after the hash ring has changed. It lists the partitions
 // that this node must fetch, and records in the Raft log which of them this node has fetched completely.
 type rebalancing struct {
-	*localView
+	view *localview.View
 
 	state *state.State
 }
 
 func (m rebalancing) PartitionsToFetch() (version uint64, partitions []int, err error) {
-	return m.fsm.UnsyncedPartitions(m.selfID(), m.dir.Identity().Incarnation)
+	return m.view.FSM.UnsyncedPartitions(m.view.SelfID(), m.view.Dir.Identity().Incarnation)
 }
 
 func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partitions []int) error {
@@ -27,7 +28,7 @@ func (m rebalancing) ReportComplete(ctx context.Context, version uint64, partiti
 		set.Add(p)
 	}
 	return m.state.RunCommand(ctx, meta.PartitionsSynced{
-		Node: m.selfID(), Incarnation: m.dir.Identity().Incarnation, Version: version, Partitions: set,
+		Node: m.view.SelfID(), Incarnation: m.view.Dir.Identity().Incarnation, Version: version, Partitions: set,
 	})
 }
 
@@ -39,9 +40,9 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 		m.From = cur.Version
 	}
 	if next != nil {
-		m.To, m.Obstacle = next.Version, n.coding(statuses).DescribeRebalanceObstacles(next)
+		m.To, m.Obstacle = next.Version, n.view.Coding(statuses).DescribeRebalanceObstacles(next)
 	} else {
-		m.Obstacle = n.coding(statuses).HeldRing()
+		m.Obstacle = n.view.Coding(statuses).HeldRing()
 	}
 	for _, st := range statuses {
 		m.Blobs += st.MoveBlobs
@@ -63,7 +64,7 @@ func (n *Node) issueOwnReceipt(ctx context.Context, cid storage.CID) (storage.Re
 
 // requestReceipt asks a node, which may be this one, to confirm again that it stores a blob.
 func (n *Node) requestReceipt(ctx context.Context, id storage.NodeID, cid storage.CID) (storage.Receipt, bool, error) {
-	if id == n.selfID() {
+	if id == n.view.SelfID() {
 		return n.issueOwnReceipt(ctx, cid)
 	}
 	return n.peers.ConfirmBlob(ctx, id, cid)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/localview"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -22,7 +23,7 @@ func (n *Node) renewWhileLeader(ctx context.Context, raft *cluster.Raft) {
 		for more && ctx.Err() == nil && raft.IsLeader() && n.fsm.Handover().Index == 0 {
 			checked = time.Now()
 			var err error
-			more, err = uploads.RenewDue(ctx, n.clock.estimateTimes().Settled)
+			more, err = uploads.RenewDue(ctx, n.clock.EstimateTimes().Settled)
 			warnOfFailure(n.logger, "renewing uploads failed", err)
 		}
 	})
@@ -43,7 +44,7 @@ const (
 // renewalRetrier runs on the leader, and retries the renewals that could not be charged when they were due. It is no task
 // of the janitor, because restoring an expired upload can mean copying its content. A new leader needs none of its state.
 type renewalRetrier struct {
-	*localView
+	view *localview.View
 
 	raft    *cluster.Raft
 	uploads content.Retention
@@ -60,22 +61,22 @@ type renewalTurn struct {
 	notBefore time.Time
 }
 
-func newRenewalRetrier(view *localView, raft *cluster.Raft, uploads *content.Service) *renewalRetrier {
-	return &renewalRetrier{localView: view, raft: raft, uploads: content.RetentionOf(uploads), turns: map[string]*renewalTurn{}}
+func newRenewalRetrier(view *localview.View, raft *cluster.Raft, uploads *content.Service) *renewalRetrier {
+	return &renewalRetrier{view: view, raft: raft, uploads: content.RetentionOf(uploads), turns: map[string]*renewalTurn{}}
 }
 
 // runWhileLeader retries renewals until ctx ends, whenever this node is the leader.
 func (r *renewalRetrier) runWhileLeader(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
 		for more := true; more && r.mayWrite(ctx); {
-			warnOfFailure(r.logger, "searching for renewals to retry failed", r.findAccounts(ctx))
+			warnOfFailure(r.view.Logger, "searching for renewals to retry failed", r.findAccounts(ctx))
 			more = r.runRound(ctx)
 		}
 	})
 }
 
 func (r *renewalRetrier) mayWrite(ctx context.Context) bool {
-	return ctx.Err() == nil && r.raft.IsLeader() && r.fsm.Handover().Index == 0
+	return ctx.Err() == nil && r.raft.IsLeader() && r.view.FSM.Handover().Index == 0
 }
 
 // findAccounts adds the accounts that can now pay for a renewal, if a search is due.
@@ -84,11 +85,11 @@ func (r *renewalRetrier) findAccounts(ctx context.Context) error {
 	if began.Before(r.nextSearch) {
 		return nil
 	}
-	interval := cleanupInterval(r.fsm.Settings())
+	interval := cleanupInterval(r.view.FSM.Settings())
 	r.nextSearch = began.Add(interval)
 
 	for ctx.Err() == nil && len(r.turns) < renewingAccountsMax {
-		accounts, next, err := r.fsm.AccountsAbleToRenew(r.searchAfter)
+		accounts, next, err := r.view.FSM.AccountsAbleToRenew(r.searchAfter)
 		if err != nil {
 			return err
 		}
@@ -123,15 +124,15 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 
 		began := time.Now()
 		retried, err := r.takeTurn(ctx, account, turn)
-		pause := cleanupInterval(r.fsm.Settings())
+		pause := cleanupInterval(r.view.FSM.Settings())
 		if err != nil {
-			r.logger.Warn("retrying a renewal failed", "account", account, "err", err)
+			r.view.Logger.Warn("retrying a renewal failed", "account", account, "err", err)
 			pause *= renewalFailurePause
 		}
 		if retried > 0 {
 			progress = true
 		} else {
-			grace := time.Duration(r.fsm.Settings().DeletionGraceSeconds) * time.Second
+			grace := time.Duration(r.view.FSM.Settings().DeletionGraceSeconds) * time.Second
 			rest := restAfterFutileTurn(time.Since(began), len(r.turns), grace)
 			turn.notBefore = time.Now().Add(max(pause, rest))
 		}
@@ -147,7 +148,7 @@ func restAfterFutileTurn(took time.Duration, accounts int, grace time.Duration) 
 
 // takeTurn retries an account's next renewals. It returns the number of applied retries, and the last error.
 func (r *renewalRetrier) takeTurn(ctx context.Context, account string, turn *renewalTurn) (retried int, failure error) {
-	page, next, err := r.fsm.RenewalsToRetry(account, turn.from, renewalsSurveyed)
+	page, next, err := r.view.FSM.RenewalsToRetry(account, turn.from, renewalsSurveyed)
 	if err != nil {
 		return 0, err
 	}

@@ -31,7 +31,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		if !ok {
 			return store, err
 		}
-		if !n.hasPeers() {
+		if !n.view.HasPeers() {
 			return nil, &storage.Error{
 				Op: "node.openStore", Kind: storage.KindCorrupt, Err: err,
 				Text: "the blob store is damaged and there is no other node to fill a new one: restore " + corrupt.Path +
@@ -60,15 +60,15 @@ func (n *Node) tryOpenStore(fs vfs.FS, dir string) (*blob.Store, error) {
 			}
 		},
 		// A full drive must not consume the ballast, so the drives bypass fs.
-		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.selfID(), DataDir: datadir.PathForMarkers(n.fs, n.cfg.DataDir),
+		Drives: n.cfg.Drives, DriveFS: n.fs, DriveTimeout: n.cfg.DriveTimeout, Node: n.view.SelfID(), DataDir: datadir.PathForMarkers(n.fs, n.cfg.DataDir),
 		OnDriveChange: func() {
 			n.driveChanges.Notify()
 			if r := n.replicasNow.Load(); r != nil {
 				r.OnDriveChange()
 			}
 		},
-		OnFatal:   func(err error) { n.faults.recordFatal("the blob store failed", err) },
-		OnDamaged: func() { n.faults.recordFatal("a blob database is damaged", ErrReopen) },
+		OnFatal:   func(err error) { n.faults.RecordFatal("the blob store failed", err) },
+		OnDamaged: func() { n.faults.RecordFatal("a blob database is damaged", ErrReopen) },
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/localview"
+	"ringbin/node/internal/monitor"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -21,8 +23,8 @@ const roomReportWait = 10 * time.Second
 // It never holds the rebuild of a failed member's content, or a departure that the operator has forced. Changes that
 // it would hold do not slip through with those, nor do they block harmless ones: it then chooses a ring without them.
 type ringGuard struct {
-	*localView
-	monitor *monitor
+	view    *localview.View
+	monitor *monitor.Monitor
 	store   *blob.Store
 
 	// A hold can last for months, and computing a ring is expensive, so the guard keeps its work on the last request.
@@ -63,11 +65,11 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 		return ringVerdict{}, err
 	case changed:
 		g.since = time.Now()
-	case g.verdict.held != "" && time.Since(g.judged) < healthCheckEvery:
+	case g.verdict.held != "" && time.Since(g.judged) < monitor.CheckEvery:
 		return g.verdict, nil
 	}
 	if changed || g.verdict.held == "" { // a new member is not in the last periodic check
-		g.monitor.checkHealth(ctx)
+		g.monitor.CheckHealth(ctx)
 	}
 	g.verdict, err = g.judge(q)
 	g.judged = time.Now()
@@ -75,7 +77,7 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 }
 
 func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
-	coding := g.coding(g.monitor.lastStatuses())
+	coding := g.view.Coding(g.monitor.LastStatuses())
 	demands, urgent := coding.Demands(g.wanted.ring, g.store.FloorBytes()), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
 		return ringVerdict{}, nil
@@ -99,7 +101,7 @@ func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
 // findObjections judges a planned ring. A departure may lower the tolerance for nodes, provided that nothing else
 // changes, because "cluster leave" and --no-content have always done so with a warning.
 func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) health.Objections {
-	o := coding.JudgeRing(planned, g.fsm.Settings().ErasureCoding.Scheme(), g.store.FloorBytes())
+	o := coding.JudgeRing(planned, g.view.FSM.Settings().ErasureCoding.Scheme(), g.store.FloorBytes())
 	departs, changes := false, false
 	for _, n := range planned.Nodes {
 		was, _ := coding.Ring.Node(n.ID)
@@ -119,7 +121,7 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 
 // isUrgent reports whether an owner in the current ring was removed or replaced, has lost its blobs, or is forced to leave.
 func (g *ringGuard) isUrgent(q ringRequest) bool {
-	draining := g.fsm.DrainingNodes()
+	draining := g.view.FSM.DrainingNodes()
 	return slices.ContainsFunc(q.cur.Nodes, func(n storage.RingNode) bool {
 		return q.cur.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
 	})
@@ -130,7 +132,7 @@ func (g *ringGuard) isUrgent(q ringRequest) bool {
 func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
 	reduced, before := q, countStorageNodes(q.cur.Nodes)
 	additional, successors := countStorageNodes(q.nodes)-before, map[storage.NodeID]bool{}
-	for _, id := range g.fsm.Replacements() {
+	for _, id := range g.view.FSM.Replacements() {
 		successors[id] = true
 	}
 	reduced.nodes = nil
@@ -165,11 +167,11 @@ func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepte
 		return "", err
 	}
 	n := s.n
-	if err := n.reads.catchUp(ctx); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return "", err
 	}
-	n.monitor.measureCoding(ctx)
-	q, next, err := requestedRing(n.localView)
+	n.monitor.MeasureCoding(ctx)
+	q, next, err := requestedRing(n.view)
 	switch {
 	case err != nil || q.cur == nil || !q.needsRing():
 		return "", err
@@ -182,7 +184,7 @@ func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepte
 	if err != nil {
 		return "", err
 	}
-	accepted = n.coding(n.monitor.lastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme(), n.store.FloorBytes()).String()
+	accepted = n.view.Coding(n.monitor.LastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme(), n.store.FloorBytes()).String()
 	if accepted == "" {
 		return "", nil // the leader proposes it
 	}

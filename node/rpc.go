@@ -97,7 +97,7 @@ func (s rpcServer) Propose(ctx context.Context, p peer.ProposalBatch) (peer.Prop
 	if err := s.n.requireMember(ctx); err != nil {
 		return peer.ProposalReply{}, err
 	}
-	if leader, term, ok := s.n.relay.forwardingTarget(ctx, p.Forward); ok {
+	if leader, term, ok := s.n.relay.ForwardingTarget(ctx, p.Forward); ok {
 		p.Forward, p.Term = false, term
 		return s.n.peers.Propose(ctx, leader, p)
 	}
@@ -106,15 +106,15 @@ func (s rpcServer) Propose(ctx context.Context, p peer.ProposalBatch) (peer.Prop
 }
 
 func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {
-	raft, ok := s.n.raft()
-	if leader, term, ok := s.n.relay.forwardingTarget(ctx, q.Forward); ok {
+	raft, ok := s.n.view.Raft()
+	if leader, term, ok := s.n.relay.ForwardingTarget(ctx, q.Forward); ok {
 		return s.n.peers.ReadIndex(ctx, leader, peer.ReadIndexRequest{Term: term})
 	}
 	if !ok || !raft.IsLeader() {
 		return peer.ReadIndexReply{}, state.NoLeaderError("node.ReadIndex", nil)
 	}
 	asker, _ := peer.CallingNode(ctx)
-	index, err := s.n.reads.serveReadIndex(ctx, raft, asker, q.Term)
+	index, err := s.n.reads.ServeReadIndex(ctx, raft, asker, q.Term)
 	if err == nil {
 		raft.ExpediteEntry(asker, index)
 	}
@@ -122,7 +122,7 @@ func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer
 }
 
 func (s rpcServer) Term(context.Context) (uint64, error) {
-	raft, ok := s.n.raft()
+	raft, ok := s.n.view.Raft()
 	if !ok {
 		return 0, state.NoLeaderError("node.Term", nil)
 	}
@@ -146,7 +146,7 @@ func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, error) {
 	const op = "node.Join"
 	n := s.n
-	raft, ok := n.raft()
+	raft, ok := n.view.Raft()
 	if !ok {
 		return peer.JoinReply{}, state.NoLeaderError(op, nil)
 	}
@@ -154,27 +154,27 @@ func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply
 	switch {
 	case !ok:
 		return peer.JoinReply{}, state.NoLeaderError(op, nil)
-	case leader != n.selfID():
+	case leader != n.view.SelfID():
 		return n.peers.ForwardJoin(ctx, leader, q)
 	}
-	if id, ok := peer.CallingNode(ctx); ok && id != q.ID && !n.isMember(id) {
+	if id, ok := peer.CallingNode(ctx); ok && id != q.ID && !n.view.IsMember(id) {
 		return peer.JoinReply{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "a node can only join itself"}
 	}
 	n.addresses.RecordReported(q.ID, q.RPC)
-	return n.manager.addMember(ctx, raft, q)
+	return n.manager.AddMember(ctx, raft, q)
 }
 
 func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
 	if err := s.n.requireMember(ctx); err != nil {
 		return err
 	}
-	return s.n.manager.removeNode(ctx, id)
+	return s.n.manager.RemoveNode(ctx, id)
 }
 
 // Status returns the state of this node, and whether the calling peer was removed. A
 // peer that was down when it was removed learns about the removal from this reply.
 func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
-	st := s.n.reporter.status()
+	st := s.n.reporter.Status()
 	if id, ok := peer.CallingNode(ctx); ok {
 		gone, err := s.n.fsm.WasRemoved(id)
 		if err != nil {
@@ -218,7 +218,7 @@ func (n *Node) requireMember(ctx context.Context) error {
 	if !ok {
 		return storage.E("node.requireMember", storage.KindUnauthenticated, nil)
 	}
-	if n.isMember(id) || n.inRaftConfiguration(id) {
+	if n.view.IsMember(id) || n.view.InRaftConfiguration(id) {
 		return nil
 	}
 	return &storage.Error{Op: "node.requireMember", Kind: storage.KindForbidden, Code: "not_a_member"}

@@ -58,12 +58,12 @@ type Service struct {
 
 func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
-	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.selfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
+	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.view.SelfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
 	s.snapshots = &backupSnapshots{}
-	s.stored = newStoredCounter(n.localView, st.Now)
+	s.stored = newStoredCounter(n.view, st.Now)
 	s.Accounts = accounts.New(accounts.Options{
-		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.sealer, AdmitEmail: s.Limits.AdmitEmail,
-		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.ownURL()), Logger: n.logger,
+		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.Sealer, AdmitEmail: s.Limits.AdmitEmail,
+		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.OwnURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock), SiteURL: s.linkSiteURL,
 	})
 	resources := content.Resources{Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records}
@@ -73,15 +73,15 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.requestReceipt, resources)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
-	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.sealer, n.trust)
+	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.Sealer, n.trust)
 	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
-	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.sealer, n.cfg.S3Domain)
+	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.Sealer, n.cfg.S3Domain)
 	s.Requests = requestlog.New(requestlog.Options{
-		State: st, Accounts: s.Accounts, Self: n.selfID, Peers: n.peers, Logger: n.logger,
+		State: st, Accounts: s.Accounts, Self: n.view.SelfID, Peers: n.peers, Logger: n.logger,
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,
 		Log: apilog.Options{Logger: n.logger, OnDiskSlow: n.slow.Add},
 	})
-	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.reporterHashKey})
+	s.Abuse = abuse.New(abuse.Options{State: st, Content: s.Content, Limits: s.Limits, ReporterKey: n.keys.ReporterHashKey})
 	return s
 }
 
@@ -97,7 +97,7 @@ func (s *Service) Config() Config {
 
 // Endpoints returns the URL of this node's public port, and the address of its S3 port or "".
 func (s *Service) Endpoints() (publicURL, s3Address string) {
-	return s.n.addresses.ownURL(), s.n.Addresses().S3
+	return s.n.addresses.OwnURL(), s.n.Addresses().S3
 }
 
 // S3PortURL returns the URL of this node's S3 port for a client that reaches the public port at `site`. It returns ""
@@ -112,7 +112,7 @@ func (s *Service) S3PortURL(site string) string {
 }
 
 // NodeID returns the id of this node.
-func (s *Service) NodeID() storage.NodeID { return s.n.selfID() }
+func (s *Service) NodeID() storage.NodeID { return s.n.view.SelfID() }
 
 // Logger returns the logger for the code that serves this node.
 func (s *Service) Logger() *slog.Logger { return s.logger }

@@ -11,6 +11,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/errcode"
 	"ringbin/node/health"
+	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -86,7 +87,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 		return plan, meta.InvalidSettingError(s.Settings(), p, name)
 	}
 	if needsPlan(p) {
-		if err := s.n.reads.catchUp(ctx); err != nil { // another node may just have changed the setting
+		if err := s.n.reads.CatchUp(ctx); err != nil { // another node may just have changed the setting
 			return plan, err
 		}
 	}
@@ -142,13 +143,13 @@ func isMalformedLink(link *string) bool {
 	}
 	page, _, _ := strings.Cut(*link, "#")
 	page, _, _ = strings.Cut(page, "?")
-	return !isURL(page) || strings.Contains(*link, " ") || printable(*link) != *link
+	return !isURL(page) || strings.Contains(*link, " ") || printable.Text(*link) != *link
 }
 
 // DefaultSettings returns the settings that a new cluster would get on the current members' disks.
 func (s *Service) DefaultSettings() meta.Settings {
-	statuses := map[storage.NodeID]peer.Status{s.n.selfID(): s.n.reporter.status()}
-	maps.Copy(statuses, s.n.monitor.lastStatuses())
+	statuses := map[storage.NodeID]peer.Status{s.n.view.SelfID(): s.n.reporter.Status()}
+	maps.Copy(statuses, s.n.monitor.LastStatuses())
 	return meta.NewClusterSettings(s.n.fsm.Level(), health.SmallestVolume(statuses))
 }
 

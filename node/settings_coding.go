@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/node/health"
+	"ringbin/node/internal/localview"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -30,24 +31,24 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 		settings.DeletionGraceSeconds = *p.DeletionGraceSeconds
 	}
 	change := health.CodingChange{
-		From: settings.ErasureCoding.Scheme(), To: p.ErasureCoding.Scheme(), Nodes: n.storageNodesWithout(""),
+		From: settings.ErasureCoding.Scheme(), To: p.ErasureCoding.Scheme(), Nodes: n.view.StorageNodesWithout(""),
 		Grace: time.Duration(settings.DeletionGraceSeconds) * time.Second, Content: &health.Inventory{},
 	}
 	if text := health.DescribeTooFewZones(change.To, change.Nodes); text != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
 	}
-	err := countLargeContent(ctx, n.localView, change.Content)
+	err := countLargeContent(ctx, n.view, change.Content)
 	if err != nil {
 		return nil, err
 	}
-	if change.Coding = n.monitor.measureCoding(ctx); change.Ring == nil {
+	if change.Coding = n.monitor.MeasureCoding(ctx); change.Ring == nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
 	}
 	if change.Planned, err = change.PlanFinalRing(settings.Copies); err != nil {
 		return nil, err
 	}
 	if change.DescribeMisfit() != "" { // small content can take long to list, and is needed only for an exact figure
-		if err := countSmallContent(ctx, n.localView, change.Content); err != nil {
+		if err := countSmallContent(ctx, n.view, change.Content); err != nil {
 			return nil, err
 		}
 	}
@@ -58,9 +59,9 @@ func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.Co
 }
 
 // countLargeContent adds the content that is large enough to be coded to an inventory.
-func countLargeContent(ctx context.Context, v *localView, to *health.Inventory) error {
+func countLargeContent(ctx context.Context, v *localview.View, to *health.Inventory) error {
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
-		page, err := v.fsm.CodableContent(after, inventoryPage, v.fsm.Times().Settled)
+		page, err := v.FSM.CodableContent(after, inventoryPage, v.FSM.Times().Settled)
 		for _, form := range page {
 			to.Add(form.Content, form.Scheme)
 		}
@@ -73,10 +74,10 @@ func countLargeContent(ctx context.Context, v *localView, to *health.Inventory) 
 }
 
 // countSmallContent adds all other content, which sorts first.
-func countSmallContent(ctx context.Context, v *localView, to *health.Inventory) error {
+func countSmallContent(ctx context.Context, v *localview.View, to *health.Inventory) error {
 	to.CountSmall()
 	for after := (*storage.CID)(nil); ctx.Err() == nil; {
-		page, err := v.fsm.Blobs(after, inventoryPage, v.fsm.Times().Settled)
+		page, err := v.FSM.Blobs(after, inventoryPage, v.FSM.Times().Settled)
 		for _, b := range page {
 			if b.CID.Size() >= storage.CodedMin {
 				return err

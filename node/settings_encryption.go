@@ -44,10 +44,10 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 		}
 	}
 	// First, because the advice to move a wrong secret could make the operator overwrite the right one.
-	if err := n.keys.checkNewestMasterKey(); err != nil {
+	if err := n.keys.CheckNewestMasterKey(); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
 	}
-	n.monitor.checkHealth(ctx)
+	n.monitor.CheckHealth(ctx)
 	if names := n.membersWithSecret(peer.SecretOnlyInDataDir); names != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf(
 			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory or a drive, where it would be lost or stolen with the data: "+
@@ -57,7 +57,7 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 		"The cluster secret is now the key to the encrypted objects. If you lose it, neither the nodes nor a backup can return them: keep a copy on another machine, apart from the backups.",
 		"Existing objects and their old versions stay as they are.",
 	}}
-	if len(n.monitor.lastStatuses()) < len(n.fsm.Nodes()) {
+	if len(n.monitor.LastStatuses()) < len(n.fsm.Nodes()) {
 		plan.Summary = append(plan.Summary, "Some members do not respond. Check that they do not read the secret from their data directory.")
 	}
 	if to == meta.EncryptionRequested && n.fsm.Settings().S3.EncryptedVolumes {
@@ -73,7 +73,7 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 // membersWithSecret lists the responding members that keep the cluster secret in this way.
 func (n *Node) membersWithSecret(place peer.SecretPlace) string {
 	var names []string
-	for _, st := range n.monitor.lastStatuses() {
+	for _, st := range n.monitor.LastStatuses() {
 		if st.SecretPlace == place {
 			names = append(names, st.Name)
 		}
@@ -84,7 +84,7 @@ func (n *Node) membersWithSecret(place peer.SecretPlace) string {
 
 // prepareEncryption does what must precede a change of s3.encryption to a value that is on.
 func (n *Node) prepareEncryption(ctx context.Context) error {
-	if err := n.keys.createFirstMasterKey(ctx); err != nil || n.fsm.Settings().S3.Encryption.IsOn() || len(n.otherMembers()) == 0 {
+	if err := n.keys.CreateFirstMasterKey(ctx); err != nil || n.fsm.Settings().S3.Encryption.IsOn() || len(n.view.OtherMembers()) == 0 {
 		return err
 	}
 	// A member that has not applied the master key stores plaintext without asking until its lease expires.

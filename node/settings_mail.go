@@ -31,8 +31,8 @@ func (s *Service) requireMailServer(ctx context.Context, setting string) error {
 		return nil
 	}
 
-	s.n.monitor.checkHealth(ctx) // a member may just have been restarted with one
-	for _, status := range s.n.monitor.lastStatuses() {
+	s.n.monitor.CheckHealth(ctx) // a member may just have been restarted with one
+	for _, status := range s.n.monitor.LastStatuses() {
 		if status.Digest.CanSend {
 			return nil
 		}

@@ -15,7 +15,7 @@ func (s *Service) SiteURL() string {
 	if base, err := url.Parse(strings.TrimRight(cfg.PasteBaseURL, "/")); err == nil && base.Host != "" && base.Path == "" {
 		return base.String()
 	}
-	own := s.n.addresses.advertisedAddresses().HTTP
+	own := s.n.addresses.Advertised().HTTP
 	if s.n.certs == nil {
 		return "http://" + strings.TrimSuffix(own, ":80")
 	}

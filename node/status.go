@@ -120,8 +120,8 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	if err := accounts.RequireOperator("node.ClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}
-	s.n.monitor.checkHealth(ctx)
-	return s.n.clusterStatus(ctx, s.n.coding(s.n.monitor.lastStatuses()))
+	s.n.monitor.CheckHealth(ctx)
+	return s.n.clusterStatus(ctx, s.n.view.Coding(s.n.monitor.LastStatuses()))
 }
 
 // MeasureClusterStatus is like [Service.ClusterStatus], but if any content is coded, the members first test their drives.
@@ -129,14 +129,14 @@ func MeasureClusterStatus(ctx context.Context, s *Service, c accounts.Caller) (C
 	if err := accounts.RequireOperator("node.MeasureClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}
-	return s.n.clusterStatus(ctx, s.n.monitor.measureCoding(ctx))
+	return s.n.clusterStatus(ctx, s.n.monitor.MeasureCoding(ctx))
 }
 
 func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (ClusterStatus, error) {
-	out := ClusterStatus{ClusterID: n.clusterID(), Node: string(n.selfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
+	out := ClusterStatus{ClusterID: n.view.ClusterID(), Node: string(n.view.SelfID()), Applied: n.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
 	out.Level, out.Newest = uint64(n.fsm.Level()), uint64(n.fsm.KnownLevel())
-	out.Findings = health.Diagnose(n.monitor.currentHealth().Reasons)
-	out.Followers, out.Handover = describeFollowers(n.followers(), n.clock.nowForExpiry()), describeHandover(n.fsm.Handover())
+	out.Findings = health.Diagnose(n.monitor.CurrentHealth().Reasons)
+	out.Followers, out.Handover = describeFollowers(n.view.Followers(), n.clock.NowForExpiry()), describeHandover(n.fsm.Handover())
 	_, last, err := n.fsm.LastObservation()
 	if err != nil {
 		return out, err
@@ -144,7 +144,7 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 	if last.Date != 0 {
 		out.LastBackup = &LastBackup{time.UnixMilli(last.Date).UTC(), last.Node, last.Target}
 	}
-	raft, ok := n.raft()
+	raft, ok := n.view.Raft()
 	if !ok {
 		return out, nil
 	}
@@ -161,18 +161,18 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 	statuses := coding.Statuses
 	out.Move = n.rebalanceStatus(statuses)
 	if n.fsm.Level() < n.fsm.KnownLevel() {
-		out.Behind = n.monitor.holdingBack(statuses, n.fsm.KnownLevel())
+		out.Behind = n.monitor.HoldingBack(statuses, n.fsm.KnownLevel())
 	}
 	down := map[string]health.DownMember{}
-	for _, m := range n.monitor.downMembers(statuses) {
+	for _, m := range n.monitor.DownMembers(statuses) {
 		down[m.ID] = m
 	}
 	for _, m := range n.fsm.Nodes() {
 		row := MemberStatus{
 			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, NoContent: m.Capacity == 0, Version: m.Version,
 			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
-			Next: next.CountPartitions(m.ID), Leaving: n.isLeaving(m.ID), Shards: cur.CountShards(m.ID),
-			RemovalCost: coding.DescribeRemoval(m.ID, n.storageNodesWithout(m.ID), n.fsm.Settings().Copies),
+			Next: next.CountPartitions(m.ID), Leaving: n.view.IsLeaving(m.ID), Shards: cur.CountShards(m.ID),
+			RemovalCost: coding.DescribeRemoval(m.ID, n.view.StorageNodesWithout(m.ID), n.fsm.Settings().Copies),
 		}
 		if st, ok := statuses[m.ID]; ok {
 			row.Alive, row.Applied, row.Blobs, row.Bytes, row.ShardBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.ShardBytes
@@ -219,8 +219,8 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return err
 	}
-	if len(s.n.coding(nil).Schemes()) > 0 {
-		if loss := s.n.monitor.measureCoding(ctx).DescribeLossByRemoval(id); loss != "" {
+	if len(s.n.view.Coding(nil).Schemes()) > 0 {
+		if loss := s.n.monitor.MeasureCoding(ctx).DescribeLossByRemoval(id); loss != "" {
 			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
 		}
 	}
@@ -236,10 +236,10 @@ func (s *Service) ForceRemoveNode(ctx context.Context, c accounts.Caller, id sto
 }
 
 func (s *Service) removeMember(ctx context.Context, id storage.NodeID) error {
-	if err := s.n.manager.removeNode(ctx, id); err != nil {
+	if err := s.n.manager.RemoveNode(ctx, id); err != nil {
 		return err
 	}
-	if err := s.n.reads.catchUp(ctx); err != nil { // so that this node's next status is right
+	if err := s.n.reads.CatchUp(ctx); err != nil { // so that this node's next status is right
 		s.logger.Debug("a member is removed, and this node does not know it yet", "node", string(id), "err", err)
 	}
 	return nil
@@ -251,10 +251,10 @@ func (s *Service) requireOperatorAndMember(ctx context.Context, op string, c acc
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
-	if err := s.n.reads.catchUp(ctx); err != nil {
+	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
-	if !s.n.isMember(id) {
+	if !s.n.view.IsMember(id) {
 		return state.NotFoundError(op)
 	}
 	return nil

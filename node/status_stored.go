@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringbin/node/internal/localview"
 	"ringbin/storage"
 )
 
@@ -26,15 +27,15 @@ type StoredStatus struct {
 // storedCounter counts the cluster's content in this node's metadata. The members' own figures cannot give that total:
 // a member may be down, and keeps its old blobs for a grace period after a rebalance or a conversion.
 type storedCounter struct {
-	*localView
+	view *localview.View
 
 	now      func() int64 // decides what has expired, in Unix milliseconds
 	requests chan chan struct{}
 	last     atomic.Pointer[StoredStatus]
 }
 
-func newStoredCounter(v *localView, now func() int64) *storedCounter {
-	return &storedCounter{localView: v, now: now, requests: make(chan chan struct{})}
+func newStoredCounter(v *localview.View, now func() int64) *storedCounter {
+	return &storedCounter{view: v, now: now, requests: make(chan chan struct{})}
 }
 
 // total asks for a new count, and returns the latest one that has finished, or nil.
@@ -63,7 +64,7 @@ func (c *storedCounter) run(ctx context.Context) {
 			return
 		case done := <-c.requests:
 			began := time.Now()
-			isCheap := c.fsm.RecordCounts().Blobs <= storedPage
+			isCheap := c.view.FSM.RecordCounts().Blobs <= storedPage
 			if isCheap || !began.Before(restUntil) {
 				c.count(ctx)
 				restUntil = time.Now().Add(storedRest * time.Since(began))
@@ -80,9 +81,9 @@ func (c *storedCounter) count(ctx context.Context) {
 
 	var after *storage.CID
 	for ctx.Err() == nil {
-		page, err := c.fsm.Blobs(after, storedPage, now)
+		page, err := c.view.FSM.Blobs(after, storedPage, now)
 		if err != nil {
-			c.logger.Warn("cannot count the cluster's content", "err", err)
+			c.view.Logger.Warn("cannot count the cluster's content", "err", err)
 			return
 		}
 		for _, b := range page {

@@ -55,7 +55,7 @@ func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, nam
 		set.Accounts, set.AllAccounts = slices.Compact(slices.Sorted(slices.Values(*owners))), len(*owners) == 0
 	}
 	if token != "" {
-		sealer, err := s.n.keys.sealer(cluster.SealWebhooks)
+		sealer, err := s.n.keys.Sealer(cluster.SealWebhooks)
 		if err != nil {
 			return err
 		}

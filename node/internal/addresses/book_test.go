@@ -1,0 +1,66 @@
+package addresses
+
+import (
+	"io"
+	"testing"
+
+	"ringbin/cluster"
+	"ringbin/node/datadir"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/faults"
+	"ringbin/node/internal/localview"
+	"ringbin/node/internal/viewtest"
+	"ringbin/storage"
+)
+
+// TestAddressBookPrefersRecentAddresses checks the order in which a peer's addresses are tried.
+func TestAddressBookPrefersRecentAddresses(t *testing.T) {
+	t.Parallel()
+	const saved, reported, confirmed = "127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3" // never dialed
+	v, _ := viewtest.New(t)
+	viewtest.Must(t, v.Dir.UpdateIdentity(func(id *datadir.Identity) { id.Peers = map[storage.NodeID]string{"peer": saved} }))
+	ab := newTestAddressBook(t, v)
+	if addr, ok := ab.Resolve("unknown"); ok {
+		t.Errorf("an unknown node resolves to %s", addr)
+	}
+	for _, step := range []struct {
+		name string
+		do   func()
+		want string
+	}{
+		{"at the start", func() {}, saved},
+		{"after a report", func() { ab.hints.recordReported("peer", reported) }, reported},
+		{"after a response", func() { ab.recordHello(confirmed, cluster.HelloReply{Self: cluster.Candidate{ID: "peer"}}) }, confirmed},
+		{"after a failed dial", func() { ab.hints.recordDial("peer", confirmed, io.EOF) }, reported},
+	} {
+		step.do()
+		if got, _ := ab.Resolve("peer"); got != step.want {
+			t.Errorf("%s: %s, want %s", step.name, got, step.want)
+		}
+	}
+}
+
+// TestAddressBookRefusesCopy checks that a node does not start if an older process responds with its id.
+func TestAddressBookRefusesCopy(t *testing.T) {
+	t.Parallel()
+	v, _ := viewtest.New(t)
+	ab := newTestAddressBook(t, v)
+	ab.recordHello("127.0.0.1:1", cluster.HelloReply{
+		Self: cluster.Candidate{ID: ab.view.SelfID()}, Run: cluster.ProcessRun{Nonce: ab.discovery.nonce + 1, Since: 1},
+	})
+	if err := ab.MarkInConsensus(t.Context()); storage.CodeOf(err) != "data_dir_copied" {
+		t.Errorf("got %v, want data_dir_copied", err)
+	}
+}
+
+// newTestAddressBook returns an address book for ports on the loopback interface.
+func newTestAddressBook(t *testing.T, v *localview.View) *Book {
+	t.Helper()
+	trust := viewtest.Trust(t, cluster.NewSecret())
+	identity, err := trust.IssueIdentity(v.SelfID())
+	viewtest.Must(t, err)
+	return New(t.Context(), Options{
+		View: v, Config: Config{Network: httpserver.System{}},
+		Trust: trust, Identity: identity, Listeners: viewtest.Listen(t), Faults: faults.New(v.Logger, nil),
+	})
+}

@@ -1,0 +1,168 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/health"
+	"ringbin/node/internal/keyring"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func (mon *Monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status, untested map[storage.NodeID]bool, size int) []health.Reason {
+	var reasons []health.Reason
+	add := func(code string, count int64, text string) {
+		if count > 0 {
+			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: count})
+		}
+	}
+	if r, unready := mon.addresses.WrongClusterReasons(); r.Code != "" && !unready {
+		reasons = append(reasons, r)
+	}
+	add(health.CodeLogFull, oneIf(mon.view.IsLogFailing()), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
+	cur, next := mon.view.FSM.Ring()
+	intended := size == 1 && mon.view.FSM.Settings().SingleNodeOK
+	if cur != nil && cur.R == 1 && !intended {
+		add(health.CodeSingleCopy, 1, "degraded: single copy")
+	}
+	down := mon.DownMembers(statuses)
+	reasons = append(reasons, mon.secretMismatchReasons(down)...)
+	reasons = append(append(reasons, mon.keys.HealthReasons()...), health.SecretFileReasons(statuses)...)
+	if len(down) > 0 {
+		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
+	}
+	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
+	coding := mon.view.Coding(statuses)
+	coding.Untested = untested
+	reasons = append(append(reasons, health.DriveReasons(statuses)...), coding.Reasons()...)
+	reasons = append(reasons, coding.StalledReasons(time.Duration(mon.view.FSM.Settings().DeletionGraceSeconds)*time.Second)...)
+	reasons = slices.Concat(reasons, mon.selfReportedReasons(statuses, size), mon.lags.Reasons(statuses, time.Now()))
+	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.view.RaftMembersWithZones())...)
+	reasons = append(reasons, health.ClockJumpReasons(mon.clock.EstimateTimes(), time.Duration(mon.view.FSM.Settings().ClockProofMillis())*time.Millisecond)...)
+	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.NowForExpiry()))...)
+	reasons = append(append(reasons, health.ExposedSecretReasons(health.WorldReadableSecrets(mon.cfg.SecretFiles...))...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
+	reasons = slices.Concat(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now()), mon.downloadedPageReasons())
+	reasons = append(reasons, health.AbuseReportReasons(mon.view.FSM.RecordCounts().Reports)...)
+	if seen, last, err := mon.view.FSM.LastObservation(); err == nil { // after an error the node halts
+		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.NowForExpiry())...)
+	}
+	reasons = slices.Concat(reasons, mon.backups.HealthReasons(time.Now()), mon.followerCensus(statuses).healthReasons())
+	refused, _ := mon.view.FSM.ScopeRefusals(mon.clock.NowForExpiry()) // after an error the node halts
+	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
+	add(health.CodeSecretIgnored, oneIf(mon.cfg.IgnoredSecret != ""), "this node uses "+keyring.PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
+	reasons = append(reasons, mon.deliveryReasons(statuses)...)
+	if mon.isUpgradeOverdue() {
+		behind := mon.HoldingBack(statuses, mon.view.FSM.KnownLevel())
+		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
+	}
+	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads are rejected")
+	if mon.view.FSM.Level() >= meta.Level2 {
+		missing, text := health.CountMissingLimits(mon.view.FSM.Settings(), statuses)
+		add(health.CodeUnlimited, missing, text)
+	}
+	idle := time.Duration(mon.clock.NowForExpiry()-mon.view.FSM.RingChange().Since) * time.Millisecond
+	reasons = append(reasons, coding.RingReasons(next, idle)...)
+	if next != nil {
+		left := int64(mon.view.FSM.RingChange().Left)
+		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
+	}
+	return reasons
+}
+
+// selfReportedReasons returns the health problems that members report about themselves. It adds one if
+// the cluster has too few voters.
+func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status, size int) []health.Reason {
+	var reasons []health.Reason
+	names := make(map[storage.NodeID]string, len(statuses))
+	for id := range statuses {
+		m, _ := mon.view.FSM.Node(id)
+		names[id] = cmp.Or(m.Name, string(id)) // this node has no record before it is a member
+	}
+	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int { return strings.Compare(names[a], names[b]) })
+	floor, longLog := mon.store.FloorBytes(), cmp.Or(mon.cfg.LongLogEntries, health.LogEntriesMax)
+	for _, r := range []struct {
+		code  string
+		count func(peer.Status) int64 // 0: the reason is not about this member
+		text  string
+	}{
+		{health.CodeCopies, func(st peer.Status) int64 { return st.Missing }, "replicas that their owners do not store yet"},
+		{health.CodeCorrupt, func(st peer.Status) int64 { return st.Corrupt }, "replicas that failed verification and are being replaced"},
+		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
+		{health.CodeRebuild, func(st peer.Status) int64 { return oneIf(st.Rebuilding) }, "nodes that are replacing a corrupt blob database"},
+		{health.CodeScrub, func(st peer.Status) int64 { return oneIf(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
+		{health.CodeDisk, func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
+		{health.CodeDiskSoon, func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
+		{health.CodeBallast, func(st peer.Status) int64 { return oneIf(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
+		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "very slow disk operations in the last minute"},
+		{health.CodeLogLong, func(st peer.Status) int64 { return oneIf(st.LogEntries > longLog) }, "nodes whose Raft log is not being truncated by snapshots"},
+		{health.CodeRequestLog, func(st peer.Status) int64 { return oneIf(st.LogFailing) }, "nodes whose API request log is incomplete"},
+	} {
+		total, where := int64(0), []string{}
+		for _, id := range ids {
+			if count := r.count(statuses[id]); count > 0 {
+				total, where = total+count, append(where, names[id])
+			}
+		}
+		if total > 0 {
+			reasons = append(reasons, health.Reason{Code: r.code, Count: total, Text: health.AppendMemberNames(r.text, where)})
+		}
+	}
+	raft, _ := mon.view.Raft()
+	if wanting := int64(mon.view.DesiredVoterCount(size) - len(raft.Voters())); wanting > 0 {
+		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that have not been promoted to voters yet"})
+	}
+	return reasons
+}
+
+// countNoFaultTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
+// lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
+func (mon *Monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Status) int64 {
+	voters, alive := mon.respondingVoters(statuses)
+	return oneIf(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters))
+}
+
+// deliveryReasons reports what a restore has paused, and why digests are not sent.
+func (mon *Monitor) deliveryReasons(statuses map[storage.NodeID]peer.Status) []health.Reason {
+	digestPaused, _ := mon.view.FSM.IsDigestPaused() // after an error the node halts
+	reasons := health.PausedReasons(mon.pausedWebhooks(), digestPaused)
+	if mon.view.FSM.Settings().ExpiryDigest && !digestPaused {
+		reasons = append(reasons, health.DigestReasons(statuses)...)
+	}
+	return reasons
+}
+
+// pausedWebhooks returns the names of the targets that a restore has paused.
+func (mon *Monitor) pausedWebhooks() (names []string) {
+	all, _ := mon.view.FSM.Webhooks() // after an error the node halts
+	for _, t := range all {
+		if t.Paused {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// ReportForwarder records that a proxy which is not trusted has sent the address of a client.
+func (mon *Monitor) ReportForwarder(addr netip.Addr) {
+	mon.untrustedProxy.Store(&health.Forwarder{Addr: addr, At: time.Now()})
+}
+
+// ReportWrongLinks records why the links in this node's responses would not work for a client.
+func (mon *Monitor) ReportWrongLinks(why string) {
+	mon.wrongLinks.Store(&health.WrongLinks{Why: why, At: time.Now()})
+}
+
+// oneIf returns the count of a reason that either holds or does not.
+func oneIf(holds bool) int64 {
+	if holds {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,175 @@
+package monitor
+
+import (
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/coder"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/consensus"
+	"ringbin/node/internal/disk"
+	"ringbin/node/internal/keyring"
+	"ringbin/node/internal/localview"
+	"ringbin/node/internal/membership"
+	"ringbin/storage"
+	"ringbin/storage/blob"
+	"ringbin/storage/replica"
+)
+
+// ReporterOptions are the sources of a node's status.
+type ReporterOptions struct {
+	View            *localview.View
+	Version         string
+	Membership      *membership.Member
+	Keys            *keyring.Keyring
+	Clock           *consensus.Clock
+	Store           *blob.Store
+	Replicas        *replica.Replicator
+	Ballast         *disk.Ballast
+	Slow            *disk.Slow
+	LogWrites       *disk.Writes
+	Certs           *httpserver.Certificate // nil without TLS on the public port
+	RequestLogFails func() bool
+	CoderStatus     func() coder.Status
+	CanSendDigests  func() bool
+	DigestsFail     func() bool
+}
+
+// Reporter collects the status that this node reports to its peers.
+type Reporter struct {
+	view            *localview.View
+	version         string
+	membership      *membership.Member
+	keys            *keyring.Keyring
+	clock           *consensus.Clock
+	store           *blob.Store
+	replicas        *replica.Replicator
+	ballast         *disk.Ballast
+	slow            *disk.Slow
+	logWrites       *disk.Writes
+	certs           *httpserver.Certificate
+	requestLogFails func() bool
+	coderStatus     func() coder.Status
+	canSendDigests  func() bool
+	digestsFail     func() bool
+
+	followerReports followerReports
+
+	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
+
+	ringHeld atomic.Pointer[string] // why the leader's loop holds the next ring; nil: it does not
+}
+
+// NewReporter returns a reporter that reads the given sources.
+func NewReporter(o ReporterOptions) *Reporter {
+	return &Reporter{
+		view:            o.View,
+		version:         o.Version,
+		membership:      o.Membership,
+		keys:            o.Keys,
+		clock:           o.Clock,
+		store:           o.Store,
+		replicas:        o.Replicas,
+		ballast:         o.Ballast,
+		slow:            o.Slow,
+		logWrites:       o.LogWrites,
+		certs:           o.Certs,
+		requestLogFails: o.RequestLogFails,
+		coderStatus:     o.CoderStatus,
+		canSendDigests:  o.CanSendDigests,
+		digestsFail:     o.DigestsFail,
+	}
+}
+
+// RecordBackupRead records that a backup has just read all metadata.
+func (sr *Reporter) RecordBackupRead() { sr.backupRead.Store(sr.clock.WallMillis()) }
+
+// SetRingHeld sets why the leader holds the next ring, or "", and reports whether a hold begins with this call.
+func (sr *Reporter) SetRingHeld(why string) (begins bool) {
+	if why == "" {
+		sr.ringHeld.Store(nil)
+		return false
+	}
+	return sr.ringHeld.Swap(&why) == nil
+}
+
+// Status returns what this node reports to its peers.
+func (sr *Reporter) Status() peer.Status {
+	st := peer.Status{
+		ID: sr.view.SelfID(), Name: sr.membership.NodeName(), Version: sr.version, Incarnation: sr.view.Dir.Identity().Incarnation,
+		Applied: sr.view.FSM.AppliedIndex(), Clock: sr.clock.WallMillis(), Level: uint64(sr.view.FSM.KnownLevel()),
+	}
+	if raft, ok := sr.view.Raft(); ok {
+		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
+		st.Leader, _, _ = raft.Leader()
+	}
+	stats := sr.store.Stats()
+	st.Blobs, st.BlobBytes = stats.Blobs, stats.Bytes
+	if free, total, err := sr.store.FreeBytes(); err == nil {
+		st.FreeBytes, st.TotalBytes = free, total
+	}
+	st.Drives, st.LargeBlobs = sr.Drives(), sr.store.IndexStatus().LargeBlobs
+	if index, hash, err := sr.view.FSM.StateHash(); err == nil {
+		st.StateIndex, st.StateHash = index, hash
+	}
+	st.BackupRead = sr.backupRead.Load()
+	if sr.certs != nil {
+		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.LoadError()
+	}
+	st.BallastOut, st.DiskSlow = sr.ballast.IsReleased(), sr.slow.CountRecent()+sr.logWrites.CountSlow()
+	st.LogWrite = sr.logWrites.HighDuration().Microseconds()
+	if raft, ok := sr.view.Raft(); ok {
+		st.LogEntries, st.Snapshot = raft.LogEntryCount(), peer.SnapshotStatus(raft.Installation())
+	}
+	st.LogFailing = sr.requestLogFails()
+	mustSucceed := sr.view.FSM.LastHashCheckpoint()
+	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
+	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.FetchedTotals()
+	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
+	st.MoveFault = left.Fault
+	if held := sr.ringHeld.Load(); held != nil {
+		st.RingHeld = *held
+	}
+	rs := sr.replicas.Status()
+	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedRingVersion()
+	st.ShardBytes, st.ShardsLacking, st.SharedShards = stats.ShardBytes, rs.ShardsLacking, sr.store.SharedShards()
+	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.IsRebuilding(), sr.isScrubLate()
+	blockedBy := sr.replicas.RebuildBlockedBy()
+	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
+	st.NoContent, st.FloorBytes = sr.membership.Capacity() == 0, new(sr.store.FloorBytes())
+	st.Coder, st.SecretPlace = ReportCoder(sr.coderStatus()), sr.keys.SecretPlace()
+	st.Secrets = sr.keys.SecretsStatus()
+	st.Followers = sr.followerReports.list()
+	st.Digest = peer.DigestStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
+	return st
+}
+
+func ReportCoder(c coder.Status) peer.CoderStatus {
+	st := peer.CoderStatus{DueContents: c.Due.Contents, DueBytes: c.Due.Bytes, RecentContents: c.Recent.Contents, RecentBytes: c.Recent.Bytes, Obstacle: c.Obstacle}
+	if !c.StalledSince.IsZero() {
+		st.StalledMillis = time.Since(c.StalledSince).Milliseconds()
+	}
+	return st
+}
+
+// scrubLatePercent is how much longer than configured the scrub may take.
+const scrubLatePercent = 25
+
+// isScrubLate reports whether the scrub, which reads and checks all copies, takes more
+// than scrubLatePercent longer than configured.
+func (sr *Reporter) isScrubLate() bool {
+	every := sr.replicas.ScrubInterval()
+	return every > 0 && sr.replicas.ScrubStatus().Age(time.Now()) > every+every/100*scrubLatePercent
+}
+
+// Drives returns the state of each drive, without any I/O on them.
+func (sr *Reporter) Drives() []storage.DriveStatus {
+	drives := sr.store.Drives()
+	for i := range drives {
+		if !drives[i].Displaced {
+			drives[i].Scrubbed = sr.replicas.ScrubStatusOfDrive(drives[i].Path).Finished
+		}
+	}
+	return drives
+}
