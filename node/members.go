@@ -33,6 +33,7 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return "", err
 	}
+
 	m, err := membership.FindMember(op, s.n.fsm.Nodes(), ref)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == membership.CodeNoMember {
 		return "", state.NotFoundError(op)
@@ -74,25 +75,37 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return Leaving{}, err
 	}
+
 	n := s.n
-	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 }) && n.fsm.CountOtherStorageNodes(id) == 0 {
-		return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
+	if slices.ContainsFunc(n.fsm.Nodes(), func(m meta.Node) bool {
+		return m.ID != id && m.Capacity == 0
+	}) && n.fsm.CountOtherStorageNodes(id) == 0 {
+		return Leaving{}, &storage.Error{
+			Op:   op,
+			Kind: storage.KindConflict,
+			Text: "the last node that stores content can't leave: add another one first",
+		}
 	}
+
 	warnings, grave := n.manager.DescribeRedundancyLoss(id)
 	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
 	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
 		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
 	}
-	warnings, grave = append(warnings, codedWarnings...), append(grave, codedGrave...)
+
+	warnings = append(warnings, codedWarnings...)
+	grave = append(grave, codedGrave...)
 	if len(grave) > 0 && !force {
 		return Leaving{}, refuseLeave(grave[0], ": use --force to continue")
 	}
+
 	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
 		if storage.CodeOf(err) == errcode.LastNode {
 			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
 		}
 		return Leaving{}, err
 	}
+
 	n.logger.Info("node is leaving", "node", string(id), "warnings", append(grave, warnings...))
 	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
 }
@@ -130,11 +143,14 @@ func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnin
 	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
 		return nil, nil
 	}
-	coding, remaining := n.monitor.MeasureCoding(ctx), n.view.StorageNodesWithout(id)
+
+	coding := n.monitor.MeasureCoding(ctx)
+	remaining := n.view.StorageNodesWithout(id)
 	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
 	if err != nil {
 		return nil, nil // no node would remain, which DrainNode refuses even with force
 	}
+
 	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned, n.store.FloorBytes())}
 	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
 }

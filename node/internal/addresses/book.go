@@ -79,9 +79,14 @@ func New(ctx context.Context, o Options) *Book {
 		hints:     newAddressHints(),
 		discovery: newDiscovery(),
 	}
+
 	ab.own = newOwnAddresses(ownOptions{
-		Join: o.Config.Join, Host: o.Config.AdvertiseHost, Lookup: ab.lookupMemberHost, Last: func() string { return o.View.Dir.Identity().Peers[o.View.SelfID()] },
+		Join:   o.Config.Join,
+		Host:   o.Config.AdvertiseHost,
+		Lookup: ab.lookupMemberHost,
+		Last:   func() string { return o.View.Dir.Identity().Peers[o.View.SelfID()] },
 	})
+
 	ab.advertisedNow.Store(new(ab.computeAdvertisedAddresses(ctx)))
 	ab.peers = peer.NewClient(peer.ClientOptions{Dial: ab.dialPeer, DialAddr: ab.dialAddr, Logger: o.View.Logger})
 	saved := o.View.Dir.Identity()
@@ -89,9 +94,17 @@ func New(ctx context.Context, o Options) *Book {
 		ab.hints.recordSaved(id, addr)
 		o.Identity.Hosts().Add(addr)
 	}
+
 	ab.former = cluster.NewFormation(cluster.FormOptions{
-		Self: cluster.Candidate{ID: o.View.SelfID(), RPC: ab.Advertised().RPC}, Expect: o.Config.BootstrapExpect, Join: o.Config.Join,
-		Hello: ab.sendHello, Promised: saved.Promise, Promise: ab.saveFounders, ClusterID: saved.Cluster, Logger: o.View.Logger, Every: formEvery,
+		Self:      cluster.Candidate{ID: o.View.SelfID(), RPC: ab.Advertised().RPC},
+		Expect:    o.Config.BootstrapExpect,
+		Join:      o.Config.Join,
+		Hello:     ab.sendHello,
+		Promised:  saved.Promise,
+		Promise:   ab.saveFounders,
+		ClusterID: saved.Cluster,
+		Logger:    o.View.Logger,
+		Every:     formEvery,
 	})
 	return ab
 }
@@ -113,16 +126,19 @@ func (ab *Book) computeAdvertisedAddresses(ctx context.Context) Advertised {
 // happens when the machine has a new address, or when a --join entry was found to
 // lead to this node.
 func (ab *Book) refreshAdvertisedAddresses(ctx context.Context) {
-	was, is := ab.Advertised(), ab.computeAdvertisedAddresses(ctx)
+	was := ab.Advertised()
+	is := ab.computeAdvertisedAddresses(ctx)
 	if was == is || ctx.Err() != nil {
 		return
 	}
+
 	ab.advertisedNow.Store(&is)
 	ab.former.SetAddress(is.RPC)
 	ab.view.Logger.Info("other nodes reach this one at", "rpc", is.RPC, "gossip", is.Gossip, "was", was.RPC)
 	if ab.view.Gossip() == nil {
 		return
 	}
+
 	if err := ab.reopenGossip(ctx); err != nil {
 		was.GossipIP = "" // never equal to the result of advertise, so the next call tries again
 		ab.advertisedNow.Store(&was)
@@ -136,9 +152,10 @@ func (ab *Book) lookupHost(ctx context.Context, host string) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{host}, nil
 	}
-	if r, ok := ab.cfg.Network.(interface {
+	type resolver interface {
 		LookupHost(ctx context.Context, host string) ([]string, error)
-	}); ok {
+	}
+	if r, ok := ab.cfg.Network.(resolver); ok {
 		return r.LookupHost(ctx, host)
 	}
 	return net.DefaultResolver.LookupHost(ctx, host)
@@ -263,12 +280,14 @@ func (ab *Book) dialTLS(ctx context.Context, addr string, id storage.NodeID) (ne
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	conn, err := ab.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
 	if err != nil {
 		return nil, fmt.Errorf("tls with %s: %w", addr, err)
 	}
+
 	ab.own.recordLocalIP(conn.LocalAddr())
 	return conn, nil
 }

@@ -73,6 +73,7 @@ func (ab *Book) sendHello(ctx context.Context, addr string, q cluster.HelloReque
 	if err != nil {
 		return reply, storage.E(op, storage.KindInternal, err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	b, err := ab.peers.SendHello(ctx, addr, body)
@@ -80,9 +81,11 @@ func (ab *Book) sendHello(ctx context.Context, addr string, q cluster.HelloReque
 		ab.hints.markUnreachable(addr)
 		return reply, err
 	}
+
 	if err := cbor.Unmarshal(b, &reply); err != nil {
 		return reply, storage.E(op, storage.KindInvalid, err)
 	}
+
 	ab.recordHello(addr, reply)
 	return reply, nil
 }
@@ -92,22 +95,15 @@ func (ab *Book) sendHello(ctx context.Context, addr string, q cluster.HelloReque
 func (ab *Book) recordHello(addr string, r cluster.HelloReply) {
 	d := ab.discovery
 	if r.Self.ID == ab.view.SelfID() {
-		ab.own.recordResponse(addr, r.Run.Nonce == d.nonce)
-		d.forgetCluster(addr)
-		if r.Run.Nonce != d.nonce && d.processRun().StartedAfter(r.Run) {
-			d.mu.Lock()
-			d.original = addr
-			d.mu.Unlock()
-			if d.since.Load() != 0 {
-				ab.faults.RecordFatal("copied data directory", ab.copiedDirError(addr))
-			}
-		}
+		ab.recordHelloWithOwnID(addr, r.Run)
 		return
 	}
+
 	ab.own.recordResponse(addr, false)
 	if r.Run.Nonce != 0 && r.Run.Since == 0 {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
+
 	ab.hints.markReachable(r.Self.ID, addr)
 	if ab.own.isJoinAddress(addr) {
 		d.recordCluster(addr, r.ClusterID)
@@ -115,12 +111,32 @@ func (ab *Book) recordHello(addr string, r cluster.HelloReply) {
 	if r.ClusterID == "" || r.ClusterID != ab.view.ClusterID() {
 		return
 	}
+
 	for _, m := range r.Alive {
 		if m.ID == ab.view.SelfID() {
 			d.addDuplicateIDSuspect(m.RPC)
 		} else {
 			ab.hints.recordReported(m.ID, m.RPC)
 		}
+	}
+}
+
+// recordHelloWithOwnID handles an answer from this process itself, or from another one with the same node id.
+func (ab *Book) recordHelloWithOwnID(addr string, run cluster.ProcessRun) {
+	d := ab.discovery
+	isThisProcess := run.Nonce == d.nonce
+	ab.own.recordResponse(addr, isThisProcess)
+	d.forgetCluster(addr)
+	if isThisProcess || !d.processRun().StartedAfter(run) {
+		return
+	}
+
+	d.mu.Lock()
+	d.original = addr
+	d.mu.Unlock()
+
+	if d.since.Load() != 0 {
+		ab.faults.RecordFatal("copied data directory", ab.copiedDirError(addr))
 	}
 }
 
@@ -206,8 +222,11 @@ func (ab *Book) MarkInConsensus(ctx context.Context) error {
 func (ab *Book) copiedDirError(original string) error {
 	return &storage.Error{
 		Op: "addresses.CheckNotACopy", Kind: storage.KindConflict, Code: "data_dir_copied",
-		Text: fmt.Sprintf("data directory %s is a copy: node %s is already running at %s. If that node runs on a trial copy, stop it, and keep this directory. "+
-			"Otherwise leave it running; to turn this copy into a new node, run \"ringbin cluster rejoin --data-dir %s --yes\"", ab.cfg.DataDir, ab.view.SelfID(), original, ab.cfg.DataDir),
+		Text: fmt.Sprintf("data directory %s is a copy: node %s is already running at %s. "+
+			"If that node runs on a trial copy, stop it, and keep this directory. "+
+			"Otherwise leave it running; to turn this copy into a new node, "+
+			"run \"ringbin cluster rejoin --data-dir %s --yes\"",
+			ab.cfg.DataDir, ab.view.SelfID(), original, ab.cfg.DataDir),
 	}
 }
 
@@ -234,13 +253,18 @@ func (ab *Book) discoveryInterval() time.Duration {
 	if _, _, led := raft.Leader(); !led || ab.discovery.hasDuplicateIDSuspects() {
 		return discoveryTick
 	}
+
 	var accepted string
 	if line := ab.view.Dir.Identity().Join; line != nil {
 		accepted = *line
 	}
-	if _, wrong := ab.WrongClusterReasons(); wrong || ab.canonicalJoinList() != accepted || ab.own.awaitsJoinResponse() {
+
+	_, wrong := ab.WrongClusterReasons()
+	isListNew := ab.canonicalJoinList() != accepted
+	if wrong || isListNew || ab.own.awaitsJoinResponse() {
 		return discoveryPending
 	}
+
 	for _, m := range ab.view.FSM.Nodes() {
 		if !ab.view.Placement().Alive(m.ID) {
 			return discoveryPending
@@ -267,34 +291,54 @@ func (ab *Book) canonicalJoinList() string {
 // the node unready. A list is accepted when the node becomes a member with it, or finds a member of its
 // own cluster through it. Older versions stored no list, so the first one after an upgrade is accepted.
 func (ab *Book) checkJoinList(ctx context.Context) {
-	id, line := ab.view.Dir.Identity(), ab.canonicalJoinList()
+	id := ab.view.Dir.Identity()
+	line := ab.canonicalJoinList()
 	if id.Cluster == "" {
 		return
 	}
+
 	same, foreign := ab.discovery.classifyJoinClusters(ab.view.ClusterID())
 	accept := id.Join == nil || same
 	wrong := !accept && *id.Join != line && len(foreign) > 0
+	isSaved := id.Join != nil && *id.Join == line && id.WrongJoin == ""
 	switch {
-	case accept && (id.Join == nil || *id.Join != line || id.WrongJoin != ""):
-		ab.saveJoinList(func(r *datadir.Identity) { r.Join, r.WrongJoin = &line, "" })
+	case accept && !isSaved:
+		ab.saveJoinList(func(r *datadir.Identity) {
+			r.Join = &line
+			r.WrongJoin = ""
+		})
 	case wrong && id.WrongJoin != line:
 		ab.saveJoinList(func(r *datadir.Identity) { r.WrongJoin = line })
 	}
-	d := ab.discovery
+	ab.logWrongCluster(ctx, id.Cluster)
+}
+
+// logWrongCluster logs at intervals that --join leads to another cluster, if it does.
+func (ab *Book) logWrongCluster(ctx context.Context, ownCluster string) {
 	reason, unready := ab.WrongClusterReasons()
+	if reason.Code == "" {
+		return
+	}
+
+	d := ab.discovery
 	d.mu.Lock()
-	quiet := reason.Code == "" || time.Since(d.joinLogged) < joinLogEvery
-	if !quiet {
+	isDue := time.Since(d.joinLogged) >= joinLogEvery
+	if isDue {
 		d.joinLogged = time.Now()
 	}
 	d.mu.Unlock()
-	if !quiet {
-		level := slog.LevelWarn
-		if unready {
-			level = slog.LevelError
-		}
-		ab.view.Logger.Log(ctx, level, "--join names another cluster", "reason", reason.Text, "cluster", id.Cluster, "ready", !unready, "do", health.AdviceFor(reason.Code).Do)
+
+	if !isDue {
+		return
 	}
+
+	level := slog.LevelWarn
+	if unready {
+		level = slog.LevelError
+	}
+
+	ab.view.Logger.Log(ctx, level, "--join names another cluster",
+		"reason", reason.Text, "cluster", ownCluster, "ready", !unready, "do", health.AdviceFor(reason.Code).Do)
 }
 
 func (ab *Book) saveJoinList(change func(*datadir.Identity)) {
@@ -307,21 +351,38 @@ func (ab *Book) saveJoinList(change func(*datadir.Identity)) {
 // whether the problem makes this node unready. For an address that has stopped answering, the last
 // answer counts.
 func (ab *Book) WrongClusterReasons() (reason health.Reason, unready bool) {
-	id, line := ab.view.Dir.Identity(), ab.canonicalJoinList()
+	id := ab.view.Dir.Identity()
+	line := ab.canonicalJoinList()
 	if id.Cluster == "" || id.Join == nil || line == "" {
 		return health.Reason{}, false
 	}
+
 	same, foreign := ab.discovery.classifyJoinClusters(ab.view.ClusterID())
 	// The node is unready if its --join list has changed and leads, or last led, only to other clusters. The old result
 	// stops counting once a node without a cluster answers, because that node was probably wiped to join this cluster.
-	unready = !same && *id.Join != line && (len(foreign) > 0 || id.WrongJoin == line && !ab.discovery.hasUnjoinedNode())
+	isListNew := *id.Join != line
+	wasWrong := id.WrongJoin == line && !ab.discovery.hasUnjoinedNode()
+	unready = !same && isListNew && (len(foreign) > 0 || wasWrong)
+
 	switch {
 	case unready && len(foreign) == 0:
-		return health.Reason{Code: health.CodeWrongCluster, Count: 1, Text: "the addresses in --join belonged to another cluster when they last responded"}, true
+		return health.Reason{
+			Code:  health.CodeWrongCluster,
+			Count: 1,
+			Text:  "the addresses in --join belonged to another cluster when they last responded",
+		}, true
 	case unready:
-		return health.Reason{Code: health.CodeWrongCluster, Count: int64(len(foreign)), Text: "this node's data directory belongs to a different cluster than " + strings.Join(foreign, ", ")}, true
+		return health.Reason{
+			Code:  health.CodeWrongCluster,
+			Count: int64(len(foreign)),
+			Text:  "this node's data directory belongs to a different cluster than " + strings.Join(foreign, ", "),
+		}, true
 	case len(foreign) > 0:
-		return health.Reason{Code: health.CodeForeignJoin, Count: int64(len(foreign)), Text: "--join names nodes of another cluster: " + strings.Join(foreign, ", ")}, false
+		return health.Reason{
+			Code:  health.CodeForeignJoin,
+			Count: int64(len(foreign)),
+			Text:  "--join names nodes of another cluster: " + strings.Join(foreign, ", "),
+		}, false
 	}
 	return health.Reason{}, false
 }
@@ -358,15 +419,18 @@ func (d *discovery) pruneClusters(inJoin func(addr string) bool) {
 func (d *discovery) nextJoinAddress(m cluster.JoinableCluster) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	var members []string
 	for addr, id := range d.clusters {
 		if id == m.ClusterID {
 			members = append(members, addr)
 		}
 	}
+
 	if len(members) == 0 {
 		return m.Via
 	}
+
 	slices.Sort(members)
 	at, found := slices.BinarySearch(members, m.Via)
 	if found {
@@ -380,6 +444,7 @@ func (d *discovery) nextJoinAddress(m cluster.JoinableCluster) string {
 func (d *discovery) classifyJoinClusters(own string) (same bool, foreign []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	for _, addr := range slices.Sorted(maps.Keys(d.clusters)) {
 		switch d.clusters[addr] {
 		case "":

@@ -12,15 +12,23 @@ import (
 func (ab *Book) OpenGossip(ctx context.Context) error {
 	at := ab.Advertised()
 	g, err := cluster.OpenGossip(cluster.GossipOptions{
-		ID: ab.view.SelfID(), Incarnation: ab.view.Dir.Identity().Incarnation, ClusterID: ab.view.ClusterID(), Trust: ab.trust,
-		BindAddr: ab.listeners.GossipBind, Advertise: withHost(at.Gossip, at.GossipIP), Known: ab.gossipPeers, Lookup: ab.lookupHost,
-		Transport: ab.listeners.Gossip, Hosts: ab.identity.Hosts(),
-		Meta:   cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
-		Logger: ab.view.Logger,
+		ID:          ab.view.SelfID(),
+		Incarnation: ab.view.Dir.Identity().Incarnation,
+		ClusterID:   ab.view.ClusterID(),
+		Trust:       ab.trust,
+		BindAddr:    ab.listeners.GossipBind,
+		Advertise:   withHost(at.Gossip, at.GossipIP),
+		Known:       ab.gossipPeers,
+		Lookup:      ab.lookupHost,
+		Transport:   ab.listeners.Gossip,
+		Hosts:       ab.identity.Hosts(),
+		Meta:        cluster.GossipMeta{RPC: at.RPC, HTTP: at.HTTP, Version: ab.cfg.Version},
+		Logger:      ab.view.Logger,
 	})
 	if err != nil {
 		return err
 	}
+
 	ab.listeners.GossipHandedOver = true
 	ab.view.SetGossip(g)
 	if ctx.Err() != nil {
@@ -39,7 +47,8 @@ func (ab *Book) reopenGossip(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ab.listeners.Gossip, ab.listeners.GossipHandedOver = transport, false
+	ab.listeners.Gossip = transport
+	ab.listeners.GossipHandedOver = false
 	return ab.OpenGossip(ctx)
 }
 

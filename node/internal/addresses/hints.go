@@ -37,7 +37,10 @@ type route struct {
 // newAddressHints returns addressHints without any address.
 func newAddressHints() *addressHints {
 	return &addressHints{
-		confirmed: map[storage.NodeID]string{}, reported: map[storage.NodeID]string{}, saved: map[storage.NodeID]string{}, failed: map[route]time.Time{},
+		confirmed: map[storage.NodeID]string{},
+		reported:  map[storage.NodeID]string{},
+		saved:     map[storage.NodeID]string{},
+		failed:    map[route]time.Time{},
 	}
 }
 
@@ -50,7 +53,9 @@ func (h *addressHints) recordReported(id storage.NodeID, addr string) { h.put(h.
 func (h *addressHints) put(into map[storage.NodeID]string, id storage.NodeID, addr string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if _, known := into[id]; addr != "" && (known || len(into) < nodesMax) {
+	_, known := into[id]
+	fits := known || len(into) < nodesMax
+	if addr != "" && fits {
 		into[id] = addr
 	}
 }
@@ -78,6 +83,7 @@ func (h *addressHints) markUnreachable(addr string) {
 func (h *addressHints) recordDial(id storage.NodeID, addr string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	switch {
 	case err == nil:
 		delete(h.failed, route{id, addr})
@@ -98,6 +104,7 @@ func (h *addressHints) recordDial(id storage.NodeID, addr string, err error) {
 func (h *addressHints) bestAddress(id storage.NodeID, addrs []string) (string, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	best := ""
 	var oldest time.Time
 	for _, addr := range addrs {
@@ -109,7 +116,8 @@ func (h *addressHints) bestAddress(id storage.NodeID, addrs []string) (string, b
 			return addr, true
 		}
 		if best == "" || at.Before(oldest) {
-			best, oldest = addr, at
+			best = addr
+			oldest = at
 		}
 	}
 	return best, best != ""

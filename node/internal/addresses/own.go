@@ -64,8 +64,11 @@ func newOwnAddresses(o ownOptions) *ownAddresses {
 func (o *ownAddresses) computeAdvertisedAddresses(ctx context.Context, b httpserver.Addresses) Advertised {
 	a := Advertised{HTTP: b.HTTP, RPC: b.RPC, Gossip: b.Gossip}
 	if host := o.o.Host; host != "" {
-		a.HTTP, a.RPC, a.Gossip = withHost(a.HTTP, host), withHost(a.RPC, host), withHost(a.Gossip, host)
+		a.HTTP = withHost(a.HTTP, host)
+		a.RPC = withHost(a.RPC, host)
+		a.Gossip = withHost(a.Gossip, host)
 	}
+
 	if isWildcardAddress(a.RPC) {
 		if entry := o.ownJoinEntry(); entry != "" {
 			a.RPC = entry
@@ -73,11 +76,13 @@ func (o *ownAddresses) computeAdvertisedAddresses(ctx context.Context, b httpser
 			a.RPC = withHost(a.RPC, o.localIP(b))
 		}
 	}
+
 	for _, addr := range []*string{&a.HTTP, &a.Gossip} {
 		if isWildcardAddress(*addr) {
 			*addr = withHost(*addr, HostOf(a.RPC))
 		}
 	}
+
 	a.GossipIP = o.gossipIP(ctx, HostOf(a.Gossip), b)
 	return a
 }
@@ -104,7 +109,9 @@ func (o *ownAddresses) pointsToSelf(entry string) bool {
 		if a.others {
 			return false
 		}
-		here = here || a.own && (!a.wasLocal || isLocal(addr))
+		if a.own && (!a.wasLocal || isLocal(addr)) {
+			here = true
+		}
 	}
 	return here
 }
@@ -122,6 +129,7 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b httpserver.A
 	if net.ParseIP(host) != nil {
 		return host
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
 	defer cancel()
 	found, _ := o.o.Lookup(ctx, host) // a name that does not resolve yet is looked up again later
@@ -132,6 +140,7 @@ func (o *ownAddresses) gossipIP(ctx context.Context, host string, b httpserver.A
 			return ip
 		}
 	}
+
 	if len(found) > 0 {
 		return found[0]
 	}
@@ -149,11 +158,13 @@ func (o *ownAddresses) localIP(b httpserver.Addresses) string {
 	if strings.HasPrefix(b.RPC, "0.0.0.0:") {
 		own = slices.DeleteFunc(own, netip.Addr.Is6) // the port listens on IPv4 only
 	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !slices.Contains(own, o.local) {
 		o.local = netip.Addr{} // the machine no longer has this address
 	}
+
 	last, _ := netip.ParseAddr(HostOf(o.o.Last())) // invalid if it was a name
 	switch {
 	case o.local.IsValid():
@@ -173,12 +184,14 @@ func localAddrs() []netip.Addr {
 	if err != nil {
 		return nil
 	}
+
 	var own []netip.Addr
 	for _, a := range all {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() {
 			own = append(own, p.Addr().Unmap())
 		}
 	}
+
 	slices.SortStableFunc(own, func(a, b netip.Addr) int { return a.BitLen() - b.BitLen() })
 	return own
 }
@@ -212,15 +225,18 @@ func (o *ownAddresses) recordResponse(addr string, own bool) {
 func (o *ownAddresses) isJoinAddress(addr string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Contains(o.o.Join, addr) || slices.ContainsFunc(o.o.Join, func(entry string) bool { return slices.Contains(o.resolved[entry], addr) })
+	return slices.ContainsFunc(o.o.Join, func(entry string) bool {
+		return entry == addr || slices.Contains(o.resolved[entry], addr)
+	})
 }
 
 // awaitsJoinResponse reports whether some --join entry has had no answer yet.
 func (o *ownAddresses) awaitsJoinResponse() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	hasAnswered := func(addr string) bool { return o.responses[addr] != responders{} }
 	return slices.ContainsFunc(o.o.Join, func(entry string) bool {
-		return !slices.ContainsFunc(append([]string{entry}, o.resolved[entry]...), func(addr string) bool { return o.responses[addr] != responders{} })
+		return !hasAnswered(entry) && !slices.ContainsFunc(o.resolved[entry], hasAnswered)
 	})
 }
 
@@ -234,10 +250,10 @@ func (o *ownAddresses) joinAddresses(ctx context.Context, limit int) []string {
 	for i, entry := range o.o.Join[:min(len(o.o.Join), limit)] {
 		wg.Go(func() {
 			ips, err := o.o.Lookup(ctx, HostOf(entry))
-			if found[i] = []string{entry}; err != nil || len(ips) < 2 {
+			if err != nil || len(ips) < 2 {
+				found[i] = []string{entry}
 				return // dialing the entry reports the error
 			}
-			found[i] = nil
 			for _, ip := range ips {
 				found[i] = append(found[i], withHost(entry, ip))
 			}
@@ -246,6 +262,7 @@ func (o *ownAddresses) joinAddresses(ctx context.Context, limit int) []string {
 	wg.Wait()
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	for i, entry := range o.o.Join {
 		o.resolved[entry] = found[i]
 	}
@@ -263,6 +280,9 @@ func isWildcardAddress(addr string) bool {
 // isLoopbackOrUnspecified reports whether a host is a loopback or unspecified address, which on
 // every machine leads to that machine itself.
 func isLoopbackOrUnspecified(host string) bool {
+	if host == "localhost" || strings.HasSuffix(host, ".localhost") {
+		return true
+	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || strings.HasSuffix(host, ".localhost") || ip != nil && (ip.IsLoopback() || ip.IsUnspecified())
+	return ip != nil && (ip.IsLoopback() || ip.IsUnspecified())
 }

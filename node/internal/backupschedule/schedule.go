@@ -53,7 +53,8 @@ type Config struct {
 // strings. It does not open files, because a node should serve its users even if it can't make backups.
 func (b Config) InvalidOption(dataDir string) (field, want string) {
 	every := cmp.Or(b.Every, DefaultEvery)
-	switch wrong := backup.InvalidTargetReason(b.To, dataDir); {
+	wrong := backup.InvalidTargetReason(b.To, dataDir)
+	switch {
 	case b.To != "" && wrong != "":
 		return "backup-to", wrong
 	case b.To == "" && b.Follow:
@@ -65,6 +66,9 @@ func (b Config) InvalidOption(dataDir string) (field, want string) {
 	}
 	return "", ""
 }
+
+// prunes reports whether older backups may be removed.
+func (b Config) prunes() bool { return b.Keep > 0 && b.KeepProblem == "" }
 
 // Source is the cluster as any backup reads it, whether in a node or over HTTP.
 type Source interface {
@@ -83,9 +87,9 @@ type Scheduler struct {
 	state  *state.State
 	source Source
 
-	retry   time.Time // the leader makes no attempt before it; used only by run
-	locked  bool      // an attempt may have left a lock at the destination; used only by run
-	checked time.Time // when the target was last read; used only by run
+	retry   time.Time // the leader makes no attempt before it; used only by Run
+	locked  bool      // an attempt may have left a lock at the destination; used only by Run
+	checked time.Time // when the target was last read; used only by Run
 
 	mu       sync.Mutex    // protects the fields below
 	last     time.Time     // when the newest complete backup began; zero: none is known
@@ -129,8 +133,10 @@ func (s *Scheduler) isDue() bool {
 
 func (s *Scheduler) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 	if s.locked { // also on a former leader, whose lock would hold up the next one
-		s.locked = backup.RemoveLocks(ctx, s.cfg.To, s.cfg.Access) != nil
+		err := backup.RemoveLocks(ctx, s.cfg.To, s.cfg.Access)
+		s.locked = err != nil
 	}
+
 	leads := s.isInCharge(raft)
 	follows := leads && s.cfg.Follow && s.view.FSM.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
 	backsOff := leads && time.Now().Before(s.retry)
@@ -138,44 +144,56 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 		s.watchTarget(ctx)
 		return
 	}
-	work, err := s.create, s.loadLastBackupTime(ctx)
+
+	err := s.loadLastBackupTime(ctx)
+	work := s.create
 	if follows {
 		work = s.follow
 	}
+
 	if follows || leads && s.isDue() {
 		err = s.runWhileInCharge(ctx, raft, work)
 		if !s.isInCharge(raft) {
 			return // the next leader goes on
 		}
 	}
+
 	if ctx.Err() == nil {
 		s.recordAttempt(leads, err)
 	}
 }
 
-// recordAttempt records the outcome of an access to the target for the health report, and schedules the next after a failure.
+// recordAttempt records the outcome of an access to the target for the health report, and schedules the next after a
+// failure.
 func (s *Scheduler) recordAttempt(leads bool, err error) {
 	var unusable error // no retry can succeed until the operator acts
 	if err != nil && backup.IsDirectory(s.cfg.To) {
 		unusable = checkTargetDirectory(s.cfg.To)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if unusable != nil && s.vanished { // the advice to create the path would lead to the wrong disk
 		unusable = errors.New(backup.DescribeEmptyTarget(s.cfg.To))
 	}
+
 	s.unusable = unusable != nil || storage.KindOf(err) == storage.KindFull
 	if err == nil {
-		s.failures, s.cause = 0, ""
+		s.failures = 0
+		s.cause = ""
 		return
 	}
+
 	if cause := backup.ErrorMessage(cmp.Or(unusable, err)); leads || cause != s.cause {
 		s.cause = cause
 		s.view.Logger.Warn("backup failed", "to", s.cfg.To, "err", cause)
 	}
-	if s.failures++; leads {
+
+	s.failures++
+	if leads {
 		const doublingsMax = 10
-		s.retry = time.Now().Add(min(s.checkInterval()<<min(s.failures-1, doublingsMax), s.cfg.Every/backupRetries))
+		backoff := s.checkInterval() << min(s.failures-1, doublingsMax)
+		s.retry = time.Now().Add(min(backoff, s.cfg.Every/backupRetries))
 	}
 }
 
@@ -198,31 +216,38 @@ func (s *Scheduler) loadLastBackupTime(ctx context.Context) error {
 // lists missing blobs, it records nothing and returns an error.
 func (s *Scheduler) setLastBackupTime(m backup.Manifest) error {
 	if len(m.Missing) > 0 {
-		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica or too few shards could be read", m.Index, len(m.Missing))
+		return fmt.Errorf("the backup at index %d lacks %d blobs, of which no replica or too few shards could be read",
+			m.Index, len(m.Missing))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !m.Created.Equal(s.last) {
-		s.last, s.unpruned = m.Created, ""
+		s.last = m.Created
+		s.unpruned = ""
 	}
 	return nil
 }
 
-// isInCharge reports whether this node makes the backups. A cluster that was handed over stores its last writes, and then
-// leaves the target to its successor.
+// isInCharge reports whether this node makes the backups.
 func (s *Scheduler) isInCharge(raft *cluster.Raft) bool {
-	h := s.view.FSM.Handover()
-	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.cfg.To && f.Last.Index < h.Index }
+	return raft.IsLeader() && s.ownsTarget(s.view.FSM.Handover())
+}
+
+// ownsTarget reports whether this cluster may write to the target. A cluster that was handed over stores its last
+// writes, and then leaves the target to its successor.
+func (s *Scheduler) ownsTarget(h meta.SiteHandover) bool {
 	if h.Successor == "" {
-		return raft.IsLeader()
+		return true
 	}
-	return raft.IsLeader() && s.cfg.Follow && slices.ContainsFunc(s.view.Followers(), isBehind)
+	isBehind := func(f meta.Follower) bool { return f.Last.Name == s.cfg.To && f.Last.Index < h.Index }
+	return s.cfg.Follow && slices.ContainsFunc(s.view.Followers(), isBehind)
 }
 
 // runWhileInCharge calls the function `work` with a context that ends when this node stops being in charge.
 func (s *Scheduler) runWhileInCharge(ctx context.Context, raft *cluster.Raft, work func(context.Context) error) error {
 	var watching sync.WaitGroup
 	defer watching.Wait()
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watching.Go(func() {
@@ -241,8 +266,17 @@ func (s *Scheduler) prepare() (o backup.CreateOptions, err error) {
 	if backup.IsDirectory(s.cfg.To) {
 		err = pathcheck.Lasting(s.cfg.To)
 	}
-	prunes := s.cfg.Keep > 0 && s.cfg.KeepProblem == ""
-	o = backup.CreateOptions{Dir: s.cfg.To, Access: s.cfg.Access, Source: s.source, Prune: prunes, Keep: s.cfg.Keep, Shared: true, Logger: s.view.Logger}
+
+	o = backup.CreateOptions{
+		Dir:    s.cfg.To,
+		Access: s.cfg.Access,
+		Source: s.source,
+		Prune:  s.cfg.prunes(),
+		Keep:   s.cfg.Keep,
+		Shared: true,
+		Logger: s.view.Logger,
+	}
+
 	spool := s.view.Dir.Path(datadir.Spool)         // each start empties it
 	if _, absent := os.Stat(spool); absent == nil { // the data directory of a simulation is not on the disk
 		o.WorkDir = spool
@@ -269,10 +303,14 @@ func (s *Scheduler) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	return backup.Follow(ctx, backup.FollowOptions{
-		CreateOptions: o, Feed: s.source, Name: s.cfg.To, Every: s.cfg.Every,
-		OnStart:   func(backup.Manifest) { s.view.Logger.Info("continuous backup begins", "to", s.cfg.To) },
-		OnResumed: func() { s.recordAttempt(true, nil) },
+		CreateOptions: o,
+		Feed:          s.source,
+		Name:          s.cfg.To,
+		Every:         s.cfg.Every,
+		OnStart:       func(backup.Manifest) { s.view.Logger.Info("continuous backup begins", "to", s.cfg.To) },
+		OnResumed:     func() { s.recordAttempt(true, nil) },
 		OnSnapshot: func(ctx context.Context, r backup.CreateReport, err error) {
 			if err == nil {
 				err = s.recordFinished(ctx, r)
@@ -287,21 +325,28 @@ func (s *Scheduler) recordFinished(ctx context.Context, r backup.CreateReport) e
 	if err := s.setLastBackupTime(r.Manifest); err != nil {
 		return err
 	}
-	s.view.Logger.Info("backup finished", "to", s.cfg.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
+
+	s.view.Logger.Info("backup finished",
+		"to", s.cfg.To, "name", r.Name, "index", r.Index, "fetched_blobs", r.Fetched, "fetched_bytes", r.FetchedBytes,
 		"kept_blobs", r.Kept, "damaged_blobs", r.Damaged, "verified_blobs", r.Verified, "pruned_files", r.Pruned)
+
 	if r.NotPruned != "" {
 		s.view.Logger.Warn("failed to remove older backups", "err", r.NotPruned)
 	}
 	if r.VersionsKept != "" {
 		s.view.Logger.Warn("pruning frees no space", "err", r.VersionsKept)
 	}
+
 	foundEmpty := !r.FoundEmpty.IsZero()
 	if foundEmpty {
 		s.view.Logger.Warn("the target lacks earlier backups", "why", backup.DescribeEmptyTarget(s.cfg.To))
 	}
+
 	s.mu.Lock()
-	s.unpruned, s.vanished = r.NotPruned, false
+	s.unpruned = r.NotPruned
+	s.vanished = false
 	s.mu.Unlock()
+
 	if err := s.recordEvent(ctx, foundEmpty); err != nil {
 		s.view.Logger.Warn("backup not recorded in the cluster's events", "err", err) // the backup is good without it
 	}
@@ -331,27 +376,46 @@ func (s *Scheduler) HealthReasons(now time.Time) (reasons []health.Reason) {
 	if s.cfg.To == "" {
 		return reasons
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if why := cmp.Or(s.cfg.KeepProblem, s.unpruned); why != "" {
-		reasons = append(reasons, health.Reason{Code: health.CodeNotPruned, Count: 1, Text: "expired backups were not removed: " + why})
+		reasons = append(reasons, health.Reason{
+			Code:  health.CodeNotPruned,
+			Count: 1,
+			Text:  "expired backups were not removed: " + why,
+		})
 	}
-	due, last := s.view.Opened, "none is known"
+
+	due := s.view.Opened
+	last := "none is known"
 	if !s.last.IsZero() {
-		due, last = s.last.Truncate(s.cfg.Every).Add(s.cfg.Every), "the last one is of "+s.last.UTC().Format(time.RFC3339)
+		due = s.last.Truncate(s.cfg.Every).Add(s.cfg.Every)
+		last = "the last one is of " + s.last.UTC().Format(time.RFC3339)
 	}
+
 	late := now.Sub(due)
-	if late < s.cfg.Every/2 && s.failures < backupFailuresSeen && !s.unusable {
+	keepsFailing := s.failures >= backupFailuresSeen || s.unusable
+	if late < s.cfg.Every/2 && !keepsFailing {
 		return reasons
 	}
-	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)", due.UTC().Format(time.RFC3339), last, s.cfg.To)
+
+	text := fmt.Sprintf("the backup that was due at %s is not finished (%s, in %s)",
+		due.UTC().Format(time.RFC3339), last, s.cfg.To)
 	if late < 0 && s.cfg.Follow {
 		text = "the continuous backup to " + s.cfg.To + " has stopped"
 	}
+
 	if s.cause != "" {
 		text += ": " + s.cause
 	} else if backup.IsDirectory(s.cfg.To) && s.recorded.Date > due.UnixMilli() {
-		text += fmt.Sprintf(": %s has finished one since then, so check that all nodes share this directory", s.recorded.Subject)
+		text += fmt.Sprintf(": %s has finished one since then, so check that all nodes share this directory",
+			s.recorded.Subject)
 	}
-	return append(reasons, health.Reason{Code: health.CodeBackupMissed, Count: max(int64(late/s.cfg.Every), 0) + 1, Text: text})
+
+	return append(reasons, health.Reason{
+		Code:  health.CodeBackupMissed,
+		Count: max(int64(late/s.cfg.Every), 0) + 1,
+		Text:  text,
+	})
 }

@@ -51,7 +51,8 @@ func (s *Scheduler) lastRecordedBackup() meta.Activity {
 	return all[at]
 }
 
-// emptyTargetAfter returns the cluster's record of an empty target after a backup. One to another target leaves it as it is.
+// emptyTargetAfter returns the cluster's record of an empty target after a backup. One to another target leaves it as
+// it is.
 func (s *Scheduler) emptyTargetAfter(target string, foundEmpty bool) meta.EmptyTarget {
 	if foundEmpty {
 		return meta.EmptyTarget{Name: target, Date: s.view.FSM.Now()}
@@ -95,11 +96,14 @@ const backupTargetMax = 8192
 func (s *Scheduler) RecordBackup(ctx context.Context, target string, foundEmpty bool) error {
 	const op = "backupschedule.RecordBackup"
 	if len(target) > backupTargetMax || backup.MayHaveCredentials(target) {
-		return storage.Invalid(op, "invalid_parameter", "target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
+		return storage.Invalid(op, "invalid_parameter",
+			"target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
 	}
+
 	if s.view.FSM.Level() < meta.Level6 {
 		target = ""
 	}
+
 	record := meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.view.SelfID(), Target: printable.Text(target)}
 	if s.view.FSM.Level() >= meta.Level7 {
 		record.Empty = s.emptyTargetAfter(record.Target, foundEmpty)

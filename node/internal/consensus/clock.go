@@ -27,6 +27,7 @@ type Clock struct {
 	disagreed atomic.Pointer[time.Time] // when the voters last refused to confirm this node's clock; nil: never
 }
 
+// NewClock returns a Clock that reads this node's time from the two functions.
 func NewClock(view *localview.View, peers *peer.Client, reads *ReadBarrier, wall, monotonic func() time.Time) *Clock {
 	return &Clock{view: view, peers: peers, reads: reads, wallClock: wall, monotonic: monotonic}
 }
@@ -70,9 +71,11 @@ func (c *Clock) EstimateTimes() clock.Times {
 // restarted node that has not caught up: it uses its own clock if that is ahead, so as not to serve what expired while
 // it was down.
 func (c *Clock) NowForExpiry() int64 {
-	date, own := c.EstimateTimes().Date, c.WallMillis()
+	date := c.EstimateTimes().Date
+	own := c.WallMillis()
 	agrees := (time.Duration(own-date) * time.Millisecond).Abs() <= clock.SkewMax
-	if agrees || own > date && !c.reads.HasCaughtUp() {
+	aheadAfterRestart := own > date && !c.reads.HasCaughtUp()
+	if agrees || aheadAfterRestart {
 		return own
 	}
 	return date
@@ -100,6 +103,7 @@ func (c *Clock) dateForEntry(ctx context.Context, now clock.Times) int64 {
 	if c.view.FSM.Level() < meta.Level3 && r.now < now.Clocks {
 		return 0 // below Level3 the cluster's time never goes back
 	}
+
 	asked := false
 	date := clock.DateForEntry(now, r.now, func() []int64 {
 		if at := c.disagreed.Load(); at != nil && time.Since(*at) < askAgain {
@@ -108,15 +112,17 @@ func (c *Clock) dateForEntry(ctx context.Context, now clock.Times) int64 {
 		asked = true
 		return c.voterClockOffsets(ctx, r)
 	})
+
+	step := time.Duration(date-now.Clocks) * time.Millisecond
 	switch {
 	case asked && date == 0:
 		c.disagreed.Store(new(time.Now()))
 		c.view.Logger.Error("this node's clock differs from the cluster's date, and no quorum of voters confirms it",
 			"ahead", time.Duration(r.now-now.Clocks)*time.Millisecond)
 	case asked && date > now.Clocks && !c.reads.HasCaughtUp(): // the first entry after a start of all nodes
-		c.view.Logger.Info("the cluster's date is catching up after downtime", "by", time.Duration(date-now.Clocks)*time.Millisecond)
+		c.view.Logger.Info("the cluster's date is catching up after downtime", "by", step)
 	case asked:
-		c.view.Logger.Warn("the clocks of a quorum of voters have moved, and the cluster's date follows them", "by", time.Duration(date-now.Clocks)*time.Millisecond)
+		c.view.Logger.Warn("the clocks of a quorum of voters have moved, and the cluster's date follows them", "by", step)
 	}
 	return date
 }
@@ -135,6 +141,7 @@ func (c *Clock) voterClockOffsets(ctx context.Context, r clockReading) []int64 {
 	if !ok {
 		return nil
 	}
+
 	voters := raft.Voters()
 	others := slices.DeleteFunc(slices.Clone(voters), func(id storage.NodeID) bool { return id == c.view.SelfID() })
 	asking, cancel := context.WithTimeout(ctx, StatusTimeout)
@@ -145,6 +152,7 @@ func (c *Clock) voterClockOffsets(ctx context.Context, r clockReading) []int64 {
 			ahead = append(ahead, a.Value.Clock)
 		}
 	}
+
 	if len(ahead) <= len(voters)/2 {
 		return nil
 	}

@@ -40,6 +40,7 @@ type LogCheck struct {
 	awaitsInit atomic.Bool
 }
 
+// NewLogCheck returns a check that has not passed yet.
 func NewLogCheck(view *localview.View, reads *ReadBarrier, st *state.State) *LogCheck {
 	return &LogCheck{view: view, reads: reads, state: st}
 }
@@ -72,22 +73,27 @@ func (c *LogCheck) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 			_ = c.state.RunCommand(ctx, meta.Tick{}) // WriteStall gives the result
 			cancel()
 		}
+
 		if c.reads.Staleness() > logCheckEvery/2 { // otherwise a recent read has already caught up with the log
 			ctx, cancel := context.WithTimeout(ctx, logCheckTimeout)
 			_ = c.reads.CatchUp(ctx) // staleness below gives the result
 			cancel()
 		}
+
 		if c.reads.Staleness() <= BehindMax {
 			return
 		}
 		c.view.Logger.Warn("not ready: this node does not keep up with the log", "applied", c.view.FSM.AppliedIndex())
 	}
+
 	c.proven.Store(false)
 	c.provenAfter.Store(raft.ResignedTerm())
 	if c.view.IsSoleVoterWithFailingLog() {
-		c.proven.Store(c.reads.CatchUp(ctx) == nil)
+		err := c.reads.CatchUp(ctx)
+		c.proven.Store(err == nil)
 		return
 	}
+
 	// Propose an empty command as a probe. It succeeds only if a leader accepts it, a majority stores
 	// it, and this node receives it with all entries before it.
 	asked := time.Now()
@@ -95,10 +101,12 @@ func (c *LogCheck) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 		c.view.Logger.Debug("not ready: this node has not committed and applied an entry of its own yet", "err", err)
 		return
 	}
+
 	c.reads.recordCaughtUp(asked)
 	if c.awaitsPromotion(raft) || c.awaitsInit.Load() {
 		return
 	}
+
 	c.proven.Store(true)
 	c.view.Logger.Info("this node follows the log", "applied", c.view.FSM.AppliedIndex())
 }
@@ -107,12 +115,15 @@ func (c *LogCheck) updateCaughtUp(ctx context.Context, raft *cluster.Raft) {
 // not ready. Otherwise a rolling restart could stop another voter while the cluster is still one voter short.
 func (c *LogCheck) awaitsPromotion(raft *cluster.Raft) bool {
 	servers := slices.DeleteFunc(raft.Servers(), func(s cluster.Server) bool { return c.view.IsLeaving(s.ID) })
-	voters, waits := 0, false
+	voters := 0
+	waits := false
 	for _, s := range servers {
 		if s.Voter {
 			voters++
 		}
-		waits = waits || s.ID == c.view.SelfID() && !s.Voter
+		if s.ID == c.view.SelfID() && !s.Voter {
+			waits = true
+		}
 	}
 	return waits && voters < c.view.DesiredVoterCount(len(servers))
 }

@@ -80,9 +80,11 @@ func (b *ReadBarrier) CatchUp(ctx context.Context) error {
 			b.recordCaughtUp(asked)
 			return nil
 		}
+
 		if b.relay.IsLeaderUnreachable() {
 			return state.NoLeaderError(op, propose.ErrCutOff)
 		}
+
 		select {
 		case <-ctx.Done():
 			return state.NoLeaderError(op, err)
@@ -113,6 +115,7 @@ func (b *ReadBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 	if b.view.IsSoleVoterWithFailingLog() {
 		return raft.SoleVoterReadIndex()
 	}
+
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
@@ -120,19 +123,21 @@ func (b *ReadBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 	case leader == b.view.SelfID():
 		return b.leaderReads.Get(ctx)
 	}
-	r, err := sendToLeader(ctx, b.relay, leader, cluster.ReadRequest, func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
+
+	ask := func(ctx context.Context, to storage.NodeID, forward bool) (peer.ReadIndexReply, error) {
 		return b.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
-	})
+	}
+	r, err := sendToLeader(ctx, b.relay, leader, cluster.ReadRequest, ask)
 	return r.Index, err
 }
 
 // ServeReadIndex answers another node's request for the read index, the index of the newest committed
 // command. The leader must first have a majority confirm that it still leads. A request with the leader's own
 // term counts as the sender's confirmation. If these two nodes are a majority of the voters, no others are asked.
-func (b *ReadBarrier) ServeReadIndex(ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64) (uint64, error) {
-	voters := raft.Voters()
-	two := slices.Contains(voters, asker) && slices.Contains(voters, b.view.SelfID()) && len(voters) <= 3
-	if !two || term != raft.Term() {
+func (b *ReadBarrier) ServeReadIndex(
+	ctx context.Context, raft *cluster.Raft, asker storage.NodeID, term uint64,
+) (uint64, error) {
+	if !isPairAMajority(raft.Voters(), b.view.SelfID(), asker) || term != raft.Term() {
 		return b.leaderReads.Get(ctx)
 	}
 	return b.readIndex(ctx, func(_ context.Context, now uint64) error {
@@ -141,6 +146,11 @@ func (b *ReadBarrier) ServeReadIndex(ctx context.Context, raft *cluster.Raft, as
 		}
 		return nil
 	})
+}
+
+// isPairAMajority reports whether the leader and one other node are a majority of the voters.
+func isPairAMajority(voters []storage.NodeID, leader, other storage.NodeID) bool {
+	return slices.Contains(voters, other) && slices.Contains(voters, leader) && len(voters) <= 3
 }
 
 // confirmReadIndex returns the index of the newest committed command, after a majority of the voters has
@@ -163,10 +173,12 @@ func (b *ReadBarrier) readIndex(ctx context.Context, confirm func(ctx context.Co
 	if !ok || !raft.IsLeader() {
 		return 0, state.NoLeaderError(op, nil)
 	}
+
 	term := raft.Term()
 	if err := b.WaitTermStart(ctx, term); err != nil {
 		return 0, state.NoLeaderError(op, err)
 	}
+
 	index, err := raft.ReadIndex()
 	if err != nil {
 		return 0, state.NoLeaderError(op, err)
@@ -190,8 +202,12 @@ func (b *ReadBarrier) IsLeaderless() bool {
 	if b.view.IsSoleVoterWithFailingLog() {
 		return false
 	}
+
 	_, _, led := raft.Leader()
-	return b.relay.IsLeaderUnreachable() || !led && raft.WaitedForLeader() > propose.Timeout
+	if b.relay.IsLeaderUnreachable() {
+		return true
+	}
+	return !led && raft.WaitedForLeader() > propose.Timeout
 }
 
 // Staleness returns the time since this node last had all committed entries.
@@ -208,11 +224,14 @@ func (b *ReadBarrier) Staleness() time.Duration {
 func (b *ReadBarrier) WaitTermStart(ctx context.Context, term uint64) error {
 	for {
 		b.mu.Lock()
-		now, changed := b.tickTerm, b.ticked
+		now := b.tickTerm
+		changed := b.ticked
 		b.mu.Unlock()
+
 		if now == term {
 			return nil
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -221,6 +240,7 @@ func (b *ReadBarrier) WaitTermStart(ctx context.Context, term uint64) error {
 	}
 }
 
+// MarkTermStarted records that this node has applied the Tick with which it began a term as the leader.
 func (b *ReadBarrier) MarkTermStarted(term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -57,12 +57,13 @@ type Relay struct {
 	cutOff atomic.Bool // others follow a leader with which this node has no contact
 }
 
+// NewRelay returns a Relay whose timeouts are multiplied like Raft's.
 func NewRelay(view *localview.View, peers *peer.Client, multiplier int) *Relay {
 	return &Relay{view: view, peers: peers, multiplier: multiplier}
 }
 
-// recordDialFailure records a failed dial to the leader, and reports whether the leader is alive although it can't be dialed.
-// That is so if its last message (received at `heard`) came more than `margin` after the dials began to fail.
+// recordDialFailure records a failed dial to the leader, and reports whether the leader is alive although it can't be
+// dialed. That is so if its last message (received at `heard`) came more than `margin` after the dials began to fail.
 func (r *Relay) recordDialFailure(heard time.Time, margin time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,7 +76,9 @@ func (r *Relay) recordDialFailure(heard time.Time, margin time.Duration) bool {
 func (r *Relay) activate(leader storage.NodeID, term uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.leader, r.term, r.since = leader, term, time.Now()
+	r.leader = leader
+	r.term = term
+	r.since = time.Now()
 	r.closed.Store(false)
 }
 
@@ -103,6 +106,7 @@ func sendToLeader[A any](
 	if !ok {
 		return a, state.NoLeaderError("consensus.sendToLeader", nil)
 	}
+
 	done := raft.TrackRequest(kind)
 	defer func() { done(err) }()
 	term := raft.Term()
@@ -112,10 +116,12 @@ func sendToLeader[A any](
 		if !errors.Is(err, errOneWay) {
 			return a, err
 		}
-		r.view.Logger.Warn("can't reach the leader: other members forward requests to it", "leader", string(leader), "err", err)
+		r.view.Logger.Warn("can't reach the leader: other members forward requests to it",
+			"leader", string(leader), "err", err)
 		r.activate(leader, term)
 		direct = err
 	}
+
 	a, err = relayThroughPeers(ctx, r, leader, call)
 	r.closed.Store(err != nil && ctx.Err() == nil)
 	if err != nil && storage.KindOf(direct) == storage.KindUnknown {
@@ -133,10 +139,12 @@ func sendDirectlyToLeader[A any](
 	checked := make(chan struct{})
 	watch := time.AfterFunc(leaderPatience, func() {
 		defer close(checked)
-		if !r.isReachable(direct, leader) && direct.Err() == nil && r.hasLeaderContact(raft) {
+		reachable := r.isReachable(direct, leader)
+		if !reachable && direct.Err() == nil && r.hasLeaderContact(raft) {
 			cancel(errOneWay)
 		}
 	})
+
 	a, err := call(direct, leader, false)
 	cancel(nil)
 	if !watch.Stop() {
@@ -145,8 +153,19 @@ func sendDirectlyToLeader[A any](
 	if err == nil || ctx.Err() != nil {
 		return a, err
 	}
-	if errors.Is(context.Cause(direct), errOneWay) || storage.CodeOf(err) == errcode.Unreachable && r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2) {
-		return a, &storage.Error{Op: "consensus.sendDirectlyToLeader", Kind: storage.KindOf(err), Code: storage.CodeOf(err), Err: errors.Join(errOneWay, err)}
+
+	oneWay := errors.Is(context.Cause(direct), errOneWay)
+	if !oneWay && storage.CodeOf(err) == errcode.Unreachable {
+		oneWay = r.recordDialFailure(raft.LastContact(), r.leaderContactWindow()/2)
+	}
+
+	if oneWay {
+		return a, &storage.Error{
+			Op:   "consensus.sendDirectlyToLeader",
+			Kind: storage.KindOf(err),
+			Code: storage.CodeOf(err),
+			Err:  errors.Join(errOneWay, err),
+		}
 	}
 	return a, err
 }
@@ -174,7 +193,8 @@ func relayThroughPeers[A any](
 	err = state.NoLeaderError("consensus.relayThroughPeers", errOneWay)
 	others := slices.DeleteFunc(r.view.OtherMembers(), func(id storage.NodeID) bool { return id == leader })
 	for _, id := range others[:min(len(others), relayTries)] {
-		if a, err = call(ctx, id, true); err == nil || storage.KindOf(err) != storage.KindUnavailable {
+		a, err = call(ctx, id, true)
+		if err == nil || storage.KindOf(err) != storage.KindUnavailable {
 			return a, err
 		}
 	}
@@ -215,7 +235,8 @@ func (r *Relay) anyPeerHasLeader(ctx context.Context, term uint64) bool {
 	ctx, cancel := context.WithTimeout(ctx, relayCheckEvery)
 	defer cancel()
 	for _, a := range peer.FanOut(ctx, others, len(others), r.peers.Status) {
-		if a.Err == nil && a.Value.Leader != "" && a.Value.Leader != r.view.SelfID() && a.Value.Term >= term {
+		hasOtherLeader := a.Value.Leader != "" && a.Value.Leader != r.view.SelfID()
+		if a.Err == nil && hasOtherLeader && a.Value.Term >= term {
 			return true
 		}
 	}
@@ -229,10 +250,13 @@ func (r *Relay) IsLeaderUnreachable() bool {
 	if !ok {
 		return false
 	}
+
 	r.mu.Lock()
 	since := r.since
 	r.mu.Unlock()
-	if r.closed.Load() && time.Since(since) > relayCheckEvery && r.hasLeaderContact(raft) {
+
+	forwardingFails := r.closed.Load() && time.Since(since) > relayCheckEvery
+	if forwardingFails && r.hasLeaderContact(raft) {
 		leader, term, led := raft.Leader()
 		return led && r.isActive(leader, term)
 	}

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,10 +49,17 @@ type Withdrawals struct {
 	silent map[storage.NodeID]uint64
 }
 
-func NewWithdrawals(lifetime context.Context, log state.Log, reads *ReadBarrier, multiplier int, wg *sync.WaitGroup) *Withdrawals {
+// NewWithdrawals wraps a log. Its retries run in goroutines of wg until `lifetime` ends.
+func NewWithdrawals(
+	lifetime context.Context, log state.Log, reads *ReadBarrier, multiplier int, wg *sync.WaitGroup,
+) *Withdrawals {
 	return &Withdrawals{
-		Log: log, reads: reads, patience: withdrawalPatience * time.Duration(multiplier), lifetime: lifetime, wg: wg,
-		silent: map[storage.NodeID]uint64{},
+		Log:      log,
+		reads:    reads,
+		patience: withdrawalPatience * time.Duration(multiplier),
+		lifetime: lifetime,
+		wg:       wg,
+		silent:   map[storage.NodeID]uint64{},
 	}
 }
 
@@ -68,10 +74,16 @@ func (w *Withdrawals) Propose(ctx context.Context, h meta.Header, c meta.Command
 
 // announce returns when every other member has confirmed the index, has failed or is silent.
 func (w *Withdrawals) announce(index uint64) {
-	awaited := slices.DeleteFunc(w.reads.view.OtherMembers(), func(id storage.NodeID) bool { return w.queueIfSilent(id, index) })
-	for _, r := range peer.FanOut(w.lifetime, awaited, len(awaited), func(ctx context.Context, id storage.NodeID) (bool, error) {
-		return w.send(ctx, id, index), nil
-	}) {
+	var awaited []storage.NodeID
+	for _, id := range w.reads.view.OtherMembers() {
+		queued := w.queueIfSilent(id, index)
+		if !queued {
+			awaited = append(awaited, id)
+		}
+	}
+
+	send := func(ctx context.Context, id storage.NodeID) (bool, error) { return w.send(ctx, id, index), nil }
+	for _, r := range peer.FanOut(w.lifetime, awaited, len(awaited), send) {
 		if timedOut := r.Value; timedOut {
 			w.markSilent(r.ID, index)
 		}
@@ -113,13 +125,18 @@ func (w *Withdrawals) markSilent(id storage.NodeID, index uint64) {
 
 // retry calls a silent member until it responds or is removed. It then announces what the member has missed meanwhile.
 func (w *Withdrawals) retry(id storage.NodeID) {
-	for w.reads.view.IsMember(id) && w.send(w.lifetime, id, w.missedBy(id)) {
+	for w.reads.view.IsMember(id) {
+		timedOut := w.send(w.lifetime, id, w.missedBy(id))
+		if !timedOut {
+			break
+		}
 		select {
 		case <-w.lifetime.Done():
 			return
 		case <-time.After(withdrawalRetryPause):
 		}
 	}
+
 	w.mu.Lock()
 	missed := w.silent[id]
 	delete(w.silent, id)
@@ -137,7 +154,9 @@ func (w *Withdrawals) missedBy(id storage.NodeID) uint64 {
 // A node without a leader cannot catch up, and serves what it has.
 func (w *Withdrawals) Await(ctx context.Context) error {
 	behind := w.reads.view.FSM.AppliedIndex() < w.required.Load()
-	if raft, ok := w.reads.view.Raft(); ok && !behind && !w.reads.HasCaughtUp() && !raft.IsLogFailing() {
+	raft, ok := w.reads.view.Raft()
+	isStarting := ok && !w.reads.HasCaughtUp()
+	if !behind && isStarting && !raft.IsLogFailing() {
 		_, _, behind = raft.Leader()
 	}
 	if !behind || w.reads.IsLeaderless() {

@@ -31,7 +31,8 @@ func (f *Recorder) Failed() <-chan error { return f.failed }
 func (f *Recorder) RecordFatal(what string, err error) {
 	fault := storage.E("node: "+what, storage.KindInternal, err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
-		fault.Text, fault.Err = e.Text, e.Err // the text for users appears only once
+		fault.Text = e.Text
+		fault.Err = e.Err // the text for users appears only once
 	}
 	_ = f.Announce(fault)
 	f.logger.Error("node cannot continue", "what", what, "err", err)
@@ -48,8 +49,9 @@ func (f *Recorder) Announce(err error) error {
 
 // SignalFailed sends an error on Node.Failed, unless an earlier one is still unread.
 func (f *Recorder) SignalFailed(why error) {
+	_ = f.Announce(why)
 	select {
-	case f.failed <- f.Announce(why):
+	case f.failed <- why:
 	default:
 	}
 }

@@ -29,36 +29,69 @@ func (kr *Keyring) WatchStoredSecrets(ctx context.Context) {
 	for {
 		// Outdated metadata may lack secrets, or have them under a key that a rotation has since replaced.
 		err := kr.state.CatchUp(ctx)
-		began, pause := time.Now(), sealedRetryEvery
-		reason, stale, masters := health.Reason{}, false, kr.view.FSM.MasterKeys()
+		began := time.Now()
+		pause := sealedRetryEvery
+		masters := kr.view.FSM.MasterKeys()
+		var reason health.Reason
+		var stale bool
 		if err == nil {
 			reason, stale, err = kr.CheckStoredSecrets()
 		}
+
 		kr.resealed.Store(err == nil && !stale)
 		switch {
 		case err != nil:
 			kr.view.Logger.Debug("stored secrets not checked yet", "err", err)
 		case reason.Count == 0:
-			if kr.unreadable.Store(nil); len(kr.trust.RetiredNumbers()) == 0 {
+			kr.unreadable.Store(nil)
+			if len(kr.trust.RetiredNumbers()) == 0 {
 				return
 			}
-		case kr.unreadable.Swap(&reason) == nil:
-			kr.view.Logger.Error("the cluster secret does not decrypt stored secrets", "reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
+		default:
+			kr.reportUnreadable(reason)
 		}
+
 		least := sealedPauseFold * time.Since(began)
 		if stale {
 			kr.purgedWith.Store(nil)
 		} else if err == nil {
 			pause = sealedRecheckEvery
-			if failed := kr.purgeIfDue(ctx, masters); failed {
+			failed := kr.purgeIfDue(ctx, masters)
+			if failed {
 				least = sealedPauseFold * time.Since(began) // each attempt writes snapshots of the whole state
 			}
 		}
-		// A change of the master keys ends the pause early, because it outdates the purge.
-		for waited := time.Duration(0); waited == 0 || waited < least || waited < pause && kr.hasMasterKeys(masters); waited += sealedRetryEvery {
-			if periodic.Sleep(ctx, sealedRetryEvery) != nil {
-				return
-			}
+
+		if err := kr.pauseSearch(ctx, least, pause, masters); err != nil {
+			return
+		}
+	}
+}
+
+// reportUnreadable adds a reason to the node's health, and logs it if it is the first.
+func (kr *Keyring) reportUnreadable(reason health.Reason) {
+	was := kr.unreadable.Swap(&reason)
+	if was == nil {
+		kr.view.Logger.Error("the cluster secret does not decrypt stored secrets",
+			"reason", reason.Text, "do", health.AdviceFor(reason.Code).Do)
+	}
+}
+
+// pauseSearch waits for the longer of `least` and `pause`. A change of the master keys cuts the latter short, because
+// it outdates the purge.
+func (kr *Keyring) pauseSearch(ctx context.Context, least, pause time.Duration, masters []meta.MasterKey) error {
+	var waited time.Duration
+	for {
+		if err := periodic.Sleep(ctx, sealedRetryEvery); err != nil {
+			return err
+		}
+		waited += sealedRetryEvery
+
+		if waited < least {
+			continue
+		}
+		if waited >= pause || !kr.hasMasterKeys(masters) {
+			return nil
 		}
 	}
 }
@@ -79,13 +112,21 @@ func (kr *Keyring) HealthReasons() (reasons []health.Reason) {
 	if r := kr.unreadable.Load(); r != nil {
 		reasons = append(reasons, *r)
 	}
-	if retired := kr.trust.RetiredNumbers(); len(retired) > 0 && kr.resealed.Load() && kr.isPurged() {
+
+	if kr.areOldSecretsUnneeded() {
+		retired := kr.trust.RetiredNumbers()
 		reasons = append(reasons, health.Reason{
 			Code: health.CodeSecretRetired, Count: int64(len(retired)),
-			Text: "no stored secret needs the cluster secrets with these numbers: " + strings.Trim(fmt.Sprint(retired), "[]"),
+			Text: "no stored secret needs the cluster secrets with these numbers: " + strings.Trim(fmt.Sprint(retired),
+				"[]"),
 		})
 	}
 	return reasons
+}
+
+// areOldSecretsUnneeded reports whether the operator may delete the cluster secrets that a rotation has replaced.
+func (kr *Keyring) areOldSecretsUnneeded() bool {
+	return len(kr.trust.RetiredNumbers()) > 0 && kr.resealed.Load() && kr.isPurged()
 }
 
 // CheckStoredSecrets counts the stored secrets that this node can't decrypt, and reports whether others wait for
@@ -98,16 +139,20 @@ func (kr *Keyring) CheckStoredSecrets() (reason health.Reason, stale bool, _ err
 		if err != nil {
 			return reason, false, err
 		}
+
 		old, err := of.old(sealer)
 		if err != nil {
 			return reason, false, err
 		}
+
 		stale = stale || len(old.again) > 0
 		if old.unopened > 0 {
 			reason.Count += int64(old.unopened)
 			kinds = append(kinds, fmt.Sprintf("%s (%d)", of.what, old.unopened))
 		}
 	}
-	reason.Text = "this node's cluster secret is not the one that encrypted these stored secrets: " + strings.Join(kinds, ", ")
+
+	reason.Text = "this node's cluster secret is not the one that encrypted these stored secrets: " + strings.Join(kinds,
+		", ")
 	return reason, stale, nil
 }

@@ -45,21 +45,26 @@ func (f secretFile) withTimeLimit() secretFile {
 	if f.load == nil {
 		return f
 	}
+
 	type result struct {
 		trust *cluster.Trust
 		err   error
 	}
+
 	var reading atomic.Bool
 	return secretFile{f.path, func() (*cluster.Trust, error) {
-		if reading.Swap(true) {
+		wasReading := reading.Swap(true)
+		if wasReading {
 			return nil, errSecretFileSlow
 		}
+
 		done := make(chan result, 1)
 		go func() {
 			trust, err := f.load()
 			reading.Store(false)
 			done <- result{trust, err}
 		}()
+
 		select {
 		case r := <-done:
 			return r.trust, r.err
@@ -88,13 +93,15 @@ func (kr *Keyring) findSecretFile(cfg Config, credentials, original string) secr
 			return optionfile.LoadClusterSecret(text, "")
 		}}
 	case credentials != "" && filepath.Dir(cfg.SecretFile) == credentials:
-		if kept, err := at(original).load(); err == nil && slices.Equal(secretIDs(kept), secretIDs(kr.trust)) {
+		kept, err := at(original).load()
+		if err == nil && slices.Equal(secretIDs(kept), secretIDs(kr.trust)) {
 			return at(original)
 		}
 		kr.view.Logger.Warn("the node cannot read the original of its cluster secret, so it will not notice if that file is overwritten",
 			"do", "keep the secret in "+original+", and let the node's user read it")
 		return secretFile{}
 	}
+
 	info, err := os.Stat(cfg.SecretFile)
 	special := err == nil && !info.Mode().IsRegular()
 	if special || cfg.SecretFile == "/dev/stdin" || strings.HasPrefix(cfg.SecretFile, "/dev/fd/") {
@@ -104,7 +111,8 @@ func (kr *Keyring) findSecretFile(cfg Config, credentials, original string) secr
 }
 
 func secretIDs(t *cluster.Trust) []peer.SecretID {
-	ids, numbers := []peer.SecretID{}, t.Numbers()
+	ids := []peer.SecretID{}
+	numbers := t.Numbers()
 	for i, fingerprint := range t.Fingerprints() {
 		ids = append(ids, peer.SecretID{Number: numbers[i], Fingerprint: fingerprint})
 	}
@@ -123,9 +131,11 @@ func (kr *Keyring) SecretsStatus() peer.SecretsStatus {
 func (kr *Keyring) CheckSecretFile() {
 	st := peer.SecretsStatus{Running: secretIDs(kr.trust), Path: kr.file.path}
 	if kr.file.load != nil {
-		switch next, err := kr.file.load(); {
+		next, err := kr.file.load()
+		switch {
 		case err == nil:
-			st.File, st.Lost = secretIDs(next), kr.lostByRestart(next)
+			st.File = secretIDs(next)
+			st.Lost = kr.lostByRestart(next)
 		case errors.Is(err, errSecretFileSlow): // the last result stays
 			kr.fileStatus.CompareAndSwap(nil, &st)
 			return
@@ -135,15 +145,19 @@ func (kr *Keyring) CheckSecretFile() {
 			st.Lost = "cannot be used (" + backup.ErrorMessage(err) + ")"
 		}
 	}
+
 	was := kr.fileStatus.Swap(&st)
 	if st.Lost == "" {
 		return
 	}
+
 	if was == nil || was.Lost != st.Lost {
 		kr.view.Logger.Error("do not restart this node: it may hold the last copy of the cluster secret",
 			"file", st.Path, "problem", st.Lost, "do", health.AdviceFor(health.CodeSecretFileLost).Do)
 	}
-	if answered, err := kr.view.Dir.AnswerSecretRequest(kr.trust.RevealFile); err != nil {
+
+	answered, err := kr.view.Dir.AnswerSecretRequest(kr.trust.RevealFile)
+	if err != nil {
 		kr.view.Logger.Error(`failed to answer "ringbin secret recover"`, "err", err)
 	} else if answered {
 		kr.view.Logger.Warn(`gave the cluster secret to "ringbin secret recover"`)
@@ -152,7 +166,8 @@ func (kr *Keyring) CheckSecretFile() {
 
 // lostByRestart says what the node would lose by starting with other secrets, or returns "".
 func (kr *Keyring) lostByRestart(next *cluster.Trust) string {
-	running, kept := kr.trust.Fingerprints(), next.Fingerprints()
+	running := kr.trust.Fingerprints()
+	kept := next.Fingerprints()
 	missing := slices.IndexFunc(running, func(mark string) bool { return !slices.Contains(kept, mark) })
 	if missing < 0 {
 		return ""
@@ -160,6 +175,7 @@ func (kr *Keyring) lostByRestart(next *cluster.Trust) string {
 	if kr.losesMasterKey(next) {
 		return "no longer unlocks the encrypted objects"
 	}
+
 	// The advice for a node with the wrong secret is to replace its file and restart it.
 	hasOther := slices.ContainsFunc(kept, func(mark string) bool { return !slices.Contains(running, mark) })
 	mayBeCorrection := hasOther && kr.mayHaveWrongSecret()
@@ -187,7 +203,9 @@ func (kr *Keyring) losesMasterKey(next *cluster.Trust) bool {
 		}
 		return err == nil
 	}
-	return slices.ContainsFunc(kr.view.FSM.MasterKeys(), func(m meta.MasterKey) bool { return opens(kr.trust, m) && !opens(next, m) })
+	return slices.ContainsFunc(kr.view.FSM.MasterKeys(), func(m meta.MasterKey) bool {
+		return opens(kr.trust, m) && !opens(next, m)
+	})
 }
 
 // SecretPlace reports whether the data directory has the cluster secret. A secret file on a drive counts as one there.
@@ -195,11 +213,14 @@ func (kr *Keyring) SecretPlace() peer.SecretPlace {
 	if !kr.cfg.SecretGiven && (kr.cfg.SecretFile == "" || kr.isSecretFileWithData()) {
 		return peer.SecretOnlyInDataDir
 	}
+
 	text, err := kr.view.Dir.ReadFile(datadir.SecretFile)
 	if err != nil {
 		return peer.SecretElsewhere
 	}
-	if kept, err := cluster.ParseTrust(text); err != nil || wasSecretReplaced(kept.Fingerprints(), kr.trust.Fingerprints()) {
+
+	kept, err := cluster.ParseTrust(text)
+	if err != nil || wasSecretReplaced(kept.Fingerprints(), kr.trust.Fingerprints()) {
 		return peer.SecretElsewhere
 	}
 	return peer.SecretCopyInDataDir

@@ -64,20 +64,24 @@ func (kr *Keyring) Sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 	if id == "" {
 		return nil, state.NoLeaderError(op, nil)
 	}
+
 	epoch, err := kr.view.FSM.Epoch()
 	if err != nil {
 		return nil, err
 	}
+
 	clusters := append([]string{id}, epoch.FormerClusters...)
 	name := sealerName{kind, strings.Join(clusters, " ")}
 	kept, _ := kr.sealers.Load(name) // each S3 request needs a sealer, and deriving its keys is slow
 	if s, ok := kept.(*secrets.Sealer); ok {
 		return s, nil
 	}
+
 	s, err := secrets.Derive(kr.trust, kind, clusters...)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
+
 	kr.sealers.Store(name, s)
 	return s, nil
 }
@@ -97,10 +101,14 @@ func (kr *Keyring) SaveSecretFingerprints() {
 	if slices.Equal(kr.view.Dir.Identity().SecretMarks, marks) {
 		return
 	}
+
 	if wasSecretReplaced(kr.view.Dir.Identity().SecretMarks, marks) {
 		kr.view.Logger.Warn("the cluster secret has changed since the last run: the admin and backup tokens have changed",
-			"do", "nothing, if this was intended and the node does not report "+health.CodeUnreadable+"; otherwise restore the previous secret file and restart the node")
+			"do", "nothing, if this was intended and the node "+
+				"does not report "+health.CodeUnreadable+"; otherwise restore the previous secret file and "+
+				"restart the node")
 	}
+
 	if err := kr.view.Dir.UpdateIdentity(func(r *datadir.Identity) { r.SecretMarks = marks }); err != nil {
 		kr.view.Logger.Error("failed to save the cluster secret's fingerprints", "err", err)
 	}
@@ -149,10 +157,11 @@ func (kr *Keyring) CreateFirstMasterKey(ctx context.Context) error {
 	if err != nil || len(kr.view.FSM.MasterKeys()) > 0 {
 		return err
 	}
-	if err := kr.state.RunCommand(ctx, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)}); storage.KindOf(err) != storage.KindConflict {
-		return err
+	err = kr.state.RunCommand(ctx, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, 1)})
+	if storage.KindOf(err) == storage.KindConflict {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // IsSecretProven reports whether this node has reached a leader with its cluster secret since its start.

@@ -20,10 +20,12 @@ func (kr *Keyring) purgeRetired(ctx context.Context, masters []meta.MasterKey) e
 	if !ok {
 		return state.NoLeaderError("keyring.purgeRetired", nil)
 	}
+
 	through := kr.view.FSM.AppliedIndex()
 	if err := kr.state.RunCommand(ctx, meta.Tick{}); err != nil { // the log must keep a command, and this one has no secret
 		return err
 	}
+
 	kr.awaitFollowers(ctx, through)
 	if err := raft.Purge(ctx, through); err != nil {
 		return err
@@ -31,6 +33,7 @@ func (kr *Keyring) purgeRetired(ctx context.Context, masters []meta.MasterKey) e
 	if err := kr.view.FSM.CompactSealed(ctx); err != nil {
 		return err
 	}
+
 	kr.purgedWith.Store(&masters)
 	kr.view.Logger.Info("compacted the log after a rotation of the cluster secret", "index", through)
 	return nil
@@ -61,5 +64,7 @@ func (kr *Keyring) isPurged() bool {
 }
 
 func (kr *Keyring) hasMasterKeys(masters []meta.MasterKey) bool {
-	return slices.EqualFunc(masters, kr.view.FSM.MasterKeys(), func(a, b meta.MasterKey) bool { return bytes.Equal(a.Sealed, b.Sealed) })
+	return slices.EqualFunc(masters, kr.view.FSM.MasterKeys(), func(a, b meta.MasterKey) bool {
+		return bytes.Equal(a.Sealed, b.Sealed)
+	})
 }

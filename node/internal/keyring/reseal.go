@@ -30,11 +30,16 @@ func (kr *Keyring) RunReencryption(ctx context.Context, raft *cluster.Raft) {
 	var pace periodic.Pace
 	var finished uint64 // the last term in which all were re-encrypted
 	periodic.Repeat(ctx, resealEvery, raft.WatchLeadership, func(ctx context.Context) {
-		began, term, rotating := time.Now(), raft.Term(), len(kr.trust.RetiredNumbers()) > 0
-		if !raft.IsLeader() || term == finished && !rotating && !pace.IsDue() {
+		began := time.Now()
+		term := raft.Term()
+		rotating := len(kr.trust.RetiredNumbers()) > 0
+		isDue := term != finished || rotating || pace.IsDue()
+		if !raft.IsLeader() || !isDue {
 			return
 		}
-		if err := kr.reencryptAllSecrets(ctx); err == nil {
+
+		err := kr.reencryptAllSecrets(ctx)
+		if err == nil {
 			finished = term
 			pace.Rest(began)
 		} else if ctx.Err() == nil {
@@ -67,11 +72,13 @@ func (kr *Keyring) reencryptAllSecrets(ctx context.Context) error {
 	if err := kr.state.CatchUp(ctx); err != nil {
 		return err
 	}
+
 	for _, of := range kr.encryptedSecretKinds() {
 		sealer, err := kr.Sealer(of.kind)
 		if err != nil {
 			return err
 		}
+
 		for more := true; more; {
 			old, err := of.old(sealer)
 			if err != nil {
@@ -95,7 +102,8 @@ type staleSecrets struct {
 
 func (kr *Keyring) reencryptStaleSecrets(ctx context.Context, what string, old staleSecrets) error {
 	for _, c := range old.again {
-		switch err := kr.state.RunCommand(ctx, c); {
+		err := kr.state.RunCommand(ctx, c)
+		switch {
 		case err == nil, storage.KindOf(err) == storage.KindNotFound, storage.KindOf(err) == storage.KindConflict:
 			// Neither error needs a retry. NotFound means that the record was deleted. Conflict means that
 			// it was rewritten, and so is already encrypted with the current key.
@@ -103,6 +111,7 @@ func (kr *Keyring) reencryptStaleSecrets(ctx context.Context, what string, old s
 			return err
 		}
 	}
+
 	if len(old.again) > 0 {
 		kr.view.Logger.Info("stored secrets encrypted again", "what", what, "count", len(old.again))
 	}
@@ -116,16 +125,21 @@ func (kr *Keyring) accessKeysToReencrypt(sealer *secrets.Sealer) (staleSecrets, 
 }
 
 func (kr *Keyring) s3KeysToReencrypt(sealer *secrets.Sealer) (staleSecrets, error) {
-	return kr.apiKeysToReencrypt(sealer, meta.APIS3, func(k meta.Key, sealed []byte) meta.Command { return meta.ResealS3Key{ID: k.ID, Sealed: sealed} })
+	return kr.apiKeysToReencrypt(sealer, meta.APIS3, func(k meta.Key, sealed []byte) meta.Command {
+		return meta.ResealS3Key{ID: k.ID, Sealed: sealed}
+	})
 }
 
 // apiKeysToReencrypt finds the API keys, for the given API, whose secrets are encrypted with an old encryption key.
 // For each one it calls `again` to build the command that stores the re-encrypted secret.
-func (kr *Keyring) apiKeysToReencrypt(sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command) (old staleSecrets, err error) {
+func (kr *Keyring) apiKeysToReencrypt(
+	sealer *secrets.Sealer, api string, again func(k meta.Key, sealed []byte) meta.Command,
+) (old staleSecrets, err error) {
 	err = kr.state.Applied.ForEachSealedKey(func(k meta.Key) bool {
 		if k.API != api {
 			return true
 		}
+
 		secret, current, err := accounts.DecryptKey(sealer, k.Account, k.Hash, k.Sealed)
 		switch {
 		case err != nil:
@@ -135,6 +149,7 @@ func (kr *Keyring) apiKeysToReencrypt(sealer *secrets.Sealer, api string, again 
 		case !current:
 			old.again = append(old.again, again(k, accounts.EncryptKey(sealer, k.Account, k.Hash, secret)))
 		}
+
 		old.more = len(old.again) == resealMax
 		return !old.more
 	})
@@ -151,13 +166,20 @@ func (kr *Keyring) notesToReencrypt(sealer *secrets.Sealer) (old staleSecrets, e
 		case err != nil:
 			old.unopened++
 		case !current:
-			old.again = append(old.again, meta.ResealNote{Hash: note.Hash, Revision: note.Revision, Sealed: notes.EncryptNoteKey(sealer, note.Hash, key)})
+			old.again = append(old.again, meta.ResealNote{
+				Hash:     note.Hash,
+				Revision: note.Revision,
+				Sealed:   notes.EncryptNoteKey(sealer, note.Hash, key),
+			})
 		}
-		if old.more = len(old.again) == resealMax; old.more {
+
+		old.more = len(old.again) == resealMax
+		if old.more {
 			return errEnough
 		}
 		return nil
 	})
+
 	if errors.Is(err, errEnough) {
 		err = nil
 	}
@@ -171,12 +193,18 @@ func (kr *Keyring) webhookTokensToReencrypt(sealer *secrets.Sealer) (old staleSe
 		if len(t.Sealed) == 0 {
 			continue
 		}
+
 		token, current, err := sealer.Open(t.Sealed, []byte(t.Name))
 		switch {
 		case err != nil:
 			old.unopened++
 		case !current:
-			old.again = append(old.again, meta.SetWebhook{Name: t.Name, URL: t.URL, Sealed: sealer.Seal(token, []byte(t.Name)), Was: t.Sealed})
+			old.again = append(old.again, meta.SetWebhook{
+				Name:   t.Name,
+				URL:    t.URL,
+				Sealed: sealer.Seal(token, []byte(t.Name)),
+				Was:    t.Sealed,
+			})
 		}
 	}
 	return old, err
@@ -197,7 +225,11 @@ func (kr *Keyring) masterKeysToReencrypt(sealer *secrets.Sealer) (old staleSecre
 		if m.Number == int64(len(all)) && m.Number < meta.MasterKeysMax {
 			old.again = append(old.again, meta.PutMasterKey{Key: encryption.NewMasterKey(sealer, m.Number+1)})
 		}
-		old.again = append(old.again, meta.PutMasterKey{Key: encryption.SealMasterKey(sealer, m.Number, key), Was: m.Sealed})
+
+		old.again = append(old.again, meta.PutMasterKey{
+			Key: encryption.SealMasterKey(sealer, m.Number, key),
+			Was: m.Sealed,
+		})
 	}
 	return old, nil
 }

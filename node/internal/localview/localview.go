@@ -32,6 +32,7 @@ type View struct {
 	member    atomic.Bool                    // set once this node is a member
 }
 
+// Raft returns Raft, and whether it is open yet.
 func (v *View) Raft() (*cluster.Raft, bool) {
 	r := v.raftNow.Load()
 	return r, r != nil
@@ -52,8 +53,10 @@ func (v *View) HasJoined() bool { return v.member.Load() }
 // MarkJoined records that this node is a member.
 func (v *View) MarkJoined() { v.member.Store(true) }
 
+// SelfID returns this node's id.
 func (v *View) SelfID() storage.NodeID { return v.Dir.Identity().Node }
 
+// ClusterID returns the id of this node's cluster, or "" if it has none yet.
 func (v *View) ClusterID() string { return v.Dir.Identity().Cluster }
 
 // LeaderTerm reports whether this node is the leader, and in which term.
@@ -160,14 +163,19 @@ func (v *View) HasPeers() bool {
 // be read, WasRemoved uses only the list in node.json; the read error halts this node anyway.
 func (v *View) WasRemoved(id storage.NodeID) bool {
 	gone, err := v.FSM.WasRemoved(id)
-	return err == nil && gone || slices.Contains(v.Dir.Identity().Removed, id)
+	if err == nil && gone {
+		return true
+	}
+	return slices.Contains(v.Dir.Identity().Removed, id)
 }
 
+// IsMember reports whether a node is in the replicated member list.
 func (v *View) IsMember(id storage.NodeID) bool {
 	_, ok := v.FSM.Node(id)
 	return ok
 }
 
+// InRaftConfiguration reports whether a node is one of Raft's servers, with or without a vote.
 func (v *View) InRaftConfiguration(id storage.NodeID) bool {
 	raft, ok := v.Raft()
 	return ok && slices.ContainsFunc(raft.Servers(), func(s cluster.Server) bool { return s.ID == id })
@@ -187,6 +195,7 @@ func (v *View) RaftMembersWithZones() []layout.Seat {
 	return seats
 }
 
+// Followers returns the continuous backups and standbys that have reported to the cluster.
 func (v *View) Followers() []meta.Follower {
 	all, _ := v.FSM.Followers() // after an error the node halts
 	return all
@@ -203,7 +212,12 @@ func (v *View) Coding(statuses map[storage.NodeID]peer.Status) health.Coding {
 func (v *View) StorageNodesWithout(id storage.NodeID) (nodes []storage.RingNode) {
 	for _, m := range v.FSM.Nodes() {
 		if m.ID != id && m.Capacity > 0 && !v.IsLeaving(m.ID) {
-			nodes = append(nodes, storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity})
+			nodes = append(nodes, storage.RingNode{
+				ID:          m.ID,
+				Incarnation: m.Incarnation,
+				Zone:        m.Zone,
+				Capacity:    m.Capacity,
+			})
 		}
 	}
 	return nodes
@@ -225,9 +239,12 @@ const foundingCheckEvery = time.Second
 func (v *View) AwaitFounding(ctx context.Context) (founded bool) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+
 	periodic.Repeat(ctx, foundingCheckEvery, v.FSM.Watch, func(context.Context) {
 		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
-		if ring, _ := v.FSM.Ring(); v.ClusterID() != "" && (ring != nil || v.FSM.HasAllSettings()) {
+		ring, _ := v.FSM.Ring()
+		hasSettings := ring != nil || v.FSM.HasAllSettings()
+		if v.ClusterID() != "" && hasSettings {
 			founded = true
 			stop()
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/internal/consensus"
 	"ringbin/storage"
 )
@@ -22,23 +23,33 @@ func (mm *Manager) DescribeRedundancyLoss(id storage.NodeID) (warnings, grave []
 			stay++
 		}
 	}
+
 	if cur, _ := mm.view.FSM.Ring(); cur != nil {
 		if after := min(mm.view.FSM.Settings().Copies, mm.view.FSM.CountOtherStorageNodes(id)); after < cur.R {
 			grave = append(grave, fmt.Sprintf("the replication factor will fall to %d from %d", after, cur.R))
 		}
 	}
-	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool { _, leaves := draining[v]; return leaves && v != id })
-	before, after := len(voters), len(voters)
+
+	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool {
+		_, leaves := draining[v]
+		return leaves && v != id
+	})
+	before := len(voters)
+	after := len(voters)
 	if slices.Contains(voters, id) && mm.view.DesiredVoterCount(stay) < before {
 		after--
 	} else if slices.Contains(voters, id) {
 		after = min(before, stay) // another member gets its vote
 	}
-	switch was, will := (before-1)/2, max(after-1, 0)/2; {
+
+	was := (before - 1) / 2 // voters that may be lost
+	will := max(after-1, 0) / 2
+	switch {
 	case will < was && will == 0:
 		grave = append(grave, fmt.Sprintf("%d voters instead of %d: none of them may be lost", after, before))
 	case after < before:
-		warnings = append(warnings, fmt.Sprintf("%d voters instead of %d: %d may be lost at a time instead of %d", after, before, will, was))
+		warnings = append(warnings, fmt.Sprintf("%d voters instead of %d: %d may be lost at a time instead of %d",
+			after, before, will, was))
 	}
 	return warnings, grave
 }
@@ -53,10 +64,15 @@ func (mm *Manager) RemoveDrainedMembers(ctx context.Context, raft *cluster.Raft)
 	if len(draining) == 0 || cur == nil || next != nil {
 		return nil
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(draining)) {
-		if cur.Stores(id) || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) || mm.voteReplacementPending(ctx, raft, id) {
+		if cur.Stores(id) || !mm.copiesNotNeeded(ctx, cur, id, draining[id].Force) {
 			continue
 		}
+		if mm.voteReplacementPending(ctx, raft, id) {
+			continue
+		}
+
 		if id == mm.view.SelfID() {
 			if len(raft.Voters()) < 2 {
 				continue // no other node could lead; checked again when another one votes
@@ -64,6 +80,7 @@ func (mm *Manager) RemoveDrainedMembers(ctx context.Context, raft *cluster.Raft)
 			mm.view.Logger.Info("transferring leadership because this node is leaving")
 			return consensus.TransferLeadership(ctx, raft)
 		}
+
 		if err := mm.RemoveNode(ctx, id); err != nil {
 			return err
 		}
@@ -84,18 +101,26 @@ func (mm *Manager) copiesNotNeeded(ctx context.Context, cur *storage.Ring, id st
 		if err != nil && force {
 			continue
 		}
-		if err != nil || st.Missing > 0 || st.Corrupt > 0 || st.SyncedRing < cur.Version {
+		if err != nil || !hasAllCopies(st, cur) {
 			return false
 		}
 	}
 	return true
 }
 
+// hasAllCopies reports whether a member has a good copy of every blob that a ring assigns to it.
+func hasAllCopies(st peer.Status, ring *storage.Ring) bool {
+	lacksSome := st.Missing > 0 || st.Corrupt > 0
+	return !lacksSome && st.SyncedRing >= ring.Version
+}
+
 // voteReplacementPending reports whether a reachable non-voter is about to be promoted in place of
 // the leaving voter `id`. The new voter is added before the old one is removed.
 func (mm *Manager) voteReplacementPending(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
 	servers := raft.Servers()
-	stay, voters, goes := 0, 0, false
+	stay := 0
+	voters := 0
+	goes := false
 	for _, sv := range servers {
 		switch {
 		case sv.ID == id:
@@ -107,11 +132,17 @@ func (mm *Manager) voteReplacementPending(ctx context.Context, raft *cluster.Raf
 			}
 		}
 	}
+
 	if !goes || voters >= mm.view.DesiredVoterCount(stay) {
 		return false
 	}
+
 	for _, sv := range servers {
-		if sv.ID != id && !sv.Voter && !mm.view.IsLeaving(sv.ID) && mm.view.IsMember(sv.ID) && mm.isResponsive(ctx, sv.ID) {
+		if sv.ID == id || sv.Voter {
+			continue
+		}
+		stays := !mm.view.IsLeaving(sv.ID) && mm.view.IsMember(sv.ID)
+		if stays && mm.isResponsive(ctx, sv.ID) {
 			return true
 		}
 	}

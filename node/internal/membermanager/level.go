@@ -16,23 +16,30 @@ import (
 
 // CommitLevel commits a higher feature level in the given Raft term. `asked` lists the members that confirmed
 // in that term that they support the level. CommitLevel does nothing if the membership has changed since.
-func (mm *Manager) CommitLevel(ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level) error {
+func (mm *Manager) CommitLevel(
+	ctx context.Context, raft *cluster.Raft, term uint64, asked []storage.NodeID, level meta.Level,
+) error {
 	select {
 	case mm.joinLock <- struct{}{}:
 		defer func() { <-mm.joinLock }()
 	default:
 		return nil // a node is joining: the next call asks it, too
 	}
+
 	if mm.proposer.IsFrozen() || !slices.Equal(asked, mm.view.MemberIDs(raft)) {
 		return nil
 	}
-	command, err := meta.EncodeCommand(mm.proposer.WithRequestID(meta.Header{}), meta.RaiseLevel{Level: level, Members: asked})
+
+	header := mm.proposer.WithRequestID(meta.Header{})
+	command, err := meta.EncodeCommand(header, meta.RaiseLevel{Level: level, Members: asked})
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, propose.BatchTimeout)
 	defer cancel()
-	if _, err := mm.proposer.AcceptBatch(ctx, peer.ProposalBatch{Origin: mm.view.SelfID(), Term: term, Commands: [][]byte{command}}); err != nil {
+	batch := peer.ProposalBatch{Origin: mm.view.SelfID(), Term: term, Commands: [][]byte{command}}
+	if _, err := mm.proposer.AcceptBatch(ctx, batch); err != nil {
 		return err
 	}
 	if mm.view.FSM.Level() >= level {
@@ -48,6 +55,7 @@ func (mm *Manager) HighestCommonLevel(ctx context.Context, asked []storage.NodeI
 	if len(others) == len(asked) {
 		return meta.LevelReleased // this node is not in the member list yet
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
 	defer cancel()
 	level := mm.view.FSM.KnownLevel()
@@ -66,13 +74,16 @@ func (mm *Manager) checkSupportsClusterLevel(ctx context.Context, q peer.JoinReq
 	if err := mm.reads.CatchUp(ctx); err != nil { // an earlier leader may have raised the level
 		return err
 	}
+
 	level := mm.view.FSM.Level()
 	if meta.Level(q.Level) >= level {
 		return nil
 	}
+
 	return &storage.Error{
 		Op: "membermanager.checkSupportsClusterLevel", Kind: storage.KindForbidden, Code: "old_version",
-		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), and the node runs version %s (level %d): install the cluster's version on it and start it again",
+		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), "+
+			"and the node runs version %s (level %d): install the cluster's version on it and start it again",
 			cmp.Or(mm.version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),
 	}
 }

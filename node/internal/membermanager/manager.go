@@ -64,6 +64,7 @@ type Manager struct {
 	orders map[storage.NodeID]storage.NodeID
 }
 
+// New returns a Manager. Every node has one, because any may become the leader.
 func New(o Options) *Manager {
 	return &Manager{
 		view:          o.View,
@@ -104,35 +105,56 @@ func (mm *Manager) AddMember(ctx context.Context, raft *cluster.Raft, q peer.Joi
 	if err := mm.checkSupportsClusterLevel(ctx, q); err != nil {
 		return peer.JoinReply{}, err
 	}
+
 	name, err := mm.ChooseJoinName(ctx, q)
 	if err != nil {
 		return peer.JoinReply{}, err
 	}
+
 	record := meta.Node{
-		ID: q.ID, Name: name, Incarnation: q.Incarnation, RPC: q.RPC, Gossip: q.Gossip,
-		HTTP: q.HTTP, Zone: q.Zone, Capacity: q.Capacity, Version: q.Version, Level: mm.view.LevelForMemberRecord(meta.Level(q.Level)),
+		ID:          q.ID,
+		Name:        name,
+		Incarnation: q.Incarnation,
+		RPC:         q.RPC,
+		Gossip:      q.Gossip,
+		HTTP:        q.HTTP,
+		Zone:        q.Zone,
+		Capacity:    q.Capacity,
+		Version:     q.Version,
+		Level:       mm.view.LevelForMemberRecord(meta.Level(q.Level)),
 	}
+
 	if err := mm.state.RunCommand(ctx, meta.PutNode{Node: record}); err != nil {
 		return peer.JoinReply{}, err
 	}
+
 	if !mm.view.InRaftConfiguration(q.ID) {
 		if err := raft.AddNonvoter(ctx, q.ID); err != nil {
 			return peer.JoinReply{}, err
 		}
 	}
-	reply := peer.JoinReply{ClusterID: mm.view.ClusterID(), Leader: mm.view.SelfID(), CommitIndex: raft.CommitIndex(), Name: name}
+
+	reply := peer.JoinReply{
+		ClusterID:   mm.view.ClusterID(),
+		Leader:      mm.view.SelfID(),
+		CommitIndex: raft.CommitIndex(),
+		Name:        name,
+	}
+
 	for _, m := range mm.view.FSM.Nodes() {
 		reply.Nodes = append(reply.Nodes, peer.NodeAddr{ID: m.ID, RPC: m.RPC})
 	}
 	return reply, nil
 }
 
+// RemoveNode removes a member for good, unless that would cost the quorum. A non-leader forwards the request.
 func (mm *Manager) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	const op = "membermanager.RemoveNode"
 	raft, ok := mm.view.Raft()
 	if !ok {
 		return state.NoLeaderError(op, nil)
 	}
+
 	leader, _, ok := raft.Leader()
 	switch {
 	case !ok:
@@ -140,8 +162,14 @@ func (mm *Manager) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	case leader != mm.view.SelfID():
 		return mm.peers.RemoveMember(ctx, leader, id)
 	case id == mm.view.SelfID():
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the leader cannot remove itself: use \"ringbin cluster leave\", or try again when another node is the leader"}
+		return &storage.Error{
+			Op:   op,
+			Kind: storage.KindConflict,
+			Text: "the leader cannot remove itself: use \"ringbin cluster leave\", " +
+				"or try again when another node is the leader",
+		}
 	}
+
 	unlock, err := mm.lockVoterChanges(ctx)
 	if err != nil {
 		return err
@@ -153,6 +181,7 @@ func (mm *Manager) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	if err := mm.checkQuorumWithout(ctx, raft.Voters(), id); err != nil {
 		return err
 	}
+
 	if err := mm.promoteVoters(ctx, raft, id); err != nil {
 		return err
 	}
@@ -162,6 +191,7 @@ func (mm *Manager) RemoveNode(ctx context.Context, id storage.NodeID) error {
 	if err := raft.RemoveServer(ctx, id); err != nil {
 		return err
 	}
+
 	mm.peers.CloseIdleByID(id)
 	return mm.state.RunCommand(ctx, meta.RemoveNode{ID: id})
 }
@@ -173,18 +203,23 @@ func (mm *Manager) checkQuorumWithout(ctx context.Context, voters []storage.Node
 	if !slices.Contains(voters, id) {
 		return nil
 	}
-	left, there := len(voters)-1, 0
+
+	left := len(voters) - 1
+	there := 0
 	for _, v := range voters {
 		if v != id && mm.isResponsive(ctx, v) {
 			there++
 		}
 	}
+
 	if there >= left/2+1 {
 		return nil
 	}
+
 	return &storage.Error{
 		Op: "membermanager.checkQuorumWithout", Kind: storage.KindConflict,
-		Text: fmt.Sprintf("only %d of the other %d voters are reachable: without a quorum of them, writes would stop", there, left),
+		Text: fmt.Sprintf("only %d of the other %d voters are reachable: without a quorum of them, writes would stop",
+			there, left),
 	}
 }
 
@@ -206,5 +241,10 @@ func (mm *Manager) statusOf(ctx context.Context, id storage.NodeID) (peer.Status
 
 func (mm *Manager) isCaughtUp(ctx context.Context, raft *cluster.Raft, id storage.NodeID) bool {
 	st, err := mm.statusOf(ctx, id)
-	return err == nil && st.Applied+caughtUpWithin >= raft.CommitIndex()
+	return err == nil && isNearCommit(st, raft.CommitIndex())
+}
+
+// isNearCommit reports whether a member has applied enough of the log to vote, or to replace another.
+func isNearCommit(st peer.Status, committed uint64) bool {
+	return st.Applied+caughtUpWithin >= committed
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringbin/cluster"
@@ -40,10 +41,14 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 	if gone, err := mm.view.FSM.WasRemoved(q.ID); err != nil || gone {
 		return "", errors.Join(err, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "node_removed"})
 	}
-	name, given := q.WantedName, q.NameGiven
+
+	name := q.WantedName
+	given := q.NameGiven
 	if name == "" { // an older version does not report who chose its name
-		name, given = q.Name, !membership.HasDefaultName(meta.Node{Name: q.Name, RPC: q.RPC})
+		name = q.Name
+		given = !membership.HasDefaultName(meta.Node{Name: q.Name, RPC: q.RPC})
 	}
+
 	if mm.view.InRaftConfiguration(q.ID) {
 		mm.recordReplaceRequest(q)
 		if self, listed := mm.view.FSM.Node(q.ID); listed && q.WantedName != "" {
@@ -51,6 +56,7 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 		}
 		return name, nil
 	}
+
 	others := membership.WithoutMember(mm.view.FSM.Nodes(), q.ID)
 	var dead []meta.Node
 	if q.Replace != "" {
@@ -61,6 +67,7 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 		dead = append(dead, m)
 		others = membership.WithoutMember(others, m.ID)
 	}
+
 	switch same := membership.MembersNamed(others, name); {
 	case len(same) == 0:
 	case !given:
@@ -71,9 +78,11 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 		}
 		dead = append(dead, same...)
 	}
+
 	if err := mm.markMembersReplaced(ctx, dead, q); err != nil {
 		return "", err
 	}
+
 	mm.recordReplaceRequest(q)
 	return name, nil
 }
@@ -86,10 +95,18 @@ func (mm *Manager) markMembersReplaced(ctx context.Context, dead []meta.Node, q 
 		if mm.view.FSM.IsNeededForReplicas(m.ID) {
 			text = membership.TooFewStorageNodesMessage(mm.view.FSM, m.ID)
 		}
+
 		if q.Capacity == 0 && text != "" {
-			return &storage.Error{Op: "membermanager.markMembersReplaced", Kind: storage.KindConflict, Code: membership.CodeNotReplaced, Field: "no-content", Text: text}
+			return &storage.Error{
+				Op:    "membermanager.markMembersReplaced",
+				Kind:  storage.KindConflict,
+				Code:  membership.CodeNotReplaced,
+				Field: "no-content",
+				Text:  text,
+			}
 		}
 	}
+
 	for _, m := range dead {
 		if err := mm.markReplaced(ctx, m, q.ID); err != nil {
 			return err
@@ -103,8 +120,15 @@ func (mm *Manager) markMembersReplaced(ctx context.Context, dead []meta.Node, q 
 func (mm *Manager) memberToReplace(ctx context.Context, others []meta.Node, q peer.JoinRequest) (meta.Node, error) {
 	const op = "membermanager.RemoveReplacedMembers"
 	refuse := func(format string, args ...any) error {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: membership.CodeNotReplaced, Field: "replace", Text: "replace: " + fmt.Sprintf(format, args...)}
+		return &storage.Error{
+			Op:    op,
+			Kind:  storage.KindConflict,
+			Code:  membership.CodeNotReplaced,
+			Field: "replace",
+			Text:  "replace: " + fmt.Sprintf(format, args...),
+		}
 	}
+
 	m, err := membership.FindMember(op, others, q.Replace)
 	if err != nil {
 		if e, ok := errors.AsType[*storage.Error](err); ok {
@@ -112,17 +136,22 @@ func (mm *Manager) memberToReplace(ctx context.Context, others []meta.Node, q pe
 		}
 		return m, err
 	}
+
 	if mm.isResponsive(ctx, m.ID) {
-		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"", membership.DescribeMember(m), m.ID)
+		return m, refuse("the member %s is running: stop it first, or let it leave with \"ringbin cluster leave %s\"",
+			describeMember(m), m.ID)
 	}
+
 	successor, taken := mm.view.FSM.Replacements()[m.ID]
 	if taken && successor != q.ID && mm.isResponsive(ctx, successor) {
-		return m, refuse("%s is already replacing %s", successor, membership.DescribeMember(m))
+		return m, refuse("%s is already replacing %s", successor, describeMember(m))
 	}
+
 	if mm.view.IsAliveInGossip(m.ID) {
 		return m, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: membership.CodeNameWaits,
-			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip", membership.DescribeMember(m)),
+			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip",
+				describeMember(m)),
 		}
 	}
 	return m, nil
@@ -134,28 +163,46 @@ func (mm *Manager) checkNameTakeover(ctx context.Context, same []meta.Node) erro
 	const op = "membermanager.AddMember"
 	name := same[0].Name
 	refuse := func(format string, args ...any) error {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: membership.CodeNameTaken, Field: "name", Text: fmt.Sprintf("name: "+format, args...)}
-	}
-	for _, m := range same {
-		if mm.isResponsive(ctx, m.ID) {
-			return refuse("the member %s has this name and is running: choose another --name", membership.DescribeMember(m))
+		return &storage.Error{
+			Op:    op,
+			Kind:  storage.KindConflict,
+			Code:  membership.CodeNameTaken,
+			Field: "name",
+			Text:  fmt.Sprintf("name: "+format, args...),
 		}
 	}
+
+	for _, m := range same {
+		if mm.isResponsive(ctx, m.ID) {
+			return refuse("the member %s has this name and is running: choose another --name", describeMember(m))
+		}
+	}
+
 	replaced := mm.view.FSM.Replacements()
-	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool { _, marked := replaced[m.ID]; return marked })
+	owners := slices.DeleteFunc(slices.Clone(same), func(m meta.Node) bool {
+		_, marked := replaced[m.ID]
+		return marked
+	})
 	if len(owners) > 1 {
-		return refuse("%d members have the name %q and none of them is reachable: specify the id of one with --replace, %s", len(owners), name, membership.FormatMemberIDs(owners))
+		return refuse("%d members have the name %q and none of them is reachable: specify the id of one with --replace, %s",
+			len(owners), name, formatMemberIDs(owners))
 	}
+
 	if m := same[0]; membership.HasDefaultName(m) {
-		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, or choose another --name", membership.DescribeMember(m), m.ID)
+		return refuse("the unreachable member %s has this name: start with --replace %s to take its place, "+
+			"or choose another --name",
+			describeMember(m), m.ID)
 	}
+
 	_, term := mm.view.LeaderTerm()
 	for _, m := range same {
 		if left := replaceAfter - mm.monitor.Unreachable().DowntimeInTerm(m.ID, term); left > 0 {
 			return &storage.Error{
 				Op: op, Kind: storage.KindUnavailable, Code: membership.CodeNameWaits,
-				Text: fmt.Sprintf("the member %s has this name and is unreachable: this node takes its place if that lasts another %s; start with --replace %s to take it now, or choose another --name",
-					membership.DescribeMember(m), left.Round(time.Minute), health.ShellQuote(name)),
+				Text: fmt.Sprintf("the member %s has this name and is unreachable: "+
+					"this node takes its place if that lasts another %s; start with --replace %s to take it now, "+
+					"or choose another --name",
+					describeMember(m), left.Round(time.Minute), health.ShellQuote(name)),
 			}
 		}
 	}
@@ -168,6 +215,7 @@ func (mm *Manager) markReplaced(ctx context.Context, dead meta.Node, successor s
 	if mm.view.FSM.Replacements()[dead.ID] == successor {
 		return nil
 	}
+
 	// The metadata accepts a replacement only if the new node has the dead member's name. An earlier
 	// join attempt may have registered the new node under another name, so rename it first.
 	if m, listed := mm.view.FSM.Node(successor); listed && m.Name != dead.Name {
@@ -176,9 +224,11 @@ func (mm *Manager) markReplaced(ctx context.Context, dead meta.Node, successor s
 			return err
 		}
 	}
+
 	if err := mm.state.RunCommand(ctx, meta.ReplaceNode{Old: dead.ID, New: successor}); err != nil {
 		return err
 	}
+
 	mm.view.Logger.Info("replacing a dead node", "node", string(successor), "dead", string(dead.ID), "name", dead.Name)
 	return nil
 }
@@ -200,10 +250,13 @@ func (mm *Manager) recordReplaceRequest(q peer.JoinRequest) {
 // canceled instead.
 func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
 	replaced := mm.view.FSM.Replacements()
+	isObsolete := func(old, successor storage.NodeID) bool { return replaced[old] != successor }
 	mm.mu.Lock()
-	maps.DeleteFunc(mm.orders, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
+	maps.DeleteFunc(mm.orders, isObsolete)
 	mm.mu.Unlock()
-	maps.DeleteFunc(mm.keptForShards, func(old, successor storage.NodeID) bool { return replaced[old] != successor })
+
+	maps.DeleteFunc(mm.keptForShards, isObsolete)
+
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
 		if mm.isResponsive(ctx, old) {
@@ -213,20 +266,32 @@ func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft
 			}
 			continue
 		}
-		// A successor whose join was interrupted repeats it, and must then still find the member that it replaces.
-		if !mm.canRemoveReplaced(old, successor) || !mm.view.InRaftConfiguration(successor) || !mm.isCaughtUp(ctx, raft, successor) || mm.voteReplacementPending(ctx, raft, old) {
+
+		if !mm.canRemoveReplaced(old, successor) || !mm.hasTakenOver(ctx, raft, old, successor) {
 			continue
 		}
-		if mm.keepForShards(ctx, old, successor) {
+
+		kept := mm.keepForShards(ctx, old, successor)
+		if kept {
 			continue
 		}
 		if err := mm.RemoveNode(ctx, old); err != nil {
 			return err
 		}
+
 		m, _ := mm.view.FSM.Node(successor)
 		mm.view.Logger.Info("dead node replaced", "node", string(old), "by", string(successor), "name", m.Name)
 	}
 	return nil
+}
+
+// hasTakenOver reports whether a successor has joined and caught up, and the old member's vote has been replaced.
+func (mm *Manager) hasTakenOver(ctx context.Context, raft *cluster.Raft, old, successor storage.NodeID) bool {
+	// A successor whose join was interrupted repeats it, and must then still find the member that it replaces.
+	if !mm.view.InRaftConfiguration(successor) {
+		return false
+	}
+	return mm.isCaughtUp(ctx, raft, successor) && !mm.voteReplacementPending(ctx, raft, old)
 }
 
 // keepForShards reports whether coded content may need the shards of a replaced member, and logs that once. A removed
@@ -239,7 +304,8 @@ func (mm *Manager) keepForShards(ctx context.Context, old, successor storage.Nod
 	}
 	if loss != "" && mm.keptForShards[old] != successor {
 		mm.keptForShards[old] = successor
-		mm.view.Logger.Warn("the replaced member is not removed yet", "node", string(old), "newcomer", string(successor), "why", loss)
+		mm.view.Logger.Warn("the replaced member is not removed yet",
+			"node", string(old), "newcomer", string(successor), "why", loss)
 	}
 	return loss != ""
 }
@@ -252,20 +318,55 @@ func (mm *Manager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	mm.mu.Lock()
 	ordered := mm.orders[old] == successor
 	mm.mu.Unlock()
-	switch {
-	case mm.view.IsAliveInGossip(old):
-		return false
-	case ordered || successor == mm.view.SelfID() && membership.MatchesMember(mm.replace, dead):
-		return true
-	case membership.HasDefaultName(dead):
-		return false
-	}
+
+	orderedHere := successor == mm.view.SelfID() && membership.MatchesMember(mm.replace, dead)
+
 	replaced := mm.view.FSM.Replacements()
-	for _, m := range membership.MembersNamed(mm.view.FSM.Nodes(), dead.Name) {
-		if _, marked := replaced[m.ID]; !marked && m.ID != successor {
-			return false // another member also has this name
-		}
+	isUninvolved := func(m meta.Node) bool {
+		_, marked := replaced[m.ID]
+		return !marked && m.ID != successor
 	}
+
 	_, term := mm.view.LeaderTerm()
-	return mm.monitor.Unreachable().DowntimeInTerm(old, term) >= replaceAfter
+	member := replacedMember{
+		gossips:        mm.view.IsAliveInGossip(old),
+		ordered:        ordered || orderedHere,
+		hasDefaultName: membership.HasDefaultName(dead),
+		sharesName:     slices.ContainsFunc(membership.MembersNamed(mm.view.FSM.Nodes(), dead.Name), isUninvolved),
+		downtime:       mm.monitor.Unreachable().DowntimeInTerm(old, term),
+	}
+	return member.mayBeRemoved()
+}
+
+// replacedMember is what the leader knows about a member that is being replaced, and does not respond.
+type replacedMember struct {
+	gossips        bool
+	ordered        bool // an operator has asked for the replacement
+	hasDefaultName bool
+	sharesName     bool          // with a member that is neither its successor nor replaced
+	downtime       time.Duration // under this leader
+}
+
+func (m replacedMember) mayBeRemoved() bool {
+	switch {
+	case m.gossips:
+		return false
+	case m.ordered:
+		return true
+	case m.hasDefaultName, m.sharesName:
+		return false
+	}
+	return m.downtime >= replaceAfter
+}
+
+// describeMember formats a member's name, id and RPC address for a message.
+func describeMember(m meta.Node) string { return fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC) }
+
+// formatMemberIDs joins the members' ids with "or", for a message.
+func formatMemberIDs(members []meta.Node) string {
+	ids := make([]string, len(members))
+	for i, m := range members {
+		ids[i] = string(m.ID)
+	}
+	return strings.Join(ids, " or ")
 }

@@ -43,17 +43,22 @@ func (mm *Manager) AdjustVoters(ctx context.Context, raft *cluster.Raft) error {
 // votes first. The count excludes members that are leaving, and the member `going`, which is about to be removed.
 // So their replacements are promoted before they are gone. The caller must hold voteLock.
 func (mm *Manager) promoteVoters(ctx context.Context, raft *cluster.Raft, going storage.NodeID) error {
-	seats := slices.DeleteFunc(mm.view.RaftMembersWithZones(), func(s layout.Seat) bool { return s.ID == going || mm.view.IsLeaving(s.ID) })
+	seats := slices.DeleteFunc(mm.view.RaftMembersWithZones(), func(s layout.Seat) bool {
+		return s.ID == going || mm.view.IsLeaving(s.ID)
+	})
 	for i := range seats {
 		seats[i].Healthy = mm.view.IsMember(seats[i].ID) // until it is asked
 	}
+
 	for layout.CountVoters(seats) < mm.view.DesiredVoterCount(len(seats)) {
 		next, found := layout.NextVoterCandidate(seats)
 		if !found {
 			return nil // the next call tries again
 		}
+
 		seat := &seats[slices.Index(seats, next)]
-		if seat.Healthy = mm.isCaughtUp(ctx, raft, seat.ID); !seat.Healthy {
+		seat.Healthy = mm.isCaughtUp(ctx, raft, seat.ID)
+		if !seat.Healthy {
 			continue
 		}
 		if err := mm.promote(ctx, raft, next); err != nil {
@@ -77,20 +82,26 @@ func (mm *Manager) promote(ctx context.Context, raft *cluster.Raft, s layout.Sea
 // finish a move. It also waits while members leave, because their successors are surplus voters on purpose. The caller
 // must hold voteLock.
 func (mm *Manager) balanceVotersAcrossZones(ctx context.Context, raft *cluster.Raft) error {
-	term, seats := raft.Term(), mm.view.RaftMembersWithZones()
+	term := raft.Term()
+	seats := mm.view.RaftMembersWithZones()
 	unsettled := func(s layout.Seat) bool { return !mm.view.IsMember(s.ID) || mm.view.IsLeaving(s.ID) }
-	if mm.view.FSM.Level() < meta.Level4 || time.Since(mm.spreadTried) < spreadRetry || slices.ContainsFunc(seats, unsettled) {
+	isUpgrading := mm.view.FSM.Level() < meta.Level4
+	triedRecently := time.Since(mm.spreadTried) < spreadRetry
+	if isUpgrading || triedRecently || slices.ContainsFunc(seats, unsettled) {
 		return nil
 	}
+
 	// The leader's loop calls this after every commit, so ask the members only if a step seems possible.
 	for i, s := range seats {
 		_, unreachable := mm.monitor.Unreachable().Since(s.ID)
 		seats[i].Healthy = !unreachable
 	}
+
 	target := mm.view.DesiredVoterCount(len(seats))
 	if _, ok := layout.NextVoteChange(seats, target, mm.view.SelfID()); !ok {
 		return nil
 	}
+
 	mm.unmarkLaggingMembers(ctx, raft, seats)
 	s, ok := layout.NextVoteChange(seats, target, mm.view.SelfID())
 	switch {
@@ -100,9 +111,11 @@ func (mm *Manager) balanceVotersAcrossZones(ctx context.Context, raft *cluster.R
 	case !s.Voter:
 		return mm.promote(ctx, raft, s)
 	}
+
 	if err := raft.DemoteVoter(ctx, s.ID); err != nil {
 		return err
 	}
+
 	mm.view.Logger.Info("node no longer votes: its zone had the most votes", "node", string(s.ID), "zone", s.Zone)
 	return nil
 }
@@ -118,6 +131,6 @@ func (mm *Manager) unmarkLaggingMembers(ctx context.Context, raft *cluster.Raft,
 	committed := raft.CommitIndex()
 	for _, a := range peer.FanOut(ctx, ids, len(ids), mm.statusOf) {
 		i := slices.IndexFunc(seats, func(s layout.Seat) bool { return s.ID == a.ID })
-		seats[i].Healthy = a.Err == nil && a.Value.Applied+caughtUpWithin >= committed
+		seats[i].Healthy = a.Err == nil && isNearCommit(a.Value, committed)
 	}
 }

@@ -17,7 +17,7 @@ func CheckMayFoundCluster(cfg Config) error {
 	for i, path := range cfg.Drives {
 		wg.Go(func() {
 			d := drive.New(path, drive.Options{FS: cfg.FS, Timeout: cfg.DriveTimeout, ReadOnly: true})
-			if d.LoadMarker() == nil { // a drive that appears later is foreign
+			if err := d.LoadMarker(); err == nil { // a drive that appears later is foreign
 				markers[i] = d.Marker()
 			}
 		})
@@ -29,9 +29,12 @@ func CheckMayFoundCluster(cfg Config) error {
 		}
 		return &storage.Error{
 			Op: "membership.CheckMayFoundCluster", Kind: storage.KindConflict, Code: "drives_of_other_cluster",
-			Text: fmt.Sprintf("no new cluster was created: the data directory %s has no cluster, but the drive %s belongs to %s. Is the data directory mounted? "+
-				"If it is lost, replace the node by naming a running member in --join, or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
-				"To create an empty cluster anyway, first run \"ringbin drive add %s --take-over\"", cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), health.ShellQuote(cfg.Drives[i])),
+			Text: fmt.Sprintf("no new cluster was created: the data directory %s has no cluster, "+
+				"but the drive %s belongs to %s. Is the data directory mounted? "+
+				"If it is lost, replace the node by naming a running member in --join, "+
+				"or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
+				"To create an empty cluster anyway, first run \"ringbin drive add %s --take-over\"",
+				cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), health.ShellQuote(cfg.Drives[i])),
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ type Member struct {
 	joinProblem atomic.Pointer[string] // why this node has not joined yet; nil: no attempt has failed
 	leaving     atomic.Bool            // whether this node was draining when it was last listed as a member
 
-	// Only the goroutine of run uses the fields below.
+	// Only the goroutine of RunPeriodicTasks uses the fields below.
 	nameConflict     bool          // another member has the name in Config.Name
 	orderTerm        uint64        // last Raft term in which Config.Replace was sent
 	removed          bool          // this node was removed from the cluster
@@ -85,6 +85,7 @@ type Member struct {
 	notifiedNextRing atomic.Uint64 // version of the newest next ring that replication was notified of
 }
 
+// New returns a Member that has not joined yet; see [Member.BootstrapOrJoin].
 func New(o Options) *Member {
 	ms := &Member{
 		view:      o.View,
@@ -97,6 +98,7 @@ func New(o Options) *Member {
 		keys:      o.Keys,
 		faults:    o.Faults,
 	}
+
 	ms.setName(ms.preferredName())
 	return ms
 }
@@ -111,24 +113,31 @@ func (ms *Member) BootstrapOrJoin(ctx context.Context, raft *cluster.Raft) error
 	if raft.HasState() && !joining {
 		return ms.recoverClusterID()
 	}
+
 	if joining && len(ms.cfg.Join) == 0 {
-		return storage.Invalid("membership.BootstrapOrJoin", "", "join", "this node was joining a cluster: specify the addresses again")
+		return storage.Invalid("membership.BootstrapOrJoin",
+			"", "join", "this node was joining a cluster: specify the addresses again")
 	}
+
 	if ms.cfg.NoContent && len(ms.cfg.Join) == 0 { // checked before the node commits itself to founding a cluster
 		return &storage.Error{
 			Op: "membership.BootstrapOrJoin", Kind: storage.KindInvalid,
-			Text: "no-content: this node would be the only member, so nothing could be stored: use --join with the addresses of nodes that store content",
+			Text: "no-content: this node would be the only member, so nothing could be stored: " +
+				"use --join with the addresses of nodes that store content",
 		}
 	}
+
 	if len(ms.cfg.Join) == 0 { // likewise
 		if err := CheckMayFoundCluster(ms.cfg); err != nil {
 			return err
 		}
 	}
+
 	res, err := ms.addresses.FindCluster(ctx)
 	if err != nil {
 		return err
 	}
+
 	if joining && res.Member == nil {
 		return &storage.Error{
 			Op: "membership.BootstrapOrJoin", Kind: storage.KindConflict,
@@ -136,6 +145,7 @@ func (ms *Member) BootstrapOrJoin(ctx context.Context, raft *cluster.Raft) error
 				"To create a new one, use another data directory, and keep this one, which may hold content",
 		}
 	}
+
 	if res.Member != nil {
 		return ms.join(ctx, raft, *res.Member)
 	}
@@ -149,11 +159,13 @@ func (ms *Member) bootstrap(raft *cluster.Raft, res cluster.FormResult) error {
 			return err
 		}
 	}
+
 	ids := make([]storage.NodeID, 0, len(res.Bootstrap))
 	for _, c := range res.Bootstrap {
 		ids = append(ids, c.ID)
 		ms.addresses.RecordSaved(c.ID, c.RPC)
 	}
+
 	if err := ms.addresses.SavePeerAddresses(); err != nil {
 		return err
 	}
@@ -173,7 +185,8 @@ func (ms *Member) recoverClusterID() error {
 		return nil
 	}
 	if len(id.Promise) == 0 {
-		return storage.E("membership.recoverClusterID", storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
+		return storage.E("membership.recoverClusterID",
+			storage.KindCorrupt, errors.New("raft has state, node.json names no cluster"))
 	}
 	return ms.addresses.SaveClusterID(cluster.DeriveID(id.Promise))
 }
@@ -181,22 +194,26 @@ func (ms *Member) recoverClusterID() error {
 func (ms *Member) join(ctx context.Context, raft *cluster.Raft, m cluster.JoinableCluster) error {
 	changes, stop := raft.WatchLeadership()
 	defer stop()
-	for ; ; m.Via = ms.addresses.NextJoinAddress(m) { // the node at the first address may be gone by now
+
+	for {
 		if raft.HasState() && ms.view.InRaftConfiguration(ms.view.SelfID()) {
 			return ms.addresses.SaveClusterID(m.ClusterID)
 		}
+
 		if err := ms.sendJoinRequest(ctx, m.Via); err != nil {
 			if refused := permanentJoinError(err); refused != nil {
 				return refused
 			}
 			ms.recordJoinWaitReason(m.Via, err)
 		}
+
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-changes:
 		case <-time.After(joinEvery):
 		}
+		m.Via = ms.addresses.NextJoinAddress(m) // the node at the first address may be gone by now
 	}
 }
 
@@ -218,9 +235,16 @@ func (ms *Member) sendJoinRequest(ctx context.Context, via string) error {
 func (ms *Member) OwnMemberRecord() meta.Node {
 	at := ms.addresses.Advertised()
 	return meta.Node{
-		ID: ms.view.SelfID(), Name: ms.NodeName(), Incarnation: ms.view.Dir.Identity().Incarnation,
-		RPC: at.RPC, Gossip: at.Gossip, HTTP: at.HTTP,
-		Zone: ms.cfg.Zone, Capacity: ms.Capacity(), Version: ms.cfg.Version, Level: ms.view.LevelForMemberRecord(ms.view.FSM.KnownLevel()),
+		ID:          ms.view.SelfID(),
+		Name:        ms.NodeName(),
+		Incarnation: ms.view.Dir.Identity().Incarnation,
+		RPC:         at.RPC,
+		Gossip:      at.Gossip,
+		HTTP:        at.HTTP,
+		Zone:        ms.cfg.Zone,
+		Capacity:    ms.Capacity(),
+		Version:     ms.cfg.Version,
+		Level:       ms.view.LevelForMemberRecord(ms.view.FSM.KnownLevel()),
 	}
 }
 
@@ -230,6 +254,7 @@ func (ms *Member) OwnMemberRecord() meta.Node {
 func (ms *Member) RunPeriodicTasks(ctx context.Context) {
 	changes, stop := ms.view.FSM.Watch()
 	defer stop()
+
 	timer := time.NewTicker(announceEvery)
 	defer timer.Stop()
 	for {
@@ -237,6 +262,7 @@ func (ms *Member) RunPeriodicTasks(ctx context.Context) {
 		if g := ms.view.Gossip(); g != nil { // reopenGossip replaces it
 			peersChanged = g.Changes()
 		}
+
 		ms.RunTasksOnce(ctx)
 		select {
 		case <-ctx.Done():
@@ -252,11 +278,13 @@ func (ms *Member) RunPeriodicTasks(ctx context.Context) {
 	}
 }
 
+// RunTasksOnce is one round of [Member.RunPeriodicTasks].
 func (ms *Member) RunTasksOnce(ctx context.Context) {
 	raft, ok := ms.view.Raft()
 	if !ok {
 		return
 	}
+
 	ms.upgradeDataFormat()
 	ms.refreshLeavingFlag()
 	ms.detectRemoval(ctx)
@@ -265,13 +293,17 @@ func (ms *Member) RunTasksOnce(ctx context.Context) {
 	if !led {
 		return
 	}
+
 	ms.keys.SaveSecretFingerprints()
 	ms.resendReplaceRequest(ctx, leader, term)
-	if err := ms.updateOwnRecord(ctx); storage.CodeOf(err) == meta.CodeNeededForCopies {
+
+	err := ms.updateOwnRecord(ctx)
+	if storage.CodeOf(err) == meta.CodeNeededForCopies {
 		ms.stopBecauseReplicasNeeded()
 	} else if err != nil {
 		ms.view.Logger.Debug("this node's member record is not written yet", "err", err)
 	}
+
 	if err := ms.addresses.SavePeerAddresses(); err != nil {
 		ms.view.Logger.Error("failed to save addresses", "err", err)
 	}
@@ -286,8 +318,11 @@ func (ms *Member) updateOwnRecord(ctx context.Context) error {
 			return err
 		}
 	}
+
 	ms.resolveNameConflict()
-	if m, ok := ms.view.FSM.Node(ms.view.SelfID()); !ms.view.InRaftConfiguration(ms.view.SelfID()) || ok && m == ms.OwnMemberRecord() {
+	record, listed := ms.view.FSM.Node(ms.view.SelfID())
+	isCurrent := listed && record == ms.OwnMemberRecord()
+	if isCurrent || !ms.view.InRaftConfiguration(ms.view.SelfID()) {
 		return nil
 	}
 	if err := ms.checkShardsNotNeeded(ctx); err != nil {
@@ -300,9 +335,19 @@ func (ms *Member) updateOwnRecord(ctx context.Context) error {
 func (ms *Member) JoinRequest() peer.JoinRequest {
 	self := ms.OwnMemberRecord()
 	return peer.JoinRequest{
-		ID: self.ID, Name: string(self.ID), Incarnation: self.Incarnation, RPC: self.RPC, Gossip: self.Gossip,
-		HTTP: self.HTTP, Zone: self.Zone, Capacity: self.Capacity, Version: self.Version,
-		Level: uint64(ms.view.FSM.KnownLevel()), WantedName: self.Name, NameGiven: ms.cfg.Name != "", Replace: ms.cfg.Replace,
+		ID:          self.ID,
+		Name:        string(self.ID),
+		Incarnation: self.Incarnation,
+		RPC:         self.RPC,
+		Gossip:      self.Gossip,
+		HTTP:        self.HTTP,
+		Zone:        self.Zone,
+		Capacity:    self.Capacity,
+		Version:     self.Version,
+		Level:       uint64(ms.view.FSM.KnownLevel()),
+		WantedName:  self.Name,
+		NameGiven:   ms.cfg.Name != "",
+		Replace:     ms.cfg.Replace,
 	}
 }
 
@@ -330,7 +375,8 @@ func (ms *Member) recordJoinWaitReason(via string, err error) {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
 		text = e.Text
 	}
-	if was := ms.joinProblem.Swap(&text); was == nil || *was != text {
+	was := ms.joinProblem.Swap(&text)
+	if was == nil || *was != text {
 		ms.view.Logger.Warn("still joining the cluster", "via", via, "why", text, "err", err)
 	}
 }
@@ -349,7 +395,8 @@ func (ms *Member) adoptName(reply peer.JoinReply) {
 	case reply.Name != "" && ms.cfg.Name == "":
 		ms.setName(reply.Name)
 	case reply.Name == "" && ms.cfg.Replace != "":
-		ms.view.Logger.Warn("the cluster has nodes of an older version, which do not support --replace: remove the dead member with \"ringbin cluster remove\"", "replace", ms.cfg.Replace)
+		ms.view.Logger.Warn("the cluster has nodes of an older version, which do not support --replace: remove the dead member with \"ringbin cluster remove\"",
+			"replace", ms.cfg.Replace)
 	}
 }
 
@@ -387,10 +434,12 @@ func (ms *Member) upgradeDataFormat() {
 // progress of single partitions during rebalancing, so that the replicator does not rescan all blobs each time.
 func (ms *Member) notifyRingChange() {
 	cur, next := ms.view.FSM.Ring()
-	if cur != nil && ms.reconciledRing.Swap(cur.Version) != cur.Version {
+	if cur != nil && ms.reconciledRing.Load() != cur.Version {
+		ms.reconciledRing.Store(cur.Version)
 		ms.replicas.OnNewRing(time.Duration(ms.view.FSM.Settings().DeletionGraceSeconds) * time.Second)
 	}
-	if next != nil && ms.notifiedNextRing.Swap(next.Version) != next.Version {
+	if next != nil && ms.notifiedNextRing.Load() != next.Version {
+		ms.notifiedNextRing.Store(next.Version)
 		ms.replicas.OnRingChange()
 	}
 }

@@ -27,6 +27,7 @@ func (ms *Member) preferredName() string {
 	return defaultName(ms.addresses.Advertised().RPC)
 }
 
+// NodeName returns this node's current name.
 func (ms *Member) NodeName() string {
 	if name := ms.name.Load(); name != nil {
 		return *name
@@ -49,21 +50,28 @@ func (ms *Member) resolveNameConflict() {
 		}
 		same := MembersNamed(others, ms.cfg.Name)
 		if len(same) > 0 && !ms.nameConflict {
-			ms.view.Logger.Warn("another member has this node's name: commands need their ids, and neither can be replaced by name", "name", ms.cfg.Name, "other", string(same[0].ID))
+			ms.view.Logger.Warn("another member has this node's name: commands need their ids, and neither can be replaced by name",
+				"name", ms.cfg.Name, "other", string(same[0].ID))
 		}
 		ms.nameConflict = len(same) > 0
 		return
 	}
-	base, name := ms.preferredName(), ms.NodeName()
+
+	base := ms.preferredName()
+	name := ms.NodeName()
 	self, listed := ms.view.FSM.Node(ms.view.SelfID())
 	if listed && isNumberedVariant(self.Name, base) {
 		name = self.Name
 	}
-	if slices.ContainsFunc(others, func(m meta.Node) bool {
-		return m.Name == name && (!listed || self.Name != name || m.ID < ms.view.SelfID())
-	}) {
+
+	isRegistered := listed && self.Name == name
+	hasBetterClaim := func(m meta.Node) bool {
+		return m.Name == name && (!isRegistered || m.ID < ms.view.SelfID())
+	}
+	if slices.ContainsFunc(others, hasBetterClaim) {
 		name = UnusedName(base, others)
 	}
+
 	if name != ms.NodeName() {
 		if name != self.Name { // after a restart, the node only returns to its registered name
 			ms.view.Logger.Info("node renamed to a unique name", "name", name, "default", base)
@@ -129,7 +137,12 @@ func FindMember(op string, members []meta.Node, ref string) (meta.Node, error) {
 	}
 	switch found := MembersNamed(members, ref); len(found) {
 	case 0:
-		return meta.Node{}, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoMember, Text: fmt.Sprintf("no member has the name or the id %q", ref)}
+		return meta.Node{}, &storage.Error{
+			Op:   op,
+			Kind: storage.KindNotFound,
+			Code: CodeNoMember,
+			Text: fmt.Sprintf("no member has the name or the id %q", ref),
+		}
 	case 1:
 		return found[0], nil
 	default:
@@ -140,27 +153,17 @@ func FindMember(op string, members []meta.Node, ref string) (meta.Node, error) {
 		slices.Sort(ids)
 		return meta.Node{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: codeNameAmbiguous, Details: map[string]any{"ids": ids},
-			Text: fmt.Sprintf("%d members have the name %q: give one of their ids, %s", len(found), ref, strings.Join(ids, ", ")),
+			Text: fmt.Sprintf("%d members have the name %q: give one of their ids, %s",
+				len(found), ref, strings.Join(ids, ", ")),
 		}
 	}
-}
-
-// DescribeMember formats a member's name, id and RPC address for a message.
-func DescribeMember(m meta.Node) string { return fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC) }
-
-// FormatMemberIDs joins the members' ids with "or", for a message.
-func FormatMemberIDs(members []meta.Node) string {
-	ids := make([]string, len(members))
-	for i, m := range members {
-		ids[i] = string(m.ID)
-	}
-	return strings.Join(ids, " or ")
 }
 
 // ReplacementShellCommand returns the shell command that starts a replacement for a dead member. If an
 // operator chose the dead member's name, the command gives the new node that name.
 func ReplacementShellCommand(dead meta.Node, members []meta.Node, join []string, withDrives bool) string {
-	name, drives := "", ""
+	name := ""
+	drives := ""
 	if withDrives && dead.Capacity > 0 {
 		drives = " --drive PATHS"
 	}

@@ -43,11 +43,18 @@ func (ms *Member) checkShardsNotNeeded(ctx context.Context) error {
 	if listed, _ := ms.view.FSM.Node(ms.view.SelfID()); listed.Capacity == 0 {
 		return nil
 	}
+
 	if text := ShardsNeededMessage(ms.view, ms.view.SelfID()); text != "" {
-		err := &storage.Error{Op: "membership.checkShardsNotNeeded", Kind: storage.KindConflict, Field: "no-content", Text: text}
+		err := &storage.Error{
+			Op:    "membership.checkShardsNotNeeded",
+			Kind:  storage.KindConflict,
+			Field: "no-content",
+			Text:  text,
+		}
 		ms.faults.RecordFatal("the cluster needs its shards", err)
 		return err
 	}
+
 	if coding := ms.view.Coding(nil); len(coding.Schemes()) > 0 {
 		planned, err := coding.PlanRing(ms.view.StorageNodesWithout(ms.view.SelfID()), ms.view.FSM.Settings().Copies)
 		if err != nil {
@@ -72,6 +79,8 @@ func ShardsNeededMessage(v *localview.View, id storage.NodeID) string {
 
 // TooFewStorageNodesMessage explains why a node with Config.NoContent can't take the place of the member `id`.
 func TooFewStorageNodesMessage(fsm *meta.FSM, id storage.NodeID) string {
-	return fmt.Sprintf("no-content: the setting copies is %d, and the number of nodes that store content would fall to %d: "+
-		"start this node without --no-content, then add a node or lower the setting", fsm.Settings().Copies, fsm.CountOtherStorageNodes(id))
+	return fmt.Sprintf("no-content: the setting copies is %d, "+
+		"and the number of nodes that store content would fall to %d: "+
+		"start this node without --no-content, then add a node or lower the setting",
+		fsm.Settings().Copies, fsm.CountOtherStorageNodes(id))
 }

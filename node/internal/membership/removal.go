@@ -30,9 +30,15 @@ const (
 // node gets no more log entries, so it has to ask the others.
 func (ms *Member) detectRemoval(ctx context.Context) {
 	raft, ok := ms.view.Raft()
-	if !ok || ms.removed || ms.view.InRaftConfiguration(ms.view.SelfID()) && time.Since(raft.LastContact()) < outsideAfter {
+	if !ok || ms.removed {
 		return
 	}
+
+	hasContact := time.Since(raft.LastContact()) < outsideAfter
+	if hasContact && ms.view.InRaftConfiguration(ms.view.SelfID()) {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, removalCheckTimeout)
 	defer cancel()
 	others := ms.knownMembers(raft)
@@ -63,16 +69,20 @@ func (ms *Member) StopAfterRemoval() {
 		ms.faults.SignalFailed(ErrLeft)
 		return
 	}
+
 	if err := recordRemoval(ms.view.Dir, true); err != nil {
 		ms.view.Logger.Warn("failed to save the removal", "err", err)
 	}
-	err := fmt.Errorf("%w from cluster %s, and cannot rejoin under its old id. To bring this machine back as a new member, %s",
+
+	err := fmt.Errorf("%w from cluster %s, and cannot rejoin under its old id. "+
+		"To bring this machine back as a new member, %s",
 		ErrRemoved, ms.view.ClusterID(), datadir.RejoinInstructions(ms.cfg.DataDir))
 	ms.view.Logger.Error("removed from the cluster", "err", err)
 	ms.faults.SignalFailed(err)
 }
 
-// ClearRemovalMark must be called when a node starts, because only the other members know for certain that it was removed.
+// ClearRemovalMark must be called when a node starts, because only the other members know for certain that it was
+// removed.
 func ClearRemovalMark(dir *datadir.Dir) error { return recordRemoval(dir, false) }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
@@ -83,9 +93,9 @@ func recordRemoval(dir *datadir.Dir, removed bool) error {
 		return nil
 	}
 	return dir.UpdateIdentity(func(r *datadir.Identity) {
-		others := slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
-		if r.Removed = others; removed {
-			r.Removed = append(others, r.Node)
+		r.Removed = slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
+		if removed {
+			r.Removed = append(r.Removed, r.Node)
 		}
 	})
 }

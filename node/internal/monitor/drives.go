@@ -23,23 +23,29 @@ func (mon *Monitor) MeasureCoding(ctx context.Context) health.Coding {
 			return mon.addresses.Peers().CheckDrives(ctx, id)
 		})
 	}
+
 	if ctx.Err() == nil { // otherwise all members would count as down
 		mon.checkHealthAfterTest(ctx, untested)
 	}
+
 	coding := mon.view.Coding(mon.LastStatuses())
-	coding.Measured, coding.Untested = true, untested
+	coding.Measured = true
+	coding.Untested = untested
 	return coding
 }
 
-// CallMembersWithDrives makes a call to each member that has drives, and returns those that did not finish it. This node calls
-// itself over RPC too, so that a hanging drive cannot delay the response.
-func CallMembersWithDrives(ctx context.Context, statuses map[storage.NodeID]peer.Status, call func(context.Context, storage.NodeID) (bool, error)) map[storage.NodeID]bool {
+// CallMembersWithDrives makes a call to each member that has drives, and returns those that did not finish it. This
+// node calls itself over RPC too, so that a hanging drive cannot delay the response.
+func CallMembersWithDrives(
+	ctx context.Context, statuses map[storage.NodeID]peer.Status, call func(context.Context, storage.NodeID) (bool, error),
+) map[storage.NodeID]bool {
 	var ids []storage.NodeID
 	for member, st := range statuses {
 		if len(st.Drives) > 0 {
 			ids = append(ids, member)
 		}
 	}
+
 	unfinished := map[storage.NodeID]bool{}
 	for _, r := range peer.FanOut(ctx, ids, len(ids), call) {
 		if r.Err != nil || !r.Value {

@@ -21,7 +21,8 @@ const (
 	followerTextMax = 500
 	// nameHeldFor is how long after its last report a standby keeps its name. It reports every ten seconds.
 	nameHeldFor = 30 * time.Second
-	// reconnectWait is how long followers get to find a node that has started. Until then, their silence may be its fault.
+	// reconnectWait is how long followers get to find a node that has started. Until then, their silence may be its
+	// fault.
 	reconnectWait = 5 * time.Minute
 )
 
@@ -63,6 +64,7 @@ func (mon *Monitor) AcceptFollowerReport(p feed.Progress) error {
 		Level:   p.Level,
 		Warning: shortenForStatus(p.Warning),
 	}
+
 	if !census.isNameTaken(p.Name, p.Log) {
 		mon.reporter.followerReports.add(report)
 		return nil
@@ -70,7 +72,9 @@ func (mon *Monitor) AcceptFollowerReport(p feed.Progress) error {
 
 	report.RefusedName = p.Name
 	mon.reporter.followerReports.add(report)
-	text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. If this one replaces it, stop the other, which frees the name within %v", p.Name, nameHeldFor)
+	text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. "+
+		"If this one replaces it, stop the other, which frees the name within %v",
+		p.Name, nameHeldFor)
 	return &storage.Error{Op: "monitor.AcceptFollowerReport", Kind: storage.KindConflict, Code: "conflict", Text: text}
 }
 
@@ -104,6 +108,7 @@ func (mon *Monitor) followerCensus(statuses map[storage.NodeID]peer.Status) foll
 	for _, status := range statuses {
 		reports = append(reports, status.Followers...)
 	}
+
 	for _, report := range reports {
 		if report.Date > c.reports[report.Log].Date {
 			c.reports[report.Log] = report
@@ -127,11 +132,14 @@ func (c followerCensus) belowLevel(level meta.Level) []string {
 		if f.Last.Standby {
 			kind = "standby"
 		}
+
 		state := fmt.Sprintf("level %d: upgrade it", supported)
 		if !known {
 			state = "no report since the restart: let it run with this version"
 		}
-		behind = append(behind, fmt.Sprintf(`%s %s (%s, or stop it and run "ringbin backup unfollow %[2]s")`, kind, f.Last.Name, state))
+
+		behind = append(behind, fmt.Sprintf(`%s %s (%s, or stop it and run "ringbin backup unfollow %[2]s")`,
+			kind, f.Last.Name, state))
 	}
 	return behind
 }

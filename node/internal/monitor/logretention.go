@@ -20,7 +20,8 @@ func (l logRetention) SyncFSM() (uint64, error) { return l.mon.view.FSM.Sync() }
 // followerPatience is how much longer than a member a follower may be silent, because a snapshot cannot close its gap.
 const followerPatience = 24 * time.Hour
 
-// Readers returns the followers and the other members. A member that has not been asked yet counts as needing the whole log.
+// Readers returns the followers and the other members. A member that has not been asked yet counts as needing the whole
+// log.
 func (l logRetention) Readers() (readers []cluster.LogReader) {
 	statuses := l.mon.LastStatuses()
 	for _, id := range l.mon.view.OtherMembers() {
@@ -30,6 +31,7 @@ func (l logRetention) Readers() (readers []cluster.LogReader) {
 		}
 		readers = append(readers, reader)
 	}
+
 	for _, f := range l.mon.view.Followers() {
 		silent := time.Duration(l.mon.view.FSM.Now()-f.Reported) * time.Millisecond
 		readers = append(readers, cluster.LogReader{Applied: f.Last.Index, Silent: silent - followerPatience})

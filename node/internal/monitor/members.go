@@ -32,41 +32,60 @@ func (mon *Monitor) DownMembers(statuses map[storage.NodeID]peer.Status) []healt
 			join = append(join, m.RPC)
 		}
 	}
+
 	voters, responding := mon.respondingVoters(statuses)
 	coding := mon.view.Coding(statuses)
-	remaining := slices.DeleteFunc(mon.view.StorageNodesWithout(""), func(n storage.RingNode) bool { _, responded := statuses[n.ID]; return !responded })
-	removable := mon.remainingMembers(statuses).Suffices(mon.view.FSM.Settings().Copies) && len(coding.UnprotectedSchemes(remaining)) == 0
+	remaining := slices.DeleteFunc(mon.view.StorageNodesWithout(""), func(n storage.RingNode) bool {
+		_, responded := statuses[n.ID]
+		return !responded
+	})
+	enoughRemain := mon.remainingMembers(statuses).Suffices(mon.view.FSM.Settings().Copies)
+	removable := enoughRemain && len(coding.UnprotectedSchemes(remaining)) == 0
 	// The drives of a member that is down are unknown, so assume that it is like the others.
 	withDrives := slices.ContainsFunc(slices.Collect(maps.Values(statuses)), peer.Status.UsesDrives)
+
 	var down []health.DownMember
 	for _, m := range members {
 		if _, responded := statuses[m.ID]; responded {
 			continue
 		}
+
 		since, noted := mon.unreachable.Since(m.ID)
 		if !noted { // it stopped answering during this check
 			since = time.Now()
 		}
+
 		is := health.DownMember{
-			ID: string(m.ID), Name: m.Name, RPC: m.RPC, Since: since.UTC().Truncate(time.Second), OtherSecret: mon.unreachable.HadOtherSecret(m.ID),
-			HasShards: len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0, StrandedDrives: health.FindStrandedDrives(m.ID, statuses),
+			ID:             string(m.ID),
+			Name:           m.Name,
+			RPC:            m.RPC,
+			Since:          since.UTC().Truncate(time.Second),
+			OtherSecret:    mon.unreachable.HadOtherSecret(m.ID),
+			HasShards:      len(coding.Schemes()) > 0 && coding.Ring.CountShards(m.ID) > 0,
+			StrandedDrives: health.FindStrandedDrives(m.ID, statuses),
 		}
+
 		successor := mon.view.FSM.Replacements()[m.ID]
 		if _, runs := statuses[successor]; runs {
 			is.ReplacedBy = string(successor)
 		}
-		if responding > voters/2 && !is.OtherSecret && is.ReplacedBy == "" && len(is.StrandedDrives) == 0 {
-			is.Replace, is.Removable = membership.ReplacementShellCommand(m, members, join, withDrives), removable
+
+		hasOtherRemedy := is.OtherSecret || is.ReplacedBy != "" || len(is.StrandedDrives) > 0
+		if responding > voters/2 && !hasOtherRemedy {
+			is.Replace = membership.ReplacementShellCommand(m, members, join, withDrives)
+			is.Removable = removable
 		}
 		down = append(down, is)
 	}
+
 	slices.SortFunc(down, func(a, b health.DownMember) int { return strings.Compare(a.Name+a.ID, b.Name+b.ID) })
 	return down
 }
 
 // remainingMembers counts the members that answered the last health check and are not leaving.
 func (mon *Monitor) remainingMembers(statuses map[storage.NodeID]peer.Status) health.Remainder {
-	staying, withContent := 0, 0
+	staying := 0
+	withContent := 0
 	for _, m := range mon.view.FSM.Nodes() {
 		if _, responded := statuses[m.ID]; responded && !mon.view.IsLeaving(m.ID) {
 			staying++
@@ -85,6 +104,7 @@ func (mon *Monitor) respondingVoters(statuses map[storage.NodeID]peer.Status) (v
 	if !ok {
 		return 0, 0
 	}
+
 	all := raft.Voters()
 	for _, id := range all {
 		_, responded := statuses[id]
@@ -125,6 +145,7 @@ func membersBelowLevel(members []meta.Node, statuses map[storage.NodeID]peer.Sta
 			behind = append(behind, fmt.Sprintf("%s (version %s, level %d)", name, cmp.Or(st.Version, "unnamed"), st.Level))
 		}
 	}
+
 	slices.Sort(behind)
 	return behind
 }

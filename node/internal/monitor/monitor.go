@@ -105,6 +105,7 @@ type Monitor struct {
 	otherSecretAddrs []string  // addresses of the members that had another cluster secret at the last check
 }
 
+// New returns a Monitor that has made no check yet.
 func New(o Options) *Monitor {
 	return &Monitor{
 		view:       o.View,
@@ -137,6 +138,7 @@ func (mon *Monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 	responses := mon.clock.QueryStatuses(asking, ids)
 	cancel()
 	took := time.Since(began)
+
 	mon.keys.CheckSecretFile()
 	own := mon.reporter.Status()
 	own.Clock = 0
@@ -153,36 +155,55 @@ func (mon *Monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 			}
 		}
 	}
+
 	if ctx.Err() == nil { // otherwise the members had no time to answer
 		_, term := mon.view.LeaderTerm()
-		mon.unreachable.RecordCheck(time.Now(), term, ids, func(id storage.NodeID) bool {
+		hasResponded := func(id storage.NodeID) bool {
 			_, responded := statuses[id]
 			return responded
-		}, mon.view.IsAliveInGossip, func(id storage.NodeID) bool { return otherSecret[id] })
+		}
+		hasOtherSecret := func(id storage.NodeID) bool { return otherSecret[id] }
+		mon.unreachable.RecordCheck(time.Now(), term, ids, hasResponded, mon.view.IsAliveInGossip, hasOtherSecret)
 		mon.stopIfWrongSecret(began, ids, len(statuses)-1)
 		mon.reactToSilentMembers(statuses)
 	}
+
 	for _, id := range unlisted {
 		delete(statuses, id) // the checks below count members by the metadata
 	}
+
 	mon.compareStateHashes(statuses)
 	mon.updateReadiness(statuses)
 	mon.updateOwnerAvailability(statuses)
 	mon.codedMargin.Store(mon.view.Coding(statuses).Margin())
+
 	margins := mon.collectHealthReasons(statuses, untested, len(mon.view.FSM.Nodes()))
 	margins = append(margins, mon.checkRoundTrips(ctx, statuses, took)...)
 	mon.mu.Lock()
-	mon.margins, mon.statuses = margins, statuses
+	mon.margins = margins
+	mon.statuses = statuses
 	mon.mu.Unlock()
+
 	mon.CurrentHealth() // records since when each reason has been there
-	if raft, ok := mon.view.Raft(); ok && ctx.Err() == nil && raft.IsLeader() && mon.skew.Load() != 0 {
-		// Only a leader whose clock agrees with the others may write times into log
-		// entries.
-		if err := mon.acceptUnconfirmed(consensus.TransferLeadership(ctx, raft)); err != nil {
-			mon.view.Logger.Warn("failed to transfer leadership away from a node with a wrong clock", "err", err)
-		}
-	} else if ok && ctx.Err() == nil && raft.IsLeader() {
+
+	mon.transferLeadershipIfUnfit(ctx, statuses)
+}
+
+// transferLeadershipIfUnfit makes a leader with a wrong clock or a slow disk give way to another voter.
+func (mon *Monitor) transferLeadershipIfUnfit(ctx context.Context, statuses map[storage.NodeID]peer.Status) {
+	raft, ok := mon.view.Raft()
+	if !ok || ctx.Err() != nil || !raft.IsLeader() {
+		return
+	}
+
+	if mon.skew.Load() == 0 {
 		mon.transferLeadershipIfDiskSlow(ctx, raft, statuses)
+		return
+	}
+
+	// Only a leader whose clock agrees with the others may write times into log entries.
+	if err := mon.acceptUnconfirmed(consensus.TransferLeadership(ctx, raft)); err != nil {
+		mon.view.Logger.Warn("failed to transfer leadership away from a node with a wrong clock", "err", err)
 	}
 }
 
@@ -218,19 +239,23 @@ func (mon *Monitor) CurrentHealth() health.Health {
 	if h := mon.view.FSM.Handover(); h.Index != 0 && h.Successor == "" {
 		reasons = append(reasons, health.HandoverReason(h))
 	}
+
 	followers := mon.view.Followers()
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	reasons = append(reasons, mon.margins...)
 	health.NameStandbys(reasons, followers)
-	since, now := make(map[string]time.Time, len(reasons)), time.Now()
+	since := make(map[string]time.Time, len(reasons))
+	now := time.Now()
 	for i, r := range reasons {
 		at, known := mon.since[r.Code]
 		if !known {
 			at = now
 		}
-		reasons[i].Since, since[r.Code] = at, at
+		reasons[i].Since = at
+		since[r.Code] = at
 	}
+
 	mon.since = since
 	switch {
 	case !out.Ready:
@@ -238,6 +263,7 @@ func (mon *Monitor) CurrentHealth() health.Health {
 	case slices.ContainsFunc(reasons, health.Reason.Degrades):
 		out.Status = "degraded"
 	}
+
 	out.Reasons = append([]health.Reason{}, reasons...) // never null in JSON
 	health.SortReasons(out.Reasons)
 	return out
@@ -250,7 +276,8 @@ func (mon *Monitor) LastHealthCheck() (map[storage.NodeID]peer.Status, []health.
 	return mon.LastStatuses(), reasons
 }
 
-// LastStatuses returns the statuses of the members that responded to the last health check. The caller must not change them.
+// LastStatuses returns the statuses of the members that responded to the last health check. The caller must not change
+// them.
 func (mon *Monitor) LastStatuses() map[storage.NodeID]peer.Status {
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
@@ -266,17 +293,23 @@ func (mon *Monitor) compareStateHashes(statuses map[storage.NodeID]peer.Status) 
 	if !ok {
 		return
 	}
+
 	at, agree, differ := health.FindDivergedNodes(own, statuses)
 	majority := len(mon.view.FSM.Nodes())/2 + 1
 	if differ > 0 {
 		mon.view.Logger.Error("replicated states differ", "index", at, "agree", agree, "differ", differ)
 	}
+
 	switch {
 	case differ >= majority:
 		mon.faults.RecordFatal("its state differs from that of a quorum", &storage.Error{
-			Op: "monitor.compareStateHashes", Kind: storage.KindInternal, Err: fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
-			Text: "this node stops because its state differs from that of a quorum. Copy its data directory before you change it: " +
-				"if another member was rolled back to a VM snapshot, it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
+			Op:   "monitor.compareStateHashes",
+			Kind: storage.KindInternal,
+			Err:  fmt.Errorf("%w at index %d", propose.ErrDiverged, at),
+			Text: "this node stops because its state differs from that of a quorum. " +
+				"Copy its data directory before you change it: " +
+				"if another member was rolled back to a VM snapshot, " +
+				"it may have the only copy of acknowledged writes (docs/operate/troubleshooting.md#vm-and-disk-snapshots)",
 		})
 	case agree >= majority:
 		mon.proposer.SetFrozen(false) // the nodes that differ stop by themselves

@@ -34,7 +34,11 @@ func (mon *Monitor) MarkClosing() { mon.shutdown.Store(true) }
 func (mon *Monitor) notReadyReasons() []health.Reason {
 	reasons := mon.notServingReasons()
 	if raft, ok := mon.view.Raft(); ok && len(reasons) == 0 && raft.WriteStall() > consensus.BehindMax {
-		return []health.Reason{{Code: health.CodeBehind, Count: 1, Text: "this node's writes are not being committed: check the disks of the voters and the network between them"}}
+		return []health.Reason{{
+			Code:  health.CodeBehind,
+			Count: 1,
+			Text:  "this node's writes are not being committed: check the disks of the voters and the network between them",
+		}}
 	}
 	return reasons
 }
@@ -47,6 +51,7 @@ func (mon *Monitor) notServingReasons() []health.Reason {
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: 1})
 		}
 	}
+
 	add(mon.shutdown.Load(), health.CodeClosing, "this node is shutting down")
 	raft, ok := mon.view.Raft()
 	if !ok || !mon.view.HasJoined() {
@@ -57,22 +62,34 @@ func (mon *Monitor) notServingReasons() []health.Reason {
 		add(true, health.CodeNotMember, text)
 		return reasons
 	}
+
 	if r, wrong := mon.addresses.WrongClusterReasons(); wrong {
 		reasons = append(reasons, r)
 	}
+
 	cur, _ := mon.view.FSM.Ring()
-	leaderless := cur == nil || time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.view.IsSoleVoterWithFailingLog()
+	lacksContact := time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.view.IsSoleVoterWithFailingLog()
+	leaderless := cur == nil || lacksContact
 	why := "no leader, or this node cannot reach a quorum"
 	if cur == nil && mon.noMemberStoresContent() {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
+
 	add(leaderless, health.CodeNoLeader, why)
+
 	behind := !mon.logCheck.IsProven(raft) || mon.reads.Staleness() > consensus.BehindMax
 	add(behind && !leaderless, health.CodeBehind, "this node has not applied all committed entries yet")
 	if skew := mon.skew.Load(); skew != 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeSkew, Text: "this node's clock differs from those of the other nodes", Count: skew})
+		reasons = append(reasons, health.Reason{
+			Code:  health.CodeSkew,
+			Text:  "this node's clock differs from those of the other nodes",
+			Count: skew,
+		})
 	}
-	add(mon.proposer.IsFrozen(), health.CodeDiverged, "nodes disagree about the state and no state has a quorum: writes are stopped")
+
+	add(mon.proposer.IsFrozen(), health.CodeDiverged,
+		"nodes disagree about the state and no state has a quorum: writes are stopped")
+
 	if h := mon.view.FSM.Handover(); h.Successor != "" { // until then, the standby may need the load balancer to reach a node
 		reasons = append(reasons, health.HandoverReason(h))
 	}
@@ -92,11 +109,13 @@ func (mon *Monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	if skew <= clock.SkewMax && skew >= -clock.SkewMax {
 		skew = 0
 	}
+
 	mon.skew.Store(skew.Milliseconds())
 	cur, _ := mon.view.FSM.Ring()
 	if cur == nil {
 		return
 	}
+
 	able := 0
 	for _, m := range cur.Nodes {
 		st, known := statuses[m.ID]
@@ -117,13 +136,17 @@ const freeSpaceMarginParts = 10
 
 // updateOwnerAvailability records whether every partition has enough responding owners for downloads and for uploads.
 func (mon *Monitor) updateOwnerAvailability(statuses map[storage.NodeID]peer.Status) {
-	responds, accepts := map[storage.NodeID]bool{}, map[storage.NodeID]bool{}
+	responds := map[storage.NodeID]bool{}
+	accepts := map[storage.NodeID]bool{}
 	for id, st := range statuses {
-		responds[id], accepts[id] = true, health.HasSpaceForContent(st, st.FloorOr(mon.store.FloorBytes()))
+		responds[id] = true
+		accepts[id] = health.HasSpaceForContent(st, st.FloorOr(mon.store.FloorBytes()))
 	}
 	cur, next := mon.view.FSM.Ring()
-	mon.noReadOwner.Store(lacksOwners(cur, responds, func(int) int { return 1 }) || !mon.view.Coding(statuses).ReachesEnoughShards())
-	mon.noWriteQuorum.Store(lacksOwners(cur, accepts, storage.QuorumFor) || lacksOwners(next, accepts, storage.QuorumFor))
+	lacksReplicas := lacksOwners(cur, responds, func(int) int { return 1 })
+	mon.noReadOwner.Store(lacksReplicas || !mon.view.Coding(statuses).ReachesEnoughShards())
+	lacksQuorum := lacksOwners(cur, accepts, storage.QuorumFor) || lacksOwners(next, accepts, storage.QuorumFor)
+	mon.noWriteQuorum.Store(lacksQuorum)
 }
 
 // lacksOwners reports whether any partition has fewer usable owners than it needs. The ring may be nil.
@@ -131,6 +154,7 @@ func lacksOwners(ring *storage.Ring, usable map[storage.NodeID]bool, needed func
 	if ring == nil {
 		return false
 	}
+
 	for _, owners := range ring.Owners {
 		n := 0
 		for _, i := range owners {

@@ -16,62 +16,98 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (mon *Monitor) collectHealthReasons(statuses map[storage.NodeID]peer.Status, untested map[storage.NodeID]bool, size int) []health.Reason {
+func (mon *Monitor) collectHealthReasons(
+	statuses map[storage.NodeID]peer.Status, untested map[storage.NodeID]bool, size int,
+) []health.Reason {
 	var reasons []health.Reason
 	add := func(code string, count int64, text string) {
 		if count > 0 {
 			reasons = append(reasons, health.Reason{Code: code, Text: text, Count: count})
 		}
 	}
+
 	if r, unready := mon.addresses.WrongClusterReasons(); r.Code != "" && !unready {
 		reasons = append(reasons, r)
 	}
-	add(health.CodeLogFull, oneIf(mon.view.IsLogFailing()), "this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
+
+	add(health.CodeLogFull, oneIf(mon.view.IsLogFailing()),
+		"this node's disk has no space for Raft log entries: all writes through it fail, including deletes")
+
 	cur, next := mon.view.FSM.Ring()
 	intended := size == 1 && mon.view.FSM.Settings().SingleNodeOK
 	if cur != nil && cur.R == 1 && !intended {
 		add(health.CodeSingleCopy, 1, "degraded: single copy")
 	}
+
 	down := mon.DownMembers(statuses)
 	reasons = append(reasons, mon.secretMismatchReasons(down)...)
-	reasons = append(append(reasons, mon.keys.HealthReasons()...), health.SecretFileReasons(statuses)...)
+	reasons = append(reasons, mon.keys.HealthReasons()...)
+	reasons = append(reasons, health.SecretFileReasons(statuses)...)
 	if len(down) > 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeNodeDown, Count: int64(len(down)), Text: health.DescribeDownMembers(down, size), Members: down})
+		reasons = append(reasons, health.Reason{
+			Code:    health.CodeNodeDown,
+			Count:   int64(len(down)),
+			Text:    health.DescribeDownMembers(down, size),
+			Members: down,
+		})
 	}
+
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
+
 	coding := mon.view.Coding(statuses)
 	coding.Untested = untested
-	reasons = append(append(reasons, health.DriveReasons(statuses)...), coding.Reasons()...)
-	reasons = append(reasons, coding.StalledReasons(time.Duration(mon.view.FSM.Settings().DeletionGraceSeconds)*time.Second)...)
-	reasons = slices.Concat(reasons, mon.selfReportedReasons(statuses, size), mon.lags.Reasons(statuses, time.Now()))
-	reasons = append(append(reasons, health.RebuildReasons(statuses)...), health.ZoneReasons(mon.view.RaftMembersWithZones())...)
-	reasons = append(reasons, health.ClockJumpReasons(mon.clock.EstimateTimes(), time.Duration(mon.view.FSM.Settings().ClockProofMillis())*time.Millisecond)...)
+	reasons = append(reasons, health.DriveReasons(statuses)...)
+	reasons = append(reasons, coding.Reasons()...)
+	grace := time.Duration(mon.view.FSM.Settings().DeletionGraceSeconds) * time.Second
+	reasons = append(reasons, coding.StalledReasons(grace)...)
+
+	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
+	reasons = append(reasons, mon.lags.Reasons(statuses, time.Now())...)
+	reasons = append(reasons, health.RebuildReasons(statuses)...)
+	reasons = append(reasons, health.ZoneReasons(mon.view.RaftMembersWithZones())...)
+	clockProof := time.Duration(mon.view.FSM.Settings().ClockProofMillis()) * time.Millisecond
+	reasons = append(reasons, health.ClockJumpReasons(mon.clock.EstimateTimes(), clockProof)...)
+
 	reasons = append(reasons, health.CertificateReasons(statuses, time.UnixMilli(mon.clock.NowForExpiry()))...)
-	reasons = append(append(reasons, health.ExposedSecretReasons(health.WorldReadableSecrets(mon.cfg.SecretFiles...))...), health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies, time.Now())...)
-	reasons = slices.Concat(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now()), mon.downloadedPageReasons())
+	reasons = append(reasons, health.ExposedSecretReasons(health.WorldReadableSecrets(mon.cfg.SecretFiles...))...)
+	reasons = append(reasons, health.UntrustedProxyReasons(mon.untrustedProxy.Load(), mon.cfg.TrustedProxies,
+		time.Now())...)
+	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
+	reasons = append(reasons, mon.downloadedPageReasons()...)
 	reasons = append(reasons, health.AbuseReportReasons(mon.view.FSM.RecordCounts().Reports)...)
+
 	if seen, last, err := mon.view.FSM.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.NowForExpiry())...)
 	}
-	reasons = slices.Concat(reasons, mon.backups.HealthReasons(time.Now()), mon.followerCensus(statuses).healthReasons())
+
+	reasons = append(reasons, mon.backups.HealthReasons(time.Now())...)
+	reasons = append(reasons, mon.followerCensus(statuses).healthReasons()...)
+
 	refused, _ := mon.view.FSM.ScopeRefusals(mon.clock.NowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
-	add(health.CodeSecretIgnored, oneIf(mon.cfg.IgnoredSecret != ""), "this node uses "+keyring.PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
+	add(health.CodeSecretIgnored, oneIf(mon.cfg.IgnoredSecret != ""),
+		"this node uses "+keyring.PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
+
 	reasons = append(reasons, mon.deliveryReasons(statuses)...)
+
 	if mon.isUpgradeOverdue() {
 		behind := mon.HoldingBack(statuses, mon.view.FSM.KnownLevel())
-		add(health.CodeUpgrade, int64(len(behind)), "new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
+		add(health.CodeUpgrade, int64(len(behind)),
+			"new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
 	}
+
 	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads are rejected")
 	if mon.view.FSM.Level() >= meta.Level2 {
 		missing, text := health.CountMissingLimits(mon.view.FSM.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
 	}
+
 	idle := time.Duration(mon.clock.NowForExpiry()-mon.view.FSM.RingChange().Since) * time.Millisecond
 	reasons = append(reasons, coding.RingReasons(next, idle)...)
 	if next != nil {
 		left := int64(mon.view.FSM.RingChange().Left)
-		add(health.CodeRingChange, max(left, 1), fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
+		add(health.CodeRingChange, max(left, 1),
+			fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
 	}
 	return reasons
 }
@@ -85,38 +121,101 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		m, _ := mon.view.FSM.Node(id)
 		names[id] = cmp.Or(m.Name, string(id)) // this node has no record before it is a member
 	}
-	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int { return strings.Compare(names[a], names[b]) })
-	floor, longLog := mon.store.FloorBytes(), cmp.Or(mon.cfg.LongLogEntries, health.LogEntriesMax)
-	for _, r := range []struct {
+
+	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int {
+		return strings.Compare(names[a], names[b])
+	})
+	floor := mon.store.FloorBytes()
+	longLog := cmp.Or(mon.cfg.LongLogEntries, health.LogEntriesMax)
+
+	problems := []struct {
 		code  string
 		count func(peer.Status) int64 // 0: the reason is not about this member
 		text  string
 	}{
-		{health.CodeCopies, func(st peer.Status) int64 { return st.Missing }, "replicas that their owners do not store yet"},
-		{health.CodeCorrupt, func(st peer.Status) int64 { return st.Corrupt }, "replicas that failed verification and are being replaced"},
-		{health.CodeLost, func(st peer.Status) int64 { return st.Lost }, "blobs of which no owner has a good replica; damaged replicas are kept"},
-		{health.CodeRebuild, func(st peer.Status) int64 { return oneIf(st.Rebuilding) }, "nodes that are replacing a corrupt blob database"},
-		{health.CodeScrub, func(st peer.Status) int64 { return oneIf(st.ScrubLate) }, "nodes that have not finished scrubbing in time"},
-		{health.CodeDisk, func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorOr(floor))) }, "nodes below their minimum free space reject uploads"},
-		{health.CodeDiskSoon, func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorOr(floor))) }, "nodes that will soon reach their minimum free space"},
-		{health.CodeBallast, func(st peer.Status) int64 { return oneIf(st.BallastOut) }, "nodes whose disk was full reject content until space is freed"},
-		{health.CodeDiskSlow, func(st peer.Status) int64 { return st.DiskSlow }, "very slow disk operations in the last minute"},
-		{health.CodeLogLong, func(st peer.Status) int64 { return oneIf(st.LogEntries > longLog) }, "nodes whose Raft log is not being truncated by snapshots"},
-		{health.CodeRequestLog, func(st peer.Status) int64 { return oneIf(st.LogFailing) }, "nodes whose API request log is incomplete"},
-	} {
-		total, where := int64(0), []string{}
+		{
+			health.CodeCopies,
+			func(st peer.Status) int64 { return st.Missing },
+			"replicas that their owners do not store yet",
+		},
+		{
+			health.CodeCorrupt,
+			func(st peer.Status) int64 { return st.Corrupt },
+			"replicas that failed verification and are being replaced",
+		},
+		{
+			health.CodeLost,
+			func(st peer.Status) int64 { return st.Lost },
+			"blobs of which no owner has a good replica; damaged replicas are kept",
+		},
+		{
+			health.CodeRebuild,
+			func(st peer.Status) int64 { return oneIf(st.Rebuilding) },
+			"nodes that are replacing a corrupt blob database",
+		},
+		{
+			health.CodeScrub,
+			func(st peer.Status) int64 { return oneIf(st.ScrubLate) },
+			"nodes that have not finished scrubbing in time",
+		},
+		{
+			health.CodeDisk,
+			func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorOr(floor))) },
+			"nodes below their minimum free space reject uploads",
+		},
+		{
+			health.CodeDiskSoon,
+			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorOr(floor))) },
+			"nodes that will soon reach their minimum free space",
+		},
+		{
+			health.CodeBallast,
+			func(st peer.Status) int64 { return oneIf(st.BallastOut) },
+			"nodes whose disk was full reject content until space is freed",
+		},
+		{
+			health.CodeDiskSlow,
+			func(st peer.Status) int64 { return st.DiskSlow },
+			"very slow disk operations in the last minute",
+		},
+		{
+			health.CodeLogLong,
+			func(st peer.Status) int64 { return oneIf(st.LogEntries > longLog) },
+			"nodes whose Raft log is not being truncated by snapshots",
+		},
+		{
+			health.CodeRequestLog,
+			func(st peer.Status) int64 { return oneIf(st.LogFailing) },
+			"nodes whose API request log is incomplete",
+		},
+	}
+
+	for _, r := range problems {
+		total := int64(0)
+		where := []string{}
 		for _, id := range ids {
 			if count := r.count(statuses[id]); count > 0 {
-				total, where = total+count, append(where, names[id])
+				total += count
+				where = append(where, names[id])
 			}
 		}
+
 		if total > 0 {
-			reasons = append(reasons, health.Reason{Code: r.code, Count: total, Text: health.AppendMemberNames(r.text, where)})
+			reasons = append(reasons, health.Reason{
+				Code:  r.code,
+				Count: total,
+				Text:  health.AppendMemberNames(r.text, where),
+			})
 		}
 	}
+
 	raft, _ := mon.view.Raft()
 	if wanting := int64(mon.view.DesiredVoterCount(size) - len(raft.Voters())); wanting > 0 {
-		reasons = append(reasons, health.Reason{Code: health.CodeVoters, Count: wanting, Text: "members that have not been promoted to voters yet"})
+		reasons = append(reasons, health.Reason{
+			Code:  health.CodeVoters,
+			Count: wanting,
+			Text:  "members that have not been promoted to voters yet",
+		})
 	}
 	return reasons
 }
@@ -125,7 +224,8 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 // lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
 func (mon *Monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Status) int64 {
 	voters, alive := mon.respondingVoters(statuses)
-	return oneIf(voters >= 2 && alive <= voters/2+1 && (voters == 2 || alive < voters))
+	hasNoneToSpare := voters >= 2 && alive <= voters/2+1
+	return oneIf(hasNoneToSpare && (voters == 2 || alive < voters))
 }
 
 // deliveryReasons reports what a restore has paused, and why digests are not sent.

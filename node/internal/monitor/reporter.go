@@ -97,56 +97,100 @@ func (sr *Reporter) SetRingHeld(why string) (begins bool) {
 // Status returns what this node reports to its peers.
 func (sr *Reporter) Status() peer.Status {
 	st := peer.Status{
-		ID: sr.view.SelfID(), Name: sr.membership.NodeName(), Version: sr.version, Incarnation: sr.view.Dir.Identity().Incarnation,
-		Applied: sr.view.FSM.AppliedIndex(), Clock: sr.clock.WallMillis(), Level: uint64(sr.view.FSM.KnownLevel()),
+		ID:          sr.view.SelfID(),
+		Name:        sr.membership.NodeName(),
+		Version:     sr.version,
+		Incarnation: sr.view.Dir.Identity().Incarnation,
+		Applied:     sr.view.FSM.AppliedIndex(),
+		Clock:       sr.clock.WallMillis(),
+		Level:       uint64(sr.view.FSM.KnownLevel()),
 	}
+
 	if raft, ok := sr.view.Raft(); ok {
-		st.Term, st.Commit = raft.Term(), raft.CommitIndex()
+		st.Term = raft.Term()
+		st.Commit = raft.CommitIndex()
 		st.Leader, _, _ = raft.Leader()
 	}
+
 	stats := sr.store.Stats()
-	st.Blobs, st.BlobBytes = stats.Blobs, stats.Bytes
+	st.Blobs = stats.Blobs
+	st.BlobBytes = stats.Bytes
 	if free, total, err := sr.store.FreeBytes(); err == nil {
-		st.FreeBytes, st.TotalBytes = free, total
+		st.FreeBytes = free
+		st.TotalBytes = total
 	}
-	st.Drives, st.LargeBlobs = sr.Drives(), sr.store.IndexStatus().LargeBlobs
+
+	st.Drives = sr.Drives()
+	st.LargeBlobs = sr.store.IndexStatus().LargeBlobs
 	if index, hash, err := sr.view.FSM.StateHash(); err == nil {
-		st.StateIndex, st.StateHash = index, hash
+		st.StateIndex = index
+		st.StateHash = hash
 	}
+
 	st.BackupRead = sr.backupRead.Load()
 	if sr.certs != nil {
-		st.CertificateEnds, st.CertificateFile, st.CertificateFault = sr.certs.Expires(), sr.certs.File(), sr.certs.LoadError()
+		st.CertificateEnds = sr.certs.Expires()
+		st.CertificateFile = sr.certs.File()
+		st.CertificateFault = sr.certs.LoadError()
 	}
-	st.BallastOut, st.DiskSlow = sr.ballast.IsReleased(), sr.slow.CountRecent()+sr.logWrites.CountSlow()
+
+	st.BallastOut = sr.ballast.IsReleased()
+	st.DiskSlow = sr.slow.CountRecent() + sr.logWrites.CountSlow()
 	st.LogWrite = sr.logWrites.HighDuration().Microseconds()
 	if raft, ok := sr.view.Raft(); ok {
-		st.LogEntries, st.Snapshot = raft.LogEntryCount(), peer.SnapshotStatus(raft.Installation())
+		st.LogEntries = raft.LogEntryCount()
+		st.Snapshot = peer.SnapshotStatus(raft.Installation())
 	}
+
 	st.LogFailing = sr.requestLogFails()
-	mustSucceed := sr.view.FSM.LastHashCheckpoint()
-	st.CheckIndex, st.CheckHash = mustSucceed.Index, mustSucceed.Hash
-	left, pulled := sr.replicas.RebalanceLeft(), sr.replicas.FetchedTotals()
-	st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes = left.Blobs, left.Bytes, pulled.Blobs, pulled.Bytes
+	checkpoint := sr.view.FSM.LastHashCheckpoint()
+	st.CheckIndex = checkpoint.Index
+	st.CheckHash = checkpoint.Hash
+
+	left := sr.replicas.RebalanceLeft()
+	pulled := sr.replicas.FetchedTotals()
+	st.MoveBlobs = left.Blobs
+	st.MoveBytes = left.Bytes
+	st.PulledBlobs = pulled.Blobs
+	st.PulledBytes = pulled.Bytes
 	st.MoveFault = left.Fault
 	if held := sr.ringHeld.Load(); held != nil {
 		st.RingHeld = *held
 	}
+
 	rs := sr.replicas.Status()
-	st.Missing, st.Corrupt, st.SyncedRing = rs.Missing, rs.Corrupt, sr.replicas.SyncedRingVersion()
-	st.ShardBytes, st.ShardsLacking, st.SharedShards = stats.ShardBytes, rs.ShardsLacking, sr.store.SharedShards()
-	st.Lost, st.Rebuilding, st.ScrubLate = rs.LostFirst, sr.replicas.IsRebuilding(), sr.isScrubLate()
+	st.Missing = rs.Missing
+	st.Corrupt = rs.Corrupt
+	st.SyncedRing = sr.replicas.SyncedRingVersion()
+	st.ShardBytes = stats.ShardBytes
+	st.ShardsLacking = rs.ShardsLacking
+	st.SharedShards = sr.store.SharedShards()
+	st.Lost = rs.LostFirst
+	st.Rebuilding = sr.replicas.IsRebuilding()
+	st.ScrubLate = sr.isScrubLate()
 	blockedBy := sr.replicas.RebuildBlockedBy()
-	st.BlockedBy, st.BlockedByBytes = blockedBy.Paths, blockedBy.Bytes
-	st.NoContent, st.FloorBytes = sr.membership.Capacity() == 0, new(sr.store.FloorBytes())
-	st.Coder, st.SecretPlace = ReportCoder(sr.coderStatus()), sr.keys.SecretPlace()
+	st.BlockedBy = blockedBy.Paths
+	st.BlockedByBytes = blockedBy.Bytes
+
+	st.NoContent = sr.membership.Capacity() == 0
+	st.FloorBytes = new(sr.store.FloorBytes())
+	st.Coder = ReportCoder(sr.coderStatus())
+	st.SecretPlace = sr.keys.SecretPlace()
 	st.Secrets = sr.keys.SecretsStatus()
 	st.Followers = sr.followerReports.list()
 	st.Digest = peer.DigestStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
 	return st
 }
 
+// ReportCoder converts the coder's status to the form that peers exchange.
 func ReportCoder(c coder.Status) peer.CoderStatus {
-	st := peer.CoderStatus{DueContents: c.Due.Contents, DueBytes: c.Due.Bytes, RecentContents: c.Recent.Contents, RecentBytes: c.Recent.Bytes, Obstacle: c.Obstacle}
+	st := peer.CoderStatus{
+		DueContents:    c.Due.Contents,
+		DueBytes:       c.Due.Bytes,
+		RecentContents: c.Recent.Contents,
+		RecentBytes:    c.Recent.Bytes,
+		Obstacle:       c.Obstacle,
+	}
 	if !c.StalledSince.IsZero() {
 		st.StalledMillis = time.Since(c.StalledSince).Milliseconds()
 	}

@@ -17,7 +17,9 @@ const roundTripSamples = 3
 
 // checkRoundTrips reports the voters whose round trips were too long for Raft's timeouts in this check and the last.
 // It measures only if collecting the statuses took longer than a round trip may.
-func (mon *Monitor) checkRoundTrips(ctx context.Context, statuses map[storage.NodeID]peer.Status, took time.Duration) []health.Reason {
+func (mon *Monitor) checkRoundTrips(
+	ctx context.Context, statuses map[storage.NodeID]peer.Status, took time.Duration,
+) []health.Reason {
 	limit := health.RoundTripMax * time.Duration(mon.cfg.RaftMultiplier)
 	var voters []storage.NodeID
 	if raft, ok := mon.view.Raft(); ok && took > limit {
@@ -26,6 +28,7 @@ func (mon *Monitor) checkRoundTrips(ctx context.Context, statuses map[storage.No
 			return !responded || id == mon.view.SelfID()
 		})
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
 	defer cancel()
 	results := peer.FanOut(ctx, voters, len(voters), func(ctx context.Context, id storage.NodeID) (time.Duration, error) {
@@ -34,20 +37,23 @@ func (mon *Monitor) checkRoundTrips(ctx context.Context, statuses map[storage.No
 
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
-	before, tooLong := mon.distant, map[string]time.Duration{}
+	before := mon.distant
+	tooLong := map[string]time.Duration{}
 	mon.distant = nil
 	for _, r := range results {
 		if r.Value <= limit {
 			continue
 		}
-		if mon.distant = append(mon.distant, r.ID); slices.Contains(before, r.ID) {
+		mon.distant = append(mon.distant, r.ID)
+		if slices.Contains(before, r.ID) {
 			tooLong[cmp.Or(statuses[r.ID].Name, string(r.ID))] = r.Value
 		}
 	}
 	return health.RoundTripReasons(tooLong, mon.cfg.RaftMultiplier)
 }
 
-// measureRoundTrip returns the time of the fastest call to a node, or 0 if none succeeds. It stops at one within the limit.
+// measureRoundTrip returns the time of the fastest call to a node, or 0 if none succeeds. It stops at one within the
+// limit.
 func (mon *Monitor) measureRoundTrip(ctx context.Context, id storage.NodeID, limit time.Duration) (fastest time.Duration) {
 	for range roundTripSamples {
 		began := time.Now()
@@ -55,7 +61,8 @@ func (mon *Monitor) measureRoundTrip(ctx context.Context, id storage.NodeID, lim
 			break
 		}
 		took := time.Since(began)
-		if fastest = min(cmp.Or(fastest, took), took); fastest <= limit {
+		fastest = min(cmp.Or(fastest, took), took)
+		if fastest <= limit {
 			break
 		}
 	}

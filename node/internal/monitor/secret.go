@@ -31,12 +31,15 @@ func (mon *Monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID,
 			otherSecret = append(otherSecret, addr)
 		}
 	}
+
 	wrong := mon.keys.IsSecretOutvoted(len(otherSecret), responded)
 	slices.Sort(otherSecret)
 	mon.mu.Lock()
 	if len(otherSecret) > 0 && !slices.Equal(otherSecret, mon.otherSecretAddrs) {
-		mon.view.Logger.Warn("members have a different cluster secret than this node", "members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
+		mon.view.Logger.Warn("members have a different cluster secret than this node",
+			"members", strings.Join(otherSecret, ", "), "do", health.AdviceFor(health.CodeOtherSecret).Do)
 	}
+
 	mon.otherSecretAddrs = otherSecret
 	switch {
 	case !wrong:
@@ -44,8 +47,10 @@ func (mon *Monitor) stopIfWrongSecret(began time.Time, members []storage.NodeID,
 	case mon.outvoted.IsZero():
 		mon.outvoted = began
 	}
+
 	stops := !mon.outvoted.IsZero() && began.Sub(mon.outvoted) >= wrongSecretDelay
 	mon.mu.Unlock()
+
 	if stops {
 		mon.faults.RecordFatal("another cluster secret", cluster.WrongSecretError("monitor.stopIfWrongSecret", otherSecret))
 	}
@@ -73,7 +78,12 @@ func (mon *Monitor) secretMismatchReasons(down []health.DownMember) []health.Rea
 	down = slices.Clone(down)
 	for _, id := range mon.serversMissingFromMetadata() {
 		addr, _ := mon.addresses.Resolve(id)
-		down = append(down, health.DownMember{ID: string(id), Name: string(id), RPC: addr, OtherSecret: mon.unreachable.HadOtherSecret(id)})
+		down = append(down, health.DownMember{
+			ID:          string(id),
+			Name:        string(id),
+			RPC:         addr,
+			OtherSecret: mon.unreachable.HadOtherSecret(id),
+		})
 	}
 	return health.SecretMismatchReasons(down)
 }

@@ -30,36 +30,57 @@ func (mon *Monitor) SetSiteSegments(names []string) {
 	p := &mon.sitePages
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.segments, p.searched = names, time.Time{}
+	p.segments = names
+	p.searched = time.Time{}
 }
 
 func (mon *Monitor) downloadedPageReasons() []health.Reason {
-	if mon.cfg.S3Domain != "" || mon.cfg.S3 != "" || mon.view.FSM.Settings().S3.ConfinePublicObjects || !mon.logCheck.HasPassed() {
+	hasOtherAddress := mon.cfg.S3Domain != "" || mon.cfg.S3 != ""
+	if hasOtherAddress || mon.view.FSM.Settings().S3.ConfinePublicObjects || !mon.logCheck.HasPassed() {
 		return nil // the pages have another address, are not wanted at this one, or are not known yet
 	}
+
 	p := &mon.sitePages
 	p.mu.Lock()
-	found, segments, due := p.buckets, p.segments, time.Since(p.searched) >= pageSearchEvery
+	found := p.buckets
+	segments := p.segments
+	due := time.Since(p.searched) >= pageSearchEvery
 	p.mu.Unlock()
+
 	if due {
 		found = slices.DeleteFunc(slices.Clone(segments), func(name string) bool { return !mon.hasOldPublicPages(name) })
 		p.mu.Lock()
-		p.buckets, p.searched = found, time.Now()
+		p.buckets = found
+		p.searched = time.Now()
 		p.mu.Unlock()
 	}
+
 	if len(found) == 0 {
 		return nil
 	}
+
 	return []health.Reason{{
-		Code: health.CodePagesDownloaded, Count: int64(len(found)), Text: "browsers save the pages of these public buckets as files: " + strings.Join(found, ", "),
+		Code:  health.CodePagesDownloaded,
+		Count: int64(len(found)),
+		Text:  "browsers save the pages of these public buckets as files: " + strings.Join(found, ", "),
 	}}
 }
 
 // hasOldPublicPages ignores errors, after which the node halts.
 func (mon *Monitor) hasOldPublicPages(bucket string) bool {
-	if b, found, _ := mon.view.FSM.Bucket(bucket); !found || b.Level >= meta.Level6 || !b.WithoutDomain().HasPublicAccess() {
+	b, found, _ := mon.view.FSM.Bucket(bucket)
+	if !found || b.Level >= meta.Level6 || !b.WithoutDomain().HasPublicAccess() {
 		return false
 	}
-	page, _ := mon.view.FSM.Objects(meta.ObjectList{Bucket: bucket, Limit: pageSearchMax, Now: mon.clock.NowForExpiry(), Detail: meta.DetailBrief})
-	return slices.ContainsFunc(page.Objects, func(o meta.Object) bool { return strings.HasSuffix(o.Key, ".html") || strings.HasSuffix(o.Key, ".htm") })
+
+	page, _ := mon.view.FSM.Objects(meta.ObjectList{
+		Bucket: bucket,
+		Limit:  pageSearchMax,
+		Now:    mon.clock.NowForExpiry(),
+		Detail: meta.DetailBrief,
+	})
+
+	return slices.ContainsFunc(page.Objects, func(o meta.Object) bool {
+		return strings.HasSuffix(o.Key, ".html") || strings.HasSuffix(o.Key, ".htm")
+	})
 }

@@ -34,6 +34,7 @@ type slowDisk struct {
 func (s *slowDisk) shouldTransferLeadership(quicker bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	now := time.Now()
 	switch {
 	case !quicker:
@@ -50,12 +51,15 @@ func (s *slowDisk) shouldTransferLeadership(quicker bool) bool {
 func (s *slowDisk) recordLeadershipTransfer() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.left, s.since = time.Now(), time.Time{}
+	s.left = time.Now()
+	s.since = time.Time{}
 }
 
 // transferLeadershipIfDiskSlow hands leadership over if this leader's disk is slow and another voter's disk is much
 // quicker.
-func (mon *Monitor) transferLeadershipIfDiskSlow(ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status) {
+func (mon *Monitor) transferLeadershipIfDiskSlow(
+	ctx context.Context, raft *cluster.Raft, statuses map[storage.NodeID]peer.Status,
+) {
 	own := mon.logWrites.MedianDuration()
 	var quick []storage.NodeID
 	for _, id := range raft.Voters() {
@@ -63,9 +67,12 @@ func (mon *Monitor) transferLeadershipIfDiskSlow(ctx context.Context, raft *clus
 			quick = append(quick, id)
 		}
 	}
-	if !mon.slowDisk.shouldTransferLeadership(len(quick) > 0) {
+
+	isDue := mon.slowDisk.shouldTransferLeadership(len(quick) > 0)
+	if !isDue {
 		return
 	}
+
 	mon.view.Logger.Warn("transferring leadership to a node with a faster disk", "log_write", own)
 	mon.slowDisk.recordLeadershipTransfer() // a failed attempt counts too: Raft accepts no entries during it
 	if err := mon.acceptUnconfirmed(consensus.TransferLeadership(ctx, raft, quick...)); err != nil {
