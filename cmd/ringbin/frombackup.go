@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"ringbin/api"
@@ -90,8 +89,9 @@ func (n pastNode) describeOmitted(ctx context.Context, bucket string) (lines []s
 		lines = append(lines, "the policy "+compact.String())
 	}
 	for _, c := range n.Corrections {
-		if rule, disabled := strings.CutSuffix(c.Text, " is disabled"); disabled && c.Kind == "bucket" && c.ID == bucket {
-			lines = append(lines, "the "+rule+" enabled; it is shown as Disabled below, because it could expire the recovered objects")
+		if c.DisablesRule && c.ID == bucket {
+			const form = "the lifecycle rule %q enabled; it is shown as Disabled below, because it could expire the recovered objects"
+			lines = append(lines, fmt.Sprintf(form, c.RuleID))
 		}
 	}
 	return lines, err

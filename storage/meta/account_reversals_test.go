@@ -141,7 +141,8 @@ func TestRevokedPaymentTokenStaysRevoked(t *testing.T) {
 	corrections, err := past.f.KeepProtections(w.f)
 	equal(t, "error", err, nil)
 	equal(t, "corrections", corrections, []Correction{
-		{"account", "bob", "later reversals of 300 cents are undone", false}, {"token", "3", "payment token revoked", true},
+		{Kind: "account", ID: "bob", Text: "later reversals of 300 cents are undone"},
+		{Kind: "token", ID: "3", Text: "payment token revoked", Changed: true},
 	})
 	if _, found, err := past.f.PaymentTokenByHash(old); found || err != nil {
 		t.Errorf("the restored state has the token: %t, %v", found, err)

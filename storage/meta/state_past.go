@@ -20,6 +20,10 @@ type Correction struct {
 	Text string `json:"text"`
 	// Changed is true if the past state was corrected, and false if the operator has to decide.
 	Changed bool `json:"changed"`
+
+	// DisablesRule is true if the lifecycle rule RuleID of the bucket ID was disabled. A rule's id may be empty.
+	DisablesRule bool   `json:"-"`
+	RuleID       string `json:"-"`
 }
 
 // amendment is a change of a past state.
@@ -31,11 +35,11 @@ type amendment struct {
 }
 
 func (a *amendment) changed(kind, id, text string) {
-	a.found = append(a.found, Correction{kind, id, text, true})
+	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text, Changed: true})
 }
 
 func (a *amendment) warn(kind, id, text string) {
-	a.found = append(a.found, Correction{kind, id, text, false})
+	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text})
 }
 
 // amend changes the state as one more log entry would.
@@ -275,7 +279,10 @@ func (f *FSM) DisableLifecycleRules() ([]Correction, error) {
 			for i, r := range rules {
 				if (Bucket{Rules: rules[i : i+1]}).HasExpiry() {
 					rules[i].Disabled = true
-					a.changed("bucket", b.Name, fmt.Sprintf("lifecycle rule %q is disabled", r.ID))
+					a.found = append(a.found, Correction{
+						Kind: "bucket", ID: b.Name, Text: fmt.Sprintf("lifecycle rule %q is disabled", r.ID), Changed: true,
+						DisablesRule: true, RuleID: r.ID,
+					})
 				}
 			}
 			a.setLifecycleRules(&b, rules)
