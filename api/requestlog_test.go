@@ -196,7 +196,9 @@ func TestAuditOfObjects(t *testing.T) {
 	o.audits("key_id", id, "via", "presigned", "action", "read", "key", "copy", "status", "200")
 	request(t, http.MethodGet, o.base+"/photos/copy"+url.PathEscape("?"+link.RawQuery), "")
 	policy := minio.NewPostPolicy()
-	check(cmp.Or(policy.SetBucket("photos"), policy.SetKey("posted"), policy.SetExpires(time.Now().Add(time.Hour))))
+	check(policy.SetBucket("photos"))
+	check(policy.SetKey("posted"))
+	check(policy.SetExpires(time.Now().Add(time.Hour)))
 	_, fields, err := c.PresignedPostPolicy(ctx, policy)
 	check(err)
 	var body bytes.Buffer
@@ -204,7 +206,8 @@ func TestAuditOfObjects(t *testing.T) {
 	for field, value := range fields {
 		check(form.WriteField(field, value))
 	}
-	check(cmp.Or(form.WriteField("file", "x"), form.Close()))
+	check(form.WriteField("file", "x"))
+	check(form.Close())
 	request(t, http.MethodPost, o.base+"/photos", body.String(), "Content-Type", form.FormDataContentType())
 	o.audits("key_id", id, "via", "form", "action", "write", "key", "posted")
 

@@ -29,10 +29,10 @@ func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatc
 	const op = "admin.readSettingsPatch"
 	r := patchReader{settings: meta.DescribeSettings(), current: current, given: map[string]json.RawMessage{}, faults: map[string][]web.Fault{}}
 	r.readGroup("", in.Members())
-	return r.patch, cmp.Or(
-		web.InvalidFieldsError(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...),
-		web.InvalidFieldsError(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...),
-	)
+	if err := web.InvalidFieldsError(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...); err != nil {
+		return r.patch, err
+	}
+	return r.patch, web.InvalidFieldsError(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...)
 }
 
 // readGroup reads the members of a group of settings. The prefix is "" or the group's name with a dot. A member's

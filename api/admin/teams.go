@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -31,7 +30,10 @@ func (d *dialect) transferBucket(w http.ResponseWriter, r *http.Request, p httpr
 		return err
 	}
 	account, err := requiredMember(op, in, in.StringMember(field), field)
-	if err = cmp.Or(err, rest.OnlyMembers(op, in, field)); err == nil {
+	if err == nil {
+		err = rest.OnlyMembers(op, in, field)
+	}
+	if err == nil {
 		err = objects.Transfer(r.Context(), d.s.Objects, c, p.ByName("name"), account)
 	}
 	if err != nil {

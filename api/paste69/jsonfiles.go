@@ -68,7 +68,8 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 			seen[f.Name] = true
 		}
 		hasSource = hasSource || (f.Name == contentField || f.Name == urlField) && f.Kind == fields.Text
-		refusal = cmp.Or(refusal, rejectPublishing(f))
+		rejected := rejectPublishing(f) // also after a refusal, because it may read the field
+		refusal = cmp.Or(refusal, rejected)
 	}
 }
 

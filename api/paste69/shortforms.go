@@ -203,7 +203,8 @@ func (w *options) addBodyFields(src fields.Reader, names []string) error {
 		case f.Name == "created_at":
 			isResponse = true
 		case f.Name == "private", f.Name == "expires_at":
-			unapplied = cmp.Or(unapplied, f.RejectProtection())
+			rejected := f.RejectProtection() // also after a refusal, because it reads the field
+			unapplied = cmp.Or(unapplied, rejected)
 		default:
 			err = f.RejectProtection()
 		}

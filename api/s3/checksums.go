@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"encoding/xml"
 	"net/http"
 	"strings"
@@ -178,7 +177,10 @@ func (c *call) getAttributes() error {
 	}
 	limit = min(limit, pageMax)
 	o, all, more, err := c.s.Objects.ObjectParts(c.r.Context(), c.caller, c.objectName(), int(after), int(limit))
-	if err = cmp.Or(err, c.requireClientKey(o)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := c.requireClientKey(o); err != nil {
 		return err
 	}
 	out := struct {

@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -38,7 +37,13 @@ func (c *call) checkHeaders(operation string) error {
 	if class := c.r.Header.Get("X-Amz-Storage-Class"); class != "" && !slices.Contains(storageClasses, class) {
 		return codedError(codeStorageClass)
 	}
-	if err := cmp.Or(c.checkACL(), c.parseEncryption(), c.parseImportRecord()); err != nil {
+	if err := c.checkACL(); err != nil {
+		return err
+	}
+	if err := c.parseEncryption(); err != nil {
+		return err
+	}
+	if err := c.parseImportRecord(); err != nil {
 		return err
 	}
 	return c.checkExpectedOwner()

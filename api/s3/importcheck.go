@@ -1,7 +1,6 @@
 package s3
 
 import (
-	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -64,8 +63,11 @@ var settingParsers = map[string]func(text string, s *Setting) error{
 	}),
 	"lifecycle": settingParser(func(in *lifecycle, s *Setting) (err error) {
 		s.Rules, err = in.toRules()
+		if err != nil {
+			return err
+		}
 		*in = newLifecycle(s.Rules)
-		return cmp.Or(err, meta.CheckLifecycleRules(s.Rules))
+		return meta.CheckLifecycleRules(s.Rules)
 	}),
 	"cors": settingParser(func(in *corsRules, _ *Setting) error {
 		_, err := EncodeCORS(in.Rules)

@@ -176,7 +176,10 @@ func (c *call) getObject() error {
 func (c *call) openObject() (objects.Object, objects.Content, error) {
 	if c.r.Method == http.MethodHead && !c.query.Has(partNumber) {
 		o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
-		return o, unread{}, cmp.Or(err, c.requireClientKey(o))
+		if err != nil {
+			return o, unread{}, err
+		}
+		return o, unread{}, c.requireClientKey(o)
 	}
 	o, content, err := c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
 	if storage.CodeOf(err) != objects.CodeKeyMissing {

@@ -160,7 +160,10 @@ func (s *strictTokens) Token() (xml.Token, error) {
 		return token, nil
 	case xml.StartElement:
 		s.nodes += len(t.Attr)
-		err = cmp.Or(s.enterElement(t.Name.Local), checkAttributes(t))
+		err = s.enterElement(t.Name.Local)
+		if err == nil {
+			err = checkAttributes(t)
+		}
 	case xml.CharData:
 		err = s.checkText(t)
 	case xml.Directive:

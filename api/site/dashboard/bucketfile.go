@@ -135,8 +135,12 @@ func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 		return storage.Invalid("dashboard.createPresignedLink", "invalid_parameter", "life", "an hour, a day or a week")
 	}
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: v.R.URL.Query().Get("key")}
-	if o, err := d.s.Objects.Object(v.R.Context(), v.Caller, n); err != nil || needsClientKey(o) {
-		return cmp.Or(err, objects.KeyMissingError())
+	o, err := d.s.Objects.Object(v.R.Context(), v.Caller, n)
+	if err != nil {
+		return err
+	}
+	if needsClientKey(o) {
+		return objects.KeyMissingError()
 	}
 	link, err := d.s.SignedURL(v.R.Context(), v.Caller, v.Base, n, life)
 	if err != nil {

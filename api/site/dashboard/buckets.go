@@ -175,8 +175,12 @@ func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	if len(folders) == 0 {
 		return nil
 	}
-	if b, err := d.enterBucket(v); err != nil || !b.IsOwn() {
-		return cmp.Or(err, checkNotShared(b.Bucket, folders))
+	b, err := d.enterBucket(v)
+	if err != nil {
+		return err
+	}
+	if !b.IsOwn() {
+		return checkNotShared(b.Bucket, folders)
 	}
 	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
 		return policy.RevokeFolders(b, text, folders)

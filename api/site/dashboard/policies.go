@@ -88,8 +88,15 @@ func (d *Dashboard) readKeyPolicy(v *forms.Visit) (form policyForm, err error) {
 
 func (d *Dashboard) saveKeyPolicy(v *forms.Visit) error {
 	stored, err := d.readKeyPolicy(v)
-	p, invalid := typedKeyPolicy(v)
-	if err := cmp.Or(err, checkPolicyUnchanged(v, stored.Text), invalid); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := checkPolicyUnchanged(v, stored.Text); err != nil {
+		return err
+	}
+
+	p, err := typedKeyPolicy(v)
+	if err != nil {
 		return err
 	}
 	return accounts.SetKeyPolicy(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"), p)

@@ -101,7 +101,8 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v)
 		if deleted += n; err != nil || !more {
-			return cmp.Or(partialFailureError("deleted", deleted, err), d.preserveEmptiedSharedFolders(v, selectedNames(v)))
+			preserveErr := d.preserveEmptiedSharedFolders(v, selectedNames(v)) // a partial failure can empty a folder too
+			return cmp.Or(partialFailureError("deleted", deleted, err), preserveErr)
 		}
 	}
 	return &storage.Error{Op: "dashboard.deleteSelected", Kind: storage.KindTooLarge, Text: fmt.Sprintf("%s files were deleted, which is the limit for one request. Repeat it to delete the rest", site.FormatCount(deletedMax))}
@@ -170,7 +171,8 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 		return err
 	}
 	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
-	return cmp.Or(partialFailureError("moved", moved, err), d.preserveEmptiedSharedFolders(v, names))
+	preserveErr := d.preserveEmptiedSharedFolders(v, names) // a partial failure can empty a folder too
+	return cmp.Or(partialFailureError("moved", moved, err), preserveErr)
 }
 
 // planMove maps the names that a move changes to their new names. A destination `to` that is empty or ends with

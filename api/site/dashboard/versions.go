@@ -66,7 +66,10 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	if page.File == "" {
 		list.Prefix, list.Delimiter = v.Field("folder"), "/"
 	}
-	if err := cmp.Or(checkPrefixLength("file", page.File), checkPrefixLength("folder", list.Prefix)); err != nil {
+	if err := checkPrefixLength("file", page.File); err != nil {
+		return err
+	}
+	if err := checkPrefixLength("folder", list.Prefix); err != nil {
 		return err
 	}
 	found, err := d.s.Objects.Versions(ctx, v.Caller, list)

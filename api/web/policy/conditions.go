@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"net/netip"
 	"strings"
 
@@ -51,8 +50,11 @@ func parseConditions(v value) (all []condition, err error) {
 	tests, err := v.members("Condition")
 	for _, operator := range tests {
 		keys, err := operator.value.members(operator.name)
-		if err != nil || len(keys) == 0 {
-			return nil, cmp.Or(err, malformedError(operator.name, "must have a key to test"))
+		if err != nil {
+			return nil, err
+		}
+		if len(keys) == 0 {
+			return nil, malformedError(operator.name, "must have a key to test")
 		}
 		for _, key := range keys {
 			all = append(all, condition{operator.name, key.name, key.value})

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -63,7 +62,10 @@ func FuzzPolicy(f *testing.F) {
 func checkAccepted(t *testing.T, d document, bucket, key string) {
 	t.Helper()
 	_, err := meta.EncodeCommand(meta.Header{}, meta.SetBucketText{Text: d.text, Grants: d.grants, Policy: d.compiled})
-	if err := cmp.Or(err, meta.CheckGrantLimits(d.grants)); err != nil || len(d.grants)+len(d.compiled) == 0 {
+	if err != nil {
+		t.Errorf("%+v: %v", d, err)
+	}
+	if err := meta.CheckGrantLimits(d.grants); err != nil || len(d.grants)+len(d.compiled) == 0 {
 		t.Errorf("%+v: %v", d, err)
 	}
 	for _, s := range d.statements {
