@@ -157,7 +157,13 @@ func accountImportCommand() *cobra.Command {
 		in.Options = options(args[0], c)
 		report, err := transfer.Import(cmd.Context(), in)
 		if in.DryRun && len(report.LeftOut) > 0 {
-			return cmp.Or(printTransferReport(cmd, report), err, fmt.Errorf("items that the import would leave out: %d", len(report.LeftOut)))
+			if err := printTransferReport(cmd, report); err != nil {
+				return err
+			}
+			if err != nil {
+				return err
+			}
+			return fmt.Errorf("items that the import would leave out: %d", len(report.LeftOut))
 		}
 		return printTransferResult(cmd, report, err)
 	})
@@ -261,7 +267,10 @@ func accountQuotaCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return cmp.Or(printResult(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }), limits.Check(more, transfer.Load{}))
+		if err := printResult(cmd, limits, func(w io.Writer) { printQuotas(w, limits.Quotas) }); err != nil {
+			return err
+		}
+		return limits.Check(more, transfer.Load{})
 	}
 	return cmd
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -281,8 +280,11 @@ func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) e
 func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
+	if p.err == nil {
+		return false, errors.New("terminated by a signal")
+	}
 	if exitcode.ForError(p.err) != exitcode.Removed {
-		return false, cmp.Or(p.err, errors.New("terminated by a signal"))
+		return false, p.err
 	}
 	_, _, err = offline.ResetMembership(d.nodeDir(i))
 	return true, err

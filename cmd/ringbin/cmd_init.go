@@ -159,12 +159,19 @@ func (o *clientOptions) usePackagedNode(packaged string) error {
 		maps.DeleteFunc(taken, func(key string, _ any) bool {
 			return !slices.Contains([]string{"cluster-secret", "cluster-secret-file", "admin-token", "admin-token-file", "url", "ca-file"}, key) && o.cmd.Name() != "init"
 		})
-		err = cmp.Or(applyEnvAndConfig(o.cmd, taken, os.LookupEnv), setDefaultURLFromNodeConfig(o.cmd, file))
+		err = applyEnvAndConfig(o.cmd, taken, os.LookupEnv)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return cmp.Or(adviseSudo(err), exitcode.Usagef("config %s: %w", packaged, err))
+	if err == nil {
+		err = setDefaultURLFromNodeConfig(o.cmd, file)
 	}
-	return nil
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+
+	if advice := adviseSudo(err); advice != nil {
+		return advice
+	}
+	return exitcode.Usagef("config %s: %w", packaged, err)
 }
 
 // adviseSudo returns an error that tells the user to use sudo if err is a missing file permission, and otherwise nil.

@@ -88,7 +88,10 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if cfg.TrustedProxies, err = parsePrefixes(proxies); err != nil {
 			return err
 		}
-		if err := cmp.Or(chooseServiceSecret(cmd, &cfg), loadCredentialFiles(&cfg)); err != nil {
+		if err := chooseServiceSecret(cmd, &cfg); err != nil {
+			return asConfigError(err)
+		}
+		if err := loadCredentialFiles(&cfg); err != nil {
 			return asConfigError(err)
 		}
 		lines := loglines.New(cmd.ErrOrStderr())
@@ -102,7 +105,10 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
-		if err := cmp.Or(memory.apply(&cfg), scaleDownForSoak(&cfg)); err != nil {
+		if err := memory.apply(&cfg); err != nil {
+			return err
+		}
+		if err := scaleDownForSoak(&cfg); err != nil {
 			return err
 		}
 		if err := other.connect(cmd, cfg); err != nil {

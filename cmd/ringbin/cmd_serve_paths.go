@@ -40,14 +40,21 @@ func testRequiredPaths(f *pflag.FlagSet) error {
 	return errors.Join(problems...)
 }
 
+func checkLastingAndWritable(path string) error {
+	if err := pathcheck.Lasting(path); err != nil {
+		return err
+	}
+	return pathcheck.Writable(path)
+}
+
 // testOtherPaths finds the problems with which a node still serves its users.
 func testOtherPaths(cfg node.Config) error {
 	problems := []error{inOption("data-dir", pathcheck.Lasting(cfg.DataDir))}
 	for _, path := range cfg.Drives {
-		problems = append(problems, inOption("drive", cmp.Or(pathcheck.Lasting(path), pathcheck.Writable(path))))
+		problems = append(problems, inOption("drive", checkLastingAndWritable(path)))
 	}
 	if to := cfg.Backup.To; to != "" && backup.IsDirectory(to) {
-		problems = append(problems, inOption("backup-to", cmp.Or(pathcheck.Lasting(to), pathcheck.Writable(to))))
+		problems = append(problems, inOption("backup-to", checkLastingAndWritable(to)))
 	}
 	a := cfg.Backup.Access
 	for _, file := range [][2]string{{"backup-key-file", a.KeyFile}, {"backup-credentials-file", a.CredentialsFile}, {"backup-ca-file", a.CAFile}} {

@@ -5,7 +5,6 @@ package minioiam
 import (
 	"archive/zip"
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -90,11 +89,25 @@ func readFiles(files fs.FS) (*Export, error) {
 	if err := readJSON(files, "stsuser_mappings.json", &e.externalPolicies); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	return &e, cmp.Or(
-		readJSON(files, "policies.json", &e.policies), readJSON(files, "users.json", &e.users),
-		readJSON(files, "groups.json", &e.groups), readJSON(files, "svcaccts.json", &e.services),
-		readJSON(files, "user_mappings.json", &e.userPolicies), readJSON(files, "group_mappings.json", &e.groupPolicies),
-	)
+	if err := readJSON(files, "policies.json", &e.policies); err != nil {
+		return nil, err
+	}
+	if err := readJSON(files, "users.json", &e.users); err != nil {
+		return nil, err
+	}
+	if err := readJSON(files, "groups.json", &e.groups); err != nil {
+		return nil, err
+	}
+	if err := readJSON(files, "svcaccts.json", &e.services); err != nil {
+		return nil, err
+	}
+	if err := readJSON(files, "user_mappings.json", &e.userPolicies); err != nil {
+		return nil, err
+	}
+	if err := readJSON(files, "group_mappings.json", &e.groupPolicies); err != nil {
+		return nil, err
+	}
+	return &e, nil
 }
 
 func readJSON[T any](files fs.FS, name string, into *map[string]T) error {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +43,10 @@ func (t *trial) compareWithoutFollower(ctx context.Context, d time.Duration, rea
 	return bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
 		defer func() { err = errors.Join(err, s.Kill()) }()
 		reference := &trial{o: t.o, objects: t.objects, servers: s, results: newTable(io.Discard)}
-		if err := cmp.Or(reference.startFilled(ctx), t.awaitQuiet(ctx)); err != nil {
+		if err := reference.startFilled(ctx); err != nil {
+			return err
+		}
+		if err := t.awaitQuiet(ctx); err != nil {
 			return err
 		}
 		return t.compareWhileWriting(ctx, reference, d, readLag)

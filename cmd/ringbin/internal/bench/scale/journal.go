@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,16 +56,22 @@ func (j *journal) check(ctx context.Context, node int) (lost int64, err error) {
 	var n int64
 	for listed := range j.client.nodes[node].ListObjectsIter(ctx, j.client.bucket, minio.ListObjectsOptions{Prefix: "journal/"}) {
 		key, want := journalEntry(n)
-		if listed.Err != nil || listed.Key != key || n > j.acknowledged.Load() {
-			return 0, cmp.Or(listed.Err, fmt.Errorf("not a prefix of the journal: %s is at position %d", listed.Key, n))
+		if listed.Err != nil {
+			return 0, listed.Err
+		}
+		if listed.Key != key || n > j.acknowledged.Load() {
+			return 0, fmt.Errorf("not a prefix of the journal: %s is at position %d", listed.Key, n)
 		}
 		body, _, _, err := j.client.nodes[node].GetObject(ctx, j.client.bucket, key, minio.GetObjectOptions{})
 		if err != nil {
 			return 0, err
 		}
 		got, err := io.ReadAll(body)
-		if err = errors.Join(err, body.Close()); err != nil || !bytes.Equal(got, want) {
-			return 0, cmp.Or(err, fmt.Errorf("%s has other bytes", key))
+		if err = errors.Join(err, body.Close()); err != nil {
+			return 0, err
+		}
+		if !bytes.Equal(got, want) {
+			return 0, fmt.Errorf("%s has other bytes", key)
 		}
 		n++
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -130,7 +129,10 @@ func (s *standbyTrial) measureDisasters(ctx context.Context) error {
 			err = s.servers.Restart(ctx, node)
 		}
 		if err == nil {
-			err = cmp.Or(s.awaitReady(ctx, 0), s.follow(ctx, nodes, s.urls[:nodes]))
+			err = s.awaitReady(ctx, 0)
+		}
+		if err == nil {
+			err = s.follow(ctx, nodes, s.urls[:nodes])
 		}
 		if err != nil {
 			return err
@@ -147,8 +149,15 @@ func (s *standbyTrial) surviveDisaster(ctx context.Context) (took time.Duration,
 		time.Sleep(rand.N(3 * time.Second))
 		return s.killPrimary()
 	})
+	if err != nil {
+		return 0, 0, err
+	}
+	if err := s.servers.Stop(s.process, os.Kill); err != nil {
+		return 0, 0, err
+	}
+
 	dir := filepath.Join(s.servers.Dir, "copy")
-	if err := cmp.Or(err, s.servers.Stop(s.process, os.Kill), replaceByClone(s.dataDir(nodes), dir)); err != nil {
+	if err := replaceByClone(s.dataDir(nodes), dir); err != nil {
 		return 0, 0, err
 	}
 	began := time.Now()
@@ -157,7 +166,13 @@ func (s *standbyTrial) surviveDisaster(ctx context.Context) (took time.Duration,
 	}
 	took = time.Since(began)
 	lost, err = s.journal.check(ctx, nodes)
-	return took, lost, cmp.Or(err, s.run(ctx, "cluster", "lost", "--url", s.target.URLs[nodes]), s.servers.Stop(len(s.servers.PIDs())-1, os.Kill))
+	if err != nil {
+		return 0, 0, err
+	}
+	if err := s.run(ctx, "cluster", "lost", "--url", s.target.URLs[nodes]); err != nil {
+		return 0, 0, err
+	}
+	return took, lost, s.servers.Stop(len(s.servers.PIDs())-1, os.Kill)
 }
 
 // switchSites hands a cluster over while the journal is written, calls `promote`, and checks the node that then serves.
@@ -167,8 +182,16 @@ func (s *standbyTrial) switchSites(ctx context.Context, from, to int, promote fu
 		return s.await(ctx, pollEvery/10, func() bool { return s.journal.acknowledged.Load() > enough })
 	}
 	pause, err := s.journal.whileWriting(ctx, s.o.writeRate, func() error {
-		err := cmp.Or(awaitWrites(), s.run(ctx, "cluster", "handover", "--to=other", "--url", s.target.URLs[from]), s.servers.Stop(s.process, syscall.SIGTERM), promote())
-		if err != nil {
+		if err := awaitWrites(); err != nil {
+			return err
+		}
+		if err := s.run(ctx, "cluster", "handover", "--to=other", "--url", s.target.URLs[from]); err != nil {
+			return err
+		}
+		if err := s.servers.Stop(s.process, syscall.SIGTERM); err != nil {
+			return err
+		}
+		if err := promote(); err != nil {
 			return err
 		}
 		return awaitWrites()
@@ -193,13 +216,22 @@ func (s *standbyTrial) measureSwitches(ctx context.Context) error {
 		return err
 	}
 	snapshot, err := s.measureSnapshot(ctx)
+	if err != nil {
+		return err
+	}
 	before, missing := s.link.received.Load(), (s.journal.acknowledged.Load()-shared)*journalBytes
-	if err := cmp.Or(err, s.killPrimary(), s.follow(ctx, 0, s.urls[nodes:], "--reuse")); err != nil {
+	if err := s.killPrimary(); err != nil {
+		return err
+	}
+	if err := s.follow(ctx, 0, s.urls[nodes:], "--reuse"); err != nil {
 		return err
 	}
 	s.results.add("Way back: transfer besides one snapshot, relative to the missing content", fmt.Sprintf("%.3f", float64(s.link.received.Load()-before-snapshot)/float64(missing)))
 	back, err := s.switchSites(ctx, nodes, 0, func() error {
-		return cmp.Or(s.run(ctx, "standby", "promote", "--data-dir", s.dataDir(0)), s.servers.Restart(ctx, 0))
+		if err := s.run(ctx, "standby", "promote", "--data-dir", s.dataDir(0)); err != nil {
+			return err
+		}
+		return s.servers.Restart(ctx, 0)
 	})
 	s.results.add("Pause of a planned switch; of the switch back", formatSeconds(there.Seconds())+"; "+formatSeconds(back.Seconds()))
 	return err
