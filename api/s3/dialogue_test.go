@@ -39,9 +39,9 @@ type Server struct {
 // without the white space between elements. Expected values may contain <date>, <id> and <any>. With a
 // name, as in <id=NAME>, they also store a variable. Variables are written as $NAME, and ${N*TEXT} is a
 // text N times.
-func RunDialogues(t *testing.T, archives map[string]*txtar.Archive, start func(t *testing.T) Server) {
+func RunDialogues(t *testing.T, dialogues map[string]*txtar.Archive, start func(t *testing.T) Server) {
 	t.Helper()
-	for name, ar := range archives {
+	for name, ar := range dialogues {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".txtar"), func(t *testing.T) {
 			t.Parallel()
 			d := dialogue{server: start(t)}

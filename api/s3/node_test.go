@@ -17,10 +17,10 @@ func TestDialogues(t *testing.T) {
 	operator := &dialogue.Dialect{ // only the operator's API is called with it, and tested elsewhere
 		Rules: func(dialogue.Request, dialogue.Response) error { return nil }, IsForeign: func(dialogue.Request) bool { return true },
 	}
-	archives, _ := dialogue.LoadArchives(t)
+	dialogues, _ := dialogue.LoadArchives(t)
 	more, _ := dialogue.LoadFolder(t, "nodes")
-	maps.Copy(archives, more)
-	s3.RunDialogues(t, archives, func(t *testing.T) s3.Server {
+	maps.Copy(dialogues, more)
+	s3.RunDialogues(t, dialogues, func(t *testing.T) s3.Server {
 		t.Helper()
 		r := operator.NewFixture(t, func(c *node.Config) { c.S3Domain = s3.TestDomain })
 		server := s3.Server{URL: "http://" + r.Node.Addresses().HTTP, Keys: map[string][2]string{}}

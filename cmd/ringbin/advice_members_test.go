@@ -233,8 +233,8 @@ var memberAdviceCases = []adviceCase{
 		},
 		follow: func(o *operator) { o.told("Wait") },
 	},
-	stalledFollower(health.CodeMemberBehind, time.Minute, "Wait"),
-	stalledFollower(health.CodeMemberStalled, 6*time.Minute, "If its disk or link is too slow"),
+	stalledNonLeader(health.CodeMemberBehind, time.Minute, "Wait"),
+	stalledNonLeader(health.CodeMemberStalled, 6*time.Minute, "If its disk or link is too slow"),
 	{
 		code: health.CodeClosing,
 		provoke: func(o *operator) {
@@ -412,8 +412,8 @@ func (o *operator) forkState(victim int) {
 	o.Restart(1)
 }
 
-// stalledFollower keeps node 2 from storing entries for a while.
-func stalledFollower(code string, d time.Duration, advice string) adviceCase {
+// stalledNonLeader keeps node 2 from storing entries for a while.
+func stalledNonLeader(code string, d time.Duration, advice string) adviceCase {
 	var resume func()
 	return adviceCase{
 		code: code, nodes: 3,

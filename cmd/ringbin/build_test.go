@@ -50,11 +50,11 @@ func TestPebbleIsCompiledOnce(t *testing.T) {
 			continue
 		}
 		file, imports, _ := strings.Cut(rest, "=")
-		archive, err := os.ReadFile(file)
+		compiled, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !bytes.Contains(archive, []byte(genericCode)) {
+		if !bytes.Contains(compiled, []byte(genericCode)) {
 			continue
 		}
 		found = true

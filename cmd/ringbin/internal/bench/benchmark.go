@@ -338,11 +338,11 @@ func (b *Generator) measureWorkload(ctx context.Context, kind string, size int64
 // measureStrongReads measures linearizable reads of a balance through a follower. Each read must see every
 // change that was committed before it.
 func (b *Generator) measureStrongReads(ctx context.Context) error {
-	follower, err := b.nodes.followerIndex(ctx)
+	nonLeader, err := b.nodes.nonLeaderIndex(ctx)
 	if err != nil {
 		return err
 	}
-	op := b.client.balanceRequest(b.o.URLs[follower], b.o.Key)
+	op := b.client.balanceRequest(b.o.URLs[nonLeader], b.o.Key)
 	row, err := b.measureWorkload(ctx, workBalance, 0, load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op})
 	if err != nil {
 		return err

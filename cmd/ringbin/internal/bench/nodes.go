@@ -182,9 +182,9 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 	}
 }
 
-// followerIndex returns the index of a node that is not the leader. It returns 0 if
+// nonLeaderIndex returns the index of a node that is not the leader. It returns 0 if
 // there is none or the leader is not known.
-func (n *nodes) followerIndex(ctx context.Context) (int, error) {
+func (n *nodes) nonLeaderIndex(ctx context.Context) (int, error) {
 	s, err := n.sampleMetrics(ctx)
 	if err != nil {
 		return 0, err

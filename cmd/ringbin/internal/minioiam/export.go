@@ -61,14 +61,14 @@ func Read(name string) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
-	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	zipped, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a complete ZIP file", name)
 	}
-	for _, f := range archive.File {
+	for _, f := range zipped.File {
 		f.Name = strings.ReplaceAll(f.Name, `\`, "/") // as PowerShell writes them
 	}
-	return readFiles(archive)
+	return readFiles(zipped)
 }
 
 // readFiles requires every file that can hold a Deny, or lead to one.
