@@ -42,7 +42,6 @@ func TestMakeFixtures(t *testing.T) {
 	}
 	t.Run("consumer", func(t *testing.T) {
 		writeSurface(t, releasedSource, filepath.Join(folder, "consumer", "surface.go"))
-		writeExposure(t, releasedSource, folder)
 	})
 	t.Run("logs", keepLogs)
 	for _, kind := range raftLogs {

@@ -20,8 +20,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// promised lists the packages that other programs may import, with the names that
-// they may use; nil: all names.
+// promised lists the entry points that the consumer program of a release uses, by package; nil: all names.
+// The whole Go API is guarded by .ci/rules.
 var promised = map[string][]string{
 	"ringbin/testcluster":  nil,
 	"ringbin/storage":      {"CID", "ParseCID", "SumCID"},

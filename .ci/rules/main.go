@@ -1,0 +1,45 @@
+// Rules checks the rules of ringbin's source that golangci-lint cannot express. It compiles nothing.
+//
+//	go run -C .ci/rules . errors   # no cmp.Or of errors has a call in a later argument
+//	go run -C .ci/rules . api      # nothing that a release exports is removed or changed
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// rules return their violations in the module at root, one line for each.
+var rules = map[string]func(root string) ([]string, error){
+	"errors": checkErrorChains,
+	"api":    checkAPI,
+}
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	if len(args) != 1 || rules[args[0]] == nil {
+		return errors.New("usage: go run -C .ci/rules . errors|api")
+	}
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		return err
+	}
+
+	violations, err := rules[args[0]](root)
+	if err != nil {
+		return err
+	}
+	if len(violations) > 0 {
+		return errors.New(strings.Join(violations, "\n"))
+	}
+	return nil
+}
