@@ -178,7 +178,7 @@ func (rt *raftTest) start(node *raftNode) {
 	}
 	node.raft, err = OpenRaft(Options{
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity, Listener: node.mux.RaftListener(),
-		Dial: dial, Resolve: rt.resolve, Multiplier: max(2, testenv.RaftMultiplier()), Logger: logger,
+		Dial: dial, Resolve: rt.resolve, Multiplier: max(2, testenv.RaftMultiplierFor(3)), Logger: logger,
 	})
 	if err != nil {
 		rt.t.Fatal(err)
