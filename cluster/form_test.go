@@ -427,3 +427,42 @@ func (w *formTest) mustBeOne(rt *rapid.T, n, expect int, calm bool) {
 		rt.Fatalf("all is well, and only %v know what to do", w.found)
 	}
 }
+
+// TestWhoMayFound runs the two rounds in which a node promises to found a cluster with "b", and then founds it.
+func TestWhoMayFound(t *testing.T) {
+	t.Parallel()
+	founders, others := []storage.NodeID{"a", "b"}, []storage.NodeID{"b", "c"}
+	var o FormOptions
+	var b HelloReply
+	for name, c := range map[string]struct {
+		change           func()
+		promises, founds bool
+	}{
+		"both agree":             {func() {}, true, true},
+		"b has not promised yet": {func() { b.Promise = nil }, true, false},
+		"b has promised others":  {func() { b.Promise = others }, false, false},
+		"b sees others":          {func() { b.Seen = others }, false, false},
+		"b expects more":         {func() { b.Expect = 3 }, false, false},
+		"both expect more":       {func() { o.Expect, b.Expect = 3, 3 }, false, false},
+		"both expect fewer":      {func() { o.Expect, b.Expect = 1, 1 }, false, false},
+		"b is a member":          {func() { b.ClusterID = "other" }, false, false},
+		"a has promised others":  {func() { o.Promised = []storage.NodeID{"a", "c"} }, false, false},
+	} {
+		b = HelloReply{Self: Candidate{ID: "b"}, Expect: 2, Seen: founders, Promise: founders}
+		o = FormOptions{
+			Self: Candidate{ID: "a"}, Expect: 2, Join: []string{"b"}, Logger: slog.New(slog.DiscardHandler),
+			Hello:   func(context.Context, string, HelloRequest) (HelloReply, error) { return b, nil },
+			Promise: func([]storage.NodeID) error { return nil },
+		}
+		c.change()
+
+		f := NewFormation(o)
+		_, _, err := f.runRound(t.Context())
+		requireNoError(t, err)
+		result, _, err := f.runRound(t.Context())
+		requireNoError(t, err)
+		if slices.Equal(f.promise, founders) != c.promises || (len(result.Bootstrap) > 0) != c.founds {
+			t.Errorf("%s: promised %v, founded with %v", name, f.promise, result.Bootstrap)
+		}
+	}
+}

@@ -44,14 +44,16 @@ func TestLogWithGap(t *testing.T) {
 		first, last uint64 // of the entries that remain
 		damaged     bool
 	}{
-		"no gap":                        {runs: []run{{18, 22, 2}}, first: 18, last: 22},
-		"gap up to the snapshot":        {runs: []run{{1, 3, 1}, {21, 22, 2}}, first: 21, last: 22},
-		"nothing after the gap":         {runs: []run{{1, 3, 1}}},
-		"later snapshot of its own":     {runs: []run{{1, 3, 1}, {17, 22, 2}}, first: 17, last: 22},
-		"two gaps":                      {runs: []run{{1, 3, 1}, {8, 9, 1}, {21, 22, 2}}, first: 21, last: 22},
-		"uncommitted up to the index":   {runs: []run{{18, 20, 1}, {21, 22, 2}}, first: 21, last: 22},
-		"gap after the snapshot":        {runs: []run{{18, 21, 2}, {23, 24, 2}}, damaged: true},
-		"gap that exceeds the snapshot": {runs: []run{{1, 3, 1}, {22, 23, 2}}, damaged: true},
+		"no gap":                         {runs: []run{{18, 22, 2}}, first: 18, last: 22},
+		"gap up to the snapshot":         {runs: []run{{1, 3, 1}, {21, 22, 2}}, first: 21, last: 22},
+		"nothing after the gap":          {runs: []run{{1, 3, 1}}},
+		"later snapshot of its own":      {runs: []run{{1, 3, 1}, {17, 22, 2}}, first: 17, last: 22},
+		"an earlier term, without a gap": {runs: []run{{18, 19, 1}, {20, 22, 2}}, first: 18, last: 22},
+		"only one uncommitted entry":     {runs: []run{{20, 20, 1}, {21, 22, 2}}, first: 21, last: 22},
+		"two gaps":                       {runs: []run{{1, 3, 1}, {8, 9, 1}, {21, 22, 2}}, first: 21, last: 22},
+		"uncommitted up to the index":    {runs: []run{{18, 20, 1}, {21, 22, 2}}, first: 21, last: 22},
+		"gap after the snapshot":         {runs: []run{{18, 21, 2}, {23, 24, 2}}, damaged: true},
+		"gap that exceeds the snapshot":  {runs: []run{{1, 3, 1}, {22, 23, 2}}, damaged: true},
 	} {
 		for _, kind := range []LogKind{LogBolt, LogPebble} {
 			t.Run(name+"/"+string(kind), func(t *testing.T) {

@@ -413,3 +413,30 @@ func TestClosingWaitsForNobody(t *testing.T) {
 		tt.stopAll()
 	})
 }
+
+func TestWhoIsOfferedLeadership(t *testing.T) {
+	t.Parallel()
+	since := time.Unix(1000, 0)
+	var c *contacts
+	for name, row := range map[string]struct {
+		change func()
+		want   storage.NodeID
+	}{
+		"the longest log":         {func() {}, "b"},
+		"an equal log":            {func() { c.lastIndex["a"]++ }, "a"},
+		"never in contact":        {func() { delete(c.lastContact, "b") }, "a"},
+		"silent":                  {func() { c.lastContact["b"] = since.Add(-1) }, "a"},
+		"caught up with an offer": {func() { c.recordTransferOffer("b", 1) }, "b"},
+		"behind since an offer":   {func() { c.recordTransferOffer("b", 2) }, "a"},
+		"all are silent":          {func() { clear(c.lastContact) }, ""},
+	} {
+		c = newContacts()
+		c.lastContact = map[storage.NodeID]time.Time{"a": since, "b": since, "no voter": since}
+		c.lastIndex = map[storage.NodeID]uint64{"b": 1, "no voter": 2}
+		row.change()
+
+		if got := c.mostUpToDate([]storage.NodeID{"a", "b"}, since); got != row.want {
+			t.Errorf("%s: %q, want %q", name, got, row.want)
+		}
+	}
+}

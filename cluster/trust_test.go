@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -277,6 +278,27 @@ func TestRotation(t *testing.T) {
 					t.Errorf("steps %d and %d: server %v, client %v", i, j, serverErr, clientErr)
 				}
 			}
+		}
+	}
+}
+
+func TestPeerID(t *testing.T) {
+	t.Parallel()
+	named := func(names ...string) []*x509.Certificate { return []*x509.Certificate{{DNSNames: names}} }
+	for name, c := range map[string]struct {
+		complete bool
+		chain    []*x509.Certificate
+		want     storage.NodeID
+	}{
+		"a member":             {true, named("a"), "a"},
+		"during the handshake": {false, named("a"), ""},
+		"no certificate":       {true, nil, ""},
+		"no name":              {true, named(), ""},
+		"two names":            {true, named("a", "b"), ""},
+	} {
+		id, ok := PeerID(tls.ConnectionState{HandshakeComplete: c.complete, PeerCertificates: c.chain})
+		if id != c.want || ok != (c.want != "") {
+			t.Errorf("%s: %q, %t", name, id, ok)
 		}
 	}
 }
