@@ -15,9 +15,9 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// TestAccountDeletionOutlivesTheLeader kills the leader between two steps of a deletion. The next leader finishes it,
+// TestSimAccountDeletionOutlivesTheLeader kills the leader between two steps of a deletion. The next leader finishes it,
 // and the nodes erase the account's content, except what another account has too.
-func TestAccountDeletionOutlivesTheLeader(t *testing.T) {
+func TestSimAccountDeletionOutlivesTheLeader(t *testing.T) {
 	testenv.Long(t)
 	const objects = 600
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {

@@ -163,9 +163,9 @@ func TestNodeWasAway(t *testing.T) {
 	mustRead(t, c, 2, cids)
 }
 
-// TestSlowStartRefusesNothing sends an upload to a node that took long to open its databases, before the leader's first
+// TestSimSlowStartRefusesNothing sends an upload to a node that took long to open its databases, before the leader's first
 // heartbeat arrives. The upload must wait for it, because the node has only just begun to listen for a leader.
-func TestSlowStartRefusesNothing(t *testing.T) {
+func TestSimSlowStartRefusesNothing(t *testing.T) {
 	const (
 		slowSync       = time.Minute
 		longStart      = 10 * time.Second // the longest that a node waits for a leader

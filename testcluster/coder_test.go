@@ -34,7 +34,7 @@ func (c *codedRig) countCoded() (coded int) {
 	return coded
 }
 
-func TestOnlyOldLargeContentIsCoded(t *testing.T) {
+func TestSimOnlyOldLargeContentIsCoded(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		small := content(100, storage.CodedMin-1)
 		c.upload(small)
@@ -55,7 +55,7 @@ func TestOnlyOldLargeContentIsCoded(t *testing.T) {
 	})
 }
 
-func TestCoderPausesWhileTheClusterIsDegraded(t *testing.T) {
+func TestSimCoderPausesWhileTheClusterIsDegraded(t *testing.T) {
 	for obstacle, fault := range map[string]func(c *codedRig) (heal func()){
 		"is not responding":     func(c *codedRig) func() { c.Kill(3); return func() { c.Restart(3) } },
 		"rebalancing is paused": func(c *codedRig) func() { c.HoldMoves(0, true); return func() { c.HoldMoves(0, false) } },
@@ -89,7 +89,7 @@ func TestCoderPausesWhileTheClusterIsDegraded(t *testing.T) {
 	}
 }
 
-func TestCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
+func TestSimCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
 	const rate = 2 << 20
 	limit := func(_ int, cfg *node.Config) { cfg.RebalanceRate = rate }
 	withCoded(t, 3, storage.Replicated, testcluster.Options{Configure: limit}, func(c *codedRig) {
@@ -124,8 +124,8 @@ func TestCoderKeepsToTheRateAndThenLeavesDrivesAlone(t *testing.T) {
 	})
 }
 
-// TestTooFewZonesMeanReplicas removes one of three nodes for good, and later adds another.
-func TestTooFewZonesMeanReplicas(t *testing.T) {
+// TestSimTooFewZonesMeanReplicas removes one of three nodes for good, and later adds another.
+func TestSimTooFewZonesMeanReplicas(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		c.SetGrace(2 * time.Second)
 		c.Lose(2)
@@ -142,8 +142,8 @@ func TestTooFewZonesMeanReplicas(t *testing.T) {
 	})
 }
 
-// TestNewMemberRescuesARemovalThatDoesNotFit removes a dead node of three although the others have no room for its shards.
-func TestNewMemberRescuesARemovalThatDoesNotFit(t *testing.T) {
+// TestSimNewMemberRescuesARemovalThatDoesNotFit removes a dead node of three although the others have no room for its shards.
+func TestSimNewMemberRescuesARemovalThatDoesNotFit(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		c.Lose(2)
 		for _, p := range c.places() {
@@ -177,9 +177,9 @@ func (c *codedRig) mountDriveWithFloor(i int, size, floor int64) {
 	c.WaitReady()
 }
 
-// TestDecodingLeavesRoomForUploads removes a node of three while the drives are nearly full. The shards of the dead node
+// TestSimDecodingLeavesRoomForUploads removes a node of three while the drives are nearly full. The shards of the dead node
 // fit, but replicas would take the space that is left for uploads.
-func TestDecodingLeavesRoomForUploads(t *testing.T) {
+func TestSimDecodingLeavesRoomForUploads(t *testing.T) {
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{46 << 20} }}
 	withCoded(t, 3, storage.Scheme42, o, func(c *codedRig) {
 		for i := range 2 {
@@ -204,8 +204,8 @@ func TestDecodingLeavesRoomForUploads(t *testing.T) {
 	})
 }
 
-// TestShardsAreReadBeforeReplicasGo damages too many shards during the grace period, while nothing reads them.
-func TestShardsAreReadBeforeReplicasGo(t *testing.T) {
+// TestSimShardsAreReadBeforeReplicasGo damages too many shards during the grace period, while nothing reads them.
+func TestSimShardsAreReadBeforeReplicasGo(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":15}`)
 		c.WaitFor("coded content", func() bool { return c.countCoded() == len(c.cids) })
@@ -221,8 +221,8 @@ func TestShardsAreReadBeforeReplicasGo(t *testing.T) {
 	})
 }
 
-// TestCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
-func TestCodingIsUndoneOnFullDrives(t *testing.T) {
+// TestSimCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
+func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
 		for i := range 3 {
@@ -238,7 +238,7 @@ func TestCodingIsUndoneOnFullDrives(t *testing.T) {
 	})
 }
 
-func TestCodingWorksAtTheLowestRate(t *testing.T) {
+func TestSimCodingWorksAtTheLowestRate(t *testing.T) {
 	o := testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebalanceRate = replica.RateMin }}
 	o.Drives = func(int) []int64 { return []int64{driveBytes} }
 	withDrives(t, 3, o, func(rig *driveRig) {
@@ -255,8 +255,8 @@ func TestCodingWorksAtTheLowestRate(t *testing.T) {
 	})
 }
 
-// TestCodingOfAFullClusterLeavesRoomForUploads turns coding on when the shards would just fit beside the replicas.
-func TestCodingOfAFullClusterLeavesRoomForUploads(t *testing.T) {
+// TestSimCodingOfAFullClusterLeavesRoomForUploads turns coding on when the shards would just fit beside the replicas.
+func TestSimCodingOfAFullClusterLeavesRoomForUploads(t *testing.T) {
 	const size = 51 << 20
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{size} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {

@@ -27,7 +27,7 @@ func (c *codedRig) waitMargin(want int) {
 	c.WaitFor("the margin in the status", func() bool { return *c.Status(0).Coding.Margin == want })
 }
 
-func TestHealthFollowsTheMargin(t *testing.T) {
+func TestSimHealthFollowsTheMargin(t *testing.T) {
 	oneDrive := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Scheme42, oneDrive, func(c *codedRig) {
 		untilHealth(c.t, c.Cluster, 0, "being well", func(_ []string, h node.Health) bool { return h.Status == "ok" })
@@ -58,7 +58,7 @@ func TestHealthFollowsTheMargin(t *testing.T) {
 	})
 }
 
-func TestRemovalKeepsTheLastShards(t *testing.T) {
+func TestSimRemovalKeepsTheLastShards(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}, func(c *codedRig) {
 		c.Kill(2)
 		c.PullDrive(1, 0)
@@ -83,8 +83,8 @@ func TestRemovalKeepsTheLastShards(t *testing.T) {
 	})
 }
 
-// TestReplacementKeepsTheLastShards replaces a member that is only down, while the drive of another is out of service.
-func TestReplacementKeepsTheLastShards(t *testing.T) {
+// TestSimReplacementKeepsTheLastShards replaces a member that is only down, while the drive of another is out of service.
+func TestSimReplacementKeepsTheLastShards(t *testing.T) {
 	for name, end := range map[string]func(c *codedRig, old storage.NodeID){
 		"the member returns": func(c *codedRig, _ storage.NodeID) {
 			c.ReplaceDrive(1, 0)
@@ -125,8 +125,8 @@ func TestReplacementKeepsTheLastShards(t *testing.T) {
 	}
 }
 
-// TestCodedContentKeepsItsZones has enough nodes for the replicas and votes, but only node 2 is in the third zone.
-func TestCodedContentKeepsItsZones(t *testing.T) {
+// TestSimCodedContentKeepsItsZones has enough nodes for the replicas and votes, but only node 2 is in the third zone.
+func TestSimCodedContentKeepsItsZones(t *testing.T) {
 	const why = "one zone would hold 3 of the 6 shards, and 12 MiB of content coded with 4+2 can lose only 2"
 	zones := func(i int, cfg *node.Config) { cfg.Zone = []string{"a", "b", "c", "a", "c"}[i] }
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Joining: 1, Later: 1, Configure: zones}, func(c *codedRig) {
@@ -155,7 +155,7 @@ func TestCodedContentKeepsItsZones(t *testing.T) {
 	})
 }
 
-func TestLeaveNeedsRoomForShards(t *testing.T) {
+func TestSimLeaveNeedsRoomForShards(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Joining: 1, Drives: func(int) []int64 { return nil }}, func(c *codedRig) {
 		const why = "lack free space for the shards and replicas (n0 needs 1.5 MiB and has 0 B)"
 		setFloor := func(bytes int64) {

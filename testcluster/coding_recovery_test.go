@@ -36,9 +36,9 @@ func (c *codedRig) listLost(i int) (cids []storage.CID) {
 	}
 }
 
-// TestLostCodedContentIsListedAndRefilled destroys three drives. That costs some content three shards, and other
+// TestSimLostCodedContentIsListedAndRefilled destroys three drives. That costs some content three shards, and other
 // content fewer.
-func TestLostCodedContentIsListedAndRefilled(t *testing.T) {
+func TestSimLostCodedContentIsListedAndRefilled(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		pulled := c.pullThreeShards()
@@ -118,7 +118,7 @@ func (c *codedRig) takeOver(i int, drives ...int) {
 	c.restart(i)
 }
 
-func TestSiblingsStayApartWhenDrivesChange(t *testing.T) {
+func TestSimSiblingsStayApartWhenDrivesChange(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.Kill(2) // a new node adopts its drives
 		c.Wipe(2)
@@ -150,8 +150,8 @@ func TestSiblingsStayApartWhenDrivesChange(t *testing.T) {
 	})
 }
 
-// TestDeadDriveWithIrreplaceableShardsNeedsForce also checks that repair rebuilds the discarded shards once it can.
-func TestDeadDriveWithIrreplaceableShardsNeedsForce(t *testing.T) {
+// TestSimDeadDriveWithIrreplaceableShardsNeedsForce also checks that repair rebuilds the discarded shards once it can.
+func TestSimDeadDriveWithIrreplaceableShardsNeedsForce(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.passGracePeriods(1)
@@ -169,7 +169,7 @@ func TestDeadDriveWithIrreplaceableShardsNeedsForce(t *testing.T) {
 	})
 }
 
-func TestReclaimCountsOnlyShardsOfDeletedContent(t *testing.T) {
+func TestSimReclaimCountsOnlyShardsOfDeletedContent(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		shard := c.Shards(c.cids[0])[0]
@@ -187,8 +187,8 @@ func TestReclaimCountsOnlyShardsOfDeletedContent(t *testing.T) {
 	})
 }
 
-// TestClientsCannotNameShards sends every spelling of a shard's name to each route that takes a CID.
-func TestClientsCannotNameShards(t *testing.T) {
+// TestSimClientsCannotNameShards sends every spelling of a shard's name to each route that takes a CID.
+func TestSimClientsCannotNameShards(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.waitSpread()
 		shard, stored := c.Shards(c.cids[0])[0], c.storedBytes()

@@ -58,7 +58,7 @@ func (c *codedRig) mustHaveLostNothing() {
 	}
 }
 
-func TestShardsOutliveARollbackOfTheMetadata(t *testing.T) {
+func TestSimShardsOutliveARollbackOfTheMetadata(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		all := c.running()
 		whileDown := func(do func(i int)) {
@@ -129,7 +129,7 @@ func (c *codedRig) endProtection(p place) {
 	})
 }
 
-func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
+func TestSimShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes, driveBytes} }}
 	// A shorter grace period takes effect at the next regular collection.
 	o.Configure = func(_ int, cfg *node.Config) { cfg.CollectEvery = 10 * time.Second }
@@ -153,7 +153,7 @@ func TestShardsOfTheFormerSchemeRestoreContent(t *testing.T) {
 }
 
 // The node that gets the files owns nothing, so only its peers know that content is lost.
-func TestFilesCopiedToAnyNodeRestoreLostContent(t *testing.T) {
+func TestSimFilesCopiedToAnyNodeRestoreLostContent(t *testing.T) {
 	o := testcluster.Options{Later: 1, Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
 		const bystander = 3
@@ -184,7 +184,7 @@ func TestFilesCopiedToAnyNodeRestoreLostContent(t *testing.T) {
 	})
 }
 
-func TestDamageInDifferentChunksLosesNothing(t *testing.T) {
+func TestSimDamageInDifferentChunksLosesNothing(t *testing.T) {
 	for _, scheme := range []storage.Scheme{storage.Scheme42, storage.Replicated} {
 		t.Run(scheme.String(), func(t *testing.T) {
 			t.Parallel()

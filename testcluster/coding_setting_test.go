@@ -83,7 +83,7 @@ func (c *codedRig) mustHaveMetrics(want map[string]float64) {
 	}
 }
 
-func TestSchemeIsPlannedAndItsProgressShown(t *testing.T) {
+func TestSimSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 	const total = 6 * codedBytes
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
 		for _, wrong := range []string{"4 2", "on", "OFF", "8+4", "4%2B2", ""} {
@@ -136,7 +136,7 @@ func TestSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 	})
 }
 
-func TestSchemeNeedsZones(t *testing.T) {
+func TestSimSchemeNeedsZones(t *testing.T) {
 	zones := func(i int, cfg *node.Config) { cfg.Zone = []string{"a", "b", "c"}[i] }
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Configure: zones, Drives: func(int) []int64 { return nil }}, func(c *codedRig) {
 		c.Stop(2)
@@ -153,7 +153,7 @@ func TestSchemeNeedsZones(t *testing.T) {
 	})
 }
 
-func TestChangeOfSchemeMustFit(t *testing.T) {
+func TestSimChangeOfSchemeMustFit(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, testcluster.Options{Drives: func(int) []int64 { return nil }}, func(c *codedRig) {
 		for seed := range uint64(4) { // small content must not pass for replicas that still exist
 			if _, _, err := c.Client(0, c.key).Put(content(100+seed, storage.CodedMin-1), 30); err != nil {

@@ -139,7 +139,7 @@ func (c *codedRig) passGracePeriods(n int) {
 	}
 }
 
-func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
+func TestSimCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
 	for _, tc := range []struct {
 		nodes  int
 		scheme storage.Scheme
@@ -188,8 +188,8 @@ func TestCodedContentSurvivesWhatItsSchemePromises(t *testing.T) {
 	}
 }
 
-// TestGrowingMovesShardsAndCodesNothing also shrinks the cluster again.
-func TestGrowingMovesShardsAndCodesNothing(t *testing.T) {
+// TestSimGrowingMovesShardsAndCodesNothing also shrinks the cluster again.
+func TestSimGrowingMovesShardsAndCodesNothing(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		before, _ := c.Node(0).Rings()
 		shards := c.Shards(c.cids[0])
@@ -231,8 +231,8 @@ func (c *codedRig) pullThreeShards() (pulled []place) {
 	return pulled
 }
 
-// TestRemainsOfUnreadableContentAreKept takes three shards away for several grace periods and a ring change.
-func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
+// TestSimRemainsOfUnreadableContentAreKept takes three shards away for several grace periods and a ring change.
+func TestSimRemainsOfUnreadableContentAreKept(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.passGracePeriods(3)
@@ -264,9 +264,9 @@ func TestRemainsOfUnreadableContentAreKept(t *testing.T) {
 	})
 }
 
-// TestLostContentStartsNoPasses counts the log line that every repair pass writes for lost content. The nodes keep asking
+// TestSimLostContentStartsNoPasses counts the log line that every repair pass writes for lost content. The nodes keep asking
 // each other for that content, and their questions must not start passes.
-func TestLostContentStartsNoPasses(t *testing.T) {
+func TestSimLostContentStartsNoPasses(t *testing.T) {
 	lines := &logLines{text: "lost: no owner"}
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Log: lines}, func(c *codedRig) {
 		c.passGracePeriods(2)
@@ -286,8 +286,8 @@ func TestLostContentStartsNoPasses(t *testing.T) {
 	})
 }
 
-// TestUploadDoesNotRestOnShards uploads content again whose shards are too few.
-func TestUploadDoesNotRestOnShards(t *testing.T) {
+// TestSimUploadDoesNotRestOnShards uploads content again whose shards are too few.
+func TestSimUploadDoesNotRestOnShards(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		pulled := c.pullThreeShards()
 		c.upload(c.contents[c.cids[0]])
@@ -306,7 +306,7 @@ func TestUploadDoesNotRestOnShards(t *testing.T) {
 	})
 }
 
-func TestCodingIsReversible(t *testing.T) {
+func TestSimCodingIsReversible(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		for _, scheme := range []storage.Scheme{storage.Scheme33, storage.Replicated, storage.Scheme42} {
 			c.Code(scheme)
@@ -322,8 +322,8 @@ func TestCodingIsReversible(t *testing.T) {
 	})
 }
 
-// TestCodedObjectsAreCopied covers the S3 calls that refer to stored content without sending it.
-func TestCodedObjectsAreCopied(t *testing.T) {
+// TestSimCodedObjectsAreCopied covers the S3 calls that refer to stored content without sending it.
+func TestSimCodedObjectsAreCopied(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		k := newBucketKey(c.t, c.Cluster)
 		parts := c.putMultipart(k, "films", "a")

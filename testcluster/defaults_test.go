@@ -119,7 +119,7 @@ func callOnOneNode(t *testing.T, names []string, run func(*testing.T, func(*reco
 	}
 }
 
-func TestEveryMethodInVirtualTime(t *testing.T) {
+func TestSimEveryMethod(t *testing.T) {
 	testenv.Long(t)
 	for _, names := range methodGroups() {
 		callOnOneNode(t, names, recordSimulated)
@@ -138,7 +138,7 @@ func TestEveryMethodInRealTime(t *testing.T) {
 	groups.Wait()
 }
 
-func TestEveryMethodChecksItsIndex(t *testing.T) {
+func TestSimEveryMethodChecksItsIndex(t *testing.T) {
 	check := func(r *recorder, receiver reflect.Value, name string) {
 		for _, index := range []int{-1, 1} {
 			method := receiver.MethodByName(name)
@@ -167,7 +167,7 @@ func TestEveryMethodChecksItsIndex(t *testing.T) {
 	}
 }
 
-func TestBadOptionsAreNamed(t *testing.T) {
+func TestSimBadOptionsAreNamed(t *testing.T) {
 	recordSimulated(t, func(r *recorder) {
 		c := Start(r, 1, Options{})
 		for want, call := range map[string]func(){
@@ -186,7 +186,7 @@ func TestBadOptionsAreNamed(t *testing.T) {
 	})
 }
 
-func TestFaultsTakeEffectInSimulation(t *testing.T) {
+func TestSimFaultsTakeEffect(t *testing.T) {
 	testenv.Long(t)
 	Simulate(t, testenv.Seed(t), func(t *testing.T) { //nolint:thelper // the body of a test
 		c := Start(t, 3, Options{})
@@ -224,7 +224,7 @@ func TestFaultsTakeEffectInSimulation(t *testing.T) {
 	})
 }
 
-func TestDiskFaultsAreListed(t *testing.T) {
+func TestSimDiskFaultsAreListed(t *testing.T) {
 	failures, log := recordSimulated(t, func(r *recorder) {
 		c := Start(r, 1, Options{Disks: true})
 		key := c.Key(HashBin)

@@ -290,9 +290,9 @@ func TestSlowFieldsKeepTheContent(t *testing.T) {
 	c.ForgetAccount(key) // the journal does not have this upload
 }
 
-// TestReplicasStoredBeforeReplay uploads to a node that has lost its unsynced metadata and has not replayed its log,
+// TestSimReplicasStoredBeforeReplay uploads to a node that has lost its unsynced metadata and has not replayed its log,
 // so its new replicas have the time 0. They look expired, but the node must erase only the one that was never committed.
-func TestReplicasStoredBeforeReplay(t *testing.T) {
+func TestSimReplicasStoredBeforeReplay(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
@@ -334,7 +334,7 @@ func TestReplicasStoredBeforeReplay(t *testing.T) {
 	})
 }
 
-func TestCollectWaitsForALeader(t *testing.T) {
+func TestSimCollectWaitsForALeader(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()

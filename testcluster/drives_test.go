@@ -174,9 +174,9 @@ func eachOutage(t *testing.T, nodes int, o testcluster.Options, test func(c *dri
 	}
 }
 
-// TestDriveOutageDuringUploads: no request fails, the ring stays, and repair puts the drive's blobs on the other one.
+// TestSimDriveOutageDuringUploads: no request fails, the ring stays, and repair puts the drive's blobs on the other one.
 // When the drive returns, the duplicates are deleted.
-func TestDriveOutageDuringUploads(t *testing.T) {
+func TestSimDriveOutageDuringUploads(t *testing.T) {
 	eachOutage(t, 3, testcluster.Options{}, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(0)
 		ring, _ := c.Node(0).Rings()
@@ -198,8 +198,8 @@ func TestDriveOutageDuringUploads(t *testing.T) {
 	})
 }
 
-// TestDriveOutageDuringReads: reads are served from other nodes, and repair fetches exactly the drive's blobs.
-func TestDriveOutageDuringReads(t *testing.T) {
+// TestSimDriveOutageDuringReads: reads are served from other nodes, and repair fetches exactly the drive's blobs.
+func TestSimDriveOutageDuringReads(t *testing.T) {
 	eachOutage(t, 3, testcluster.Options{}, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(0)
 		c.restart(0)
@@ -211,9 +211,9 @@ func TestDriveOutageDuringReads(t *testing.T) {
 	})
 }
 
-// TestLostDriveGivesNoReceipt uploads content again that node 0 has on a lost drive, of which it knows nothing yet. Only
+// TestSimLostDriveGivesNoReceipt uploads content again that node 0 has on a lost drive, of which it knows nothing yet. Only
 // node 1 is up beside it, so success means that node 0 has stored a new copy (invariant I3).
-func TestLostDriveGivesNoReceipt(t *testing.T) {
+func TestSimLostDriveGivesNoReceipt(t *testing.T) {
 	eachOutage(t, 3, testcluster.Options{}, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(0)
 		cid := c.BlobsOnDrive(0, 0)[0]
@@ -229,9 +229,9 @@ func TestLostDriveGivesNoReceipt(t *testing.T) {
 	})
 }
 
-// TestDriveOutageDuringJoin takes a drive out of the joining node and one out of a former owner. The ring change completes,
+// TestSimDriveOutageDuringJoin takes a drive out of the joining node and one out of a former owner. The ring change completes,
 // and each owner has its copies on the drives that are left (invariant I12).
-func TestDriveOutageDuringJoin(t *testing.T) {
+func TestSimDriveOutageDuringJoin(t *testing.T) {
 	eachOutage(t, 3, testcluster.Options{Later: 1, Configure: slowly}, func(c *driveRig, takeOut func(i, d int)) {
 		for range 8 {
 			c.uploadThrough(0)
@@ -267,9 +267,9 @@ func (c *driveRig) waitOwned(i, d int) {
 	c.WaitConverged()
 }
 
-// TestLeaveWaitsForDrives lets a member leave while the only drive of a new owner is out. That owner must not count as
+// TestSimLeaveWaitsForDrives lets a member leave while the only drive of a new owner is out. That owner must not count as
 // complete, so the member stays until the drive is back (invariant I12).
-func TestLeaveWaitsForDrives(t *testing.T) {
+func TestSimLeaveWaitsForDrives(t *testing.T) {
 	oneEach := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	eachOutage(t, 4, oneEach, func(c *driveRig, takeOut func(i, d int)) {
 		c.uploadUntil(0, "blob that node 0 does not own", func() bool {
@@ -293,8 +293,8 @@ func TestLeaveWaitsForDrives(t *testing.T) {
 	})
 }
 
-// TestNodeWithDriveOutageLeaves: the new owners fetch what the leaving node can't read from the other owners.
-func TestNodeWithDriveOutageLeaves(t *testing.T) {
+// TestSimNodeWithDriveOutageLeaves: the new owners fetch what the leaving node can't read from the other owners.
+func TestSimNodeWithDriveOutageLeaves(t *testing.T) {
 	eachOutage(t, 4, testcluster.Options{}, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(3)
 		c.restart(3)
@@ -306,8 +306,8 @@ func TestNodeWithDriveOutageLeaves(t *testing.T) {
 	})
 }
 
-// TestRestartDuringDriveOutage stops a node before it has given up on its drive, and starts it without the drive.
-func TestRestartDuringDriveOutage(t *testing.T) {
+// TestSimRestartDuringDriveOutage stops a node before it has given up on its drive, and starts it without the drive.
+func TestSimRestartDuringDriveOutage(t *testing.T) {
 	eachOutage(t, 3, testcluster.Options{}, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(0)
 		takeOut(0, 0)
@@ -320,9 +320,9 @@ func TestRestartDuringDriveOutage(t *testing.T) {
 	})
 }
 
-// TestReturnedDriveNeedsNoFetch takes out the only drive of a node. Large blobs must not go to the data directory
+// TestSimReturnedDriveNeedsNoFetch takes out the only drive of a node. Large blobs must not go to the data directory
 // meanwhile, and afterwards the node fetches only what it has missed.
-func TestReturnedDriveNeedsNoFetch(t *testing.T) {
+func TestSimReturnedDriveNeedsNoFetch(t *testing.T) {
 	oneEach := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	eachOutage(t, 3, oneEach, func(c *driveRig, takeOut func(i, d int)) {
 		c.seedDrives(0)
@@ -342,9 +342,9 @@ func TestReturnedDriveNeedsNoFetch(t *testing.T) {
 	})
 }
 
-// TestReturnedDriveKeepsTheGoodFile damages the copies that repair has made while a drive was away. When the drive returns,
+// TestSimReturnedDriveKeepsTheGoodFile damages the copies that repair has made while a drive was away. When the drive returns,
 // its own files are the only good ones on the node, and no peer is reachable (invariant I13).
-func TestReturnedDriveKeepsTheGoodFile(t *testing.T) {
+func TestSimReturnedDriveKeepsTheGoodFile(t *testing.T) {
 	withDrives(t, 3, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		c.PullDrive(0, 0)
@@ -366,8 +366,8 @@ func TestReturnedDriveKeepsTheGoodFile(t *testing.T) {
 	})
 }
 
-// TestDriveIsReplacedWithoutRestart replaces both drives of a node, one after the other.
-func TestDriveIsReplacedWithoutRestart(t *testing.T) {
+// TestSimDriveIsReplacedWithoutRestart replaces both drives of a node, one after the other.
+func TestSimDriveIsReplacedWithoutRestart(t *testing.T) {
 	withDrives(t, 3, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		for d := range 2 {
@@ -384,8 +384,8 @@ func TestDriveIsReplacedWithoutRestart(t *testing.T) {
 	})
 }
 
-// TestDrivesSwapPaths swaps two drives of a lone node while it is down, and again while it runs.
-func TestDrivesSwapPaths(t *testing.T) {
+// TestSimDrivesSwapPaths swaps two drives of a lone node while it is down, and again while it runs.
+func TestSimDrivesSwapPaths(t *testing.T) {
 	withDrives(t, 1, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		c.Stop(0)
@@ -407,9 +407,9 @@ func TestDrivesSwapPaths(t *testing.T) {
 	})
 }
 
-// TestForeignDriveIsLeftAlone mounts drives of another member and of another cluster. Their content is
+// TestSimForeignDriveIsLeftAlone mounts drives of another member and of another cluster. Their content is
 // deleted in this cluster, so a node that adopted them would erase them (invariant I13).
-func TestForeignDriveIsLeftAlone(t *testing.T) {
+func TestSimForeignDriveIsLeftAlone(t *testing.T) {
 	var stranger *testcluster.Drive
 	withDrives(t, 1, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
@@ -458,8 +458,8 @@ func markerOf(t *testing.T, d *testcluster.Drive) drive.Marker {
 	return m
 }
 
-// TestDrivesOutliveTheDatabase destroys what a node keeps on its SSD. It must find its large blobs on the drives again.
-func TestDrivesOutliveTheDatabase(t *testing.T) {
+// TestSimDrivesOutliveTheDatabase destroys what a node keeps on its SSD. It must find its large blobs on the drives again.
+func TestSimDrivesOutliveTheDatabase(t *testing.T) {
 	for name, destroy := range map[string]func(c *testcluster.Cluster, i int){
 		"flipped bit in the manifest": (*testcluster.Cluster).RotManifest,
 		"lost SSD":                    (*testcluster.Cluster).Wipe,
@@ -485,8 +485,8 @@ func TestDrivesOutliveTheDatabase(t *testing.T) {
 	}
 }
 
-// TestDrivesAreAddedAndRemoved moves the blobs of a lone node from Pebble to two drives and back, with power losses.
-func TestDrivesAreAddedAndRemoved(t *testing.T) {
+// TestSimDrivesAreAddedAndRemoved moves the blobs of a lone node from Pebble to two drives and back, with power losses.
+func TestSimDrivesAreAddedAndRemoved(t *testing.T) {
 	withDrives(t, 1, testcluster.Options{Drives: func(int) []int64 { return nil }}, func(c *driveRig) {
 		for range 8 {
 			c.uploadThrough(0)
@@ -517,8 +517,8 @@ func TestDrivesAreAddedAndRemoved(t *testing.T) {
 	})
 }
 
-// TestFullDrives fills one drive of a lone node and then the other. Uploads resume when there is room again.
-func TestFullDrives(t *testing.T) {
+// TestSimFullDrives fills one drive of a lone node and then the other. Uploads resume when there is room again.
+func TestSimFullDrives(t *testing.T) {
 	withDrives(t, 1, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		c.FillDrive(0, 0)
@@ -545,8 +545,8 @@ func TestFullDrives(t *testing.T) {
 	})
 }
 
-// TestCorruptBlobsOnDrive: a read or the scrub finds each damaged blob, and the drive stays in service.
-func TestCorruptBlobsOnDrive(t *testing.T) {
+// TestSimCorruptBlobsOnDrive: a read or the scrub finds each damaged blob, and the drive stays in service.
+func TestSimCorruptBlobsOnDrive(t *testing.T) {
 	const scrubEvery = time.Minute
 	o := testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.ScrubEvery = scrubEvery }}
 	withDrives(t, 3, o, func(c *driveRig) {
@@ -566,8 +566,8 @@ func TestCorruptBlobsOnDrive(t *testing.T) {
 	})
 }
 
-// TestIdleDrivesAreLeftAlone: repair, garbage collection, monitoring and small uploads cause no access to a drive.
-func TestIdleDrivesAreLeftAlone(t *testing.T) {
+// TestSimIdleDrivesAreLeftAlone: repair, garbage collection, monitoring and small uploads cause no access to a drive.
+func TestSimIdleDrivesAreLeftAlone(t *testing.T) {
 	withDrives(t, 3, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		time.Sleep(time.Minute)

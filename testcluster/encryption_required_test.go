@@ -15,8 +15,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// TestOutdatedNodeStoresNoPlaintext requires encryption, and immediately uploads through a node that has not applied that.
-func TestOutdatedNodeStoresNoPlaintext(t *testing.T) {
+// TestSimOutdatedNodeStoresNoPlaintext requires encryption, and immediately uploads through a node that has not applied that.
+func TestSimOutdatedNodeStoresNoPlaintext(t *testing.T) {
 	testenv.Long(t)
 	for name, x := range map[string]struct{ byDefault, cutOff, part bool }{
 		"setting, lagging":       {},

@@ -60,7 +60,7 @@ func TestEncryptionNeedsSecretApartFromData(t *testing.T) {
 	c.setEncryption("always", http.StatusOK, `"encryption":"always"`)
 }
 
-func TestEncryptionWaitsForLevel5(t *testing.T) {
+func TestSimEncryptionWaitsForLevel5(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()

@@ -28,9 +28,9 @@ func happened(t *testing.T, c *testcluster.Cluster, through int) (all []string) 
 	return all
 }
 
-// TestClusterRemembers loses the leader for some minutes, and checks that each node tells what happened, also after all of
+// TestSimClusterRemembers loses the leader for some minutes, and checks that each node tells what happened, also after all of
 // them have restarted.
-func TestClusterRemembers(t *testing.T) {
+func TestSimClusterRemembers(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()

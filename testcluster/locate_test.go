@@ -51,7 +51,7 @@ func (c *driveRig) putContents(count, size int) {
 	c.WaitConverged()
 }
 
-func TestLocateDuringRebalance(t *testing.T) {
+func TestSimLocateDuringRebalance(t *testing.T) {
 	const count, size = 12, 512 << 10
 	slow := func(_ int, c *node.Config) { c.RebalanceRate = 256 << 10 }
 	withDrives(t, 3, testcluster.Options{Later: 1, Configure: slow}, func(c *driveRig) {
@@ -81,7 +81,7 @@ func TestLocateDuringRebalance(t *testing.T) {
 	})
 }
 
-func TestLocateShardsWithNodesDown(t *testing.T) {
+func TestSimLocateShardsWithNodesDown(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		cid := c.cids[0]
 		got := c.locate(cid).Contents[0]
@@ -109,8 +109,8 @@ func TestLocateShardsWithNodesDown(t *testing.T) {
 	})
 }
 
-// TestLocateAndTotalAfterDeletion has more content than one page of the count.
-func TestLocateAndTotalAfterDeletion(t *testing.T) {
+// TestSimLocateAndTotalAfterDeletion has more content than one page of the count.
+func TestSimLocateAndTotalAfterDeletion(t *testing.T) {
 	const count, size = 1002, 100
 	withDrives(t, 1, testcluster.Options{}, func(c *driveRig) {
 		c.putContents(count, size)

@@ -59,10 +59,10 @@ func stays(t *testing.T, c *testcluster.Cluster, through int, id storage.NodeID,
 	}
 }
 
-// TestCloneEvictsNobody runs three machines that were made from one image and
+// TestSimCloneEvictsNobody runs three machines that were made from one image and
 // share a host name. One of them restarts while a fourth joins. No member may
 // lose its place.
-func TestCloneEvictsNobody(t *testing.T) {
+func TestSimCloneEvictsNobody(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -103,10 +103,10 @@ func TestCloneEvictsNobody(t *testing.T) {
 	})
 }
 
-// TestGivenNameAfterTenMinutes starts a new node with the explicit name of a dead
+// TestSimGivenNameAfterTenMinutes starts a new node with the explicit name of a dead
 // member. The node takes that member's place once the same leader has seen it
 // dead for ten minutes.
-func TestGivenNameAfterTenMinutes(t *testing.T) {
+func TestSimGivenNameAfterTenMinutes(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -148,9 +148,9 @@ func TestGivenNameAfterTenMinutes(t *testing.T) {
 	})
 }
 
-// TestDeadMemberComesBackInTime restarts a dead member before the ten minutes are
+// TestSimDeadMemberComesBackInTime restarts a dead member before the ten minutes are
 // over. It keeps its place, and the new node is told that the name is taken.
-func TestDeadMemberComesBackInTime(t *testing.T) {
+func TestSimDeadMemberComesBackInTime(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -171,9 +171,9 @@ func TestDeadMemberComesBackInTime(t *testing.T) {
 	})
 }
 
-// TestReplaceByOrder uses --replace. It takes the place of a dead member at once,
+// TestSimReplaceByOrder uses --replace. It takes the place of a dead member at once,
 // and never that of a live one.
-func TestReplaceByOrder(t *testing.T) {
+func TestSimReplaceByOrder(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -206,9 +206,9 @@ func TestReplaceByOrder(t *testing.T) {
 	})
 }
 
-// TestReplacedCloneLeavesItsName replaces a node by a machine from the same
+// TestSimReplacedCloneLeavesItsName replaces a node by a machine from the same
 // image. The new node must also get the old one's default name.
-func TestReplacedCloneLeavesItsName(t *testing.T) {
+func TestSimReplacedCloneLeavesItsName(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -227,9 +227,9 @@ func TestReplacedCloneLeavesItsName(t *testing.T) {
 	})
 }
 
-// TestNumberedNameSurvivesCrash kills a node whose default name has a number, after the name without a number has
+// TestSimNumberedNameSurvivesCrash kills a node whose default name has a number, after the name without a number has
 // become free. Its slow disk makes it hear of the leader before it has replayed its log. It must keep its name.
-func TestNumberedNameSurvivesCrash(t *testing.T) {
+func TestSimNumberedNameSurvivesCrash(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -262,9 +262,9 @@ func TestNumberedNameSurvivesCrash(t *testing.T) {
 	})
 }
 
-// TestReplacementDies kills a new node before it has taken over a dead member's place.
+// TestSimReplacementDies kills a new node before it has taken over a dead member's place.
 // The dead member must keep the place.
-func TestReplacementDies(t *testing.T) {
+func TestSimReplacementDies(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -292,9 +292,9 @@ func TestReplacementDies(t *testing.T) {
 	})
 }
 
-// TestDiskIsNotMounted restarts a node with an empty directory. It is a new node,
+// TestSimDiskIsNotMounted restarts a node with an empty directory. It is a new node,
 // and must not take its old member's place at once.
-func TestDiskIsNotMounted(t *testing.T) {
+func TestSimDiskIsNotMounted(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()

@@ -23,9 +23,9 @@ func restartThirdNode(c *testcluster.Cluster, noContent bool) {
 	c.Restart(i)
 }
 
-// TestTwoMachinesAndASmallThird: the third node votes and serves. With one storing node down, reads and
+// TestSimTwoMachinesAndASmallThird: the third node votes and serves. With one storing node down, reads and
 // deletions work and uploads do not.
-func TestTwoMachinesAndASmallThird(t *testing.T) {
+func TestSimTwoMachinesAndASmallThird(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -60,9 +60,9 @@ func mustRefuseLeave(t *testing.T, c *testcluster.Cluster, i int, request, why s
 	}
 }
 
-// TestNoContentKeepsTheCopies: a member gives up its content only if as many copies remain, whether it is
+// TestSimNoContentKeepsTheCopies: a member gives up its content only if as many copies remain, whether it is
 // restarted or replaced.
-func TestNoContentKeepsTheCopies(t *testing.T) {
+func TestSimNoContentKeepsTheCopies(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -91,8 +91,8 @@ func TestNoContentKeepsTheCopies(t *testing.T) {
 	})
 }
 
-// TestNoContentWaitsForTheUpgrade: a member keeps its content until the metadata can check the change.
-func TestNoContentWaitsForTheUpgrade(t *testing.T) {
+// TestSimNoContentWaitsForTheUpgrade: a member keeps its content until the metadata can check the change.
+func TestSimNoContentWaitsForTheUpgrade(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()

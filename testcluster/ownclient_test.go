@@ -37,7 +37,7 @@ func (o ownRequest) send(c *Cluster, key string) {
 	c.require(resp.StatusCode < 300, "%s %s: %s", o.method, o.path, resp.Status)
 }
 
-func TestLedgerCheckWithOwnClient(t *testing.T) {
+func TestSimLedgerCheckWithOwnClient(t *testing.T) {
 	testenv.Long(t)
 	same, other := strings.Repeat("a", 100), strings.Repeat("b", 100)
 	path := "/api/content/" + storage.SumCID([]byte(same)).String()
@@ -77,7 +77,7 @@ func TestLedgerCheckWithOwnClient(t *testing.T) {
 	}
 }
 
-func TestKeyOfEachAPI(t *testing.T) {
+func TestSimKeyOfEachAPI(t *testing.T) {
 	Simulate(t, 1, func(t *testing.T) { //nolint:thelper // the body of a test
 		c := Start(t, 1, Options{})
 		for of, request := range map[API]ownRequest{
@@ -102,9 +102,9 @@ func TestKeyOfEachAPI(t *testing.T) {
 	})
 }
 
-func TestFailurePrintsSeedAndFaults(t *testing.T) {
+func TestSimFailurePrintsSeedAndFaults(t *testing.T) {
 	testenv.Long(t)
-	want := regexp.MustCompile(`failed with seed 42\nto repeat it: with Chaos.Seed = 42, .*-run '\^TestFailure.*\nfaults in order:\n` +
+	want := regexp.MustCompile(`failed with seed 42\nto repeat it: with Chaos.Seed = 42, .*-run '\^TestSimFailure.*\nfaults in order:\n` +
 		` +1\. .* Stop\(0\)\n +2\. .* Restart\(0\)\n(.* fails\n)?.* kill, node 0, \w+\n$`)
 	for failure, step := range map[string]func(context.Context) error{
 		"an assertion":              func(context.Context) error { return nil },

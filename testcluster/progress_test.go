@@ -47,8 +47,8 @@ func waitStatuses(t *testing.T, c *testcluster.Cluster, i, ready, write, read in
 	})
 }
 
-// TestPartialFailures bounds the write pause of the healthy nodes. The owner is a fourth node, which does not vote.
-func TestPartialFailures(t *testing.T) {
+// TestSimPartialFailures bounds the write pause of the healthy nodes. The owner is a fourth node, which does not vote.
+func TestSimPartialFailures(t *testing.T) {
 	testenv.Long(t)
 	for _, f := range testcluster.PartialFaults {
 		for _, target := range []testcluster.Target{testcluster.Leader, testcluster.Follower, testcluster.Owner} {
@@ -79,8 +79,8 @@ func TestPartialFailures(t *testing.T) {
 	}
 }
 
-// TestUploadsOnlyThroughFaultyLeader covers uploads that fail before they reach the log, so that no commit is overdue.
-func TestUploadsOnlyThroughFaultyLeader(t *testing.T) {
+// TestSimUploadsOnlyThroughFaultyLeader covers uploads that fail before they reach the log, so that no commit is overdue.
+func TestSimUploadsOnlyThroughFaultyLeader(t *testing.T) {
 	testenv.Long(t)
 	simulateUnlimited(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster, key string) {
 		t.Helper()
@@ -101,8 +101,8 @@ func TestUploadsOnlyThroughFaultyLeader(t *testing.T) {
 	})
 }
 
-// TestDroppedConnectionsAreReplaced checks that a node does not wait for a timeout on each of its many idle connections.
-func TestDroppedConnectionsAreReplaced(t *testing.T) {
+// TestSimDroppedConnectionsAreReplaced checks that a node does not wait for a timeout on each of its many idle connections.
+func TestSimDroppedConnectionsAreReplaced(t *testing.T) {
 	testenv.Long(t)
 	simulateUnlimited(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster, key string) {
 		t.Helper()
@@ -125,8 +125,8 @@ func TestDroppedConnectionsAreReplaced(t *testing.T) {
 	})
 }
 
-// TestNoElectionWithoutFault checks that neither load nor slow disks, which no other leader could avoid, cause an election.
-func TestNoElectionWithoutFault(t *testing.T) {
+// TestSimNoElectionWithoutFault checks that neither load nor slow disks, which no other leader could avoid, cause an election.
+func TestSimNoElectionWithoutFault(t *testing.T) {
 	testenv.Long(t)
 	for _, row := range []struct {
 		name              string
@@ -169,8 +169,8 @@ func TestNoElectionWithoutFault(t *testing.T) {
 	}
 }
 
-// TestNotReadyWithoutCommits stalls the disks of both followers. Heartbeats and reads still work, but no write does.
-func TestNotReadyWithoutCommits(t *testing.T) {
+// TestSimNotReadyWithoutCommits stalls the disks of both followers. Heartbeats and reads still work, but no write does.
+func TestSimNotReadyWithoutCommits(t *testing.T) {
 	testenv.Long(t)
 	simulateUnlimited(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster, key string) {
 		t.Helper()
@@ -191,9 +191,9 @@ func TestNotReadyWithoutCommits(t *testing.T) {
 	})
 }
 
-// TestMinIOChecksNeedOwners runs two nodes with content and a third without. The nodes stay ready, because reads and
+// TestSimMinIOChecksNeedOwners runs two nodes with content and a third without. The nodes stay ready, because reads and
 // deletes work.
-func TestMinIOChecksNeedOwners(t *testing.T) {
+func TestSimMinIOChecksNeedOwners(t *testing.T) {
 	testenv.Long(t)
 	o := testcluster.Options{Configure: func(i int, cfg *node.Config) { cfg.NoContent = i == 2 }}
 	simulateUnlimited(t, o, func(t *testing.T, c *testcluster.Cluster, _ string) {

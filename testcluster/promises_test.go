@@ -55,14 +55,14 @@ func report(t *testing.T, c *testcluster.Cluster, w *testcluster.Workload, seed 
 func TestStrongReadsWhileLeadershipFlaps(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
-	const handOvers = 12
+	const transfers = 12
 	seed := testenv.Seed(t)
 	c := testcluster.Start(t, 3, chaosOptions)
 	w := c.StartWorkload(4, seed)
 	for i := range c.Len() {
 		c.SetLinkFaultsOf(i, testcluster.LinkFaults{Delay: 30 * time.Millisecond})
 	}
-	for range handOvers {
+	for range transfers {
 		w.More(3)
 		c.HandOver()
 	}

@@ -11,11 +11,11 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// TestReadyMeansCaughtUp restarts one node after the other, as a rolling update
+// TestSimReadyMeansCaughtUp restarts one node after the other, as a rolling update
 // does: each as soon as the previous one is ready. A node with a slow disk
 // receives the leader's messages long before it has all log entries. It must not
 // be ready before it has them.
-func TestReadyMeansCaughtUp(t *testing.T) {
+func TestSimReadyMeansCaughtUp(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
@@ -67,9 +67,9 @@ func waitReadyz(t *testing.T, c *testcluster.Cluster, i int) {
 	}
 }
 
-// TestReadySmallClusters tests clusters of one and two nodes. When one of two
+// TestSimReadySmallClusters tests clusters of one and two nodes. When one of two
 // nodes is down, the other is not ready, because it can't take writes.
-func TestReadySmallClusters(t *testing.T) {
+func TestSimReadySmallClusters(t *testing.T) {
 	testenv.Long(t)
 	for _, nodes := range []int{1, 2} {
 		testcluster.Simulate(t, 1, func(t *testing.T) {
@@ -105,10 +105,10 @@ func unready(t *testing.T, c *testcluster.Cluster, i int, code string) {
 	}
 }
 
-// TestReadyWithFullDisks fills disks. A node with a full disk stores content on
+// TestSimReadyWithFullDisks fills disks. A node with a full disk stores content on
 // other nodes. When too few disks have room for an upload, health reports it. The
 // nodes stay ready for reads, and for deletions, which free space.
-func TestReadyWithFullDisks(t *testing.T) {
+func TestSimReadyWithFullDisks(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
@@ -135,9 +135,9 @@ func TestReadyWithFullDisks(t *testing.T) {
 	})
 }
 
-// TestReadyUnderLoad checks that a node that is always a few entries behind stays
+// TestSimReadyUnderLoad checks that a node that is always a few entries behind stays
 // ready.
-func TestReadyUnderLoad(t *testing.T) {
+func TestSimReadyUnderLoad(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()

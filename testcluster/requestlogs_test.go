@@ -90,10 +90,10 @@ func (l *requestLogs) check(t *testing.T, logs []requestlog.Found, nodes ...int)
 	}
 }
 
-// TestRequestLogs reads the request logs of all nodes through any node. Each
+// TestSimRequestLogs reads the request logs of all nodes through any node. Each
 // entry must appear once and in order, also after restarts, kills and power
 // losses. If a node can't be reached, the answer must name it.
-func TestRequestLogs(t *testing.T) {
+func TestSimRequestLogs(t *testing.T) {
 	testenv.Long(t)
 	r := testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
@@ -152,9 +152,9 @@ func TestRequestLogs(t *testing.T) {
 	t.Logf("%v virtual, %d requests", r.Virtual.Round(time.Second), r.Requests)
 }
 
-// TestRequestLogFilters tests each filter, and that only callers with permission
+// TestSimRequestLogFilters tests each filter, and that only callers with permission
 // can read the logs.
-func TestRequestLogFilters(t *testing.T) {
+func TestSimRequestLogFilters(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 2, func(t *testing.T) {
 		t.Helper()

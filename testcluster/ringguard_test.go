@@ -76,7 +76,7 @@ func (c *codedRig) labelTwoOfThree() {
 	c.waitHeld("n1 moves to the zone rack1", "4+2 can lose only 2", "restart n1 without --zone")
 }
 
-func TestZoneLabelIsHeldUntilTheSchemeAllowsIt(t *testing.T) {
+func TestSimZoneLabelIsHeldUntilTheSchemeAllowsIt(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.mustSurviveNodes(1)
@@ -87,7 +87,7 @@ func TestZoneLabelIsHeldUntilTheSchemeAllowsIt(t *testing.T) {
 	})
 }
 
-func TestForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
+func TestSimForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.Stop(2) // so that nothing is decoded
@@ -100,7 +100,7 @@ func TestForcedZoneLabelPutsTwoShardsOnEachNode(t *testing.T) {
 	})
 }
 
-func TestReplacementPassesAHeldZoneLabel(t *testing.T) {
+func TestSimReplacementPassesAHeldZoneLabel(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Later: 1}, func(c *codedRig) {
 		c.labelTwoOfThree()
 		c.Lose(2)
@@ -126,7 +126,7 @@ func withSmallNode(founders, later int) testcluster.Options {
 	}}
 }
 
-func TestSmallSixthNodeIsHeldAndBlocksNoReplacement(t *testing.T) {
+func TestSimSmallSixthNodeIsHeldAndBlocksNoReplacement(t *testing.T) {
 	withCoded(t, 5, storage.Scheme42, withSmallNode(5, 2), func(c *codedRig) {
 		c.Reconfigure(5, func(cfg *node.Config) { cfg.Capacity = 10 })
 		c.Join(5)
@@ -146,7 +146,7 @@ func TestSmallSixthNodeIsHeldAndBlocksNoReplacement(t *testing.T) {
 	})
 }
 
-func TestReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.T) {
+func TestSimReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, withSmallNode(3, 1), func(c *codedRig) {
 		c.Join(3)
 		c.waitHeld("n3 needs 9.0 MiB and has ")
@@ -161,7 +161,7 @@ func TestReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.T) 
 	})
 }
 
-func TestCapacityThatLowersTheToleranceIsHeld(t *testing.T) {
+func TestSimCapacityThatLowersTheToleranceIsHeld(t *testing.T) {
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 5, storage.Scheme33, o, func(c *codedRig) {
 		c.restartWith(4, func(cfg *node.Config) { cfg.Capacity = 10 })

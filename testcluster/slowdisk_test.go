@@ -8,9 +8,9 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// TestSlowDiskDoesNotLead slows down the leader's disk. Leadership must go to another node,
+// TestSimSlowDiskDoesNotLead slows down the leader's disk. Leadership must go to another node,
 // health must report the disk, and leadership must stay when all disks are slow.
-func TestSlowDiskDoesNotLead(t *testing.T) {
+func TestSimSlowDiskDoesNotLead(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()

@@ -249,9 +249,9 @@ func TestWrongClockExpiresNoLock(t *testing.T) {
 	eventuallyNil(t, "end of the lock", func() error { return k.expect(c, 0, http.MethodDelete, path, http.StatusNoContent, nil) })
 }
 
-// TestTakedownSparesLockedContent takes down two objects, and allows them again after their grace. The one with a lock
+// TestSimTakedownSparesLockedContent takes down two objects, and allows them again after their grace. The one with a lock
 // has the same bytes again. Those of the other one are gone from all disks.
-func TestTakedownSparesLockedContent(t *testing.T) {
+func TestSimTakedownSparesLockedContent(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()

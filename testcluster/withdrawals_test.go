@@ -105,8 +105,8 @@ func (p *publisher) mustServe(through int, path string) {
 	}
 }
 
-// TestNoNodeServesDeletedItems: the reading node is a voter or the non-voter, and its slow disk makes it apply last.
-func TestNoNodeServesDeletedItems(t *testing.T) {
+// TestSimNoNodeServesDeletedItems: the reading node is a voter or the non-voter, and its slow disk makes it apply last.
+func TestSimNoNodeServesDeletedItems(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
 		p := newPublisher(t, 4)
@@ -137,8 +137,8 @@ func TestNoNodeServesDeletedItems(t *testing.T) {
 	})
 }
 
-// TestSilentMemberDelaysOneDelete also checks what the guarantees say about an isolated node.
-func TestSilentMemberDelaysOneDelete(t *testing.T) {
+// TestSimSilentMemberDelaysOneDelete also checks what the guarantees say about an isolated node.
+func TestSimSilentMemberDelaysOneDelete(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -175,8 +175,8 @@ func TestSilentMemberDelaysOneDelete(t *testing.T) {
 	})
 }
 
-// TestRestartedNodeServesNoDeletedItem: the node hears the leader long before it has stored the missed entries.
-func TestRestartedNodeServesNoDeletedItem(t *testing.T) {
+// TestSimRestartedNodeServesNoDeletedItem: the node hears the leader long before it has stored the missed entries.
+func TestSimRestartedNodeServesNoDeletedItem(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()

@@ -130,8 +130,8 @@ func changeSettings(t *testing.T, c *testcluster.Cluster, patch string) {
 	}
 }
 
-// TestThreeZonesSurviveAnyOne joins three zones of three nodes in several orders.
-func TestThreeZonesSurviveAnyOne(t *testing.T) {
+// TestSimThreeZonesSurviveAnyOne joins three zones of three nodes in several orders.
+func TestSimThreeZonesSurviveAnyOne(t *testing.T) {
 	testenv.Long(t)
 	for _, order := range []string{"aaabbbccc", "aabacbbcc"} {
 		t.Run(order, func(t *testing.T) {
@@ -146,8 +146,8 @@ func TestThreeZonesSurviveAnyOne(t *testing.T) {
 	}
 }
 
-// TestLeaderDiesWhileAVoteMoves kills the leader between the promotion and the demotion.
-func TestLeaderDiesWhileAVoteMoves(t *testing.T) {
+// TestSimLeaderDiesWhileAVoteMoves kills the leader between the promotion and the demotion.
+func TestSimLeaderDiesWhileAVoteMoves(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
@@ -174,9 +174,9 @@ func TestLeaderDiesWhileAVoteMoves(t *testing.T) {
 	})
 }
 
-// TestVotesMoveAfterAnUpgrade: no vote moves while a member runs an older version. Afterwards zone a keeps its
+// TestSimVotesMoveAfterAnUpgrade: no vote moves while a member runs an older version. Afterwards zone a keeps its
 // majority, because all five members vote, until the operator follows the advice of health.
-func TestVotesMoveAfterAnUpgrade(t *testing.T) {
+func TestSimVotesMoveAfterAnUpgrade(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
