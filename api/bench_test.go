@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // Numbers of the node that answers.
@@ -39,6 +40,7 @@ func newBenched(b *testing.B) *benched {
 	n, err := node.Open(b.Context(), node.Config{
 		DataDir: b.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()),
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0", FreeFloorBytes: -1,
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}, func(s *node.Service) node.Handlers {
 		service = s
 		h := New(s)

@@ -198,6 +198,7 @@ func (b *budgetDesk) open(t *testing.T, memory int64) *node.Node {
 	n, err := node.Open(t.Context(), node.Config{
 		DataDir: t.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()), FreeFloorBytes: -1, Version: "test", MemoryBytes: memory,
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}, func(s *node.Service) node.Handlers {
 		b.handlers = New(s)
 		return b.handlers

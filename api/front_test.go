@@ -176,7 +176,8 @@ func openNode(t *testing.T, edits ...func(*node.Config)) (*node.Node, *journal) 
 		DataDir: t.TempDir(), Name: "n0", Secret: []byte(cluster.NewSecret()),
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Version: "test",
-		Logger: slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		Logger:         slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	for _, edit := range edits {
 		edit(&cfg)

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/api/s3"
 	"ringbin/node"
+	"ringbin/testcluster/testenv"
 )
 
 // TestRequestsWaitForTheInitOptions sends requests as soon as the node is live, as Compose and Testcontainers do.
@@ -19,6 +20,7 @@ func TestRequestsWaitForTheInitOptions(t *testing.T) {
 	const anyPort = "127.0.0.1:0"
 	first := node.InitConfig{AccessKey: "first", Secret: "the-first-secret", Buckets: []string{"files"}}
 	cfg := node.Config{DataDir: t.TempDir(), HTTP: anyPort, RPC: anyPort, Gossip: anyPort, FreeFloorBytes: -1, Init: first}
+	cfg.RaftMultiplier = testenv.RaftMultiplierFor(1)
 	var handlers node.Handlers
 	n, err := node.Open(t.Context(), cfg, func(s *node.Service) node.Handlers {
 		handlers = New(s)

@@ -224,8 +224,9 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 		}
 		sites[i].pause()
 	}
-	time.Sleep(time.Duration(500+r.IntN(1500)) * time.Millisecond) // random, so that some faults outlast an election
-	for _, site := range sites {                                   // healing another fault may start the node, which needs a disk that works
+	c.holdFaults(time.Duration(500+r.IntN(1500))*time.Millisecond, faults...) // random, so that some faults outlast an election
+
+	for _, site := range sites { // healing another fault may start the node, which needs a disk that works
 		if c.nodes[site.i].disk != nil && len(faults) > 1 {
 			site.healDisk()
 		}
@@ -263,7 +264,7 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	}
 	// The duration is random on purpose: some faults outlast an election and some
 	// do not.
-	time.Sleep(time.Duration(run.r.IntN(1500)) * time.Millisecond)
+	run.c.holdFaults(time.Duration(run.r.IntN(1500))*time.Millisecond, f)
 	if f.All {
 		run.off = append(run.off, workload.Span{at, run.w.Elapsed()})
 	}
@@ -276,6 +277,16 @@ func (run *chaosRun) injectFault(f Fault, t Target) {
 	if f.All {
 		run.outages = append(run.outages, workload.Span{at, run.w.Elapsed()})
 	}
+}
+
+// holdFaults lets faults last for some time. If the other nodes may elect a leader meanwhile, that time grows with
+// Raft's timeouts, so that the same share of faults outlasts an election.
+func (c *Cluster) holdFaults(d time.Duration, faults ...Fault) {
+	mayCauseElection := func(f Fault) bool { return (f.Losing || f.peer) && !f.Single }
+	if slices.ContainsFunc(faults, mayCauseElection) {
+		d = c.scaleWithElections(d)
+	}
+	time.Sleep(d)
 }
 
 // waitFullyReplicated pauses the clients until each node has copies of all content that the ring assigns to

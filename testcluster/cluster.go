@@ -72,6 +72,10 @@ type Cluster struct {
 	faults      *faultLog
 	chaosSeed   uint64 // of the latest run with faults
 
+	// raftMultiplier also applies to nodes that are added later, because a node with shorter timeouts than its
+	// leader would miss heartbeats.
+	raftMultiplier int
+
 	mu    sync.Mutex // protects nodes
 	nodes []*member
 
@@ -101,6 +105,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	}
 	opts.Disks = opts.Disks || opts.Drives != nil && SimOf(tb) == nil
 	c := &Cluster{tb: tb, opts: opts, dir: tb.TempDir(), secret: opts.Secret, log: opts.Log, faults: newFaultLog(tb)}
+	c.raftMultiplier = testenv.RaftMultiplierFor(n + opts.Joining + opts.Later)
 	tb.Cleanup(c.explainFailure) // runs after all checks
 	if c.secret == nil {
 		c.secret = []byte(cluster.NewSecret())
@@ -197,6 +202,9 @@ func (c *Cluster) nodeConfig(i, founders int) node.Config {
 		Name: name, Secret: c.secret, FreeFloorBytes: -1, CacheBytes: 8 << 20,
 		Logger:  slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", name),
 		Version: "test",
+	}
+	if c.raftMultiplier > 1 {
+		cfg.RaftMultiplier = c.raftMultiplier
 	}
 	c.environment.configure(i, &cfg)
 	if i < founders && founders > 1 {

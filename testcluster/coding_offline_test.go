@@ -37,7 +37,7 @@ func startCodedOnDisk(t *testing.T, contents int, rejoining ...int) (c *codedRig
 	}
 	driveOf := append([]int{0, 1, 2}, rejoining...)
 	o := testcluster.Options{Configure: func(i int, cfg *node.Config) {
-		cfg.Drives, cfg.RaftMultiplier = []string{drives[driveOf[i]]}, testenv.RaftMultiplier()
+		cfg.Drives = []string{drives[driveOf[i]]}
 	}}
 	c = &codedRig{driveRig: &driveRig{Cluster: testcluster.Start(t, 3, o), t: t}, contents: map[storage.CID][]byte{}}
 	_, c.key = c.Account(simOpening)

@@ -87,7 +87,6 @@ func openPublicService(t *testing.T) *publicService {
 		cfg.PasteBaseURL = s.url
 		cfg.SMTP = s.mail.config()
 		cfg.Monotonic = s.readMonotonicClock
-		cfg.RaftMultiplier = testenv.RaftMultiplier()
 	}})
 	balancer.Start()
 	t.Cleanup(balancer.Close)

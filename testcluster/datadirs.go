@@ -76,7 +76,7 @@ func (c *Cluster) TryRestart(nodes ...int) error {
 	for _, i := range nodes {
 		err = errors.Join(err, c.tryOpen(i))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), refusalWait)
+	ctx, cancel := context.WithTimeout(context.Background(), c.scaleWithElections(refusalWait))
 	defer cancel()
 	for _, i := range nodes {
 		if err == nil {

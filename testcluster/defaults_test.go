@@ -247,3 +247,12 @@ func TestSimulatedBoltLogIsTemporary(t *testing.T) {
 		t.Errorf("the log would be in the machine's own %s", dir)
 	}
 }
+
+func TestEveryNodeGetsTheRaftMultiplier(t *testing.T) {
+	c := &Cluster{tb: t, environment: newEnvironment(t, t.TempDir()), raftMultiplier: 3}
+	founder := c.nodeConfig(0, 2)
+	added := c.nodeConfig(2, 0)
+	if founder.RaftMultiplier != 3 || added.RaftMultiplier != 3 {
+		t.Errorf("a founder has %d and an added node %d, want 3", founder.RaftMultiplier, added.RaftMultiplier)
+	}
+}

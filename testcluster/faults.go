@@ -304,7 +304,7 @@ func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *ra
 func (c *Cluster) leaderOrAnyNode(r *rand.Rand) int {
 	c.tb.Helper()
 	leader := c.anyRunningNode()
-	for until := time.Now().Add(startWait / 20); time.Now().Before(until); time.Sleep(wait.PollEvery) {
+	for until := time.Now().Add(c.scaleWithElections(startWait / 20)); time.Now().Before(until); time.Sleep(wait.PollEvery) {
 		for _, i := range r.Perm(c.Len()) {
 			if n := c.Running(i); n != nil && n.IsLeader() {
 				return i

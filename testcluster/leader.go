@@ -32,6 +32,11 @@ func (c *Cluster) WaitLeader() int {
 	return leader
 }
 
+// scaleWithElections lengthens a time as much as the cluster has lengthened Raft's timeouts.
+func (c *Cluster) scaleWithElections(d time.Duration) time.Duration {
+	return d * time.Duration(c.raftMultiplier)
+}
+
 func (c *Cluster) runningNodes() (running []int) {
 	for i := range c.Len() {
 		if c.Running(i) != nil {

@@ -34,6 +34,8 @@ func TestProcessFailover(t *testing.T) {
 	if long() {
 		kills, steady, away = failoverKillsLong, 3*time.Second, 4*time.Second
 	}
+	away *= time.Duration(testenv.RaftMultiplierFor(3)) // the election must be over within its first half
+
 	// The test measures rates and gaps over fixed times, so it waits for times.
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	w := p.StartWriters(testcluster.WritersOptions{N: failoverWriters, Size: failoverBytes, Key: p.Account(100_000_000)})

@@ -147,6 +147,7 @@ func (m *machines) command(i int, line string) *exec.Cmd {
 	setUp := `mount --bind "$1/etc" /etc && mount --bind "$1/var" /var/lib && hostname "$2" && cd "$1/home" && eval "$3"`
 	cmd := exec.CommandContext(context.Background(), "ip", "netns", "exec", m.ns(i), "unshare", "-u", "sh", "-ec", setUp, "sh", filepath.Dir(m.path(i, "etc")), short, line)
 	cmd.Env = append(testenv.SmallDiskReserves(), "PATH="+m.path(i, "home")+":"+os.Getenv("PATH"), "HOME="+m.path(i, "home"))
+	cmd.Env = append(cmd.Env, fmt.Sprint("RINGBIN_RAFT_MULTIPLIER=", testenv.RaftMultiplierFor(len(m.names))))
 	return cmd
 }
 

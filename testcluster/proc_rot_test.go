@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/testenv"
 )
 
 // rot describes damage to one kind of file.
@@ -93,7 +94,7 @@ func filesRot(t *testing.T, bin string) {
 func observe(t *testing.T, p *testcluster.Processes, node int, key string) string {
 	t.Helper()
 	from := time.Now()
-	for time.Since(from) < uploadMax && !p.Ready(node) {
+	for time.Since(from) < testenv.Scale(uploadMax) && !p.Ready(node) {
 		if ended, err := p.EndedWithin(node, 100*time.Millisecond); ended {
 			return fmt.Sprintf("stopped (%v): %s", err, lastError(p.LogText(node)))
 		}

@@ -53,7 +53,7 @@ func memberWithAnotherSecret(t *testing.T, bin string, stop func(*testcluster.Pr
 			return err == nil && reasons[nodehealth.CodeOtherSecret] == 1
 		})
 	}
-	if ended, err := p.EndedWithin(changed, time.Minute); !ended || err == nil {
+	if ended, err := p.EndedWithin(changed, testenv.Scale(time.Minute)); !ended || err == nil {
 		t.Fatalf("a node with the wrong secret: ended %v, %v", ended, err)
 	}
 	if log := p.LogText(changed); !strings.Contains(log, "ringbin: the cluster secret does not match that of the nodes at ") {

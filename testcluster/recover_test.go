@@ -151,7 +151,7 @@ func oldDisksAreRefused(t *testing.T, c *testcluster.Cluster, survivor int, old 
 		}()
 		nodes = append(nodes, n)
 	}
-	ready, stop := context.WithTimeout(t.Context(), refusedWait)
+	ready, stop := context.WithTimeout(t.Context(), testenv.Scale(refusedWait))
 	defer stop()
 	for _, n := range nodes {
 		if err := n.WaitReady(ready); err != nil {
@@ -159,7 +159,7 @@ func oldDisksAreRefused(t *testing.T, c *testcluster.Cluster, survivor int, old 
 		}
 	}
 	c.Heal()
-	late, done := context.WithTimeout(t.Context(), refusedWait)
+	late, done := context.WithTimeout(t.Context(), testenv.Scale(refusedWait))
 	defer done()
 	for _, n := range nodes {
 		select {

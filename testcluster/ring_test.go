@@ -449,7 +449,8 @@ func TestStrongReadNeedsVoters(t *testing.T) {
 	}
 	// First the node still considers itself the leader; later it knows of no
 	// leader.
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	pastLease := time.Duration(testenv.RaftMultiplierFor(c.Len())) * time.Second
+	ctx, cancel := context.WithTimeout(t.Context(), pastLease)
 	defer cancel()
 	if err := c.CatchUp(ctx, leader); err == nil {
 		t.Error("a strong read through a leader that reaches no other voter")

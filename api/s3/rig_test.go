@@ -71,6 +71,7 @@ func startNode(t *testing.T, configure func(*node.Config)) *testNode {
 	cfg := node.Config{
 		DataDir: dir, Secret: []byte(cluster.NewSecret()), HTTP: anyPort, RPC: anyPort, Gossip: anyPort, FreeFloorBytes: -1,
 		S3Domain: TestDomain, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/32")},
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	configure(&cfg)
 	lasting := context.WithoutCancel(t.Context())

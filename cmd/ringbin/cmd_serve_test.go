@@ -26,6 +26,7 @@ func localConfig(t *testing.T, name string, secret []byte) node.Config {
 	return node.Config{
 		DataDir: t.TempDir(), Name: name, Secret: secret, FreeFloorBytes: -1, CacheBytes: 1 << 20,
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 }
 
@@ -54,7 +55,9 @@ func TestServeExitsAfterADiskErrorInAPeersUpload(t *testing.T) {
 func meetDiskError(t *testing.T, fails string, size int) {
 	t.Helper()
 	secret := []byte(cluster.NewSecret())
-	first, err := node.Open(t.Context(), localConfig(t, "first", secret), api.New)
+	founder := localConfig(t, "first", secret)
+	founder.RaftMultiplier = testenv.RaftMultiplierFor(2)
+	first, err := node.Open(t.Context(), founder, api.New)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,6 +71,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	}
 	var broken, failed atomic.Bool
 	cfg := localConfig(t, "second", secret)
+	cfg.RaftMultiplier = founder.RaftMultiplier
 	cfg.Join = []string{first.Addresses().RPC}
 	cfg.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if broken.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && strings.Contains(op.Path, "/blobs/") && strings.Contains(op.Path, fails) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -212,6 +213,7 @@ func TestComposeLinksOpen(t *testing.T) {
 	ended := make(chan error, len(nodes))
 	for name, n := range nodes {
 		args := []string{"--free-floor-bytes=-1", "--ballast-bytes=0"}
+		args = append(args, fmt.Sprint("--raft-multiplier=", testenv.RaftMultiplierFor(len(nodes))))
 		here := map[string]string{
 			"--data-dir": filepath.Join(dir, name), "--http": public[name], "--rpc": rpc[name],
 			"--gossip": testenv.FreeAddr(t), "--admin": admin[name], "--advertise-host": "127.0.0.1",

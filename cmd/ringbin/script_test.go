@@ -54,6 +54,7 @@ func TestScripts(t *testing.T) {
 		Condition: condition,
 		Setup: func(env *testscript.Env) error {
 			env.Vars = append(env.Vars, testenv.SmallDiskReserves()...)
+			env.Setenv("RAFT_MULTIPLIER", strconv.Itoa(testenv.RaftMultiplierFor(2))) // for scripts with several nodes
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

@@ -93,6 +93,7 @@ func (d *Dialect) NewFixture(t *testing.T, configure func(c *node.Config)) *Fixt
 		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Admin: "127.0.0.1:0",
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Version: "test",
 		Logger: slog.New(slog.NewJSONHandler(log, nil)), Clock: clockAtMinuteStart(),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
 	}
 	if configure != nil {
 		configure(&cfg)

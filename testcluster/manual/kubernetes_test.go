@@ -181,6 +181,7 @@ func (p *pods) newVolume(i int) {
 func (p *pods) in(i int, command string) string {
 	line := fmt.Sprintf("setpriv --reuid=%d --regid=%d --clear-groups --no-new-privs env -i PATH=/usr/bin HOME=/nowhere",
 		p.spec.Security.User, p.spec.Security.Group)
+	line += " " + raftVariable(len(p.all))
 	for _, v := range p.spec.Containers[0].Env {
 		line += " " + v.Name + "=" + v.Value
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
@@ -219,8 +220,18 @@ func startMachinesWith(t *testing.T, files string, some []machine) []machine {
 			t.Fatal(err)
 		}
 		all[i].shell = startShell(t, cmd, scripts, "/srv/shared/"+filepath.Base(scripts))
+		all[i].must("export " + raftVariable(len(all)))
 	}
 	return all
+}
+
+// raftVariable returns the environment variable that scales Raft's timeouts without changing a page's commands.
+func raftVariable(machines int) string {
+	nodes := machines
+	if machines == 2 {
+		nodes = 1 // the other machine is a standby or a client
+	}
+	return fmt.Sprint("RINGBIN_RAFT_MULTIPLIER=", testenv.RaftMultiplierFor(nodes))
 }
 
 // typePagesWithCopies runs the pages' commands for machines, and carries the files of scp between them.

@@ -50,6 +50,8 @@ type Cluster struct {
 	clients *client.Factory
 	rpcs    []string // RPC addresses of the founding nodes
 	procs   []*process
+
+	raftMultiplier int // also of the nodes that join later; every release has the option
 }
 
 // process is one node: its command line, and the running command or nil.
@@ -132,7 +134,7 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 	}
 	leaks.Watch(tb)
 	secret := cluster.NewSecret()
-	p := &Cluster{tb: tb, dir: tb.TempDir()}
+	p := &Cluster{tb: tb, dir: tb.TempDir(), raftMultiplier: testenv.RaftMultiplierFor(n)}
 	p.clients = client.New(tb, builtInNodes{p}, []byte(secret))
 	if err := os.WriteFile(p.secretFile(), []byte(secret+"\n"), 0o600); err != nil {
 		tb.Fatal(err)
@@ -181,6 +183,9 @@ func (p *Cluster) addNode(bin, rpc string, o Options) {
 		"serve", "--data-dir", proc.dir, "--name", name,
 		"--http", public, "--rpc", rpc, "--gossip", o.addr(tb, i), "--admin", proc.admin, "--cluster-secret-file", p.secretFile(),
 		"--join", strings.Join(p.rpcs, ","), "--free-floor-bytes=-1")
+	if p.raftMultiplier > 1 {
+		proc.args = append(proc.args, "--raft-multiplier", strconv.Itoa(p.raftMultiplier))
+	}
 	p.procs = append(p.procs, proc)
 }
 

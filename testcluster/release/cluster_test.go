@@ -191,6 +191,7 @@ func (f *fixture) openMembers(t *testing.T, root string, members []int, configur
 		cfg := node.Config{
 			HTTP: anyPort, Admin: anyPort, RPC: f.Members[i], Gossip: f.Members[i], Join: f.Members, Network: memberNetwork{network.Start(i)},
 			FreeFloorBytes: -1, CacheBytes: 1 << 20, CollectEvery: time.Second, Version: "test", Logger: slog.New(slog.NewTextHandler(log, nil)),
+			RaftMultiplier: testenv.RaftMultiplierFor(len(f.Members)),
 		}
 		cfg.DataDir, cfg.Drives = memberPaths(root, i)
 		configure(&cfg)

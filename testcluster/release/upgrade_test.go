@@ -1,6 +1,7 @@
 package release_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -203,14 +204,15 @@ func restartAll(t *testing.T, p *testcluster.Processes) {
 // released one join both. All nodes must then have all data.
 func joinReleased(t *testing.T, old, now string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, old, 1)
+	flags := []string{fmt.Sprint("--raft-multiplier=", testenv.RaftMultiplierFor(3))}
+	p := testcluster.StartProcessesWith(t, old, 1, testcluster.ProcessOptions{Args: func(int) []string { return flags }})
 	l := startLoad(t, p)
 	l.more()
 	if err := l.finish(); err != nil {
 		t.Error(err)
 	}
 	for _, bin := range []string{now, old} {
-		i := p.Join(bin)
+		i := p.Join(bin, flags...)
 		p.WaitFor("the node that joins is ready", func() bool { return p.Ready(i) })
 	}
 	restartAll(t, p)

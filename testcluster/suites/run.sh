@@ -65,13 +65,18 @@ ip link set lo up
 echo '127.0.0.1 localhost s3.test' >hosts
 mount --bind hosts /etc/hosts
 
+# The same value as that of testenv.RaftMultiplierFor.
+scale=${RINGBIN_TEST_SCALE:-1}
+scale=${scale%.*}
+raft_multiplier=$((scale < 5 ? scale : 5))
+
 # start_node PORT FLAG... starts a node with the four ports of "ringbin dev", and an S3 port.
 start_node() {
 	port=$1
 	shift
 	./ringbin serve --data-dir "$port" --name "n$port" --http "127.0.0.1:$port" --rpc "127.0.0.1:$((port + 1))" \
 		--gossip "127.0.0.1:$((port + 2))" --admin "127.0.0.1:$((port + 3))" --s3 "127.0.0.1:$((port + 4))" \
-		--free-floor-bytes=-1 --ballast-bytes 0 \
+		--free-floor-bytes=-1 --ballast-bytes 0 --raft-multiplier "$raft_multiplier" \
 		--join 127.0.0.1:8081,127.0.0.1:8091,127.0.0.1:8101 --s3-domain s3.test "$@" 2>"$port.log" &
 }
 

@@ -48,8 +48,11 @@ func Scale(limit time.Duration) time.Duration {
 // To configure a node, use [RaftMultiplierFor].
 func RaftMultiplier() int { return int(Scale(time.Second) / time.Second) }
 
+// raftMultiplierMax keeps a failover within the 5 seconds that a read waits for a leader, which no option extends.
+const raftMultiplierMax = 5
+
 // RaftMultiplierFor returns the multiplier of Raft's timeouts for a test cluster that grows to the given number of
-// nodes, so that a busy machine causes no election. It is RINGBIN_TEST_SCALE, rounded down.
+// nodes, so that a busy machine causes no election. It is RINGBIN_TEST_SCALE, rounded down, and at most 5.
 //
 // It is 1 without that variable, also under the race detector, and in virtual time. It is also 1 for a single node,
 // which is its own quorum: no delay can end its leadership, and longer timeouts would only slow its start.
@@ -57,7 +60,7 @@ func RaftMultiplierFor(nodes int) int {
 	if nodes == 1 || os.Getenv(scaleVariable) == "" {
 		return 1
 	}
-	return RaftMultiplier()
+	return min(RaftMultiplier(), raftMultiplierMax)
 }
 
 // inVirtualTime reports whether the caller is in a synctest bubble, whose clock has no monotonic reading.

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"net"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,7 +79,10 @@ func TestScaleSparesVirtualTime(t *testing.T) {
 func TestRaftMultiplierFor(t *testing.T) {
 	usual := factor
 	defer func() { factor = usual }()
-	factor = func() float64 { return raceFactor }
+	factor = func() float64 {
+		f, _ := parseFactor(os.Getenv(scaleVariable), true) // every row is valid
+		return f
+	}
 
 	for _, c := range []struct {
 		name, variable string
@@ -86,7 +90,8 @@ func TestRaftMultiplierFor(t *testing.T) {
 	}{
 		{"the race detector's default", "", 2, 1},
 		{"a single node", "3", 1, 1},
-		{"a cluster", "3", 2, 3},
+		{"a cluster", "2.5", 2, 2},
+		{"a very slow machine", "10", 3, raftMultiplierMax},
 	} {
 		t.Setenv(scaleVariable, c.variable)
 		if got := RaftMultiplierFor(c.nodes); got != c.want {
