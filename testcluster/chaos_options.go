@@ -47,8 +47,6 @@ func (c *Cluster) missingFor(f Fault) string {
 	hasDisks := !slices.ContainsFunc(c.members(), func(i int) bool { return c.nodes[i].disk == nil })
 	needsPeer := f.peer || f.partial || f.Whole
 	switch {
-	case f.realTime && c.Sim() != nil:
-		return "a cluster outside Simulate"
 	case f.Drive && !c.hasDrives():
 		return "Options.Drives"
 	case f.disk && !hasDisks:

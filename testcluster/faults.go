@@ -43,13 +43,10 @@ type Fault struct {
 	Drive bool
 	// partial is set for faults during which the other nodes must acknowledge writes.
 	partial bool
-	// realTime is set for faults that make Pebble wait while it holds a mutex, which would stop virtual time. A
-	// simulation has [Sim.SlowDisk] and [Sim.StallDisks] instead.
-	realTime bool
-	peer     bool // needs a second node
-	disk     bool // needs Options.Disks
-	power    bool // needs Options.Disks or a simulation
-	do       func(f *faultSite) (mend func())
+	peer    bool // needs a second node
+	disk    bool // needs Options.Disks
+	power   bool // needs Options.Disks or a simulation
+	do      func(f *faultSite) (mend func())
 }
 
 // faultSite is what a fault acts on: the cluster, its workload and the node that is hit.
@@ -173,12 +170,12 @@ var Faults = slices.Concat([]Fault{
 		f.c.SetLinkFaultsOf(f.i, LinkFaults{Reset: 0.01 + 0.1*f.r.Float64(), Loss: 0.2 * f.r.Float64(), Jitter: 5 * time.Millisecond})
 		return f.c.Heal
 	}},
-	{Name: "slow disk", disk: true, realTime: true, do: func(f *faultSite) func() {
-		f.c.Disk(f.i).Set(Trouble{Sync: time.Duration(20+f.r.IntN(500)) * time.Millisecond})
+	{Name: "slow disk", disk: true, do: func(f *faultSite) func() {
+		f.slowDisk(time.Duration(20+f.r.IntN(500)) * time.Millisecond)
 		return f.healDisk
 	}},
-	{Name: "stalled disk", disk: true, realTime: true, do: func(f *faultSite) func() {
-		f.c.Disk(f.i).Set(Trouble{Stalled: true})
+	{Name: "stalled disk", disk: true, do: func(f *faultSite) func() {
+		f.stallDisk()
 		return f.healDisk
 	}},
 	{Name: "disk full", disk: true, do: func(f *faultSite) func() {
@@ -209,8 +206,32 @@ var Faults = slices.Concat([]Fault{
 	{Name: "slow clients", do: func(f *faultSite) func() { return f.startSlowClients() }},
 }, driveFaults, partialFaults)
 
-func (f *faultSite) restart()  { f.c.Restart(f.i) }
-func (f *faultSite) healDisk() { f.c.Disk(f.i).Set(Trouble{}) }
+func (f *faultSite) restart() { f.c.Restart(f.i) }
+
+// slowDisk delays syncs. A [Trouble] also delays those during which Pebble holds a mutex, which would stop virtual
+// time, so a simulation uses syncDelays.
+func (f *faultSite) slowDisk(mean time.Duration) {
+	if f.c.Sim() != nil {
+		f.c.nodes[f.i].delays.slow.Store(int64(2 * mean))
+		return
+	}
+	f.c.Disk(f.i).Set(Trouble{Sync: mean})
+}
+
+// stallDisk blocks writes, or in a simulation the syncs that slowDisk delays.
+func (f *faultSite) stallDisk() {
+	if f.c.Sim() != nil {
+		f.c.nodes[f.i].delays.stall.Store(true)
+		return
+	}
+	f.c.Disk(f.i).Set(Trouble{Stalled: true})
+}
+
+func (f *faultSite) healDisk() {
+	f.c.Disk(f.i).Set(Trouble{})
+	f.c.nodes[f.i].delays.slow.Store(0)
+	f.c.nodes[f.i].delays.stall.Store(false)
+}
 
 func (f *faultSite) skewClock(ahead time.Duration) (mend func()) {
 	f.c.SetClock(f.i, ahead)

@@ -141,10 +141,10 @@ type Sim struct {
 
 // machine is the simulated computer of one node.
 type machine struct {
+	syncDelays
+
 	host  *simnet.Host // the machine's network endpoint since its last boot
 	mem   *vfs.MemFS
-	slow  atomic.Int64 // upper bound of a sync's duration, in nanoseconds
-	stall atomic.Bool  // syncs do not finish
 	full  atomic.Bool
 	clock atomic.Int64 // how far the machine's clock is ahead, in nanoseconds
 }
@@ -414,6 +414,35 @@ var (
 	slowOps   = []errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo}
 )
 
+// syncDelays make a disk slow or stalled without stopping virtual time, because they apply only to slowPaths.
+type syncDelays struct {
+	slow  atomic.Int64 // upper bound of a sync's duration, in nanoseconds
+	stall atomic.Bool  // syncs do not finish
+}
+
+func (d *syncDelays) delay(op errorfs.Op) {
+	if !slices.Contains(slowOps, op.Kind) || !isInFolders(op.Path, slowPaths) {
+		return
+	}
+
+	for d.stall.Load() {
+		time.Sleep(time.Second)
+	}
+	if slow := d.slow.Load(); slow > 0 {
+		h := fnv.New64()
+		_, _ = fmt.Fprint(h, op.Path, time.Now().UnixNano())
+		time.Sleep(time.Duration(h.Sum64() % uint64(slow)))
+	}
+}
+
+// wrap returns a file system that has these delays.
+func (d *syncDelays) wrap(fs vfs.FS) vfs.FS {
+	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		d.delay(op)
+		return nil
+	}))
+}
+
 // fullDiskPaths are the only folders in which a simulated full disk makes writes fail. Other writes
 // still succeed, because Pebble does not survive a full disk. A real node protects Pebble by
 // refusing writes once free space falls below a limit.
@@ -429,16 +458,7 @@ func isInFolders(path string, folders []string) bool {
 // disk returns the machine's file system with its faults.
 func (m *machine) disk() vfs.FS {
 	return errorfs.Wrap(m.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if slices.Contains(slowOps, op.Kind) {
-			for m.stall.Load() && isInFolders(op.Path, slowPaths) {
-				time.Sleep(time.Second)
-			}
-			if slow := m.slow.Load(); slow > 0 && isInFolders(op.Path, slowPaths) {
-				h := fnv.New64()
-				_, _ = fmt.Fprint(h, op.Path, time.Now().UnixNano())
-				time.Sleep(time.Duration(h.Sum64() % uint64(slow)))
-			}
-		}
+		m.delay(op)
 		if m.full.Load() && slices.Contains(fullDiskOps, op.Kind) && isInFolders(op.Path, fullDiskPaths) {
 			return syscall.ENOSPC
 		}

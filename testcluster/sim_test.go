@@ -61,11 +61,7 @@ var simScenarios = []struct {
 	{"bin updates", false, TestBinUpdates},
 	{"burn races", true, TestBurnRaces},
 	{"two dead are removed", true, TestTwoDeadAreRemoved},
-	{"chaos", true, func(t *testing.T) {
-		t.Helper()
-		testcluster.SimOf(t).UseLog(cluster.LogBolt) // the final replay reads the log from real files
-		TestChaos(t)
-	}},
+	{"chaos", true, TestChaos},
 }
 
 // TestSimScenarios runs the tests of normal operation and of failures in virtual
