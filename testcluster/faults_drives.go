@@ -1,11 +1,12 @@
 package testcluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringbin/storage"
+	"ringbin/testcluster/client"
 	"ringbin/testcluster/wait"
 )
 
@@ -62,7 +63,7 @@ func (f *faultSite) corruptDrive() (mend func()) {
 		if form, err := f.c.Node(f.i).Form(cid); err == nil {
 			cid = form.Content // clients cannot name a shard
 		}
-		if _, err := f.c.Client(f.i, "").Get(cid); err != nil && strings.HasPrefix(err.Error(), "I2") {
+		if _, err := f.c.Client(f.i, "").Get(cid); errors.Is(err, client.ErrWrongContent) {
 			f.c.tb.Errorf("a corrupt drive of node %d: %v", f.i, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/client"
 	"ringbin/testcluster/testenv"
 )
 
@@ -108,7 +110,7 @@ func observe(t *testing.T, p *testcluster.Processes, node int, key string) strin
 		if ended, err := p.EndedWithin(node, 0); ended {
 			return fmt.Sprintf("stopped while it served (%v): %s", err, lastError(p.LogText(node)))
 		}
-		if _, err := p.Client(node, "").Get(cid); err != nil && strings.Contains(err.Error(), "I2") {
+		if _, err := p.Client(node, "").Get(cid); errors.Is(err, client.ErrWrongContent) {
 			wrong++
 		} else if err != nil {
 			refused++

@@ -269,7 +269,10 @@ func TestSimLogIsKeptForFollowersWithinItsLimit(t *testing.T) {
 		k, s, follower := newBucketKey(t, c), c.Node(0).Service(), accounts.Caller{Backups: true}
 		k.put(t, c, 0, "/photos", "", nil)
 		start, err := node.ReadFeed(t.Context(), s, follower, feed.Position{})
-		if err = cmp.Or(err, node.ReportProgress(t.Context(), s, follower, feed.Progress{Name: "slow", Log: "1", Index: start.Head.Index})); err != nil {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := node.ReportProgress(t.Context(), s, follower, feed.Progress{Name: "slow", Log: "1", Index: start.Head.Index}); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []struct {

@@ -11,7 +11,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +21,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/client"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -408,7 +408,7 @@ func (l *simLoad) read(r *rand.Rand) error {
 	}
 	cid := known[r.IntN(len(known))]
 	_, err := l.c.Client(anyOf(l.c, r), "").Get(cid)
-	if err != nil && (strings.HasPrefix(err.Error(), "get: 404") || strings.HasPrefix(err.Error(), "get: 410") || strings.HasPrefix(err.Error(), "I2")) {
+	if errors.Is(err, client.ErrAbsent) || errors.Is(err, client.ErrWrongContent) {
 		return fmt.Errorf("I1: acknowledged %s: %w", cid, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -219,17 +220,28 @@ func (f *Factory) PutUntil(ctx context.Context, first int, key string, content [
 	}
 }
 
+// Errors of [Client.Get].
+var (
+	// ErrWrongContent means that a node has returned bytes that do not match the CID (invariant I2).
+	ErrWrongContent = errors.New("I2")
+	// ErrAbsent means that a node has responded with 404 or 410.
+	ErrAbsent = errors.New("get")
+)
+
 // Get reads content through this client's node and verifies it against its CID.
 func (cl *Client) Get(cid storage.CID) ([]byte, error) {
 	a, err := cl.Do(http.MethodGet, "/api/content/"+cid.String(), nil, nil)
 	if err != nil {
 		return nil, err
 	}
+	if a.Status == http.StatusNotFound || a.Status == http.StatusGone {
+		return nil, fmt.Errorf("%w: %d %s", ErrAbsent, a.Status, a.Body)
+	}
 	if a.Status != http.StatusOK {
 		return nil, fmt.Errorf("get: %d %s", a.Status, a.Body)
 	}
 	if got := storage.SumCID(a.Body); got != cid {
-		return nil, fmt.Errorf("I2: a complete answer for %s has other bytes: %s", cid, got)
+		return nil, fmt.Errorf("%w: a complete answer for %s has other bytes: %s", ErrWrongContent, cid, got)
 	}
 	return a.Body, nil
 }
