@@ -22,6 +22,7 @@ import (
 // TestScheduledBackupIntoOwnBucket sends the backups of an encrypting cluster through a proxy to one of its followers.
 func TestScheduledBackupIntoOwnBucket(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	var follower atomic.Pointer[url.URL]
 	proxy := httptest.NewServer(&httputil.ReverseProxy{
 		Transport: &http.Transport{DisableKeepAlives: true},

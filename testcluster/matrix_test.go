@@ -125,6 +125,7 @@ func TestLeaderAmongNonVoters(t *testing.T) {
 // (invariant I15) and keep its ring.
 func TestRemovedNodeComesBack(t *testing.T) {
 	onlyInChaos(t)
+	runBesideOthers(t)
 	c := testcluster.Start(t, 4, testcluster.Options{})
 	_, key := c.Account(1000)
 	if _, _, err := c.Client(0, key).Put(content(1, 500), 30); err != nil {
@@ -160,6 +161,7 @@ func TestRemovedNodeComesBack(t *testing.T) {
 // join or change anything.
 func TestUnknownNodeIsIgnored(t *testing.T) {
 	onlyInChaos(t)
+	runBesideOthers(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(1000)
 	before, _ := c.Node(0).Rings()

@@ -18,6 +18,7 @@ import (
 // what a lost node and a lost quorum mean.
 func TestOperatorDrainsInBrowser(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	c := testcluster.Start(t, 4, testcluster.Options{})

@@ -20,6 +20,7 @@ import (
 // dies in the middle of a backup, and later a follower and the store. The backup is then verified and restored.
 func TestProcessBackupOnSchedule(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	bin := testcluster.Build(t)
 	ringbin := func(args ...string) string {
 		t.Helper()

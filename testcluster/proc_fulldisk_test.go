@@ -24,6 +24,7 @@ const tinyDiskBytes = 256 << 20
 // TestCompletelyFullDisk runs nodes on volumes on which another program takes every byte that becomes free.
 func TestCompletelyFullDisk(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	bin := testcluster.Build(t)
 	t.Run("one node", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "bolt") })
 	t.Run("one node with the Pebble log", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "pebble") })

@@ -65,6 +65,7 @@ var apiNames = regexp.MustCompile(`(?i)HashBin|Paste69|JSONBin|PasteWizard`)
 // no page names an API outside its small print and the descriptions of settings.
 func TestProcessPlainWords(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)
@@ -100,6 +101,7 @@ func TestProcessPlainWords(t *testing.T) {
 // what waits and what happened, and takes the paste down. The killed node comes back, and has the same record.
 func TestProcessOperatorsMorning(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	p.Account(1250)
@@ -129,6 +131,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 // taken, the target can be changed, and the row has the clicks from before and after.
 func TestProcessShortLinkRows(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)

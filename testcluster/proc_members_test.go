@@ -17,6 +17,7 @@ import (
 // comes back. It must still have its place.
 func TestCloneOfProcesses(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	bin := testcluster.Build(t)
 	_, port, err := net.SplitHostPort(testcluster.FreeAddr(t))
 	if err != nil {

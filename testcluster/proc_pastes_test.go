@@ -146,6 +146,7 @@ func (u *pasteUser) clicked(i int, id string, want int64) {
 // first. Then nodes are killed one at a time, and everything must still work.
 func TestProcessPastes(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	const target = "https://example.com/a?b=c"
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	u := newPasteUser(t, p)

@@ -20,6 +20,7 @@ import (
 // metadata is empty, and only its Raft log names the other members.
 func TestMemberWithAnotherSecret(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	bin := testcluster.Build(t)
 	t.Run("after a shutdown", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Stop) })
 	t.Run("after a crash", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Kill) })

@@ -17,6 +17,7 @@ import (
 // encrypted paste. The browser reads what "ringbin paste --encrypt" made. No log has a key.
 func TestProcessSecrets(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	u := newPerson(t)
 	program := testcluster.Build(t)
 	p := testcluster.StartProcesses(t, program, 3)

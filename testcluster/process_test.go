@@ -40,6 +40,7 @@ func noLongGap(t *testing.T, w *testcluster.Writers, since time.Time) {
 // over anything.
 func TestProcesses(t *testing.T) {
 	testenv.Long(t)
+	runBesideOthers(t)
 	bin := testcluster.Build(t)
 	t.Run("leader is killed", func(t *testing.T) { leaderProcessIsKilled(t, bin) })
 	t.Run("all are killed", func(t *testing.T) { allProcessesAreKilled(t, bin) })

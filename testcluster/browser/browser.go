@@ -28,6 +28,7 @@ func Start(t *testing.T) context.Context {
 		t.Skip("NO BROWSER: no page was opened. Install chromium (Debian: apt-get install chromium), or name one in CHROMIUM")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.UserDataDir(t.TempDir()))
+	options = append(options, chromedp.WSURLReadTimeout(Timeout)) // a busy machine needs more than the default of 20 s
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium's own sandbox refuses root
 	}
