@@ -42,8 +42,8 @@ func (f *follower) measureBacklog(ctx context.Context) (d demand, err error) {
 	if st == nil {
 		return d, nil
 	}
-	if f.copying != nil {
-		if d, err = st.measureAbsent(ctx, f.store, *f.copying); err != nil {
+	if f.phase.get() == phaseCopying {
+		if d, err = st.measureAbsent(ctx, f.store, f.copied); err != nil {
 			return d, err
 		}
 	}

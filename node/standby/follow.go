@@ -126,6 +126,7 @@ func (s *site) becomeStandby(link datadir.Link, own datadir.StandbyState) error 
 
 // newFollower returns a follower that erases and repairs nothing if `o` is nil.
 func newFollower(s *site, source Source, o *FollowOptions) *follower {
+	s.phase = newPhaseMachine(s.record(), s.fail)
 	return &follower{site: s, source: source, view: &view{started: time.Now()}, upkeep: newUpkeep(s, o)}
 }
 

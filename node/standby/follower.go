@@ -32,10 +32,9 @@ type follower struct {
 
 	// next is the state that is being prepared after a gap, or while the primary has erased content that the entries
 	// refer to. A restart discards it, but keeps its blobs.
-	next    *state
-	copying *storage.CID // how far the content of its snapshot is stored; nil: all of it
+	next   *state
+	copied storage.CID // in phaseCopying, how far the content of its snapshot is stored
 
-	halted  error // why no entry is applied until a restart
 	backlog backlog
 
 	unreadableSince time.Time
@@ -55,15 +54,24 @@ func (f *follower) target() *state {
 
 // step is one round. It reports whether the current state has all writes from before the call.
 func (f *follower) step(ctx context.Context) (caughtUp bool, err error) {
-	if f.copying != nil {
+	switch f.phase.get() {
+	case phaseCopying:
 		return false, f.copyContent(ctx)
-	}
-	st, began := f.target(), time.Now()
-	if stopped := f.record().Stopped; stopped != "" {
+	case phaseStopped:
 		_, err := f.readFeed(ctx, feed.Position{}) // only to find out whether to report
 		f.view.setReporting(err == nil, f.current.position().Index)
-		return false, errors.New(stopped)
+		return false, f.phase.blockedBy()
+	case phaseEmpty, phaseResync: // the batch says where a snapshot begins
+	case phaseHalted: // the batch may show a reason to stop
+	case phaseFollowing, phaseUnverified, phaseKeeping, phaseSparing, phaseReplaying:
 	}
+	return f.followBatch(ctx)
+}
+
+// followBatch reads the primary's next batch, and acts on it.
+func (f *follower) followBatch(ctx context.Context) (caughtUp bool, err error) {
+	began := time.Now()
+	st := f.target()
 	b, err := f.readFeed(ctx, st.position())
 	if errors.Is(err, errOtherCluster) && f.hasFoundSuccessor(b) {
 		return false, f.turnToSuccessor()
@@ -73,22 +81,28 @@ func (f *follower) step(ctx context.Context) (caughtUp bool, err error) {
 		f.view.setReporting(false, 0) // a report would overwrite the evidence of a rollback
 		return false, err
 	}
+
 	entries, why := f.checkHistory(st, b)
 	switch {
 	case why != "":
 		return false, f.stop(why)
-	case f.halted != nil:
+	case f.phase.get() == phaseHalted:
 		f.view.setReporting(true, st.position().Index)
-		return false, f.halted
-	case why != "", b.Break != "":
+		return false, f.phase.blockedBy()
+	case b.Break != "":
 		return false, f.loadSnapshot(ctx, b)
 	}
+
 	f.view.setReporting(true, st.Index)
-	if err := f.storeAndApply(ctx, b, entries); err != nil || b.StateHash == nil || f.next != nil {
+	if err := f.storeAndApply(ctx, b, entries); err != nil {
 		return false, err
 	}
-	f.view.setCaughtUp(began, b.Now)
-	return true, nil
+
+	caughtUp = b.StateHash != nil && f.target() == f.current
+	if caughtUp {
+		f.view.setCaughtUp(began, b.Now)
+	}
+	return caughtUp, nil
 }
 
 func (f *follower) readFeed(ctx context.Context, after feed.Position) (feed.Batch, error) {
@@ -144,26 +158,28 @@ func (f *follower) checkHistory(st *state, b feed.Batch) (entries []feed.Entry, 
 
 // stop keeps the current state as it is until the operator decides. If there is none to protect, the copy starts again.
 func (f *follower) stop(why string) error {
-	if f.current != nil && !f.record().Resync {
-		f.halted = f.recordStop(why)
+	cause := f.phase.blockedBy()
+	if hasPrimaryState(f.record()) {
+		cause = f.recordStop(why)
 	}
-	return cmp.Or(f.discardNext(), f.halted, errors.New(why))
-}
 
-// recordStop returns the reason for a stop as an error.
-func (s *site) recordStop(why string) error {
-	why = "stopped, because " + why + `. If the primary has lost writes, this standby may have their only copy: promote it. ` +
-		`Otherwise, run "ringbin standby follow --resync" once, which copies the primary's state and keeps this one too`
-	if err := s.save(func(r *datadir.Standby) { r.Stopped = why }); err != nil {
-		s.fail(fmt.Errorf("%s: %w", why, err))
+	if err := f.discardNext(); err != nil {
+		return err
+	}
+	if cause != nil {
+		return cause
 	}
 	return errors.New(why)
 }
 
+// discardNext removes the next state, if there is one. It leads to a phase that erases nothing.
 func (f *follower) discardNext() error {
-	err := f.next.close()
-	f.next, f.copying = nil, nil
-	return cmp.Or(err, f.tidy())
+	closeErr := f.next.close()
+	f.next = nil
+	f.phase.enter(phaseWithoutNext(f.record()))
+
+	tidyErr := f.tidy()
+	return cmp.Or(closeErr, tidyErr)
 }
 
 func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) (err error) {
@@ -171,17 +187,18 @@ func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) (err error) {
 		return err
 	}
 	f.Logger.Info("loading a snapshot of the primary", "cluster", b.Cluster, "index", b.Head.Index)
-	f.upkeep.spare(nil, true)
+	f.upkeep.spare(nil)
 	f.view.setReporting(true, b.Head.Index)
 	err = f.report(ctx) // from here on, the nodes keep their logs
-	replacesState := f.current != nil && !f.record().Resync
+	replacesState := hasPrimaryState(f.record())
 	if storage.KindOf(err) == storage.KindConflict && replacesState {
 		return err // a primary that records no reports cannot show that it was not rewound behind the gap
 	}
 	if f.next, err = f.obtainSnapshot(ctx, b); err != nil {
 		return errors.Join(err, f.tidy())
 	}
-	f.copying = new(storage.CID)
+	f.copied = storage.CID{}
+	f.phase.enter(phaseCopying)
 	return nil
 }
 
@@ -204,7 +221,7 @@ func (f *follower) copyContent(ctx context.Context) error {
 	}
 	err := f.store.IndexDriveFiles(ctx, f.next.mark())
 	if err == nil {
-		err = f.next.forEachPage(ctx, f.copying, func(cids []storage.CID) error {
+		err = f.next.forEachPage(ctx, &f.copied, func(cids []storage.CID) error {
 			short, err := f.fetchFor(ctx, f.next, f.selectAbsent(ctx, cids, how))
 			if err == nil && short.unreadable != nil {
 				f.next.Incomplete = true
@@ -217,7 +234,7 @@ func (f *follower) copyContent(ctx context.Context) error {
 		})
 	}
 	if err == nil {
-		f.copying = nil
+		f.phase.enter(phaseReplaying)
 	}
 	return err
 }
@@ -252,7 +269,10 @@ func (f *follower) storeAndApply(ctx context.Context, b feed.Batch, entries []fe
 		addAll(blobs, e.Blobs)
 		addAll(burnable, e.Burnable)
 	}
-	f.upkeep.spare(blobs, f.next != nil)
+	f.upkeep.spare(blobs)
+	if f.phase.get() == phaseSparing {
+		f.phase.enter(storedPhase(f.record()))
+	}
 	short, err := f.fetchFor(ctx, f.target(), f.selectAbsent(ctx, slices.SortedFunc(maps.Keys(blobs), storage.CID.Compare), existing))
 	if err != nil {
 		return err
@@ -261,11 +281,13 @@ func (f *follower) storeAndApply(ctx context.Context, b feed.Batch, entries []fe
 	burned := slices.DeleteFunc(slices.Clone(short.erased), func(cid storage.CID) bool { return !burnable[cid] })
 	complete := len(burned) == len(short.erased)
 	if f.next == nil && !complete {
-		f.upkeep.spare(nil, true)
+		f.phase.enter(phaseSparing)
+		f.upkeep.spare(nil)
 		if f.next, err = f.copyState(f.current); err != nil {
 			return errors.Join(err, f.tidy())
 		}
 		f.next.Incomplete = f.record().State.Incomplete
+		f.phase.enter(phaseReplaying)
 	}
 	st := f.target()
 	st.Burned = append(st.selectLive(st.Burned), burned...)
@@ -311,8 +333,9 @@ func (f *follower) advance(st *state, b feed.Batch, entries []feed.Entry) error 
 	if err := st.apply(entries, b.StateHash); errors.Is(err, meta.ErrOtherHash) {
 		return f.stop("the primary's entries lead to another state hash here")
 	} else if err != nil {
-		f.halted = fmt.Errorf("stopped, because an entry cannot be applied (%w). Install the primary's version, and restart the standby", err)
-		return f.halted
+		err = fmt.Errorf("stopped, because an entry cannot be applied (%w). Install the primary's version, and restart the standby", err)
+		f.phase.enterBecause(phaseHalted, err)
+		return err
 	}
 	st.Level = st.fsm.Level()
 	if n := len(b.Entries); n > 0 {
@@ -352,6 +375,7 @@ func (f *follower) switchToNext(ctx context.Context) error {
 		return err
 	}
 	f.current, f.next = f.next, nil
+	f.phase.enter(phaseSparing)
 	f.Logger.Info("the standby has caught up", "cluster", f.current.Cluster, "index", f.current.Index)
 	err = errors.Join(old.close(), f.dir.WriteFile(f.FS.PathJoin(datadir.States, filledFile), nil), f.tidy())
 	f.upkeep.start(ctx)

@@ -96,9 +96,15 @@ func Swap(ctx context.Context, o Options) error {
 		if !s.record().Former.Exists() {
 			return errNoFormer
 		}
+
+		notice := stopNotice{
+			summary: "stopped, because its states were swapped",
+			advice:  `Run "ringbin standby reclaim", and then promote it or use --resync`,
+		}
 		return s.save(func(r *datadir.Standby) {
 			r.State, r.Former = r.Former, r.State
-			r.State.Incomplete, r.Stopped = true, `stopped, because its states were swapped. Run "ringbin standby reclaim", and then promote it or use --resync`
+			r.State.Incomplete = true
+			r.Stopped = notice.encode()
 		})
 	})
 }

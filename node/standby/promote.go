@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringbin/cluster"
@@ -122,8 +121,7 @@ func (p *promotion) checkRecord(id datadir.Identity) error {
 		p.warn("the primary's upgrade is not complete, but the new cluster will use this version's level: upgrade each machine that is to follow or join it")
 	}
 	if r.Stopped != "" {
-		why, _, _ := strings.Cut(r.Stopped, ". ")
-		p.warn("the standby had %s", why)
+		p.warn("the standby had %s", storedStop(r).summary)
 	}
 	if r.Stopped != "" && r.State.Unverified {
 		p.warn("it was catching up, so its last entries were not compared with the primary's state hash")

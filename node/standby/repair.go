@@ -95,7 +95,7 @@ func (r *repair) attempt(ctx context.Context) (err error) {
 	if err != nil || !r.wanted.isEmpty() {
 		return err
 	}
-	if r.store.Rebuilding() && r.mayErase() { // the new database has all that the only state needs
+	if r.store.Rebuilding() && r.phase.get().mayErase() { // the new database has all that the only state needs
 		err = r.store.FinishRebuild()
 	}
 	return cmp.Or(err, r.markIncomplete(false))

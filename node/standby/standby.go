@@ -55,9 +55,10 @@ type site struct {
 
 	dir        *datadir.Dir
 	store      *blob.Store
-	current    *state // nil before the first copy is complete, and after damage
-	damage     error  // why the current state is not open
-	stopped    bool   // it is open for one command, and does not follow
+	current    *state        // nil before the first copy is complete, and after damage
+	damage     error         // why the current state is not open
+	oneCommand bool          // it is open for one command, and does not follow
+	phase      *phaseMachine // nil without a follower
 	wanted     *wanted
 	condemned  func([]storage.CID) // gets the blobs that a state has made erasable
 	sawCorrupt atomic.Bool         // since the last change of the current state
@@ -114,7 +115,7 @@ func withStopped(ctx context.Context, o Options, work func(context.Context, *sit
 		if id := s.dir.Identity(); id.Format != datadir.FormatStandby {
 			return refusal(`%s is not a standby, but a node of cluster %s: start it with "ringbin serve"`, o.DataDir, id.Cluster)
 		}
-		s.stopped = true
+		s.oneCommand = true
 		if err := s.open(ctx, -1); err != nil { // the space that a standby keeps free is meant for its promotion
 			return err
 		}

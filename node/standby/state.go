@@ -59,7 +59,7 @@ func (s *site) statePath(folder string) string {
 func newFolder() string { return strings.ToLower(rand.Text()[:10]) }
 
 func (s *site) openMeta(path string) (*meta.FSM, error) {
-	return meta.Open(path, meta.Options{FS: s.FS, Logger: s.Logger, Brief: s.stopped, OnHalt: s.fail, OnCondemned: func(cids []storage.CID) { s.condemned(cids) }})
+	return meta.Open(path, meta.Options{FS: s.FS, Logger: s.Logger, Brief: s.oneCommand, OnHalt: s.fail, OnCondemned: func(cids []storage.CID) { s.condemned(cids) }})
 }
 
 // openState opens an existing state.

@@ -92,7 +92,7 @@ func (f *follower) recordOutcome(ctx context.Context, err error) {
 	default:
 		f.Logger.Warn("the standby does not follow", "err", text)
 	}
-	v.failure, v.lasting, v.lacking = text, f.halted != nil || needsOperator(err), lacking
+	v.failure, v.lasting, v.lacking = text, f.phase.get().isBlocked() || needsOperator(err), lacking
 }
 
 // needsOperator reports whether a round would fail in the same way until the operator acts.
@@ -108,7 +108,7 @@ func (f *follower) status() Status {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := Status{
-		Health: health.Health{Status: "unavailable", Ready: r.State.Exists() && !r.Resync, Reasons: []health.Reason{}},
+		Health: health.Health{Status: "unavailable", Ready: hasPrimaryState(r), Reasons: []health.Reason{}},
 		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index, LastError: v.failure,
 		MissingBlobs: f.upkeep.missing.Load(), ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
 		Space: space, Warning: space.describeLow(), LackingBytes: v.lacking.total(),

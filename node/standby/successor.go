@@ -26,7 +26,7 @@ func mayFollowSuccessor(id datadir.Identity, h meta.SiteHandover, clusterID stri
 
 // hasFoundSuccessor reports whether the standby should turn to the cluster that has sent a batch.
 func (f *follower) hasFoundSuccessor(b feed.Batch) bool {
-	if f.stopped || f.current == nil || f.record().Resync {
+	if f.oneCommand || !hasPrimaryState(f.record()) {
 		return false
 	}
 	return mayFollowSuccessor(f.dir.Identity(), f.current.fsm.Handover(), b.Cluster)
@@ -40,7 +40,7 @@ func (f *follower) turnToSuccessor() error {
 	if err := f.discardNext(); err != nil {
 		return err
 	}
-	return f.save(func(r *datadir.Standby) { r.Resync, r.Reported = true, 0 })
+	return f.recordResync()
 }
 
 // isFromRetired reports whether a standby that has turned to a successor has reached the old primary again.

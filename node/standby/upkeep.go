@@ -24,9 +24,8 @@ type upkeep struct {
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup
 
-	turn     chan struct{}        // has an element while the state is changed or judged; protects the fields below
+	turn     chan struct{}        // has an element while the state is changed or judged; protects incoming
 	incoming map[storage.CID]bool // the next entries refer to them
-	spareAll bool
 }
 
 func newUpkeep(s *site, o *FollowOptions) *upkeep {
@@ -42,7 +41,7 @@ func newUpkeep(s *site, o *FollowOptions) *upkeep {
 
 // start begins the work, unless the state is about to be replaced. The current state must stay the same until stop returns.
 func (u *upkeep) start(ctx context.Context) {
-	if u.o == nil || u.current == nil || u.record().Resync {
+	if u.o == nil || !hasPrimaryState(u.record()) {
 		return
 	}
 	ctx, u.cancel = context.WithCancel(ctx)
@@ -63,11 +62,13 @@ func (u *upkeep) takeTurn() (end func()) {
 	return func() { <-u.turn }
 }
 
-// spare keeps some blobs, or all, from being erased until the state has changed. The caller may then rely on those that exist.
-func (u *upkeep) spare(blobs map[storage.CID]bool, all bool) {
+// spare keeps blobs from being erased until the state has changed, and waits for the erasures that were decided
+// earlier. The caller may then rely on those of them that exist, or on all blobs if the phase erases nothing.
+func (u *upkeep) spare(blobs map[storage.CID]bool) {
 	end := u.takeTurn()
-	u.incoming, u.spareAll = blobs, all
+	u.incoming = blobs
 	end()
+
 	u.replicas.AwaitErasures()
 }
 
@@ -75,21 +76,21 @@ func (u *upkeep) spare(blobs map[storage.CID]bool, all bool) {
 // after a failure, because a crash could bring back references to the erased blobs.
 func (u *upkeep) whileChanging(change func() error) error {
 	defer u.takeTurn()()
-	err := change()
-	u.incoming, u.spareAll = nil, err != nil
-	return err
-}
 
-// mayErase reports whether the current state can be trusted, and is the only one that needs blobs. The caller has the turn.
-func (u *upkeep) mayErase() bool {
-	r := u.record()
-	return !u.spareAll && !r.Former.Exists() && r.Stopped == "" && !r.State.Unverified
+	err := change()
+	u.incoming = nil
+	if err != nil {
+		u.phase.enter(phaseSparing)
+		return err
+	}
+	u.phase.enter(storedPhase(u.record()))
+	return nil
 }
 
 // standings gives the deletion rule its facts. A standby owns every blob of referenced content, whatever its form is at the primary.
 func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 	defer u.takeTurn()()
-	mayErase := u.mayErase()
+	mayErase := u.phase.get().mayErase()
 	all, err := u.current.fsm.Standings("", cids)
 	for i := range all {
 		s := &all[i]
