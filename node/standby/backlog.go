@@ -31,7 +31,9 @@ func (f *follower) estimateLack(ctx context.Context) lack {
 		if err != nil && ctx.Err() == nil {
 			f.Logger.Warn("the estimate of the missing space is incomplete", "err", err)
 		}
-		f.backlog.demand, f.backlog.stored = d, stored
+
+		f.backlog.demand = d
+		f.backlog.stored = stored
 		f.backlog.pace.Rest(began)
 	}
 	return measureSpace(f.store).lackFor(f.backlog.demand)
@@ -43,7 +45,8 @@ func (f *follower) measureBacklog(ctx context.Context) (d demand, err error) {
 		return d, nil
 	}
 	if f.phase.get() == phaseCopying {
-		if d, err = st.measureAbsent(ctx, f.store, f.copied); err != nil {
+		d, err = st.measureAbsent(ctx, f.store, f.copied)
+		if err != nil {
 			return d, err
 		}
 	}
@@ -54,10 +57,7 @@ func (f *follower) measureBacklog(ctx context.Context) (d demand, err error) {
 		if err != nil || len(b.Entries) == 0 {
 			return d, err
 		}
-		blobs := map[storage.CID]bool{}
-		for _, e := range b.Entries {
-			addAll(blobs, e.Blobs)
-		}
+		blobs := blobsOf(b.Entries)
 		d.addAbsent(f.store, slices.Collect(maps.Keys(blobs)))
 
 		if b.StateHash != nil {
@@ -80,7 +80,8 @@ func (st *state) measureAbsent(ctx context.Context, store *blob.Store, cursor st
 func describeFull(r datadir.Standby, l lack) string {
 	text := "waiting, because the disk or the drives are full, and " + l.describe()
 	if r.State.Exists() {
-		text += ". Deleting old data at the primary does not help, because the standby keeps its last complete state until it has the newer content too"
+		text += ". Deleting old data at the primary does not help, " +
+			"because the standby keeps its last complete state until it has the newer content too"
 	}
 	if r.Former.Exists() {
 		text += `. It also keeps a former state, which "ringbin standby reclaim" describes`

@@ -59,6 +59,7 @@ func Follow(ctx context.Context, o FollowOptions) error {
 	if err := o.Check(); err != nil {
 		return err
 	}
+
 	err := withSite(ctx, o.Options, func(ctx context.Context, s *site) error {
 		if err := s.prepare(ctx, o); err != nil {
 			return err
@@ -66,15 +67,19 @@ func Follow(ctx context.Context, o FollowOptions) error {
 		if err := s.open(ctx, o.FreeFloorBytes); err != nil {
 			return err
 		}
+
 		if s.damage != nil && !s.record().Resync {
 			return s.damage
 		}
 		if why := s.describeBadDrive(); why != "" && s.current == nil {
 			return refusal("%s", why)
 		}
+
 		f := newFollower(s, o.Source, &o)
-		return errors.Join(f.run(ctx, o.OnStart), f.close())
+		err := f.run(ctx, o.OnStart)
+		return errors.Join(err, f.close())
 	})
+
 	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 		return nil
 	}
@@ -88,12 +93,16 @@ func isUnusualInName(r rune) bool {
 // prepare records the options in node.json. An existing standby starts without its primary; all else first asks that.
 func (s *site) prepare(ctx context.Context, o FollowOptions) error {
 	id := s.dir.Identity()
-	r, isStandby, isNew := id.Standby, id.Format == datadir.FormatStandby, id.Format == 0
+	r := id.Standby
+	isStandby := id.Format == datadir.FormatStandby
+	isNew := id.Format == 0
+
 	switch {
 	case isStandby && !o.Resync:
 		return s.save(func(r *datadir.Standby) { r.Link = o.Link })
 	case isNew && (o.Reuse || o.Resync):
-		return refusal("%s has no data: check --data-dir and that its disk is mounted, or omit --reuse and --resync for a new standby", s.DataDir)
+		return refusal("%s has no data: check --data-dir and that its disk is mounted, "+
+			"or omit --reuse and --resync for a new standby", s.DataDir)
 	case !isStandby && !isNew:
 		return s.convertMember(ctx, o)
 	case r.Former.Exists():
@@ -118,7 +127,12 @@ func (s *site) becomeStandby(link datadir.Link, own datadir.StandbyState) error 
 	return s.dir.UpdateIdentity(func(id *datadir.Identity) {
 		if id.Format != datadir.FormatStandby {
 			node := datadir.NewNodeID()
-			*id = datadir.Identity{Format: datadir.FormatStandby, Node: node, Incarnation: 1, Cluster: cluster.DeriveID([]storage.NodeID{node})}
+			*id = datadir.Identity{
+				Format:      datadir.FormatStandby,
+				Node:        node,
+				Incarnation: 1,
+				Cluster:     cluster.DeriveID([]storage.NodeID{node}),
+			}
 		}
 		id.Standby = datadir.Standby{Link: link, State: own, Resync: own.Exists()}
 	})
@@ -140,13 +154,20 @@ func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
 	if err := f.tidy(); err != nil {
 		return err
 	}
+
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { periodic.Repeat(ctx, driveCheckEvery, nil, f.attachDrives) })
 	wg.Go(func() { f.runReports(ctx) })
 	f.upkeep.start(ctx)
 	onStart(f.status)
-	for backoff := pollEvery; ; {
+
+	return f.runRounds(ctx)
+}
+
+func (f *follower) runRounds(ctx context.Context) error {
+	backoff := pollEvery
+	for {
 		began := time.Now()
 		caughtUp, err := f.step(ctx)
 		if caughtUp || storage.KindOf(err) == storage.KindFull {
@@ -155,10 +176,15 @@ func (f *follower) run(ctx context.Context, onStart func(func() Status)) error {
 
 		var pause time.Duration
 		if err != nil {
-			pause, backoff = backoff, min(2*backoff, retryPauseMax)
-		} else if backoff = pollEvery; caughtUp {
+			pause = backoff
+			backoff = min(2*backoff, retryPauseMax)
+		} else {
+			backoff = pollEvery
+		}
+		if caughtUp {
 			pause = pollEvery - time.Since(began)
 		}
+
 		if ctx.Err() == nil {
 			f.recordOutcome(ctx, err)
 		}

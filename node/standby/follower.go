@@ -22,6 +22,25 @@ const (
 	lostAfterTries = 3
 )
 
+// failureStreak counts the consecutive attempts in which the primary could not read some content.
+type failureStreak struct {
+	tries int
+	since time.Time
+}
+
+func (s *failureStreak) record(now time.Time) {
+	if s.tries == 0 {
+		s.since = now
+	}
+	s.tries++
+}
+
+func (s *failureStreak) reset() { s.tries = 0 }
+
+func (s *failureStreak) countsAsLost(now time.Time) bool {
+	return s.tries >= lostAfterTries && now.Sub(s.since) >= lostAfter
+}
+
 // follower applies the primary's entries. Only one goroutine calls its methods.
 type follower struct {
 	*site
@@ -35,10 +54,8 @@ type follower struct {
 	next   *state
 	copied storage.CID // in phaseCopying, how far the content of its snapshot is stored
 
-	backlog backlog
-
-	unreadableSince time.Time
-	unreadableTries int
+	backlog    backlog
+	unreadable failureStreak
 }
 
 // errOtherCluster is wrapped by the error for a URL of the wrong cluster.
@@ -77,7 +94,7 @@ func (f *follower) followBatch(ctx context.Context) (caughtUp bool, err error) {
 		return false, f.turnToSuccessor()
 	}
 	if err != nil {
-		f.unreadableTries = 0
+		f.unreadable.reset()
 		f.view.setReporting(false, 0) // a report would overwrite the evidence of a rollback
 		return false, err
 	}
@@ -110,6 +127,7 @@ func (f *follower) readFeed(ctx context.Context, after feed.Position) (feed.Batc
 	if err != nil {
 		return b, err
 	}
+
 	r := f.record()
 	if isFromRetired(r, b) {
 		return b, errRetired
@@ -117,43 +135,72 @@ func (f *follower) readFeed(ctx context.Context, after feed.Position) (feed.Batc
 	if err := checkCluster(r.State.Cluster, b, r.Resync); err != nil {
 		return b, err
 	}
+
 	f.view.setCluster(b.Cluster)
 	return b, nil
 }
 
 // checkCluster returns an error unless a batch is from the cluster with this id, or from a successor if that is allowed.
 func checkCluster(id string, b feed.Batch, orSuccessor bool) error {
-	switch isSuccessor := slices.Contains(b.Former, id); {
-	case id == "", id == b.Cluster, isSuccessor && orSuccessor:
+	isSuccessor := slices.Contains(b.Former, id)
+	switch {
+	case id == "", id == b.Cluster:
+		return nil
+	case isSuccessor && orSuccessor:
 		return nil
 	case isSuccessor:
-		return fmt.Errorf(`%w, %s, which was promoted or restored from %s: to follow it, run "ringbin standby follow" once with --resync, which keeps this state too`,
+		return fmt.Errorf(`%w, %s, which was promoted or restored from %s: `+
+			`to follow it, run "ringbin standby follow" once with --resync, which keeps this state too`,
 			errOtherCluster, b.Cluster, id)
 	}
-	return fmt.Errorf("%w, %s, but this directory has the data of %s. %s. Otherwise, correct --url", errOtherCluster, b.Cluster, id, onlyCopyAdvice)
+	return fmt.Errorf("%w, %s, but this directory has the data of %s. %s. Otherwise, correct --url",
+		errOtherCluster, b.Cluster, id, onlyCopyAdvice)
 }
+
+// The reasons for a stop.
+const (
+	whyRecovered = "the primary was recovered from one node"
+	whyRewound   = "the primary's history was rewound"
+	whyForgotten = "the primary has neither the next entries nor a record of this standby"
+	whyOtherHash = "the primary's entries lead to another state hash here"
+	whyCorrupt   = "its metadata has failed the audit"
+)
 
 // checkHistory returns the entries that continue a state, or why the primary may have less than the standby.
 func (f *follower) checkHistory(st *state, b feed.Batch) (entries []feed.Entry, why string) {
-	const rewound = "the primary's history was rewound"
 	if st == nil {
 		return nil, ""
 	}
-	reported, known := b.Reported[string(f.dir.Identity().Node)]
-	switch epoch, _ := st.fsm.Epoch(); { // after an error the database halts
-	case epoch.Number != b.Epoch:
-		return nil, "the primary was recovered from one node"
-	case b.Break == feed.Fork, b.Break == feed.Gap && known && reported < f.record().Reported:
-		return nil, rewound
-	case b.Break == feed.Gap && !known && f.record().Reported != 0:
-		return nil, "the primary has neither the next entries nor a record of this standby"
-	case b.Break != "":
-		return nil, ""
+
+	epoch, _ := st.fsm.Epoch() // after an error the database halts
+	if epoch.Number != b.Epoch {
+		return nil, whyRecovered
 	}
-	if entries, continues := st.newEntries(b); continues {
-		return entries, ""
+	if b.Break != "" {
+		return nil, checkBreak(f.dir.Identity(), b)
 	}
-	return nil, rewound
+
+	entries, continues := st.newEntries(b)
+	if !continues {
+		return nil, whyRewound
+	}
+	return entries, ""
+}
+
+// checkBreak returns why a snapshot must not replace the standby's state after a break in the feed, or "".
+func checkBreak(id datadir.Identity, b feed.Batch) (why string) {
+	reported, known := b.Reported[string(id.Node)]
+	switch {
+	case b.Break == feed.Fork:
+		return whyRewound
+	case b.Break != feed.Gap:
+		return ""
+	case known && reported < id.Standby.Reported:
+		return whyRewound
+	case !known && id.Standby.Reported != 0:
+		return whyForgotten
+	}
+	return ""
 }
 
 // stop keeps the current state as it is until the operator decides. If there is none to protect, the copy starts again.
@@ -182,19 +229,23 @@ func (f *follower) discardNext() error {
 	return cmp.Or(closeErr, tidyErr)
 }
 
-func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) (err error) {
+// loadSnapshot begins a next state with a snapshot of the primary.
+func (f *follower) loadSnapshot(ctx context.Context, b feed.Batch) error {
 	if err := f.discardNext(); err != nil {
 		return err
 	}
 	f.Logger.Info("loading a snapshot of the primary", "cluster", b.Cluster, "index", b.Head.Index)
 	f.upkeep.spare(nil)
+
 	f.view.setReporting(true, b.Head.Index)
-	err = f.report(ctx) // from here on, the nodes keep their logs
-	replacesState := hasPrimaryState(f.record())
-	if storage.KindOf(err) == storage.KindConflict && replacesState {
+	err := f.report(ctx) // from here on, the nodes keep their logs
+	isRefused := storage.KindOf(err) == storage.KindConflict
+	if isRefused && hasPrimaryState(f.record()) {
 		return err // a primary that records no reports cannot show that it was not rewound behind the gap
 	}
-	if f.next, err = f.obtainSnapshot(ctx, b); err != nil {
+
+	f.next, err = f.obtainSnapshot(ctx, b)
+	if err != nil {
 		return errors.Join(err, f.tidy())
 	}
 	f.copied = storage.CID{}
@@ -215,90 +266,147 @@ func (f *follower) obtainSnapshot(ctx context.Context, b feed.Batch) (*state, er
 
 // copyContent stores the blobs of the snapshot. It omits erased ones, which the following entries delete.
 func (f *follower) copyContent(ctx context.Context) error {
-	how, logged := existing, time.Now()
+	how := existing
 	if f.record().Resync { // nothing has scrubbed them for a while
 		how = hashed
 	}
-	err := f.store.IndexDriveFiles(ctx, f.next.mark())
-	if err == nil {
-		err = f.next.forEachPage(ctx, &f.copied, func(cids []storage.CID) error {
-			short, err := f.fetchFor(ctx, f.next, f.selectAbsent(ctx, cids, how))
-			if err == nil && short.unreadable != nil {
-				f.next.Incomplete = true
-			}
-			if time.Since(logged) >= time.Minute {
-				logged = time.Now()
-				f.Logger.Info("copying content", "stored_blobs", f.store.Stats().Blobs, "of_about", f.next.fsm.RecordCounts().Blobs)
-			}
-			return err
-		})
+
+	logged := time.Now()
+	if err := f.store.IndexDriveFiles(ctx, f.next.mark()); err != nil {
+		return err
 	}
-	if err == nil {
-		f.phase.enter(phaseReplaying)
+
+	err := f.next.forEachPage(ctx, &f.copied, func(cids []storage.CID) error {
+		absent := f.selectAbsent(ctx, cids, how)
+		short, err := f.fetchFor(ctx, f.next, absent)
+		if err == nil && short.unreadable != nil {
+			f.next.Incomplete = true
+		}
+
+		if time.Since(logged) >= time.Minute {
+			logged = time.Now()
+			f.Logger.Info("copying content",
+				"stored_blobs", f.store.Stats().Blobs, "of_about", f.next.fsm.RecordCounts().Blobs)
+		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	return err
+
+	f.phase.enter(phaseReplaying)
+	return nil
 }
 
 // fetchFor is fetch, but fails for unreadable content until that counts as lost.
 func (f *follower) fetchFor(ctx context.Context, st *state, cids []storage.CID) (shortfall, error) {
 	short, err := f.fetch(ctx, f.source, cids, st.mark())
-	if err == nil && short.unreadable != nil {
-		_, err = f.readFeed(ctx, feed.Position{}) // a primary without a quorum has lost nothing
-	}
 	if err != nil || short.unreadable == nil {
-		f.unreadableTries = 0
+		f.unreadable.reset()
 		return short, err
 	}
-	if f.unreadableTries++; f.unreadableTries == 1 {
-		f.unreadableSince = time.Now()
+
+	if _, err := f.readFeed(ctx, feed.Position{}); err != nil { // a primary without a quorum has lost nothing
+		f.unreadable.reset()
+		return short, err
 	}
-	if f.unreadableTries < lostAfterTries || time.Since(f.unreadableSince) < lostAfter {
+
+	now := time.Now()
+	f.unreadable.record(now)
+	if !f.unreadable.countsAsLost(now) {
 		return short, fmt.Errorf(`the primary cannot send %d blobs: run "ringbin doctor" there`, len(short.unreadable))
 	}
-	f.Logger.Error("the primary has lost content, so the standby continues without it", "blobs", len(short.unreadable), "first", short.unreadable[0])
+
+	f.Logger.Error("the primary has lost content, so the standby continues without it",
+		"blobs", len(short.unreadable), "first", short.unreadable[0])
 	return short, nil
 }
 
 // storeAndApply stores the content of a batch's new entries, and then applies them.
-func (f *follower) storeAndApply(ctx context.Context, b feed.Batch, entries []feed.Entry) (err error) {
-	if err := f.store.CheckFreeSpace(); err != nil {
-		return err
-	}
-	blobs, burnable := map[storage.CID]bool{}, map[storage.CID]bool{}
-	for _, e := range entries {
-		addAll(blobs, e.Blobs)
-		addAll(burnable, e.Burnable)
-	}
-	f.upkeep.spare(blobs)
-	if f.phase.get() == phaseSparing {
-		f.phase.enter(storedPhase(f.record()))
-	}
-	short, err := f.fetchFor(ctx, f.target(), f.selectAbsent(ctx, slices.SortedFunc(maps.Keys(blobs), storage.CID.Compare), existing))
+func (f *follower) storeAndApply(ctx context.Context, b feed.Batch, entries []feed.Entry) error {
+	short, err := f.storeContent(ctx, entries)
 	if err != nil {
 		return err
 	}
-	// Only a batch that was read after an erasure is certain to include the deletion. Notes are burned too often to wait for one.
-	burned := slices.DeleteFunc(slices.Clone(short.erased), func(cid storage.CID) bool { return !burnable[cid] })
+
+	// Only a batch that was read after an erasure is certain to include the deletion.
+	// Notes are burned too often to wait for one.
+	burned := selectBurnable(short.erased, entries)
 	complete := len(burned) == len(short.erased)
-	if f.next == nil && !complete {
-		f.phase.enter(phaseSparing)
-		f.upkeep.spare(nil)
-		if f.next, err = f.copyState(f.current); err != nil {
-			return errors.Join(err, f.tidy())
+	if !complete && f.target() == f.current {
+		if err := f.branchOff(); err != nil {
+			return err
 		}
-		f.next.Incomplete = f.record().State.Incomplete
-		f.phase.enter(phaseReplaying)
 	}
+
 	st := f.target()
 	st.Burned = append(st.selectLive(st.Burned), burned...)
-	if f.next == nil {
+	if st == f.current {
 		return f.upkeep.whileChanging(func() error { return f.advanceCurrent(b, entries, short) })
 	}
-	st.Incomplete = st.Incomplete || short.unreadable != nil
-	if err := f.advance(st, b, entries); err != nil || !complete || b.StateHash == nil {
+
+	if short.unreadable != nil {
+		st.Incomplete = true
+	}
+	if err := f.advance(st, b, entries); err != nil {
 		return err
 	}
+
+	mayReplaceCurrent := complete && b.StateHash != nil
+	if !mayReplaceCurrent {
+		return nil
+	}
 	return f.switchToNext(ctx)
+}
+
+// storeContent stores the blobs that entries refer to, and spares them until the state has changed.
+func (f *follower) storeContent(ctx context.Context, entries []feed.Entry) (shortfall, error) {
+	if err := f.store.CheckFreeSpace(); err != nil {
+		return shortfall{}, err
+	}
+
+	blobs := blobsOf(entries)
+	f.upkeep.spare(blobs)
+	if f.phase.get() == phaseSparing { // the current state continues, and needs no others
+		f.phase.enter(storedPhase(f.record()))
+	}
+
+	sorted := slices.SortedFunc(maps.Keys(blobs), storage.CID.Compare)
+	absent := f.selectAbsent(ctx, sorted, existing)
+	return f.fetchFor(ctx, f.target(), absent)
+}
+
+// branchOff begins a next state with a copy of the current one, which thus keeps all its content.
+func (f *follower) branchOff() error {
+	f.phase.enter(phaseSparing)
+	f.upkeep.spare(nil)
+
+	next, err := f.copyState(f.current)
+	if err != nil {
+		return errors.Join(err, f.tidy())
+	}
+	next.Incomplete = f.record().State.Incomplete
+
+	f.next = next
+	f.phase.enter(phaseReplaying)
+	return nil
+}
+
+func blobsOf(entries []feed.Entry) map[storage.CID]bool {
+	blobs := map[storage.CID]bool{}
+	for _, e := range entries {
+		addAll(blobs, e.Blobs)
+	}
+	return blobs
+}
+
+// selectBurnable returns those of the blobs that the entries name as content of burn-after-read notes.
+func selectBurnable(cids []storage.CID, entries []feed.Entry) []storage.CID {
+	burnable := map[storage.CID]bool{}
+	for _, e := range entries {
+		addAll(burnable, e.Burnable)
+	}
+	return slices.DeleteFunc(slices.Clone(cids), func(cid storage.CID) bool { return !burnable[cid] })
 }
 
 func addAll(set map[storage.CID]bool, cids []storage.CID) {
@@ -314,36 +422,56 @@ func (f *follower) advanceCurrent(b feed.Batch, entries []feed.Entry, short shor
 			r.State = f.current.StandbyState
 		})
 	}
-	unverified := b.StateHash == nil || len(entries) > entriesPerCommit
-	f.current.Unverified = f.current.Unverified || unverified
-	if short.erased != nil || short.unreadable != nil || unverified { // first, because a crash may keep any of the entries
+
+	unverified := commitsUnverified(b, len(entries))
+	if unverified {
+		f.current.Unverified = true
+	}
+	lacksContent := short.erased != nil || short.unreadable != nil
+	if lacksContent || unverified { // first, because a crash may keep any of the entries
 		if err := save(); err != nil {
 			return err
 		}
 	}
+
 	defer f.wanted.add(short.unreadable...)
-	if err := f.advance(f.current, b, entries); err != nil || len(b.Entries) == 0 {
+	if err := f.advance(f.current, b, entries); err != nil {
 		return err
+	}
+	if len(b.Entries) == 0 {
+		return nil
 	}
 	return save()
 }
 
+// commitsUnverified reports whether some of a batch's new entries are committed before a state hash has confirmed them.
+func commitsUnverified(b feed.Batch, newEntries int) bool {
+	return b.StateHash == nil || newEntries > entriesPerCommit
+}
+
 // advance applies the new entries of a batch to a state, and moves its position to the end of the batch.
 func (f *follower) advance(st *state, b feed.Batch, entries []feed.Entry) error {
-	if err := st.apply(entries, b.StateHash); errors.Is(err, meta.ErrOtherHash) {
-		return f.stop("the primary's entries lead to another state hash here")
-	} else if err != nil {
-		err = fmt.Errorf("stopped, because an entry cannot be applied (%w). Install the primary's version, and restart the standby", err)
-		f.phase.enterBecause(phaseHalted, err)
-		return err
+	err := st.apply(entries, b.StateHash)
+	if errors.Is(err, meta.ErrOtherHash) {
+		return f.stop(whyOtherHash)
 	}
+	if err != nil {
+		cause := fmt.Errorf("stopped, because an entry cannot be applied (%w). "+
+			"Install the primary's version, and restart the standby", err)
+		f.phase.enterBecause(phaseHalted, cause)
+		return cause
+	}
+
 	st.Level = st.fsm.Level()
-	if n := len(b.Entries); n > 0 {
-		st.setPosition(b.Entries[n-1].Position())
-		st.Reaches = b.Entries[n-1].Date
+	if len(b.Entries) > 0 {
+		last := b.Entries[len(b.Entries)-1]
+		st.setPosition(last.Position())
+		st.Reaches = last.Date
 	}
 	if b.StateHash != nil {
-		st.Reaches, st.Secrets, st.Unverified = b.Now, b.Secrets, false
+		st.Reaches = b.Now
+		st.Secrets = b.Secrets
+		st.Unverified = false
 	}
 	st.noteHandover()
 	return nil
@@ -354,31 +482,54 @@ func (f *follower) switchToNext(ctx context.Context) error {
 	if err := f.next.fsm.Flush(); err != nil {
 		return err
 	}
-	old, was := f.current, f.record()
-	keep := was.Resync && !f.supersedes(old)
-	released := f.drivesReleasedBy(was.State)
+
+	old := f.current
+	superseded := f.record().Resync && f.supersedes(old)
+	released := f.drivesReleasedBy(f.record().State)
 	f.upkeep.stop()
+
 	err := f.save(func(r *datadir.Standby) {
-		if keep {
-			r.Former = r.State
-		} else if r.Resync {
-			r.Released = released
-		}
 		if !f.next.Incomplete {
 			sawCorrupt := f.sawCorrupt.Swap(false)
-			f.next.Incomplete = !r.Resync && (sawCorrupt || r.State.Incomplete)
+			f.next.Incomplete = inheritsIncomplete(*r, sawCorrupt)
 		}
-		r.State, r.Resync = f.next.StandbyState, false
+		replaceState(r, f.next.StandbyState, superseded, released)
 	})
 	if err != nil { // the file may name either state
 		f.fail(err)
 		return err
 	}
-	f.current, f.next = f.next, nil
+
+	f.current = f.next
+	f.next = nil
 	f.phase.enter(phaseSparing)
 	f.Logger.Info("the standby has caught up", "cluster", f.current.Cluster, "index", f.current.Index)
-	err = errors.Join(old.close(), f.dir.WriteFile(f.FS.PathJoin(datadir.States, filledFile), nil), f.tidy())
+
+	closeErr := old.close()
+	markErr := f.dir.WriteFile(f.FS.PathJoin(datadir.States, filledFile), nil)
+	tidyErr := f.tidy()
+
 	f.upkeep.start(ctx)
 	_ = f.report(ctx) // the next regular one is soon
-	return err
+	return errors.Join(closeErr, markErr, tidyErr)
+}
+
+// inheritsIncomplete reports whether the next state may lack blobs that it shares with the current one.
+// A resync has hashed them all.
+func inheritsIncomplete(r datadir.Standby, sawCorrupt bool) bool {
+	return !r.Resync && (sawCorrupt || r.State.Incomplete)
+}
+
+// replaceState changes the record for a switch to the next state. A resync keeps the old one unless it is superseded.
+func replaceState(r *datadir.Standby, next datadir.StandbyState, superseded bool, released map[string]string) {
+	switch {
+	case !r.Resync: // the next state continues the same history
+	case superseded:
+		r.Released = released
+	default:
+		r.Former = r.State
+	}
+
+	r.State = next
+	r.Resync = false
 }

@@ -26,6 +26,7 @@ func (p *partials) acquire(cid storage.CID) bool {
 	if p.pruning || p.inUse[cid] {
 		return false
 	}
+
 	if p.inUse == nil {
 		p.inUse = map[storage.CID]bool{}
 	}
@@ -38,7 +39,8 @@ func (p *partials) release(cid storage.CID, failed bool) {
 	defer p.mu.Unlock()
 	delete(p.inUse, cid)
 	if failed {
-		p.none, p.checked = false, time.Time{}
+		p.none = false
+		p.checked = time.Time{}
 	}
 }
 
@@ -54,16 +56,20 @@ func (p *partials) beginPruning() bool {
 func (p *partials) endPruning(noneLeft bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pruning, p.none, p.checked = false, noneLeft, time.Now()
+	p.pruning = false
+	p.none = noneLeft
+	p.checked = time.Now()
 }
 
 // prunePartials removes the partial files of downloads, except those that a repair of the current state will continue.
 func (s *site) prunePartials() {
-	if !s.partials.beginPruning() {
+	begun := s.partials.beginPruning()
+	if !begun {
 		return
 	}
+
 	kept, err := s.store.PrunePartials(func(cid storage.CID) bool {
-		return s.current != nil && len(s.current.selectLive([]storage.CID{cid})) > 0
+		return s.current != nil && s.current.mayNeed(cid)
 	})
 	s.partials.endPruning(kept == 0 && err == nil)
 	if err != nil {

@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -13,7 +12,9 @@ import (
 const (
 	wantedMax = 10_000 // with more missing blobs, each attempt checks all blobs
 	// After a failed repair the pause is repairRetry, or so many times as long as the attempt.
-	repairRetry, repairPauseFactor = 10 * time.Second, 10
+	repairRetry       = 10 * time.Second
+	repairPauseFactor = 10
+	repairPauseMax    = time.Hour
 )
 
 // wanted has the blobs that may be missing or corrupt. Its methods do not block.
@@ -42,12 +43,16 @@ func (w *wanted) isEmpty() bool { return len(w.cids) == 0 && !w.all.Load() }
 func (w *wanted) take() (cids []storage.CID, all bool) {
 	all = w.all.Swap(false)
 	for range len(w.cids) {
-		if cid := <-w.cids; !cid.IsShard() { // those of a former member are not needed
+		cid := <-w.cids
+		if !cid.IsShard() { // those of a former member are not needed
 			cids = append(cids, cid)
 		}
 	}
+
 	slices.SortFunc(cids, storage.CID.Compare)
-	return slices.Compact(cids), all || slices.Contains(cids, storage.CID{})
+	cids = slices.Compact(cids)
+	hasUnknown := slices.Contains(cids, storage.CID{})
+	return cids, all || hasUnknown
 }
 
 // saveSuspicion makes a promotion check the content if blobs are waiting for a repair, which may be busy.
@@ -73,32 +78,53 @@ func (r *repair) runIfDue(ctx context.Context) {
 	if r.wanted.isEmpty() || began.Before(r.notBefore) {
 		return
 	}
-	r.failure, r.left = nil, 0
+
+	r.failure = nil
+	r.left = 0
 	if err := r.attempt(ctx); err != nil {
 		r.failure = err
 		r.wanted.addAll()
 	}
 	r.missing.Store(r.left)
-	if ctx.Err() == nil && (r.failure != nil || r.left > 0) {
+
+	unfinished := r.failure != nil || r.left > 0
+	if unfinished && ctx.Err() == nil {
 		r.Logger.Warn("content is not repaired yet", "missing_blobs", r.left, "err", r.failure)
-		r.notBefore = time.Now().Add(min(max(repairRetry, repairPauseFactor*time.Since(began)), time.Hour))
+		pause := max(repairRetry, repairPauseFactor*time.Since(began))
+		r.notBefore = time.Now().Add(min(pause, repairPauseMax))
 	}
 }
 
-func (r *repair) attempt(ctx context.Context) (err error) {
-	if cids, all := r.wanted.take(); !all {
-		err = r.restore(ctx, cids)
-	} else if err = r.store.IndexDriveFiles(ctx, r.current.mark()); err == nil {
-		err = r.current.forEachPage(ctx, new(storage.CID), func(page []storage.CID) error { return r.restore(ctx, page) })
-	}
-	defer r.takeTurn()()
-	if err != nil || !r.wanted.isEmpty() {
+func (r *repair) attempt(ctx context.Context) error {
+	if err := r.restoreWanted(ctx); err != nil {
 		return err
 	}
-	if r.store.Rebuilding() && r.phase.get().mayErase() { // the new database has all that the only state needs
-		err = r.store.FinishRebuild()
+
+	defer r.takeTurn()()
+	if !r.wanted.isEmpty() {
+		return nil
 	}
-	return cmp.Or(err, r.markIncomplete(false))
+
+	if r.store.Rebuilding() && r.phase.get().mayErase() { // the new database has all that the only state needs
+		if err := r.store.FinishRebuild(); err != nil {
+			return err
+		}
+	}
+	return r.markIncomplete(false)
+}
+
+func (r *repair) restoreWanted(ctx context.Context) error {
+	cids, all := r.wanted.take()
+	if !all {
+		return r.restore(ctx, cids)
+	}
+
+	if err := r.store.IndexDriveFiles(ctx, r.current.mark()); err != nil {
+		return err
+	}
+	return r.current.forEachPage(ctx, new(storage.CID), func(page []storage.CID) error {
+		return r.restore(ctx, page)
+	})
 }
 
 func (r *repair) restore(ctx context.Context, cids []storage.CID) error {
@@ -109,11 +135,18 @@ func (r *repair) restore(ctx context.Context, cids []storage.CID) error {
 	if err := r.markIncomplete(true); err != nil {
 		return err
 	}
-	absent = slices.DeleteFunc(absent, func(cid storage.CID) bool { return r.store.SalvageBlob(ctx, cid) == nil })
-	if r.failure == nil {
-		_, r.failure = r.fetch(ctx, r.o.Source, absent, r.current.mark())
+
+	var unsalvaged []storage.CID
+	for _, cid := range absent {
+		if err := r.store.SalvageBlob(ctx, cid); err != nil {
+			unsalvaged = append(unsalvaged, cid)
+		}
 	}
-	absent = r.selectLacking(ctx, absent, indexed)
+	if r.failure == nil {
+		_, r.failure = r.fetch(ctx, r.o.Source, unsalvaged, r.current.mark())
+	}
+
+	absent = r.selectLacking(ctx, unsalvaged, indexed)
 	r.left += int64(len(absent))
 	r.wanted.add(absent...)
 	return nil
@@ -122,5 +155,7 @@ func (r *repair) restore(ctx context.Context, cids []storage.CID) error {
 // selectLacking returns those of the blobs that a promotion would miss.
 func (s *site) selectLacking(ctx context.Context, cids []storage.CID, how thoroughness) []storage.CID {
 	burned := s.record().State.Burned
-	return slices.DeleteFunc(s.current.selectLive(s.selectAbsent(ctx, cids, how)), func(cid storage.CID) bool { return slices.Contains(burned, cid) })
+	absent := s.selectAbsent(ctx, cids, how)
+	live := s.current.selectLive(absent)
+	return slices.DeleteFunc(live, func(cid storage.CID) bool { return slices.Contains(burned, cid) })
 }

@@ -46,7 +46,10 @@ func (st *state) position() feed.Position {
 	return p
 }
 
-func (st *state) setPosition(p feed.Position) { st.Index, st.Digest = p.Index, p.Digest[:] }
+func (st *state) setPosition(p feed.Position) {
+	st.Index = p.Index
+	st.Digest = p.Digest[:]
+}
 
 func (st *state) mark() blob.Mark {
 	return blob.Mark{Generation: st.fsm.AppliedIndex(), Time: st.fsm.Times().Running}
@@ -59,7 +62,13 @@ func (s *site) statePath(folder string) string {
 func newFolder() string { return strings.ToLower(rand.Text()[:10]) }
 
 func (s *site) openMeta(path string) (*meta.FSM, error) {
-	return meta.Open(path, meta.Options{FS: s.FS, Logger: s.Logger, Brief: s.oneCommand, OnHalt: s.fail, OnCondemned: func(cids []storage.CID) { s.condemned(cids) }})
+	return meta.Open(path, meta.Options{
+		FS:          s.FS,
+		Logger:      s.Logger,
+		Brief:       s.oneCommand,
+		OnHalt:      s.fail,
+		OnCondemned: func(cids []storage.CID) { s.condemned(cids) },
+	})
 }
 
 // openState opens an existing state.
@@ -67,6 +76,7 @@ func (s *site) openState(known datadir.StandbyState) (*state, error) {
 	if _, err := s.FS.Stat(s.statePath(known.Folder)); err != nil {
 		return nil, err
 	}
+
 	fsm, err := s.openMeta(s.statePath(known.Folder))
 	if err != nil {
 		return nil, err
@@ -74,6 +84,7 @@ func (s *site) openState(known datadir.StandbyState) (*state, error) {
 	if applied := fsm.AppliedIndex(); applied < known.Index {
 		return nil, errors.Join(fmt.Errorf("it ends at index %d instead of %d", applied, known.Index), fsm.Close())
 	}
+
 	st := &state{StandbyState: known, fsm: fsm}
 	st.noteHandover()
 	return st, nil
@@ -104,6 +115,7 @@ func (s *site) downloadState(ctx context.Context, from Source, b feed.Batch, fol
 	if err := s.store.CheckFreeSpace(); err != nil {
 		return nil, err
 	}
+
 	body, id, err := from.Snapshot(ctx)
 	if err != nil {
 		return nil, err
@@ -112,13 +124,17 @@ func (s *site) downloadState(ctx context.Context, from Source, b feed.Batch, fol
 	if id != b.Cluster {
 		return nil, fmt.Errorf("the URLs lead to two clusters, %s and %s: correct --url", b.Cluster, id)
 	}
+
 	st := &state{StandbyState: datadir.StandbyState{Folder: folder, Cluster: id}}
 	st.setPosition(b.Head)
-	if st.fsm, err = s.openMeta(s.statePath(st.Folder)); err != nil {
+	st.fsm, err = s.openMeta(s.statePath(st.Folder))
+	if err != nil {
 		return nil, err
 	}
+
 	if err := st.fsm.Restore(io.NopCloser(boundedBySpace{body, s.store})); err != nil {
-		return nil, errors.Join(cmp.Or(s.store.CheckFreeSpace(), err), st.close())
+		spaceErr := s.store.CheckFreeSpace()
+		return nil, errors.Join(cmp.Or(spaceErr, err), st.close())
 	}
 	st.Snapshot = st.fsm.AppliedIndex()
 	return st, nil
@@ -154,14 +170,20 @@ func (s *site) checkIdentityIsCurrent() error {
 	if id.Format != datadir.FormatStandby {
 		return nil
 	}
-	if st := id.Standby.State; st.Exists() && has(st.Folder) && !s.dir.Exists(s.promotedFile()) {
+
+	st := id.Standby.State
+	hasNamedState := st.Exists() && has(st.Folder)
+	wasPromoted := s.dir.Exists(s.promotedFile())
+	if hasNamedState && !wasPromoted {
 		return nil
 	}
+
 	hadMetadata := has(filledFile) || s.dir.HasEntries(datadir.Raft)
 	if !hadMetadata {
 		return nil
 	}
-	return refusal("%s does not match the metadata beside it: restore a newer copy of that file, or use another directory and keep this one, which may have the only copy",
+	return refusal("%s does not match the metadata beside it: restore a newer copy of that file, "+
+		"or use another directory and keep this one, which may have the only copy",
 		s.dir.Path(datadir.IdentityFile))
 }
 
@@ -171,11 +193,13 @@ func (s *site) saveAndTidy(change func(*datadir.Standby)) error {
 	if err := s.save(change); err != nil {
 		return err
 	}
+
 	r := s.record()
 	folders, err := s.FS.List(s.dir.Path(datadir.States))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	needed := []string{r.State.Folder, r.Former.Folder, s.downloaded.Folder, filledFile}
 	for _, folder := range folders {
 		if !slices.Contains(needed, folder) {
@@ -195,10 +219,12 @@ func (st *state) newEntries(b feed.Batch) ([]feed.Entry, bool) {
 	if old < 0 {
 		old = len(b.Entries)
 	}
+
 	confirmed := st.Index
 	if old > 0 {
 		last := b.Entries[old-1]
-		if old == len(b.Entries) && b.StateHash == nil && last.Index < applied {
+		endsEarly := old == len(b.Entries) && last.Index < applied
+		if endsEarly && b.StateHash == nil {
 			return nil, true // a later batch decides
 		}
 		confirmed = last.Index
@@ -206,6 +232,7 @@ func (st *state) newEntries(b feed.Batch) ([]feed.Entry, bool) {
 			return nil, false
 		}
 	}
+
 	stillAtSnapshot := confirmed < applied && applied == st.Snapshot
 	return b.Entries[old:], confirmed == applied || stillAtSnapshot
 }
@@ -216,25 +243,33 @@ func (st *state) apply(entries []feed.Entry, hash []byte) error {
 	for i, e := range entries {
 		logs[i] = &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogCommand, Data: e.Data}
 	}
+
 	last := max(len(logs)-entriesPerCommit, 0)
 	for some := range slices.Chunk(logs[:last], entriesPerCommit) {
 		if err := st.fsm.ApplyIfHash(some, nil); err != nil {
 			return err
 		}
 	}
-	if err := st.fsm.ApplyIfHash(logs[last:], hash); err != nil || len(logs) == 0 {
+	if err := st.fsm.ApplyIfHash(logs[last:], hash); err != nil {
 		return err
+	}
+
+	if len(logs) == 0 {
+		return nil
 	}
 	_, err := st.fsm.Sync()
 	return err
 }
 
-// selectLive returns those of the blobs that the state refers to. It keeps one if that is not known.
+// selectLive returns those of the blobs that the state may need.
 func (st *state) selectLive(cids []storage.CID) []storage.CID {
-	return slices.DeleteFunc(slices.Clone(cids), func(cid storage.CID) bool {
-		b, _, err := st.fsm.Blob(cid, st.fsm.Times().Settled)
-		return err == nil && !b.Alive
-	})
+	return slices.DeleteFunc(slices.Clone(cids), func(cid storage.CID) bool { return !st.mayNeed(cid) })
+}
+
+// mayNeed reports whether the state refers to a blob, or whether that is not known.
+func (st *state) mayNeed(cid storage.CID) bool {
+	b, _, err := st.fsm.Blob(cid, st.fsm.Times().Settled)
+	return err != nil || b.Alive
 }
 
 // blobsPerPage is how many blobs are looked up and fetched together.
@@ -251,6 +286,7 @@ func (st *state) forEachPage(ctx context.Context, cursor *storage.CID, each func
 		if err != nil || len(page) == 0 {
 			return err
 		}
+
 		cids := make([]storage.CID, len(page))
 		for i, b := range page {
 			cids[i] = b.CID

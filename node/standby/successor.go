@@ -10,7 +10,8 @@ import (
 )
 
 // errRetired is the error for a response of the old primary while the standby is copying its successor.
-var errRetired = errors.New("the URL leads to the primary that was handed over: stop that, or list only the URLs of its successor")
+var errRetired = errors.New("the URL leads to the primary that was handed over: " +
+	"stop that, or list only the URLs of its successor")
 
 // hasAllWritesOf reports whether a cluster has every write of the state that records this handover.
 func hasAllWritesOf(h meta.SiteHandover, clusterID string) bool {
@@ -37,6 +38,7 @@ func (f *follower) turnToSuccessor() error {
 	f.Logger.Info("following the successor of the primary", "cluster", f.current.Successor)
 	f.view.setReporting(false, 0)
 	f.upkeep.stop()
+
 	if err := f.discardNext(); err != nil {
 		return err
 	}
@@ -45,7 +47,9 @@ func (f *follower) turnToSuccessor() error {
 
 // isFromRetired reports whether a standby that has turned to a successor has reached the old primary again.
 func isFromRetired(r datadir.Standby, b feed.Batch) bool {
-	return r.Resync && r.State.Successor != "" && b.Cluster == r.State.Cluster && b.HandedTo != ""
+	hasTurned := r.Resync && r.State.Successor != ""
+	isRetired := b.Cluster == r.State.Cluster && b.HandedTo != ""
+	return hasTurned && isRetired
 }
 
 // supersedes reports whether the next state makes another one unnecessary.
@@ -53,10 +57,12 @@ func (f *follower) supersedes(old *state) bool {
 	if old == nil {
 		return false
 	}
-	return hasAllWritesOf(old.fsm.Handover(), f.next.Cluster) && !mayNeedShards(f.next.StandbyState, f.store.Stats())
+	hasAllWrites := hasAllWritesOf(old.fsm.Handover(), f.next.Cluster)
+	return hasAllWrites && !mayNeedShards(f.next.StandbyState, f.store.Stats())
 }
 
-// mayNeedShards reports whether a store may have shards of content that the successor has lost. Only the old state protects them.
+// mayNeedShards reports whether a store may have shards of content that the successor has lost. Only the old state
+// protects them.
 func mayNeedShards(successor datadir.StandbyState, stats storage.StoreStats) bool {
 	return successor.Incomplete && (stats.Shards > 0 || !stats.Counted)
 }

@@ -32,8 +32,10 @@ func newUpkeep(s *site, o *FollowOptions) *upkeep {
 	u := &upkeep{site: s, o: o, cancel: func() {}, turn: make(chan struct{}, 1)}
 	options := replica.Options{Owner: replica.NewOwner("", s.store, nil), Standings: u.standings, Logger: s.Logger}
 	if o != nil {
-		options.CollectEvery, options.ScrubEvery = o.CollectEvery, o.ScrubEvery
+		options.CollectEvery = o.CollectEvery
+		options.ScrubEvery = o.ScrubEvery
 	}
+
 	u.replicas = replica.New(options)
 	s.condemned = u.replicas.OnCondemn
 	return u
@@ -44,11 +46,14 @@ func (u *upkeep) start(ctx context.Context) {
 	if u.o == nil || !hasPrimaryState(u.record()) {
 		return
 	}
+
 	ctx, u.cancel = context.WithCancel(ctx)
 	u.wanted.addAll()
+	repairs := &repair{upkeep: u}
+
 	u.wg.Go(func() { u.replicas.RunGarbageCollection(ctx) })
 	u.wg.Go(func() { u.replicas.RunScrub(ctx) })
-	u.wg.Go(func() { periodic.Repeat(ctx, pollEvery, nil, (&repair{upkeep: u}).runIfDue) })
+	u.wg.Go(func() { periodic.Repeat(ctx, pollEvery, nil, repairs.runIfDue) })
 	u.wg.Go(func() { u.runAudits(ctx) })
 }
 
@@ -87,14 +92,17 @@ func (u *upkeep) whileChanging(change func() error) error {
 	return nil
 }
 
-// standings gives the deletion rule its facts. A standby owns every blob of referenced content, whatever its form is at the primary.
+// standings gives the deletion rule its facts. A standby owns every blob of referenced content, whatever its form is
+// at the primary.
 func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 	defer u.takeTurn()()
 	mayErase := u.phase.get().mayErase()
+
 	all, err := u.current.fsm.Standings("", cids)
 	for i := range all {
 		s := &all[i]
-		s.Owned, s.Replaced = true, false
+		s.Owned = true
+		s.Replaced = false
 		incoming := u.incoming[cids[i]]
 		s.Waiting = s.Waiting || incoming || !mayErase
 	}
@@ -103,13 +111,20 @@ func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 
 func (u *upkeep) runAudits(ctx context.Context) {
 	var pace periodic.Pace
-	for periodic.Sleep(ctx, cmp.Or(u.o.AuditEvery, auditEvery)) == nil {
+	every := cmp.Or(u.o.AuditEvery, auditEvery)
+	for {
+		if periodic.Sleep(ctx, every) != nil {
+			return
+		}
 		if !pace.IsDue() {
 			continue
 		}
+
 		began := time.Now()
-		if _, err := u.current.fsm.Audit(ctx); storage.KindOf(err) == storage.KindCorrupt {
-			u.Logger.Error("metadata audit failed", "err", err, "standby", u.recordStop("its metadata has failed the audit"))
+		_, err := u.current.fsm.Audit(ctx)
+		if storage.KindOf(err) == storage.KindCorrupt {
+			notice := u.recordStop(whyCorrupt)
+			u.Logger.Error("metadata audit failed", "err", err, "standby", notice)
 			return
 		}
 		pace.Rest(began)
