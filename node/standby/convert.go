@@ -21,16 +21,17 @@ func (s *site) convertMember(ctx context.Context, o FollowOptions) error {
 		_ = s.FS.Remove(s.dir.Path(datadir.States)) // only if it is empty
 		return err
 	}
+
 	s.Logger.Info("converting the node into a standby", "former_cluster", own.Cluster)
 	return s.becomeStandby(o.Link, own)
 }
 
 // checkMember copies a member's state into a folder, and returns it if the member may be converted.
 func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) (datadir.StandbyState, error) {
-	needsReuse := refusal("%s belongs to a node, and may have the only copy of its writes: use another directory, "+
-		"or add --reuse, which keeps them, if a standby has replaced its cluster", s.DataDir)
-	if s.dir.Identity().Cluster == "" || !s.dir.Exists(datadir.Raft) {
-		return datadir.StandbyState{}, refusal("%s belongs to a node that is not a member of a cluster: use another directory", s.DataDir)
+	isMember := s.dir.Identity().Cluster != "" && s.dir.Exists(datadir.Raft)
+	if !isMember {
+		err := refusal("%s belongs to a node that is not a member of a cluster: use another directory", s.DataDir)
+		return datadir.StandbyState{}, err
 	}
 
 	own, facts, err := s.copyMemberState(folder)
@@ -38,23 +39,40 @@ func (s *site) checkMember(ctx context.Context, o FollowOptions, folder string) 
 		return own, err
 	}
 	if facts.handover.Successor == "" && !o.Reuse {
-		return own, needsReuse
+		return own, needsReuseError(s.DataDir)
 	}
 
 	b, err := o.Source.Log(ctx, feed.Position{})
-	switch {
-	case err != nil:
+	if err != nil {
 		return own, err
-	case !slices.Contains(b.Former, own.Cluster):
-		return own, refusal("%s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url. "+
-			"Keep this directory, which may have the only copy of its data", s.DataDir, own.Cluster, b.Cluster)
-	case !hasAllWritesOf(facts.handover, b.Cluster) && !o.Reuse:
-		return own, needsReuse
-	case facts.hasOnlyPart && !o.Reuse:
-		return own, refusal("%s has only a part of its cluster's content, which is unreadable at this site if too many nodes are converted: "+
-			"use --reuse on one node, and keep the others' data until it has caught up", s.DataDir)
+	}
+	if err := facts.checkConversion(o, b); err != nil {
+		return own, err
 	}
 	return own, s.checkMemberSpace(ctx, o, b)
+}
+
+// checkConversion returns an error unless the member may become a standby of the cluster that has sent a batch.
+func (m memberFacts) checkConversion(o FollowOptions, b feed.Batch) error {
+	switch {
+	case !slices.Contains(b.Former, m.cluster):
+		return refusal("%s is a node of cluster %s, and cluster %s at this URL has not replaced that: correct --url. "+
+			"Keep this directory, which may have the only copy of its data", o.DataDir, m.cluster, b.Cluster)
+	case o.Reuse:
+		return nil
+	case !hasAllWritesOf(m.handover, b.Cluster):
+		return needsReuseError(o.DataDir)
+	case m.hasOnlyPart:
+		return refusal("%s has only a part of its cluster's content, "+
+			"which is unreadable at this site if too many nodes are converted: "+
+			"use --reuse on one node, and keep the others' data until it has caught up", o.DataDir)
+	}
+	return nil
+}
+
+func needsReuseError(dataDir string) error {
+	return refusal("%s belongs to a node, and may have the only copy of its writes: use another directory, "+
+		"or add --reuse, which keeps them, if a standby has replaced its cluster", dataDir)
 }
 
 // checkMemberSpace refuses a member that has no room for the primary's content beside its own.
@@ -90,6 +108,7 @@ func (s *site) measurePrimary(ctx context.Context, from Source, b feed.Batch, fo
 		return demand{}, err
 	}
 	s.downloaded = st.StandbyState
+
 	needed, err := st.measureAbsent(ctx, s.store, storage.CID{})
 	return needed, errors.Join(err, st.close())
 }
@@ -97,32 +116,45 @@ func (s *site) measurePrimary(ctx context.Context, from Source, b feed.Batch, fo
 func (s *site) noRoomError(space Space, lacking lack) error {
 	if i := slices.IndexFunc(space.Drives, storage.DriveStatus.Out); i >= 0 {
 		d := space.Drives[i]
-		return refusal("%s is unchanged, because drive %s is %s. Mount it. Without it, %s", s.DataDir, d.Path, d.StateText(), lacking.describe())
+		return refusal("%s is unchanged, because drive %s is %s. Mount it. Without it, %s",
+			s.DataDir, d.Path, d.StateText(), lacking.describe())
 	}
-	return refusal("%s is unchanged, because a standby needs space for a whole copy of all content beside this node's shards and older data, and %s",
+	return refusal("%s is unchanged, because a standby needs space for a whole copy of all content "+
+		"beside this node's shards and older data, and %s",
 		s.DataDir, lacking.describe())
 }
 
 // memberFacts decide whether a member is converted without the operator.
 type memberFacts struct {
+	cluster     string
 	handover    meta.SiteHandover
 	hasOnlyPart bool
 }
 
 // hasOnlyPart reports whether a member needs others to read some content.
 func hasOnlyPart(members, copies int, coded bool) bool {
-	return members > copies || members > 1 && coded
+	lacksReplicas := members > copies
+	lacksShards := members > 1 && coded
+	return lacksReplicas || lacksShards
 }
 
-// copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the member's data.
+// copyMemberState copies a member's metadata, with its whole log applied, into a state. It changes none of the
+// member's data.
 func (s *site) copyMemberState(folder string) (known datadir.StandbyState, facts memberFacts, err error) {
 	id := s.dir.Identity()
-	known = datadir.StandbyState{Folder: folder, Cluster: id.Cluster, Secrets: id.SecretMarks, Incomplete: true} // other members had the rest
+	known = datadir.StandbyState{
+		Folder:     folder,
+		Cluster:    id.Cluster,
+		Secrets:    id.SecretMarks,
+		Incomplete: true, // other members had the rest
+	}
+
 	own, err := s.openMeta(s.dir.Path(datadir.Meta))
 	if err != nil {
 		return known, facts, err
 	}
-	if err := errors.Join(own.CopyTo(s.statePath(folder)), own.Close()); err != nil {
+	copyErr := own.CopyTo(s.statePath(folder))
+	if err := errors.Join(copyErr, own.Close()); err != nil {
 		return known, facts, err
 	}
 
@@ -130,16 +162,33 @@ func (s *site) copyMemberState(folder string) (known datadir.StandbyState, facts
 	if err != nil {
 		return known, facts, err
 	}
-	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
-	if err == nil {
-		_, err = log.Replay(st.fsm, st.fsm.AppliedIndex())
-		err = errors.Join(err, log.Close())
-	}
+	defer func() { err = errors.Join(err, st.close()) }()
 
-	st.Index, st.Reaches = st.fsm.AppliedIndex(), st.fsm.Now()
+	if err := s.replayMemberLog(st); err != nil {
+		return known, facts, err
+	}
+	st.Index = st.fsm.AppliedIndex()
+	st.Reaches = st.fsm.Now()
 	st.Level = st.fsm.Level()
 	st.noteHandover()
-	coded, codingErr := st.fsm.UsesCoding()
-	facts = memberFacts{handover: st.fsm.Handover(), hasOnlyPart: hasOnlyPart(len(st.fsm.Nodes()), st.fsm.Settings().Copies, coded)}
-	return st.StandbyState, facts, errors.Join(err, codingErr, st.close())
+
+	coded, err := st.fsm.UsesCoding()
+	if err != nil {
+		return known, facts, err
+	}
+	facts = memberFacts{
+		cluster:     id.Cluster,
+		handover:    st.fsm.Handover(),
+		hasOnlyPart: hasOnlyPart(len(st.fsm.Nodes()), st.fsm.Settings().Copies, coded),
+	}
+	return st.StandbyState, facts, nil
+}
+
+func (s *site) replayMemberLog(st *state) error {
+	log, err := cluster.OpenOfflineLogIn(s.FS, s.dir.Path(datadir.Raft), s.Logger)
+	if err != nil {
+		return err
+	}
+	_, err = log.Replay(st.fsm, st.fsm.AppliedIndex())
+	return errors.Join(err, log.Close())
 }

@@ -17,7 +17,8 @@ import (
 // After a disaster, the old primary may have the only copy of its last writes, and after a rollback of the primary the
 // standby may. Such a state is kept with all its blobs until the operator gives it up.
 
-// drivesReleasedBy returns the value of Released once a state is given up. A former member's drives are protected for its cluster.
+// drivesReleasedBy returns the value of Released once a state is given up. A former member's drives are protected for
+// its cluster.
 func (s *site) drivesReleasedBy(former datadir.StandbyState) map[string]string {
 	released := map[string]string{}
 	for _, d := range s.store.Drives() {
@@ -26,12 +27,17 @@ func (s *site) drivesReleasedBy(former datadir.StandbyState) map[string]string {
 	return released
 }
 
+// mayEndProtection reports whether a drive is protected only for a state that was given up, and is in use.
+func mayEndProtection(r datadir.Standby, d storage.DriveStatus) bool {
+	released := d.ProtectedFor != "" && d.ProtectedFor == r.Released[d.ID]
+	inUse := d.State.InService() && slices.Contains(r.Link.Drives, d.Path)
+	return released && inUse
+}
+
 func (s *site) endProtections() {
 	r := s.record()
 	for _, d := range s.store.Drives() {
-		released := d.ProtectedFor != "" && d.ProtectedFor == r.Released[d.ID]
-		inUse := d.State.InService() && slices.Contains(r.Link.Drives, d.Path)
-		if !released || !inUse {
+		if !mayEndProtection(r, d) {
 			continue
 		}
 		if err := s.store.EndProtection(d.Path); err != nil {
@@ -55,9 +61,11 @@ type Former struct {
 
 const listedMax = 1000
 
-var errNoFormer = refusal("this standby keeps no former state. After --reuse or --resync, wait until it has caught up; a planned switch leaves none")
+var errNoFormer = refusal("this standby keeps no former state. " +
+	"After --reuse or --resync, wait until it has caught up; a planned switch leaves none")
 
-var errOnlyFormerOpens = refusal("the current state cannot be opened, so the former one is the only usable state here: to keep it instead, add --swap")
+var errOnlyFormerOpens = refusal("the current state cannot be opened, so the former one is the only usable state here: " +
+	"to keep it instead, add --swap")
 
 // Reclaim gives up the former state if `confirm` returns nil. The standby then erases the content that only that state has.
 func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
@@ -66,27 +74,40 @@ func Reclaim(ctx context.Context, o Options, confirm func(Former) error) error {
 		if !known.Exists() {
 			return errNoFormer
 		}
+
 		f := Former{Cluster: known.Cluster, Reaches: toTime(known.Reaches), Listed: []meta.ContentUser{}}
-		st, err := s.openState(known)
-		if err == nil && s.damage != nil {
-			err = errOnlyFormerOpens
-		}
-		if err == nil {
-			f.Members = len(st.fsm.Nodes())
-			err = f.compare(ctx, st, s.current)
-		}
-		if err = errors.Join(err, st.close()); err != nil { // a damaged state must not stay for ever
+		if err := s.inspectFormer(ctx, &f); err != nil { // a damaged state must not stay for ever
 			f.Problem = describe(err)
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		if err := confirm(f); err != nil {
 			return err
 		}
+
 		released := s.drivesReleasedBy(known)
-		return s.saveAndTidy(func(r *datadir.Standby) { r.Former, r.Released = datadir.StandbyState{}, released })
+		return s.saveAndTidy(func(r *datadir.Standby) {
+			r.Former = datadir.StandbyState{}
+			r.Released = released
+		})
 	})
+}
+
+// inspectFormer fills in what only the former state's database shows.
+func (s *site) inspectFormer(ctx context.Context, f *Former) (err error) {
+	st, err := s.openState(s.record().Former)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, st.close()) }()
+
+	if s.damage != nil {
+		return errOnlyFormerOpens
+	}
+	f.Members = len(st.fsm.Nodes())
+	return f.compare(ctx, st, s.current)
 }
 
 // Swap exchanges the former state and the current one, and stops the standby. It undoes a mistaken Reuse or Resync: after
@@ -110,10 +131,11 @@ func Swap(ctx context.Context, o Options) error {
 }
 
 func (f *Former) compare(ctx context.Context, former, current *state) error {
-	for cursor := ""; ctx.Err() == nil; {
+	cursor := ""
+	for ctx.Err() == nil {
 		uses, next, err := former.fsm.ContentUses(cursor, blobsPerPage, former.fsm.Times().Settled)
 		for _, use := range uses {
-			if len(current.selectLive([]storage.CID{use.CID})) > 0 {
+			if current.mayNeed(use.CID) {
 				continue
 			}
 			f.Items++
@@ -122,6 +144,7 @@ func (f *Former) compare(ctx context.Context, former, current *state) error {
 				f.Listed = slices.Compact(append(f.Listed, use.ContentUser))
 			}
 		}
+
 		cursor = next
 		if err != nil || next == "" {
 			return err
@@ -150,6 +173,7 @@ func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
 	case o.At != backup.Latest && o.At != name:
 		return nil, storage.Invalid("standby.WithFormer", "", "at", "a standby keeps only one former state: omit this option")
 	}
+
 	original, err := s.openState(known)
 	if err != nil {
 		return nil, err
@@ -159,26 +183,40 @@ func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	index, hash, _ := st.fsm.StateHash() // never fails
 	at := toTime(known.Reaches)
 	p := &backup.Past{
-		Point:   backup.Point{Name: name, Time: at, Index: index, StateHash: hex.EncodeToString(hash[:]), ProtectedUntil: at},
-		DataDir: s.statePath(newFolder()), OpenBlob: s.openRange,
+		Point: backup.Point{
+			Name:           name,
+			Time:           at,
+			Index:          index,
+			StateHash:      hex.EncodeToString(hash[:]),
+			ProtectedUntil: at,
+		},
+		DataDir:  s.statePath(newFolder()),
+		OpenBlob: s.openRange,
 	}
-	if p.Account, err = o.FindAccount(st.fsm, at); err != nil {
+	p.Account, err = o.FindAccount(st.fsm, at)
+	if err != nil {
 		return nil, err
 	}
-	if s.current != nil && s.current.Reaches >= known.Reaches { // after --resync, the current state can be the older one
-		if p.Corrections, err = st.fsm.KeepProtections(s.current.fsm); err != nil {
+
+	hasNewerState := s.current != nil && s.current.Reaches >= known.Reaches // after --resync, it can be older
+	if hasNewerState {
+		p.Corrections, err = st.fsm.KeepProtections(s.current.fsm)
+		if err != nil {
 			return nil, err
 		}
 		p.ProtectedUntil = toTime(s.current.Reaches)
 	}
+
 	disabled, err := st.fsm.DisableLifecycleRules()
 	if err != nil {
 		return nil, err
 	}
 	p.Corrections = append(p.Corrections, disabled...)
+
 	return p, p.WriteDataDir(st.fsm, known.Cluster, s.Logger)
 }
 

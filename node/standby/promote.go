@@ -71,18 +71,33 @@ func Promote(ctx context.Context, o PromoteOptions) (Promotion, error) {
 		if s.damage != nil {
 			return s.damage
 		}
-		if err := p.run(ctx); err != nil || o.DryRun {
+
+		err := p.run(ctx)
+		if err != nil || o.DryRun {
 			return errors.Join(err, p.tidy())
 		}
 		return p.commit()
 	})
-	if id := datadir.PeekIdentity(o.DataDir); o.DryRun && storage.CodeOf(err) == codeInUse && id.Format == datadir.FormatStandby {
-		p.warn("the standby is running, so its content was not checked")
-		if err = p.checkRecord(id); err == nil && id.Standby.State.Incomplete && !o.AllowLost {
-			err = refusal("the standby lacks some content: its health report has the cause")
+
+	if o.DryRun && storage.CodeOf(err) == codeInUse {
+		id := datadir.PeekIdentity(o.DataDir)
+		if id.Format == datadir.FormatStandby {
+			err = p.checkRunning(id)
 		}
 	}
 	return p.report, err
+}
+
+// checkRunning is the dry run for a standby that has locked its databases.
+func (p *promotion) checkRunning(id datadir.Identity) error {
+	p.warn("the standby is running, so its content was not checked")
+	if err := p.checkRecord(id); err != nil {
+		return err
+	}
+	if id.Standby.State.Incomplete && !p.o.AllowLost {
+		return refusal("the standby lacks some content: its health report has the cause")
+	}
+	return nil
 }
 
 func (p *promotion) warn(format string, args ...any) {
@@ -92,47 +107,87 @@ func (p *promotion) warn(format string, args ...any) {
 }
 
 func (p *promotion) run(ctx context.Context) error {
-	checkRecord := func(context.Context) error { return p.checkRecord(p.dir.Identity()) }
-	for _, step := range []func(context.Context) error{checkRecord, p.meetPrimary, checkRecord, p.checkContent, p.writeNodeFiles} {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	if err := p.checkRecord(p.dir.Identity()); err != nil {
+		return err
+	}
+	if err := p.meetPrimary(ctx); err != nil {
+		return err
+	}
+
+	if err := p.checkRecord(p.dir.Identity()); err != nil { // the last writes have changed it
+		return err
+	}
+	if err := p.checkContent(ctx); err != nil {
+		return err
+	}
+
+	if err := p.writeNodeFiles(); err != nil {
+		return err
 	}
 	if p.primary == nil {
 		return nil
 	}
-	if err := p.save(func(r *datadir.Standby) { r.Copy = cmp.Or(r.Copy, rand.Text()) }); err != nil {
+	return p.completeHandover(ctx)
+}
+
+func (p *promotion) completeHandover(ctx context.Context) error {
+	err := p.save(func(r *datadir.Standby) {
+		if r.Copy == "" {
+			r.Copy = rand.Text()
+		}
+	})
+	if err != nil {
 		return err
 	}
+
 	return p.primary.TakeOver(ctx, feed.Takeover{
-		Log: string(p.report.Node), Applied: p.report.Index, Successor: p.report.Cluster, Copy: p.record().Copy, Forced: !p.report.Planned,
+		Log:       string(p.report.Node),
+		Applied:   p.report.Index,
+		Successor: p.report.Cluster,
+		Copy:      p.record().Copy,
+		Forced:    !p.report.Planned,
 	})
 }
 
 // checkRecord checks all that node.json shows, and copies it into the report.
 func (p *promotion) checkRecord(id datadir.Identity) error {
-	r, out := id.Standby, &p.report
-	out.Node, out.Cluster, out.Drives = id.Node, id.Cluster, r.Link.Drives
-	out.From, out.Index, out.Reaches = r.State.Cluster, r.State.Index, toTime(r.State.Reaches)
-	if successor := r.State.Successor; successor != "" && successor != id.Cluster {
-		p.warn("the primary was handed over to cluster %s, and this standby has none of that cluster's writes", successor)
-	}
-	if r.State.Level < meta.LevelNewest {
-		p.warn("the primary's upgrade is not complete, but the new cluster will use this version's level: upgrade each machine that is to follow or join it")
-	}
-	if r.Stopped != "" {
-		p.warn("the standby had %s", storedStop(r).summary)
-	}
-	if r.Stopped != "" && r.State.Unverified {
-		p.warn("it was catching up, so its last entries were not compared with the primary's state hash")
-	}
+	r := id.Standby
+	p.report.Node = id.Node
+	p.report.Cluster = id.Cluster
+	p.report.Drives = r.Link.Drives
+	p.report.From = r.State.Cluster
+	p.report.Index = r.State.Index
+	p.report.Reaches = toTime(r.State.Reaches)
+	p.warnAboutRecord(id)
+
 	switch {
 	case !r.State.Exists():
-		return refusal(`the first copy is not complete, so there is nothing to promote: let the standby run until it has caught up`)
+		return refusal("the first copy is not complete, so there is nothing to promote: " +
+			"let the standby run until it has caught up")
 	case r.Former.Exists():
 		return refusal("%s. A node would erase them", describeFormer(r))
 	}
 	return p.checkSecret(r.State.Secrets)
+}
+
+func (p *promotion) warnAboutRecord(id datadir.Identity) {
+	r := id.Standby
+	successor := r.State.Successor
+	if successor != "" && successor != id.Cluster {
+		p.warn("the primary was handed over to cluster %s, and this standby has none of that cluster's writes", successor)
+	}
+
+	if r.State.Level < meta.LevelNewest {
+		p.warn("the primary's upgrade is not complete, but the new cluster will use this version's level: " +
+			"upgrade each machine that is to follow or join it")
+	}
+
+	if storedPhase(r) == phaseStopped {
+		p.warn("the standby had %s", storedStop(r).summary)
+		if r.State.Unverified {
+			p.warn("it was catching up, so its last entries were not compared with the primary's state hash")
+		}
+	}
 }
 
 // meetPrimary fetches the last writes if the primary is handed over to this standby. Otherwise it must be gone.
@@ -145,7 +200,13 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	self := candidate{name: p.record().Link.Name, log: string(p.report.Node), primary: p.report.From, cautious: p.o.Cautious || !p.o.Force}
+
+	self := candidate{
+		name:     p.record().Link.Name,
+		log:      string(p.report.Node),
+		primary:  p.report.From,
+		cautious: p.o.Cautious || !p.o.Force,
+	}
 	var err error
 	p.primary, err = self.findHandover(responses)
 	switch {
@@ -156,6 +217,7 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 	case !p.o.Force:
 		return p.explainSilence(describeFailures(responses))
 	}
+
 	for _, r := range responses {
 		if r.isRejection() {
 			p.warn("%s responds, but cannot be asked: if it is the primary, stop it before you start this node", r.from.URL)
@@ -170,6 +232,7 @@ func (p *promotion) askPrimary(ctx context.Context) []response {
 	if len(endpoints) == 0 && p.o.Source != nil {
 		endpoints = []Endpoint{{Source: p.o.Source, URL: "its URL"}}
 	}
+
 	connectTimeout := responseTimeout
 	if p.o.Force {
 		connectTimeout = briefTimeout
@@ -179,12 +242,16 @@ func (p *promotion) askPrimary(ctx context.Context) []response {
 
 // explainSilence refuses a promotion that no node has confirmed, and says what forcing it would leave behind.
 func (p *promotion) explainSilence(why string) error {
-	if h := p.current.fsm.Handover(); h.Index != 0 && h.Log != string(p.report.Node) {
-		return refusal("the primary does not respond (%s), and was handed over to the standby %s, which may have later writes: follow that one. "+
+	h := p.current.fsm.Handover()
+	isForAnother := h.Index != 0 && h.Log != string(p.report.Node)
+	if isForAnother {
+		return refusal("the primary does not respond (%s), and was handed over to the standby %s, "+
+			"which may have later writes: follow that one. "+
 			"Only if both are lost, make sure that they stay off, and add --force", why, h.Name)
 	}
 	return refusal("the primary has not confirmed a handover (%s): start it or repair the connection, and try again. "+
-		"Only if it is lost, make sure that it stays off, and add --force, which leaves behind any writes since %s", why, p.report.Reaches.Format(time.RFC3339))
+		"Only if it is lost, make sure that it stays off, and add --force, which leaves behind any writes since %s",
+		why, p.report.Reaches.Format(time.RFC3339))
 }
 
 func (p *promotion) fetchLastWrites(ctx context.Context) (err error) {
@@ -192,41 +259,76 @@ func (p *promotion) fetchLastWrites(ctx context.Context) (err error) {
 	for err == nil && !p.report.Planned {
 		p.report.Planned, err = f.step(ctx)
 	}
-	switch err = errors.Join(err, f.close(), context.Cause(ctx)); {
-	case err == nil:
-	case p.o.Force && ctx.Err() == nil:
-		p.warn("the last writes were not fetched: %s", describe(err))
-	default:
-		return refusal(`the last writes were not fetched (%s): try again, or run "ringbin cluster handover --cancel" at the primary`, describe(err))
+	closeErr := f.close()
+
+	err = errors.Join(err, closeErr, context.Cause(ctx))
+	if err == nil {
+		return nil
 	}
-	return nil
+	if p.o.Force && ctx.Err() == nil {
+		p.warn("the last writes were not fetched: %s", describe(err))
+		return nil
+	}
+	return refusal(`the last writes were not fetched (%s): `+
+		`try again, or run "ringbin cluster handover --cancel" at the primary`, describe(err))
+}
+
+// contentDoubts are the reasons for which a standby may lack some of its state's content.
+type contentDoubts struct {
+	incomplete   bool // by its record
+	absentCopies bool // on a drive that is out of service
+	rebuilding   bool // after damage to a blob database
+}
+
+// skipsContentCheck reports whether a promotion may rely on the blobs without looking them up.
+func skipsContentCheck(doubts contentDoubts, dryRun bool) bool {
+	mayLack := doubts.incomplete || doubts.absentCopies || doubts.rebuilding
+	return !mayLack && !dryRun
 }
 
 func (p *promotion) checkContent(ctx context.Context) error {
-	mayLack := p.record().State.Incomplete || p.store.HasAbsentCopies() || p.store.Rebuilding()
-	if !mayLack && !p.o.DryRun {
+	doubts := contentDoubts{
+		incomplete:   p.record().State.Incomplete,
+		absentCopies: p.store.HasAbsentCopies(),
+		rebuilding:   p.store.Rebuilding(),
+	}
+	if skipsContentCheck(doubts, p.o.DryRun) {
 		return nil
 	}
-	err := p.store.IndexDriveFiles(ctx, p.current.mark())
-	if err == nil {
-		err = p.current.forEachPage(ctx, new(storage.CID), func(cids []storage.CID) error {
-			p.report.Checked += int64(len(cids))
-			p.report.Lost += int64(len(p.selectLacking(ctx, cids, existing)))
-			return nil
-		})
-	}
-	if err != nil || p.report.Lost == 0 {
+
+	if err := p.countLost(ctx); err != nil {
 		return err
 	}
-	if err := p.markIncomplete(true); err != nil || p.o.AllowLost {
+	if p.report.Lost == 0 {
+		return nil
+	}
+
+	if err := p.markIncomplete(true); err != nil {
 		return err
 	}
+	if p.o.AllowLost {
+		return nil
+	}
+
+	remedy := cmp.Or(p.describeBadDrive(), `"ringbin standby follow" fetches them again`)
 	return refusal("%d of %d blobs are missing or corrupt; %s. To promote without them, add --allow-lost",
-		p.report.Lost, p.report.Checked, cmp.Or(p.describeBadDrive(), `"ringbin standby follow" fetches them again`))
+		p.report.Lost, p.report.Checked, remedy)
+}
+
+func (p *promotion) countLost(ctx context.Context) error {
+	if err := p.store.IndexDriveFiles(ctx, p.current.mark()); err != nil {
+		return err
+	}
+	return p.current.forEachPage(ctx, new(storage.CID), func(cids []storage.CID) error {
+		lacking := p.selectLacking(ctx, cids, existing)
+		p.report.Checked += int64(len(cids))
+		p.report.Lost += int64(len(lacking))
+		return nil
+	})
 }
 
 // writeNodeFiles writes the metadata and the Raft log of the new cluster.
-func (p *promotion) writeNodeFiles(context.Context) error {
+func (p *promotion) writeNodeFiles() error {
 	path := p.dir.Path(datadir.Meta)
 	p.report.Index = p.current.fsm.AppliedIndex()
 	if err := p.tidy(); err != nil {
@@ -235,15 +337,19 @@ func (p *promotion) writeNodeFiles(context.Context) error {
 	if err := p.copyStateInto(path); err != nil {
 		return err
 	}
+
 	fsm, err := p.openMeta(path)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(p.beginEpoch(fsm), fsm.Close()); err != nil {
+	epochErr := p.beginEpoch(fsm)
+	if err := errors.Join(epochErr, fsm.Close()); err != nil {
 		return err
 	}
+
 	log := cluster.LogOptions{FS: p.FS, Dir: p.dir.Path(datadir.Raft), Kind: p.RaftLog, Logger: p.Logger}
-	return cluster.BootstrapFromState(log, []storage.NodeID{p.report.Node}, fsm.AppliedIndex(), fsm.AppliedTerm(), cluster.Placeholder{})
+	voters := []storage.NodeID{p.report.Node}
+	return cluster.BootstrapFromState(log, voters, fsm.AppliedIndex(), fsm.AppliedTerm(), cluster.Placeholder{})
 }
 
 // copyStateInto fills a folder that may exist, as a link or a mount point. A database is copied only to a new one.
@@ -265,6 +371,7 @@ func (p *promotion) copyStateInto(path string) error {
 			return err
 		}
 	}
+
 	if err := p.FS.Remove(staged); err != nil {
 		return err
 	}
@@ -279,8 +386,10 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 			return err
 		}
 	}
+
 	begin := meta.NewEpoch{
-		Node: meta.Node{ID: p.report.Node, Incarnation: 1, Capacity: storage.DefaultCapacity}, Former: p.report.From,
+		Node:    meta.Node{ID: p.report.Node, Incarnation: 1, Capacity: storage.DefaultCapacity},
+		Former:  p.report.From,
 		Reason:  fmt.Sprintf("%s of cluster %s at index %d", stores.PromotionReason, p.report.From, p.report.Index),
 		Planned: p.report.Planned,
 	}
@@ -305,19 +414,24 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 
 func (p *promotion) commit() error {
 	err := p.dir.UpdateIdentity(func(id *datadir.Identity) {
-		id.Format, id.Standby, id.Join, id.Promoted = datadir.FormatLeveled, datadir.Standby{}, new(string), !p.report.LostSecret
+		id.Format = datadir.FormatLeveled
+		id.Standby = datadir.Standby{}
+		id.Join = new(string)
+		id.Promoted = !p.report.LostSecret
 	})
 	if err != nil {
 		return err
 	}
 	p.report.Done = true
+
 	if err := p.dir.WriteFile(p.promotedFile(), nil); err != nil {
 		p.warn("run no command on a copy of this standby's directory, because its Raft log could not be marked: %v", err)
 	}
 
-	err = p.current.close()
+	closeErr := p.current.close()
 	p.current = nil
-	if err = errors.Join(err, p.FS.RemoveAll(p.dir.Path(datadir.States))); err != nil {
+	removeErr := p.FS.RemoveAll(p.dir.Path(datadir.States))
+	if err := errors.Join(closeErr, removeErr); err != nil {
 		p.warn("delete %s, which is no longer needed: %v", p.dir.Path(datadir.States), err)
 	}
 	return nil

@@ -76,6 +76,7 @@ func (e Endpoint) ask(ctx context.Context, connectTimeout time.Duration) respons
 	defer cancel(nil)
 	limit := time.AfterFunc(connectTimeout, func() { cancel(fmt.Errorf("no connection within %v", connectTimeout)) })
 	defer limit.Stop()
+
 	trace := &httptrace.ClientTrace{
 		TLSHandshakeStart: func() { limit.Stop() },
 		GotConn:           func(httptrace.GotConnInfo) { limit.Stop() },
@@ -90,6 +91,7 @@ func describeFailures(all []response) string {
 	if len(all) == 0 {
 		return "its URL is unknown"
 	}
+
 	var texts []string
 	for _, r := range all {
 		if failed, ok := errors.AsType[*url.Error](r.err); ok { // its text would repeat the URL, with a long query
@@ -145,8 +147,8 @@ type candidate struct {
 func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 	for _, r := range all {
 		if r.isFromSuccessorOf(c.primary) {
-			return nil, refusal("cluster %s at %s has already replaced the primary, and may have later writes: let this standby follow it. "+
-				"If it is only a test, stop it", r.batch.Cluster, r.from.URL)
+			return nil, refusal("cluster %s at %s has already replaced the primary, and may have later writes: "+
+				"let this standby follow it. If it is only a test, stop it", r.batch.Cluster, r.from.URL)
 		}
 	}
 
@@ -154,10 +156,13 @@ func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 		switch {
 		case !r.isFrom(c.primary):
 		case r.batch.HandedTo == "":
-			return nil, refusal(`the primary is running at %s, so there would be two clusters: run "ringbin cluster handover --to %s" there. `+
-				"Only if this standby has the better copy, stop all nodes of the primary and add --force", r.from.URL, c.name)
+			return nil, refusal(`the primary is running at %s, so there would be two clusters: `+
+				`run "ringbin cluster handover --to %s" there. `+
+				"Only if this standby has the better copy, stop all nodes of the primary and add --force",
+				r.from.URL, c.name)
 		case r.batch.HandedTo != c.log:
-			return nil, refusal(`the primary is running at %s, and is handed over to another standby, which may have the same name: `+
+			return nil, refusal(`the primary is running at %s, and is handed over to another standby, `+
+				`which may have the same name: `+
 				`promote that one, or run "ringbin cluster handover --cancel" at the primary`, r.from.URL)
 		case confirmed == nil:
 			confirmed = r.from.Source
@@ -169,8 +174,10 @@ func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 
 	for _, r := range all {
 		if c.cautious && r.isRejection() {
-			return nil, refusal("%s responds and may be serving clients, but cannot be asked (%s): correct the secret, the token or the --ca-file. "+
-				"If that server is not the primary, stop it, or give the addresses of the primary's own machines with --url", r.from.URL, describe(r.err))
+			return nil, refusal("%s responds and may be serving clients, but cannot be asked (%s): "+
+				"correct the secret, the token or the --ca-file. "+
+				"If that server is not the primary, stop it, or give the addresses of the primary's own machines with --url",
+				r.from.URL, describe(r.err))
 		}
 	}
 	return nil, nil

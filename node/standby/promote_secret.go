@@ -24,15 +24,19 @@ func (p *promotion) checkSecret(marks []string) error {
 	if p.o.Trust == nil {
 		fault = "required"
 	}
-	return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: "cluster-secret-file: " + fault + ". S3 keys and encrypted objects need the primary's " +
-		"cluster secret, and during a rotation all of them: give a copy of its file. If that is lost, --allow-lost-secret promotes without them"}
+	text := "cluster-secret-file: " + fault + ". S3 keys and encrypted objects need the primary's cluster secret, " +
+		"and during a rotation all of them: give a copy of its file. " +
+		"If that is lost, --allow-lost-secret promotes without them"
+	return &storage.Error{Op: "standby.Promote", Kind: storage.KindUnauthenticated, Text: text}
 }
 
-// hasNeededSecrets reports whether the promotion has the primary's first secret, and each other one that still encrypts something.
+// hasNeededSecrets reports whether the promotion has the primary's first secret, and each other one that still
+// encrypts something.
 func (p *promotion) hasNeededSecrets(marks []string) (bool, error) {
 	if p.o.Trust == nil {
 		return false, nil
 	}
+
 	given := p.o.Trust.Fingerprints()
 	isMissing := func(mark string) bool { return !slices.Contains(given, mark) }
 	switch {
@@ -41,7 +45,8 @@ func (p *promotion) hasNeededSecrets(marks []string) (bool, error) {
 	case isMissing(marks[0]):
 		return false, nil
 	case p.site == nil: // a running standby has locked the state
-		p.warn("the primary had a further secret, which this file lacks: to check that it is retired, stop the standby and repeat the dry run")
+		p.warn("the primary had a further secret, which this file lacks: " +
+			"to check that it is retired, stop the standby and repeat the dry run")
 		return true, nil
 	}
 
@@ -53,6 +58,7 @@ func (p *promotion) hasNeededSecrets(marks []string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	for i, key := range keys {
 		if slices.Contains(marks, given[i]) {
 			delete(needed, key.Epoch)
