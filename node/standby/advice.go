@@ -9,8 +9,9 @@ import (
 )
 
 // A standby cannot tell a wrong option from a primary that was reinstalled, so no advice may assume another copy.
-const onlyCopyAdvice = `If the primary has lost its data, this standby may have the only copy: keep its directory and drives, ` +
-	`stop the node at that URL and the standby, and run "ringbin standby promote --force"`
+const onlyCopyAdvice = `If the primary has lost its data, this standby may have the only copy: ` +
+	`keep its directory and drives, stop the node at that URL and the standby, ` +
+	`and run "ringbin standby promote --force"`
 
 // tokenError is an error of a [Source] that may be about its token.
 type tokenError interface {
@@ -39,15 +40,19 @@ func describeRetirement(id datadir.Identity) string {
 	case successor == "", id.Standby.Resync:
 		return ""
 	case successor == id.Cluster:
-		return `the primary has completed a handover to this standby: unless a copy of its directory was promoted, stop it and repeat "ringbin standby promote"`
+		return `the primary has completed a handover to this standby: ` +
+			`unless a copy of its directory was promoted, stop it and repeat "ringbin standby promote"`
 	}
-	return fmt.Sprintf("the primary was handed over to cluster %s, whose writes this standby lacks: restart the standby with the URL of that cluster", successor)
+	return fmt.Sprintf("the primary was handed over to cluster %s, whose writes this standby lacks: "+
+		"restart the standby with the URL of that cluster", successor)
 }
 
 func describeFormer(r datadir.Standby) string {
 	if !r.Former.Exists() {
 		return ""
 	}
-	return fmt.Sprintf(`this directory keeps the state of %s, which may have the only copy of writes that the primary lacks: `+
-		`"ringbin standby reclaim" lists them, and gives them up if you confirm`, toTime(r.Former.Reaches).Format(time.RFC3339))
+	return fmt.Sprintf(`this directory keeps the state of %s, `+
+		`which may have the only copy of writes that the primary lacks: `+
+		`"ringbin standby reclaim" lists them, and gives them up if you confirm`,
+		toTime(r.Former.Reaches).Format(time.RFC3339))
 }

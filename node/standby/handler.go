@@ -14,27 +14,11 @@ import (
 	"ringbin/storage"
 )
 
-// Handler serves a standby's /healthz and /metrics. The metrics have the names of a node's, so the same alerts work at both sites.
+// Handler serves a standby's /healthz and /metrics. The metrics have the names of a node's, so the same alerts work
+// at both sites.
 func Handler(status func() Status) http.Handler {
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	gauge := func(name, help string, labels prometheus.Labels, value func(Status) float64) {
-		options := prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help, ConstLabels: labels}
-		registry.MustRegister(prometheus.NewGaugeFunc(options, func() float64 { return value(status()) }))
-	}
-	gauge("follower_lag_seconds", "How far the standby is behind its primary.", nil, func(s Status) float64 { return s.LagSeconds })
-	gauge("scrub_age_seconds", "Time since the last complete scrub.", nil, func(s Status) float64 { return s.ScrubAgeSeconds })
-	gauge("store_free_bytes", "Free bytes on the volume of the data directory.", nil, func(s Status) float64 { return float64(s.Space.FreeBytes) })
-	gauge("store_floor_bytes", "Minimum free space on that volume. Below it, the standby waits.", nil, func(s Status) float64 { return float64(s.Space.FloorBytes) })
-	gauge("standby_lacking_bytes", "Estimated space that a full standby lacks to catch up.", nil, func(s Status) float64 { return float64(s.LackingBytes) })
-	registry.MustRegister(drivemetrics.New(func() []storage.DriveStatus { return status().Space.Drives }))
-	for _, code := range []string{health.CodeStandbyBehind, health.CodeStandbyProblem} {
-		gauge("health_reason", "1 while the standby's health report has the reason.", prometheus.Labels{"code": code}, func(s Status) float64 {
-			return float64(len(slices.DeleteFunc(s.Reasons, func(r health.Reason) bool { return r.Code != code })))
-		})
-	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(newRegistry(status), promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s := status()
 		w.Header().Set("Content-Type", "application/json")
@@ -42,9 +26,40 @@ func Handler(status func() Status) http.Handler {
 		if !s.Ready {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-		if json.NewEncoder(w).Encode(s) != nil {
+
+		if err := json.NewEncoder(w).Encode(s); err != nil {
 			panic(http.ErrAbortHandler)
 		}
 	})
 	return mux
+}
+
+func newRegistry(status func() Status) *prometheus.Registry {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	gauge := func(name, help string, labels prometheus.Labels, value func(Status) float64) {
+		options := prometheus.GaugeOpts{Namespace: "ringbin", Name: name, Help: help, ConstLabels: labels}
+		registry.MustRegister(prometheus.NewGaugeFunc(options, func() float64 { return value(status()) }))
+	}
+
+	gauge("follower_lag_seconds", "How far the standby is behind its primary.", nil,
+		func(s Status) float64 { return s.LagSeconds })
+	gauge("scrub_age_seconds", "Time since the last complete scrub.", nil,
+		func(s Status) float64 { return s.ScrubAgeSeconds })
+	gauge("store_free_bytes", "Free bytes on the volume of the data directory.", nil,
+		func(s Status) float64 { return float64(s.Space.FreeBytes) })
+	gauge("store_floor_bytes", "Minimum free space on that volume. Below it, the standby waits.", nil,
+		func(s Status) float64 { return float64(s.Space.FloorBytes) })
+	gauge("standby_lacking_bytes", "Estimated space that a full standby lacks to catch up.", nil,
+		func(s Status) float64 { return float64(s.LackingBytes) })
+	registry.MustRegister(drivemetrics.New(func() []storage.DriveStatus { return status().Space.Drives }))
+
+	for _, code := range []string{health.CodeStandbyBehind, health.CodeStandbyProblem} {
+		labels := prometheus.Labels{"code": code}
+		gauge("health_reason", "1 while the standby's health report has the reason.", labels, func(s Status) float64 {
+			matching := slices.DeleteFunc(s.Reasons, func(r health.Reason) bool { return r.Code != code })
+			return float64(len(matching))
+		})
+	}
+	return registry
 }

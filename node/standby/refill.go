@@ -44,14 +44,17 @@ func (r *Refiller) reopen() (err error) {
 	for range refillOpensMax {
 		r.Close()
 		r.files = &unlockedFS{FS: r.o.FS}
-		quiet := Options{DataDir: r.o.DataDir, FS: r.files, Logger: slog.New(slog.DiscardHandler)} // it would log replaced files as corrupt
+
+		// The store would log replaced files as corrupt.
+		quiet := Options{DataDir: r.o.DataDir, FS: r.files, Logger: slog.New(slog.DiscardHandler)}
 		r.store, err = openStoreReadOnly(quiet, r.id.Node, r.id.Standby.Link.Drives, -1)
 		if err == nil && !slices.ContainsFunc(r.store.Drives(), hasNewerStamp) {
 			break
 		}
 	}
 	if err != nil {
-		return refusal("the content in %s cannot be opened (%s): if the standby is running, stop it and try again", r.o.DataDir, err)
+		return refusal("the content in %s cannot be opened (%s): if the standby is running, stop it and try again",
+			r.o.DataDir, err)
 	}
 	return nil
 }
@@ -76,13 +79,17 @@ func (r *Refiller) Close() {
 }
 
 // Refill is like [backup.Refiller.Refill]. It must not be called again after an error.
-func (r *Refiller) Refill(ctx context.Context, cids []storage.CID, upload backup.Upload) (map[storage.CID]backup.Outcome, error) {
+func (r *Refiller) Refill(
+	ctx context.Context, cids []storage.CID, upload backup.Upload,
+) (map[storage.CID]backup.Outcome, error) {
 	outcomes := map[storage.CID]backup.Outcome{}
 	for range refillOpensMax {
 		some, err := backup.RefillFromStore(ctx, r.store, cids, upload)
 		maps.Copy(outcomes, some)
 		cids = slices.DeleteFunc(slices.Clone(cids), func(cid storage.CID) bool { return outcomes[cid] == backup.Refilled })
-		if len(cids) == 0 || !r.files.outdated.Load() || ctx.Err() != nil {
+
+		mayFindMore := len(cids) > 0 && r.files.outdated.Load()
+		if !mayFindMore || ctx.Err() != nil {
 			return outcomes, err
 		}
 

@@ -60,7 +60,9 @@ func (s Space) usesDrives() bool {
 }
 
 func (s Space) ofDrives() (c capacity) {
-	writable := slices.DeleteFunc(slices.Clone(s.Drives), func(d storage.DriveStatus) bool { return !d.Writable() && !isNewDrive(d) })
+	writable := slices.DeleteFunc(slices.Clone(s.Drives), func(d storage.DriveStatus) bool {
+		return !d.Writable() && !isNewDrive(d)
+	})
 	for _, d := range storage.OnePerVolume(writable) {
 		c.room += max(d.FreeBytes-d.FloorBytes, 0)
 		c.usable += max(d.TotalBytes-d.FloorBytes, 0)
@@ -81,7 +83,10 @@ func (s Space) describeLow() string {
 	return ""
 }
 
-const inDataDir, onDrives = "in the data directory", "on the drives"
+const (
+	inDataDir = "in the data directory"
+	onDrives  = "on the drives"
+)
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
@@ -132,7 +137,10 @@ func (l lack) describe() string {
 }
 
 // The probe is small, so that it refuses no promotion that would fit.
-const probeFile, probeBytes = "space.probe", 1 << 20
+const (
+	probeFile  = "space.probe"
+	probeBytes = 1 << 20
+)
 
 // probeSpace fails if there is no room to open the directory's databases.
 func (s *site) probeSpace() error {
@@ -147,6 +155,7 @@ func (s *site) explainFullDisk(err error) error {
 	if !drive.IsFull(err) {
 		return err
 	}
-	text := fmt.Sprintf("there is no space left in %s: enlarge the volume, or free some space that other programs use, and run the command again", s.DataDir)
+	text := fmt.Sprintf("there is no space left in %s: "+
+		"enlarge the volume, or free some space that other programs use, and run the command again", s.DataDir)
 	return &storage.Error{Op: "standby.explainFullDisk", Kind: storage.KindFull, Text: text}
 }

@@ -4,7 +4,8 @@
 //
 //   - The state that node.json names is one that the primary had, and its content is stored. Whatever cannot be applied to
 //     that state directly is prepared beside it, and replaces it with one write of node.json.
-//   - A blob is erased only by [storage.Standing.Fate], on the durable part of that state, and while no other state needs it.
+//   - A blob is erased only by [storage.Standing.Fate], on the durable part of that state, and while no other
+//     state needs it.
 package standby
 
 import (
@@ -74,7 +75,8 @@ func refusal(format string, args ...any) error {
 }
 
 func (o Options) withDefaults() Options {
-	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.FS = cmp.Or(o.FS, vfs.Default)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	return o
 }
 
@@ -82,45 +84,58 @@ func (o Options) withDefaults() Options {
 func withSite(ctx context.Context, o Options, work func(context.Context, *site) error) (err error) {
 	s := &site{Options: o.withDefaults(), wanted: newWanted(), condemned: func([]storage.CID) {}}
 	s.FS = datadir.InheritingFS(s.FS)
-	if s.dir, err = datadir.OpenForStandby(s.FS, s.DataDir); err != nil {
+	s.dir, err = datadir.OpenForStandby(s.FS, s.DataDir)
+	if err != nil {
 		return err
 	}
+
 	ctx, s.fail = context.WithCancelCause(ctx)
 	defer s.fail(nil)
-	err = s.checkIdentityIsCurrent()
-	if err == nil {
-		err = s.probeSpace()
-	}
-	if err == nil {
-		err = work(ctx, s)
-	}
+	err = s.checkAndRun(ctx, work)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
+
 	err = errors.Join(err, s.current.close())
 	if s.store != nil {
 		s.store.CloseDrives()
 		err = errors.Join(err, s.store.Close())
 	}
-	return datadir.ExplainAccessError(s.DataDir, s.explainFullDisk(errors.Join(err, s.dir.Close())))
+	err = errors.Join(err, s.dir.Close())
+	return datadir.ExplainAccessError(s.DataDir, s.explainFullDisk(err))
+}
+
+func (s *site) checkAndRun(ctx context.Context, work func(context.Context, *site) error) error {
+	if err := s.checkIdentityIsCurrent(); err != nil {
+		return err
+	}
+	if err := s.probeSpace(); err != nil {
+		return err
+	}
+	return work(ctx, s)
 }
 
 // withStopped is withSite for an existing standby that is not following. It also opens the store and the state.
 func withStopped(ctx context.Context, o Options, work func(context.Context, *site) error) error {
 	o = o.withDefaults()
-	if _, err := o.FS.Stat(o.FS.PathJoin(o.DataDir, datadir.IdentityFile)); errors.Is(err, os.ErrNotExist) && o.DataDir != "" {
+	_, err := o.FS.Stat(o.FS.PathJoin(o.DataDir, datadir.IdentityFile))
+	if errors.Is(err, os.ErrNotExist) && o.DataDir != "" {
 		return refusal("%s is not a standby's data directory: check --data-dir, and that its disk is mounted", o.DataDir)
 	}
-	err := withSite(ctx, o, func(ctx context.Context, s *site) error {
+
+	err = withSite(ctx, o, func(ctx context.Context, s *site) error {
 		if id := s.dir.Identity(); id.Format != datadir.FormatStandby {
-			return refusal(`%s is not a standby, but a node of cluster %s: start it with "ringbin serve"`, o.DataDir, id.Cluster)
+			return refusal(`%s is not a standby, but a node of cluster %s: start it with "ringbin serve"`,
+				o.DataDir, id.Cluster)
 		}
+
 		s.oneCommand = true
 		if err := s.open(ctx, -1); err != nil { // the space that a standby keeps free is meant for its promotion
 			return err
 		}
 		return work(ctx, s)
 	})
+
 	if storage.CodeOf(err) == codeInUse {
 		text := o.DataDir + ` is in use: first stop the standby ("ringbin serve" or "ringbin standby follow")`
 		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: codeInUse, Text: text}
@@ -152,52 +167,80 @@ func (s *site) openCurrent() (err error) {
 
 	s.current, err = s.openState(known)
 	if err != nil {
-		s.damage = refusal(`the standby's metadata cannot be opened (%s): if it is damaged, run "ringbin standby follow --resync". `+
-			`If the primary is lost too, keep this directory, whose content "ringbin backup refill" can still read`, describe(err))
+		s.damage = refusal(`the standby's metadata cannot be opened (%s): `+
+			`if it is damaged, run "ringbin standby follow --resync". `+
+			`If the primary is lost too, keep this directory, whose content "ringbin backup refill" can still read`,
+			describe(err))
 		return nil
 	}
 
 	if s.current.Successor == known.Successor {
 		return nil
 	}
-	return s.save(func(r *datadir.Standby) { r.State = s.current.StandbyState }) // after a crash, or after version 1.3.0
+	// The record lacks the handover after a crash, or after version 1.3.0.
+	return s.save(func(r *datadir.Standby) { r.State = s.current.StandbyState })
 }
 
 // open opens the state and the store.
-func (s *site) open(ctx context.Context, freeFloor int64) (err error) {
-	r := s.record()
+func (s *site) open(ctx context.Context, freeFloor int64) error {
 	if err := s.openCurrent(); err != nil {
 		return err
 	}
+
 	exists, err := blob.HasStore(s.FS, s.dir.Path(datadir.Blobs))
-	if err == nil && !exists {
-		err = s.markIncomplete(true)
-	}
 	if err != nil {
 		return err
 	}
-	s.store, err = blob.Open(s.dir.Path(datadir.Blobs), blob.Options{
-		FS: s.FS, Logger: s.Logger, FreeFloorBytes: freeFloor, KeepPartial: true,
-		Drives: r.Link.Drives, Node: s.dir.Identity().Node, DataDir: datadir.PathForMarkers(s.FS, s.DataDir),
-		OnCorrupt: func(cid storage.CID, _ error) { s.sawCorrupt.Store(true); s.wanted.add(cid) }, OnDriveChange: s.wanted.addAll, OnFatal: s.fail,
-		OnDamaged: func() { s.fail(errors.New("a blob database is damaged: start the standby again to rebuild it")) },
-	})
+	if !exists {
+		if err := s.markIncomplete(true); err != nil {
+			return err
+		}
+	}
+
+	s.store, err = blob.Open(s.dir.Path(datadir.Blobs), s.storeOptions(freeFloor))
 	if corrupt, ok := errors.AsType[*pebbledb.CorruptError](err); ok {
 		return refusal("the blob store is damaged: move %s away, and start the standby again to fetch its content. "+
 			"Keep the moved files until it lacks nothing, because they may have the only copy", corrupt.Path)
 	}
-	if err == nil {
-		err = s.store.EnableIndex()
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		s.attachDrives(ctx)
+
+	if err := s.store.EnableIndex(); err != nil {
+		return err
 	}
-	return err
+	s.attachDrives(ctx)
+	return nil
+}
+
+func (s *site) storeOptions(freeFloor int64) blob.Options {
+	return blob.Options{
+		FS:             s.FS,
+		Logger:         s.Logger,
+		FreeFloorBytes: freeFloor,
+		KeepPartial:    true,
+		Drives:         s.record().Link.Drives,
+		Node:           s.dir.Identity().Node,
+		DataDir:        datadir.PathForMarkers(s.FS, s.DataDir),
+		OnDriveChange:  s.wanted.addAll,
+		OnFatal:        s.fail,
+		OnCorrupt: func(cid storage.CID, _ error) {
+			s.sawCorrupt.Store(true)
+			s.wanted.add(cid)
+		},
+		OnDamaged: func() {
+			s.fail(errors.New("a blob database is damaged: start the standby again to rebuild it"))
+		},
+	}
 }
 
 func (s *site) attachDrives(ctx context.Context) {
 	id := s.dir.Identity()
-	s.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: id.Cluster, Node: id.Node, WasRemoved: func(storage.NodeID) bool { return false }})
+	s.store.AttachAndRefreshDrives(ctx, blob.Membership{
+		Cluster:    id.Cluster,
+		Node:       id.Node,
+		WasRemoved: func(storage.NodeID) bool { return false },
+	})
 	s.endProtections()
 }
 
@@ -212,8 +255,10 @@ func openStoreReadOnly(o Options, node storage.NodeID, drives []string, freeFloo
 // describeBadDrive returns "" if all listed drives are in service.
 func (s *site) describeBadDrive() string {
 	for _, d := range s.store.Drives() {
-		if !d.State.InService() && !d.Displaced && slices.Contains(s.record().Link.Drives, d.Path) {
-			return fmt.Sprintf(`drive %s is %s: mount it, prepare a new one with "ringbin drive add", or omit its --drive`, d.Path, d.StateText())
+		isListed := !d.Displaced && slices.Contains(s.record().Link.Drives, d.Path)
+		if isListed && !d.State.InService() {
+			return fmt.Sprintf(`drive %s is %s: mount it, prepare a new one with "ringbin drive add", or omit its --drive`,
+				d.Path, d.StateText())
 		}
 	}
 	return ""

@@ -59,13 +59,36 @@ func (v *view) setCluster(id string) {
 func (v *view) setReporting(on bool, needs uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.reporting, v.needs = on, needs
+	v.reporting = on
+	v.needs = needs
 }
 
 func (v *view) setCaughtUp(began time.Time, reaches int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.proven, v.reaches = began, reaches
+	v.proven = began
+	v.reaches = reaches
+}
+
+// setReportResult records whether the primary has refused the last report.
+func (v *view) setReportResult(err error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.refused = ""
+	if storage.KindOf(err) == storage.KindConflict {
+		v.refused = describe(err)
+	}
+}
+
+// reach returns the date before which a state has all writes, and the time from which its lag counts.
+// The caller has the lock.
+func (v *view) reach(st datadir.StandbyState) (reaches, since time.Time) {
+	isPastLastProof := st.Reaches > v.reaches
+	if isPastLastProof || st.Successor != "" {
+		recorded := time.UnixMilli(st.Reaches)
+		return recorded.UTC(), recorded
+	}
+	return time.UnixMilli(v.reaches).UTC(), v.proven
 }
 
 // recordOutcome shows the result of a round in the status, and logs it if it differs from the last one.
@@ -92,7 +115,10 @@ func (f *follower) recordOutcome(ctx context.Context, err error) {
 	default:
 		f.Logger.Warn("the standby does not follow", "err", text)
 	}
-	v.failure, v.lasting, v.lacking = text, f.phase.get().isBlocked() || needsOperator(err), lacking
+
+	v.failure = text
+	v.lasting = f.phase.get().isBlocked() || needsOperator(err)
+	v.lacking = lacking
 }
 
 // needsOperator reports whether a round would fail in the same way until the operator acts.
@@ -103,41 +129,66 @@ func needsOperator(err error) bool {
 
 // status may be called from any goroutine.
 func (f *follower) status() Status {
-	id, space := f.dir.Identity(), measureSpace(f.store)
-	r, v, now := id.Standby, f.view, time.Now()
+	id := f.dir.Identity()
+	r := id.Standby
+	space := measureSpace(f.store)
+	now := time.Now()
+
+	v := f.view
 	v.mu.Lock()
 	defer v.mu.Unlock()
+
 	s := Status{
-		Health: health.Health{Status: "unavailable", Ready: hasPrimaryState(r), Reasons: []health.Reason{}},
-		Name:   r.Link.Name, Cluster: r.State.Cluster, Index: r.State.Index, LastError: v.failure,
-		MissingBlobs: f.upkeep.missing.Load(), ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
-		Space: space, Warning: space.describeLow(), LackingBytes: v.lacking.total(),
+		Health:          health.Health{Ready: hasPrimaryState(r), Reasons: []health.Reason{}},
+		Name:            r.Link.Name,
+		Cluster:         r.State.Cluster,
+		Index:           r.State.Index,
+		MissingBlobs:    f.upkeep.missing.Load(),
+		ScrubAgeSeconds: f.upkeep.replicas.ScrubStatus().Age(now).Seconds(),
+		Problem:         cmp.Or(r.Stopped, f.describeProblem(), describeRetirement(id), v.refused, describeFormer(r)),
+		LastError:       v.failure,
+		Warning:         space.describeLow(),
+		Space:           space,
+		LackingBytes:    v.lacking.total(),
 	}
-	since, behind := v.started, "the first copy is not complete"
+
+	since := v.started
 	if s.Ready {
-		s.Reaches, since = time.UnixMilli(v.reaches).UTC(), v.proven
-		if r.State.Reaches > v.reaches || r.State.Successor != "" {
-			s.Reaches, since = time.UnixMilli(r.State.Reaches).UTC(), time.UnixMilli(r.State.Reaches)
-		}
-		behind = "the standby reaches only to " + s.Reaches.Format(time.RFC3339)
+		s.Reaches, since = v.reach(r.State)
 	}
-	s.LagSeconds = max(now.Sub(since).Seconds(), 0)
-	if v.failure != "" {
-		behind += ": " + v.failure
+	lag := now.Sub(since)
+	s.LagSeconds = max(lag.Seconds(), 0)
+
+	addReason := func(code, text string) {
+		s.Reasons = append(s.Reasons, health.Reason{Code: code, Count: 1, Text: text, Since: since})
 	}
-	s.Problem = cmp.Or(r.Stopped, f.describeProblem(), describeRetirement(id), v.refused, describeFormer(r))
 	if text := cmp.Or(s.Problem, s.Warning); text != "" {
-		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyProblem, Count: 1, Text: text, Since: since})
+		addReason(health.CodeStandbyProblem, text)
 	}
-	if !s.Ready || now.Sub(since) >= health.StandbyLagMax {
-		s.Reasons = append(s.Reasons, health.Reason{Code: health.CodeStandbyBehind, Count: 1, Text: behind, Since: since})
+	if !s.Ready || lag >= health.StandbyLagMax {
+		addReason(health.CodeStandbyBehind, describeLag(s))
 	}
-	if len(s.Reasons) == 0 {
+
+	switch {
+	case len(s.Reasons) == 0:
 		s.Status = "ok"
-	} else if s.Ready {
+	case s.Ready:
 		s.Status = "degraded"
+	default:
+		s.Status = "unavailable"
 	}
 	return s
+}
+
+func describeLag(s Status) string {
+	text := "the first copy is not complete"
+	if s.Ready {
+		text = "the standby reaches only to " + s.Reaches.Format(time.RFC3339)
+	}
+	if s.LastError != "" {
+		text += ": " + s.LastError
+	}
+	return text
 }
 
 // describeProblem needs the lock of the view.
@@ -145,30 +196,43 @@ func (f *follower) describeProblem() string {
 	if f.view.lasting {
 		return f.view.failure
 	}
-	if n := f.upkeep.missing.Load(); n > 0 {
-		return cmp.Or(f.describeBadDrive(), fmt.Sprintf(`%d blobs are missing: check the standby's log, and run "ringbin cluster lost" at the primary`, n))
+	if text := f.describeBadDrive(); text != "" {
+		return text
 	}
-	return f.describeBadDrive()
+	if n := f.upkeep.missing.Load(); n > 0 {
+		return fmt.Sprintf(`%d blobs are missing: check the standby's log, and run "ringbin cluster lost" at the primary`, n)
+	}
+	return ""
 }
 
 // runReports reports regularly, and soon after a change, also while a round takes long.
 func (f *follower) runReports(ctx context.Context) {
 	var last Status
+	var sent time.Time
 	var warned bool
-	for sent := (time.Time{}); periodic.Sleep(ctx, pollEvery) == nil; {
+	for {
+		if periodic.Sleep(ctx, pollEvery) != nil {
+			return
+		}
 		if err := f.upkeep.saveSuspicion(); err != nil {
 			f.Logger.Warn("corrupt content is not recorded", "err", err)
 		}
+
 		s := f.status()
 		if s.Warning != "" && !warned {
 			f.Logger.Warn("the standby will soon be full", "reason", s.Warning)
 		}
 		warned = s.Warning != ""
-		if time.Since(sent) < reportEvery && s.Ready == last.Ready && s.Problem == last.Problem {
+
+		changed := s.Ready != last.Ready || s.Problem != last.Problem
+		if !changed && time.Since(sent) < reportEvery {
 			continue
 		}
-		if err := f.report(ctx); !errors.Is(err, errNotReporting) { // a round shows the other failures
-			last, sent = s, time.Now()
+
+		err := f.report(ctx)
+		if !errors.Is(err, errNotReporting) { // a round shows the other failures
+			last = s
+			sent = time.Now()
 		}
 	}
 }
@@ -177,29 +241,44 @@ var errNotReporting = errors.New("the primary's history is not checked")
 
 // report tells the primary how far the standby is. It may be called from any goroutine.
 func (f *follower) report(ctx context.Context) error {
-	s, v := f.status(), f.view
-	v.mu.Lock()
-	p := feed.Progress{Name: s.Name, Log: string(f.dir.Identity().Node), Index: max(v.needs, 1), Problem: s.Problem, Warning: s.Warning, Standby: true}
-	p.Cluster = v.cluster
-	reporting := v.reporting
-	v.mu.Unlock()
+	s := f.status()
+	p, reporting := f.progress(s)
 	if !reporting {
 		return errNotReporting
 	}
-	if s.Ready {
-		p.Index, p.Reaches = max(p.Index, s.Index), s.Reaches.UnixMilli()
-	}
+
 	sending, cancel := context.WithTimeout(ctx, reportEvery) // or it would reach a primary that has restarted unchecked
 	defer cancel()
 	err := f.source.Report(sending, p)
-	v.mu.Lock()
-	v.refused = ""
-	if storage.KindOf(err) == storage.KindConflict {
-		v.refused = describe(err)
-	}
-	v.mu.Unlock()
-	if err != nil || !s.Ready {
+	f.view.setReportResult(err)
+	if err != nil {
 		return err
 	}
+
+	if !s.Ready {
+		return nil
+	}
 	return f.save(func(r *datadir.Standby) { r.Reported = s.Index })
+}
+
+// progress returns the report for a status, and whether it may be sent.
+func (f *follower) progress(s Status) (p feed.Progress, reporting bool) {
+	v := f.view
+	v.mu.Lock()
+	defer v.mu.Unlock()
+
+	p = feed.Progress{
+		Name:    s.Name,
+		Log:     string(f.dir.Identity().Node),
+		Cluster: v.cluster,
+		Index:   max(v.needs, 1),
+		Problem: s.Problem,
+		Warning: s.Warning,
+		Standby: true,
+	}
+	if s.Ready {
+		p.Index = max(p.Index, s.Index)
+		p.Reaches = s.Reaches.UnixMilli()
+	}
+	return p, v.reporting
 }
