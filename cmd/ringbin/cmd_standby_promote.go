@@ -85,7 +85,8 @@ func connectToPrimary(c *clientOptions, o *standby.PromoteOptions) error {
 		}
 	}
 	if err == nil {
-		o.Endpoints, err = connectToEach(c, token) // even without a token, a running node shows itself
+		o.Primary = &standby.Primary{}
+		o.Primary.Endpoints, err = connectToEach(c, token) // even without a token, a running node shows itself
 	}
 	return err
 }

@@ -22,9 +22,9 @@ import (
 type PromoteOptions struct {
 	Options
 
-	Source    Source         // nil, and no Endpoints: the primary is not asked, which needs Force
-	Endpoints []Endpoint     // the nodes of the primary, in place of Source
-	Trust     *cluster.Trust // the cluster secret, or nil
+	Source  Source         // nil, and no Primary: the primary is not asked, which needs Force
+	Primary *Primary       // in place of Source
+	Trust   *cluster.Trust // the cluster secret, or nil
 
 	Force           bool // without a handover
 	DryRun          bool
@@ -33,6 +33,9 @@ type PromoteOptions struct {
 	// Cautious refuses Force while a server at one of the URLs cannot be asked. Otherwise that is a warning.
 	Cautious bool
 }
+
+// Primary lists the nodes that a promotion asks. It is a type of its own so that [PromoteOptions] is comparable.
+type Primary struct{ Endpoints []Endpoint }
 
 // Promotion describes the new cluster, or after a dry run the one that a promotion would create.
 type Promotion struct {
@@ -228,7 +231,10 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 }
 
 func (p *promotion) askPrimary(ctx context.Context) []response {
-	endpoints := p.o.Endpoints
+	var endpoints []Endpoint
+	if p.o.Primary != nil {
+		endpoints = p.o.Primary.Endpoints
+	}
 	if len(endpoints) == 0 && p.o.Source != nil {
 		endpoints = []Endpoint{{Source: p.o.Source, URL: "its URL"}}
 	}
