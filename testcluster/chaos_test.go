@@ -11,7 +11,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
-	"ringbin/testcluster/secondsite"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/testenv"
 )
 

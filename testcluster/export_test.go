@@ -50,3 +50,12 @@ func (c *Cluster) HasOtherForms(scheme storage.Scheme) bool {
 func (c *Cluster) BlockWritesAfter(i, n int) (reached <-chan struct{}) {
 	return c.nodes[i].mounts.BlockWritesAfter(n)
 }
+
+// PowerLossOf is like [Cluster.PowerLoss] for several machines at the same moment.
+func (c *Cluster) PowerLossOf(nodes ...int) {
+	c.tb.Helper()
+	for _, i := range nodes {
+		c.crashProcessOrMachine(i, powerLost)
+	}
+	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
+}

@@ -14,7 +14,7 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/secondsite"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/testenv"
 )
 

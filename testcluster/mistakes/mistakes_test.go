@@ -14,7 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
-	"ringbin/testcluster/secondsite"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/testenv"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"ringbin/node/standby"
-	"ringbin/testcluster/secondsite"
+	"ringbin/testcluster/internal/secondsite"
 )
 
 // The standby sees every mistake at the primary's address: other clusters, older histories and missing content.

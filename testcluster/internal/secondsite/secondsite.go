@@ -1,8 +1,8 @@
 // Package secondsite runs a standby on a machine in memory, cuts its power, and checks what a promotion would get.
+// Its tests are the simulations of the standby.
 package secondsite
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -310,11 +310,18 @@ func (s *Site) promoteAndVerify() (lost int64, err error) {
 	case !r.Resync:
 		err = s.checkHash(o.FS, r.State)
 	}
-	p, promoteErr := standby.Promote(ctx, standby.PromoteOptions{Options: o, Force: true, AllowLost: true, AllowLostSecret: true})
-	if err = cmp.Or(err, promoteErr); err == nil && p.Index < s.reported.Load() {
-		err = fmt.Errorf("it has reported index %d, and has only %d", s.reported.Load(), p.Index)
+	if err != nil {
+		return 0, err
 	}
-	return p.Lost, cmp.Or(err, verifyContent(o.FS, p.Lost))
+
+	p, err := standby.Promote(ctx, standby.PromoteOptions{Options: o, Force: true, AllowLost: true, AllowLostSecret: true})
+	if err != nil {
+		return p.Lost, err
+	}
+	if p.Index < s.reported.Load() {
+		return p.Lost, fmt.Errorf("it has reported index %d, and has only %d", s.reported.Load(), p.Index)
+	}
+	return p.Lost, verifyContent(o.FS, p.Lost)
 }
 
 func (s *Site) checkHash(fs vfs.FS, st datadir.StandbyState) error {

@@ -1,5 +1,4 @@
-//nolint:paralleltest // a simulation never waits, so a second one would only add memory
-package standby_test
+package secondsite_test
 
 import (
 	"context"
@@ -27,7 +26,7 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 	"ringbin/testcluster"
-	"ringbin/testcluster/secondsite"
+	"ringbin/testcluster/internal/secondsite"
 	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/testenv"
 )
@@ -43,14 +42,14 @@ type standbyRig struct {
 
 func simulateStandby(t *testing.T, nodes, drives int, test func(c *standbyRig)) {
 	t.Helper()
-	testenv.Long(t)
 	testcluster.Simulate(t, testenv.Seed(t), func(t *testing.T) {
 		t.Helper()
 		testcluster.SimOf(t).Tune(cluster.Tuning{SnapshotThreshold: 16, TrailingLogs: 8, SnapshotInterval: time.Second, RetainedBytes: 20 << 10})
 		c := &standbyRig{t: t, Cluster: testcluster.Start(t, nodes, testcluster.Options{
 			Later: 1, Drives: func(int) []int64 { return slices.Repeat([]int64{1 << 30}, drives) },
 		})}
-		c.key, c.site = c.Key(testcluster.S3), secondsite.New(t, c, testenv.Seed(t), drives)
+		c.key = c.Key(testcluster.S3)
+		c.site = secondsite.New(t, c, testenv.Seed(t), drives)
 		c.site.Options.Logger = c.Config(0).Logger.With("process", "standby")
 		c.putThrough(0, "/photos", "")
 		c.put("first", 100)
@@ -155,14 +154,16 @@ func (c *standbyRig) awaitReason(code string) {
 
 func (c *standbyRig) wantComplete() {
 	c.t.Helper()
-	if c.site.Stop(); c.site.Check() > 0 {
+	c.site.Stop()
+	if c.site.Check() > 0 {
 		c.t.Fatal("the standby is not promotable without a loss")
 	}
 }
 
 func (c *standbyRig) promote(o standby.PromoteOptions) (standby.Promotion, error) {
 	c.site.Stop()
-	if o.Options = c.site.Machine(); o.Trust == nil {
+	o.Options = c.site.Machine()
+	if o.Trust == nil {
 		o.Trust, _ = cluster.ParseTrust(c.Config(0).Secret)
 	}
 	if o.Source == nil {
@@ -209,6 +210,7 @@ func (c *standbyRig) outrunLog() {
 // TestSimStandbySurvivesPowerCuts cuts the power at each step of the first copy, of following and erasing, of catching up
 // after a gap, and of a promotion.
 func TestSimStandbySurvivesPowerCuts(t *testing.T) {
+	testenv.Long(t)
 	simulateStandby(t, 1, 0, func(c *standbyRig) {
 		c.SetGrace(time.Second)
 		deleted := c.put("deleted", 100)
@@ -251,6 +253,7 @@ func (c *standbyRig) pauseNextFetch(during func()) {
 }
 
 func TestSimStandbyMissesErasedContent(t *testing.T) {
+	testenv.Long(t)
 	simulateStandby(t, 1, 0, func(c *standbyRig) {
 		c.SetGrace(time.Second)
 		c.follow()
@@ -382,7 +385,8 @@ func TestSimStandbyStopsAtRewind(t *testing.T) {
 				c.SetGrace(time.Second)
 				c.follow()
 				c.CopyDataDir(0, "/copy")
-				last, applied := c.put("last", 100), c.Status(0).Applied
+				last := c.put("last", 100)
+				applied := c.Status(0).Applied
 				c.WaitFor("a report", func() bool { time.Sleep(time.Second); return c.Status(0).Followers[0].Index >= applied })
 				c.catchUp()
 				c.site.Stop()
@@ -412,7 +416,8 @@ func (c *standbyRig) reclaim(last storage.CID) {
 		time.Sleep(30 * time.Second) // far longer than the grace period and a collection
 		c.site.Stop()
 	}
-	if collect(); !c.site.Has(last) {
+	collect()
+	if !c.site.Has(last) {
 		c.t.Fatal("the last writes are erased")
 	}
 	c.wantRefusal("standby reclaim", standby.PromoteOptions{Force: true})
@@ -422,7 +427,8 @@ func (c *standbyRig) reclaim(last storage.CID) {
 		}
 		return nil
 	}))
-	if collect(); c.site.Has(last) {
+	collect()
+	if c.site.Has(last) {
 		c.t.Error("the space is not freed")
 	}
 	c.wantComplete()
@@ -438,6 +444,7 @@ func (c *standbyRig) moveToOldPrimary() {
 
 // TestSimSuccessorIsFollowed lets a second standby and the old primary follow a planned switch, with a power cut at each step.
 func TestSimSuccessorIsFollowed(t *testing.T) {
+	testenv.Long(t)
 	simulateStandby(t, 1, 0, func(c *standbyRig) {
 		last := c.put("last", 100)
 		second := secondsite.New(c.t, c, 2, 0)
@@ -460,7 +467,8 @@ func TestSimSuccessorIsFollowed(t *testing.T) {
 		c.putThrough(c.servePromoted(), "/photos/new", textOf("new", size))
 
 		c.moveToOldPrimary()
-		c.site.Options.Name, c.site.Options.FreeFloorBytes = "a", secondsite.VolumeBytes-size/4
+		c.site.Options.Name = "a"
+		c.site.Options.FreeFloorBytes = secondsite.VolumeBytes - size/4
 		if err := c.site.Start(); err == nil || !strings.Contains(err.Error(), "lacks about 768 KiB") {
 			c.t.Fatalf("a node without room is converted: %v", err)
 		}
@@ -502,6 +510,7 @@ func TestSimStandbyReportsItsSpace(t *testing.T) {
 }
 
 func TestSimOldPrimaryKeepsItsLastWrites(t *testing.T) {
+	testenv.Long(t)
 	simulateStandby(t, 1, 0, func(c *standbyRig) {
 		c.SetGrace(time.Second)
 		c.follow()
@@ -534,7 +543,8 @@ func TestSimStandbySurvivesMistakes(t *testing.T) {
 		c.follow()
 		c.site.Stop()
 		c.must(errors.Join(vfs.Copy(c.site.Disk, identity, "/new"), vfs.Copy(c.site.Disk, "/old", identity)))
-		if c.site.Options.Resync = true; c.site.Start() == nil {
+		c.site.Options.Resync = true
+		if c.site.Start() == nil {
 			c.t.Fatal("an old node.json is accepted")
 		}
 		c.must(vfs.Copy(c.site.Disk, "/new", identity))
@@ -657,11 +667,14 @@ func TestSimOnlyOneSideAcknowledges(t *testing.T) {
 		if got := <-status; got != http.StatusServiceUnavailable || err != nil || !p.Planned {
 			c.t.Fatalf("both sides acknowledge writes: status %d after %+v, %v", got, p, err)
 		}
-		c.PowerLossOf(0, 1, 2)
+		for i := range 3 {
+			c.PowerLoss(i)
+		}
 		for i := range 3 {
 			c.Restart(i)
 		}
-		if c.WaitReady(); cancel() == nil || c.Node(0).Service().Ready() {
+		c.WaitReady()
+		if cancel() == nil || c.Node(0).Service().Ready() {
 			c.t.Fatal("both sides acknowledge writes after a cancellation")
 		}
 		c.send(0, http.MethodGet, "/photos/first", nil, http.StatusServiceUnavailable)

@@ -1,5 +1,4 @@
-//nolint:paralleltest // a simulation never waits, so a second one would only add memory
-package standby_test
+package secondsite_test
 
 import (
 	"context"
