@@ -71,5 +71,10 @@ func TestRetiredPrimaryIsNotCopiedAgain(t *testing.T) {
 		if got := isFromRetired(r, c.batch); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
+
+		r.State.Successor = ""
+		if isFromRetired(r, c.batch) {
+			t.Errorf("%s: retired without a successor", name)
+		}
 	}
 }
