@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"errors"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -48,7 +49,23 @@ func (o FollowOptions) Check() error {
 	if why := datadir.InvalidDrivePathsReason(o.DataDir, o.Drives); why != "" {
 		return storage.Invalid(op, "", "drive", why)
 	}
+
+	for _, path := range o.Drives {
+		if isAmongStates(o.DataDir, path) {
+			return storage.Invalid(op, "", "drive", path+" is in the folder of the standby's metadata: give a separate directory")
+		}
+	}
 	return nil
+}
+
+// isAmongStates reports whether a path is in the folder from which a standby removes all but its states.
+func isAmongStates(dataDir, path string) bool {
+	states, statesErr := filepath.Abs(filepath.Join(dataDir, datadir.States))
+	absolute, pathErr := filepath.Abs(path)
+	if statesErr != nil || pathErr != nil {
+		return false // without a working directory, a relative path cannot be opened either
+	}
+	return absolute == states || strings.HasPrefix(absolute, states+string(filepath.Separator))
 }
 
 // Follow keeps a data directory and its drives current until ctx ends, and then returns nil. A primary that is
