@@ -322,7 +322,7 @@ func TestStandbyKeepsWhatMayBeNeeded(t *testing.T) {
 			wantRefusal(r.t, "early swap", Swap(ctx, r.o.Options), "no former state")
 			wantRefusal(r.t, "early reclaim", Reclaim(ctx, r.o.Options, confirm), "no former state")
 
-			r.resync(phaseKeeping)
+			r.resyncAndKeep()
 			err := Reclaim(ctx, r.o.Options, func(Former) error { return errTest })
 			wantRefusal(r.t, "unconfirmed reclaim", err, errTest.Error())
 			r.run(phaseKeeping, func() {
@@ -337,5 +337,75 @@ func TestStandbyKeepsWhatMayBeNeeded(t *testing.T) {
 				r.check(r.f.record().State.Incomplete, "a swapped state may lack content")
 			})
 		},
+	})
+}
+
+func TestNextStateRecordsMissingContent(t *testing.T) {
+	t.Parallel()
+	loseIn := func(r *rig, during phase) {
+		r.rounds(during, during)
+		time.Sleep(lostAfter)
+	}
+	finish := func(r *rig, phases ...phase) {
+		r.rounds(phases...)
+		r.check(r.f.record().State.Incomplete, "the new state is incomplete")
+	}
+
+	runScenarios(t, map[string]func(*rig){
+		"of the snapshot": func(r *rig) {
+			r.primary.content[r.primary.putNote("lost", nil)] = nil
+			r.run(phaseEmpty, func() {
+				r.rounds(phaseCopying)
+				loseIn(r, phaseCopying)
+				finish(r, phaseReplaying, phaseSparing)
+			})
+		},
+		"of later entries": func(r *rig) {
+			r.run(phaseEmpty, func() {
+				r.rounds(phaseCopying, phaseReplaying)
+				r.primary.content[r.primary.putNote("lost", nil)] = nil
+				loseIn(r, phaseReplaying)
+				finish(r, phaseSparing)
+			})
+		},
+		"of the current state": func(r *rig) {
+			r.follow(func() {
+				r.roundWith(gap, phaseCopying)
+				r.f.sawCorrupt.Store(true)
+				finish(r, phaseReplaying, phaseSparing)
+			})
+		},
+	})
+}
+
+func TestConversionObeysItsChecks(t *testing.T) {
+	t.Parallel()
+	withRig(t, func(r *rig) {
+		r.follow(func() {})
+		member, err := Promote(r.t.Context(), PromoteOptions{Options: r.o.Options, Force: true, AllowLostSecret: true})
+		must(r.t, err)
+		convert := func() error {
+			return withSite(r.t.Context(), r.o.Options, func(ctx context.Context, s *site) error { return s.prepare(ctx, r.o) })
+		}
+
+		wantRefusal(r.t, "without a handover", convert(), "add --reuse")
+		r.o.Reuse = true
+		wantRefusal(r.t, "for a stranger", convert(), "has not replaced")
+
+		r.primary.about.Former = []string{member.Cluster}
+		r.resyncAndKeep()
+	})
+}
+
+func TestDeletedContentKeepsItsGracePeriod(t *testing.T) {
+	t.Parallel()
+	withRig(t, func(r *rig) {
+		cid := r.primary.putNote("note", nil)
+		r.follow(func() {
+			r.primary.commit(meta.DeleteNote{Hash: "note", Account: "owner"})
+			r.rounds(phaseFollowing)
+			r.check(!r.f.current.mayNeed(cid), "the note is deleted")
+			r.check(!r.erases(cid), "its content stays")
+		})
 	})
 }

@@ -157,7 +157,7 @@ func TestRoundsGoThroughThePhases(t *testing.T) {
 				r.rounds(phaseStopped)
 				r.check(r.f.current.Index < r.primary.fsm.AppliedIndex(), "a stopped standby applies nothing")
 			})
-			r.resync(phaseKeeping)
+			r.resyncAndKeep()
 			r.run(phaseKeeping, func() {
 				r.roundWith(noHash, phaseKeeping)
 				r.roundWith(gap, phaseCopying)
@@ -205,7 +205,13 @@ func TestRoundsGoThroughThePhases(t *testing.T) {
 				r.f.oneCommand = true
 				r.rounds(phaseFollowing)
 				r.f.oneCommand = false
-				r.rounds(phaseResync, phaseCopying, phaseReplaying, phaseSparing, phaseFollowing)
+				r.rounds(phaseResync)
+
+				successor := r.primary.about
+				r.primary.about = feed.Batch{Cluster: "a", HandedTo: "other"}
+				r.rounds(phaseResync)
+				r.primary.about = successor
+				r.rounds(phaseCopying, phaseReplaying, phaseSparing, phaseFollowing)
 			})
 		},
 		"forced handover": func(r *rig) {
@@ -214,7 +220,7 @@ func TestRoundsGoThroughThePhases(t *testing.T) {
 				r.primary.becomeSuccessor()
 				r.rounds(phaseFollowing)
 			})
-			r.resync(phaseKeeping)
+			r.resyncAndKeep()
 		},
 	})
 }

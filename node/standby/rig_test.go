@@ -221,10 +221,10 @@ func (r *rig) follow(then func()) {
 	})
 }
 
-func (r *rig) resync(last phase) {
+func (r *rig) resyncAndKeep() {
 	r.t.Helper()
 	r.o.Resync = true
-	r.run(phaseResync, func() { r.rounds(phaseCopying, phaseReplaying, phaseSparing, last) })
+	r.run(phaseResync, func() { r.rounds(phaseCopying, phaseReplaying, phaseSparing, phaseKeeping) })
 }
 
 // rounds runs one round for each phase, which the round must lead to.

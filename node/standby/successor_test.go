@@ -1,11 +1,14 @@
 package standby
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"testing"
 
 	"ringbin/node/datadir"
 	"ringbin/node/feed"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -77,4 +80,25 @@ func TestRetiredPrimaryIsNotCopiedAgain(t *testing.T) {
 			t.Errorf("%s: retired without a successor", name)
 		}
 	}
+}
+
+func TestIncompleteSuccessorSupersedesNoShards(t *testing.T) {
+	t.Parallel()
+	whole, _ := randomBlob(1, storage.CodedMin)
+	content := make([]byte, whole.Shard(storage.Scheme42, 0, make([]byte, sha256.Size)).Size())
+	sum := sha256.Sum256(content)
+	shard := whole.Shard(storage.Scheme42, 0, sum[:])
+
+	withRig(t, func(r *rig) {
+		r.primary.handOverToOther(false)
+		r.follow(func() {
+			_, err := r.f.store.Put(r.t.Context(), shard, bytes.NewReader(content), blob.Mark{})
+			must(r.t, err)
+
+			r.primary.becomeSuccessor()
+			r.rounds(phaseResync, phaseCopying, phaseReplaying)
+			r.f.next.Incomplete = true
+			r.rounds(phaseSparing, phaseKeeping)
+		})
+	})
 }
