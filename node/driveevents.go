@@ -59,6 +59,7 @@ func (e *driveEvents) readLog(ctx context.Context) error {
 	}
 	e.out = map[string]bool{}
 	for _, d := range e.drives() {
+		// The stored events have the path only as part of their text.
 		last := slices.IndexFunc(events, func(a meta.Activity) bool {
 			return a.Subject == self.Name && (a.Text == d.Path || strings.HasPrefix(a.Text, d.Path+" is "))
 		})

@@ -86,9 +86,21 @@ func awaitReadyStandby(ctx context.Context, s *Service, to string) error {
 }
 
 func checkStandbyIsReady(s *Service, to string) error {
-	for _, f := range s.n.monitor.FollowersWithClashes() {
-		switch lag := time.Duration(f.Lag(s.n.clock.NowForExpiry())) * time.Millisecond; {
-		case !f.Last.Standby, f.Last.Name != to, s.n.fsm.Handover().Index != 0:
+	if s.n.fsm.Handover().Index != 0 {
+		return nil // the command decides whether this repeats the running handover
+	}
+	return checkMayHandOver(s.n.monitor.FollowersWithClashes(), to, s.n.clock.NowForExpiry())
+}
+
+// checkMayHandOver returns an error if the standby named `to` has a problem, or has not caught up.
+func checkMayHandOver(followers []meta.Follower, to string, now int64) error {
+	for _, f := range followers {
+		if !f.Last.Standby || f.Last.Name != to {
+			continue
+		}
+
+		lag := time.Duration(f.Lag(now)) * time.Millisecond
+		switch {
 		case f.Last.Problem != "":
 			return handoverConflict("The standby has a problem: %s. Solve that first, because this cluster may have the only complete copy. "+
 				"--force stops serving clients anyway", f.Last.Problem)

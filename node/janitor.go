@@ -49,11 +49,16 @@ func newJanitor(view *localview.View, raft *cluster.Raft, st *state.State, clock
 func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
 	periodic.Repeat(ctx, leaderLoopEvery, j.view.FSM.Watch, func(ctx context.Context) {
 		more := time.Since(j.checked) >= cleanupInterval(j.view.FSM.Settings())
-		for more && ctx.Err() == nil && j.raft.IsLeader() && j.view.FSM.Handover().Index == 0 {
+		for more && mayRunUpkeep(ctx, j.raft.IsLeader(), j.view.FSM.Handover()) {
 			j.checked = time.Now()
 			more = j.runTasksOnce(ctx)
 		}
 	})
+}
+
+// mayRunUpkeep reports whether this node may remove what has expired, and charge renewals.
+func mayRunUpkeep(ctx context.Context, leads bool, handover meta.SiteHandover) bool {
+	return ctx.Err() == nil && leads && handover.Index == 0
 }
 
 // cleanupInterval returns the time between two checks for work.

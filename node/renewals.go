@@ -20,7 +20,7 @@ func (n *Node) renewWhileLeader(ctx context.Context, raft *cluster.Raft) {
 	var checked time.Time
 	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
 		more := time.Since(checked) >= cleanupInterval(n.fsm.Settings())
-		for more && ctx.Err() == nil && raft.IsLeader() && n.fsm.Handover().Index == 0 {
+		for more && mayRunUpkeep(ctx, raft.IsLeader(), n.fsm.Handover()) {
 			checked = time.Now()
 			var err error
 			more, err = uploads.RenewDue(ctx, n.clock.EstimateTimes().Settled)
@@ -76,7 +76,7 @@ func (r *renewalRetrier) runWhileLeader(ctx context.Context) {
 }
 
 func (r *renewalRetrier) mayWrite(ctx context.Context) bool {
-	return ctx.Err() == nil && r.raft.IsLeader() && r.view.FSM.Handover().Index == 0
+	return mayRunUpkeep(ctx, r.raft.IsLeader(), r.view.FSM.Handover())
 }
 
 // findAccounts adds the accounts that can now pay for a renewal, if a search is due.

@@ -133,7 +133,8 @@ func sendToLeader[A any](
 // sendDirectlyToLeader sends a request directly to the leader. The error wraps errOneWay if this node still
 // receives the leader's messages, but its own requests do not get through.
 func sendDirectlyToLeader[A any](
-	ctx context.Context, r *Relay, raft *cluster.Raft, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
+	ctx context.Context, r *Relay, raft *cluster.Raft, leader storage.NodeID,
+	call func(context.Context, storage.NodeID, bool) (A, error),
 ) (A, error) {
 	direct, cancel := context.WithCancelCause(ctx)
 	checked := make(chan struct{})

@@ -25,12 +25,19 @@ const (
 	caughtUpWithin = 256         // a member that lacks at most this many committed entries counts as caught up
 )
 
+// Peers is the part of [peer.Client] that a Manager uses.
+type Peers interface {
+	Status(ctx context.Context, id storage.NodeID) (peer.Status, error)
+	RemoveMember(ctx context.Context, to, id storage.NodeID) error
+	CloseIdleByID(id storage.NodeID)
+}
+
 // Options are the dependencies of a Manager.
 type Options struct {
 	View     *localview.View
 	Version  string // of this node
 	Replace  string // this node's option --replace
-	Peers    *peer.Client
+	Peers    Peers
 	State    *state.State
 	Proposer *propose.Proposer
 	Reads    *consensus.ReadBarrier
@@ -44,7 +51,7 @@ type Manager struct {
 	view     *localview.View
 	version  string
 	replace  string
-	peers    *peer.Client
+	peers    Peers
 	state    *state.State
 	proposer *propose.Proposer
 	reads    *consensus.ReadBarrier

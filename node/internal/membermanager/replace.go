@@ -19,7 +19,7 @@ import (
 )
 
 // A new node takes the place of a dead member in two cases. Either an operator
-// asked for it (Config.Replace), or the new node was given the dead member's name
+// asked for it (--replace), or the new node was given the dead member's name
 // and the member has been unreachable for replaceAfter. So a machine that reboots,
 // or whose disk is not mounted yet, keeps its place.
 
@@ -254,7 +254,6 @@ func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, isObsolete)
 	mm.mu.Unlock()
-
 	maps.DeleteFunc(mm.keptForShards, isObsolete)
 
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
@@ -318,7 +317,6 @@ func (mm *Manager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	mm.mu.Lock()
 	ordered := mm.orders[old] == successor
 	mm.mu.Unlock()
-
 	orderedHere := successor == mm.view.SelfID() && membership.MatchesMember(mm.replace, dead)
 
 	replaced := mm.view.FSM.Replacements()
