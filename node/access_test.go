@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
+	"ringbin/node/internal/viewtest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
@@ -83,12 +84,22 @@ func TestAccessElsewhereIsNotExplained(t *testing.T) {
 }
 
 // openAlone starts a node that forms a cluster by itself.
-func openAlone(t *testing.T, dir string) (*Node, error) {
+func openAlone(t *testing.T, dir string, drives ...string) (*Node, error) {
 	t.Helper()
 	return Open(t.Context(), Config{
 		DataDir: dir, Name: "alone", HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", FreeFloorBytes: -1, Logger: slog.New(slog.DiscardHandler),
-		RaftMultiplier: testenv.RaftMultiplierFor(1),
+		RaftMultiplier: testenv.RaftMultiplierFor(1), Drives: drives,
 	}, func(*Service) Handlers { return Handlers{Public: http.NotFoundHandler()} })
+}
+
+// openReady returns a single node that is ready, and closes it when the test ends.
+func openReady(t *testing.T, drives ...string) *Node {
+	t.Helper()
+	n, err := openAlone(t, t.TempDir(), drives...)
+	viewtest.Must(t, err)
+	t.Cleanup(func() { closeSoon(t, n) })
+	viewtest.Must(t, n.WaitReady(t.Context()))
+	return n
 }
 
 func closeSoon(t *testing.T, n *Node) {

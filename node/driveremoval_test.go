@@ -1,11 +1,16 @@
 package node
 
 import (
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
+	"ringbin/node/internal/viewtest"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 func TestDriveRemovalRisk(t *testing.T) {
@@ -67,4 +72,20 @@ func TestSharedDriveRisk(t *testing.T) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
+}
+
+func TestMissingDriveIsRemovedOnlyByForce(t *testing.T) {
+	t.Parallel()
+	n, path := openWithProtectedDrive(t)
+	commitUpload(t, n, storage.SumCID(driveBlob()))
+	viewtest.Must(t, os.Remove(filepath.Join(path, drive.MarkerFile)))
+	n.ProbeDrives(t.Context())
+
+	operator := accounts.Caller{Operator: true}
+	_, err := n.service.RemoveDrive(t.Context(), operator, n.ID(), path, false)
+	if storage.KindOf(err) != storage.KindConflict || !strings.Contains(err.Error(), "--force") {
+		t.Errorf("without force: %v", err)
+	}
+	_, err = n.service.RemoveDrive(t.Context(), operator, n.ID(), path, true)
+	viewtest.Must(t, err)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -24,5 +25,40 @@ func TestJanitorRemovesExpiredRecords(t *testing.T) {
 		}
 		p.WallAhead.Add(int64(2 * time.Hour))
 		p.MonotonicAhead.Add(int64(2 * time.Hour))
+	}
+}
+
+func TestMayRunUpkeep(t *testing.T) {
+	t.Parallel()
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for name, c := range map[string]struct {
+		ctx      context.Context
+		leads    bool
+		handover uint64
+		want     bool
+	}{
+		"the leader":   {t.Context(), true, 0, true},
+		"closing":      {canceled, true, 0, false},
+		"another node": {t.Context(), false, 0, false},
+		"handed over":  {t.Context(), true, 1, false},
+	} {
+		if got := mayRunUpkeep(c.ctx, c.leads, meta.SiteHandover{Index: c.handover}); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestJanitorRestsWithoutLeadership(t *testing.T) {
+	t.Parallel()
+	p := newTestParts(t)
+	j := newJanitor(p.View, p.Raft, p.State, p.Clock)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+
+	j.runCleanupWhileLeader(ctx)
+	if !j.checked.IsZero() {
+		t.Error("the janitor has looked for work")
 	}
 }

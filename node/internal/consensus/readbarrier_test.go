@@ -37,3 +37,20 @@ func TestReadBarrierWaitsForFirstEntry(t *testing.T) {
 		t.Errorf("a read that accepts older data needs no request: %v", err)
 	}
 }
+
+func TestIsPairAMajority(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		voters []storage.NodeID
+		want   bool
+	}{
+		"two of three":           {[]storage.NodeID{"leader", "other", "c"}, true},
+		"two of four":            {[]storage.NodeID{"leader", "other", "c", "d"}, false},
+		"the other has no vote":  {[]storage.NodeID{"leader", "c", "d"}, false},
+		"the leader has no vote": {[]storage.NodeID{"other", "c", "d"}, false},
+	} {
+		if got := isPairAMajority(c.voters, "leader", "other"); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

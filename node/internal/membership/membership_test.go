@@ -1,12 +1,19 @@
 package membership
 
 import (
+	"encoding/json"
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/viewtest"
+	"ringbin/storage"
+	"ringbin/storage/drive"
 )
 
 // TestMembershipStopsRemovedNode checks that only a removal that the node did not request is a fault.
@@ -21,6 +28,26 @@ func TestMembershipStopsRemovedNode(t *testing.T) {
 		marked := slices.Contains(v.Dir.Identity().Removed, v.SelfID())
 		if !errors.Is(err, want) || marked == leaving {
 			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)
+		}
+	}
+}
+
+func TestNoClusterIsFoundedBesideClaimedDrives(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		marker drive.Marker
+		want   string
+	}{
+		"unclaimed": {drive.Marker{Format: 1, ID: 1}, ""},
+		"claimed":   {drive.Marker{Format: 1, ID: 1, Node: "n"}, "drives_of_other_cluster"},
+		"removed":   {drive.Marker{Format: 1, ID: 1, Node: "n", Removal: drive.RemovalFinished}, ""},
+	} {
+		cfg := Config{FS: vfs.Default, Drives: []string{t.TempDir(), t.TempDir()}}
+		text, err := json.Marshal(c.marker)
+		viewtest.Must(t, err)
+		viewtest.Must(t, os.WriteFile(filepath.Join(cfg.Drives[1], drive.MarkerFile), text, 0o600))
+		if got := storage.CodeOf(CheckMayFoundCluster(cfg)); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -46,3 +46,23 @@ func TestWarningOfAStandbyIsShownButIsNoProblem(t *testing.T) {
 		t.Errorf("a handover would be refused for %q", problem)
 	}
 }
+
+func TestWhenAStandbyKeepsItsName(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		last   meta.ReportFollower
+		silent time.Duration
+		want   bool
+	}{
+		"it is reporting":        {meta.ReportFollower{Name: "b", Log: "1", Standby: true}, nameHeldFor - time.Millisecond, true},
+		"it has gone silent":     {meta.ReportFollower{Name: "b", Log: "1", Standby: true}, nameHeldFor, false},
+		"it is a backup":         {meta.ReportFollower{Name: "b", Log: "1"}, 0, false},
+		"it has another name":    {meta.ReportFollower{Name: "c", Log: "1", Standby: true}, 0, false},
+		"it is the same standby": {meta.ReportFollower{Name: "b", Log: "2", Standby: true}, 0, false},
+	} {
+		census := followerCensus{recorded: []meta.Follower{{Last: c.last}}, now: c.silent.Milliseconds()}
+		if got := census.isNameTaken("b", "2"); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

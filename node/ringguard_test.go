@@ -1,0 +1,43 @@
+package node
+
+import (
+	"testing"
+
+	"ringbin/cluster/layout"
+	"ringbin/node/internal/statetest"
+	"ringbin/node/internal/viewtest"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func TestWhichRingChangesAreUrgent(t *testing.T) {
+	t.Parallel()
+	a := storage.RingNode{ID: "a", Incarnation: 1, Capacity: 1}
+	b := storage.RingNode{ID: "b", Incarnation: 1, Capacity: 1}
+	wiped := storage.RingNode{ID: "b", Incarnation: 2, Capacity: 1}
+	idle := storage.RingNode{ID: "c", Incarnation: 1}
+	cur, err := layout.ComputeRing(nil, []storage.RingNode{a, b, idle}, 2)
+	viewtest.Must(t, err)
+
+	for name, c := range map[string]struct {
+		nodes []storage.RingNode
+		drain meta.DrainNode
+		want  bool
+	}{
+		"nothing has failed":               {nodes: []storage.RingNode{a, b, idle}},
+		"an owner is gone":                 {nodes: []storage.RingNode{a, idle}, want: true},
+		"a member without content is gone": {nodes: []storage.RingNode{a, b}},
+		"an owner has lost its blobs":      {nodes: []storage.RingNode{a, wiped, idle}, want: true},
+		"an owner leaves":                  {nodes: cur.Nodes, drain: meta.DrainNode{Drain: true}},
+		"an owner is forced to leave":      {nodes: cur.Nodes, drain: meta.DrainNode{Drain: true, Force: true}, want: true},
+	} {
+		v, st := viewtest.New(t)
+		viewtest.PutMember(t, st, meta.Node{ID: a.ID})
+		viewtest.PutMember(t, st, meta.Node{ID: b.ID})
+		c.drain.ID = b.ID
+		statetest.MustRun(t, st, c.drain)
+		if got := (&ringGuard{view: v}).isUrgent(ringRequest{cur: &cur, nodes: c.nodes}); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
