@@ -35,7 +35,7 @@ func newPlace(t *testing.T, secret string) *place {
 func (p *place) start(join ...string) (n *node.Node, stop func()) {
 	p.t.Helper()
 	p.cfg.Join = join
-	p.cfg.RaftMultiplier = testenv.RaftMultiplierFor(1 + len(join))
+	p.cfg.RaftMultiplier = testenv.RaftMultiplierFor(2)
 	n, err := node.Open(p.t.Context(), p.cfg, plain)
 	if err != nil {
 		p.t.Fatal(err)
@@ -188,6 +188,7 @@ func TestCopiedDirectory(t *testing.T) {
 		waitServing(t, n)
 		waitServing(t, m)
 		copied.cfg.Join = c.join()
+		copied.cfg.RaftMultiplier = testenv.RaftMultiplierFor(2)
 		if second, err := node.Open(t.Context(), copied.cfg, plain); err == nil {
 			t.Fatalf("%s: a second process with one id runs: %v", c.name, second.Close(t.Context()))
 		} else if storage.CodeOf(err) != "data_dir_copied" || !strings.Contains(err.Error(), original.cfg.RPC) {
