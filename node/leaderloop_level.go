@@ -23,7 +23,7 @@ import (
 //   - The leader asks every node in the replicated member list and in Raft's configuration. It
 //     continues only when all have answered that they support the level.
 //   - No node can join through this leader between its last check of the member list and
-//     the commit (membermanager.Manager.joinLock).
+//     the commit (membermanager.Manager.LockJoins).
 //   - The entry belongs to the term in which the members were asked. A deposed leader can't
 //     commit it, and nobody proposes it again.
 //   - A node that joins through another leader must enter the member list before Raft's configuration.

@@ -9,6 +9,18 @@
 // commands of the metadata (storage/meta) without interpreting them. Replication
 // (storage/replica) copies content between nodes by RPC (cluster/peer), to the nodes
 // that the replicated ring names.
+//
+// A node's own parts are below node/internal. Each imports only those before it:
+//
+//   - faults: the errors after which the node must stop
+//   - localview: what the node knows about the cluster without asking
+//   - addresses: where the node and its peers are reached
+//   - consensus: the read barrier, the relay to the leader, and the cluster's clock
+//   - keyring: the cluster secret, and the keys derived from it
+//   - membership: founding, joining, and the node's own record
+//   - backupschedule: scheduled backups
+//   - monitor: status, health and readiness
+//   - membermanager: how the leader admits, promotes, replaces and removes members
 package node
 
 import (
@@ -318,20 +330,33 @@ func (n *Node) buildConsensus() {
 	n.reads = consensus.NewReadBarrier(n.view, n.peers, n.relay, &n.wg)
 	n.clock = consensus.NewClock(n.view, n.peers, n.reads, n.cfg.Clock, n.cfg.Monotonic)
 	n.proposer = propose.New(propose.Options{
-		Self: n.view.SelfID(), FSM: n.fsm, Running: n.clock.MonotonicMillis, Stamp: n.clock.EntryTimestamps, CutOff: n.relay.IsLeaderUnreachable, LogFails: n.view.IsLogFailing,
-		Behind: func(level meta.Level) []string { return n.monitor.MembersBelowLevel(level) }, // the monitor is built later
-		Logger: n.logger,
+		Self:     n.view.SelfID(),
+		FSM:      n.fsm,
+		Running:  n.clock.MonotonicMillis,
+		Stamp:    n.clock.EntryTimestamps,
+		CutOff:   n.relay.IsLeaderUnreachable,
+		LogFails: n.view.IsLogFailing,
+		Behind:   func(level meta.Level) []string { return n.monitor.MembersBelowLevel(level) }, // the monitor is built later
+		Logger:   n.logger,
 		Raft: func() (propose.Log, bool) {
 			r, ok := n.view.Raft()
 			return r, ok
 		},
 		Send: n.relay.Propose,
 	})
+
 	n.withdrawals = consensus.NewWithdrawals(n.ctx, n.proposer, n.reads, n.cfg.RaftMultiplier, &n.wg)
 	n.state = state.New(state.Options{
-		Applied: n.fsm, Log: n.withdrawals, CatchUp: n.reads.CatchUp, Within: n.reads.WaitFreshWithin, AwaitWithdrawals: n.withdrawals.Await,
-		Leaderless: n.reads.IsLeaderless, Now: n.clock.NowForExpiry, Running: n.clock.MonotonicMillis,
+		Applied:          n.fsm,
+		Log:              n.withdrawals,
+		CatchUp:          n.reads.CatchUp,
+		Within:           n.reads.WaitFreshWithin,
+		AwaitWithdrawals: n.withdrawals.Await,
+		Leaderless:       n.reads.IsLeaderless,
+		Now:              n.clock.NowForExpiry,
+		Running:          n.clock.MonotonicMillis,
 	})
+
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
 	n.logCheck = consensus.NewLogCheck(n.view, n.reads, n.state)
 	n.logCheck.SetAwaitsInit(n.cfg.Init.isSet())
@@ -371,26 +396,76 @@ func (n *Node) openService(geoIP *counters.Countries) error {
 // [Node.startBackgroundLoops] runs them.
 func (n *Node) buildBackgroundLoops() {
 	n.membership = membership.New(membership.Options{
-		View: n.view, Config: n.cfg.forMembership(), Addresses: n.addresses, Peers: n.peers, State: n.state, Reads: n.reads,
-		Replicas: n.replicas, Keys: n.keys, Faults: n.faults,
+		View:      n.view,
+		Config:    n.cfg.forMembership(),
+		Addresses: n.addresses,
+		Peers:     n.peers,
+		State:     n.state,
+		Reads:     n.reads,
+		Replicas:  n.replicas,
+		Keys:      n.keys,
+		Faults:    n.faults,
 	})
+
 	n.backups = backupschedule.New(n.view, backupschedule.Config(n.cfg.Backup), n.state, ownSource{n.service, n.Full})
 	n.coder = n.newCoder()
 	n.reporter = monitor.NewReporter(monitor.ReporterOptions{
-		View: n.view, Version: n.cfg.Version, Membership: n.membership, Clock: n.clock, Store: n.store, Replicas: n.replicas,
-		Ballast: n.ballast, Slow: &n.slow, LogWrites: &n.logWrites, Certs: n.certs, RequestLogFails: n.service.Requests.Failing,
-		CoderStatus: n.coder.Status, Keys: n.keys, CanSendDigests: n.digest.CanSend, DigestsFail: n.digest.IsFailing,
+		View:            n.view,
+		Version:         n.cfg.Version,
+		Membership:      n.membership,
+		Clock:           n.clock,
+		Store:           n.store,
+		Replicas:        n.replicas,
+		Ballast:         n.ballast,
+		Slow:            &n.slow,
+		LogWrites:       &n.logWrites,
+		Certs:           n.certs,
+		RequestLogFails: n.service.Requests.Failing,
+		CoderStatus:     n.coder.Status,
+		Keys:            n.keys,
+		CanSendDigests:  n.digest.CanSend,
+		DigestsFail:     n.digest.IsFailing,
 	})
+
 	n.monitor = monitor.New(monitor.Options{
-		View: n.view, Config: n.cfg.forMonitor(), Reporter: n.reporter, Addresses: n.addresses, Membership: n.membership, Keys: n.keys, Clock: n.clock,
-		Reads: n.reads, LogCheck: n.logCheck, Proposer: n.proposer, Backups: n.backups, Store: n.store, LogWrites: &n.logWrites, Faults: n.faults,
+		View:       n.view,
+		Config:     n.cfg.forMonitor(),
+		Reporter:   n.reporter,
+		Addresses:  n.addresses,
+		Membership: n.membership,
+		Keys:       n.keys,
+		Clock:      n.clock,
+		Reads:      n.reads,
+		LogCheck:   n.logCheck,
+		Proposer:   n.proposer,
+		Backups:    n.backups,
+		Store:      n.store,
+		LogWrites:  &n.logWrites,
+		Faults:     n.faults,
 	})
+
 	n.manager = membermanager.New(membermanager.Options{
-		View: n.view, Version: n.cfg.Version, Replace: n.cfg.Replace, Peers: n.peers, State: n.state, Proposer: n.proposer, Reads: n.reads,
-		Reporter: n.reporter, Monitor: n.monitor,
+		View:     n.view,
+		Version:  n.cfg.Version,
+		Replace:  n.cfg.Replace,
+		Peers:    n.peers,
+		State:    n.state,
+		Proposer: n.proposer,
+		Reads:    n.reads,
+		Reporter: n.reporter,
+		Monitor:  n.monitor,
 	})
+
 	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
-		view: n.view, peers: n.peers, state: n.state, reads: n.reads, clock: n.clock, reporter: n.reporter, monitor: n.monitor, manager: n.manager, store: n.store,
+		view:     n.view,
+		peers:    n.peers,
+		state:    n.state,
+		reads:    n.reads,
+		clock:    n.clock,
+		reporter: n.reporter,
+		monitor:  n.monitor,
+		manager:  n.manager,
+		store:    n.store,
 	})
 }
 

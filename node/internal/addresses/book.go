@@ -38,7 +38,7 @@ type Network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// Options are the dependencies of an Book.
+// Options are the dependencies of a Book.
 type Options struct {
 	View      *localview.View
 	Config    Config
@@ -58,7 +58,7 @@ type Book struct {
 	listeners *httpserver.Listeners
 	faults    *faults.Recorder
 
-	peers         *peer.Client       // dials the addresses that resolve returns
+	peers         *peer.Client       // dials the addresses that Resolve returns
 	former        *cluster.Formation // finds the founders of a new cluster, or a cluster to join
 	own           *ownAddresses
 	advertisedNow atomic.Pointer[Advertised]

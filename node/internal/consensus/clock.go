@@ -20,8 +20,8 @@ type Clock struct {
 
 	peers     *peer.Client
 	reads     *ReadBarrier
-	wallClock func() time.Time // see Config.Clock
-	monotonic func() time.Time // see Config.Monotonic
+	wallClock func() time.Time // see node.Config.Clock
+	monotonic func() time.Time // see node.Config.Monotonic
 
 	counter   clock.Counter
 	disagreed atomic.Pointer[time.Time] // when the voters last refused to confirm this node's clock; nil: never

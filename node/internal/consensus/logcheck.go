@@ -36,7 +36,7 @@ type LogCheck struct {
 	proven atomic.Bool
 	// provenAfter is the last term in which this node had resigned as the leader when it began that proof.
 	provenAfter atomic.Uint64
-	// awaitsInit delays the first proof until the cluster has accepted or refused Config.Init.
+	// awaitsInit delays the first proof until the cluster has accepted or refused node.Config.Init.
 	awaitsInit atomic.Bool
 }
 

@@ -45,7 +45,7 @@ type Relay struct {
 	view *localview.View
 
 	peers      *peer.Client
-	multiplier int // of the timeouts, see Config.RaftMultiplier
+	multiplier int // of the timeouts, see node.Config.RaftMultiplier
 
 	mu      sync.Mutex // protects the fields below
 	leader  storage.NodeID

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// withdrawalPatience is how long a write waits for a member that does not respond, times Config.RaftMultiplier.
+	// withdrawalPatience is how long a write waits for a member that does not respond, times node.Config.RaftMultiplier.
 	withdrawalPatience = time.Second
 	// withdrawalRetryPause separates the attempts to reach such a member afterwards.
 	withdrawalRetryPause = 200 * time.Millisecond

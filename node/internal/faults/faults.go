@@ -15,7 +15,7 @@ const failedMax = 1
 type Recorder struct {
 	logger  *slog.Logger
 	failed  chan error
-	onFatal func(error) // see Config.OnFatal
+	onFatal func(error) // see node.Config.OnFatal
 }
 
 // New returns a recorder that also passes each fault to onFatal, which may be nil.
@@ -39,7 +39,7 @@ func (f *Recorder) RecordFatal(what string, err error) {
 	f.SignalFailed(fault)
 }
 
-// Announce passes an error to Config.OnFatal, unless it is nil, and returns it.
+// Announce passes an error to node.Config.OnFatal, unless it is nil, and returns it.
 func (f *Recorder) Announce(err error) error {
 	if err != nil && f.onFatal != nil {
 		f.onFatal(err)

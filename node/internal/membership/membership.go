@@ -47,7 +47,7 @@ type Config struct {
 	FS           vfs.FS
 }
 
-// Options are the dependencies of a membership.
+// Options are the dependencies of a Member.
 type Options struct {
 	View      *localview.View
 	Config    Config

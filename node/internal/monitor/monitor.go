@@ -42,7 +42,7 @@ type Config struct {
 	S3Domain       string
 }
 
-// Options are the dependencies of a monitor.
+// Options are the dependencies of a Monitor.
 type Options struct {
 	View       *localview.View
 	Config     Config
