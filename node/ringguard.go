@@ -77,7 +77,11 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 }
 
 func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
-	coding := g.view.Coding(g.monitor.LastStatuses())
+	return g.chooseRing(q, g.view.Coding(g.monitor.LastStatuses()))
+}
+
+// chooseRing returns the wanted ring, a reduced one, or the reason to hold both.
+func (g *ringGuard) chooseRing(q ringRequest, coding health.Coding) (ringVerdict, error) {
 	demands, urgent := coding.Demands(g.wanted.ring, g.store.FloorBytes()), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
 		return ringVerdict{}, nil

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/cluster/layout"
+	"ringbin/node/health"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
@@ -38,6 +39,44 @@ func TestWhichRingChangesAreUrgent(t *testing.T) {
 		statetest.MustRun(t, st, c.drain)
 		if got := (&ringGuard{view: v}).isUrgent(ringRequest{cur: &cur, nodes: c.nodes}); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestWhichRingsAreHeld(t *testing.T) {
+	t.Parallel()
+	p := newTestParts(t)
+	a := storage.RingNode{ID: "a", Zone: "a", Capacity: 1}
+	b := storage.RingNode{ID: "b", Zone: "b", Capacity: 1}
+	third := storage.RingNode{ID: "c", Zone: "c", Capacity: 1}
+	merged := storage.RingNode{ID: "c", Zone: "b", Capacity: 1}
+	cur, err := ringRequest{nodes: []storage.RingNode{a, b, third}, copies: 2, parity: 2}.compute()
+	viewtest.Must(t, err)
+
+	for name, c := range map[string]struct {
+		nodes   []storage.RingNode
+		uncoded bool
+		want    bool
+	}{
+		"a harmless change":                {nodes: []storage.RingNode{a, b, {ID: "c", Zone: "d", Capacity: 1}}},
+		"two zones merge":                  {nodes: []storage.RingNode{a, b, merged}, want: true},
+		"they merge, but nothing is coded": {nodes: []storage.RingNode{a, b, merged}, uncoded: true},
+		"the third zone leaves":            {nodes: []storage.RingNode{a, b, {ID: "c", Zone: "c"}}, want: true},
+		"the third zone has failed":        {nodes: []storage.RingNode{a, b}},
+	} {
+		coding := health.Coding{Ring: cur}
+		if !c.uncoded {
+			coding.Content.With42.Contents = 1
+		}
+		g := &ringGuard{view: p.View, store: p.Store}
+		q := ringRequest{cur: cur, nodes: c.nodes, copies: 2, parity: 2}
+		_, err := g.wanted.update(q)
+		viewtest.Must(t, err)
+
+		verdict, err := g.chooseRing(q, coding)
+		viewtest.Must(t, err)
+		if (verdict.held != "") != c.want || (verdict.ring == nil) != c.want {
+			t.Errorf("%s: held for %q, has a ring %t", name, verdict.held, verdict.ring != nil)
 		}
 	}
 }
