@@ -29,43 +29,17 @@ type attempt struct {
 	stop     func() bool // reports false if the context has ended, and has closed the drive
 }
 
-// openDrives attaches the drives that already belong to the store. It also looks for known drives at
-// their last paths, so that a forgotten option does not lose their blobs.
-func (s *Store) openDrives() error {
-	var err error
-	if s.stamps, err = drive.LoadStamps(s.opts.DriveFS, s.opts.DataDir); err != nil {
-		return err
-	}
-	if err := s.loadKnownDrives(); err != nil {
-		return err
-	}
-	for _, path := range s.opts.Drives {
-		s.drives.addSlot(path, true)
-	}
-	s.attachDrives(context.Background(), nil)
-	for _, k := range s.drives.copyOfKnown() {
-		if k.Removal != drive.RemovalFinished {
-			s.drives.addSlot(k.Path, false)
-		}
-	}
-	s.attachDrives(context.Background(), nil)
-	if err := s.saveScannedDrives(nil); err != nil || len(s.drives.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
-		return err
-	}
-	return s.EnableIndex() // the database is new, but the node has claimed a drive before
-}
-
 // attachDrives tries all paths that are out of service, concurrently. If m is nil, it claims no
 // drive, and tries each path only once.
-func (s *Store) attachDrives(ctx context.Context, m *Membership) {
-	attempts := s.beginAttempts(ctx, m)
+func (r *driveRegistry) attachDrives(ctx context.Context, m *Membership, lacks indexLacks) {
+	attempts := r.beginAttempts(ctx, m)
 	var wg sync.WaitGroup
 	for _, a := range attempts {
-		wg.Go(func() { s.inspectDrive(a, m) })
+		wg.Go(func() { r.inspectDrive(a, m) })
 	}
 	wg.Wait()
 	if slices.ContainsFunc(attempts, func(a *attempt) bool { return a.otherCopy }) {
-		if err := s.protectKnownDrives(); err != nil {
+		if err := r.protectKnownDrives(); err != nil {
 			for _, a := range attempts {
 				a.fail(err)
 			}
@@ -83,16 +57,16 @@ func (s *Store) attachDrives(ctx context.Context, m *Membership) {
 		wg.Go(func() {
 			for _, a := range clones {
 				if a.verdict.state.InService() {
-					s.takeDrive(a, m)
+					r.takeDrive(a, m, lacks)
 				}
-				if s.recordAttempt(a); a.verdict.state.InService() {
-					s.findGuests(a.drive)
+				if r.recordAttempt(a); a.verdict.state.InService() {
+					r.findGuests(a.drive)
 				}
 			}
 		})
 	}
 	wg.Wait()
-	s.applyFirstStamps(attempts)
+	r.applyFirstStamps(attempts)
 }
 
 func compareBools(a, b bool) int {
@@ -105,20 +79,16 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-func (s *Store) driveOptions(readOnly bool) drive.Options {
-	return drive.Options{FS: s.opts.DriveFS, Timeout: s.opts.DriveTimeout, ReadOnly: readOnly, KeepPartial: s.opts.KeepPartial, OnFail: s.disableFailedDrive}
-}
-
 // beginAttempts reserves the slots that are due for an attempt.
-func (s *Store) beginAttempts(ctx context.Context, m *Membership) []*attempt {
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
+func (r *driveRegistry) beginAttempts(ctx context.Context, m *Membership) []*attempt {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	var attempts []*attempt
-	for _, slot := range s.drives.slots {
+	for _, slot := range r.slots {
 		if slot.state.InService() || slot.checking || slot.handle != nil && (m == nil || slot.handle.HasPendingSyscall() || time.Now().Before(slot.retryAt)) {
 			continue
 		}
-		d := drive.New(slot.path, s.driveOptions(s.opts.ReadOnly))
+		d := drive.New(slot.path, r.driveOptions(r.opts.ReadOnly))
 		slot.handle, slot.checking = d, true
 		attempts = append(attempts, &attempt{slot: slot, drive: d, stop: context.AfterFunc(ctx, d.Close)})
 	}
@@ -126,7 +96,7 @@ func (s *Store) beginAttempts(ctx context.Context, m *Membership) []*attempt {
 }
 
 // inspectDrive finds out what is at a path and judges it. It changes nothing there.
-func (s *Store) inspectDrive(a *attempt, m *Membership) {
+func (r *driveRegistry) inspectDrive(a *attempt, m *Membership) {
 	d := a.drive
 	if err := d.LoadMarker(); isNotExist(err) {
 		a.verdict = verdict{state: storage.DriveMissing, reason: "the path has no " + drive.MarkerFile}
@@ -135,16 +105,16 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 		a.fail(err)
 		return
 	}
-	if other := s.drives.activeDrive(d.ID()); other != nil && !s.drives.isClone(a.slot) {
+	if other := r.activeDrive(d.ID()); other != nil && !r.isClone(a.slot) {
 		_ = other.Probe() // if the drive has moved here, this takes it out of service at its old path
 	}
-	e := encounter{marker: d.Marker(), listed: a.slot.listed, self: s.opts.Node, member: m, offline: s.opts.ReadOnly}
-	e.known, _ = s.drives.lookUpKnown(d.ID())
-	a.age, e.issued = s.stamps.AgeOf(e.marker)
+	e := encounter{marker: d.Marker(), listed: a.slot.listed, self: r.opts.Node, member: m, offline: r.opts.ReadOnly}
+	e.known, _ = r.lookUpKnown(d.ID())
+	a.age, e.issued = r.stamps.AgeOf(e.marker)
 	var err error
 	if (e.namesSelf() || e.wasTakenFromSelf()) && !e.offline {
 		a.unproven = isUnstamped(d)
-		err = s.findOtherUsers(d, &e)
+		err = r.findOtherUsers(d, &e)
 	}
 	a.atHome, a.otherCopy = e.known.Path == a.slot.path, e.showsOtherCopy()
 	if err != nil {
@@ -159,17 +129,17 @@ func (s *Store) inspectDrive(a *attempt, m *Membership) {
 }
 
 // findOtherUsers adds to an encounter what is known about other copies of the data directory.
-func (s *Store) findOtherUsers(d *drive.Drive, e *encounter) (err error) {
+func (r *driveRegistry) findOtherUsers(d *drive.Drive, e *encounter) (err error) {
 	// The store itself may have the lock under another path, or get it in a concurrent attempt.
-	e.locked = !s.drives.holdsLock(d.ID()) && d.IsLocked() && !s.drives.holdsLock(d.ID())
+	e.locked = !r.holdsLock(d.ID()) && d.IsLocked() && !r.holdsLock(d.ID())
 	if e.locked && e.showsOtherCopy() {
 		// If this data directory knows the stamp, it is a snapshot of the running one. It must
 		// not inherit the drive when that process stops, which may only be for a restart.
-		if err := s.stamps.Disown(e.marker); err != nil {
+		if err := r.stamps.Disown(e.marker); err != nil {
 			return err
 		}
 	}
-	if e.other, err = d.FindOtherOwner(s.opts.DataDir); err != nil {
+	if e.other, err = d.FindOtherOwner(r.opts.DataDir); err != nil {
 		return fmt.Errorf("look at the data directory %s, which its marker names: %w", e.marker.DataDir, err)
 	}
 	return nil
@@ -180,19 +150,19 @@ func (a *attempt) fail(err error) {
 }
 
 // takeDrive prepares a drive that the store may use. If that fails, it changes the verdict.
-func (s *Store) takeDrive(a *attempt, m *Membership) {
+func (r *driveRegistry) takeDrive(a *attempt, m *Membership, lacks indexLacks) {
 	a.readable = true
-	if inUseAt := s.drives.releaseOrFindRival(a.slot, a.drive.ID()); inUseAt != "" {
+	if inUseAt := r.releaseOrFindRival(a.slot, a.drive.ID()); inUseAt != "" {
 		a.verdict = cloneVerdict(inUseAt)
 		return
 	}
 	var err error
 	if a.verdict.writable {
-		err = s.stampAtAttach(a, m)
+		err = r.stampAtAttach(a, m, lacks)
 	} else if !a.drive.ReadOnly() {
-		a.drive = a.drive.Reopen(s.driveOptions(true))
-		s.drives.setHandle(a.slot, a.drive)
-		err = s.compareUnstamped(a) // before a scan gives all files a row
+		a.drive = a.drive.Reopen(r.driveOptions(true))
+		r.setHandle(a.slot, a.drive)
+		err = r.compareUnstamped(a, lacks) // before a scan gives all files a row
 	}
 	if err == nil {
 		err = a.drive.Prepare()
@@ -206,7 +176,7 @@ func (s *Store) takeDrive(a *attempt, m *Membership) {
 }
 
 // stampAtAttach begins a period of use. From then on, other copies of the data directory leave the drive alone.
-func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
+func (r *driveRegistry) stampAtAttach(a *attempt, m *Membership, lacks indexLacks) error {
 	d, v := a.drive, &a.verdict
 	if err := d.Lock(); err != nil {
 		return err
@@ -215,7 +185,7 @@ func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	if err := d.Probe(); err != nil { // so that the attempts on a read-only drive issue no stamps
 		return err
 	}
-	if err := s.compareUnstamped(a); err != nil {
+	if err := r.compareUnstamped(a, lacks); err != nil {
 		return err
 	}
 	if a.otherCopy {
@@ -224,13 +194,13 @@ func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 	if v.protectFor != "" && d.IsEmpty() {
 		v.protectFor = ""
 	}
-	if s.drives.wasForgotten(a.slot, d.ID()) { // it has recovered, so its blobs can be moved after all
+	if r.wasForgotten(a.slot, d.ID()) { // it has recovered, so its blobs can be moved after all
 		v.state = storage.DriveRemoving
 	}
 	if a.unproven && !v.claim && v.state != storage.DriveRemoving {
 		return nil // see applyFirstStamps
 	}
-	err := s.stamps.Apply(d, func(marker *drive.Marker) {
+	err := r.stamps.Apply(d, func(marker *drive.Marker) {
 		if v.claim {
 			marker.Cluster, marker.Node, marker.FormerNode, marker.Removal = m.Cluster, m.Node, "", ""
 		}
@@ -246,24 +216,24 @@ func (s *Store) stampAtAttach(a *attempt, m *Membership) error {
 }
 
 // recordAttempt stores the result of an attempt. A drive enters service only after the database knows it.
-func (s *Store) recordAttempt(a *attempt) {
-	ds, slot, d := &s.drives, a.slot, a.drive
+func (r *driveRegistry) recordAttempt(a *attempt) {
+	slot, d := a.slot, a.drive
 	if !a.stop() {
-		ds.mu.Lock()
-		defer ds.mu.Unlock()
+		r.mu.Lock()
+		defer r.mu.Unlock()
 		slot.checking = false
 		return
 	}
-	ds.changing.Lock()
-	defer ds.changing.Unlock()
-	if other := ds.activeDrive(d.ID()); other != nil && a.verdict.state.InService() { // a concurrent attempt has won
+	r.changing.Lock()
+	defer r.changing.Unlock()
+	if other := r.activeDrive(d.ID()); other != nil && a.verdict.state.InService() { // a concurrent attempt has won
 		a.verdict = cloneVerdict(other.Path())
 	}
-	scanned, err := s.updateKnownDrives(a)
+	scanned, err := r.updateKnownDrives(a)
 	if err != nil {
 		a.fail(err)
 	}
-	ds.mu.Lock()
+	r.mu.Lock()
 	if a.verdict.state.InService() && d.Err() != nil { // disableFailedDrive has ignored the failure
 		a.fail(d.Err())
 	}
@@ -273,19 +243,19 @@ func (s *Store) recordAttempt(a *attempt) {
 		d.Unlock()
 	}
 	if slot.state == storage.DriveRemoved && (v.state == storage.DriveMissing || v.state == storage.DriveFailed || v.conflict == storage.ConflictClone) {
-		ds.mu.Unlock()
+		r.mu.Unlock()
 		return
 	}
 	changed := slot.setState(v.state, v.reason) || slot.conflict != v.conflict
 	if slot.conflict, slot.scan = v.conflict, scanNeeded; scanned {
 		slot.scan = scanDone
 	}
-	newReader := slot.updateReader(a, s.driveOptions(true))
-	ds.mu.Unlock()
+	newReader := slot.updateReader(a, r.driveOptions(true))
+	r.mu.Unlock()
 	if changed {
-		s.onDriveStateChange(slot.path, v.state, v.reason)
+		r.onDriveStateChange(slot.path, v.state, v.reason)
 	} else if newReader {
-		s.notifyDriveChange() // it may have the only copies
+		r.notifyDriveChange() // it may have the only copies
 	}
 }
 
@@ -311,158 +281,4 @@ func (slot *driveSlot) updateReader(a *attempt, o drive.Options) bool {
 		slot.reader = a.drive.Reopen(o)
 	}
 	return a.readable
-}
-
-// A drive that fails soon after it has entered service is tried less and less often, because each return costs a scan.
-const (
-	quickFailure        = 10 * time.Second
-	failureRetryFirst   = 10 * time.Second
-	failureRetryLongest = 5 * time.Minute
-)
-
-// disableFailedDrive takes a drive that has failed out of service. Its blobs then count as missing.
-func (s *Store) disableFailedDrive(d *drive.Drive) {
-	state := storage.DriveFailed
-	if isNotExist(d.Err()) {
-		state = storage.DriveMissing
-	}
-	s.drives.mu.Lock()
-	i := slices.IndexFunc(s.drives.slots, func(slot *driveSlot) bool { return slot.handle == d && slot.state.InService() })
-	if i >= 0 {
-		slot := s.drives.slots[i]
-		if state == storage.DriveFailed && time.Since(slot.since) < quickFailure {
-			slot.retryAt = time.Now().Add(slot.retryPause)
-			slot.retryPause = min(max(2*slot.retryPause, failureRetryFirst), failureRetryLongest)
-		} else {
-			slot.retryPause = 0
-		}
-		slot.setState(state, d.Err().Error())
-		if !d.MayBeReadable() {
-			slot.reader.Abort()
-		}
-	}
-	s.drives.mu.Unlock()
-	if i >= 0 {
-		s.onDriveStateChange(d.Path(), state, d.Err().Error())
-	}
-}
-
-// onDriveStateChange logs a drive's new state, and starts the work that may follow from it.
-func (s *Store) onDriveStateChange(path string, state storage.DriveState, reason string) {
-	switch {
-	case reason == "":
-		s.logger.Info("drive", "drive", path, "state", string(state))
-	case state.InService():
-		s.logger.Warn("a drive is in read-only use", "drive", path, "state", string(state), "reason", reason)
-	default:
-		s.logger.Error("a drive is out of service", "drive", path, "state", string(state), "reason", reason)
-	}
-	s.scheduleMaintenance()
-	s.notifyDriveChange()
-}
-
-func (s *Store) notifyDriveChange() {
-	if s.opts.OnDriveChange != nil {
-		s.opts.OnDriveChange()
-	}
-}
-
-// ProbeDrives calls CheckDrives, and lets the next AttachAndRefreshDrives try all drives that are out of service, even
-// those that keep failing.
-func (s *Store) ProbeDrives() {
-	s.drives.mu.Lock()
-	for _, slot := range s.drives.slots {
-		slot.retryAt = time.Time{}
-	}
-	s.drives.mu.Unlock()
-	s.CheckDrives()
-}
-
-// CheckDrives tests every drive in service, which wakes it, and takes it out of service if it is gone.
-func (s *Store) CheckDrives() {
-	var wg sync.WaitGroup
-	for _, d := range s.drives.activeDrivesMatching(anySlot) {
-		wg.Go(func() {
-			if d.Probe() == nil {
-				d.MeasureUsage()
-				s.findGuests(d)
-			}
-		})
-	}
-	wg.Wait()
-	if s.SharedShards() > 0 { // a drive may have been found to have room again
-		s.scheduleMaintenance()
-	}
-}
-
-// AttachAndRefreshDrives looks at each path whose drive is out of service. It claims new drives, and takes back
-// those that have returned. It measures and stamps the others only if a blob was written since the
-// last call, so idle drives get no I/O. The index must be enabled.
-func (s *Store) AttachAndRefreshDrives(ctx context.Context, m Membership) {
-	if !s.index.enabled.Load() {
-		return
-	}
-	s.attachDrives(ctx, &m)
-	written := s.drives.written.Swap(false)
-	var wg sync.WaitGroup
-	for _, d := range s.drives.activeDrivesMatching(isWritable) {
-		wg.Go(func() {
-			if written {
-				d.RefreshUsage()
-			}
-			if err := errors.Join(s.recordNewIdentity(d, m), s.stampIfWritten(d)); err != nil {
-				s.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
-			}
-		})
-	}
-	wg.Wait()
-}
-
-// recordNewIdentity writes the node's id and cluster into a drive's marker, if a rejoin has changed them.
-func (s *Store) recordNewIdentity(d *drive.Drive, m Membership) error {
-	old := d.Marker()
-	if old.Node == m.Node && old.Cluster == m.Cluster {
-		return nil
-	}
-	protect := old.Cluster != m.Cluster && !d.IsEmpty()
-	err := s.stamps.Apply(d, func(marker *drive.Marker) {
-		if marker.Cluster, marker.Node = m.Cluster, m.Node; protect {
-			marker.ProtectedFor = cmp.Or(marker.ProtectedFor, "cluster "+old.Cluster)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	s.setScanStage(d, scanNeeded) // for the files that could not be deleted until now
-	return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Node = m.Node })
-}
-
-// stampIfWritten stamps a drive that has new blobs, so that a copy of the data directory from before
-// these blobs does not take them for garbage.
-func (s *Store) stampIfWritten(d *drive.Drive) error {
-	if !d.TakeWritten() || s.mustStayUnstamped(d) {
-		return nil
-	}
-	return s.stamps.Apply(d, nil)
-}
-
-// lastStampWait is how long a shutdown waits for the stamps of drives that have new blobs.
-const lastStampWait = time.Second
-
-// CloseDrives makes all operations on drives fail, including those in progress. A node calls it
-// before it waits for its goroutines, so that a hanging drive cannot delay the shutdown.
-func (s *Store) CloseDrives() {
-	var wg sync.WaitGroup
-	for _, d := range s.drives.activeDrivesMatching(anySlot) {
-		wg.Go(func() {
-			giveUp := time.AfterFunc(lastStampWait, d.Abort)
-			_ = s.stampIfWritten(d) // like a crash, a failure only leaves the previous stamp
-			giveUp.Stop()
-			d.Close()
-		})
-	}
-	for _, d := range s.drives.readers() {
-		wg.Go(d.Close)
-	}
-	wg.Wait()
 }

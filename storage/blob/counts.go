@@ -153,3 +153,8 @@ func (s *Store) countBlobsAtStartup(ctx context.Context, v view) (pending []stor
 	s.rows.MarkComplete()
 	return pending, nil
 }
+
+// isKnownEmpty reports whether the blobs are counted, and the index places none on a drive.
+func (c *counts) isKnownEmpty(id drive.ID) bool {
+	return c.counted.Load() && c.largeBlobTally(id).blobs == 0
+}

@@ -58,7 +58,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 		s.recordShardErasure()
 	}
 	d := s.drives.activeDrive(held.place)
-	return d == nil || s.mayDeleteFile(d, cid), nil
+	return d == nil || s.drives.mayDeleteFile(d, cid), nil
 }
 
 func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {

@@ -10,10 +10,10 @@ import (
 // the marker does not name is a guest. Like a clone, it serves reads and is a source for repair, and is never changed.
 
 // findGuests looks on a drive in service for the directories of the store's other drives.
-func (s *Store) findGuests(host *drive.Drive) {
-	for _, k := range s.drives.copyOfKnown() {
-		if k.ID != host.ID() && host.HasDirectoryOf(k.ID) && s.drives.addGuest(host, k.ID, s.driveOptions(true)) {
-			s.notifyDriveChange() // it may have the only copies
+func (r *driveRegistry) findGuests(host *drive.Drive) {
+	for _, k := range r.copyOfKnown() {
+		if k.ID != host.ID() && host.HasDirectoryOf(k.ID) && r.addGuest(host, k.ID, r.driveOptions(true)) {
+			r.notifyDriveChange() // it may have the only copies
 		}
 	}
 }

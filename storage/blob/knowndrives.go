@@ -35,22 +35,6 @@ type knownDrive struct {
 	Kept []string `json:"kept,omitempty"`
 }
 
-func (s *Store) loadKnownDrives() error {
-	saved, err := s.SavedValue(savedDrives)
-	if err == nil && saved == nil && s.old != nil {
-		saved, _ = s.old.SavedValue(savedDrives) // the replaced database may have lost the list
-	}
-	var known []knownDrive
-	if json.Unmarshal(saved, &known) != nil {
-		known = nil // the drives are recognized by their markers, and scanned again
-	}
-	for i := range known {
-		known[i].Scanned = known[i].Scanned && s.old == nil
-	}
-	s.drives.known = known
-	return err
-}
-
 // lookUpKnown returns what the database records about a drive.
 func (ds *driveSet) lookUpKnown(id drive.ID) (knownDrive, bool) {
 	ds.mu.Lock()
@@ -76,8 +60,8 @@ func withoutDrive(known []knownDrive, id drive.ID) []knownDrive {
 }
 
 // saveScannedDrives records that the given drives, and no others, need no scan at the next start.
-func (s *Store) saveScannedDrives(drives []*drive.Drive) error {
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+func (r *driveRegistry) saveScannedDrives(drives []*drive.Drive) error {
+	return r.editKnownDrives(func(known []knownDrive) []knownDrive {
 		for i := range known {
 			known[i].Scanned = slices.ContainsFunc(drives, func(d *drive.Drive) bool { return d.ID() == known[i].ID })
 		}
@@ -85,16 +69,25 @@ func (s *Store) saveScannedDrives(drives []*drive.Drive) error {
 	})
 }
 
+// saveClosedDrives records which of the drives that closeDrives has closed need no scan at the next start.
+func (r *driveRegistry) saveClosedDrives() error {
+	mayDiffer := func(d *drive.Drive) bool {
+		unreadable, _ := d.Unreadable()
+		return !d.ClosedCleanly() || !r.mayDeleteFilesOn(d) || unreadable > 0
+	}
+	return r.saveScannedDrives(slices.DeleteFunc(r.activeDrivesMatching(isScanned), mayDiffer))
+}
+
 // updateKnownDrives records what an attempt has found, and reports whether the drive needs no scan.
-// The caller holds s.drives.changing.
-func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
+// The caller holds r.changing.
+func (r *driveRegistry) updateKnownDrives(a *attempt) (scanned bool, err error) {
 	d, path, v := a.drive, a.slot.path, a.verdict
-	s.drives.mu.Lock()
+	r.mu.Lock()
 	wasOut, wasRemoved := a.slot.state != "", a.slot.state == storage.DriveRemoved
-	s.drives.mu.Unlock()
-	known := s.drives.copyOfKnown()
-	k, _ := s.drives.lookUpKnown(d.ID())
-	elsewhere := s.drives.readableDrive(d.ID()) // not nil for a clone
+	r.mu.Unlock()
+	known := r.copyOfKnown()
+	k, _ := r.lookUpKnown(d.ID())
+	elsewhere := r.readableDrive(d.ID()) // not nil for a clone
 	switch {
 	case v.state.InService(), a.isOwn() && !wasRemoved && (elsewhere == nil || elsewhere.Path() == path):
 		scanned = k.Scanned && !wasOut && k.Path == path && k.Volume == d.Volume() && a.age == drive.Age{}
@@ -110,37 +103,37 @@ func (s *Store) updateKnownDrives(a *attempt) (scanned bool, err error) {
 	case v.state == storage.DriveRemoved && d.Marker().Removal == drive.RemovalFinished && a.atHome:
 		known = withoutDrive(known, d.ID())
 	}
-	return scanned, s.saveKnownDrives(known)
+	return scanned, r.saveKnownDrives(known)
 }
 
-// saveKnownDrives replaces the list of known drives durably. The caller holds s.drives.changing.
-func (s *Store) saveKnownDrives(known []knownDrive) error {
+// saveKnownDrives replaces the list of known drives durably. The caller holds r.changing.
+func (r *driveRegistry) saveKnownDrives(known []knownDrive) error {
 	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
-	if !slices.EqualFunc(known, s.drives.copyOfKnown(), func(a, b knownDrive) bool { return reflect.DeepEqual(a, b) }) && !s.opts.ReadOnly {
+	if !slices.EqualFunc(known, r.copyOfKnown(), func(a, b knownDrive) bool { return reflect.DeepEqual(a, b) }) && !r.opts.ReadOnly {
 		b, err := json.Marshal(known)
 		if err == nil {
-			err = s.writeSavedValue(savedDrives, b, s.sync)
+			err = r.saveKnown(b)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
-	s.drives.known = known
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.known = known
 	return nil
 }
 
 // editKnownDrives changes the list of known drives durably.
-func (s *Store) editKnownDrives(edit func([]knownDrive) []knownDrive) error {
-	s.drives.changing.Lock()
-	defer s.drives.changing.Unlock()
-	return s.saveKnownDrives(edit(s.drives.copyOfKnown()))
+func (r *driveRegistry) editKnownDrives(edit func([]knownDrive) []knownDrive) error {
+	r.changing.Lock()
+	defer r.changing.Unlock()
+	return r.saveKnownDrives(edit(r.copyOfKnown()))
 }
 
 // editKnownDrive changes the entry of one drive durably, if there is one.
-func (s *Store) editKnownDrive(id drive.ID, edit func(*knownDrive)) error {
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+func (r *driveRegistry) editKnownDrive(id drive.ID, edit func(*knownDrive)) error {
+	return r.editKnownDrives(func(known []knownDrive) []knownDrive {
 		if i := slices.IndexFunc(known, func(k knownDrive) bool { return k.ID == id }); i >= 0 {
 			edit(&known[i])
 		}
@@ -149,10 +142,10 @@ func (s *Store) editKnownDrive(id drive.ID, edit func(*knownDrive)) error {
 }
 
 // forgetEmptyDisplacedDrives forgets the displaced drives on which the index places nothing.
-func (s *Store) forgetEmptyDisplacedDrives() error {
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+func (r *driveRegistry) forgetEmptyDisplacedDrives(isEmpty func(drive.ID) bool) error {
+	return r.editKnownDrives(func(known []knownDrive) []knownDrive {
 		return slices.DeleteFunc(known, func(k knownDrive) bool {
-			return k.Displaced && k.Removal != drive.RemovalFinished && s.counts.counted.Load() && s.counts.largeBlobTally(k.ID).blobs == 0
+			return k.Displaced && k.Removal != drive.RemovalFinished && isEmpty(k.ID)
 		})
 	})
 }

@@ -18,10 +18,18 @@ const (
 )
 
 // scheduleMaintenance makes runMaintenance look for work. It does not block.
-func (s *Store) scheduleMaintenance() {
+func (s *Store) scheduleMaintenance() { s.maintenanceDue.raise() }
+
+// signal wakes the goroutine that receives from it.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+// raise does not block.
+func (s signal) raise() {
 	select {
-	case s.maintenanceDue <- struct{}{}:
-	default: // it is scheduled already
+	case s <- struct{}{}:
+	default: // it is raised already
 	}
 }
 
@@ -81,7 +89,7 @@ func (s *Store) runDueMaintenance(ctx context.Context) error {
 			return err
 		}
 	}
-	errs := []error{s.dropRowsOfForgottenDrives(ctx), s.forgetEmptyDisplacedDrives()}
+	errs := []error{s.dropRowsOfForgottenDrives(ctx), s.drives.forgetEmptyDisplacedDrives(s.counts.isKnownEmpty)}
 	for _, d := range s.drives.activeDrivesMatching(func(slot *driveSlot) bool { return slot.scan == scanDuplicates }) {
 		errs = append(errs, s.removeDuplicates(ctx, d))
 	}

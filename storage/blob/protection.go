@@ -2,8 +2,6 @@ package blob
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -17,16 +15,16 @@ import (
 
 // mayDeleteFilesOn reports whether the store may delete blobs' files on a drive in service. After a rejoin the
 // marker has the node's former id, until it is known whether the node is still in the same cluster.
-func (s *Store) mayDeleteFilesOn(d *drive.Drive) bool {
-	s.drives.mu.Lock()
-	defer s.drives.mu.Unlock()
-	return !d.ReadOnly() && s.drives.protectedFor(d) == "" && d.Marker().Node == s.opts.Node
+func (r *driveRegistry) mayDeleteFilesOn(d *drive.Drive) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !d.ReadOnly() && r.protectedFor(d) == "" && d.Marker().Node == r.opts.Node
 }
 
 // mayDeleteFile is like mayDeleteFilesOn for one blob's file.
-func (s *Store) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
-	kept := s.drives.keptFiles(d)
-	return s.mayDeleteFilesOn(d) && (len(kept) == 0 || !slices.Contains(kept, cid.String()))
+func (r *driveRegistry) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
+	kept := r.keptFiles(d)
+	return r.mayDeleteFilesOn(d) && (len(kept) == 0 || !slices.Contains(kept, cid.String()))
 }
 
 // otherCopy names the former owner of a drive that another copy of the data directory may need.
@@ -43,8 +41,8 @@ func (ds *driveSet) protectedFor(d *drive.Drive) string {
 // protectKnownDrives is called when one drive proves that another copy of the data directory has been in use. That
 // copy also needs its blobs on the drives that it has not stamped since, because they were idle, absent or read-only.
 // The database records their protection, because their markers may still be out of reach.
-func (s *Store) protectKnownDrives() error {
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive {
+func (r *driveRegistry) protectKnownDrives() error {
+	return r.editKnownDrives(func(known []knownDrive) []knownDrive {
 		for i := range known {
 			known[i].Protected = true
 		}
@@ -53,8 +51,8 @@ func (s *Store) protectKnownDrives() error {
 }
 
 // writableDriveAt returns the drive at a path, or an error that says why the store cannot change it.
-func (s *Store) writableDriveAt(op, path string) (*drive.Drive, error) {
-	for _, d := range s.drives.activeDrivesMatching(isWritable) {
+func (r *driveRegistry) writableDriveAt(op, path string) (*drive.Drive, error) {
+	for _, d := range r.activeDrivesMatching(isWritable) {
 		if d.Path() == path {
 			return d, nil
 		}
@@ -63,39 +61,22 @@ func (s *Store) writableDriveAt(op, path string) (*drive.Drive, error) {
 	return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
 }
 
-// ForEachFileOnDrive calls `each` with the CIDs of the files on a drive, in batches, whether or not the index has them.
-// It fails unless it has seen all of them.
-func (s *Store) ForEachFileOnDrive(ctx context.Context, path string, each func([]storage.CID) error) error {
-	const op = "blob.ForEachFileOnDrive"
-	d, err := s.writableDriveAt(op, path)
-	for shard := 0; err == nil && shard < drive.Shards; shard++ {
-		var cids []storage.CID
-		if cids, err = d.ListShard(shard); err != nil {
-			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the blobs on %s cannot be counted: %v", path, err), Err: err}
-		}
-		err = errors.Join(each(cids), ctx.Err())
-	}
-	return err
-}
-
-// EndProtection lets the store delete files on a protected drive. Garbage collection then erases all
-// blobs there that the metadata does not refer to, so the operator must have confirmed it.
-func (s *Store) EndProtection(path string) error {
+// endProtection implements [Store.EndProtection].
+func (r *driveRegistry) endProtection(path string) error {
 	const op = "blob.EndProtection"
-	d, err := s.writableDriveAt(op, path)
+	d, err := r.writableDriveAt(op, path)
 	if err != nil {
 		return err
 	}
-	if err := s.stamps.Apply(d, func(m *drive.Marker) { m.ProtectedFor = "" }); err != nil {
+	if err := r.stamps.Apply(d, func(m *drive.Marker) { m.ProtectedFor = "" }); err != nil {
 		return DiskError(op, err)
 	}
-	if err := s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected, k.Kept = false, nil }); err != nil {
+	if err := r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected, k.Kept = false, nil }); err != nil {
 		return DiskError(op, err)
 	}
-	s.setScanStage(d, scanNeeded)
+	r.setScanStage(d, scanNeeded)
 	return nil
 }
 
-// ExpectRename makes the drives' markers name the path that the data directory will get. At any other
-// path it could be a copy, and its drives would be protected. Call it before a drive is claimed.
-func (s *Store) ExpectRename(dataDir string) { s.stamps.FuturePath = dataDir }
+// expectRename implements [Store.ExpectRename].
+func (r *driveRegistry) expectRename(dataDir string) { r.stamps.FuturePath = dataDir }

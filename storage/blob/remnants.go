@@ -101,7 +101,7 @@ func (s *Store) NamesInReplacedDatabase(content storage.CID) []storage.CID {
 func (s *Store) partlyIndexedDrives() []*drive.Drive {
 	unscanned := s.drives.activeDrivesMatching(needsScan)
 	drives := slices.DeleteFunc(s.drives.activeDrivesMatching(anySlot), func(d *drive.Drive) bool {
-		return s.mayDeleteFilesOn(d) && len(s.drives.keptFiles(d)) == 0 && !slices.Contains(unscanned, d)
+		return s.drives.mayDeleteFilesOn(d) && len(s.drives.keptFiles(d)) == 0 && !slices.Contains(unscanned, d)
 	})
 	return append(drives, s.drives.spareDrives()...)
 }

@@ -29,79 +29,9 @@ func (s *Store) removeDrive(name string, force bool) error {
 	var id drive.ID
 	_ = id.UnmarshalText([]byte(drives[i].ID)) // a path may never have had a drive
 	if d := s.drives.activeDrive(id); d != nil && drives[i].State.InService() {
-		return storage.Wrap(op, storage.KindInternal, s.startRemoval(d, force))
+		return storage.Wrap(op, storage.KindInternal, s.drives.startRemoval(d, force, s.indexLacksFile))
 	}
-	return storage.Wrap(op, storage.KindInternal, s.forgetDrive(id, drives[i]))
-}
-
-// startRemoval begins the removal of a drive in service.
-func (s *Store) startRemoval(d *drive.Drive, force bool) error {
-	record := func(stage drive.Removal) error {
-		return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal, k.Forced = stage, stage != "" && (k.Forced || force) })
-	}
-	if !d.ReadOnly() {
-		if _, err := s.markRemoval(d, drive.RemovalStarted); err != nil {
-			return err
-		}
-		err := record(drive.RemovalStarted)
-		s.setRemovalState(d, storage.DriveRemoving)
-		return err
-	}
-	// An unlisted drive is attached again, which checks once more that it is the node's own, now for writing.
-	if err := record(drive.RemovalStarted); err != nil {
-		return err
-	}
-	s.drives.detach(d)
-	s.attachDrives(context.Background(), nil)
-	if now := s.drives.activeDrive(d.ID()); now == nil {
-		return errors.Join(errors.New("the drive cannot be opened for writing"), record(""))
-	}
-	return nil
-}
-
-// markRemoval records a stage of a removal in a drive's marker. It reports false if the drive has no room for that.
-func (s *Store) markRemoval(d *drive.Drive, stage drive.Removal) (marked bool, err error) {
-	// With a new stamp, another copy of the data directory cannot take the removal for its own.
-	err = s.stamps.Apply(d, func(m *drive.Marker) { m.Removal = stage })
-	if drive.IsFull(err) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// setRemovalState sets the state of a drive in service, and makes maintenance look at it again.
-func (s *Store) setRemovalState(d *drive.Drive, state storage.DriveState) {
-	s.drives.mu.Lock()
-	slot := s.drives.slotOf(d.ID())
-	changed := slot != nil && slot.handle == d && slot.setState(state, "")
-	s.drives.mu.Unlock()
-	if changed {
-		s.onDriveStateChange(d.Path(), state, "")
-	}
-	s.scheduleMaintenance()
-}
-
-// forgetDrive removes a drive that is out of service. Its id is 0 if the store never had a drive at its path.
-func (s *Store) forgetDrive(id drive.ID, status storage.DriveStatus) error {
-	var returned bool
-	err := s.editKnownDrives(func(known []knownDrive) []knownDrive {
-		s.drives.mu.Lock()
-		defer s.drives.mu.Unlock()
-		slot := s.drives.slotAt(status.Path)
-		if returned = s.drives.slotOf(id) != nil || !status.Displaced && slot.state.InService(); returned {
-			return known
-		}
-		if !status.Displaced {
-			slot.setState(storage.DriveRemoved, "")
-			slot.forgotten, slot.conflict = id, ""
-		}
-		return withoutDrive(known, id)
-	})
-	if returned {
-		return errors.New("the drive has just returned to service: repeat the command")
-	}
-	s.onDriveStateChange(status.Name(), storage.DriveRemoved, "")
-	return err
+	return storage.Wrap(op, storage.KindInternal, s.drives.forgetDrive(id, drives[i]))
 }
 
 // drainDrive moves all blobs off a drive that is being removed, and finishes the removal if none is left.
@@ -116,31 +46,14 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 	} else if damaged {
 		err = fmt.Errorf("%w. To leave them on the drive, repeat \"ringbin drive remove\" with --force", err)
 	}
-	s.drives.mu.Lock()
-	if slot := s.drives.slotOf(d.ID()); slot != nil && err != nil && ctx.Err() == nil {
-		slot.reason = err.Error()
-	}
-	s.drives.mu.Unlock()
+	s.drives.recordRemovalError(ctx, d, err)
 	if err != nil {
 		return err
 	}
 	if !quiet {
 		return errBusy
 	}
-	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
-	marked, err := s.markRemoval(d, drive.RemovalFinished)
-	if err == nil {
-		err = s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished })
-	}
-	if err != nil {
-		return err
-	}
-	d.Unlock() // the operator unmounts it next
-	s.setRemovalState(d, storage.DriveRemoved)
-	if !marked {
-		return nil
-	}
-	return s.editKnownDrives(func(known []knownDrive) []knownDrive { return withoutDrive(known, d.ID()) })
+	return s.drives.finishRemoval(d)
 }
 
 // CountBlobsOnlyOnClone returns for how many of the store's blobs the clone at a path has a file, while the store
@@ -160,4 +73,101 @@ func (s *Store) CountBlobsOnlyOnClone(ctx context.Context, path string) (n int, 
 		return err
 	})
 	return n, err
+}
+
+// startRemoval begins the removal of a drive in service.
+func (r *driveRegistry) startRemoval(d *drive.Drive, force bool, lacks indexLacks) error {
+	record := func(stage drive.Removal) error {
+		return r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal, k.Forced = stage, stage != "" && (k.Forced || force) })
+	}
+	if !d.ReadOnly() {
+		if _, err := r.markRemoval(d, drive.RemovalStarted); err != nil {
+			return err
+		}
+		err := record(drive.RemovalStarted)
+		r.setRemovalState(d, storage.DriveRemoving)
+		return err
+	}
+	// An unlisted drive is attached again, which checks once more that it is the node's own, now for writing.
+	if err := record(drive.RemovalStarted); err != nil {
+		return err
+	}
+	r.detach(d)
+	r.attachDrives(context.Background(), nil, lacks)
+	if now := r.activeDrive(d.ID()); now == nil {
+		return errors.Join(errors.New("the drive cannot be opened for writing"), record(""))
+	}
+	return nil
+}
+
+// markRemoval records a stage of a removal in a drive's marker. It reports false if the drive has no room for that.
+func (r *driveRegistry) markRemoval(d *drive.Drive, stage drive.Removal) (marked bool, err error) {
+	// With a new stamp, another copy of the data directory cannot take the removal for its own.
+	err = r.stamps.Apply(d, func(m *drive.Marker) { m.Removal = stage })
+	if drive.IsFull(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// setRemovalState sets the state of a drive in service, and makes maintenance look at it again.
+func (r *driveRegistry) setRemovalState(d *drive.Drive, state storage.DriveState) {
+	r.mu.Lock()
+	slot := r.slotOf(d.ID())
+	changed := slot != nil && slot.handle == d && slot.setState(state, "")
+	r.mu.Unlock()
+	if changed {
+		r.onDriveStateChange(d.Path(), state, "")
+	}
+	r.maintenanceDue.raise()
+}
+
+// forgetDrive removes a drive that is out of service. Its id is 0 if the store never had a drive at its path.
+func (r *driveRegistry) forgetDrive(id drive.ID, status storage.DriveStatus) error {
+	var returned bool
+	err := r.editKnownDrives(func(known []knownDrive) []knownDrive {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		slot := r.slotAt(status.Path)
+		if returned = r.slotOf(id) != nil || !status.Displaced && slot.state.InService(); returned {
+			return known
+		}
+		if !status.Displaced {
+			slot.setState(storage.DriveRemoved, "")
+			slot.forgotten, slot.conflict = id, ""
+		}
+		return withoutDrive(known, id)
+	})
+	if returned {
+		return errors.New("the drive has just returned to service: repeat the command")
+	}
+	r.onDriveStateChange(status.Name(), storage.DriveRemoved, "")
+	return err
+}
+
+// recordRemovalError shows in a drive's status why its removal is stuck, unless err is nil or ctx was cancelled.
+func (r *driveRegistry) recordRemovalError(ctx context.Context, d *drive.Drive, err error) {
+	r.mu.Lock()
+	if slot := r.slotOf(d.ID()); slot != nil && err != nil && ctx.Err() == nil {
+		slot.reason = err.Error()
+	}
+	r.mu.Unlock()
+}
+
+// finishRemoval releases a drive that has no blob left to move.
+func (r *driveRegistry) finishRemoval(d *drive.Drive) error {
+	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
+	marked, err := r.markRemoval(d, drive.RemovalFinished)
+	if err == nil {
+		err = r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished })
+	}
+	if err != nil {
+		return err
+	}
+	d.Unlock() // the operator unmounts it next
+	r.setRemovalState(d, storage.DriveRemoved)
+	if !marked {
+		return nil
+	}
+	return r.editKnownDrives(func(known []knownDrive) []knownDrive { return withoutDrive(known, d.ID()) })
 }

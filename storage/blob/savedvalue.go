@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // Saved values are small named values that a node stores beside its blobs, such as the progress of
@@ -47,10 +48,25 @@ func (s *Store) SaveValue(name string, value []byte) error {
 }
 
 func (s *Store) writeSavedValue(name string, value []byte, o *pebble.WriteOptions) error {
-	key := savedValueKey(name)
-	if err := s.db.Set(key, appendChecksum(key, bytes.Clone(value)), o); err != nil {
+	return s.newValueWriter(name, o).write(value)
+}
+
+// valueWriter writes one saved value, and gives no access to the rest of the store.
+type valueWriter struct {
+	db     pebbledb.DB
+	damage *damage
+	key    []byte
+	opts   *pebble.WriteOptions
+}
+
+func (s *Store) newValueWriter(name string, o *pebble.WriteOptions) valueWriter {
+	return valueWriter{db: s.db, damage: &s.damage, key: savedValueKey(name), opts: o}
+}
+
+func (w valueWriter) write(value []byte) error {
+	if err := w.db.Set(w.key, appendChecksum(w.key, bytes.Clone(value)), w.opts); err != nil {
 		return err
 	}
-	s.damage.dropCachedErrors(storage.CID{})
+	w.damage.dropCachedErrors(storage.CID{})
 	return nil
 }

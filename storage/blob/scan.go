@@ -32,27 +32,14 @@ func isScanned(slot *driveSlot) bool { return slot.scan == scanDone }
 // RequestScan asks for a scan of a drive, which finds files that have no index row.
 func (s *Store) RequestScan(id drive.ID) {
 	if d := s.drives.activeDrive(id); d != nil {
-		s.setScanStage(d, scanNeeded)
-	}
-}
-
-// setScanStage records the stage of a drive's scan, unless the drive has been out of service since the caller got d.
-func (s *Store) setScanStage(d *drive.Drive, stage scanStage) {
-	s.drives.mu.Lock()
-	if slot := s.drives.slotOf(d.ID()); slot != nil && slot.handle == d {
-		slot.scan = stage
-	}
-	s.drives.mu.Unlock()
-	s.scheduleMaintenance()
-	if stage == scanNeeded {
-		s.notifyDriveChange()
+		s.drives.setScanStage(d, scanNeeded)
 	}
 }
 
 // RequestScans asks for a scan of all drives in service.
 func (s *Store) RequestScans() {
 	for _, d := range s.drives.activeDrivesMatching(anySlot) {
-		s.setScanStage(d, scanNeeded)
+		s.drives.setScanStage(d, scanNeeded)
 	}
 }
 
@@ -113,7 +100,7 @@ func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) e
 	err := s.forEachFile(ctx, d, func(cid storage.CID) error {
 		files = append(files, fingerprint(cid))
 		found, err := s.indexFoundFile(ctx, d, cid, m)
-		if found == fileDuplicate && s.mayDeleteFilesOn(d) {
+		if found == fileDuplicate && s.drives.mayDeleteFilesOn(d) {
 			next = scanDuplicates
 		}
 		return err
@@ -130,7 +117,7 @@ func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) e
 		return err
 	})
 	if err == nil {
-		s.setScanStage(d, next)
+		s.drives.setScanStage(d, next)
 	}
 	return err
 }
@@ -186,7 +173,7 @@ func (s *Store) indexFoundFile(ctx context.Context, d *drive.Drive, cid storage.
 		return fileUnchanged, ctx.Err()
 	}
 	if found, _, err = s.adoptFile(ctx, d, cid, m, true); found == fileAdopted {
-		s.notifyDriveChange() // the blob may count as lost
+		s.drives.notifyDriveChange() // the blob may count as lost
 	}
 	return found, err
 }
@@ -233,7 +220,7 @@ func (s *Store) removeDuplicates(ctx context.Context, d *drive.Drive) error {
 		return err
 	})
 	if err == nil {
-		s.setScanStage(d, next)
+		s.drives.setScanStage(d, next)
 	}
 	return err
 }

@@ -18,13 +18,13 @@ func isUnstamped(d *drive.Drive) bool { return d.Marker().Stamp == drive.Stamp{}
 // compareUnstamped compares a drive that has no stamp with the index, and records the result durably. If the index lacks
 // files, all drives are protected. If a crash explains those files, only they are kept, so that the upgrade needs no action.
 // They cannot be erased even then, because a snapshot of a running node looks like a crash.
-func (s *Store) compareUnstamped(a *attempt) error {
+func (r *driveRegistry) compareUnstamped(a *attempt, lacks indexLacks) error {
 	d := a.drive
-	k, known := s.drives.lookUpKnown(d.ID())
+	k, known := r.lookUpKnown(d.ID())
 	if !a.unproven || k.Protected {
 		return nil
 	}
-	files, complete := s.findUnindexedFiles(d, k.Kept)
+	files, complete := findUnindexedFiles(d, k.Kept, lacks)
 	crashed := known && !k.Scanned
 	switch {
 	case d.Err() != nil:
@@ -32,17 +32,17 @@ func (s *Store) compareUnstamped(a *attempt) error {
 	case complete && len(files) == len(k.Kept):
 		return nil
 	case complete && crashed:
-		s.logger.Info("keeping files that the index lacks, probably since a crash", "drive", d.Path(), "files", files)
-		return s.editKnownDrive(d.ID(), func(k *knownDrive) { k.Kept = files })
+		r.logger.Info("keeping files that the index lacks, probably since a crash", "drive", d.Path(), "files", files)
+		return r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Kept = files })
 	}
-	s.logger.Warn("protecting all drives, because one has files that the index lacks: this data directory may be an outdated copy", "drive", d.Path())
+	r.logger.Warn("protecting all drives, because one has files that the index lacks: this data directory may be an outdated copy", "drive", d.Path())
 	a.otherCopy = true
-	return s.protectKnownDrives()
+	return r.protectKnownDrives()
 }
 
 // findUnindexedFiles returns `kept` and the names of the files that the index does not place on a drive. It
 // reports false if there are more than crashLeftoversMax, or if it could not see all.
-func (s *Store) findUnindexedFiles(d *drive.Drive, kept []string) (files []string, complete bool) {
+func findUnindexedFiles(d *drive.Drive, kept []string, lacks indexLacks) (files []string, complete bool) {
 	files = slices.Clone(kept)
 	for shard := range drive.Shards {
 		cids, err := d.PeekShard(shard)
@@ -50,12 +50,7 @@ func (s *Store) findUnindexedFiles(d *drive.Drive, kept []string) (files []strin
 			return files, false
 		}
 		for _, cid := range cids {
-			if s.lay.sizeClass(cid.Size()) != classLarge {
-				continue
-			}
-			row, err := s.readIndexRow(cid)
-			indexedHere := err == nil && row.place == d.ID()
-			if !indexedHere && !slices.Contains(files, cid.String()) {
+			if lacks(cid, d.ID()) && !slices.Contains(files, cid.String()) {
 				files = append(files, cid.String())
 			}
 			if len(files) > crashLeftoversMax {
@@ -68,21 +63,21 @@ func (s *Store) findUnindexedFiles(d *drive.Drive, kept []string) (files []strin
 
 // mustStayUnstamped reports whether a drive has no stamp and may be another copy's. A stamp would make that copy
 // disown the drive, although it is probably the original. Instead, each protects the files of the other.
-func (s *Store) mustStayUnstamped(d *drive.Drive) bool {
-	k, _ := s.drives.lookUpKnown(d.ID())
+func (r *driveRegistry) mustStayUnstamped(d *drive.Drive) bool {
+	k, _ := r.lookUpKnown(d.ID())
 	return k.Protected && isUnstamped(d)
 }
 
 // applyFirstStamps stamps the drives that have entered service without a stamp. It must wait for the comparison
 // of all drives, because each of them can prove that the others are another copy's.
-func (s *Store) applyFirstStamps(attempts []*attempt) {
+func (r *driveRegistry) applyFirstStamps(attempts []*attempt) {
 	for _, a := range attempts {
 		if !a.verdict.state.InService() || !a.verdict.writable {
 			continue
 		}
-		if d := a.drive; isUnstamped(d) && !s.mustStayUnstamped(d) {
-			if err := s.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
-				s.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
+		if d := a.drive; isUnstamped(d) && !r.mustStayUnstamped(d) {
+			if err := r.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
+				r.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
 			}
 		}
 	}
@@ -94,10 +89,10 @@ func (ds *driveSet) keptFiles(d *drive.Drive) []string {
 	return k.Kept
 }
 
-// KeepsFilesFor names the owner for which the drive at a path keeps single files until [Store.EndProtection], or returns "".
-func (s *Store) KeepsFilesFor(path string) string {
-	for _, d := range s.drives.activeDrivesMatching(anySlot) {
-		if d.Path() == path && len(s.drives.keptFiles(d)) > 0 {
+// keepsFilesFor implements [Store.KeepsFilesFor].
+func (r *driveRegistry) keepsFilesFor(path string) string {
+	for _, d := range r.activeDrivesMatching(anySlot) {
+		if d.Path() == path && len(r.keptFiles(d)) > 0 {
 			return otherCopy
 		}
 	}
