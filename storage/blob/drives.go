@@ -2,7 +2,6 @@ package blob
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -16,25 +15,32 @@ func (s *Store) openDrives() error {
 	if err != nil {
 		return err
 	}
-	if err := s.drives.open(known, s.indexLacksFile); err != nil || len(s.drives.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
+	if err := s.drives.open(known, s.indexLacksFile); err != nil {
 		return err
+	}
+
+	if len(s.drives.activeDrivesMatching(anySlot)) == 0 || s.opts.ReadOnly {
+		return nil
 	}
 	return s.EnableIndex() // the database is new, but the node has claimed a drive before
 }
 
 func (s *Store) loadKnownDrives() ([]knownDrive, error) {
 	saved, err := s.SavedValue(savedDrives)
-	if err == nil && saved == nil && s.old != nil {
+	if err != nil {
+		return nil, err
+	}
+	if saved == nil && s.old != nil {
 		saved, _ = s.old.SavedValue(savedDrives) // the replaced database may have lost the list
 	}
-	var known []knownDrive
-	if json.Unmarshal(saved, &known) != nil {
-		known = nil // the drives are recognized by their markers, and scanned again
+
+	known := parseKnownDrives(saved)
+	if s.old != nil {
+		for i := range known {
+			known[i].Scanned = false
+		}
 	}
-	for i := range known {
-		known[i].Scanned = known[i].Scanned && s.old == nil
-	}
-	return known, err
+	return known, nil
 }
 
 // indexLacksFile is the store's [indexLacks]. A row that cannot be read counts as missing.
@@ -109,7 +115,9 @@ func (s *Store) noDriveError(cid storage.CID) error {
 			return unavailable(fmt.Errorf("the directory of %s cannot be used", d.BlobPath(cid)))
 		}
 	}
-	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: errors.New("no drive has enough free space")}
+
+	err := errors.New("no drive has enough free space")
+	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: err}
 }
 
 // ForEachFileOnDrive calls `each` with the CIDs of the files on a drive, in batches, whether or not the index has them.
@@ -117,14 +125,21 @@ func (s *Store) noDriveError(cid storage.CID) error {
 func (s *Store) ForEachFileOnDrive(ctx context.Context, path string, each func([]storage.CID) error) error {
 	const op = "blob.ForEachFileOnDrive"
 	d, err := s.drives.writableDriveAt(op, path)
-	for shard := 0; err == nil && shard < drive.Shards; shard++ {
-		var cids []storage.CID
-		if cids, err = d.ListShard(shard); err != nil {
-			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the blobs on %s cannot be counted: %v", path, err), Err: err}
-		}
-		err = errors.Join(each(cids), ctx.Err())
+	if err != nil {
+		return err
 	}
-	return err
+
+	for shard := range drive.Shards {
+		cids, err := d.ListShard(shard)
+		if err != nil {
+			text := fmt.Sprintf("the blobs on %s cannot be counted: %v", path, err)
+			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: text, Err: err}
+		}
+		if err := errors.Join(each(cids), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // EndProtection lets the store delete files on a protected drive. Garbage collection then erases all

@@ -12,7 +12,12 @@ import (
 // findGuests looks on a drive in service for the directories of the store's other drives.
 func (r *driveRegistry) findGuests(host *drive.Drive) {
 	for _, k := range r.copyOfKnown() {
-		if k.ID != host.ID() && host.HasDirectoryOf(k.ID) && r.addGuest(host, k.ID, r.driveOptions(true)) {
+		if k.ID == host.ID() || !host.HasDirectoryOf(k.ID) {
+			continue
+		}
+
+		added := r.addGuest(host, k.ID, r.driveOptions(true))
+		if added {
 			r.notifyDriveChange() // it may have the only copies
 		}
 	}
@@ -22,11 +27,15 @@ func (r *driveRegistry) findGuests(host *drive.Drive) {
 func (ds *driveSet) addGuest(host *drive.Drive, id drive.ID, o drive.Options) bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
+
 	slot := ds.slotOf(host.ID())
 	if slot == nil {
 		return false
 	}
-	slot.guests = slices.DeleteFunc(slot.guests, func(g *drive.Drive) bool { return g.Err() != nil || g.ID() != host.ID() })
+
+	isStale := func(g *drive.Drive) bool { return g.Err() != nil || g.ID() != host.ID() }
+	slot.guests = slices.DeleteFunc(slot.guests, isStale)
+
 	if slices.ContainsFunc(slot.guests, func(g *drive.Drive) bool { return g.Guest() == id }) {
 		return false
 	}

@@ -35,6 +35,16 @@ type knownDrive struct {
 	Kept []string `json:"kept,omitempty"`
 }
 
+// parseKnownDrives returns nil for a missing or damaged list. The drives are then recognized by their markers, and
+// scanned again.
+func parseKnownDrives(list []byte) []knownDrive {
+	var known []knownDrive
+	if err := json.Unmarshal(list, &known); err != nil {
+		return nil
+	}
+	return known
+}
+
 // lookUpKnown returns what the database records about a drive.
 func (ds *driveSet) lookUpKnown(id drive.ID) (knownDrive, bool) {
 	ds.mu.Lock()
@@ -75,49 +85,90 @@ func (r *driveRegistry) saveClosedDrives() error {
 		unreadable, _ := d.Unreadable()
 		return !d.ClosedCleanly() || !r.mayDeleteFilesOn(d) || unreadable > 0
 	}
-	return r.saveScannedDrives(slices.DeleteFunc(r.activeDrivesMatching(isScanned), mayDiffer))
+	agreeing := slices.DeleteFunc(r.activeDrivesMatching(isScanned), mayDiffer)
+	return r.saveScannedDrives(agreeing)
 }
 
 // updateKnownDrives records what an attempt has found, and reports whether the drive needs no scan.
 // The caller holds r.changing.
 func (r *driveRegistry) updateKnownDrives(a *attempt) (scanned bool, err error) {
-	d, path, v := a.drive, a.slot.path, a.verdict
+	d := a.drive
+	path := a.slot.path
+
 	r.mu.Lock()
-	wasOut, wasRemoved := a.slot.state != "", a.slot.state == storage.DriveRemoved
+	wasOut := a.slot.state != ""
+	wasRemoved := a.slot.state == storage.DriveRemoved
 	r.mu.Unlock()
+
 	known := r.copyOfKnown()
 	k, _ := r.lookUpKnown(d.ID())
-	elsewhere := r.readableDrive(d.ID()) // not nil for a clone
+	readable := r.readableDrive(d.ID())
+	isClone := readable != nil && readable.Path() != path
+	servesReads := a.isOwn() && !wasRemoved && !isClone
+
 	switch {
-	case v.state.InService(), a.isOwn() && !wasRemoved && (elsewhere == nil || elsewhere.Path() == path):
-		scanned = k.Scanned && !wasOut && k.Path == path && k.Volume == d.Volume() && a.age == drive.Age{}
-		now := knownDrive{ID: d.ID(), Path: path, Node: d.Marker().Node, Volume: d.Volume(), Protected: k.Protected || a.otherCopy, Kept: k.Kept}
-		if !v.claim {
-			now.Removal, now.Forced = k.Removal, k.Forced
-		}
-		known = withoutDrive(known, d.ID())
-		for i := range known {
-			known[i].Displaced = known[i].Displaced || known[i].Path == path
-		}
-		known = append(known, now)
-	case v.state == storage.DriveRemoved && d.Marker().Removal == drive.RemovalFinished && a.atHome:
+	case a.verdict.state.InService(), servesReads:
+		scanned = k.Scanned && !wasOut && a.findsUnchanged(k)
+		known = withDrive(known, a.updatedEntry(k))
+	case a.findsRemovalFinished():
 		known = withoutDrive(known, d.ID())
 	}
 	return scanned, r.saveKnownDrives(known)
 }
 
+// findsUnchanged reports whether the drive is where its entry says, and has its most recent stamp.
+func (a *attempt) findsUnchanged(k knownDrive) bool {
+	return k.Path == a.slot.path && k.Volume == a.drive.Volume() && a.age == drive.Age{}
+}
+
+// findsRemovalFinished reports whether the drive's marker records its removal, so that the database need not.
+func (a *attempt) findsRemovalFinished() bool {
+	return a.verdict.state == storage.DriveRemoved && a.drive.Marker().Removal == drive.RemovalFinished && a.atHome
+}
+
+// updatedEntry returns the drive's new entry in the list of known drives.
+func (a *attempt) updatedEntry(old knownDrive) knownDrive {
+	entry := knownDrive{
+		ID:        a.drive.ID(),
+		Path:      a.slot.path,
+		Node:      a.drive.Marker().Node,
+		Volume:    a.drive.Volume(),
+		Protected: old.Protected || a.otherCopy,
+		Kept:      old.Kept,
+	}
+	if !a.verdict.claim {
+		entry.Removal = old.Removal
+		entry.Forced = old.Forced
+	}
+	return entry
+}
+
+// withDrive adds or replaces a drive's entry, which displaces the other drives at its path.
+func withDrive(known []knownDrive, entry knownDrive) []knownDrive {
+	known = withoutDrive(known, entry.ID)
+	for i := range known {
+		if known[i].Path == entry.Path {
+			known[i].Displaced = true
+		}
+	}
+	return append(known, entry)
+}
+
 // saveKnownDrives replaces the list of known drives durably. The caller holds r.changing.
 func (r *driveRegistry) saveKnownDrives(known []knownDrive) error {
 	slices.SortFunc(known, func(a, b knownDrive) int { return cmp.Compare(a.ID, b.ID) })
-	if !slices.EqualFunc(known, r.copyOfKnown(), func(a, b knownDrive) bool { return reflect.DeepEqual(a, b) }) && !r.opts.ReadOnly {
-		b, err := json.Marshal(known)
-		if err == nil {
-			err = r.saveKnown(b)
-		}
+
+	changed := !slices.EqualFunc(known, r.copyOfKnown(), func(a, b knownDrive) bool { return reflect.DeepEqual(a, b) })
+	if changed && !r.opts.ReadOnly {
+		list, err := json.Marshal(known)
 		if err != nil {
 			return err
 		}
+		if err := r.saveKnown(list); err != nil {
+			return err
+		}
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.known = known

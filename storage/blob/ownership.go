@@ -40,6 +40,23 @@ type verdict struct {
 	protectFor string
 }
 
+// applyTo records the verdict in a drive's marker. Only a claim needs the membership.
+func (v verdict) applyTo(marker *drive.Marker, m *Membership) {
+	if v.claim {
+		marker.Cluster = m.Cluster
+		marker.Node = m.Node
+		marker.FormerNode = ""
+		marker.Removal = ""
+	}
+	if v.state == storage.DriveRemoving {
+		marker.Removal = drive.RemovalStarted
+	}
+	marker.ProtectedFor = cmp.Or(marker.ProtectedFor, v.protectFor)
+}
+
+// holdsWithOldMarker reports whether a drive may enter service although it has no room for a new marker.
+func (v verdict) holdsWithOldMarker() bool { return !v.claim && v.protectFor == "" }
+
 // namesSelf reports whether the marker names this node. The store keeps its drives if the node's id changes.
 func (e encounter) namesSelf() bool {
 	return e.marker.Node != "" && (e.marker.Node == e.self || e.marker.Node == e.known.Node)
@@ -50,9 +67,12 @@ func (e encounter) wasTakenFromSelf() bool {
 	return e.marker.Node == "" && e.marker.FormerNode == e.self
 }
 
+// isOrWasOwn reports whether this node, or a copy of it, is the last one that has claimed the drive.
+func (e encounter) isOrWasOwn() bool { return e.namesSelf() || e.wasTakenFromSelf() }
+
 // showsOtherCopy reports whether the drive proves that another copy of this data directory has been in use.
 func (e encounter) showsOtherCopy() bool {
-	return (!e.issued || e.locked) && (e.namesSelf() || e.wasTakenFromSelf())
+	return (!e.issued || e.locked) && e.isOrWasOwn()
 }
 
 // judge is the complete rule for the ownership of drives. A node writes to a drive only if the operator
@@ -62,31 +82,58 @@ func (e encounter) judge() verdict {
 	switch {
 	case e.namesSelf():
 		return e.judgeOwn()
-	case m.Removal == drive.RemovalFinished && e.known.ID == 0: // another node's removal says nothing about this one's blobs
+	case m.Removal == drive.RemovalFinished && e.known.ID == 0:
+		// For a known drive, another node's removal says nothing about this one's blobs.
 		return verdict{state: storage.DriveRemoved}
 	case m.Node == "" && !e.listed:
-		return verdict{state: storage.DriveMissing, reason: "the drive at this path has no owner, and the path is not listed in --drive"}
-	case e.member == nil && e.listed && (m.Node == "" || !e.offline):
+		const reason = "the drive at this path has no owner, and the path is not listed in --drive"
+		return verdict{state: storage.DriveMissing, reason: reason}
+	case e.awaitsMembership():
 		return verdict{state: storage.DriveWaiting}
-	case e.member == nil, !e.listed, m.Node != "" && (m.Cluster != e.member.Cluster || !e.member.WasRemoved(m.Node)):
+	case !e.mayClaim():
 		return verdict{state: storage.DriveForeign, reason: "it belongs to " + m.DescribeOwner()}
 	}
-	v := verdict{state: storage.DriveOK, writable: true, claim: true}
+
+	return verdict{state: storage.DriveOK, writable: true, claim: true, protectFor: e.formerOwner()}
+}
+
+// awaitsMembership reports whether the decision about a drive that does not name this node must wait for a Membership.
+func (e encounter) awaitsMembership() bool {
+	if e.member != nil || !e.listed {
+		return false
+	}
+	return e.marker.Node == "" || !e.offline
+}
+
+// mayClaim reports whether the node may take a drive that does not name it.
+func (e encounter) mayClaim() bool {
+	if e.member == nil || !e.listed {
+		return false
+	}
+	if e.marker.Node == "" {
+		return true
+	}
+	return e.marker.Cluster == e.member.Cluster && e.member.WasRemoved(e.marker.Node)
+}
+
+// formerOwner names the owner for which a drive must be protected when the node claims it, or returns "".
+func (e encounter) formerOwner() string {
+	m := e.marker
+	usedByOtherCopy := !e.issued || e.other != drive.NoOtherOwner
 	switch {
 	case m.Cluster == "":
-		v.protectFor = "an unknown former owner"
+		return "an unknown former owner"
 	case m.Cluster != e.member.Cluster:
-		v.protectFor = "cluster " + m.Cluster
-	case m.FormerNode == e.member.Node && (!e.issued || e.other != drive.NoOtherOwner):
-		v.protectFor = otherCopy
+		return "cluster " + m.Cluster
+	case m.FormerNode == e.member.Node && usedByOtherCopy:
+		return otherCopy
 	}
-	return v
+	return ""
 }
 
 // judgeOwn decides about a drive whose marker names this node, or a copy of it.
 func (e encounter) judgeOwn() verdict {
 	m := e.marker
-	removal := cmp.Or(m.Removal, e.known.Removal)
 	switch {
 	case e.locked, e.other == drive.OwnerRunning: // versions up to 1.2.0 lock only their data directory
 		return inUseVerdict(m)
@@ -96,10 +143,13 @@ func (e encounter) judgeOwn() verdict {
 	case m.Removal == drive.RemovalFinished, e.known.Removal == drive.RemovalFinished:
 		return verdict{state: storage.DriveRemoved}
 	}
-	v := verdict{state: storage.DriveOK, writable: !e.offline && (e.listed || removal == drive.RemovalStarted)}
-	if removal == drive.RemovalStarted {
+
+	removing := cmp.Or(m.Removal, e.known.Removal) == drive.RemovalStarted
+	v := verdict{state: storage.DriveOK, writable: !e.offline && (e.listed || removing)}
+	if removing {
 		v.state = storage.DriveRemoving
 	}
+
 	switch {
 	case e.other == drive.NoOtherOwner:
 	case v.writable:

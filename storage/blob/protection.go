@@ -24,7 +24,8 @@ func (r *driveRegistry) mayDeleteFilesOn(d *drive.Drive) bool {
 // mayDeleteFile is like mayDeleteFilesOn for one blob's file.
 func (r *driveRegistry) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
 	kept := r.keptFiles(d)
-	return r.mayDeleteFilesOn(d) && (len(kept) == 0 || !slices.Contains(kept, cid.String()))
+	isKept := len(kept) > 0 && slices.Contains(kept, cid.String())
+	return r.mayDeleteFilesOn(d) && !isKept
 }
 
 // otherCopy names the former owner of a drive that another copy of the data directory may need.
@@ -68,12 +69,19 @@ func (r *driveRegistry) endProtection(path string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := r.stamps.Apply(d, func(m *drive.Marker) { m.ProtectedFor = "" }); err != nil {
 		return DiskError(op, err)
 	}
-	if err := r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Protected, k.Kept = false, nil }); err != nil {
+
+	err = r.editKnownDrive(d.ID(), func(k *knownDrive) {
+		k.Protected = false
+		k.Kept = nil
+	})
+	if err != nil {
 		return DiskError(op, err)
 	}
+
 	r.setScanStage(d, scanNeeded)
 	return nil
 }

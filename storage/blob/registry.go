@@ -38,26 +38,36 @@ func newDriveRegistry(o Options, saveKnown func([]byte) error, maintenanceDue si
 // open attaches the drives that already belong to the store. It also looks for known drives at
 // their last paths, so that a forgotten option does not lose their blobs.
 func (r *driveRegistry) open(known []knownDrive, lacks indexLacks) error {
-	var err error
-	if r.stamps, err = drive.LoadStamps(r.opts.DriveFS, r.opts.DataDir); err != nil {
+	stamps, err := drive.LoadStamps(r.opts.DriveFS, r.opts.DataDir)
+	if err != nil {
 		return err
 	}
+	r.stamps = stamps
 	r.known = known
+
 	for _, path := range r.opts.Drives {
 		r.addSlot(path, true)
 	}
 	r.attachDrives(context.Background(), nil, lacks)
+
 	for _, k := range r.copyOfKnown() {
 		if k.Removal != drive.RemovalFinished {
 			r.addSlot(k.Path, false)
 		}
 	}
 	r.attachDrives(context.Background(), nil, lacks)
+
 	return r.saveScannedDrives(nil)
 }
 
 func (r *driveRegistry) driveOptions(readOnly bool) drive.Options {
-	return drive.Options{FS: r.opts.DriveFS, Timeout: r.opts.DriveTimeout, ReadOnly: readOnly, KeepPartial: r.opts.KeepPartial, OnFail: r.disableFailedDrive}
+	return drive.Options{
+		FS:          r.opts.DriveFS,
+		Timeout:     r.opts.DriveTimeout,
+		ReadOnly:    readOnly,
+		KeepPartial: r.opts.KeepPartial,
+		OnFail:      r.disableFailedDrive,
+	}
 }
 
 // A drive that fails soon after it has entered service is tried less and less often, because each return costs a scan.
@@ -73,24 +83,33 @@ func (r *driveRegistry) disableFailedDrive(d *drive.Drive) {
 	if isNotExist(d.Err()) {
 		state = storage.DriveMissing
 	}
+
 	r.mu.Lock()
 	i := slices.IndexFunc(r.slots, func(slot *driveSlot) bool { return slot.handle == d && slot.state.InService() })
-	if i >= 0 {
-		slot := r.slots[i]
-		if state == storage.DriveFailed && time.Since(slot.since) < quickFailure {
-			slot.retryAt = time.Now().Add(slot.retryPause)
-			slot.retryPause = min(max(2*slot.retryPause, failureRetryFirst), failureRetryLongest)
-		} else {
-			slot.retryPause = 0
-		}
-		slot.setState(state, d.Err().Error())
-		if !d.MayBeReadable() {
-			slot.reader.Abort()
-		}
+	wasInService := i >= 0
+	if wasInService {
+		r.slots[i].disable(state)
 	}
 	r.mu.Unlock()
-	if i >= 0 {
+
+	if wasInService {
 		r.onDriveStateChange(d.Path(), state, d.Err().Error())
+	}
+}
+
+// disable takes a slot whose handle has failed out of service. The caller holds the set's mutex.
+func (slot *driveSlot) disable(state storage.DriveState) {
+	failedQuickly := state == storage.DriveFailed && time.Since(slot.since) < quickFailure
+	if failedQuickly {
+		slot.retryAt = time.Now().Add(slot.retryPause)
+		slot.retryPause = min(max(2*slot.retryPause, failureRetryFirst), failureRetryLongest)
+	} else {
+		slot.retryPause = 0
+	}
+
+	slot.setState(state, slot.handle.Err().Error())
+	if !slot.handle.MayBeReadable() {
+		slot.reader.Abort()
 	}
 }
 
@@ -104,6 +123,7 @@ func (r *driveRegistry) onDriveStateChange(path string, state storage.DriveState
 	default:
 		r.logger.Error("a drive is out of service", "drive", path, "state", string(state), "reason", reason)
 	}
+
 	r.maintenanceDue.raise()
 	r.notifyDriveChange()
 }
@@ -121,6 +141,7 @@ func (r *driveRegistry) setScanStage(d *drive.Drive, stage scanStage) {
 		slot.scan = stage
 	}
 	r.mu.Unlock()
+
 	r.maintenanceDue.raise()
 	if stage == scanNeeded {
 		r.notifyDriveChange()
@@ -141,10 +162,11 @@ func (r *driveRegistry) checkDrives() {
 	var wg sync.WaitGroup
 	for _, d := range r.activeDrivesMatching(anySlot) {
 		wg.Go(func() {
-			if d.Probe() == nil {
-				d.MeasureUsage()
-				r.findGuests(d)
+			if err := d.Probe(); err != nil {
+				return
 			}
+			d.MeasureUsage()
+			r.findGuests(d)
 		})
 	}
 	wg.Wait()
@@ -153,13 +175,17 @@ func (r *driveRegistry) checkDrives() {
 // refreshDrives updates the usage and the markers of the writable drives, where they are outdated.
 func (r *driveRegistry) refreshDrives(m Membership) {
 	written := r.written.Swap(false)
+
 	var wg sync.WaitGroup
 	for _, d := range r.activeDrivesMatching(isWritable) {
 		wg.Go(func() {
 			if written {
 				d.RefreshUsage()
 			}
-			if err := errors.Join(r.recordNewIdentity(d, m), r.stampIfWritten(d)); err != nil {
+
+			identityErr := r.recordNewIdentity(d, m)
+			stampErr := r.stampIfWritten(d)
+			if err := errors.Join(identityErr, stampErr); err != nil {
 				r.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
 			}
 		})
@@ -173,15 +199,19 @@ func (r *driveRegistry) recordNewIdentity(d *drive.Drive, m Membership) error {
 	if old.Node == m.Node && old.Cluster == m.Cluster {
 		return nil
 	}
+
 	protect := old.Cluster != m.Cluster && !d.IsEmpty()
 	err := r.stamps.Apply(d, func(marker *drive.Marker) {
-		if marker.Cluster, marker.Node = m.Cluster, m.Node; protect {
+		marker.Cluster = m.Cluster
+		marker.Node = m.Node
+		if protect {
 			marker.ProtectedFor = cmp.Or(marker.ProtectedFor, "cluster "+old.Cluster)
 		}
 	})
 	if err != nil {
 		return err
 	}
+
 	r.setScanStage(d, scanNeeded) // for the files that could not be deleted until now
 	return r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Node = m.Node })
 }
@@ -189,7 +219,8 @@ func (r *driveRegistry) recordNewIdentity(d *drive.Drive, m Membership) error {
 // stampIfWritten stamps a drive that has new blobs, so that a copy of the data directory from before
 // these blobs does not take them for garbage.
 func (r *driveRegistry) stampIfWritten(d *drive.Drive) error {
-	if !d.TakeWritten() || r.mustStayUnstamped(d) {
+	written := d.TakeWritten()
+	if !written || r.mustStayUnstamped(d) {
 		return nil
 	}
 	return r.stamps.Apply(d, nil)

@@ -78,8 +78,12 @@ func (s *Store) CountBlobsOnlyOnClone(ctx context.Context, path string) (n int, 
 // startRemoval begins the removal of a drive in service.
 func (r *driveRegistry) startRemoval(d *drive.Drive, force bool, lacks indexLacks) error {
 	record := func(stage drive.Removal) error {
-		return r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal, k.Forced = stage, stage != "" && (k.Forced || force) })
+		return r.editKnownDrive(d.ID(), func(k *knownDrive) {
+			k.Removal = stage
+			k.Forced = stage != "" && (k.Forced || force)
+		})
 	}
+
 	if !d.ReadOnly() {
 		if _, err := r.markRemoval(d, drive.RemovalStarted); err != nil {
 			return err
@@ -88,14 +92,17 @@ func (r *driveRegistry) startRemoval(d *drive.Drive, force bool, lacks indexLack
 		r.setRemovalState(d, storage.DriveRemoving)
 		return err
 	}
+
 	// An unlisted drive is attached again, which checks once more that it is the node's own, now for writing.
 	if err := record(drive.RemovalStarted); err != nil {
 		return err
 	}
 	r.detach(d)
 	r.attachDrives(context.Background(), nil, lacks)
-	if now := r.activeDrive(d.ID()); now == nil {
-		return errors.Join(errors.New("the drive cannot be opened for writing"), record(""))
+
+	if r.activeDrive(d.ID()) == nil {
+		undoErr := record("")
+		return errors.Join(errors.New("the drive cannot be opened for writing"), undoErr)
 	}
 	return nil
 }
@@ -112,10 +119,13 @@ func (r *driveRegistry) markRemoval(d *drive.Drive, stage drive.Removal) (marked
 
 // setRemovalState sets the state of a drive in service, and makes maintenance look at it again.
 func (r *driveRegistry) setRemovalState(d *drive.Drive, state storage.DriveState) {
+	changed := false
 	r.mu.Lock()
-	slot := r.slotOf(d.ID())
-	changed := slot != nil && slot.handle == d && slot.setState(state, "")
+	if slot := r.slotOf(d.ID()); slot != nil && slot.handle == d {
+		changed = slot.setState(state, "")
+	}
 	r.mu.Unlock()
+
 	if changed {
 		r.onDriveStateChange(d.Path(), state, "")
 	}
@@ -128,19 +138,25 @@ func (r *driveRegistry) forgetDrive(id drive.ID, status storage.DriveStatus) err
 	err := r.editKnownDrives(func(known []knownDrive) []knownDrive {
 		r.mu.Lock()
 		defer r.mu.Unlock()
+
 		slot := r.slotAt(status.Path)
-		if returned = r.slotOf(id) != nil || !status.Displaced && slot.state.InService(); returned {
+		pathInService := !status.Displaced && slot.state.InService()
+		returned = r.slotOf(id) != nil || pathInService
+		if returned {
 			return known
 		}
+
 		if !status.Displaced {
 			slot.setState(storage.DriveRemoved, "")
-			slot.forgotten, slot.conflict = id, ""
+			slot.forgotten = id
+			slot.conflict = ""
 		}
 		return withoutDrive(known, id)
 	})
 	if returned {
 		return errors.New("the drive has just returned to service: repeat the command")
 	}
+
 	r.onDriveStateChange(status.Name(), storage.DriveRemoved, "")
 	return err
 }
@@ -158,14 +174,16 @@ func (r *driveRegistry) recordRemovalError(ctx context.Context, d *drive.Drive, 
 func (r *driveRegistry) finishRemoval(d *drive.Drive) error {
 	// The marker comes first: a drive that is unknown but not marked as removed would be adopted again.
 	marked, err := r.markRemoval(d, drive.RemovalFinished)
-	if err == nil {
-		err = r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished })
-	}
 	if err != nil {
 		return err
 	}
+	if err := r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Removal = drive.RemovalFinished }); err != nil {
+		return err
+	}
+
 	d.Unlock() // the operator unmounts it next
 	r.setRemovalState(d, storage.DriveRemoved)
+
 	if !marked {
 		return nil
 	}

@@ -24,6 +24,7 @@ func (r *driveRegistry) compareUnstamped(a *attempt, lacks indexLacks) error {
 	if !a.unproven || k.Protected {
 		return nil
 	}
+
 	files, complete := findUnindexedFiles(d, k.Kept, lacks)
 	crashed := known && !k.Scanned
 	switch {
@@ -35,7 +36,9 @@ func (r *driveRegistry) compareUnstamped(a *attempt, lacks indexLacks) error {
 		r.logger.Info("keeping files that the index lacks, probably since a crash", "drive", d.Path(), "files", files)
 		return r.editKnownDrive(d.ID(), func(k *knownDrive) { k.Kept = files })
 	}
-	r.logger.Warn("protecting all drives, because one has files that the index lacks: this data directory may be an outdated copy", "drive", d.Path())
+
+	r.logger.Warn("protecting all drives, because one has files that the index lacks: this data directory may be an outdated copy",
+		"drive", d.Path())
 	a.otherCopy = true
 	return r.protectKnownDrives()
 }
@@ -49,6 +52,7 @@ func findUnindexedFiles(d *drive.Drive, kept []string, lacks indexLacks) (files 
 		if err != nil {
 			return files, false
 		}
+
 		for _, cid := range cids {
 			if lacks(cid, d.ID()) && !slices.Contains(files, cid.String()) {
 				files = append(files, cid.String())
@@ -72,13 +76,14 @@ func (r *driveRegistry) mustStayUnstamped(d *drive.Drive) bool {
 // of all drives, because each of them can prove that the others are another copy's.
 func (r *driveRegistry) applyFirstStamps(attempts []*attempt) {
 	for _, a := range attempts {
-		if !a.verdict.state.InService() || !a.verdict.writable {
+		d := a.drive
+		mayWrite := a.verdict.state.InService() && a.verdict.writable
+		if !mayWrite || !isUnstamped(d) || r.mustStayUnstamped(d) {
 			continue
 		}
-		if d := a.drive; isUnstamped(d) && !r.mustStayUnstamped(d) {
-			if err := r.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
-				r.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
-			}
+
+		if err := r.stamps.Apply(d, nil); err != nil { // it is stamped after its next write
+			r.logger.Warn("cannot update the marker of a drive", "drive", d.Path(), "err", err)
 		}
 	}
 }
