@@ -200,3 +200,9 @@ func (r *driveRegistry) forgetEmptyDisplacedDrives(isEmpty func(drive.ID) bool) 
 		})
 	})
 }
+
+// isForgotten reports whether a place is a drive that was removed, so that the index rows which name it may go.
+func (ds *driveSet) isForgotten(place drive.ID) bool {
+	k, known := ds.lookUpKnown(place)
+	return place != inDatabase && (!known || k.Removal == drive.RemovalFinished)
+}

@@ -179,13 +179,11 @@ func (s *Store) verifyStagedChunks(ctx context.Context, t *stagedTable) error {
 // dropRowsOfForgottenDrives deletes the index rows that name a drive which was removed. If
 // such a drive returns, its files are adopted.
 func (s *Store) dropRowsOfForgottenDrives(ctx context.Context) error {
-	forgotten := func(place drive.ID) bool {
-		k, known := s.drives.lookUpKnown(place)
-		return place != inDatabase && (!known || k.Removal == drive.RemovalFinished)
-	}
 	_, large := s.counts.copyOfCounters()
-	if !slices.ContainsFunc(slices.Collect(maps.Keys(large)), forgotten) {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(large)), s.drives.isForgotten) {
 		return nil
 	}
-	return s.forEachLargeBlobOnDrives(ctx, forgotten, func(l listed) error { return s.ForgetAbsentCopy(ctx, l.CID) })
+	return s.forEachLargeBlobOnDrives(ctx, s.drives.isForgotten, func(l listed) error {
+		return s.ForgetAbsentCopy(ctx, l.CID)
+	})
 }

@@ -28,6 +28,14 @@ func (r *driveRegistry) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
 	return r.mayDeleteFilesOn(d) && !isKept
 }
 
+// mayBeDuplicate reports whether a good copy at a place makes the same blob's file on d unnecessary. A copy on an
+// unlisted drive does not, because it may be another node's, which can erase it at any time.
+func (ds *driveSet) mayBeDuplicate(d *drive.Drive, place drive.ID) bool {
+	other := ds.activeDrive(place)
+	unlisted := other != nil && other.ReadOnly()
+	return place != d.ID() && !unlisted
+}
+
 // otherCopy names the former owner of a drive that another copy of the data directory may need.
 const otherCopy = "another copy of this data directory"
 

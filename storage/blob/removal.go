@@ -36,8 +36,8 @@ func (s *Store) removeDrive(name string, force bool) error {
 
 // drainDrive moves all blobs off a drive that is being removed, and finishes the removal if none is left.
 func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
-	// Without writers and unadopted files, no blob can arrive behind the listing.
-	quiet := !d.HasReservations() && slices.Contains(s.drives.activeDrivesMatching(isScanned), d)
+	quiet := s.drives.isQuiet(d) // then no blob can arrive behind the listing
+
 	err := s.moveBlobsFrom(ctx, d.ID())
 	known, _ := s.drives.lookUpKnown(d.ID())
 	if _, damaged := errors.AsType[corruptBlobsError](err); damaged && known.Forced {
@@ -50,6 +50,7 @@ func (s *Store) drainDrive(ctx context.Context, d *drive.Drive) error {
 	if err != nil {
 		return err
 	}
+
 	if !quiet {
 		return errBusy
 	}
@@ -168,6 +169,11 @@ func (r *driveRegistry) recordRemovalError(ctx context.Context, d *drive.Drive, 
 		slot.reason = err.Error()
 	}
 	r.mu.Unlock()
+}
+
+// isQuiet reports whether a drive is in service, and has neither writers nor files that a scan has yet to adopt.
+func (ds *driveSet) isQuiet(d *drive.Drive) bool {
+	return !d.HasReservations() && slices.Contains(ds.activeDrivesMatching(isScanned), d)
 }
 
 // finishRemoval releases a drive that has no blob left to move.

@@ -228,8 +228,8 @@ func (s *Store) removeDuplicates(ctx context.Context, d *drive.Drive) error {
 // removeDuplicate deletes a file unless the index names it. It reports false if the file must be adopted instead.
 func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage.CID) (resolved bool, err error) {
 	place := s.DriveIDOf(cid)
-	if other := s.drives.activeDrive(place); place == d.ID() || other != nil && other.ReadOnly() {
-		return true, nil // a copy on an unlisted drive may be another node's, which can erase it at any time
+	if !s.drives.mayBeDuplicate(d, place) {
+		return true, nil
 	}
 	if c, held, err := s.readCopyState(cid); err == nil && (held && c.Corrupt || !held && c.place != inDatabase) {
 		if bad, _ := d.BadFile(cid); bad {
@@ -245,9 +245,14 @@ func (s *Store) removeDuplicate(ctx context.Context, d *drive.Drive, cid storage
 	}
 	defer s.locks.lock(cid)()
 	c, held, err := s.readCopyState(cid)
-	if err != nil || !held || c.Corrupt || c.place != place {
+	if err != nil || !c.isGoodAt(place, held) {
 		return false, err
 	}
 	s.removeFile(cid, d.ID())
 	return true, nil
+}
+
+// isGoodAt reports whether the copy that was hashed at a place is still the blob's good copy, so that a duplicate may go.
+func (c *copyState) isGoodAt(place drive.ID, held bool) bool {
+	return held && !c.Corrupt && c.place == place
 }
