@@ -68,8 +68,16 @@ func (r *Replicator) ForgetUnneededAbsentCopies(ctx context.Context) error {
 
 func (r *Replicator) forgetIfUnneeded(ctx context.Context, cid storage.CID) error {
 	s, err := r.erasureStanding(cid)
-	if err != nil || s.Referenced && (s.Owned || !r.areWitnessesGood(ctx, s.Witnesses)) {
+	if err != nil || !r.mayForget(ctx, s) {
 		return errors.Join(err, ctx.Err())
 	}
 	return r.o.Owner.store.ForgetAbsentCopy(ctx, cid)
+}
+
+// mayForget reports whether the node can do without a copy on a drive that is out of service.
+func (r *Replicator) mayForget(ctx context.Context, s storage.Standing) bool {
+	if !s.Referenced {
+		return true
+	}
+	return !s.Owned && r.areWitnessesGood(ctx, s.Witnesses)
 }

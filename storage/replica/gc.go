@@ -276,9 +276,9 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	}
 	r.collector.revisitIfReplaced(before)
 	fate := before.Fate(held)
-	var asked []storage.Witness
+	var asked testimony
 	if fate == storage.FateMoved {
-		asked = before.Witnesses
+		asked = testimony{witnesses: before.Witnesses, replaced: before.Replaced}
 	}
 	if fate == storage.FateKeep || fate == storage.FateMoved && !r.mayGiveUp(ctx, before) {
 		return nil
@@ -297,14 +297,8 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 			return false, err
 		}
 		fate = now.Fate(held)
-		switch fate {
-		case storage.FateKeep:
+		if !asked.stillPermits(fate, now) {
 			return false, nil
-		case storage.FateMoved:
-			if !slices.Equal(now.Witnesses, asked) || len(asked) == 0 || now.Replaced != before.Replaced {
-				return false, nil
-			}
-		case storage.FateOrphan, storage.FateCondemned:
 		}
 		return !r.o.Owner.isReceiving(cid), nil // an upload of the same content relies on this copy
 	})
@@ -315,6 +309,20 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 	r.collector.bytes[fate].Add(cid.Size())
 	r.o.Logger.Debug("copy erased", "blob", cid, "reason", fate.String(), "generation", held.Generation)
 	return nil
+}
+
+// testimony is what mayGiveUp has confirmed before a copy was locked. It is zero if no witness was asked.
+type testimony struct {
+	witnesses []storage.Witness
+	replaced  bool // the witnesses have also read their blobs
+}
+
+// stillPermits reports whether a copy may be erased, given its fate and its standing under the CID's lock.
+func (t testimony) stillPermits(fate storage.Fate, now storage.Standing) bool {
+	if fate == storage.FateMoved {
+		return len(t.witnesses) > 0 && slices.Equal(now.Witnesses, t.witnesses) && now.Replaced == t.replaced
+	}
+	return fate != storage.FateKeep
 }
 
 // isReferenced reports whether any metadata record refers to some content. It also returns true if the metadata can't

@@ -135,7 +135,7 @@ func (p *pass) hasSiblingsOnOtherNodes(l *missingCopy) bool {
 func (p *pass) finishRebuild(st Status) error {
 	r, store := p.r, p.r.o.Owner.store
 	noRoom := p.noRoom.Load()
-	if p.keptLongEnough && st.Lost == 0 && (st.Missing == 0 || noRoom && st.Missing == p.safeElsewhere.Load()) {
+	if p.mayRemoveReplaced(st) {
 		if st.Missing > 0 {
 			r.o.Logger.Warn("removing the corrupt database to free space: other nodes have a write quorum of each missing replica", "missing", st.Missing)
 		}
@@ -152,4 +152,15 @@ func (p *pass) finishRebuild(st Status) error {
 		return err
 	}
 	return nil
+}
+
+// mayRemoveReplaced is the rule of finishRebuild, for a pass that has finished with this status.
+func (p *pass) mayRemoveReplaced(st Status) bool {
+	if !p.keptLongEnough || st.Lost != 0 {
+		return false
+	}
+	if st.Missing == 0 {
+		return true
+	}
+	return p.noRoom.Load() && st.Missing == p.safeElsewhere.Load()
 }
