@@ -175,7 +175,8 @@ func (p *pass) run(ctx context.Context) error {
 			return false
 		}
 		if room, lack := p.findRoom(j); lack == nil {
-			failure = cmp.Or(failure, p.convert(ctx, j, room))
+			err := p.convert(ctx, j, room) // also after a failure
+			failure = cmp.Or(failure, err)
 		} else if !obstacle.expected {
 			obstacle = *lack
 		}
