@@ -203,13 +203,25 @@ func (l *Log) write(lines []byte) (int, error) {
 		}
 	}
 	n, err := l.file.Write(lines)
-	// A full disk can take half a line. Remove it, because its other half may go to the next file.
-	if whole := bytes.LastIndexByte(lines[:n], '\n') + 1; whole < n {
-		if info, failed := l.file.Stat(); failed == nil && l.file.Truncate(info.Size()-int64(n-whole)) == nil {
-			n = whole
-		}
+	return l.removeHalfLine(lines[:n]), err
+}
+
+// removeHalfLine cuts an incomplete line off the bytes that were just written, and returns how many of them the file
+// keeps. A full disk can take half a line, whose other half may go to the next file.
+func (l *Log) removeHalfLine(written []byte) int {
+	whole := bytes.LastIndexByte(written, '\n') + 1
+	if whole == len(written) {
+		return whole
 	}
-	return n, err
+
+	info, err := l.file.Stat()
+	if err != nil {
+		return len(written)
+	}
+	if err := l.file.Truncate(info.Size() - int64(len(written)-whole)); err != nil {
+		return len(written)
+	}
+	return whole
 }
 
 // openFile opens the path, and then closes the previous file.
