@@ -119,3 +119,26 @@ func TestReclaim(t *testing.T) {
 		}
 	}
 }
+
+func TestEraseKeepsProtectedFile(t *testing.T) {
+	t.Parallel()
+	keepFile := func(f *twoFiles) {
+		must(f.t, f.s.drives.editKnownDrive(f.home.ID(), func(k *knownDrive) { k.Kept = []string{f.cid.String()} }))
+	}
+	for name, tt := range map[string]struct {
+		change func(*twoFiles)
+		want   bool
+	}{
+		"own drive":       {func(*twoFiles) {}, true},
+		"protected drive": {(*twoFiles).protect, false},
+		"kept file":       {keepFile, false},
+		"failed drive":    {(*twoFiles).failHome, false},
+	} {
+		f := newTwoFiles(t)
+		tt.change(f)
+		erased, err := f.s.Erase(f.cid, 3)
+		if deleted := !f.isOn(f.home); erased != tt.want || deleted != tt.want || err != nil {
+			t.Errorf("%s: reported %t, deleted %t, %v", name, erased, deleted, err)
+		}
+	}
+}

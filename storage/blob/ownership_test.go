@@ -50,6 +50,19 @@ func TestJudge(t *testing.T) {
 		"taken from a member":          {takenFrom(testCluster, "other"), "ok writable claim"},
 		"taken from a newer copy":      {takenFrom(testCluster, testNode), "ok writable claim protected"},
 		"taken from itself":            {func(e *encounter) { e.marker.Node, e.marker.FormerNode = "", testNode }, "ok writable claim"},
+
+		"removed, by its marker":       {func(e *encounter) { e.marker.Removal = drive.RemovalFinished }, "removed"},
+		"being removed, by its marker": {func(e *encounter) { e.marker.Removal = drive.RemovalStarted }, "removing writable"},
+		"removed, and never known":     {func(e *encounter) { e.marker = drive.Marker{Node: "other", Removal: drive.RemovalFinished} }, "removed"},
+		"a former id, unrecorded":      {func(e *encounter) { e.self = "new" }, "foreign"},
+		"another's, while starting":    {func(e *encounter) { e.self, e.member = "new", nil }, "waiting"},
+		"another's, starting unlisted": {func(e *encounter) { e.self, e.member, e.listed = "new", nil, false }, "foreign"},
+		"another's, in fsck":           {func(e *encounter) { e.self, e.member, e.offline = "new", nil, true }, "foreign"},
+		"new, in fsck":                 {func(e *encounter) { e.marker, e.member, e.offline = drive.Marker{}, nil, true }, "waiting"},
+		"taken from the original": {func(e *encounter) {
+			e.marker = drive.Marker{Cluster: testCluster, FormerNode: testNode}
+			e.other = drive.OwnerAbsent
+		}, "ok writable claim protected"},
 	} {
 		e := encounter{marker: drive.Marker{Cluster: testCluster, Node: testNode}, issued: true, listed: true, self: testNode, member: &testMembership}
 		tt.change(&e)
@@ -62,6 +75,27 @@ func TestJudge(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestShowsOtherCopy(t *testing.T) {
+	t.Parallel()
+	own := drive.Marker{Node: testNode}
+	for name, tt := range map[string]struct {
+		e    encounter
+		want bool
+	}{
+		"own stamp":               {encounter{marker: own, issued: true}, false},
+		"locked":                  {encounter{marker: own, issued: true, locked: true}, true},
+		"unknown stamp":           {encounter{marker: own}, true},
+		"taken from this node":    {encounter{marker: drive.Marker{FormerNode: testNode}}, true},
+		"taken from another node": {encounter{marker: drive.Marker{FormerNode: "other"}}, false},
+		"claimed by another node": {encounter{marker: drive.Marker{Node: "other", FormerNode: testNode}}, false},
+	} {
+		tt.e.self = testNode
+		if got := tt.e.showsOtherCopy(); got != tt.want {
+			t.Errorf("%s: %t", name, got)
 		}
 	}
 }
