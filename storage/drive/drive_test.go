@@ -57,6 +57,7 @@ func TestAddKeepsTheDriveAndItsOwner(t *testing.T) {
 		"claimed":                  {claim, false, "already a drive of node n1"},
 		"taken over":               {claim, true, ""},
 		"removed":                  {update(func(m *Marker) { m.Node, m.Removal = "n1", RemovalFinished }), false, ""},
+		"being removed":            {update(func(m *Marker) { m.Node, m.Removal = "n1", RemovalStarted }), false, "already a drive"},
 		"lost marker":              {func(mem vfs.FS) error { return mem.Remove(markerPath) }, false, ""},
 		"damaged marker":           {damage, false, "--take-over"},
 		"damaged marker, replaced": {damage, true, ""},
