@@ -168,3 +168,24 @@ func TestLossAtShutdownIsReported(t *testing.T) {
 		t.Errorf("messages: %s", &messages.text)
 	}
 }
+
+func TestRemoveHalfLine(t *testing.T) {
+	t.Parallel()
+	for written, kept := range map[string]string{
+		"":            "",
+		"one\n":       "one\n",
+		"on":          "",
+		"one\ntwo\nt": "one\ntwo\n",
+	} {
+		l := New(filepath.Join(t.TempDir(), "audit.log"), nil, slog.New(slog.DiscardHandler))
+		must(t, l.openFile())
+		_, err := l.file.WriteString("earlier\n" + written)
+		must(t, err)
+
+		if n := l.removeHalfLine([]byte(written)); n != len(kept) {
+			t.Errorf("%d bytes of %q count as kept", n, written)
+		}
+		l.closeFile()
+		holds(t, l.path, "earlier\n"+kept)
+	}
+}
