@@ -189,11 +189,12 @@ func TestDriveEntersServiceOnlyIfRecorded(t *testing.T) {
 func TestNewIdentityProtects(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		cluster          string
-		empty, mayDelete bool
+		cluster                  string
+		sameID, empty, mayDelete bool
 	}{
 		"same cluster":                 {cluster: testCluster, mayDelete: true},
 		"another cluster":              {cluster: "b"},
+		"another cluster, same id":     {cluster: "b", sameID: true},
 		"another cluster, empty drive": {cluster: "b", empty: true, mayDelete: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -202,7 +203,9 @@ func TestNewIdentityProtects(t *testing.T) {
 			if tt.empty {
 				must(t, g.mem.Remove(g.first().BlobPath(rigBlob)))
 			}
-			g.opts.Node = "new"
+			if !tt.sameID {
+				g.opts.Node = "new"
+			}
 			g.open()
 			g.join(Membership{Cluster: tt.cluster, Node: g.opts.Node})
 			if got := g.r.mayDeleteFilesOn(g.first()); got != tt.mayDelete {
@@ -256,6 +259,41 @@ func TestCompareUnstamped(t *testing.T) {
 			}
 			if slices.ContainsFunc(g.unindexed, func(cid storage.CID) bool { return g.r.mayDeleteFile(d, cid) }) {
 				t.Error("a file that the index lacks may be deleted")
+			}
+		})
+	}
+}
+
+// TestStampAfterWrite: without the stamp, an older copy of the data directory would take the new blobs for garbage.
+func TestStampAfterWrite(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct{ idle, protected, unstamped, want bool }{
+		"written":                {want: true},
+		"idle":                   {idle: true},
+		"protected":              {protected: true, want: true},
+		"upgraded":               {unstamped: true, want: true},
+		"upgraded and protected": {unstamped: true, protected: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newRegistryRig(t, testDrives[0])
+			g.known[0].Protected = tt.protected
+			if tt.unstamped {
+				removeStamps(t, g.mem, testDrives[:1], g.opts.DataDir)
+			}
+			g.open()
+
+			d := g.first()
+			for i, step := range []func(){func() { g.join(testMembership) }, g.close} {
+				before := d.Marker().Stamp
+				if !tt.idle {
+					must(t, durable.WriteFile(g.mem, d.PartialPath(rigBlob), nil))
+					must(t, d.CommitStagedFile(d.PartialPath(rigBlob), rigBlob))
+				}
+				step()
+				if stamped := d.Marker().Stamp != before; stamped != tt.want {
+					t.Errorf("step %d: stamped: %t", i, stamped)
+				}
 			}
 		})
 	}

@@ -1,7 +1,9 @@
 package blob
 
 import (
+	"errors"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -10,6 +12,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/durable"
 )
 
 // twoFiles is a store without background work. It has one blob, whose file is on `home`, and also on `other`.
@@ -68,6 +71,7 @@ func TestRemoveDuplicate(t *testing.T) {
 		r := f.s.drives
 		r.setHandle(r.slotAt(f.home.Path()), f.home.Reopen(r.driveOptions(true)))
 	}
+	runOutOfFiles := func(f *twoFiles) { f.m.setFault(f.home.Path(), func(errorfs.Op) error { return syscall.EMFILE }) }
 	dropRow := func(f *twoFiles) { must(f.t, f.s.deleteIndexRow(f.cid, pebble.NoSync)) }
 	switchDuringHash := func(f *twoFiles) {
 		switchCopy := sync.OnceValue(func() error {
@@ -87,6 +91,7 @@ func TestRemoveDuplicate(t *testing.T) {
 		"the copy is on a failed drive":    {(*twoFiles).failHome, false},
 		"the copy has unnoticed damage":    {(*twoFiles).damageHome, false},
 		"the copy is in quarantine":        {(*twoFiles).quarantineHome, false},
+		"the copy cannot be read":          {runOutOfFiles, false},
 		"there is no copy":                 {dropRow, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,8 +99,11 @@ func TestRemoveDuplicate(t *testing.T) {
 			f := newTwoFiles(t)
 			tt.change(f)
 			_, err := f.s.removeDuplicate(t.Context(), f.other, f.cid)
-			if deleted := !f.isOn(f.other); deleted != tt.deleted || err != nil {
-				t.Errorf("deleted: %t, %v", deleted, err)
+			if deleted := !f.isOn(f.other); deleted != tt.deleted {
+				t.Errorf("deleted: %t", deleted)
+			}
+			if !errors.Is(err, syscall.EMFILE) {
+				must(t, err)
 			}
 		})
 	}
@@ -121,16 +129,25 @@ func TestIsGoodAt(t *testing.T) {
 // TestFoundFileReplacesCopy: adopting a file gives up the copy that the index names.
 func TestFoundFileReplacesCopy(t *testing.T) {
 	t.Parallel()
+	quarantineTable := func(f *twoFiles) {
+		for _, p := range testDrives {
+			must(f.t, f.s.RemoveDrive(p))
+		}
+		must(f.t, f.s.moveBlob(f.t.Context(), f.cid, f.home.ID())) // into the database
+		must(f.t, f.s.quarantineLocked(f.cid, errBadCRC))
+	}
 	for name, tt := range map[string]struct {
 		change  func(*twoFiles)
 		damaged bool // the file that is found
 		want    foundFile
 	}{
-		"good copy":                      {func(*twoFiles) {}, false, fileDuplicate},
-		"quarantined copy":               {(*twoFiles).quarantineHome, false, fileAdopted},
-		"quarantined copy, damaged file": {(*twoFiles).quarantineHome, true, fileUnchanged},
-		"absent copy":                    {(*twoFiles).failHome, false, fileAdopted},
-		"absent copy, damaged file":      {(*twoFiles).failHome, true, fileUnchanged},
+		"good copy":                       {func(*twoFiles) {}, false, fileDuplicate},
+		"quarantined copy":                {(*twoFiles).quarantineHome, false, fileAdopted},
+		"quarantined copy, damaged file":  {(*twoFiles).quarantineHome, true, fileUnchanged},
+		"quarantined table":               {quarantineTable, false, fileAdopted},
+		"quarantined table, damaged file": {quarantineTable, true, fileUnchanged},
+		"absent copy":                     {(*twoFiles).failHome, false, fileAdopted},
+		"absent copy, damaged file":       {(*twoFiles).failHome, true, fileUnchanged},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -150,6 +167,18 @@ func TestFoundFileReplacesCopy(t *testing.T) {
 				t.Errorf("the mark %+v is below that of a receipt", c.mark())
 			}
 		})
+	}
+}
+
+func TestFileTruncatedAfterItsHashIsNotAdopted(t *testing.T) {
+	t.Parallel()
+	f := newTwoFiles(t)
+	f.quarantineHome()
+	must(t, durable.WriteFile(f.m.mem, f.other.BlobPath(f.cid), nil))
+
+	_, _, err := f.s.adoptFile(t.Context(), f.other, f.cid, Mark{}, true)
+	if err != nil || !f.isOn(f.home) {
+		t.Errorf("the quarantined file was given up: %v", err)
 	}
 }
 

@@ -90,3 +90,16 @@ func TestFindOtherOwner(t *testing.T) {
 		}
 	}
 }
+
+// TestOwnerUnderAnotherName uses real directories, because only those have an identity.
+func TestOwnerUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	own := t.TempDir()
+	d := New(testPath, Options{FS: vfs.Default})
+	for named, isOwn := range map[string]bool{own + "/.": true, t.TempDir(): false, own + "/missing": false} {
+		d.marker.DataDir = named
+		if got, err := d.FindOtherOwner(own); (got == NoOtherOwner) != isOwn || err != nil {
+			t.Errorf("%s: %d, %v", named, got, err)
+		}
+	}
+}
