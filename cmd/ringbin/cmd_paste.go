@@ -68,7 +68,7 @@ func explainPasteError(err error, c *client.Client) error {
 	switch refused := hasStatus(err, http.StatusUnauthorized); {
 	case refused && c.Key == "":
 		return errNoKey
-	case refused && c.Scheme != "" && !strings.Contains(err.Error(), "Invalid API"): // the node did not see the key
+	case refused && c.Scheme != "" && !strings.Contains(err.Error(), "Invalid API"): // an older node did not see the key, and sends no code
 		return fmt.Errorf("%w. The node may run an older version, which does not accept a full-access key here: create a key for this API in the dashboard", err)
 	case hasStatus(err, http.StatusRequestEntityTooLarge):
 		return fmt.Errorf("%w. \"ringbin put\" accepts larger files, by default up to 5 GiB", err)

@@ -145,7 +145,7 @@ func labelFieldError(err error, all []formField) error {
 	if want == "" || i < 0 {
 		return err
 	}
-	if !strings.HasPrefix(want, "must ") {
+	if e.Code == "upload_days" { // the service names only the valid values, where the S3 API has a verb
 		want = "must be " + want
 	}
 	return invalidFormError("“"+all[i].label+"” "+want, err)
