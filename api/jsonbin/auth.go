@@ -72,11 +72,16 @@ func (c *call) authenticateIfKeySent(b meta.Bin, right string) error {
 		}
 		return c.rateLimitAnonymous()
 	}
-	if !c.caller.OwnsBin(b) || right != "" && !c.caller.CanBins(right) {
+	if !actsAsOwner(c.caller, b, right) {
 		c.caller = accounts.Caller{}
 		return c.rateLimitAnonymous()
 	}
 	return c.checkRateLimits()
+}
+
+// actsAsOwner reports whether a caller owns a bin and has the right, unless that is "".
+func actsAsOwner(c accounts.Caller, b meta.Bin, right string) bool {
+	return c.OwnsBin(b) && (right == "" || c.CanBins(right))
 }
 
 // authenticate sets c.caller from the keys of a request. An access key is ignored if there

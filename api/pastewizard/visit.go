@@ -150,13 +150,23 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 		return true, nil
 	case v.Caller.Account == "":
 		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.Path}}.Encode())
-	case !v.Caller.Can(meta.TokenRead) && !v.Caller.Can(meta.TokenWrite):
-		return false, clientError(storage.KindForbidden, needsScope+meta.TokenRead)
-	case need == adminRequired && !v.Caller.Can(meta.TokenAdmin):
-		return false, clientError(storage.KindForbidden, adminsOnly)
+	}
+	if err := checkPageScopes(v.Caller, need); err != nil {
+		return false, err
 	}
 	v.Tabs = site.UserTabs(v.Caller, v.Visitor)
 	return true, nil
+}
+
+// checkPageScopes refuses a login that lacks the scopes for a page.
+func checkPageScopes(c accounts.Caller, need access) error {
+	switch {
+	case !c.Can(meta.TokenRead) && !c.Can(meta.TokenWrite):
+		return clientError(storage.KindForbidden, needsScope+meta.TokenRead)
+	case need == adminRequired && !c.Can(meta.TokenAdmin):
+		return clientError(storage.KindForbidden, adminsOnly)
+	}
+	return nil
 }
 
 // redirectStatus returns 303 after a POST, so that the browser follows with GET,

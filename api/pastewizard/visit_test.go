@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"ringbin/api/site"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 // A login redirects only to pages of this site.
@@ -27,6 +29,27 @@ func TestTokensQuery(t *testing.T) {
 	} {
 		if got := tokensQuery(parseForm(asked)); got != want {
 			t.Errorf("%q: %q, want %q", asked, got, want)
+		}
+	}
+}
+
+func TestPageScopeTerms(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		need  access
+		scope string
+		want  bool
+	}{
+		{loginRequired, meta.TokenRead, true},
+		{loginRequired, meta.TokenWrite, true},
+		{loginRequired, "", false},
+		{adminRequired, meta.TokenAdmin, true},
+		{adminRequired, meta.TokenRead, false},
+		{adminRequired, meta.TokenWrite, false},
+	} {
+		c := accounts.Caller{Account: "ann", Scopes: accounts.TokenScopesOf([]string{tt.scope})}
+		if err := checkPageScopes(c, tt.need); (err == nil) != tt.want {
+			t.Errorf("%+v: %v", tt, err)
 		}
 	}
 }
