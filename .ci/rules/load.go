@@ -50,7 +50,7 @@ func listPackages(root string, withTests bool) ([]listedPackage, error) {
 // output runs a command in dir. Cgo is off, because its types are only known after compiling.
 func output(dir, name string, args ...string) ([]byte, error) {
 	var stderr bytes.Buffer
-	cmd := exec.CommandContext(context.Background(), name, args...)
+	cmd := exec.CommandContext(context.Background(), name, args...) //nolint:gosec // only go, git and tar
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	cmd.Stderr = &stderr
