@@ -191,7 +191,10 @@ func (r *Reader) fill() error {
 			r.distrusts = true
 			return r.fill()
 		}
-		return cmp.Or(r.source.failed, damagedError(storage.WithoutEOF(err)))
+		if r.source.failed != nil {
+			return r.source.failed
+		}
+		return damagedError(storage.WithoutEOF(err))
 	}
 	r.rest, r.chunk = r.buffer[skipped:n], max(int64(len(r.buffer))-1, meta.PackageBytes)
 	return nil

@@ -162,11 +162,15 @@ func (s *Service) createMasterKey(ctx context.Context, c Caller, account string,
 		if err := s.state.CatchUp(ctx); err != nil {
 			return meta.Key{}, "", err
 		}
-		if has, err := s.HasMasterKey(account); err != nil || has {
-			return meta.Key{}, "", cmp.Or(err, error(&storage.Error{
+		has, err := s.HasMasterKey(account)
+		if err != nil {
+			return meta.Key{}, "", err
+		}
+		if has {
+			return meta.Key{}, "", &storage.Error{
 				Op: op, Kind: storage.KindConflict, Code: "conflict",
 				Text: "The account already has a JSONBin master key. To revoke it and create a new one, set replace (--replace on the command line)",
-			}))
+			}
 		}
 	}
 	if k.ExpiresInDays != nil {

@@ -61,7 +61,10 @@ func (a FirstAccount) Validate() error {
 			return invalid("buckets", fmt.Sprintf("%.70q is not a bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name))
 		}
 	}
-	return cmp.Or(checkEmail(op, cmp.Or(a.Email, FirstEmail)), a.s3Key().checkS3Fields(op))
+	if err := checkEmail(op, cmp.Or(a.Email, FirstEmail)); err != nil {
+		return err
+	}
+	return a.s3Key().checkS3Fields(op)
 }
 
 func (a FirstAccount) s3Key() NewKey {
@@ -79,7 +82,10 @@ func (a FirstAccount) Normalized() FirstAccount {
 // that has or had accounts returns KindConflict (already_initialized).
 func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings meta.SettingsPatch) (meta.InitResult, error) {
 	const op = "accounts.Init"
-	if err := cmp.Or(RequireOperator(op, c), a.Validate()); err != nil {
+	if err := RequireOperator(op, c); err != nil {
+		return meta.InitResult{}, err
+	}
+	if err := a.Validate(); err != nil {
 		return meta.InitResult{}, err
 	}
 	a = a.Normalized()

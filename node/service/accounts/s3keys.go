@@ -238,8 +238,11 @@ func (s *Service) findSigningKey(ctx context.Context, id string, fits func(meta.
 		k, found, err := s.state.Applied.Key(id)
 		return k, found && fits(k), err
 	})
-	if err != nil || !found {
-		return key, account, cmp.Or(err, UnauthenticatedError(op, codeInvalidAccessKey))
+	if err != nil {
+		return key, account, err
+	}
+	if !found {
+		return key, account, UnauthenticatedError(op, codeInvalidAccessKey)
 	}
 	account, err = s.accountOfUsableKey(op, key)
 	who := keyIdentity(key, err)

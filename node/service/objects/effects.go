@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -79,8 +78,15 @@ func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, buck
 
 // checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.
 func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Caller, n Name) error {
-	if err := cmp.Or(checkObjectKey(op, n.Key), s.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL)); err != nil || n.Version != "" {
+	if err := checkObjectKey(op, n.Key); err != nil {
 		return err
+	}
+	if err := s.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL); err != nil {
+		return err
+	}
+
+	if n.Version != "" {
+		return nil // it writes no marker
 	}
 	return s.checkMayOverwrite(ctx, c, n.Bucket, n.Key, true)
 }

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -195,12 +194,31 @@ func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key str
 
 func (s *Service) checkMayMove(op string, c accounts.Caller, o Object, key string) error {
 	b, _, err := s.state.Applied.Bucket(o.Bucket)
-	if b.Policy.DeniesOnlyFirst(o.Bucket+"/"+o.Key, o.Bucket+"/"+key) {
-		err = &storage.Error{Op: op, Kind: storage.KindConflict, Text: "A Deny in the bucket policy protects " + o.Key + ", but not its new name. Change the policy first"}
+	if err != nil {
+		return err
 	}
-	from, to := access.To(access.Remove, o.Bucket, o.Key), access.To(access.PutObject, o.Bucket, key).With(o.Encryption.ForPolicies())
-	return cmp.Or(err, s.requireCredentials(op, c, from), s.checkAccess(op, c, b, to),
-		refusalError(op, c, s.decide(c.Client(), b, o.Traits, from.For(access.GetObject))), s.checkAccess(op, c, b, from.For(access.DeleteObject)))
+	if b.Policy.DeniesOnlyFirst(o.Bucket+"/"+o.Key, o.Bucket+"/"+key) {
+		return &storage.Error{
+			Op: op, Kind: storage.KindConflict,
+			Text: "A Deny in the bucket policy protects " + o.Key + ", but not its new name. Change the policy first",
+		}
+	}
+
+	from := access.To(access.Remove, o.Bucket, o.Key)
+	if err := s.requireCredentials(op, c, from); err != nil {
+		return err
+	}
+
+	to := access.To(access.PutObject, o.Bucket, key).With(o.Encryption.ForPolicies())
+	if err := s.checkAccess(op, c, b, to); err != nil {
+		return err
+	}
+
+	read := s.decide(c.Client(), b, o.Traits, from.For(access.GetObject))
+	if err := refusalError(op, c, read); err != nil {
+		return err
+	}
+	return s.checkAccess(op, c, b, from.For(access.DeleteObject))
 }
 
 // Move renames objects within their bucket, and returns how many it renamed. The function `rename` maps an old key to

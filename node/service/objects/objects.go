@@ -226,7 +226,10 @@ func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, 
 	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
 		return err
 	}
-	return cmp.Or(s.checkImport(c, w.Bucket, w.Condition.Import), w.CheckLimits(op))
+	if err := s.checkImport(c, w.Bucket, w.Condition.Import); err != nil {
+		return err
+	}
+	return w.CheckLimits(op)
 }
 
 // Check makes all checks of a write that need no body. size is the announced size of the
@@ -395,7 +398,10 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err := s.requireCredentials(op, c, name.request(access.DeleteObject)); err != nil {
 		return Deleted{}, err
 	}
-	if err := cmp.Or(s.checkImport(c, n.Bucket, cond.Import), s.checkDeletion(ctx, op, c, name)); err != nil {
+	if err := s.checkImport(c, n.Bucket, cond.Import); err != nil {
+		return Deleted{}, err
+	}
+	if err := s.checkDeletion(ctx, op, c, name); err != nil {
 		return Deleted{}, err
 	}
 	for try := 1; ; try++ {

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -109,9 +108,14 @@ var transferTexts = map[string]string{
 func Transfer(ctx context.Context, s *Service, c accounts.Caller, bucket, account string) error {
 	const op = "objects.Transfer"
 	to, err := s.accounts.Find(ctx, c, account)
-	if err = cmp.Or(err, checkBucketName(op, bucket)); err == nil {
-		err = s.state.RunCommandFor(ctx, c, meta.TransferBucket{Name: bucket, To: to.ID})
+	if err != nil {
+		return err
 	}
+	if err := checkBucketName(op, bucket); err != nil {
+		return err
+	}
+
+	err = s.state.RunCommandFor(ctx, c, meta.TransferBucket{Name: bucket, To: to.ID})
 	switch {
 	case storage.IsQuotaFull(err):
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: `The bucket does not fit into the new owner's quota. Raise it first with "ringbin account quota"`}

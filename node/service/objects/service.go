@@ -22,7 +22,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -153,14 +152,21 @@ func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (m
 func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Bucket"
 	q := access.To(access.Inspect, name, "")
-	if err := cmp.Or(s.authorizeRead(ctx, op, c, q), checkCredentials(op, c, q.For(actions))); err != nil {
+	if err := s.authorizeRead(ctx, op, c, q); err != nil {
 		return meta.Bucket{}, err
 	}
-	b, _, err := s.state.Applied.Bucket(name)
-	if err == nil {
-		err = cmp.Or(s.checkAccess(op, c, b, q), s.checkAccess(op, c, b, q.For(actions)))
+	if err := checkCredentials(op, c, q.For(actions)); err != nil {
+		return meta.Bucket{}, err
 	}
+
+	b, _, err := s.state.Applied.Bucket(name)
 	if err != nil {
+		return meta.Bucket{}, err
+	}
+	if err := s.checkAccess(op, c, b, q); err != nil {
+		return meta.Bucket{}, err
+	}
+	if err := s.checkAccess(op, c, b, q.For(actions)); err != nil {
 		return meta.Bucket{}, err
 	}
 	return b, nil

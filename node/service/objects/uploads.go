@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"cmp"
 	"context"
 	"crypto/md5" //nolint:gosec // ETags of S3 are MD5 sums, which clients compare with their files
 	"encoding/hex"
@@ -128,15 +127,20 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 		u, err := s.state.Applied.Upload(to.ID, int64(number)-1, 1)
 		return u, u.Found, err
 	})
-	if err == nil {
-		err = cmp.Or(s.checkUploadWritable(op, c, u, to.Bucket, to.Key, access.PutObject), to.Protection.checkAgrees(u.Upload))
-	}
-	if err == nil {
-		err = s.checkPartAllowed(ctx, u.Upload)
-	}
 	if err != nil {
 		return partSlot{}, err
 	}
+
+	if err := s.checkUploadWritable(op, c, u, to.Bucket, to.Key, access.PutObject); err != nil {
+		return partSlot{}, err
+	}
+	if err := to.Protection.checkAgrees(u.Upload); err != nil {
+		return partSlot{}, err
+	}
+	if err := s.checkPartAllowed(ctx, u.Upload); err != nil {
+		return partSlot{}, err
+	}
+
 	mode := u.Upload.Encryption.Mode
 	slot := partSlot{
 		destination: destination{bucket: s.guardedBucket(u.Upload), part: number},
@@ -279,10 +283,13 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 			return Object{}, err
 		}
 		u, err := s.state.Applied.Upload(upload, 0, meta.PartsMax)
-		if err == nil {
-			err = cmp.Or(s.checkUploadMatches(op, c, u, bucket, key, access.PutObject), n.Protection.checkAgrees(u.Upload))
-		}
 		if err != nil {
+			return Object{}, err
+		}
+		if err := s.checkUploadMatches(op, c, u, bucket, key, access.PutObject); err != nil {
+			return Object{}, err
+		}
+		if err := n.Protection.checkAgrees(u.Upload); err != nil {
 			return Object{}, err
 		}
 		etag, err := multipartETag(op, parts)
