@@ -92,7 +92,7 @@ func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Propose
 func TestEntriesFill(t *testing.T) {
 	t.Parallel()
 	const alone = appendTakes + 2*wireTakes // a command that waits for nothing
-	follower := func(int, int) int { return 1 }
+	oneNode := func(int, int) int { return 1 }
 	spread := func(client, _ int) int { return client + 1 }
 	inTurn := func(_, request int) int { return request }
 	for name, c := range map[string]struct {
@@ -104,9 +104,9 @@ func TestEntriesFill(t *testing.T) {
 	}{
 		"many clients":                 {clientsMany, spread, blobTakes, wantEntry, 4 * alone, 8 * alone},
 		"few clients":                  {6, spread, blobTakes, 1.5, 2 * alone, 4 * alone},
-		"four quick clients on a node": {4, follower, appendTakes / 5, 3.8, alone * 11 / 10, 3 * alone},
-		"four slow clients on a node":  {4, follower, 3 * appendTakes, 1, alone * 3 / 2, 3 * alone},
-		"one client":                   {1, follower, 0, 1, alone, alone},
+		"four quick clients on a node": {4, oneNode, appendTakes / 5, 3.8, alone * 11 / 10, 3 * alone},
+		"four slow clients on a node":  {4, oneNode, 3 * appendTakes, 1, alone * 3 / 2, 3 * alone},
+		"one client":                   {1, oneNode, 0, 1, alone, alone},
 		"one client on all nodes":      {1, inTurn, 0, 1, alone, alone},
 	} {
 		t.Run(name, func(t *testing.T) {

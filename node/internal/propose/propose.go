@@ -49,7 +49,7 @@ type Log interface {
 	Leader() (storage.NodeID, uint64, bool)
 	Term() uint64
 	AnnounceCommit(index uint64)
-	ExpediteNextEntry(follower storage.NodeID)
+	ExpediteNextEntry(to storage.NodeID)
 }
 
 // Options are the dependencies of a Proposer.

@@ -54,7 +54,7 @@ func readDatabase(file string) (*maxminddb.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isArchive(b) {
+	if isPacked(b) {
 		return nil, fmt.Errorf("%s is a compressed file or an archive: extract the .mmdb file from it", file)
 	}
 	db, err := maxminddb.OpenBytes(b)
@@ -76,8 +76,8 @@ func readDatabase(file string) (*maxminddb.Reader, error) {
 	return db, nil
 }
 
-// isArchive reports whether a file is in one of the formats in which publishers pack their databases: gzip, ZIP or tar.
-func isArchive(b []byte) bool {
+// isPacked reports whether a file is in one of the formats in which publishers pack their databases: gzip, ZIP or tar.
+func isPacked(b []byte) bool {
 	const tarMagicAt = 257
 	return bytes.HasPrefix(b, []byte("\x1f\x8b\x08")) || bytes.HasPrefix(b, []byte("PK\x03\x04")) || bytes.HasPrefix(b[min(len(b), tarMagicAt):], []byte("ustar"))
 }
