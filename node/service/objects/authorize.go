@@ -6,10 +6,19 @@ import (
 
 	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
+
+// authorizer decides on this node whether a caller may make a request. Its decision is final for a read. For a write
+// it only saves work, because Apply decides again.
+type authorizer struct {
+	state     *state.State
+	accounts  *accounts.Service // records the use of keys
+	hasDomain bool              // the node has an S3 domain
+}
 
 // Permission is the least that a caller needs for an operation, whatever the body of the request says.
 type Permission struct {
@@ -39,6 +48,10 @@ func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission
 // Admit rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
 // does not replace the checks of the operation itself, which also depend on the body and on the latest state.
 func Admit(ctx context.Context, s *Service, c accounts.Caller, on Resource, q access.Request) error {
+	return s.authorizer.admit(ctx, c, on, q)
+}
+
+func (a *authorizer) admit(ctx context.Context, c accounts.Caller, on Resource, q access.Request) error {
 	const op = "objects.Admit"
 	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil || on == OnKey {
 		return err
@@ -52,18 +65,18 @@ func Admit(ctx context.Context, s *Service, c accounts.Caller, on Resource, q ac
 	if err := checkCredentials(op, c, q); err != nil {
 		return err
 	}
-	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
-		err := s.checkAccess(op, c, b, q)
+	return a.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
+		err := a.checkAccess(op, c, b, q)
 		if err == nil || on == OnBucket || access.DecisionOf(err).Denied {
 			return err
 		}
-		return s.checkAccess(op, c, b, q.For(access.Enter)) // the operation has its own error for a missing grant
+		return a.checkAccess(op, c, b, q.For(access.Enter)) // the operation has its own error for a missing grant
 	})
 }
 
 // checkPolicies refuses a write before any work if a policy forbids it, or its ACL, lock or tags. Apply decides the rest.
-func (s *Service) checkPolicies(ctx context.Context, op string, c accounts.Caller, q access.Request, p meta.ObjectProperties) error {
-	return s.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
+func (a *authorizer) checkPolicies(ctx context.Context, op string, c accounts.Caller, q access.Request, p meta.ObjectProperties) error {
+	return a.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
 		d := c.Client().Decide(&b, q)
 		if !d.RefusedByPolicy() {
 			d = c.Client().DecideProperties(&b, q, p)
@@ -79,15 +92,15 @@ func toUpload(actions access.Actions, bucket, key string) access.Request {
 
 // checkOnLatestBucket returns the result of a check of a bucket, which is zero if it does not exist. Only a rejection
 // waits for the latest state: another node may just have created the bucket.
-func (s *Service) checkOnLatestBucket(ctx context.Context, bucket string, check func(meta.Bucket) error) error {
-	b, _, err := s.state.Applied.Bucket(bucket)
+func (a *authorizer) checkOnLatestBucket(ctx context.Context, bucket string, check func(meta.Bucket) error) error {
+	b, _, err := a.state.Applied.Bucket(bucket)
 	if err != nil || check(b) == nil {
 		return err
 	}
-	if err := s.state.CatchUp(ctx); err != nil {
+	if err := a.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	if b, _, err = s.state.Applied.Bucket(bucket); err != nil {
+	if b, _, err = a.state.Applied.Bucket(bucket); err != nil {
 		return err
 	}
 	return check(b)
@@ -106,22 +119,30 @@ func checkCredentials(op string, c accounts.Caller, q access.Request) error {
 }
 
 // requireCredentials is [checkCredentials] at the start of an operation. It records that the key was used.
-func (s *Service) requireCredentials(op string, c accounts.Caller, q access.Request) error {
+func (a *authorizer) requireCredentials(op string, c accounts.Caller, q access.Request) error {
 	err := checkCredentials(op, c, q)
 	if err == nil || checkCredentials(op, c, anywhere(q.Actions)) == nil {
-		s.accounts.CountUse(c)
+		a.accounts.CountUse(c)
 	}
 	return err
 }
 
-// requireEach is [Service.requireCredentials] for each of a command's actions.
-func (s *Service) requireEach(op string, c accounts.Caller, n Name, each []access.Actions) error {
+// requireEach is [authorizer.requireCredentials] for each of a command's actions.
+func (a *authorizer) requireEach(op string, c accounts.Caller, n Name, each []access.Actions) error {
 	for _, actions := range each {
-		if err := s.requireCredentials(op, c, n.request(actions)); err != nil {
+		if err := a.requireCredentials(op, c, n.request(actions)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// requireManagerOrOperator checks that the caller is the operator, or has a key that may manage the bucket.
+func (a *authorizer) requireManagerOrOperator(op string, c accounts.Caller, actions access.Actions, bucket string) error {
+	if c.Operator {
+		return nil
+	}
+	return a.requireCredentials(op, c, access.To(actions, bucket, ""))
 }
 
 func (n Name) request(actions access.Actions) access.Request {
@@ -130,26 +151,35 @@ func (n Name) request(actions access.Actions) access.Request {
 
 // authorizeRead prepares a read. It checks the caller's credentials, and then waits until this node has applied
 // everything committed before the call (invariant I4).
-func (s *Service) authorizeRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
-	if err := s.requireCredentials(op, c, q); err != nil {
+func (a *authorizer) authorizeRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
+	if err := a.requireCredentials(op, c, q); err != nil {
 		return err
 	}
-	return s.state.CatchUp(ctx)
+	return a.state.CatchUp(ctx)
 }
 
-// authorizeAnonymousRead is [Service.authorizeRead] for a read that may be anonymous.
-func (s *Service) authorizeAnonymousRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
+// authorizeAnonymousRead is [authorizer.authorizeRead] for a read that may be anonymous.
+func (a *authorizer) authorizeAnonymousRead(ctx context.Context, op string, c accounts.Caller, q access.Request) error {
 	if c.Account == "" {
-		return s.state.CatchUp(ctx)
+		return a.state.CatchUp(ctx)
 	}
-	return s.authorizeRead(ctx, op, c, q)
+	return a.authorizeRead(ctx, op, c, q)
+}
+
+// authorizeListing checks a listing before its scan, so that the cost of a rejection does not depend on the objects.
+func (a *authorizer) authorizeListing(op string, c accounts.Caller, q access.Request) error {
+	b, _, err := a.state.Applied.Bucket(q.Bucket)
+	if err != nil {
+		return err
+	}
+	return a.checkAccess(op, c, b, q)
 }
 
 // decide decides a request with the permissions that apply on this node. `acl` is that of the object to read, if any.
-func (s *Service) decide(c meta.Client, b meta.Bucket, acl meta.ObjectProperties, q access.Request) access.Decision {
+func (a *authorizer) decide(c meta.Client, b meta.Bucket, acl meta.ObjectProperties, q access.Request) access.Decision {
 	if c.Account == "" {
-		c, b = c.WithoutCredentials(), s.Effective(b)
-		if !s.hasDomain {
+		c, b = c.WithoutCredentials(), a.effective(b)
+		if !a.hasDomain {
 			acl = acl.WithoutDomain()
 		}
 	}
@@ -161,11 +191,11 @@ var noACL = meta.ObjectProperties{Access: meta.AccessPrivate}
 
 // checkAccess returns an error unless the caller may make a request to the bucket b. Anonymous callers get access_denied
 // even if the bucket does not exist.
-func (s *Service) checkAccess(op string, c accounts.Caller, b meta.Bucket, q access.Request) error {
+func (a *authorizer) checkAccess(op string, c accounts.Caller, b meta.Bucket, q access.Request) error {
 	if b.Name == "" && c.Account != "" {
 		return missingError(op, errcode.NoSuchBucket)
 	}
-	return refusalError(op, c, s.decide(c.Client(), b, noACL, q))
+	return refusalError(op, c, a.decide(c.Client(), b, noACL, q))
 }
 
 // refusalError returns the error for a decision, or nil if it allows the request. Anonymous callers all get the same text.

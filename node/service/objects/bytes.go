@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/encryption"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -53,7 +54,7 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 		return incoming{}, err
 	}
 	key, in := to.key, incoming{key: to.key}
-	gate := &plaintextGate{body: body.Reader, check: func() error { return s.checkPlaintextAllowed(to.bucket) }}
+	gate := &plaintextGate{body: body.Reader, check: func() error { return s.cipher.checkPlaintextAllowed(to.bucket) }}
 	if key.mode() != meta.Unencrypted {
 		release, err := fairshare.Reserve(ctx, op, encryption.EncryptMemory)
 		if err != nil {
@@ -83,6 +84,41 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 	}
 	in.etag, in.sum = key.storedSums(to.part, in.etag, in.plainSum)
 	return in, nil
+}
+
+// commitIncoming stores a spooled body on its owners, and submits the command that `with` builds. It sends nothing and
+// returns [meta.CodeEncryptionRequired] if the body is unencrypted and should not be.
+func (s *Service) commitIncoming(
+	ctx context.Context, c accounts.Caller, claim content.Claim, in incoming, with func(storage.CID, []storage.Receipt) meta.Command,
+) (meta.ObjectWritten, error) {
+	if in.rest != nil {
+		return meta.ObjectWritten{}, encryptionRequiredError()
+	}
+	if in.plainFor != "" {
+		if err := s.state.Within(ctx, PlaintextLease); err != nil {
+			return meta.ObjectWritten{}, err
+		}
+		if err := s.cipher.checkPlaintextAllowed(in.plainFor); err != nil {
+			return meta.ObjectWritten{}, err
+		}
+	}
+	return content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, with)
+}
+
+// encryptSpooled stores an object whose bucket began to require encryption after the start of its body, which is `in`.
+func (s *Service) encryptSpooled(ctx context.Context, c accounts.Caller, w Write, in incoming, body plaintext) (Object, error) {
+	in.ReleaseQuota()
+	spooled, err := in.Open()
+	if err != nil {
+		return Object{}, err
+	}
+	defer func() { _ = spooled.Close() }() // only read
+	if in.rest != nil {
+		body.Reader = io.MultiReader(spooled, in.rest)
+	} else {
+		body = plaintext{spooled, in.CID.Size(), func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }}
+	}
+	return s.putPlaintext(ctx, c, w, body, false)
 }
 
 // readable is an object with the key to its bytes.

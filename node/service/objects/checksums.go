@@ -108,7 +108,7 @@ func combineCRCs(algorithm string, values [][]byte, parts []Part) string {
 // Sums returns the kind of checksum that an unfinished multipart upload uses.
 func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, upload string) (meta.UploadSums, error) {
 	const op = "objects.Sums"
-	if err := s.requireCredentials(op, c, toUpload(access.PutObject, bucket, key)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, toUpload(access.PutObject, bucket, key)); err != nil {
 		return meta.UploadSums{}, err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {

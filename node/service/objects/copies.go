@@ -110,13 +110,13 @@ func (s *Service) submitCopy(
 	ctx context.Context, c accounts.Caller, cmd meta.CopyObject, found meta.ObjectState, sourceKey *ClientKey, to Write,
 ) (written meta.ObjectWritten, key objectKey, err error) {
 	source := readable{ObjectState: found}
-	if source.key, err = s.unwrap(found.Object.Encryption, sourceKey); err != nil {
+	if source.key, err = s.cipher.unwrap(found.Object.Encryption, sourceKey); err != nil {
 		return written, key, err
 	}
 	if source.key.mode() == meta.WithClusterKey && to.Protection.ClientKey == nil && s.state.Settings().S3.Encryption.IsOn() {
 		to.Protection.Cluster = true // moving an object with a client that knows no encryption must not decrypt it
 	}
-	if key, err = s.newObjectKey(ctx, to); err != nil {
+	if key, err = s.cipher.newObjectKey(ctx, to); err != nil {
 		return written, key, err
 	}
 	if !s.promisesVersionID(to.Bucket) {
@@ -127,7 +127,7 @@ func (s *Service) submitCopy(
 		return written, key, err
 	}
 	if key.mode() != meta.Unencrypted {
-		if key, err = s.wrap(source.key.data, key.mode(), to.Protection.ClientKey); err != nil {
+		if key, err = s.cipher.wrap(source.key.data, key.mode(), to.Protection.ClientKey); err != nil {
 			return written, key, err
 		}
 	}

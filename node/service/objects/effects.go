@@ -81,7 +81,7 @@ func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Calle
 	if err := checkObjectKey(op, n.Key); err != nil {
 		return err
 	}
-	if err := s.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL); err != nil {
+	if err := s.authorizer.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL); err != nil {
 		return err
 	}
 

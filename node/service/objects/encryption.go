@@ -6,14 +6,20 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/internal/encryption"
+	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
-// This file decides how a new object is encrypted, and finds the key of an existing one. The bytes pass through
+// cipher decides how a new object is encrypted, and finds the key of an existing one. The bytes pass through
 // [Service.spoolBody] and [Service.openContent].
+type cipher struct {
+	state   *state.State
+	sealers secrets.Source // unseal the master keys
+}
 
 // Error codes about encryption.
 const (
@@ -89,16 +95,20 @@ func (k objectKey) plainChecksum(sum meta.ObjectChecksum) (meta.ObjectChecksum, 
 }
 
 // Encrypts reports whether the setting s3.encryption is on. It confirms with the leader that it is not.
-func (s *Service) Encrypts(ctx context.Context) (bool, error) {
-	if s.state.Settings().S3.Encryption.IsOn() {
+func (s *Service) Encrypts(ctx context.Context) (bool, error) { return s.cipher.isOn(ctx) }
+
+func (c *cipher) isOn(ctx context.Context) (bool, error) {
+	if c.state.Settings().S3.Encryption.IsOn() {
 		return true, nil
 	}
-	err := s.state.CatchUp(ctx)
-	return s.state.Settings().S3.Encryption.IsOn(), err
+	err := c.state.CatchUp(ctx)
+	return c.state.Settings().S3.Encryption.IsOn(), err
 }
 
 // HasMasterKey reports whether the setting s3.encryption has ever been on, so that objects may use SSE-S3.
-func (s *Service) HasMasterKey() bool { return len(s.state.Applied.MasterKeys()) > 0 }
+func (s *Service) HasMasterKey() bool { return s.cipher.hasMasterKey() }
+
+func (c *cipher) hasMasterKey() bool { return len(c.state.Applied.MasterKeys()) > 0 }
 
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
@@ -107,11 +117,11 @@ func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket st
 }
 
 // chooseMode returns how a new object in the bucket b is encrypted. It refuses a protection that it cannot give.
-func (s *Service) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, error) {
+func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, error) {
 	const op = "objects.chooseMode"
-	settings := s.state.Settings().S3
+	settings := c.state.Settings().S3
 	switch {
-	case p.ClientKey != nil && s.state.Applied.Level() < meta.Level5:
+	case p.ClientKey != nil && c.state.Applied.Level() < meta.Level5:
 		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	case p.ClientKey != nil && b.Encryption.BlocksClientKeys:
 		return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeClientKeysBlocked}
@@ -141,38 +151,38 @@ func EncryptionOffError() error {
 
 // newObjectKey returns the key for a new object or upload. It refuses the write, or chooses no encryption, only on
 // up-to-date metadata.
-func (s *Service) newObjectKey(ctx context.Context, w Write) (objectKey, error) {
+func (c *cipher) newObjectKey(ctx context.Context, w Write) (objectKey, error) {
 	choose := func() (meta.EncryptionMode, error) {
-		b, _, err := s.state.Applied.Bucket(w.Bucket)
+		b, _, err := c.state.Applied.Bucket(w.Bucket)
 		if err != nil {
 			return 0, err
 		}
-		return s.chooseMode(b, w.Protection)
+		return c.chooseMode(b, w.Protection)
 	}
 	mode, err := choose()
 	switch {
 	case err != nil:
-		if err = s.state.CatchUp(ctx); err == nil {
+		if err = c.state.CatchUp(ctx); err == nil {
 			mode, err = choose()
 		}
 	case mode == meta.Unencrypted:
-		if err = s.awaitEncryptionRules(ctx); err == nil {
+		if err = c.awaitEncryptionRules(ctx); err == nil {
 			mode, err = choose()
 		}
 	}
 	if err != nil || mode == meta.Unencrypted {
 		return objectKey{}, err
 	}
-	return s.wrap(encryption.NewDataKey(), mode, w.Protection.ClientKey)
+	return c.wrap(encryption.NewDataKey(), mode, w.Protection.ClientKey)
 }
 
 // wrap wraps a data key with the client's key, or with the newest master key.
-func (s *Service) wrap(data *encryption.DataKey, mode meta.EncryptionMode, client *ClientKey) (objectKey, error) {
+func (c *cipher) wrap(data *encryption.DataKey, mode meta.EncryptionMode, client *ClientKey) (objectKey, error) {
 	if mode == meta.WithClientKey {
 		return objectKey{meta.Encryption{Mode: mode, Wrapped: client.key.Wrap(data)}, data}, nil
 	}
-	newest := int64(len(s.state.Applied.MasterKeys()))
-	master, err := s.masterKey(newest)
+	newest := int64(len(c.state.Applied.MasterKeys()))
+	master, err := c.masterKey(newest)
 	if err != nil {
 		return objectKey{}, err
 	}
@@ -181,12 +191,12 @@ func (s *Service) wrap(data *encryption.DataKey, mode meta.EncryptionMode, clien
 
 // isEncryptionRequired reports whether a plain write was refused because its bucket has begun to require encryption
 // meanwhile. The metadata is then up to date.
-func (s *Service) isEncryptionRequired(ctx context.Context, err error) bool {
-	return storage.CodeOf(err) == meta.CodeEncryptionRequired && s.state.CatchUp(ctx) == nil
+func (c *cipher) isEncryptionRequired(ctx context.Context, err error) bool {
+	return storage.CodeOf(err) == meta.CodeEncryptionRequired && c.state.CatchUp(ctx) == nil
 }
 
 // unwrap returns the key that the bytes of an object or upload need. `client` is the key of the request, or nil.
-func (s *Service) unwrap(e meta.Encryption, client *ClientKey) (objectKey, error) {
+func (c *cipher) unwrap(e meta.Encryption, client *ClientKey) (objectKey, error) {
 	if e.Mode != meta.WithClusterKey || client != nil {
 		k, err := checkClientKey(e, client)
 		if err == nil && e.Mode == meta.WithClientKey && client == nil {
@@ -194,7 +204,7 @@ func (s *Service) unwrap(e meta.Encryption, client *ClientKey) (objectKey, error
 		}
 		return k, err
 	}
-	master, err := s.masterKey(e.Master)
+	master, err := c.masterKey(e.Master)
 	if err != nil {
 		return objectKey{}, err
 	}
@@ -202,7 +212,7 @@ func (s *Service) unwrap(e meta.Encryption, client *ClientKey) (objectKey, error
 	return objectKey{e, data}, storage.Wrap("objects.unwrap", storage.KindCorrupt, err)
 }
 
-// checkClientKey is like [Service.unwrap] for requests that need no bytes, and so no key. A key that they have must be right.
+// checkClientKey is like [cipher.unwrap] for requests that need no bytes, and so no key. A key that they have must be right.
 func checkClientKey(e meta.Encryption, client *ClientKey) (objectKey, error) {
 	const op = "objects.checkClientKey"
 	switch {
@@ -227,13 +237,13 @@ func KeyMissingError() error {
 }
 
 // masterKey unseals a master key. A failure is KindUnavailable, because the right cluster secret repairs it.
-func (s *Service) masterKey(number int64) (*encryption.WrappingKey, error) {
+func (c *cipher) masterKey(number int64) (*encryption.WrappingKey, error) {
 	const op = "objects.masterKey"
-	all := s.state.Applied.MasterKeys()
+	all := c.state.Applied.MasterKeys()
 	if number < 1 || number > int64(len(all)) {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("there is no master key %d", number))
 	}
-	sealer, err := s.sealers(cluster.SealMasterKeys)
+	sealer, err := c.sealers(cluster.SealMasterKeys)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func newEncryptingService(t *testing.T) (*Service, accounts.Caller) {
 
 func enableEncryption(t *testing.T, s *Service) {
 	t.Helper()
-	sealer, err := s.sealers(cluster.SealMasterKeys)
+	sealer, err := s.cipher.sealers(cluster.SealMasterKeys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,8 +106,8 @@ func TestWrongSecretMakesObjectsUnavailable(t *testing.T) {
 	if _, err := putText(t.Context(), s, c, Protection{Cluster: true}, "hello", nil); err != nil {
 		t.Fatal(err)
 	}
-	right := s.sealers
-	s.sealers = func(cluster.SealInfo) (*secrets.Sealer, error) {
+	right := s.cipher.sealers
+	s.cipher.sealers = func(cluster.SealInfo) (*secrets.Sealer, error) {
 		return secrets.New([]cluster.SealKey{{Epoch: 1, Key: []byte(strings.Repeat("x", 32))}})
 	}
 	_, _, readErr := s.Open(t.Context(), c, Name{Bucket: "one", Key: "k"})
@@ -117,7 +117,7 @@ func TestWrongSecretMakesObjectsUnavailable(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	s.sealers = right
+	s.cipher.sealers = right
 	if got := readRange(t, s, c, "k", 0, 5); string(got) != "hello" {
 		t.Errorf("read %q", got)
 	}

@@ -27,11 +27,11 @@ func Explain(ctx context.Context, s *Service, subject accounts.Caller, q access.
 	case found.Bucket.Name == "":
 		return nil, missingError("objects.Explain", errcode.NoSuchBucket)
 	case q.Actions == access.PutObject:
-		mode, _ := s.chooseMode(found.Bucket, Protection{}) // an error is not about access
+		mode, _ := s.cipher.chooseMode(found.Bucket, Protection{}) // an error is not about access
 		q.Encryption = mode.ForPolicies()
 	}
 	c := subject.Client()
-	d := s.decide(c, found.Bucket, found.Object.Traits, q)
+	d := s.authorizer.decide(c, found.Bucket, found.Object.Traits, q)
 	change := changeOf(q.Actions)
 	changesExisting := found.Found && change != 0
 	if d.Allowed && changesExisting && !c.Decide(nil, q.For(change)).Allowed {

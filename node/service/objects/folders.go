@@ -39,10 +39,10 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
 	const op = "objects.Search"
 	q := access.Request{Actions: access.ListObjects, Bucket: bucket, Name: folder, Delimiter: "/"}
-	if err := s.authorizeRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
 		return nil, 0, false, err
 	}
-	if err := s.authorizeListing(op, c, q); err != nil {
+	if err := s.authorizer.authorizeListing(op, c, q); err != nil {
 		return nil, 0, false, err
 	}
 	now := s.state.ClusterTime()
@@ -51,7 +51,7 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		for range SearchedMax / listMax {
 			found, err := s.state.Applied.Objects(l)
 			if err == nil {
-				err = s.checkAccess(op, c, found.Bucket, q)
+				err = s.authorizer.checkAccess(op, c, found.Bucket, q)
 			}
 			if err != nil {
 				return err
@@ -205,20 +205,20 @@ func (s *Service) checkMayMove(op string, c accounts.Caller, o Object, key strin
 	}
 
 	from := access.To(access.Remove, o.Bucket, o.Key)
-	if err := s.requireCredentials(op, c, from); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, from); err != nil {
 		return err
 	}
 
 	to := access.To(access.PutObject, o.Bucket, key).With(o.Encryption.ForPolicies())
-	if err := s.checkAccess(op, c, b, to); err != nil {
+	if err := s.authorizer.checkAccess(op, c, b, to); err != nil {
 		return err
 	}
 
-	read := s.decide(c.Client(), b, o.Traits, from.For(access.GetObject))
+	read := s.authorizer.decide(c.Client(), b, o.Traits, from.For(access.GetObject))
 	if err := refusalError(op, c, read); err != nil {
 		return err
 	}
-	return s.checkAccess(op, c, b, from.For(access.DeleteObject))
+	return s.authorizer.checkAccess(op, c, b, from.For(access.DeleteObject))
 }
 
 // Move renames objects within their bucket, and returns how many it renamed. The function `rename` maps an old key to

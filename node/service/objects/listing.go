@@ -28,28 +28,19 @@ func pageBudget(m *fairshare.Meter) meta.Budget {
 	}
 }
 
-// authorizeListing checks a listing before its scan, so that the cost of a rejection does not depend on the objects.
-func (s *Service) authorizeListing(op string, c accounts.Caller, q access.Request) error {
-	b, _, err := s.state.Applied.Bucket(q.Bucket)
-	if err != nil {
-		return err
-	}
-	return s.checkAccess(op, c, b, q)
-}
-
 // readListing authorizes a listing, scans one page and reserves its memory. It checks the permission again on the
 // bucket in the scan's snapshot, because the name may belong to another account by then.
 func readListing[T any](
 	ctx context.Context, s *Service, op string, c accounts.Caller, q access.Request, scan func(meta.Budget) (T, meta.Bucket, error),
 ) (T, error) {
 	var none T
-	if err := s.authorizeListing(op, c, q); err != nil {
+	if err := s.authorizer.authorizeListing(op, c, q); err != nil {
 		return none, err
 	}
 	return fairshare.Load(ctx, op, func(m *fairshare.Meter) (T, error) {
 		page, b, err := scan(pageBudget(m))
 		if err == nil {
-			err = s.checkAccess(op, c, b, q)
+			err = s.authorizer.checkAccess(op, c, b, q)
 		}
 		if err != nil {
 			return none, err
@@ -70,11 +61,11 @@ func listDetail(brief bool) meta.ListDetail {
 func (s *Service) listedObject(c accounts.Caller, b meta.Bucket, stored meta.Object, version string, brief bool) Object {
 	o := objectFromRecord(b, stored)
 	q := access.To(access.GetObject, b.Name, o.Key).OfVersion(s.versionForCommand(b, version))
-	o.MetadataHidden = brief || stored.Taken || !s.decide(c.Client(), b, stored.Traits, q).Allowed
+	o.MetadataHidden = brief || stored.Taken || !s.authorizer.decide(c.Client(), b, stored.Traits, q).Allowed
 	if o.MetadataHidden {
 		o.Header = meta.ObjectHeader{}
 	}
-	if o.MetadataHidden || !s.decide(c.Client(), b, noACL, q.For(access.SeeTags)).Allowed {
+	if o.MetadataHidden || !s.authorizer.decide(c.Client(), b, noACL, q.For(access.SeeTags)).Allowed {
 		o.Traits.Tags = nil
 	}
 	return o

@@ -109,6 +109,7 @@ func TestSelectionHasOneBarrier(t *testing.T) {
 	asked, options := 0, st.Options
 	options.CatchUp = func(context.Context) error { asked++; return nil }
 	s.state = state.New(options)
+	s.authorizer.state = s.state
 	for call := 1; call <= 2; call++ {
 		if all, _, err := s.Selected(t.Context(), c, "one", keys, 10); len(all) != 5 || err != nil || asked != call {
 			t.Errorf("call %d: %d objects, %d barriers, %v", call, len(all), asked, err)

@@ -87,7 +87,7 @@ func (s *Service) findMember(c accounts.Caller, b meta.Bucket, who string) (meta
 // Leave removes the caller's account from the members of a bucket.
 func Leave(ctx context.Context, s *Service, c accounts.Caller, bucket string) error {
 	const op = "objects.Leave"
-	if err := s.requireCredentials(op, c, access.To(access.Enter, bucket, "")); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, access.To(access.Enter, bucket, "")); err != nil {
 		return err
 	}
 	if err := checkBucketName(op, bucket); err != nil {

@@ -64,7 +64,7 @@ func (s *Service) writtenObject(bucket, key string, h meta.ObjectHeader, w meta.
 func (s *Service) List(ctx context.Context, c accounts.Caller, l List) (Listing, error) {
 	const op = "objects.List"
 	q := access.Request{Actions: access.ListObjects, Bucket: l.Bucket, Name: l.Prefix, Delimiter: l.Delimiter}
-	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return Listing{}, err
 	}
 	page, err := readListing(ctx, s, op, c, q, func(budget meta.Budget) (meta.ObjectPage, meta.Bucket, error) {
@@ -94,7 +94,7 @@ const listMax = 1000
 // accounts. It omits tags that the caller may not read.
 func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.Caller, n Name) (meta.ObjectState, error) {
 	client, q := c.Client(), n.request(cmp.Or(n.For, access.GetObject))
-	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return meta.ObjectState{}, err
 	}
 	found, err := s.state.Applied.ObjectParts(n.Bucket, n.Key, n.Version, s.state.ClusterTime())
@@ -103,9 +103,9 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		hidden, err = s.state.Applied.IsObjectHidden(n.Bucket, n.Key, n.Version)
 	}
 	q = q.OfVersion(s.versionForCommand(found.Bucket, n.Version))
-	read := s.decide(client, found.Bucket, found.Object.Traits, q)
+	read := s.authorizer.decide(client, found.Bucket, found.Object.Traits, q)
 	mayList := func() bool {
-		return s.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed
+		return s.authorizer.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed
 	}
 	switch {
 	case err != nil:
@@ -137,7 +137,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 }
 
 func (s *Service) decideTags(c accounts.Caller, b meta.Bucket, n Name) access.Decision {
-	return s.decide(c.Client(), b, noACL, n.request(access.SeeTags).OfVersion(s.versionForCommand(b, n.Version)))
+	return s.authorizer.decide(c.Client(), b, noACL, n.request(access.SeeTags).OfVersion(s.versionForCommand(b, n.Version)))
 }
 
 func (n Name) forAudit() audit.Name {
@@ -177,7 +177,7 @@ func (s *Service) findMetadata(ctx context.Context, op string, c accounts.Caller
 func (s *Service) findReadableBytes(ctx context.Context, op string, c accounts.Caller, n Name) (r readable, err error) {
 	n.For = access.GetObject
 	if r.ObjectState, err = s.findReadableObject(ctx, op, c, n); err == nil {
-		r.key, err = s.unwrap(r.Object.Encryption, n.ClientKey)
+		r.key, err = s.cipher.unwrap(r.Object.Encryption, n.ClientKey)
 	}
 	return r, err
 }
@@ -214,13 +214,13 @@ func (s *Service) Open(ctx context.Context, c accounts.Caller, n Name) (Object, 
 
 // checkWrite makes the checks of a write that do not depend on the bucket.
 func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, w Write) error {
-	if err := s.requireCredentials(op, c, toUpload(access.PutObject, w.Bucket, w.Key)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, toUpload(access.PutObject, w.Bucket, w.Key)); err != nil {
 		return err
 	}
 	if err := checkObjectKey(op, w.Key); err != nil {
 		return err
 	}
-	if err := s.checkPolicies(ctx, op, c, toUpload(access.PutObject, w.Bucket, w.Key), w.Traits); err != nil {
+	if err := s.authorizer.checkPolicies(ctx, op, c, toUpload(access.PutObject, w.Bucket, w.Key), w.Traits); err != nil {
 		return err
 	}
 	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
@@ -263,7 +263,7 @@ func (s *Service) precheckWrite(ctx context.Context, c accounts.Caller, w Write,
 	if err != nil {
 		return err
 	}
-	mode, refused := s.chooseMode(b, w.Protection)
+	mode, refused := s.cipher.chooseMode(b, w.Protection)
 	_, err = s.checkDestination(ctx, c, w, w.idempotencyID(), mode, size)
 	return cmp.Or(err, refused) // only a caller who may write learns the bucket's configuration
 }
@@ -273,7 +273,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 	const op = "objects.checkDestination"
 	found, err := s.state.Applied.ObjectToReplace(w.Bucket, w.Key, s.state.ClusterTime())
 	if err == nil {
-		err = s.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key).With(mode.ForPolicies()))
+		err = s.authorizer.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key).With(mode.ForPolicies()))
 	}
 	if err == nil {
 		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
@@ -326,7 +326,7 @@ func (s *Service) Put(
 // putPlaintext spools and stores an object. If it turns out that the bucket has just begun to require encryption, and
 // mayRepeat is set, it starts over with encryption.
 func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, body plaintext, mayRepeat bool) (Object, error) {
-	key, err := s.newObjectKey(ctx, w)
+	key, err := s.cipher.newObjectKey(ctx, w)
 	if err != nil {
 		return Object{}, err
 	}
@@ -336,7 +336,7 @@ func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, 
 	}
 	defer in.Close()
 	o, err := s.storeSpooled(ctx, c, w, in)
-	if !mayRepeat || !s.isEncryptionRequired(ctx, err) {
+	if !mayRepeat || !s.cipher.isEncryptionRequired(ctx, err) {
 		return o, err
 	}
 	return s.encryptSpooled(ctx, c, w, in, body)
@@ -395,7 +395,7 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	}
 	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version), Import: cond.Import}
 	name := Name{Bucket: n.Bucket, Key: n.Key, Version: wanted.Version}
-	if err := s.requireCredentials(op, c, name.request(access.DeleteObject)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, name.request(access.DeleteObject)); err != nil {
 		return Deleted{}, err
 	}
 	if err := s.checkImport(c, n.Bucket, cond.Import); err != nil {
@@ -459,7 +459,7 @@ func deletionSize(d meta.ObjectDeletion) int {
 // Invocation and Bypass of cond are used.
 func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket string, all []meta.ObjectDeletion, cond Condition) ([]Deleted, error) {
 	const op = "objects.DeleteMany"
-	if err := s.requireCredentials(op, c, anywhere(access.DeleteObject)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, anywhere(access.DeleteObject)); err != nil {
 		return nil, err
 	}
 	results, checking := make([]Deleted, len(all)), state.WithOneBarrier(ctx)

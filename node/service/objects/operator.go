@@ -78,7 +78,7 @@ func (s *Service) ReviewEncrypted(ctx context.Context, c accounts.Caller, n Name
 	if mode = r.Object.Encryption.Mode; err != nil || !r.Found || r.Blocked || mode != meta.WithClusterKey {
 		return mode, nil, err
 	}
-	if r.key, err = s.unwrap(r.Object.Encryption, nil); err != nil {
+	if r.key, err = s.cipher.unwrap(r.Object.Encryption, nil); err != nil {
 		return mode, nil, err
 	}
 	body, err := s.openRange(ctx, r, 0, limit)

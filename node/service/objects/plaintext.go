@@ -6,8 +6,6 @@ import (
 	"io"
 	"time"
 
-	"ringbin/node/service/accounts"
-	"ringbin/node/service/content"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -25,22 +23,22 @@ const PlaintextLease = time.Second
 const CodeUploadUnencrypted = "upload_unencrypted"
 
 // awaitEncryptionRules returns once this node has applied every requirement to encrypt that was acknowledged before the call.
-func (s *Service) awaitEncryptionRules(ctx context.Context) error {
-	if !s.HasMasterKey() {
-		if err := s.state.Within(ctx, PlaintextLease); err != nil || !s.HasMasterKey() {
+func (c *cipher) awaitEncryptionRules(ctx context.Context) error {
+	if !c.hasMasterKey() {
+		if err := c.state.Within(ctx, PlaintextLease); err != nil || !c.hasMasterKey() {
 			return err
 		}
 	}
-	return s.state.CatchUp(ctx)
+	return c.state.CatchUp(ctx)
 }
 
 // checkPlaintextAllowed returns [meta.CodeEncryptionRequired] if this node's metadata says so.
-func (s *Service) checkPlaintextAllowed(bucket string) error {
-	setting := s.state.Settings().S3.Encryption
+func (c *cipher) checkPlaintextAllowed(bucket string) error {
+	setting := c.state.Settings().S3.Encryption
 	if !setting.IsOn() {
 		return nil
 	}
-	b, _, err := s.state.Applied.Bucket(bucket)
+	b, _, err := c.state.Applied.Bucket(bucket)
 	if err == nil && setting.Requires(b) {
 		return encryptionRequiredError()
 	}
@@ -77,63 +75,28 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// commitIncoming stores a spooled body on its owners, and submits the command that `with` builds. It sends nothing and
-// returns [meta.CodeEncryptionRequired] if the body is unencrypted and should not be.
-func (s *Service) commitIncoming(
-	ctx context.Context, c accounts.Caller, claim content.Claim, in incoming, with func(storage.CID, []storage.Receipt) meta.Command,
-) (meta.ObjectWritten, error) {
-	if in.rest != nil {
-		return meta.ObjectWritten{}, encryptionRequiredError()
-	}
-	if in.plainFor != "" {
-		if err := s.state.Within(ctx, PlaintextLease); err != nil {
-			return meta.ObjectWritten{}, err
-		}
-		if err := s.checkPlaintextAllowed(in.plainFor); err != nil {
-			return meta.ObjectWritten{}, err
-		}
-	}
-	return content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, with)
-}
-
-// encryptSpooled stores an object whose bucket began to require encryption after the start of its body, which is `in`.
-func (s *Service) encryptSpooled(ctx context.Context, c accounts.Caller, w Write, in incoming, body plaintext) (Object, error) {
-	in.ReleaseQuota()
-	spooled, err := in.Open()
-	if err != nil {
-		return Object{}, err
-	}
-	defer func() { _ = spooled.Close() }() // only read
-	if in.rest != nil {
-		body.Reader = io.MultiReader(spooled, in.rest)
-	} else {
-		body = plaintext{spooled, in.CID.Size(), func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }}
-	}
-	return s.putPlaintext(ctx, c, w, body, false)
-}
-
 // guardedBucket returns the bucket whose requirement to encrypt applies to the parts of an unencrypted upload. It returns
 // "" for a bucket from before Level6, whose clients may rely on finishing such an upload.
-func (s *Service) guardedBucket(u meta.Upload) string {
+func (c *cipher) guardedBucket(u meta.Upload) string {
 	if u.Encryption.Mode != meta.Unencrypted {
 		return ""
 	}
-	if b, _, err := s.state.Applied.Bucket(u.Bucket); err == nil && b.Level < meta.Level6 {
+	if b, _, err := c.state.Applied.Bucket(u.Bucket); err == nil && b.Level < meta.Level6 {
 		return ""
 	}
 	return u.Bucket
 }
 
 // checkPartAllowed refuses a part of an unencrypted upload if the bucket requires encryption by now.
-func (s *Service) checkPartAllowed(ctx context.Context, u meta.Upload) error {
-	bucket := s.guardedBucket(u)
+func (c *cipher) checkPartAllowed(ctx context.Context, u meta.Upload) error {
+	bucket := c.guardedBucket(u)
 	if bucket == "" {
 		return nil
 	}
-	if err := s.awaitEncryptionRules(ctx); err != nil {
+	if err := c.awaitEncryptionRules(ctx); err != nil {
 		return err
 	}
-	return explainRefusedPart(s.checkPlaintextAllowed(bucket))
+	return explainRefusedPart(c.checkPlaintextAllowed(bucket))
 }
 
 // explainRefusedPart replaces [meta.CodeEncryptionRequired], because all parts of an object have the same encryption.

@@ -8,15 +8,21 @@ import (
 )
 
 // CanPublish reports whether this node can make objects public now. Without an S3 domain, that needs Level4.
-func (s *Service) CanPublish() bool { return s.hasDomain || s.state.Applied.Level() >= meta.Level4 }
+func (s *Service) CanPublish() bool { return s.authorizer.canPublish() }
+
+func (a *authorizer) canPublish() bool { return a.hasDomain || a.state.Applied.Level() >= meta.Level4 }
 
 // anyHostFlag returns the flag AnyHost for a new public permission. Below Level4, a command with the flag is refused
 // with upgrade_unfinished. That is intended on a node without a domain, where the permission would have no effect.
-func (s *Service) anyHostFlag() bool { return !s.hasDomain || s.state.Applied.Level() >= meta.Level4 }
+func (a *authorizer) anyHostFlag() bool {
+	return !a.hasDomain || a.state.Applied.Level() >= meta.Level4
+}
 
 // Effective returns b with only those public permissions that this node grants to anonymous clients.
-func (s *Service) Effective(b meta.Bucket) meta.Bucket {
-	if s.hasDomain {
+func (s *Service) Effective(b meta.Bucket) meta.Bucket { return s.authorizer.effective(b) }
+
+func (a *authorizer) effective(b meta.Bucket) meta.Bucket {
+	if a.hasDomain {
 		return b
 	}
 	return b.WithoutDomain()
@@ -26,8 +32,10 @@ func (s *Service) Effective(b meta.Bucket) meta.Bucket {
 func (s *Service) IsPublic(b meta.Bucket) bool { return s.Effective(b).HasPublicAccess() }
 
 // IsOpen reports whether anonymous clients can read an object of a bucket.
-func (s *Service) IsOpen(b meta.Bucket, o Object) bool {
-	return s.decide(meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
+func (s *Service) IsOpen(b meta.Bucket, o Object) bool { return s.authorizer.isOpen(b, o) }
+
+func (a *authorizer) isOpen(b meta.Bucket, o Object) bool {
+	return a.decide(meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

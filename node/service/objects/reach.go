@@ -85,7 +85,7 @@ func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Rea
 // sorted by name, and in the form of [Service.BucketSummaries].
 func Reachable(ctx context.Context, s *Service, c accounts.Caller, asGuest bool) ([]Reached, error) {
 	client, visible := c.Client(), access.Request{Actions: access.Enter}
-	refusal := s.requireCredentials("objects.Reachable", c, access.Request{Actions: access.ListBuckets})
+	refusal := s.authorizer.requireCredentials("objects.Reachable", c, access.Request{Actions: access.ListBuckets})
 	if refusal != nil {
 		if client.Imported == nil {
 			return nil, refusal

@@ -49,17 +49,26 @@ type Service struct {
 	state    *state.State
 	accounts *accounts.Service
 	content  *content.Service
-	sealers  secrets.Source
+
+	authorizer authorizer
+	cipher     cipher
 
 	copies *fairshare.Pool // slots that limit how many parts are read for copying at once
 
 	partBytesMin int64 // of all parts of an upload but the last; only tests change it
-	hasDomain    bool  // the node has an S3 domain
 }
 
 // New returns a Service. domain is the node's S3 domain, or "".
 func New(st *state.State, a *accounts.Service, c *content.Service, sealers secrets.Source, domain string) *Service {
-	return &Service{state: st, accounts: a, content: c, sealers: sealers, copies: fairshare.New(copiesMax, copiesEach), partBytesMin: PartBytesMin, hasDomain: domain != ""}
+	return &Service{
+		state:        st,
+		accounts:     a,
+		content:      c,
+		authorizer:   authorizer{state: st, accounts: a, hasDomain: domain != ""},
+		cipher:       cipher{state: st, sealers: sealers},
+		copies:       fairshare.New(copiesMax, copiesEach),
+		partBytesMin: PartBytesMin,
+	}
 }
 
 // metaMax limits the total size of the names and values in Header.Meta, in bytes.
@@ -128,7 +137,7 @@ func (s *Service) BucketSummaries(ctx context.Context, c accounts.Caller) ([]met
 }
 
 func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(string, meta.Budget) ([]meta.Bucket, error)) ([]meta.Bucket, error) {
-	if err := s.authorizeRead(ctx, "objects.Buckets", c, access.Request{Actions: access.ListBuckets}); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, "objects.Buckets", c, access.Request{Actions: access.ListBuckets}); err != nil {
 		return nil, err
 	}
 	all, err := fairshare.Load(ctx, "objects.Buckets", func(m *fairshare.Meter) ([]meta.Bucket, error) {
@@ -152,7 +161,7 @@ func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (m
 func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Bucket"
 	q := access.To(access.Inspect, name, "")
-	if err := s.authorizeRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
 		return meta.Bucket{}, err
 	}
 	if err := checkCredentials(op, c, q.For(actions)); err != nil {
@@ -163,10 +172,10 @@ func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions acces
 	if err != nil {
 		return meta.Bucket{}, err
 	}
-	if err := s.checkAccess(op, c, b, q); err != nil {
+	if err := s.authorizer.checkAccess(op, c, b, q); err != nil {
 		return meta.Bucket{}, err
 	}
-	if err := s.checkAccess(op, c, b, q.For(actions)); err != nil {
+	if err := s.authorizer.checkAccess(op, c, b, q.For(actions)); err != nil {
 		return meta.Bucket{}, err
 	}
 	return b, nil
@@ -185,12 +194,12 @@ type NewBucket struct {
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "objects.CreateBucket"
-	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.anyHostFlag(), Lock: b.Lock, Tags: b.Tags}
+	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.authorizer.anyHostFlag(), Lock: b.Lock, Tags: b.Tags}
 	needs := cmd.Needs()
 	if b.Lock && c.Client().Imported != nil { // as at MinIO
 		needs = append(needs, access.PutVersioning)
 	}
-	if err := s.requireEach(op, c, Name{Bucket: b.Name}, needs); err != nil {
+	if err := s.authorizer.requireEach(op, c, Name{Bucket: b.Name}, needs); err != nil {
 		return meta.Bucket{}, err
 	}
 	if err := checkBucketName(op, b.Name); err != nil {
@@ -202,17 +211,9 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	return state.Submit[meta.Bucket](ctx, s.state, c, cmd)
 }
 
-// requireManagerOrOperator checks that the caller is the operator, or has a key that may manage the bucket.
-func (s *Service) requireManagerOrOperator(op string, c accounts.Caller, actions access.Actions, bucket string) error {
-	if c.Operator {
-		return nil
-	}
-	return s.requireCredentials(op, c, access.To(actions, bucket, ""))
-}
-
 // DeleteBucket removes a bucket without objects, for its owner or the operator. It aborts incomplete uploads.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
-	if err := s.requireManagerOrOperator("objects.DeleteBucket", c, access.DeleteBucket, name); err != nil {
+	if err := s.authorizer.requireManagerOrOperator("objects.DeleteBucket", c, access.DeleteBucket, name); err != nil {
 		return err
 	}
 	err := s.state.RunCommandFor(ctx, c, meta.DeleteBucket{Name: name})
@@ -254,7 +255,7 @@ func (s *Service) awaitExpirySearch(ctx context.Context, name string) (empty boo
 // operator. The owner gets KindConflict (operator_quota) if the operator has set the quota.
 func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string, bytes int64) (meta.Bucket, error) {
 	const op = "objects.SetQuota"
-	if err := s.requireManagerOrOperator(op, c, access.PutExtension, bucket); err != nil {
+	if err := s.authorizer.requireManagerOrOperator(op, c, access.PutExtension, bucket); err != nil {
 		return meta.Bucket{}, err
 	}
 	if bytes < 0 {
@@ -269,7 +270,7 @@ func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.anyHostFlag()})
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.authorizer.anyHostFlag()})
 }
 
 // ReplaceRules replaces the lifecycle rules of a bucket, as [Service.Configure] does. From Level5 on it returns
@@ -300,7 +301,7 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
 	const op = "objects.Configure"
 	cmd.ImportRecord = importRecordOf(ctx)
-	if err := s.requireEach(op, c, Name{Bucket: cmd.Name}, cmd.Needs()); err != nil {
+	if err := s.authorizer.requireEach(op, c, Name{Bucket: cmd.Name}, cmd.Needs()); err != nil {
 		return err
 	}
 	upgrading := s.state.Applied.Level() < meta.Level5

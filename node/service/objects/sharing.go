@@ -17,7 +17,7 @@ func (s *Service) newObjectProperties(w Write, b meta.Bucket) meta.ObjectPropert
 	if s.state.Applied.Level() < meta.Level3 && (t.Access == meta.AccessPublic) == b.Public {
 		t.Access = meta.AccessAsBucket
 	}
-	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.anyHostFlag()
+	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.authorizer.anyHostFlag()
 	return t
 }
 
@@ -25,14 +25,14 @@ func (s *Service) newObjectProperties(w Write, b meta.Bucket) meta.ObjectPropert
 func Locate(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Locate"
 	q := access.To(actions, name, "")
-	if err := s.authorizeAnonymousRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeAnonymousRead(ctx, op, c, q); err != nil {
 		return meta.Bucket{}, err
 	}
 	b, _, err := s.state.Applied.Bucket(name)
 	if err != nil {
 		return meta.Bucket{}, err
 	}
-	return b, s.checkAccess(op, c, b, q)
+	return b, s.authorizer.checkAccess(op, c, b, q)
 }
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
@@ -61,7 +61,7 @@ type Policy struct {
 func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
 	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: slices.Clone(p.Grants), Policy: p.Statements}
 	for i, g := range cmd.Grants {
-		cmd.Grants[i].AnyHost = g.AnyHost && s.anyHostFlag()
+		cmd.Grants[i].AnyHost = g.AnyHost && s.authorizer.anyHostFlag()
 	}
 	if old != nil {
 		cmd.IfText = condition(s, *old)

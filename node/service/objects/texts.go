@@ -31,7 +31,7 @@ func (s *Service) ReplaceText(ctx context.Context, c accounts.Caller, bucket, ki
 
 func (s *Service) writeText(ctx context.Context, c accounts.Caller, cmd meta.SetBucketText) error {
 	cmd.ImportRecord = importRecordOf(ctx)
-	if err := s.requireEach("objects.writeText", c, Name{Bucket: cmd.Bucket}, cmd.Needs()); err != nil {
+	if err := s.authorizer.requireEach("objects.writeText", c, Name{Bucket: cmd.Bucket}, cmd.Needs()); err != nil {
 		return err
 	}
 	return s.state.RunCommandFor(ctx, c, cmd)

@@ -52,7 +52,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 		}
 	}
 	submit := func() (meta.Upload, error) {
-		key, err := s.newObjectKey(ctx, w)
+		key, err := s.cipher.newObjectKey(ctx, w)
 		if err != nil {
 			return meta.Upload{}, err
 		}
@@ -60,7 +60,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 		return state.Submit[meta.Upload](ctx, s.state, c, cmd)
 	}
 	u, err := submit()
-	if s.isEncryptionRequired(ctx, err) {
+	if s.cipher.isEncryptionRequired(ctx, err) {
 		u, err = submit()
 	}
 	return u, content.ExplainQuotaError(err)
@@ -117,7 +117,7 @@ type partSlot struct {
 // checkPart validates a new part of a multipart upload before its body is read. size is the announced size of the part
 // in bytes, or negative if unknown.
 func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, to UploadName, number int, size int64) (partSlot, error) {
-	if err := s.requireCredentials(op, c, toUpload(access.PutObject, to.Bucket, to.Key)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, toUpload(access.PutObject, to.Bucket, to.Key)); err != nil {
 		return partSlot{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
@@ -137,16 +137,16 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 	if err := to.Protection.checkAgrees(u.Upload); err != nil {
 		return partSlot{}, err
 	}
-	if err := s.checkPartAllowed(ctx, u.Upload); err != nil {
+	if err := s.cipher.checkPartAllowed(ctx, u.Upload); err != nil {
 		return partSlot{}, err
 	}
 
 	mode := u.Upload.Encryption.Mode
 	slot := partSlot{
-		destination: destination{bucket: s.guardedBucket(u.Upload), part: number},
+		destination: destination{bucket: s.cipher.guardedBucket(u.Upload), part: number},
 		upload:      u.Upload, claim: content.Claim{Account: u.Upload.Account, Bucket: to.Bucket, Mode: mode},
 	}
-	if slot.key, err = s.unwrap(u.Upload.Encryption, to.Protection.ClientKey); err != nil {
+	if slot.key, err = s.cipher.unwrap(u.Upload.Encryption, to.Protection.ClientKey); err != nil {
 		return partSlot{}, err
 	}
 	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].TakenDown {
@@ -206,7 +206,7 @@ func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upl
 // whether further parts follow. If the upload has a client's key, the checksums need it.
 func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
 	const op = "objects.ListParts"
-	if err := s.authorizeRead(ctx, op, c, toUpload(access.ListParts, n.Bucket, n.Key)); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, op, c, toUpload(access.ListParts, n.Bucket, n.Key)); err != nil {
 		return meta.Upload{}, nil, false, err
 	}
 	read := func(limit int) (meta.UploadState, error) {
@@ -251,7 +251,7 @@ func (s *Service) Uploads(
 func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) ([]meta.Upload, bool, error) {
 	const op = "objects.ListUploads"
 	q := access.To(access.ListUploads, l.Bucket, l.Prefix)
-	if err := s.authorizeRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
 		return nil, false, err
 	}
 	var more bool
@@ -275,7 +275,7 @@ func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, 
 func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n UploadName, parts []Part, cond Condition) (Object, error) {
 	const op = "objects.CompleteUpload"
 	bucket, key, upload := n.Bucket, n.Key, n.ID
-	if err := s.requireCredentials(op, c, toUpload(access.PutObject, bucket, key)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, toUpload(access.PutObject, bucket, key)); err != nil {
 		return Object{}, err
 	}
 	for try := 1; ; try++ {
@@ -338,7 +338,7 @@ func (s *Service) keyForCompletion(u meta.UploadState, client *ClientKey) (objec
 		}
 		e = now.Object.Encryption
 	case slices.ContainsFunc(u.Parts, func(p meta.Part) bool { return p.Checksum.Value != "" }):
-		return s.unwrap(e, client)
+		return s.cipher.unwrap(e, client)
 	}
 	return checkClientKey(e, client)
 }
@@ -464,7 +464,7 @@ func checksumsAgree(a, b meta.ObjectChecksum) bool {
 // second. That time never changes, so Apply need not check it.
 func (s *Service) Abort(ctx context.Context, c accounts.Caller, bucket, key, upload string, begun *int64) error {
 	const op = "objects.Abort"
-	if err := s.requireCredentials(op, c, toUpload(access.AbortUpload, bucket, key)); err != nil {
+	if err := s.authorizer.requireCredentials(op, c, toUpload(access.AbortUpload, bucket, key)); err != nil {
 		return err
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {

@@ -43,7 +43,7 @@ type Version struct {
 func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList) (VersionListing, error) {
 	const op = "objects.Versions"
 	q := access.Request{Actions: access.ListVersions, Bucket: l.Bucket, Name: l.Prefix, Delimiter: l.Delimiter}
-	if err := s.authorizeRead(ctx, op, c, q); err != nil {
+	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
 		return VersionListing{}, err
 	}
 	page, err := readListing(ctx, s, op, c, q, func(budget meta.Budget) (meta.VersionPage, meta.Bucket, error) {
@@ -101,10 +101,10 @@ type Change struct {
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
 	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
-		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.anyHostFlag(), Bypass: change.Bypass,
+		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.authorizer.anyHostFlag(), Bypass: change.Bypass,
 		Import: change.Import, Match: withoutExistence(change.Match),
 	}
-	if err := s.requireEach("objects.Update", c, n, cmd.Needs()); err != nil {
+	if err := s.authorizer.requireEach("objects.Update", c, n, cmd.Needs()); err != nil {
 		return "", err
 	}
 	if change.Tags != nil {
