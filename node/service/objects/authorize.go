@@ -53,9 +53,13 @@ func Admit(ctx context.Context, s *Service, c accounts.Caller, on Resource, q ac
 
 func (a *authorizer) admit(ctx context.Context, c accounts.Caller, on Resource, q access.Request) error {
 	const op = "objects.Admit"
-	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil || on == OnKey {
+	if err := checkCredentials(op, c, anywhere(q.Actions)); err != nil {
 		return err
 	}
+	if on == OnKey {
+		return nil
+	}
+
 	if q.Actions == access.PutObject {
 		q.Encryption = access.NotChosen
 	}
@@ -65,17 +69,23 @@ func (a *authorizer) admit(ctx context.Context, c accounts.Caller, on Resource, 
 	if err := checkCredentials(op, c, q); err != nil {
 		return err
 	}
+
 	return a.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
-		err := a.checkAccess(op, c, b, q)
-		if err == nil || on == OnBucket || access.DecisionOf(err).Denied {
-			return err
+		refusal := a.checkAccess(op, c, b, q)
+		if refusal == nil {
+			return nil
+		}
+		if on == OnBucket || access.DecisionOf(refusal).Denied {
+			return refusal
 		}
 		return a.checkAccess(op, c, b, q.For(access.Enter)) // the operation has its own error for a missing grant
 	})
 }
 
 // checkPolicies refuses a write before any work if a policy forbids it, or its ACL, lock or tags. Apply decides the rest.
-func (a *authorizer) checkPolicies(ctx context.Context, op string, c accounts.Caller, q access.Request, p meta.ObjectProperties) error {
+func (a *authorizer) checkPolicies(
+	ctx context.Context, op string, c accounts.Caller, q access.Request, p meta.ObjectProperties,
+) error {
 	return a.checkOnLatestBucket(ctx, q.Bucket, func(b meta.Bucket) error {
 		d := c.Client().Decide(&b, q)
 		if !d.RefusedByPolicy() {
@@ -94,13 +104,18 @@ func toUpload(actions access.Actions, bucket, key string) access.Request {
 // waits for the latest state: another node may just have created the bucket.
 func (a *authorizer) checkOnLatestBucket(ctx context.Context, bucket string, check func(meta.Bucket) error) error {
 	b, _, err := a.state.Applied.Bucket(bucket)
-	if err != nil || check(b) == nil {
+	if err != nil {
 		return err
 	}
+	if refusal := check(b); refusal == nil {
+		return nil
+	}
+
 	if err := a.state.CatchUp(ctx); err != nil {
 		return err
 	}
-	if b, _, err = a.state.Applied.Bucket(bucket); err != nil {
+	b, _, err = a.state.Applied.Bucket(bucket)
+	if err != nil {
 		return err
 	}
 	return check(b)
@@ -120,11 +135,13 @@ func checkCredentials(op string, c accounts.Caller, q access.Request) error {
 
 // requireCredentials is [checkCredentials] at the start of an operation. It records that the key was used.
 func (a *authorizer) requireCredentials(op string, c accounts.Caller, q access.Request) error {
-	err := checkCredentials(op, c, q)
-	if err == nil || checkCredentials(op, c, anywhere(q.Actions)) == nil {
+	refusal := checkCredentials(op, c, q)
+
+	hasScope := refusal == nil || checkCredentials(op, c, anywhere(q.Actions)) == nil
+	if hasScope {
 		a.accounts.CountUse(c)
 	}
-	return err
+	return refusal
 }
 
 // requireEach is [authorizer.requireCredentials] for each of a command's actions.
@@ -178,7 +195,8 @@ func (a *authorizer) authorizeListing(op string, c accounts.Caller, q access.Req
 // decide decides a request with the permissions that apply on this node. `acl` is that of the object to read, if any.
 func (a *authorizer) decide(c meta.Client, b meta.Bucket, acl meta.ObjectProperties, q access.Request) access.Decision {
 	if c.Account == "" {
-		c, b = c.WithoutCredentials(), a.effective(b)
+		c = c.WithoutCredentials()
+		b = a.effective(b)
 		if !a.hasDomain {
 			acl = acl.WithoutDomain()
 		}
@@ -203,26 +221,36 @@ func refusalError(op string, c accounts.Caller, d access.Decision) error {
 	if d.Allowed {
 		return nil
 	}
+
 	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
-	switch {
-	case c.Account == "":
+	if c.Account == "" {
 		e.Err = access.Refusal{Decision: d}
 		return e
-	case d.Layer != access.ScopeLayer:
-	case !c.Client().Decide(nil, anywhere(d.Actions)).Allowed:
-		e = missingScopeError(op, c, meta.ScopesAllowing(d.Actions))
-	default:
-		e.Text = "This key is restricted to " + strings.Join(c.Objects().Buckets, ", ") + ". A listing requires a prefix within these locations"
 	}
+	if d.Layer != access.ScopeLayer {
+		return d.Explain(e)
+	}
+
+	hasScope := c.Client().Decide(nil, anywhere(d.Actions)).Allowed
+	if !hasScope {
+		return d.Explain(missingScopeError(op, c, meta.ScopesAllowing(d.Actions)))
+	}
+
+	places := strings.Join(c.Objects().Buckets, ", ")
+	e.Text = "This key is restricted to " + places + ". A listing requires a prefix within these locations"
 	return d.Explain(e)
 }
 
 // missingScopeError returns the error for a key that has none of the scopes.
 func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.Error {
 	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
-	if names := strings.Join(scopes, " or "); c.Objects().Allow(meta.ActionLocks) {
-		e.Code, e.Text = "append_only", "This key can only add objects, and lacks the required scope: "+names
-	} else if c.Objects().Acts != 0 {
+	names := strings.Join(scopes, " or ")
+
+	switch {
+	case c.Objects().Allow(meta.ActionLocks):
+		e.Code = "append_only"
+		e.Text = "This key can only add objects, and lacks the required scope: " + names
+	case c.Objects().Acts != 0:
 		e.Text = "This key lacks the required scope: " + names
 	}
 	return e
@@ -230,19 +258,24 @@ func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.E
 
 // withhold removes the parts of o's lock that a Deny hides from the client. An imported key needs an Allow.
 func (o *Object) withhold(c meta.Client, b meta.Bucket, n Name) {
-	if len(b.Policy)+len(c.KeyPolicy)+len(c.SessionPolicy) == 0 {
+	hasPolicy := len(b.Policy)+len(c.KeyPolicy)+len(c.SessionPolicy) > 0
+	if !hasPolicy {
 		return
 	}
+
+	needsAllow := c.Imported != nil
 	denies := func(a access.Actions) bool {
 		d := c.Decide(&b, n.request(a))
-		needsAllow := c.Imported != nil
 		return d.Denied || (needsAllow && !d.Allowed)
 	}
+
 	o.Withheld = denies(access.SeeTags)
 	if denies(access.GetRetention) {
-		o.Withheld, o.Traits.Lock = true, meta.ObjectLock{Hold: o.Traits.Lock.Hold}
+		o.Withheld = true
+		o.Traits.Lock = meta.ObjectLock{Hold: o.Traits.Lock.Hold}
 	}
 	if denies(access.GetLegalHold) {
-		o.Withheld, o.Traits.Lock.Hold = true, false
+		o.Withheld = true
+		o.Traits.Lock.Hold = false
 	}
 }

@@ -89,18 +89,11 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 // commitIncoming stores a spooled body on its owners, and submits the command that `with` builds. It sends nothing and
 // returns [meta.CodeEncryptionRequired] if the body is unencrypted and should not be.
 func (s *Service) commitIncoming(
-	ctx context.Context, c accounts.Caller, claim content.Claim, in incoming, with func(storage.CID, []storage.Receipt) meta.Command,
+	ctx context.Context, c accounts.Caller, claim content.Claim, in incoming,
+	with func(storage.CID, []storage.Receipt) meta.Command,
 ) (meta.ObjectWritten, error) {
-	if in.rest != nil {
-		return meta.ObjectWritten{}, encryptionRequiredError()
-	}
-	if in.plainFor != "" {
-		if err := s.state.Within(ctx, PlaintextLease); err != nil {
-			return meta.ObjectWritten{}, err
-		}
-		if err := s.cipher.checkPlaintextAllowed(in.plainFor); err != nil {
-			return meta.ObjectWritten{}, err
-		}
+	if err := s.cipher.checkMaySend(ctx, in); err != nil {
+		return meta.ObjectWritten{}, err
 	}
 	return content.Commit[meta.ObjectWritten](ctx, s.content, c, claim, in.Received, with)
 }
@@ -113,10 +106,12 @@ func (s *Service) encryptSpooled(ctx context.Context, c accounts.Caller, w Write
 		return Object{}, err
 	}
 	defer func() { _ = spooled.Close() }() // only read
+
 	if in.rest != nil {
 		body.Reader = io.MultiReader(spooled, in.rest)
 	} else {
-		body = plaintext{spooled, in.CID.Size(), func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }}
+		knownSums := func() (string, meta.ObjectChecksum, error) { return in.etag, in.sum, nil }
+		body = plaintext{spooled, in.CID.Size(), knownSums}
 	}
 	return s.putPlaintext(ctx, c, w, body, false)
 }

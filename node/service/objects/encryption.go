@@ -55,7 +55,8 @@ func (p Protection) checkAgrees(u meta.Upload) error {
 	}
 	return &storage.Error{
 		Op: "objects.checkAgrees", Kind: storage.KindInvalid, Code: CodeKeyUnexpected,
-		Text: "The upload was created without x-amz-server-side-encryption, and cannot change that: start a new upload with the header",
+		Text: "The upload was created without x-amz-server-side-encryption, and cannot change that: " +
+			"start a new upload with the header",
 	}
 }
 
@@ -119,23 +120,29 @@ func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket st
 // chooseMode returns how a new object in the bucket b is encrypted. It refuses a protection that it cannot give.
 func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, error) {
 	const op = "objects.chooseMode"
+	if p.ClientKey != nil {
+		if c.state.Applied.Level() < meta.Level5 {
+			return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+		}
+		if b.Encryption.BlocksClientKeys {
+			return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeClientKeysBlocked}
+		}
+		return meta.WithClientKey, nil
+	}
+
 	settings := c.state.Settings().S3
 	switch {
-	case p.ClientKey != nil && c.state.Applied.Level() < meta.Level5:
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-	case p.ClientKey != nil && b.Encryption.BlocksClientKeys:
-		return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeClientKeysBlocked}
-	case p.ClientKey != nil:
-		return meta.WithClientKey, nil
 	case settings.Encryption.Requires(b), p.Cluster && settings.Encryption.IsOn():
 		return meta.WithClusterKey, nil
 	case settings.EncryptedVolumes: // the declaration stands in for encryption
+		return meta.Unencrypted, nil
 	case p.Cluster:
 		return 0, EncryptionOffError()
 	case b.Encryption.ByDefault:
 		return 0, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: CodeEncryptionOff,
-			Text: "The bucket encrypts new objects by default, but the setting s3.encryption is off: ask the operator to turn it on, or delete the bucket's encryption configuration",
+			Text: "The bucket encrypts new objects by default, but the setting s3.encryption is off: " +
+				"ask the operator to turn it on, or delete the bucket's encryption configuration",
 		}
 	}
 	return meta.Unencrypted, nil
@@ -145,65 +152,88 @@ func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, e
 func EncryptionOffError() error {
 	return &storage.Error{
 		Op: "objects.EncryptionOffError", Kind: storage.KindInvalid, Code: CodeEncryptionOff,
-		Text: "This server does not encrypt objects. The operator can turn that on with the setting s3.encryption, or declare with s3.encrypted_volumes that the volumes of all nodes are encrypted",
+		Text: "This server does not encrypt objects. The operator can turn that on with the setting s3.encryption, " +
+			"or declare with s3.encrypted_volumes that the volumes of all nodes are encrypted",
 	}
 }
 
-// newObjectKey returns the key for a new object or upload. It refuses the write, or chooses no encryption, only on
-// up-to-date metadata.
+// newObjectKey returns the key for a new object or upload.
 func (c *cipher) newObjectKey(ctx context.Context, w Write) (objectKey, error) {
+	mode, err := c.chooseLatestMode(ctx, w.Bucket, w.Protection)
+	if err != nil {
+		return objectKey{}, err
+	}
+	if mode == meta.Unencrypted {
+		return objectKey{}, nil
+	}
+	return c.wrap(encryption.NewDataKey(), mode, w.Protection.ClientKey)
+}
+
+// chooseLatestMode is like [cipher.chooseMode], but refuses a write, or chooses no encryption, only on up-to-date
+// metadata.
+func (c *cipher) chooseLatestMode(ctx context.Context, bucket string, p Protection) (meta.EncryptionMode, error) {
 	choose := func() (meta.EncryptionMode, error) {
-		b, _, err := c.state.Applied.Bucket(w.Bucket)
+		b, _, err := c.state.Applied.Bucket(bucket)
 		if err != nil {
 			return 0, err
 		}
-		return c.chooseMode(b, w.Protection)
+		return c.chooseMode(b, p)
 	}
-	mode, err := choose()
-	switch {
-	case err != nil:
-		if err = c.state.CatchUp(ctx); err == nil {
-			mode, err = choose()
+
+	mode, refusal := choose()
+	if refusal != nil {
+		if err := c.state.CatchUp(ctx); err != nil {
+			return 0, err
 		}
-	case mode == meta.Unencrypted:
-		if err = c.awaitEncryptionRules(ctx); err == nil {
-			mode, err = choose()
-		}
+		return choose()
 	}
-	if err != nil || mode == meta.Unencrypted {
-		return objectKey{}, err
+	if mode != meta.Unencrypted {
+		return mode, nil
 	}
-	return c.wrap(encryption.NewDataKey(), mode, w.Protection.ClientKey)
+
+	if err := c.awaitEncryptionRules(ctx); err != nil {
+		return 0, err
+	}
+	return choose()
 }
 
 // wrap wraps a data key with the client's key, or with the newest master key.
 func (c *cipher) wrap(data *encryption.DataKey, mode meta.EncryptionMode, client *ClientKey) (objectKey, error) {
 	if mode == meta.WithClientKey {
-		return objectKey{meta.Encryption{Mode: mode, Wrapped: client.key.Wrap(data)}, data}, nil
+		record := meta.Encryption{Mode: mode, Wrapped: client.key.Wrap(data)}
+		return objectKey{record, data}, nil
 	}
+
 	newest := int64(len(c.state.Applied.MasterKeys()))
 	master, err := c.masterKey(newest)
 	if err != nil {
 		return objectKey{}, err
 	}
-	return objectKey{meta.Encryption{Mode: mode, Master: newest, Wrapped: master.Wrap(data)}, data}, nil
+	record := meta.Encryption{Mode: mode, Master: newest, Wrapped: master.Wrap(data)}
+	return objectKey{record, data}, nil
 }
 
 // isEncryptionRequired reports whether a plain write was refused because its bucket has begun to require encryption
 // meanwhile. The metadata is then up to date.
-func (c *cipher) isEncryptionRequired(ctx context.Context, err error) bool {
-	return storage.CodeOf(err) == meta.CodeEncryptionRequired && c.state.CatchUp(ctx) == nil
+func (c *cipher) isEncryptionRequired(ctx context.Context, refusal error) bool {
+	if storage.CodeOf(refusal) != meta.CodeEncryptionRequired {
+		return false
+	}
+	err := c.state.CatchUp(ctx)
+	return err == nil
 }
 
 // unwrap returns the key that the bytes of an object or upload need. `client` is the key of the request, or nil.
 func (c *cipher) unwrap(e meta.Encryption, client *ClientKey) (objectKey, error) {
-	if e.Mode != meta.WithClusterKey || client != nil {
-		k, err := checkClientKey(e, client)
-		if err == nil && e.Mode == meta.WithClientKey && client == nil {
-			err = KeyMissingError()
-		}
-		return k, err
+	switch {
+	case client != nil:
+		return checkClientKey(e, client)
+	case e.Mode == meta.WithClientKey:
+		return objectKey{record: e}, KeyMissingError()
+	case e.Mode != meta.WithClusterKey:
+		return objectKey{record: e}, nil
 	}
+
 	master, err := c.masterKey(e.Master)
 	if err != nil {
 		return objectKey{}, err
@@ -221,6 +251,7 @@ func checkClientKey(e meta.Encryption, client *ClientKey) (objectKey, error) {
 	case e.Mode != meta.WithClientKey:
 		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeKeyUnexpected}
 	}
+
 	data, err := client.key.Unwrap(e.Wrapped)
 	if err != nil {
 		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeKeyWrong}
@@ -232,7 +263,8 @@ func checkClientKey(e meta.Encryption, client *ClientKey) (objectKey, error) {
 func KeyMissingError() error {
 	return &storage.Error{
 		Op: "objects.KeyMissingError", Kind: storage.KindInvalid, Code: CodeKeyMissing,
-		Text: "The object is encrypted with a key that only its owner has (SSE-C): use an S3 client, and send that key with the request",
+		Text: "The object is encrypted with a key that only its owner has (SSE-C): " +
+			"use an S3 client, and send that key with the request",
 	}
 }
 
@@ -243,15 +275,18 @@ func (c *cipher) masterKey(number int64) (*encryption.WrappingKey, error) {
 	if number < 1 || number > int64(len(all)) {
 		return nil, storage.E(op, storage.KindUnavailable, fmt.Errorf("there is no master key %d", number))
 	}
+
 	sealer, err := c.sealers(cluster.SealMasterKeys)
 	if err != nil {
 		return nil, err
 	}
+
 	key, _, err := encryption.OpenMasterKey(sealer, all[number-1])
 	if err != nil {
 		return nil, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: CodeKeyUnreadable, Err: err,
-			Text: "The node's cluster secret does not unlock the key for encrypted objects: the operator must restore the previous secret",
+			Text: "The node's cluster secret does not unlock the key for encrypted objects: " +
+				"the operator must restore the previous secret",
 		}
 	}
 	return key, nil

@@ -24,12 +24,17 @@ const CodeUploadUnencrypted = "upload_unencrypted"
 
 // awaitEncryptionRules returns once this node has applied every requirement to encrypt that was acknowledged before the call.
 func (c *cipher) awaitEncryptionRules(ctx context.Context) error {
-	if !c.hasMasterKey() {
-		if err := c.state.Within(ctx, PlaintextLease); err != nil || !c.hasMasterKey() {
-			return err
-		}
+	if c.hasMasterKey() {
+		return c.state.CatchUp(ctx)
 	}
-	return c.state.CatchUp(ctx)
+
+	if err := c.state.Within(ctx, PlaintextLease); err != nil {
+		return err
+	}
+	if c.hasMasterKey() { // it has arrived during the wait
+		return c.state.CatchUp(ctx)
+	}
+	return nil
 }
 
 // checkPlaintextAllowed returns [meta.CodeEncryptionRequired] if this node's metadata says so.
@@ -38,11 +43,30 @@ func (c *cipher) checkPlaintextAllowed(bucket string) error {
 	if !setting.IsOn() {
 		return nil
 	}
+
 	b, _, err := c.state.Applied.Bucket(bucket)
-	if err == nil && setting.Requires(b) {
+	if err != nil {
+		return err
+	}
+	if setting.Requires(b) {
 		return encryptionRequiredError()
 	}
-	return err
+	return nil
+}
+
+// checkMaySend returns [meta.CodeEncryptionRequired] if a spooled body is unencrypted and should not be.
+func (c *cipher) checkMaySend(ctx context.Context, in incoming) error {
+	if in.rest != nil {
+		return encryptionRequiredError()
+	}
+	if in.plainFor == "" {
+		return nil
+	}
+
+	if err := c.state.Within(ctx, PlaintextLease); err != nil {
+		return err
+	}
+	return c.checkPlaintextAllowed(in.plainFor)
 }
 
 func encryptionRequiredError() error {
@@ -61,6 +85,7 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 	if g.rest != nil {
 		return 0, io.EOF
 	}
+
 	n, err := g.body.Read(p)
 	if err != nil && err != io.EOF { // an error that only wraps io.EOF means that the body was cut off
 		return n, err
@@ -68,6 +93,7 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 	if n == 0 || g.check() == nil {
 		return n, err
 	}
+
 	g.rest = bytes.NewReader(bytes.Clone(p[:n]))
 	if err == nil {
 		g.rest = io.MultiReader(g.rest, g.body)
@@ -81,7 +107,9 @@ func (c *cipher) guardedBucket(u meta.Upload) string {
 	if u.Encryption.Mode != meta.Unencrypted {
 		return ""
 	}
-	if b, _, err := c.state.Applied.Bucket(u.Bucket); err == nil && b.Level < meta.Level6 {
+
+	b, _, err := c.state.Applied.Bucket(u.Bucket)
+	if err == nil && b.Level < meta.Level6 {
 		return ""
 	}
 	return u.Bucket
@@ -93,6 +121,7 @@ func (c *cipher) checkPartAllowed(ctx context.Context, u meta.Upload) error {
 	if bucket == "" {
 		return nil
 	}
+
 	if err := c.awaitEncryptionRules(ctx); err != nil {
 		return err
 	}

@@ -35,7 +35,9 @@ func (s *Service) IsPublic(b meta.Bucket) bool { return s.Effective(b).HasPublic
 func (s *Service) IsOpen(b meta.Bucket, o Object) bool { return s.authorizer.isOpen(b, o) }
 
 func (a *authorizer) isOpen(b meta.Bucket, o Object) bool {
-	return a.decide(meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}, b, o.Traits, access.To(access.GetObject, b.Name, o.Key)).Allowed
+	anonymous := meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}
+	read := access.To(access.GetObject, b.Name, o.Key)
+	return a.decide(anonymous, b, o.Traits, read).Allowed
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.
@@ -49,5 +51,15 @@ func (s *Service) Knows(bucket string) bool {
 
 // Exists is like [Service.Knows], but also finds a bucket that was just created through another node.
 func (s *Service) Exists(ctx context.Context, bucket string) bool {
-	return s.Knows(bucket) || meta.IsBucketName(bucket) && s.state.CatchUp(ctx) == nil && s.Knows(bucket)
+	if s.Knows(bucket) {
+		return true
+	}
+	if !meta.IsBucketName(bucket) {
+		return false
+	}
+
+	if err := s.state.CatchUp(ctx); err != nil {
+		return false
+	}
+	return s.Knows(bucket)
 }
