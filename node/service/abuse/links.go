@@ -66,6 +66,13 @@ func (t target) takedownItem() meta.Item {
 	return t.Item
 }
 
+// isVisibleToReporters reports whether a visitor may learn that t exists. A presigned link also shows a private object,
+// so [Names].Readable decides about those.
+func (t target) isVisibleToReporters() bool {
+	onlyForOwner := t.Private && t.Item.Kind != meta.ItemObject
+	return !onlyForOwner && !t.Blocked
+}
+
 // String describes t, and begins with a link that names nothing else.
 func (t target) String() string {
 	if t.Item.Kind == meta.ItemObject {
@@ -98,7 +105,7 @@ func (s *Service) resolveLink(ctx context.Context, op, link string, operator boo
 		return target{}, err
 	}
 	found = slices.DeleteFunc(found, func(t target) bool {
-		return !operator && (t.Private && t.Item.Kind != meta.ItemObject || t.Blocked)
+		return !operator && !t.isVisibleToReporters()
 	})
 	if slices.ContainsFunc(found, func(t target) bool { return !t.absent }) {
 		found = slices.DeleteFunc(found, func(t target) bool { return t.absent })

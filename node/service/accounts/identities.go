@@ -185,11 +185,16 @@ func (s *Service) lacksRequiredRoleData(p Purpose, failure error) bool {
 	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == openid.CodeDown
 }
 
+// mayLogInAsUser reports whether a person has a role that opens an account, or needs none.
+func mayLogInAsUser(c openid.Config, person openid.Person) bool {
+	return c.UserRole == "" || person.HasRole(c.UserRole) || person.HasRole(c.AdminRole)
+}
+
 // keyForOIDCIdentity returns the key record that represents a person who logged in at the OpenID Connect
 // provider. It also stores the person's current roles, of which groups follow those in `followed`.
 func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openid.Person, followed []string) (meta.Key, error) {
 	p := s.provider
-	if p.UserRole != "" && !person.HasRole(p.UserRole) && !person.HasRole(p.AdminRole) {
+	if !mayLogInAsUser(p.Config, person) {
 		if err := s.state.RunCommand(ctx, meta.BarIdentity{Issuer: p.Issuer, Subject: person.Subject}); err != nil {
 			return meta.Key{}, err
 		}

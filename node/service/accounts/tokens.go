@@ -47,6 +47,9 @@ func (c Caller) Can(scope string) bool {
 	return c.Scopes&TokenScopesOf([]string{scope, meta.TokenAdmin}) != 0
 }
 
+// administers reports whether the caller is the operator or an administrator of PasteWizard.
+func (c Caller) administers() bool { return c.Operator || c.Can(meta.TokenAdmin) }
+
 // NewToken describes a token of PasteWizard to be made.
 type NewToken struct {
 	Account       string // empty: the caller's own
@@ -75,7 +78,7 @@ type TokenQuery struct {
 // callers get KindForbidden (scope_missing).
 func managesAllTokens(op string, c Caller, scope string) (bool, error) {
 	switch {
-	case c.Operator || c.Can(meta.TokenAdmin):
+	case c.administers():
 		return true, nil
 	case c.session && c.Can(scope):
 		return false, nil
@@ -171,7 +174,7 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 // KindNotFound (token_not_found) if there is no such token.
 func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p TokenPatch) (meta.Key, error) {
 	const op = "accounts.EditToken"
-	if !c.Operator && !c.Can(meta.TokenAdmin) {
+	if !c.administers() {
 		return meta.Key{}, TokenScopeError(op, meta.TokenAdmin)
 	}
 	if p.Name != nil {
@@ -226,7 +229,7 @@ func (s *Service) Creator(token meta.Key) (creator meta.Key, found bool, err err
 // see only those in the given token's account. The result has at most createdMax tokens.
 func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 	within := token.Account
-	if c.Operator || c.Can(meta.TokenAdmin) {
+	if c.administers() {
 		within = ""
 	}
 	tokens, _, err := s.descendantKeys(token.ID, within, 0)
@@ -293,7 +296,7 @@ func (s *Service) parseTokenCursor(op, cursor string) (after int64, err error) {
 // It returns KindNotFound (user_not_found) if there is no such account.
 func (s *Service) AccountByNumber(ctx context.Context, c Caller, number int64) (meta.Account, error) {
 	const op = "accounts.AccountByNumber"
-	if !c.Operator && !c.Can(meta.TokenAdmin) {
+	if !c.administers() {
 		return meta.Account{}, TokenScopeError(op, meta.TokenAdmin)
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.UserNotFound}

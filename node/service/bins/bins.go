@@ -196,8 +196,8 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 	if err != nil {
 		return meta.BinUpdate{}, err
 	}
-	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeUpdate) {
-		if b.Private || !s.state.Settings().JSONBin.PublicUpdate {
+	if !hasRight(c, b, meta.ScopeUpdate) {
+		if !s.allowsPublicUpdate(b) {
 			return meta.BinUpdate{}, accounts.MissingRightError(op, c)
 		}
 		c = accounts.Caller{} // a caller without the right is treated as anonymous
@@ -214,6 +214,16 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 		cmd.CID, cmd.Receipts = cid, r
 		return cmd
 	})
+}
+
+// hasRight reports whether the caller's account owns a bin, and its key has a right.
+func hasRight(c accounts.Caller, b meta.Bin, right string) bool {
+	return c.OwnsBin(b) && c.CanBins(right)
+}
+
+// allowsPublicUpdate reports whether any client may update a bin.
+func (s *Service) allowsPublicUpdate(b meta.Bin) bool {
+	return !b.Private && s.state.Settings().JSONBin.PublicUpdate
 }
 
 // quotaClaimForUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
@@ -237,7 +247,7 @@ func (s *Service) DeleteBin(ctx context.Context, c accounts.Caller, id string, m
 	if err != nil {
 		return meta.Bin{}, err
 	}
-	if !c.OwnsBin(b) || !c.CanBins(meta.ScopeDelete) {
+	if !hasRight(c, b, meta.ScopeDelete) {
 		return meta.Bin{}, accounts.NotAuthorizedError(op)
 	}
 	return accounts.SubmitWithKey[meta.Bin](ctx, s.state, c, meta.DeleteBin{ID: id, IfMatch: m.preconditionFor(b)})

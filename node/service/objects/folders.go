@@ -260,9 +260,8 @@ func (s *Service) moveObject(ctx context.Context, c accounts.Caller, o Object, k
 	return err
 }
 
-// isAlreadyCopied reports whether `key` already holds a copy of o, as after an interrupted move. A copy has the same
-// content, headers, tags and ACL, so that deleting o loses nothing. Any other object there gives KindConflict
-// (name_taken).
+// isAlreadyCopied reports whether `key` already holds a copy of o, as after an interrupted move. Any other object
+// there gives KindConflict (name_taken).
 func (s *Service) isAlreadyCopied(o Object, key string) (found bool, err error) {
 	now := s.state.ClusterTime()
 	to, err := s.state.Applied.Object(o.Bucket, key, "", now)
@@ -273,12 +272,17 @@ func (s *Service) isAlreadyCopied(o Object, key string) (found bool, err error) 
 	if err != nil {
 		return false, err
 	}
-	a, b := from.Object, to.Object
-	if !from.Found || a.CID != b.CID || a.Upload != b.Upload || !a.Encryption.Equal(b.Encryption) || a.Traits.Access != b.Traits.Access ||
-		!slices.Equal(a.Traits.Tags, b.Traits.Tags) || !reflect.DeepEqual(a.Header, b.Header) {
+	if !from.Found || !areCopies(from.Object, to.Object) {
 		return false, nameTakenError(key)
 	}
 	return true, nil
+}
+
+// areCopies reports whether two objects have the same content, headers, tags and ACL, so that deleting one loses nothing.
+func areCopies(a, b meta.Object) bool {
+	sameContent := a.CID == b.CID && a.Upload == b.Upload && a.Encryption.Equal(b.Encryption)
+	sameProperties := a.Traits.Access == b.Traits.Access && slices.Equal(a.Traits.Tags, b.Traits.Tags)
+	return sameContent && sameProperties && reflect.DeepEqual(a.Header, b.Header)
 }
 
 func nameTakenError(key string) error {
