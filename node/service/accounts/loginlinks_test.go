@@ -1,0 +1,112 @@
+package accounts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/node/errcode"
+	"ringbin/node/internal/statetest"
+	"ringbin/node/openid"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+func TestWhoGetsALoginLink(t *testing.T) {
+	t.Parallel()
+	type input struct {
+		mode                    meta.EmailLogin
+		role, smtp, site, email string
+	}
+	// The rate limit is the last check, so refusing there sends no mail.
+	const passed = "rate_limited"
+	r := newProviderRig(t, openid.Config{})
+	r.s.admitEmail = func(string) error { return &storage.Error{Code: passed} }
+
+	for name, row := range map[string]struct {
+		change func(*input)
+		want   string
+	}{
+		"base":               {func(*input) {}, passed},
+		"off":                {func(in *input) { in.mode = meta.EmailLoginOff }, meta.CodeEmailLoginOff},
+		"a required role":    {func(in *input) { in.role = "staff" }, codeProviderOnly},
+		"no mail server":     {func(in *input) { in.smtp = "" }, codeNoMailServer},
+		"HTTP":               {func(in *input) { in.site = "http://notlocalhost" }, codeNoSiteURL},
+		"HTTP to an address": {func(in *input) { in.site = "http://192.0.2.1" }, codeNoSiteURL},
+		"HTTP to loopback":   {func(in *input) { in.site = "http://127.0.0.1" }, passed},
+		"HTTP to localhost":  {func(in *input) { in.site = "http://localhost" }, passed},
+		"a display name":     {func(in *input) { in.email = "x<k@x.test>" }, "invalid_parameter"},
+		"the Kelvin sign":    {func(in *input) { in.email = "\u212a@x.test" }, "invalid_parameter"},
+		"a placeholder":      {func(in *input) { in.email = "admin@LocalHost" }, "invalid_parameter"},
+	} {
+		in := input{mode: meta.EmailLoginOnly, smtp: "mail.test", site: "https://site.test", email: "k@x.test"}
+		row.change(&in)
+		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: &in.mode}})
+		r.s.provider.UserRole = in.role
+		r.s.mails.cfg.Host = in.smtp
+		r.s.siteURL = func() string { return in.site }
+
+		statetest.ExpectCode(t, name, RequestLoginLink(t.Context(), r.s, in.email), row.want)
+	}
+}
+
+func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, meta.LevelNewest)
+	r.s.siteURL = func() string { return "https://site.test" }
+	start := r.st.Now()
+	r.setNow(start)
+	made, err := Invite(t.Context(), r.s, operator, NewInvitation{Account: r.account})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, token, _ := strings.Cut(made.Link, "token=")
+	unknown, _ := newLinkToken()
+
+	for _, step := range []struct {
+		name, token string
+		age         time.Duration
+		want        bool
+	}{
+		{"unknown", unknown, 0, false},
+		{"expired", token, invitationDays * 24 * time.Hour, false},
+		{"valid", token, 0, true},
+		{"used", token, 0, false},
+	} {
+		r.setNow(start + step.age.Milliseconds())
+		cookie, err := RedeemLoginLink(t.Context(), r.s, step.token)
+		if (err == nil) != step.want || err == nil && r.back(cookie).Account != r.account {
+			t.Errorf("%s: %v", step.name, err)
+		}
+	}
+}
+
+func TestWhoGetsARequestedKey(t *testing.T) {
+	t.Parallel()
+	r := newProviderRig(t, openid.Config{})
+	r.s.admitEmail = func(string) error { return nil }
+	r.s.Close(t.Context()) // so that every mail fails
+
+	for _, row := range []struct {
+		mode, smtp string
+		inResponse bool
+		code       string
+	}{
+		{keysOpen, "", true, ""},
+		{keysLog, "", false, ""},
+		{"closed", "", false, errcode.KeyRequestsClosed},
+		{keysOpen, "mail.test", false, errcode.MailFailed},
+		{"closed", "mail.test", false, errcode.MailFailed},
+		{meta.KeysModeOff, "mail.test", false, errcode.KeyRequestsClosed},
+	} {
+		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &row.mode}}})
+		r.s.mails.cfg.Host = row.smtp
+
+		got, err := r.s.RequestKey(t.Context(), "k", "a@example.com")
+		statetest.ExpectCode(t, fmt.Sprint(row), err, row.code)
+		if (got.Secret != "") != row.inResponse || row.inResponse && r.with(got.Secret).Account == r.account {
+			t.Errorf("%v: %+v", row, got)
+		}
+	}
+}
