@@ -30,7 +30,7 @@ func (r Retention) FindUnreadable(ctx context.Context, cids []storage.CID) (Unre
 	if len(stored) == 0 {
 		return Unreadable{}, nil
 	}
-	return r.s.replicas.FindLost(ctx, stored)
+	return r.s.findLost(ctx, stored)
 }
 
 // RenewDue charges a batch of the renewals that are due at a settled date, and pauses those of lost content. If it fails,

@@ -29,6 +29,7 @@ type Service struct {
 	replicas  *replica.Replicator
 	openBlob  BlobOpener
 	confirmAt Confirm
+	findLost  func(context.Context, []storage.CID) (map[storage.CID][]storage.NodeID, error) // only tests change it
 	inUse     blobsInUse
 	spool     *spool.Spool
 	uploads   *fairshare.Pool // slots for uploads whose bytes are being sent to their owners
@@ -62,5 +63,6 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 	return &Service{
 		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: r.Spool, pending: pendingBytes{bytes: map[string]int64{}},
 		uploads: fairshare.New(r.UploadSlots, r.UploadSlots/2), records: fairshare.New(r.RecordBytes, r.RecordBytes/2), openBlob: r.OpenBlob,
+		findLost: replicas.FindLost,
 	}
 }
