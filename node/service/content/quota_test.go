@@ -42,6 +42,9 @@ func TestUploadIsAffordable(t *testing.T) {
 		}
 	}
 
+	unlimited := Incoming{s: s, caller: ann}
+	statetest.ExpectCode(t, "no limit", unlimited.checkCost(t.Context(), held, 60, nil), "")
+
 	late := Incoming{s: s, caller: ann, u: Upload{CostMax: new(int64)}, stored: &storedContent{CID: held}}
 	statetest.ExpectCode(t, "days that follow the body", statetest.ErrorOf3(late.Commit(t.Context(), 60, "")), "max_cost_exceeded")
 }
