@@ -188,7 +188,7 @@ func TestLoginLifetime(t *testing.T) {
 func TestWhoObtainsTemporaryCredentials(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelNewest)
-	_, secret := r.key(APIHashBin)
+	key, secret := r.key(APIHashBin)
 	for name, row := range map[string]struct {
 		change func(*Caller)
 		want   string
@@ -204,6 +204,12 @@ func TestWhoObtainsTemporaryCredentials(t *testing.T) {
 		c := r.with(secret)
 		row.change(&c)
 		statetest.ExpectCode(t, name, statetest.ErrorOf(IssueTemporary(t.Context(), r.s, c, "job", time.Hour, nil)), row.want)
+	}
+
+	r.setNow(key.Expires - 1)
+	made, err := IssueTemporary(t.Context(), r.s, r.with(secret), "job", time.Hour, nil)
+	if err != nil || made.Expires != key.Expires {
+		t.Errorf("they expire at %d, and their key at %d: %v", made.Expires, key.Expires, err)
 	}
 }
 

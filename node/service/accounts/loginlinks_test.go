@@ -49,6 +49,11 @@ func TestWhoGetsALoginLink(t *testing.T) {
 
 		statetest.ExpectCode(t, name, RequestLoginLink(t.Context(), r.s, in.email), row.want)
 	}
+
+	statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: new(meta.EmailLoginOnly)}})
+	r.s.provider = nil
+	r.s.mails.cfg.Host = ""
+	statetest.ExpectCode(t, "no provider either", CheckEmailLogin(r.s), codeNoMailServer)
 }
 
 func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
