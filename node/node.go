@@ -501,7 +501,7 @@ func (n *Node) openRaft() error {
 
 func raftStuckError(err error) error {
 	return &storage.Error{
-		Op: "node.raft", Kind: storage.KindInternal, Err: err,
+		Op: "node.openRaft", Kind: storage.KindInternal, Err: err,
 		Text: "Raft cannot make progress on this node: restart the node, after freeing disk space if the disk is full",
 	}
 }
