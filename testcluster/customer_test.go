@@ -31,7 +31,6 @@ import (
 // operator does nothing.
 func TestCustomerInBrowser(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := &customer{person: newPerson(t), service: openPublicService(t), email: "ann@example.com"}
 	u.do("sit at a desk", browser.Emulate(browser.Screens[0]))
 	content := bytes.Repeat([]byte("A thesis. "), 1000)

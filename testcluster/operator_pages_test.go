@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -14,11 +15,13 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
+// reloadPause keeps a browser that waits for a change from starving the nodes.
+const reloadPause = 500 * time.Millisecond
+
 // TestOperatorDrainsInBrowser drains a node on the operator's page and changes its mind, and reads there
 // what a lost node and a lost quorum mean.
 func TestOperatorDrainsInBrowser(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	c := testcluster.Start(t, 4, testcluster.Options{})
@@ -42,6 +45,7 @@ func TestOperatorDrainsInBrowser(t *testing.T) {
 			if strings.Contains(body, text) {
 				return
 			}
+			time.Sleep(reloadPause)
 		}
 		t.Fatalf("the page never has %q", text)
 	}

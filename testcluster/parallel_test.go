@@ -6,10 +6,10 @@ import (
 	"ringbin/testcluster/internal/leaks"
 )
 
-// runBesideOthers is t.Parallel for a test that may start a browser or a server before its cluster. It postpones the
+// runBesideOthers is t.Parallel for a test that may start a server or a command before its cluster. It postpones the
 // search for leaked goroutines until those have stopped, too.
 //
-// Tests that measure time, keep all cores busy or create network namespaces do not call it, and run alone.
+// A test runs alone if it measures time, creates network namespaces, or keeps all cores busy, as a browser does.
 func runBesideOthers(t *testing.T) {
 	t.Helper()
 	t.Parallel()

@@ -22,7 +22,6 @@ import (
 // show the click. Then one node is killed, and everything must still work.
 func TestProcessBrowser(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

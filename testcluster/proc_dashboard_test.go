@@ -69,7 +69,6 @@ const sendAgain = `(() => {
 // majority is left, and while the node itself is down. No text is lost, and the pages say what happened.
 func TestDashboardWithoutLeader(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	key, leader := p.Account(100), p.WaitLeader()

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -33,6 +34,7 @@ func (p person) reloads(url string, texts ...string) {
 		seen := p.text()
 		for _, text := range texts {
 			if !strings.Contains(seen, text) {
+				time.Sleep(reloadPause)
 				return fmt.Sprintf("%q is missing on %s", text, seen)
 			}
 		}
@@ -65,7 +67,6 @@ var apiNames = regexp.MustCompile(`(?i)HashBin|Paste69|JSONBin|PasteWizard`)
 // no page names an API outside its small print and the descriptions of settings.
 func TestProcessPlainWords(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)
@@ -101,7 +102,6 @@ func TestProcessPlainWords(t *testing.T) {
 // what waits and what happened, and takes the paste down. The killed node comes back, and has the same record.
 func TestProcessOperatorsMorning(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	p.Account(1250)
@@ -131,7 +131,6 @@ func TestProcessOperatorsMorning(t *testing.T) {
 // taken, the target can be changed, and the row has the clicks from before and after.
 func TestProcessShortLinkRows(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := newPerson(t)
 	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
 	base := "http://" + p.Addr(0)

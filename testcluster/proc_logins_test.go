@@ -134,7 +134,6 @@ func (p person) signsIn(name string) {
 // nodes. Keys and the token work before the provider starts and after it has stopped.
 func TestLoginThroughRealProvider(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	provider := newRealProvider(t)
 	u := newPerson(t)
 	p := testcluster.StartProcessesWith(t, testcluster.Build(t), 3, testcluster.ProcessOptions{Args: func(int) []string {

@@ -17,7 +17,6 @@ import (
 // encrypted paste. The browser reads what "ringbin paste --encrypt" made. No log has a key.
 func TestProcessSecrets(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	u := newPerson(t)
 	program := testcluster.Build(t)
 	p := testcluster.StartProcesses(t, program, 3)

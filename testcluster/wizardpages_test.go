@@ -115,7 +115,6 @@ func (w *wizardSite) wantPage(what string, want int64, parts ...string) func(sta
 // paste is burned on every node.
 func TestBurnPage(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	w := newWizardSite(t, 2)
 	const content = "burn me: <b>once</b>"
 	path, short := w.paste(`{"content":"` + content + `","burn_after_read":1,"title":"Secret"}`)
@@ -152,7 +151,6 @@ func TestBurnPage(t *testing.T) {
 // burn-after-read paste still shows its warning.
 func TestPasswordPage(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	w := newWizardSite(t, 2)
 	path, _ := w.paste(`{"content":"locked text","password":"open sesame","language":"markdown"}`)
 	w.wantPage("form", 403, "Password required", "!locked text", "!Invalid")(w.open(0, path))
@@ -181,7 +179,6 @@ func (w *wizardSite) login(node int, path, key string) (status int64, text strin
 // pastes are visible only after a login.
 func TestKeysPage(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	w := newWizardSite(t, 2)
 	private, _ := w.paste(`{"content":"mine alone","privacy":"private"}`)
 	w.wantPage("private", 404, "Paste not found")(w.open(0, private))
@@ -212,7 +209,6 @@ func TestKeysPage(t *testing.T) {
 // and finds the token's requests in the logs.
 func TestAdminPages(t *testing.T) {
 	testenv.Long(t)
-	runBesideOthers(t)
 	w := newWizardSite(t, 3)
 	w.paste(`{"content":"x"}`)
 	call(t, w.c.Operator(1), http.MethodPatch, "/api/admin/accounts/"+w.account, `{"role":"admin"}`, nil)
