@@ -1,22 +1,20 @@
 package standby
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/node/internal/blobfetch"
 	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 )
 
-// fetchersMax limits the concurrent requests for content.
+// fetchersMax limits the concurrent requests for single blobs.
 const fetchersMax = 8
 
 // thoroughness is what it takes for a stored blob to count as present.
@@ -63,41 +61,49 @@ type download struct {
 // fetch stores blobs durably, except for those that it returns.
 func (s *site) fetch(ctx context.Context, from Source, cids []storage.CID, mark blob.Mark) (shortfall, error) {
 	d := &download{from: from, store: s.store, mark: mark, partials: &s.partials}
-	if err := forEachParallel(ctx, fetchersMax, d.packBundles(cids), d.fetchBundle); err != nil {
+	fetcher := blobfetch.Fetcher{RequireBundles: true}
+	if err := fetcher.Fetch(ctx, from, d, blobfetch.ListOf(cids)); err != nil {
 		return shortfall{}, err
 	}
 
-	err := forEachParallel(ctx, fetchersMax, d.singly, d.fetchSingly)
+	err := d.fetchEach(ctx, d.singly, fetchersMax)
 	if storage.KindOf(err) == storage.KindFull { // concurrent downloads reserve more space than they need in the end
 		d.short = shortfall{}
-		err = forEachParallel(ctx, 1, s.selectAbsent(ctx, d.singly, indexed), d.fetchSingly)
+		err = d.fetchEach(ctx, s.selectAbsent(ctx, d.singly, indexed), 1)
 	}
-	return d.short, cmp.Or(err, context.Cause(ctx))
+	if err != nil {
+		return d.short, err
+	}
+	return d.short, context.Cause(ctx)
 }
 
-func forEachParallel[T any](ctx context.Context, limit int, all []T, each func(context.Context, T) error) error {
+// Store implements blobfetch.Target.
+func (d *download) Store(ctx context.Context, blobs []storage.VerifiedBlob) error {
+	for _, result := range d.store.PutAll(ctx, blobs, d.mark) {
+		if result.Err != nil {
+			return result.Err
+		}
+	}
+	return nil
+}
+
+// Download implements blobfetch.Target. The blobs wait until all bundles are stored, so that their reservations take
+// no space from those.
+func (d *download) Download(_ context.Context, cids ...storage.CID) error {
+	d.note(&d.singly, cids...)
+	return nil
+}
+
+func (d *download) fetchEach(ctx context.Context, cids []storage.CID, concurrency int) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(limit)
-	for i := 0; i < len(all) && ctx.Err() == nil; i++ {
-		g.Go(func() error { return each(ctx, all[i]) })
+	g.SetLimit(concurrency)
+	for _, cid := range cids {
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() error { return d.fetchSingly(ctx, cid) })
 	}
 	return g.Wait()
-}
-
-// packBundles groups the small blobs, and leaves the others to be fetched singly.
-func (d *download) packBundles(cids []storage.CID) (bundles [][]storage.CID) {
-	var size int64
-	for _, cid := range cids {
-		if cid.Size() > storage.BundledMax {
-			d.singly = append(d.singly, cid)
-			continue
-		}
-		if size += cid.Size(); bundles == nil || size > storage.FetchBytesMax || len(bundles[len(bundles)-1]) == storage.BundleBlobsMax {
-			bundles, size = append(bundles, nil), cid.Size()
-		}
-		bundles[len(bundles)-1] = append(bundles[len(bundles)-1], cid)
-	}
-	return bundles
 }
 
 func (d *download) note(list *[]storage.CID, cids ...storage.CID) {
@@ -106,38 +112,12 @@ func (d *download) note(list *[]storage.CID, cids ...storage.CID) {
 	*list = append(*list, cids...)
 }
 
-func (d *download) fetchBundle(ctx context.Context, cids []storage.CID) error {
-	bundle, err := d.from.Bundle(ctx, cids)
-	if errors.Is(err, io.ErrUnexpectedEOF) { // unlike a bundle, single downloads resume
-		d.note(&d.singly, cids...)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	if len(bundle) != len(cids) {
-		return fmt.Errorf("the primary has sent %d blobs instead of %d", len(bundle), len(cids))
-	}
-	var verified []storage.VerifiedBlob
-	for i, cid := range cids {
-		if v, err := storage.VerifyBlob(cid, bundle[i]); err == nil {
-			verified = append(verified, v)
-		} else {
-			d.note(&d.singly, cid)
-		}
-	}
-	for _, result := range d.store.PutAll(ctx, verified, d.mark) {
-		err = cmp.Or(err, result.Err)
-	}
-	return err
-}
-
 func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
 	err := d.copyBlob(ctx, cid)
 	switch {
-	case storage.KindOf(err) == storage.KindGone:
+	case blobfetch.IsErased(err):
 		d.note(&d.short.erased, cid)
-	case storage.KindOf(err) == storage.KindNotFound, storage.CodeOf(err) == storage.CodeHashMismatch:
+	case blobfetch.IsUnreadable(err), storage.CodeOf(err) == storage.CodeHashMismatch:
 		d.note(&d.short.unreadable, cid)
 	default:
 		return err
@@ -148,7 +128,11 @@ func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
 // copyBlob continues an earlier download if it can.
 func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
 	remote, ok := d.from.(resume.RemoteCluster)
-	if !ok || !d.partials.acquire(cid) {
+	if !ok {
+		return d.copyWholeBlob(ctx, cid)
+	}
+	acquired := d.partials.acquire(cid)
+	if !acquired {
 		return d.copyWholeBlob(ctx, cid)
 	}
 
