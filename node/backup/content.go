@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringbin/node/internal/blobfetch"
 	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -67,7 +68,7 @@ func (b *backup) copyUntilConsistent(ctx context.Context, check bool) (*meta.FSM
 			return nil, err
 		}
 		r := &round{backup: b, inventory: files, check: check, deleted: map[storage.CID]bool{}, missing: []storage.CID{}}
-		err = forEachLiveBlobParallel(ctx, fsm, r.copyAndCountBlob)
+		err = r.copyLiveBlobs(ctx, fsm)
 		slices.SortFunc(r.missing, storage.CID.Compare)
 		if err == nil && number == 1 && b.o.Check {
 			err = r.repairBlobsOfLogs(ctx)
@@ -96,6 +97,7 @@ type round struct {
 
 	inventory inventory
 	check     bool
+	fetcher   blobfetch.Fetcher
 
 	mu      sync.Mutex // protects the fields below and the backup's report
 	done    int64
@@ -123,96 +125,129 @@ const (
 	blobFetched                // this round fetched it
 	blobDeleted
 	blobMissing
+	blobAbsent // it has yet to be copied
 )
 
-// copyAndCountBlob copies a blob unless the backup has it, and counts the outcome.
-func (r *round) copyAndCountBlob(ctx context.Context, cid storage.CID) error {
-	result, damaged, err := r.ensureBlob(ctx, cid)
-	if err != nil {
+// copyLiveBlobs copies those blobs of a snapshot that the backup lacks.
+func (r *round) copyLiveBlobs(ctx context.Context, fsm *meta.FSM) error {
+	live := func(ctx context.Context, each func(context.Context, storage.CID) error) error {
+		return forEachLiveBlobParallel(ctx, fsm, each)
+	}
+	job := copyJob{from: r.o.Source, blobs: live, lookUp: r.lookUpBlob, record: r.recordLiveBlob}
+	return r.copyAbsentBlobs(ctx, &r.fetcher, job)
+}
+
+// recordLiveBlob is recordBlob for a blob that the snapshot needs.
+func (r *round) recordLiveBlob(cid storage.CID, result outcome) error {
+	if err := r.recordBlob(cid, result); err != nil {
 		return err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if damaged {
-		r.report.Damaged++
-	}
 	switch result {
 	case blobKept:
 		r.kept++
-	case blobCopied:
-	case blobFetched:
-		r.report.Fetched++
-		r.report.FetchedBytes += cid.Size()
 	case blobDeleted:
 		if len(r.deleted) <= burnsMax {
 			r.deleted[cid] = true
 		}
 	case blobMissing:
 		r.missing = append(r.missing, cid)
+	case blobCopied, blobFetched, blobAbsent:
 	}
-	if r.done++; r.o.Progress != nil {
+
+	r.done++
+	if r.o.Progress != nil {
 		r.o.Progress(r.done, r.report.Blobs)
 	}
 	return nil
 }
 
-// ensureBlob copies a blob unless the backup has it. It also reports whether the backup had it with wrong bytes.
-func (r *round) ensureBlob(ctx context.Context, cid storage.CID) (result outcome, damaged bool, err error) {
-	name, size := r.storedName(r.blobName(cid)), r.storedSize(cid.Size())
+// recordBlob enters an outcome into the inventory and the report.
+func (r *round) recordBlob(cid storage.CID, result outcome) error {
+	if result == blobKept || result == blobCopied {
+		return nil
+	}
+
+	name := r.storedName(r.blobName(cid))
+	if result != blobFetched {
+		return r.inventory.remove(name)
+	}
+	if err := r.inventory.set(name, fileInfo{r.storedSize(cid.Size()), fileFetched}); err != nil {
+		return err
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Fetched++
+	r.report.FetchedBytes += cid.Size()
+	return nil
+}
+
+// lookUpBlob returns blobAbsent unless the backup has a blob. It counts those that it finds with wrong bytes.
+func (r *round) lookUpBlob(ctx context.Context, cid storage.CID) (outcome, error) {
+	name := r.storedName(r.blobName(cid))
 	file, err := r.inventory.get(name)
 	switch {
 	case err != nil:
-		return 0, false, err
-	case file.size != size:
+		return 0, err
+	case file.size != r.storedSize(cid.Size()):
+		return blobAbsent, nil
 	case file.state == fileFetched:
-		return blobCopied, false, nil
+		return blobCopied, nil
 	case file.state == fileChecked || !r.check:
-		return blobKept, false, nil
-	default:
-		if err = r.checkBlob(ctx, cid); err == nil {
-			return blobKept, false, r.inventory.set(name, fileInfo{size, fileChecked})
-		}
-		if damaged = isMissingOrCorrupt(err); !damaged {
-			return 0, false, err
-		}
+		return blobKept, nil
 	}
-	if result, err = r.copyBlob(ctx, r.o.Source, cid); err != nil {
-		return 0, false, err
+
+	err = r.checkBlob(ctx, cid)
+	if err == nil {
+		return blobKept, r.inventory.set(name, fileInfo{file.size, fileChecked})
 	}
-	if result != blobFetched {
-		return result, damaged, r.inventory.remove(name)
+	if !isMissingOrCorrupt(err) {
+		return 0, err
 	}
-	return result, damaged, r.inventory.set(name, fileInfo{size, fileFetched})
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.report.Damaged++
+	return blobAbsent, nil
 }
 
-// copyBlob copies a blob from the source into the backup.
-func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (result outcome, err error) {
+// copyBlob copies a blob into the backup with a request of its own. It counts as missing if the source cannot read it,
+// or sends no intact copy in fetchTriesMax attempts. A broken connection says nothing about it, and is an error.
+func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (outcome, error) {
+	var fault error // of the source
 	for range fetchTriesMax {
-		var body io.ReadCloser
-		if body, err = resume.OpenBlob(ctx, from, cid); storage.KindOf(err) == storage.KindNotFound {
-			break
-		}
-		if storage.KindOf(err) == storage.KindGone {
+		body, err := resume.OpenBlob(ctx, from, cid)
+		if blobfetch.IsErased(err) {
 			return blobDeleted, nil
+		}
+		if blobfetch.IsUnreadable(err) {
+			fault = err
+			break
 		}
 		if err != nil {
 			return 0, err
 		}
+
 		checked := newBlobReader(body, cid)
 		err = a.writeFile(ctx, a.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
-		if checked.err == nil {
+
+		fault = checked.err
+		if fault == nil {
 			return blobFetched, err
 		}
-		err = checked.err
-		if errors.Is(err, resume.ErrInterrupted) {
-			return 0, storage.E("backup.copyBlob", storage.KindUnavailable, err)
+		if errors.Is(fault, resume.ErrInterrupted) {
+			return 0, storage.E("backup.copyBlob", storage.KindUnavailable, fault)
 		}
 	}
+
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
 	}
-	a.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", err)
+	a.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", fault)
 	return blobMissing, nil
 }
 

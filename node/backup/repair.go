@@ -142,28 +142,14 @@ func (r *round) repairBlobsOfLogs(ctx context.Context) error {
 	}
 	for _, log := range all {
 		err := readInOrder(ctx, log, segmentsAtOnce, r.inspectSegment, func(f inspectedSegment) error {
-			return forEachOfBlobsParallel(ctx, f.blobs, r.repairBlob)
+			job := copyJob{from: r.o.Source, blobs: inParallel(f.blobs), lookUp: r.lookUpBlob, record: r.recordBlob}
+			return r.copyAbsentBlobs(ctx, &r.fetcher, job)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (r *round) repairBlob(ctx context.Context, cid storage.CID) error {
-	result, damaged, err := r.ensureBlob(ctx, cid)
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if damaged {
-		r.report.Damaged++
-	}
-	if result == blobFetched {
-		r.report.Fetched++
-		r.report.FetchedBytes += cid.Size()
-	}
-	return err
 }
 
 // runLogChecks reads the segments since the last snapshot again and again, on average at the pace of writing them.

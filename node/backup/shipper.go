@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/node/feed"
+	"ringbin/node/internal/blobfetch"
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
@@ -33,6 +34,7 @@ type shipper struct {
 
 	o            FollowOptions
 	cluster, log string
+	fetcher      blobfetch.Fetcher
 	unreadable   chan storage.CID
 	// checked is set once a snapshot has shown that the target is not one of the cluster's own buckets, where every
 	// write would cause another.
@@ -261,33 +263,55 @@ func (s *shipper) copyBlobs(ctx context.Context, next *segment) error {
 			burnable[cid] = true
 		}
 	}
+
 	var mu sync.Mutex // protects next
-	return forEachOfBlobsParallel(ctx, next.blobs(), func(ctx context.Context, cid storage.CID) error {
-		result, err := s.ensureBlob(ctx, cid)
+	record := func(cid storage.CID, result outcome) error {
 		mu.Lock()
 		defer mu.Unlock()
+		if needsRetry(result, len(s.unreadable)) {
+			s.retryLater(cid)
+		}
+
 		switch {
-		case err == nil && result == blobKept && len(s.unreadable) < retriesMax/2:
-			s.retryLater(cid) // a store can carry out a deletion after its request has timed out
-		case err != nil, result == blobKept, result == blobFetched:
+		case result == blobKept, result == blobFetched:
 		case result == blobDeleted && burnable[cid]:
 			next.Burned = append(next.Burned, cid)
 		default:
 			next.Missing = append(next.Missing, cid)
 		}
-		return err
-	})
+		return nil
+	}
+
+	job := copyJob{from: s.o.Source, blobs: inParallel(next.blobs()), lookUp: s.lookUpBlob, record: record}
+	return s.copyAbsentBlobs(ctx, &s.fetcher, job)
+}
+
+// needsRetry reports whether a segment's blob joins the `waiting` ones. That includes a blob that the target seemed to
+// have, because a store can carry out a deletion after its request has timed out.
+func needsRetry(result outcome, waiting int) bool {
+	if result == blobKept {
+		return waiting < retriesMax/2
+	}
+	return result == blobMissing
+}
+
+func (s *shipper) lookUpBlob(ctx context.Context, cid storage.CID) (outcome, error) {
+	size, err := s.files.size(ctx, s.storedName(s.blobName(cid)))
+	if err != nil {
+		return 0, err
+	}
+	if size != s.storedSize(cid.Size()) {
+		return blobAbsent, nil
+	}
+	return blobKept, nil
 }
 
 func (s *shipper) ensureBlob(ctx context.Context, cid storage.CID) (outcome, error) {
-	if size, err := s.files.size(ctx, s.storedName(s.blobName(cid))); err != nil || size == s.storedSize(cid.Size()) {
-		return blobKept, err
+	result, err := s.lookUpBlob(ctx, cid)
+	if err != nil || result != blobAbsent {
+		return result, err
 	}
-	result, err := s.copyBlob(ctx, s.o.Source, cid)
-	if result == blobMissing {
-		s.retryLater(cid)
-	}
-	return result, err
+	return s.copyBlob(ctx, s.o.Source, cid)
 }
 
 func (s *shipper) retryLater(cid storage.CID) {
@@ -305,7 +329,8 @@ func (s *shipper) retryUnreadable(ctx context.Context) error {
 		cids[i] = <-s.unreadable
 	}
 	return forEachOfBlobsParallel(ctx, cids, func(ctx context.Context, cid storage.CID) error {
-		if _, err := s.ensureBlob(ctx, cid); err != nil {
+		result, err := s.ensureBlob(ctx, cid)
+		if err != nil || result == blobMissing {
 			s.retryLater(cid)
 		}
 		return nil

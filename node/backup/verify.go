@@ -318,7 +318,7 @@ func forEachBlobParallel(
 	g, ctx := errgroup.WithContext(ctx)
 	slots := semaphore.NewWeighted(fetchersMax)
 	err := list(ctx, func(cid storage.CID) error {
-		taken := min(cid.Size()/slotBytes+1, slotsPerBlob)
+		taken := slotsFor(cid)
 		if slots.Acquire(ctx, taken) != nil {
 			return ctx.Err()
 		}
@@ -333,3 +333,6 @@ func forEachBlobParallel(
 	}
 	return err
 }
+
+// slotsFor returns how many of the fetchersMax slots the transfer of a blob takes.
+func slotsFor(cid storage.CID) int64 { return min(cid.Size()/slotBytes+1, slotsPerBlob) }

@@ -1,0 +1,109 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ringbin/node/feed"
+	"ringbin/node/internal/blobfetch"
+	"ringbin/storage"
+)
+
+// bundlingSource is a cluster that serves bundles, unless it has a refusal.
+type bundlingSource struct {
+	*followRig
+
+	refusal error
+	singles atomic.Int64 // successful requests
+}
+
+func (s *bundlingSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
+	body, err := s.followRig.Blob(ctx, cid)
+	if err == nil {
+		s.singles.Add(1)
+	}
+	return body, err
+}
+
+func (s *bundlingSource) Bundle(_ context.Context, cids []storage.CID) (feed.Bundle, error) {
+	bundle := make(feed.Bundle, len(cids))
+	for i, cid := range cids {
+		if _, fails := s.failing[cid]; !fails {
+			bundle[i] = s.blobs[cid]
+		}
+	}
+	return bundle, s.refusal
+}
+
+func TestBundlesChangeOnlyTheNumberOfRequests(t *testing.T) {
+	t.Parallel()
+	const count = 10
+	for _, refusal := range []error{nil, errors.New("404")} {
+		withFollowRig(t, func(r *followRig) {
+			source := &bundlingSource{followRig: r, refusal: refusal}
+			r.s.o.Source = source
+			var intact []storage.CID
+			for i := range count {
+				intact = append(intact, r.put(strconv.Itoa(i), strconv.Itoa(i)).Blobs[0])
+			}
+			lost := r.put("lost", "lost").Blobs[0]
+			r.failing[lost] = storage.KindNotFound
+			checkAndRemoveBlobs := func() {
+				if singles := source.singles.Swap(0); refusal == nil && singles > 1 {
+					r.t.Errorf("%d blobs were requested singly", singles)
+				}
+				for _, cid := range intact {
+					if !bytes.Equal(r.files.state()[r.a.blobName(cid)], r.blobs[cid]) {
+						r.t.Errorf("refusal %v: blob %s is not stored", refusal, cid)
+					}
+					r.files.set(r.a.blobName(cid), nil)
+				}
+			}
+
+			r.ship()
+			if missing := r.s.segments.end().missing; missing != 1 || len(r.s.unreadable) != 1 {
+				r.t.Errorf("refusal %v: %d blobs are missing, and %d are tried again", refusal, missing, len(r.s.unreadable))
+			}
+			checkAndRemoveBlobs()
+
+			report := r.snapshot()
+			if report.Fetched != count || report.Kept != 0 || !slices.Equal(report.Missing, []storage.CID{lost}) {
+				r.t.Errorf("refusal %v: %+v", refusal, report)
+			}
+			checkAndRemoveBlobs()
+		})
+	}
+}
+
+func TestSingleRequestsKeepTheSnapshotProtected(t *testing.T) {
+	t.Parallel()
+	withFollowRig(t, func(r *followRig) {
+		const periods, blobsPerPeriod = 3, 4
+		var cids []storage.CID
+		for i := range periods * blobsPerPeriod {
+			cid, _ := r.store(strconv.Itoa(i))
+			cids = append(cids, cid)
+		}
+		source := &bundlingSource{followRig: r}
+
+		r.must(r.a.copyAbsentBlobs(r.t.Context(), new(blobfetch.Fetcher), copyJob{
+			from:  source,
+			blobs: blobfetch.ListOf(cids),
+			lookUp: func(context.Context, storage.CID) (outcome, error) {
+				time.Sleep(renewEvery / blobsPerPeriod)
+				return blobAbsent, nil
+			},
+			record: func(storage.CID, outcome) error { return nil },
+		}))
+		if singles := source.singles.Load(); singles != periods {
+			r.t.Errorf("%d single requests in %d periods", singles, periods)
+		}
+	})
+}
