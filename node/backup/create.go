@@ -194,7 +194,7 @@ func (b *backup) runSteps(ctx context.Context) error {
 			return err
 		}
 	}
-	if b.o.Prune && len(b.report.Missing) == 0 { // an older backup may have the missing blobs
+	if b.mayPrune() {
 		if err := b.pruneUnderLock(ctx); err != nil {
 			b.report.NotPruned = ErrorMessage(err)
 		}

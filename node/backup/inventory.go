@@ -79,6 +79,11 @@ func (i inventory) get(name string) (fileInfo, error) {
 	return file, storage.Wrap(op, storage.KindInternal, closer.Close())
 }
 
+func (i inventory) has(name string) (bool, error) {
+	file, err := i.get(name)
+	return file.size >= 0, err
+}
+
 func (i inventory) set(name string, file fileInfo) error {
 	value := binary.AppendVarint([]byte{byte(file.state)}, file.size)
 	return storage.Wrap("backup.set", storage.KindInternal, i.db.Set([]byte(name), value, pebble.NoSync))

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,33 +24,38 @@ type pruningPlan struct {
 	dropsLogs bool // also the expired segments after a kept snapshot go; see mustDropLogs
 }
 
-func (b *backup) planPruning(ctx context.Context) (p pruningPlan, err error) {
-	if p.all, err = b.rereadCatalog(ctx); err != nil { // another process may have finished a backup after this one
-		return p, err
+func (b *backup) planPruning(ctx context.Context) (pruningPlan, error) {
+	all, err := b.rereadCatalog(ctx) // another process may have finished a backup after this one
+	if err != nil {
+		return pruningPlan{}, err
 	}
+
 	for _, l := range b.earlier {
-		if !p.all.has(l.number) {
-			return p, unsteadyError(l.number)
+		if !all.has(l.number) {
+			return pruningPlan{}, unsteadyError(l.number)
 		}
 	}
-	return b.planFor(ctx, p.all)
+	return b.planFor(ctx, all)
 }
 
-func (b *backup) planFor(ctx context.Context, all catalog) (p pruningPlan, err error) {
-	p.all = all
-	if p.logs, err = b.listLogs(ctx); err != nil {
-		return p, err
+func (b *backup) planFor(ctx context.Context, all catalog) (pruningPlan, error) {
+	stored, err := b.listLogs(ctx)
+	if err != nil {
+		return pruningPlan{}, err
 	}
-	if len(p.logs) > 0 && b.o.Keep == 0 {
-		return p, badOptionError("prune", "it would remove the whole history of a continuous backup: set a retention period with --keep instead")
+	if len(stored) > 0 && b.o.Keep == 0 {
+		return pruningPlan{}, badOptionError("prune",
+			"it would remove the whole history of a continuous backup: set a retention period with --keep instead")
 	}
-	p.kept, p.due = b.backupsToKeep(p.all, p.logs)
-	return p, nil
+
+	kept, due := b.backupsToKeep(all, stored)
+	return pruningPlan{all: all, kept: kept, logs: stored, due: due}, nil
 }
 
 func (b *backup) checkNoOtherManifest(ctx context.Context, known catalog) error {
 	return b.files.list(ctx, snapshotsDir, func(name string, _ int64) error {
-		if number, isManifest, ours := b.parseSnapshotName(name); ours && isManifest && !known.has(number) {
+		number, isManifest, ours := b.parseSnapshotName(name)
+		if ours && isManifest && !known.has(number) {
 			return unsteadyError(number)
 		}
 		return nil
@@ -60,17 +64,26 @@ func (b *backup) checkNoOtherManifest(ctx context.Context, known catalog) error 
 
 // unsteadyError is for a manifest that only some listings have. Its absence must not cost the files that it names.
 func unsteadyError(number uint64) error {
-	return &storage.Error{Op: "backup.prune", Kind: storage.KindUnavailable, Text: fmt.Sprintf("backup %d has appeared or vanished during this run: the next one tries again", number)}
+	text := fmt.Sprintf("backup %d has appeared or vanished during this run: the next one tries again", number)
+	return &storage.Error{Op: "backup.prune", Kind: storage.KindUnavailable, Text: text}
 }
+
+// mayPrune is false after an incomplete backup, because an older one may have the missing blobs.
+func (b *backup) mayPrune() bool { return b.o.Prune && len(b.report.Missing) == 0 }
 
 // pruneUnderLock is prune. A follower takes the lock only if there is work, because its successor would have to wait for it.
 func (b *backup) pruneUnderLock(ctx context.Context) error {
 	if b.joined {
 		return inUseError(b.address, nil)
 	}
+
 	if b.shipper != nil {
-		if p, err := b.planPruning(ctx); err != nil || !p.due {
+		p, err := b.planPruning(ctx)
+		if err != nil {
 			return err
+		}
+		if !p.due {
+			return nil
 		}
 	}
 	return b.files.withLock(ctx, pruning, b.prune)
@@ -83,17 +96,24 @@ func (b *backup) prune(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = needed.close() }() // it is thrown away
+
 	var tail segmentFile
 	if b.shipper != nil { // before the listing, so that every segment is either listed or spared
 		defer b.shipper.stopSparing()
-		if tail, err = b.shipper.startSparing(ctx, needed); err != nil {
+		tail, err = b.shipper.startSparing(ctx, needed)
+		if err != nil {
 			return err
 		}
 	}
+
 	p, err := b.planPruning(ctx)
-	if err != nil || !p.due {
+	if err != nil {
 		return err
 	}
+	if !p.due {
+		return nil
+	}
+
 	if err := b.markKeptBackups(ctx, p, needed); err != nil {
 		return err
 	}
@@ -103,7 +123,9 @@ func (b *backup) prune(ctx context.Context) error {
 	if err := b.checkNoOtherManifest(ctx, p.all); err != nil {
 		return err
 	}
-	if err := b.writeLatestManifest(ctx, p.all); err != nil { // an overlapping run may have left the name of an expired backup there
+
+	// An overlapping run may have left the name of an expired backup in manifest.json.
+	if err := b.writeLatestManifest(ctx, p.all); err != nil {
 		return err
 	}
 	return b.removeUnneeded(ctx, p, needed)
@@ -125,7 +147,8 @@ func (b *backup) markKeptBackups(ctx context.Context, p pruningPlan, needed inve
 func (b *backup) blockedBy(l Listed, err error) error {
 	text := fmt.Sprintf("backup %s: %s", l.Name, ErrorMessage(err))
 	if isMissingOrCorrupt(err) && !l.Default {
-		text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s, which gives up the moments and the content that only it has", b.storedName(manifestName(l.Name)))
+		text += fmt.Sprintf(". Pruning resumes when that backup expires, or when you delete %s, "+
+			"which gives up the moments and the content that only it has", b.storedName(manifestName(l.Name)))
 	}
 	return &storage.Error{Op: "backup.prune", Kind: storage.KindOf(err), Text: text}
 }
@@ -137,33 +160,65 @@ func (b *backup) removeUnneeded(ctx context.Context, p pruningPlan, needed inven
 	if p.dropsLogs {
 		bases = nil
 	}
-	for _, step := range []struct {
-		folder string
-		takes  func(name string) bool
-	}{
-		{snapshotsDir, func(name string) bool { _, isManifest, ours := b.parseSnapshotName(name); return ours && isManifest }},
-		{snapshotsDir, func(name string) bool { _, _, ours := b.parseSnapshotName(name); return ours }},
-		{logsDir, func(name string) bool { f, ours := b.parseSegmentName(name); return ours && b.hasExpired(f, bases) }},
+	isExpiredSegment := func(name string) bool {
+		f, ours := b.parseSegmentName(name)
+		return ours && b.hasExpired(f, bases)
+	}
+
+	steps := []pruningStep{
+		{snapshotsDir, b.isManifestFile},
+		{snapshotsDir, b.isSnapshotFile},
+		{logsDir, isExpiredSegment},
 		{chunksDir, isContentFile},
 		{archiveBlobs, isContentFile},
-	} {
-		remove := b.files.removeAll
-		if step.folder == archiveBlobs && b.shipper != nil {
-			remove = b.shipper.removeBetweenRounds
-		}
-		removed, err := remove(ctx, step.folder, func(name string) (bool, error) {
-			file, err := needed.get(name)
-			return file.size < 0 && step.takes(name), err
-		})
-		if step.folder != chunksDir { // a snapshot counts as one file
-			b.report.Pruned += removed
-		}
+	}
+	for _, step := range steps {
+		removeErr := b.removeFiles(ctx, step, needed)
 		// Without the sync, a power loss could bring back a manifest whose files the next step has removed.
-		if err = cmp.Or(err, b.files.sync()); err != nil {
-			return err
+		syncErr := b.files.sync()
+		if removeErr != nil {
+			return removeErr
+		}
+		if syncErr != nil {
+			return syncErr
 		}
 	}
 	return nil
+}
+
+// pruningStep selects one kind of file. Files that no backup has written are of no kind, and stay.
+type pruningStep struct {
+	folder string
+	takes  func(name string) bool
+}
+
+func (b *backup) removeFiles(ctx context.Context, step pruningStep, needed inventory) error {
+	remove := b.files.removeAll
+	if step.folder == archiveBlobs && b.shipper != nil {
+		remove = b.shipper.removeBetweenRounds
+	}
+
+	removed, err := remove(ctx, step.folder, func(name string) (bool, error) {
+		isNeeded, err := needed.has(name)
+		if err != nil {
+			return false, err
+		}
+		return !isNeeded && step.takes(name), nil
+	})
+	if step.folder != chunksDir { // a snapshot counts as one file
+		b.report.Pruned += removed
+	}
+	return err
+}
+
+func (a *archive) isManifestFile(name string) bool {
+	_, isManifest, ours := a.parseSnapshotName(name)
+	return ours && isManifest
+}
+
+func (a *archive) isSnapshotFile(name string) bool {
+	_, _, ours := a.parseSnapshotName(name)
+	return ours
 }
 
 // age returns the age of something with two dates. A single wrong clock must not delete backups, so it is the lower one
@@ -177,34 +232,72 @@ func isContentFile(name string) bool {
 	return is
 }
 
-// backupsToKeep returns the backups that stay, and whether it is time to prune. Only a backup that was finished before
-// this run took its snapshot can expire, so a run never removes the result of a run that overlapped it.
+// backupsToKeep returns the backups that stay, and whether it is time to prune.
 func (b *backup) backupsToKeep(c catalog, all logs) (kept catalog, due bool) {
-	earlier := map[string]bool{}
+	r := retention{keep: b.o.Keep, own: b.report.Name, earlier: map[string]bool{}, rivals: b.recentRivals(c, all)}
 	for _, l := range b.earlier {
-		earlier[l.Name] = true
+		r.earlier[l.Name] = true
 	}
-	spared := b.recentRivals(c, all)
-	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
-	removable := func(l Listed) bool {
-		mayBeNewest := l.Default || l.Name == b.report.Name || spared.has(l.number)
-		return earlier[l.Name] && !mayBeNewest && (l.err == nil || isMissingOrCorrupt(l.err))
-	}
-	age := func(l Listed) time.Duration { return b.ageOfLastMoment(l, c, all) }
+
+	ages := make([]time.Duration, len(c))
 	var oldest time.Duration
-	var lastExpired uint64 // a damaged manifest has no date, so it expires with the first backup after it
-	for _, l := range c {
-		if removable(l) && l.err == nil && age(l) > b.o.Keep {
-			oldest, lastExpired = max(oldest, age(l)), max(lastExpired, l.number)
+	for i, l := range c {
+		if l.err != nil || !r.mayRemove(l) {
+			continue
+		}
+		ages[i] = b.ageOfLastMoment(l, c, all)
+		if ages[i] > r.keep {
+			oldest = max(oldest, ages[i])
+			r.lastExpired = max(r.lastExpired, l.number)
 		}
 	}
-	for _, l := range c {
-		expired := b.o.Keep == 0 || l.err == nil && age(l) > b.o.Keep || l.err != nil && l.number < lastExpired
-		if !expired || !removable(l) {
+
+	for i, l := range c {
+		goes := r.mayRemove(l) && r.hasExpired(l, ages[i])
+		if !goes {
 			kept = append(kept, l)
 		}
 	}
-	return kept, b.o.Keep == 0 || oldest > b.o.Keep+b.o.Keep/keepSlack
+	return kept, r.isDue(oldest)
+}
+
+// retention is what decides whether a backup stays.
+type retention struct {
+	keep        time.Duration   // 0: every backup has expired
+	own         string          // the name of this run's backup
+	earlier     map[string]bool // the backups that were finished before this run took its snapshot
+	rivals      catalog
+	lastExpired uint64 // the highest number of a readable backup that goes
+}
+
+// mayRemove reports whether a backup may go once it has expired.
+func (r retention) mayRemove(l Listed) bool {
+	if !r.earlier[l.Name] { // its run has overlapped this one
+		return false
+	}
+
+	mayBeNewest := l.Default || l.Name == r.own || r.rivals.has(l.number)
+	if mayBeNewest {
+		return false
+	}
+
+	// A manifest of a newer format stays, and stops the pruning: it is unknown which files it needs.
+	return l.err == nil || isMissingOrCorrupt(l.err)
+}
+
+func (r retention) hasExpired(l Listed, age time.Duration) bool {
+	if r.keep == 0 {
+		return true
+	}
+	if l.err != nil { // a damaged manifest has no date, so it expires with the first backup after it
+		return l.number < r.lastExpired
+	}
+	return age > r.keep
+}
+
+// isDue reports whether it is time to prune. `oldest` is the highest age of a backup that would go.
+func (r retention) isDue(oldest time.Duration) bool {
+	return r.keep == 0 || oldest > r.keep+r.keep/keepSlack
 }
 
 // rivalKeptFor is how long the operator has to notice that a copy of a node, and not a rollback, has made the newest backup.
@@ -215,11 +308,16 @@ func (b *backup) recentRivals(c catalog, all logs) catalog {
 	if c.defaultIndex() < 0 {
 		return nil
 	}
-	rivals := pruningPlan{all: c, logs: all}.rivalsOfNewest()
-	rivals = slices.DeleteFunc(rivals, func(l Listed) bool {
-		return l.Cluster != c.cluster() || b.ageOfLastMoment(l, c, all) > rivalKeptFor
-	})
-	return append(rivals, b.recentlyDisplaced(c, all)...)
+
+	var recent catalog
+	plan := pruningPlan{all: c, logs: all}
+	for _, l := range plan.rivalsOfNewest() {
+		isOwnCluster := l.Cluster == c.cluster()
+		if isOwnCluster && b.ageOfLastMoment(l, c, all) <= rivalKeptFor {
+			recent = append(recent, l)
+		}
+	}
+	return append(recent, b.recentlyDisplaced(c, all)...)
 }
 
 // recentlyDisplaced returns the ends of the histories behind which the newest one has begun, however old they are and
@@ -251,13 +349,19 @@ func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) er
 	if l.err != nil {
 		return l.err
 	}
+
 	add := func(name string) error { return to.set(b.storedName(name), fileInfo{}) }
-	if err := errors.Join(add(manifestName(l.Name)), add(l.snapshotName())); err != nil {
+	if err := add(manifestName(l.Name)); err != nil {
 		return err
 	}
+	if err := add(l.snapshotName()); err != nil {
+		return err
+	}
+
 	if l.Format >= formatChunked {
 		return b.markChunkedSnapshot(ctx, l.Manifest, to)
 	}
+
 	if err := b.copySnapshot(ctx, l.Manifest); err != nil {
 		return err
 	}
@@ -276,21 +380,33 @@ func (a *archive) markChunkedSnapshot(ctx context.Context, m Manifest, to invent
 	if err != nil {
 		return err
 	}
+
 	var unread []storage.CID
 	for _, cid := range lists {
 		name := a.storedName(a.contentName(chunksDir, cid))
 		file, err := to.get(name)
-		if err = cmp.Or(err, to.set(name, fileInfo{state: fileChecked})); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := to.set(name, fileInfo{state: fileChecked}); err != nil {
 			return err
 		}
 		if file.state != fileChecked {
 			unread = append(unread, cid)
 		}
 	}
-	return cmp.Or(a.markContent(to, chunksDir, state), readInOrder(ctx, unread, fetchersMax, a.readChunk, func(list []byte) error {
+
+	if err := a.markContent(to, chunksDir, state); err != nil {
+		return err
+	}
+
+	return readInOrder(ctx, unread, fetchersMax, a.readChunk, func(list []byte) error {
 		blobs, err := packedCIDs(list).unpack()
-		return cmp.Or(err, a.markContent(to, archiveBlobs, blobs))
-	}))
+		if err != nil {
+			return err
+		}
+		return a.markContent(to, archiveBlobs, blobs)
+	})
 }
 
 func (a *archive) markContent(to inventory, folder string, cids []storage.CID) error {
