@@ -39,9 +39,11 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 	if _, err := b.checkEncryptionKey(ctx); err != nil {
 		return err
 	}
-	if b.earlier, err = b.readCatalog(ctx); err != nil {
+	b.earlier, err = b.readCatalog(ctx)
+	if err != nil {
 		return err
 	}
+
 	at := b.earlier.defaultIndex()
 	if at < 0 || b.earlier[at].IncompleteReason() != "" {
 		return nil
@@ -56,6 +58,7 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { _ = needed.close() }() // it is thrown away
+
 	if err := b.markLiveContent(ctx, needed); err != nil {
 		return err
 	}
@@ -72,7 +75,8 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 		return err
 	}
 
-	if p.dropsLogs, err = b.mustDropLogs(ctx, p, needed, lacking); err != nil {
+	p.dropsLogs, err = b.mustDropLogs(ctx, p, needed, lacking)
+	if err != nil {
 		return err
 	}
 	if !p.dropsLogs {
@@ -80,6 +84,7 @@ func (b *backup) pruneWithoutNewBackup(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if err := b.checkNoOtherManifest(ctx, p.all); err != nil {
 		return err
 	}
@@ -104,10 +109,16 @@ func (b *backup) checkHasAllFiles(ctx context.Context, m Manifest) error {
 	err = stores.ForEachLiveBlob(ctx, fsm, func(blob meta.Blob) error {
 		name := b.storedName(b.blobName(blob.CID))
 		file, err := stored.get(name)
-		if err != nil || file.size == b.storedSize(blob.CID.Size()) || slices.Contains(m.Burned, blob.CID) {
+		if err != nil {
 			return err
 		}
-		return &storage.Error{Op: "backup.checkHasAllFiles", Kind: storage.KindCorrupt, Text: "some of its content is missing, so the older backups are kept"}
+
+		isStored := file.size == b.storedSize(blob.CID.Size())
+		if isStored || slices.Contains(m.Burned, blob.CID) {
+			return nil
+		}
+		const text = "some of its content is missing, so the older backups are kept"
+		return &storage.Error{Op: "backup.checkHasAllFiles", Kind: storage.KindCorrupt, Text: text}
 	})
 	return errors.Join(err, fsm.Close())
 }
@@ -141,20 +152,27 @@ func (b *backup) planForFullTarget(ctx context.Context) (pruningPlan, error) {
 	if err != nil {
 		return p, err
 	}
-	head, err := b.readManifest(ctx, manifestFile) // it cannot be replaced now, so its backup stays
+	head, err := b.readManifest(ctx, manifestFile)
 	if err != nil && !isMissingOrCorrupt(err) {
 		return p, err
 	}
 
-	unexpired, newest := p.kept, p.all.defaultIndex()
+	p.kept = p.keptAtFullTarget(head.Name)
+	return p, nil
+}
+
+// keptAtFullTarget returns p.kept and the expired backups that stay because no new one takes their place. `head` is the
+// backup in manifest.json, which cannot be replaced now.
+func (p pruningPlan) keptAtFullTarget(head string) (kept catalog) {
+	newest := p.all.defaultIndex()
 	rivals := p.rivalsOfNewest()
-	p.kept = nil
 	for i, l := range p.all {
-		if unexpired.has(l.number) || i >= newest || l.Name == head.Name || rivals.has(l.number) {
-			p.kept = append(p.kept, l)
+		mayBeNewest := i >= newest || rivals.has(l.number)
+		if p.kept.has(l.number) || mayBeNewest || l.Name == head {
+			kept = append(kept, l)
 		}
 	}
-	return p, nil
+	return kept
 }
 
 // rivalsOfNewest returns the backups that have the best state if the newest one was made by a stale clone.
@@ -162,9 +180,11 @@ func (p pruningPlan) rivalsOfNewest() (rivals catalog) {
 	for _, end := range newTimeline(p.all, p.logs).rivals() {
 		rivals = append(rivals, end.base)
 	}
+
 	furthest := p.all[p.all.defaultIndex()]
 	for _, l := range p.all {
-		if l.IncompleteReason() == "" && compareLogPositions(l.Manifest, furthest.Manifest) > 0 {
+		isComplete := l.IncompleteReason() == ""
+		if isComplete && compareLogPositions(l.Manifest, furthest.Manifest) > 0 {
 			furthest = l
 		}
 	}
@@ -172,36 +192,43 @@ func (p pruningPlan) rivalsOfNewest() (rivals catalog) {
 }
 
 // mustDropLogs reports whether the log after the newest snapshot has to go, because the content that only it names fills
-// the target. That log has the newest restorable state, so it is the last resort: no other backup may be left, all of it
-// must have expired, and the `lacking` bytes of a new backup must fit into its place.
+// the target. The `lacking` bytes of a new backup must fit into its place.
 func (b *backup) mustDropLogs(ctx context.Context, p pruningPlan, needed inventory, lacking int64) (bool, error) {
-	if len(p.all) > 1 || len(p.logs) == 0 {
-		return false, nil
-	}
-	for _, log := range p.logs {
-		if slices.ContainsFunc(log, b.isRetained) {
-			return false, nil
-		}
-	}
-
-	if in, remote := b.files.(*bucket); remote && in.versionsKept != "" { // a deletion frees nothing there
+	if !b.mayDropLogs(p) {
 		return false, nil
 	}
 
 	room := b.usableFreeBytes(lacking)
+	addIfUnneeded := func(name string, size int64) error {
+		isNeeded, err := needed.has(name)
+		if !isNeeded {
+			room += size
+		}
+		return err
+	}
 	for _, folder := range []string{logsDir, archiveBlobs} {
-		err := b.files.list(ctx, folder, func(name string, size int64) error {
-			file, err := needed.get(name)
-			if file.size < 0 {
-				room += size
-			}
-			return err
-		})
-		if err != nil {
+		if err := b.files.list(ctx, folder, addIfUnneeded); err != nil {
 			return false, err
 		}
 	}
 	return room >= lacking, nil
+}
+
+// mayDropLogs makes the log the last resort, because it has the newest restorable state: no other backup may be left,
+// and all of it must have expired.
+func (b *backup) mayDropLogs(p pruningPlan) bool {
+	if len(p.all) > 1 || len(p.logs) == 0 {
+		return false
+	}
+	for _, log := range p.logs {
+		if slices.ContainsFunc(log, b.isRetained) {
+			return false
+		}
+	}
+
+	in, remote := b.files.(*bucket)
+	freesNothing := remote && in.versionsKept != ""
+	return !freesNothing
 }
 
 // usableFreeBytes returns the free space of a full target. If that seems to suffice, a quota or the inodes are the limit.

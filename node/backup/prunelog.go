@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"path"
@@ -19,13 +18,15 @@ import (
 func (b *backup) ageOfLastMoment(base Listed, c catalog, all logs) time.Duration {
 	var later []time.Duration
 	for _, l := range c {
-		if base.Log != "" && l.Log == base.Log && l.Index > base.Index {
+		isInSameLog := base.Log != "" && l.Log == base.Log
+		if isInSameLog && l.Index > base.Index {
 			later = append(later, b.age(l.Created, l.Time))
 		}
 	}
 	if later != nil {
 		return slices.Max(later)
 	}
+
 	age := b.age(base.Created, base.Time)
 	for _, f := range all[base.Log] {
 		if f.last > base.Index {
@@ -38,11 +39,16 @@ func (b *backup) ageOfLastMoment(base Listed, c catalog, all logs) time.Duration
 // checkNewOldestBase reads the chunks of a snapshot whose predecessor in its log is about to go. Until then, that one can
 // stand in for it.
 func (b *backup) checkNewOldestBase(ctx context.Context, p pruningPlan, l Listed) error {
-	if before, found := p.all.baseFor(l.Log, l.Index-1); !found || p.kept.has(before.number) {
+	before, found := p.all.baseFor(l.Log, l.Index-1)
+	if !found || p.kept.has(before.number) {
 		return nil
 	}
+
 	state, _, err := b.readChunkIndex(ctx, l.Manifest)
-	return cmp.Or(err, readInOrder(ctx, state, fetchersMax, b.readChunk, func([]byte) error { return nil }))
+	if err != nil {
+		return err
+	}
+	return readInOrder(ctx, state, fetchersMax, b.readChunk, func([]byte) error { return nil })
 }
 
 func (b *backup) ageOfSegment(f segmentFile) time.Duration {
@@ -63,19 +69,34 @@ func (b *backup) isRetained(f segmentFile) bool {
 // markNeededLogs adds the blobs of all segments that stay to an inventory. It fails if a segment that a kept snapshot
 // leads to is missing or damaged, because its blobs are then unknown. `tail` is the last one that this process has written.
 func (b *backup) markNeededLogs(ctx context.Context, kept catalog, all logs, tail segmentFile, to inventory) error {
-	ends := map[string]uint64{tail.log: tail.last} // how far each log is known to go
-	for _, l := range slices.Backward(kept) {
-		log := all[l.Log]
-		ends[l.Log] = max(ends[l.Log], l.Index, log.end().last)
-		if reached := max(l.Index, log.following(l.Index).end().last); l.Log != "" && reached < ends[l.Log] {
-			return blockedByLog(replayError("the segment after index %d of log %s is missing", reached, l.Log))
+	if err := checkLogsUnbroken(kept, all, tail); err != nil {
+		return blockedByLog(err)
+	}
+
+	hasExpired := func(f segmentFile) bool { return b.hasExpired(f, kept) }
+	markBlobs := func(s *segment) error { return b.markContent(to, archiveBlobs, s.blobs()) }
+	for _, log := range all {
+		staying := slices.DeleteFunc(slices.Clone(log), hasExpired)
+		if err := readInOrder(ctx, staying, segmentsAtOnce, b.readSegment, markBlobs); err != nil {
+			return blockedByLog(err)
 		}
 	}
-	for _, log := range all {
-		staying := slices.DeleteFunc(slices.Clone(log), func(f segmentFile) bool { return b.hasExpired(f, kept) })
-		err := readInOrder(ctx, staying, segmentsAtOnce, b.readSegment, func(s *segment) error { return b.markContent(to, archiveBlobs, s.blobs()) })
-		if err != nil {
-			return blockedByLog(err)
+	return nil
+}
+
+// checkLogsUnbroken returns an error unless the listed segments lead from each kept snapshot to the end of its log.
+func checkLogsUnbroken(kept catalog, all logs, tail segmentFile) error {
+	ends := map[string]uint64{tail.log: tail.last} // how far each log is known to go
+	for _, l := range slices.Backward(kept) {
+		if l.Log == "" {
+			continue
+		}
+
+		log := all[l.Log]
+		ends[l.Log] = max(ends[l.Log], l.Index, log.end().last)
+		reached := max(l.Index, log.following(l.Index).end().last)
+		if reached < ends[l.Log] {
+			return replayError("the segment after index %d of log %s is missing", reached, l.Log)
 		}
 	}
 	return nil
@@ -85,7 +106,8 @@ func blockedByLog(err error) error {
 	if !isMissingOrCorrupt(err) {
 		return err
 	}
-	return &storage.Error{Op: "backup.prune", Kind: storage.KindCorrupt, Text: ErrorMessage(err) + ". Pruning resumes when that part of the log expires"}
+	text := ErrorMessage(err) + ". Pruning resumes when that part of the log expires"
+	return &storage.Error{Op: "backup.prune", Kind: storage.KindCorrupt, Text: text}
 }
 
 // Shipping continues during pruning, and may rely on an expired blob because a client has uploaded the same content again.
@@ -94,7 +116,8 @@ func blockedByLog(err error) error {
 // startSparing makes the rounds add their blobs to `needed`, and returns the last segment before those.
 func (s *shipper) startSparing(ctx context.Context, needed inventory) (tail segmentFile, err error) {
 	err = s.inTurn(ctx, func() error {
-		s.spared, tail = &needed, s.segments.end()
+		s.spared = &needed
+		tail = s.segments.end()
 		return s.spare(s.lastBlobs) // the store may still carry out a write that has failed
 	})
 	return tail, err
@@ -117,26 +140,43 @@ func (s *shipper) spare(blobs []storage.CID) error {
 
 // removeBetweenRounds is files.removeAll for the blobs. It takes the turn for a few seconds at a time, and decides about
 // each file again while it has the turn.
-func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneeded func(name string) (bool, error)) (total int64, err error) {
+func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneeded func(string) (bool, error)) (int64, error) {
+	left, err := s.listFoldersWith(ctx, folder, unneeded)
+	if err != nil {
+		return 0, err
+	}
+
+	var total int64
+	removeSome := func() error {
+		began := time.Now()
+		for len(left) > 0 && time.Since(began) < segmentEvery/2 {
+			removed, err := s.files.removeAll(ctx, left[0], unneeded)
+			total += removed
+			if err != nil {
+				return err
+			}
+			left = left[1:]
+		}
+		return nil
+	}
+
+	for len(left) > 0 {
+		if err := s.inTurn(ctx, removeSome); err != nil {
+			return total, err
+		}
+	}
+	return total, nil
+}
+
+// listFoldersWith returns the sorted folders below `parent` that have a matching file.
+func (a *archive) listFoldersWith(ctx context.Context, parent string, matches func(string) (bool, error)) ([]string, error) {
 	folders := map[string]bool{}
-	err = s.files.list(ctx, folder, func(name string, _ int64) error {
-		goes, err := unneeded(name)
-		if goes {
+	err := a.files.list(ctx, parent, func(name string, _ int64) error {
+		isMatch, err := matches(name)
+		if isMatch {
 			folders[path.Dir(name)] = true
 		}
 		return err
 	})
-	for left := slices.Sorted(maps.Keys(folders)); len(left) > 0 && err == nil; {
-		err = s.inTurn(ctx, func() error {
-			for began := time.Now(); len(left) > 0 && time.Since(began) < segmentEvery/2; left = left[1:] {
-				removed, err := s.files.removeAll(ctx, left[0], unneeded)
-				total += removed
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	return total, err
+	return slices.Sorted(maps.Keys(folders)), err
 }
