@@ -164,7 +164,8 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	const op = "backup.checkLocks"
 	written := map[string]time.Time{}
 	err := b.forEachObject(ctx, locksDir, func(o minio.ObjectInfo) error {
-		if written[o.Key] = o.LastModified; len(written) > locksMax {
+		written[o.Key] = o.LastModified
+		if len(written) > locksMax {
 			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf("the backup has more than %d locks: stop all backups to it, and delete only its folder %s", locksMax, locksDir)}
 		}
 		return nil
@@ -172,20 +173,45 @@ func (b *bucket) checkLocks(ctx context.Context, own string, u use) error {
 	if err != nil {
 		return err
 	}
+
 	now, listed := written[own]
 	if !listed {
 		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: fmt.Sprintf("the store at %s does not list an object that was just written", b.host)}
 	}
+
 	for name, at := range written {
-		switch left := b.lease - now.Sub(at); {
-		case name == own || name == b.ownName:
-		case left < 0:
+		left := b.lease - now.Sub(at)
+		switch b.judgeLock(name, own, left, u) {
+		case lockHarmless:
+		case lockExpired:
 			_ = b.remove(ctx, name) // if this fails, the expired lock is still ignored
-		case u == pruning || strings.HasSuffix(name, pruneSuffix):
+		case lockConflicts:
 			return lockedError(name, left)
 		}
 	}
 	return nil
+}
+
+// lockVerdict is what a listed lock means for an operation.
+type lockVerdict int
+
+const (
+	lockHarmless lockVerdict = iota
+	lockExpired
+	lockConflicts
+)
+
+// judgeLock examines a lock that has `left` of its lease. `own` is the lock that this process has written for u.
+func (b *bucket) judgeLock(name, own string, left time.Duration, u use) lockVerdict {
+	switch {
+	case name == own || name == b.ownName:
+		return lockHarmless
+	case left < 0:
+		return lockExpired
+	case u == pruning || strings.HasSuffix(name, pruneSuffix):
+		return lockConflicts
+	}
+	return lockHarmless
 }
 
 func lockedError(lock string, left time.Duration) error {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -31,7 +30,9 @@ func (b *bucket) removeObject(ctx context.Context, o minio.ObjectInfo) error {
 	if err := b.checkLockLease(); err != nil {
 		return err
 	}
-	err := b.wrapS3Error(ctx, "backup.remove", b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID}))
+
+	err := b.client.RemoveObject(ctx, b.name, o.Key, minio.RemoveObjectOptions{VersionID: o.VersionID})
+	err = b.wrapS3Error(ctx, "backup.remove", err)
 	if storage.KindOf(err) == storage.KindNotFound {
 		return nil
 	}
@@ -53,17 +54,24 @@ func (b *bucket) detectVersioning(ctx context.Context) {
 	if b.versioned.Load() {
 		return
 	}
-	if v, err := b.client.GetBucketVersioning(ctx, b.name); err == nil && v.Status != "" { // not all stores and keys allow the request
+	v, err := b.client.GetBucketVersioning(ctx, b.name)
+	if err == nil && v.Status != "" { // not all stores and keys allow the request
 		b.versioned.Store(true)
 	}
 }
 
 // removeOldVersions removes the versions that each run leaves behind by renewing locks and replacing manifest.json.
 func (b *bucket) removeOldVersions(ctx context.Context) {
-	b.removeVersions(ctx, locksDir+"/", func(o minio.ObjectInfo) (bool, error) { return !o.IsLatest || o.IsDeleteMarker, nil })
-	b.removeVersions(ctx, manifestFile, func(o minio.ObjectInfo) (bool, error) {
-		return !o.IsLatest && (o.Key == manifestFile || o.Key == manifestFile+sealedSuffix), nil
-	})
+	b.removeVersions(ctx, locksDir+"/", func(o minio.ObjectInfo) (bool, error) { return !isVisible(o), nil })
+	b.removeVersions(ctx, manifestFile, func(o minio.ObjectInfo) (bool, error) { return isReplacedManifest(o), nil })
+}
+
+// isVisible reports whether an entry in a listing of versions is what a read of its key returns.
+func isVisible(o minio.ObjectInfo) bool { return o.IsLatest && !o.IsDeleteMarker }
+
+func isReplacedManifest(o minio.ObjectInfo) bool {
+	isManifest := o.Key == manifestFile || o.Key == manifestFile+sealedSuffix
+	return isManifest && !o.IsLatest
 }
 
 // removeVersions deletes versions and delete markers, and returns how many of them were current versions. A failure
@@ -72,19 +80,25 @@ func (b *bucket) removeVersions(ctx context.Context, start string, filter object
 	if !b.versioned.Load() {
 		return 0
 	}
+
 	// Markers go last, since removing one would bring back a version that could not be deleted.
 	hasMarkers := false
 	current, err := b.removeListedObjects(ctx, start, true, func(o minio.ObjectInfo) (bool, error) {
 		goes, err := filter(o)
-		hasMarkers = hasMarkers || goes && o.IsDeleteMarker
-		return goes && !o.IsDeleteMarker, err
+		if goes && o.IsDeleteMarker {
+			hasMarkers = true
+			return false, err
+		}
+		return goes, err
 	})
 	if err == nil && hasMarkers {
 		_, err = b.removeListedObjects(ctx, start, true, filter)
 	}
-	if err != nil {
-		b.versionsKept = cmp.Or(b.versionsKept, fmt.Sprintf("bucket %s keeps deleted files as noncurrent versions, which ringbin could not remove (%s). "+
-			"Allow the key to list and delete versions, or add a lifecycle rule that expires noncurrent versions", b.name, ErrorMessage(err)))
+
+	if err != nil && b.versionsKept == "" {
+		b.versionsKept = fmt.Sprintf("bucket %s keeps deleted files as noncurrent versions, which ringbin could not remove (%s). "+
+			"Allow the key to list and delete versions, or add a lifecycle rule that expires noncurrent versions",
+			b.name, ErrorMessage(err))
 	}
 	return current
 }
@@ -94,12 +108,15 @@ func (b *bucket) removeVersions(ctx context.Context, start string, filter object
 func (b *bucket) removeListedObjects(ctx context.Context, start string, versions bool, filter objectFilter) (int64, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(batchesMax)
+
 	var removed atomic.Int64
 	var batch []minio.ObjectInfo
 	var visible int64 // objects in batch
 	flush := func() {
-		objects, count := batch, visible
-		batch, visible = nil, 0
+		objects := batch
+		count := visible
+		batch = nil
+		visible = 0
 		g.Go(func() error {
 			err := b.removeBatch(ctx, objects)
 			if err == nil {
@@ -108,16 +125,20 @@ func (b *bucket) removeListedObjects(ctx context.Context, start string, versions
 			return err
 		})
 	}
+
 	err := b.listObjects(ctx, start, versions, func(o minio.ObjectInfo) error {
 		// A batch waits for the entry after it, so the version at which the listing continues is never deleted too early.
 		if len(batch) == batchObjects {
 			flush()
 		}
-		if goes, err := filter(o); err != nil || !goes {
+
+		goes, err := filter(o)
+		if err != nil || !goes {
 			return err
 		}
+
 		batch = append(batch, minio.ObjectInfo{Key: b.prefix + o.Key, VersionID: o.VersionID})
-		if !versions || o.IsLatest && !o.IsDeleteMarker {
+		if !versions || isVisible(o) {
 			visible++
 		}
 		return nil
@@ -125,7 +146,10 @@ func (b *bucket) removeListedObjects(ctx context.Context, start string, versions
 	if err == nil && len(batch) > 0 {
 		flush()
 	}
-	err = cmp.Or(g.Wait(), err)
+
+	if removeErr := g.Wait(); removeErr != nil { // it has canceled the listing
+		err = removeErr
+	}
 	return removed.Load(), err
 }
 
@@ -140,10 +164,15 @@ func (b *bucket) removeBatch(ctx context.Context, objects []minio.ObjectInfo) er
 			return err
 		}
 	}
+
 	// For Google Cloud Storage the library would send single requests one after the other.
-	if !s3utils.IsGoogleEndpoint(*b.client.EndpointURL()) && b.deleteObjects(ctx, objects) == len(objects) {
-		return nil
+	if !s3utils.IsGoogleEndpoint(*b.client.EndpointURL()) {
+		confirmed := b.deleteObjects(ctx, objects)
+		if confirmed == len(objects) {
+			return nil
+		}
 	}
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(fetchersMax / batchesMax)
 	for _, o := range objects {

@@ -134,10 +134,16 @@ func (r *restore) releaseDrives() error {
 	var errs []error
 	for i, path := range r.o.Drives {
 		d := drive.New(path, drive.Options{FS: r.fs})
-		if d.LoadMarker() == nil && d.ID() == r.markers[i].ID && d.Marker().Node != "" && d.Marker().Node == r.report.Node {
+		err := d.LoadMarker()
+		if err == nil && isOwnClaim(d.Marker(), r.markers[i], r.report.Node) {
 			errs = append(errs, d.UpdateMarker(func(m *drive.Marker) { *m = r.markers[i] }))
 		}
 		d.Close()
 	}
 	return errors.Join(errs...)
+}
+
+// isOwnClaim reports whether a drive is still the one that had the marker `before`, and belongs to the node `self`.
+func isOwnClaim(now, before drive.Marker, self storage.NodeID) bool {
+	return now.ID == before.ID && now.Node != "" && now.Node == self
 }
