@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -284,7 +283,11 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = cmp.Or(b.acceptCluster(ctx, clusterID, fsm), b.rejectSelfHostedTarget(fsm)); err == nil {
+	err = b.acceptCluster(ctx, clusterID, fsm)
+	if err == nil {
+		err = b.rejectSelfHostedTarget(fsm)
+	}
+	if err == nil {
 		err = b.setManifestFromSnapshot(ctx, fsm, size, sum.Sum(nil))
 	}
 	if err == nil && b.shipper != nil {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -134,13 +133,19 @@ func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
 	g.Go(func() error { return s.runShipping(ctx, onStored) })
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
 	g.Go(func() error { return s.runLogChecks(ctx) })
-	g.Go(func() (err error) {
-		for err == nil {
-			err = cmp.Or(s.retryUnreadable(ctx), periodic.Sleep(ctx, idleRounds*o.Interval()))
-		}
-		return err
-	})
+	g.Go(func() error { return s.runRetries(ctx) })
 	return g.Wait()
+}
+
+func (s *shipper) runRetries(ctx context.Context) error {
+	for {
+		if err := s.retryUnreadable(ctx); err != nil {
+			return err
+		}
+		if err := periodic.Sleep(ctx, idleRounds*s.o.Interval()); err != nil {
+			return err
+		}
+	}
 }
 
 func (s *shipper) runShipping(ctx context.Context, onStored func()) error {

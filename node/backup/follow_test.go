@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -219,7 +218,9 @@ func TestFollowingOutlivesMissingContent(t *testing.T) {
 		for e, want := range map[*feed.Entry]int{&note: 0, &erased: 1, &lost: 0} {
 			r.open(*e, func(p *pastState) {
 				var v VerifyReport
-				if r.must(cmp.Or(p.protect(r.t.Context()), r.a.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v))); len(v.Problems) != want {
+				r.must(p.protect(r.t.Context()))
+				r.must(r.a.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v))
+				if len(v.Problems) != want {
 					r.t.Errorf("point %d lacks %q", e.Index, v.Problems)
 				}
 			})

@@ -192,7 +192,8 @@ func (r *followRig) do(commands ...meta.Command) (e feed.Entry) {
 		e.Data = table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli(), Date: e.Date}, [][]byte{encoded})
 		summary, err := meta.SummarizeEntry(e.Data)
 		result := r.fsm.ExpectResult(h.ID)
-		r.must(cmp.Or(err, cluster.ApplyOffline(r.fsm, e.Index, 1, e.Data)))
+		r.must(err)
+		r.must(cluster.ApplyOffline(r.fsm, e.Index, 1, e.Data))
 		if refusal := (<-result.Done()).Err; refusal != nil {
 			r.t.Fatalf("%T: %v", c, refusal)
 		}
@@ -306,7 +307,8 @@ func (r *followRig) checkFiles(files *memFiles) {
 	}
 	for _, l := range t.backups {
 		state, lists, err := a.readChunkIndex(r.t.Context(), l.Manifest)
-		r.must(cmp.Or(err, readInOrder(r.t.Context(), append(state, lists...), 1, a.readChunk, func([]byte) error { return nil })))
+		r.must(err)
+		r.must(readInOrder(r.t.Context(), append(state, lists...), 1, a.readChunk, func([]byte) error { return nil }))
 	}
 	for _, within := range t.Ranges {
 		for i := within.first; i <= within.last; i++ {

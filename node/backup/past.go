@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,8 +63,11 @@ func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 	}
 	if o.Bucket != "" {
 		b, found, err := fsm.Bucket(o.Bucket)
+		if err != nil {
+			return "", err
+		}
 		if !found {
-			return "", cmp.Or(err, absent("bucket "+o.Bucket))
+			return "", absent("bucket " + o.Bucket)
 		}
 		return b.Account, o.checkMasterKeysOf(fsm, o.Bucket)
 	}
@@ -74,8 +76,11 @@ func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 		find = fsm.AccountByEmail
 	}
 	a, found, err := find(o.Account)
+	if err != nil {
+		return "", err
+	}
 	if !found || a.IsDeleted() {
-		return "", cmp.Or(err, absent("account "+o.Account))
+		return "", absent("account " + o.Account)
 	}
 	return a.ID, nil
 }

@@ -121,15 +121,27 @@ func (b *backup) verifyLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r, err := b.openReplay(ctx, "state", base.Manifest) // in place of the new snapshot's database, which is closed
-	if err == nil {
-		err = cmp.Or(r.advance(ctx, all[m.Log], m.Index), r.checkHash(m.StateHash), r.close())
-	}
+
+	err = b.replayToNewSnapshot(ctx, base.Manifest, all[m.Log])
 	if isMissingOrCorrupt(err) {
 		m.LogProblem = fmt.Sprintf("the log from %s to %s fails its verification: %s", formatDate(base.date()), formatDate(m.date()), ErrorMessage(err))
 		return nil
 	}
 	return err
+}
+
+func (b *backup) replayToNewSnapshot(ctx context.Context, base Manifest, log segmentList) error {
+	r, err := b.openReplay(ctx, "state", base) // in place of the new snapshot's database, which is closed
+	if err != nil {
+		return err
+	}
+
+	err = r.advance(ctx, log, b.report.Index)
+	if err == nil {
+		err = r.checkHash(b.report.StateHash)
+	}
+	closeErr := r.close()
+	return cmp.Or(err, closeErr)
 }
 
 func formatDate(ms int64) string { return toTime(ms).Format(time.RFC3339) }

@@ -190,10 +190,11 @@ func (a *archive) readSegment(ctx context.Context, f segmentFile) (*segment, err
 			return refusal(storage.KindCorrupt, " does not match its checksum")
 		}
 		plain, err := decompress(data[:end], feed.EncodedMax)
-		switch err = cmp.Or(err, table.Unmarshal(plain, s)); {
+		decodeErr := table.Unmarshal(plain, s) // also after an error, because a newer format must not pass for damage
+		switch {
 		case s.Format > segmentFormat:
 			return refusal(storage.KindConflict, " has a format that this version does not support: use a newer version")
-		case err != nil || s.Name != f.name() || len(s.Entries) == 0:
+		case err != nil, decodeErr != nil, s.Name != f.name(), len(s.Entries) == 0:
 			return refusal(storage.KindCorrupt, " is not the segment that its name describes")
 		}
 		return nil
