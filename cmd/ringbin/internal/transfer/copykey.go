@@ -35,31 +35,81 @@ type keyImport struct {
 
 // importKey copies what has changed of a key, and counts its versions in the report.
 func (b *bucketImport) importKey(ctx context.Context, h history) error {
-	k := &keyImport{bucketImport: b, history: h, present: map[string]bool{}, approved: map[[2]string]bool{}, lost: map[string]error{}}
-	k.change = b.comparer.compare(h)
+	k := b.newKeyImport(h)
+	err := k.attemptUntilSettled(ctx)
+	if k.isOutdated(err) {
+		b.outdated.Store(&k.key)
+	}
+
+	// All three run even if the import ends here, because no later run publishes the versions that this one has written.
+	reportErr := k.report(b.isolateSourceError(ctx, err))
+	expiredErr := b.reportExpired(ctx, k.change)
+	publishErr := k.publishOldVersions(ctx)
+	return cmp.Or(reportErr, expiredErr, publishErr)
+}
+
+// newKeyImport approves only the deletions of the listing that the user has confirmed, and none that a later one finds.
+func (b *bucketImport) newKeyImport(h history) *keyImport {
+	k := &keyImport{
+		bucketImport: b,
+		history:      h,
+		present:      map[string]bool{},
+		approved:     map[[2]string]bool{},
+		lost:         map[string]error{},
+		change:       b.comparer.compare(h),
+	}
+
 	for _, v := range h.ringbin {
 		k.present[v.Origin] = true
 	}
-	// A listing of one key is a snapshot of its versions, which the pages of a bucket's listing are not.
-	relist := len(k.change.add) > 0 && h.source[len(h.source)-1].Split
 	for _, v := range k.change.deletions() {
-		k.approved[[2]string{v.ID, v.Origin}], relist = b.Delete, relist || b.Delete && v.Marker
+		k.approved[[2]string{v.ID, v.Origin}] = b.Delete
 	}
-	var err error
-	for attempt, futile := 1, 0; attempt <= relistsMax && futile < attemptsMax; attempt, relist = attempt+1, true {
-		if err = k.attempt(ctx, relist); !isWorthRetrying(err) {
-			break
+	return k
+}
+
+// attemptUntilSettled repeats the attempt while the key changes on either side, and returns the last error.
+func (k *keyImport) attemptUntilSettled(ctx context.Context) (err error) {
+	relist := k.needsOwnListing()
+	futile := 0 // attempts in a row that have written nothing
+	for range relistsMax {
+		err = k.attempt(ctx, relist)
+		if !isWorthRetrying(err) {
+			return err
 		}
-		if futile++; k.written > 0 {
+
+		if k.written > 0 {
 			futile = 0
+		} else {
+			futile++
 		}
+		if futile == attemptsMax {
+			return err
+		}
+		relist = true
 	}
+	return err
+}
+
+// needsOwnListing reports whether even the first attempt must list the key. Such a listing is a snapshot of its
+// versions, which the pages of a bucket's listing are not.
+func (k *keyImport) needsOwnListing() bool {
+	addsAcrossPages := len(k.change.add) > 0 && k.source[len(k.source)-1].Split
+	deletesMarker := k.Delete && slices.ContainsFunc(k.change.deletions(), func(v version) bool { return v.Marker })
+	return addsAcrossPages || deletesMarker
+}
+
+// isOutdated reports whether ringbin may be left with a state that the source no longer has. err is that of the last attempt.
+func (k *keyImport) isOutdated(err error) bool {
 	failed := err != nil || k.change.refused != nil || len(k.failed) > 0
-	undeleted := !b.Delete && len(k.approved) > 0 || slices.ContainsFunc(k.change.erase, func(v version) bool { return !k.isApproved(v) })
-	if failed && len(k.ringbin)+k.written > 0 || undeleted {
-		b.outdated.Store(&k.key)
+	hasVersions := len(k.ringbin)+k.written > 0
+	if failed && hasVersions {
+		return true
 	}
-	return cmp.Or(k.report(b.isolateSourceError(ctx, err)), b.reportExpired(ctx, k.change), k.publishOldVersions(ctx))
+
+	skipsPlannedDeletions := !k.Delete && len(k.approved) > 0
+	hasUnapprovedDeletions := slices.ContainsFunc(k.change.erase, func(v version) bool { return !k.isApproved(v) })
+	return skipsPlannedDeletions || hasUnapprovedDeletions
 }
 
 func (k *keyImport) attempt(ctx context.Context, relist bool) error {
@@ -68,16 +118,23 @@ func (k *keyImport) attempt(ctx context.Context, relist bool) error {
 			return err
 		}
 	}
-	k.written, k.failed, k.blocked = 0, map[string]error{}, nil
-	c := k.change
-	if c.unexpire != nil {
-		if err := k.erase(ctx, *c.unexpire); err != nil {
+
+	k.written = 0
+	k.failed = map[string]error{}
+	k.blocked = nil
+
+	if marker := k.change.unexpire; marker != nil {
+		if err := k.erase(ctx, *marker); err != nil {
 			return err
 		}
 	}
-	if err := k.addVersions(ctx); err != nil || k.appends {
+	if err := k.addVersions(ctx); err != nil {
 		return err
 	}
+	if k.appends {
+		return nil
+	}
+
 	if err := k.updateKept(ctx); err != nil {
 		return err
 	}
@@ -89,45 +146,64 @@ func (k *keyImport) relist(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var ringbin []version
 	if k.exists || k.writes() {
-		if ringbin, err = k.to.listKey(ctx, k.key); err != nil {
+		ringbin, err = k.to.listKey(ctx, k.key)
+		if err != nil {
 			return err
 		}
 	}
+
 	k.history = k.sortHistory(ctx, history{k.key, source, ringbin})
-	k.change, k.written = k.comparer.compare(k.history), 0
+	k.change = k.comparer.compare(k.history)
+	k.written = 0
 	return nil
 }
 
 func (k *keyImport) isApproved(v version) bool { return k.approved[[2]string{v.ID, v.Origin}] }
 
 func (k *keyImport) addVersions(ctx context.Context) error {
-	after, at := k.change.after, k.change.deletingMarker()
-	if at >= 0 && !k.isApproved(*k.change.replaced) {
-		for _, v := range k.change.add[at+1:] {
-			k.failed[v.origin()] = fixableError{skipItemError("it follows a deletion: add --delete")}
-		}
-		k.change.gaps, k.change.add = slices.Concat(k.change.gaps, k.change.add[at+1:]), k.change.add[:at]
+	deletionAt := k.change.deletingMarker()
+	if deletionAt >= 0 && !k.isApproved(*k.change.replaced) {
+		k.stopBeforeDeletion(deletionAt)
 	}
-	served := k.change.unexpire != nil || len(k.ringbin) > 0 && !k.ringbin[len(k.ringbin)-1].Marker
+
+	after := k.change.after
+	endsWithContent := len(k.ringbin) > 0 && !k.ringbin[len(k.ringbin)-1].Marker
+	served := k.change.unexpire != nil || endsWithContent
 	for i, v := range k.change.add {
 		copied, err := k.copyOrSkip(ctx, v, after)
-		if copied {
-			after, served = v.origin(), !v.Marker
-		} else if err == nil && v.Latest && served {
-			err = k.hideEarlierState(ctx, v, after)
-		}
 		if err != nil {
 			return err
 		}
-		if i == at {
+
+		if copied {
+			after = v.origin()
+			served = !v.Marker
+		} else if v.Latest && served {
+			if err := k.hideEarlierState(ctx, v, after); err != nil {
+				return err
+			}
+		}
+
+		if i == deletionAt {
 			k.countDeletion()
 		}
 		k.progress.versions.Add(1)
 		k.written = i + 1
 	}
 	return nil
+}
+
+// stopBeforeDeletion leaves out the delete marker at a position of k.change.add, and all versions after it.
+func (k *keyImport) stopBeforeDeletion(at int) {
+	later := k.change.add[at+1:]
+	for _, v := range later {
+		k.failed[v.origin()] = fixableError{skipItemError("it follows a deletion: add --delete")}
+	}
+	k.change.gaps = slices.Concat(k.change.gaps, later)
+	k.change.add = k.change.add[:at]
 }
 
 // updateKept compares the properties of the versions that both sides have, if the user asks for it. It always does so after
@@ -137,25 +213,34 @@ func (k *keyImport) updateKept(ctx context.Context) error {
 		if p.source.Marker {
 			continue
 		}
-		if !k.comparesAll && k.change.unexpire == nil && (!p.ringbin.isDirect() || !k.isLocked()) {
+		if !k.comparesProperties(p.ringbin) {
 			if p.ringbin.isDirect() {
 				k.note(k.key, "copied by another tool, perhaps without their metadata and tags. --verify compares them")
 			}
 			continue
 		}
+
 		updated, err := k.updateProperties(ctx, p)
 		k.progress.versions.Add(1)
-		switch {
-		case isWorthRetrying(err) && k.change.unexpire == nil, err != nil && !isItemError(err):
-			k.failed[p.source.origin()] = err
+		if err == nil {
+			if updated {
+				delete(k.present, p.source.origin())
+			}
+			continue
+		}
+
+		k.failed[p.source.origin()] = err
+		retriesKey := isWorthRetrying(err) && k.change.unexpire == nil
+		if retriesKey || !isItemError(err) {
 			return err
-		case err != nil:
-			k.failed[p.source.origin()] = err
-		case updated:
-			delete(k.present, p.source.origin())
 		}
 	}
 	return nil
+}
+
+func (k *keyImport) comparesProperties(inRingbin version) bool {
+	mayLackLock := inRingbin.isDirect() && k.isLocked()
+	return k.comparesAll || k.change.unexpire != nil || mayLackLock
 }
 
 // applyDeletions erases the approved versions, oldest first. It stops at the first that must stay, because removing a
@@ -165,19 +250,23 @@ func (k *keyImport) applyDeletions(ctx context.Context) error {
 		if !k.isApproved(v) {
 			return nil
 		}
-		err := k.checkNotLocked(ctx, v)
-		if err == nil {
-			err = k.checkDeletedAtSource(ctx, v)
-		}
-		if err == nil {
-			err = k.erase(ctx, v)
-		}
-		if k.blocked = err; err != nil {
+		if err := k.checkAndErase(ctx, v); err != nil {
+			k.blocked = err
 			return err
 		}
 		k.countDeletion()
 	}
 	return nil
+}
+
+func (k *keyImport) checkAndErase(ctx context.Context, v version) error {
+	if err := k.checkNotLocked(ctx, v); err != nil {
+		return err
+	}
+	if err := k.checkDeletedAtSource(ctx, v); err != nil {
+		return err
+	}
+	return k.erase(ctx, v)
 }
 
 func (k *keyImport) countDeletion() {
@@ -193,7 +282,8 @@ func (k *keyImport) checkNotLocked(ctx context.Context, v version) error {
 	}
 	d, err := k.head(ctx, k.to, v)
 	if d.isLocked() {
-		return skipItemError("an import never deletes a locked version: delete the version %s yourself, with a key that has the scope bypass, or wait for its lock", v.ID)
+		return skipItemError("an import never deletes a locked version: "+
+			"delete the version %s yourself, with a key that has the scope bypass, or wait for its lock", v.ID)
 	}
 	return err
 }
@@ -203,26 +293,51 @@ var errStillAtSource = itemError{again: true, error: errors.New("not deleted, be
 // checkDeletedAtSource returns nil only if the source confirms that an imported version is gone. Its absence from a listing
 // is not enough: MinIO, for example, does not list "a/b" while an object "a" exists.
 func (k *keyImport) checkDeletedAtSource(ctx context.Context, v version) error {
-	overwritten := v.sourceID() == meta.VersionNull && (slices.ContainsFunc(k.change.add, version.isNull) ||
-		slices.ContainsFunc(k.change.kept, func(p pair) bool { return p.source.isNull() })) // and ringbin has the new one
-	if overwritten || v.Origin == meta.OriginExpiry || v.Origin == originLost {
+	neverAtSource := v.Origin == meta.OriginExpiry || v.Origin == originLost
+	if neverAtSource || k.change.hasSuccessorOf(v) {
 		return nil
 	}
+
 	request := k.server.versionRequest(http.MethodGet, version{Key: v.Key, ID: v.sourceID()}, "")
 	request.Header["Range"] = "bytes=0-0" // only the response to GET has an error code
 	resp, err := k.server.open(ctx, request)
-	e, _ := errors.AsType[*client.Error](err)
-	switch {
-	case err == nil:
-		_ = resp.Body.Close()                                                        // it is not needed
-		if k.server.seaweedFS && strings.HasSuffix(resp.Header.Get("Etag"), `-0"`) { // a directory that is not an object
+	if err != nil {
+		return checkMeansDeleted(err)
+	}
+	_ = resp.Body.Close() // it is not needed
+
+	isOnlyDirectory := k.server.seaweedFS && strings.HasSuffix(resp.Header.Get("Etag"), `-0"`)
+	if isOnlyDirectory {
+		return nil
+	}
+	return errStillAtSource
+}
+
+// hasSuccessorOf reports whether v is the copy of a version null that the source has overwritten, and ringbin has the
+// new one after the change.
+func (c change) hasSuccessorOf(v version) bool {
+	if v.sourceID() != meta.VersionNull {
+		return false
+	}
+	addsNull := slices.ContainsFunc(c.add, version.isNull)
+	keepsNull := slices.ContainsFunc(c.kept, func(p pair) bool { return p.source.isNull() })
+	return addsNull || keepsNull
+}
+
+// checkMeansDeleted returns nil only if the failure of a read proves that the source no longer has the version.
+func checkMeansDeleted(err error) error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return err
+	}
+
+	switch e.Status {
+	case http.StatusNotFound:
+		if e.Code() == "NoSuchKey" || e.Code() == "NoSuchVersion" {
 			return nil
 		}
+	case http.StatusMethodNotAllowed, http.StatusRequestedRangeNotSatisfiable: // a delete marker, or an empty object
 		return errStillAtSource
-	case e != nil && e.Status == http.StatusNotFound && (e.Code() == "NoSuchKey" || e.Code() == "NoSuchVersion"):
-		return nil
-	case e != nil && (e.Status == http.StatusMethodNotAllowed || e.Status == http.StatusRequestedRangeNotSatisfiable):
-		return errStillAtSource // a delete marker, or an empty object
 	}
 	return err
 }
@@ -240,6 +355,10 @@ func (k *keyImport) erase(ctx context.Context, v version) error {
 
 func (k *keyImport) reasonOfGap(v version) error {
 	switch {
+	case k.failed[v.origin()] != nil:
+		return k.failed[v.origin()]
+	case k.lost[v.origin()] != nil:
+		return k.lost[v.origin()]
 	case k.appends && k.comparer.onlyCurrent && !v.Latest:
 		return errOnlyCurrent
 	case k.change.gapReason == nil && k.accepted.coversVersion(v):
@@ -260,16 +379,21 @@ func (k *keyImport) report(err error) error {
 	if c.refused != nil {
 		return k.recordVersion(version{Key: k.key}, false, c.refused)
 	}
+
 	reported := false
 	record := func(v version, copied bool, reason error) {
-		reported = reported || reason != nil && !k.accepts(v, reason)
+		if reason != nil && !k.accepts(v, reason) {
+			reported = true
+		}
 		_ = k.recordVersion(v, copied, reason) // it returns nil for an item's error
 	}
+
 	for _, p := range c.kept {
-		record(p.source, !k.appends && !p.ringbin.isDirect() && !k.present[p.source.origin()], k.failed[p.source.origin()])
+		copiedByThisRun := !k.appends && !p.ringbin.isDirect() && !k.present[p.source.origin()]
+		record(p.source, copiedByThisRun, k.failed[p.source.origin()])
 	}
 	for _, v := range c.gaps {
-		record(v, false, missingError{cmp.Or(k.failed[v.origin()], k.lost[v.origin()], k.reasonOfGap(v))})
+		record(v, false, missingError{k.reasonOfGap(v)})
 	}
 	for i, v := range c.add {
 		switch {
@@ -278,9 +402,11 @@ func (k *keyImport) report(err error) error {
 		case i == k.written:
 			record(v, false, fixableError{err}) // else it would have been skipped
 		default:
-			record(v, false, fixableError{skipItemError("an earlier version was left out, so ringbin has an older state of this key, or none. --accept-lost-versions skips that one")})
+			record(v, false, fixableError{skipItemError("an earlier version was left out, " +
+				"so ringbin has an older state of this key, or none. --accept-lost-versions skips that one")})
 		}
 	}
+
 	if k.blocked != nil {
 		record(version{Key: k.key}, false, skipItemError("its deletion: %w", k.blocked))
 	} else if err != nil && !reported {

@@ -90,22 +90,32 @@ func (b *bucketImport) accepts(v version, err error) bool {
 // copyOrSkip copies a version, or records it in k.lost if it cannot be copied and the user has accepted that. Later
 // versions make a gap permanent, so it first retries, and makes sure that the source does not refuse everything.
 func (k *keyImport) copyOrSkip(ctx context.Context, v version, after string) (copied bool, err error) {
-	for attempt := 1; k.lost[v.origin()] == nil; attempt++ {
-		losses, err := k.copyVersion(ctx, v, after)
-		if err == nil {
+	if k.lost[v.origin()] != nil {
+		return false, nil
+	}
+
+	for range attemptsMax {
+		losses, copyErr := k.copyVersion(ctx, v, after)
+		if copyErr == nil {
 			k.note(v.Key, losses...)
 			return true, nil
 		}
-		switch err = k.isolateSourceError(ctx, err); {
-		case v.Marker || !k.accepts(v, missingError{err}):
+
+		err = k.isolateSourceError(ctx, copyErr)
+		maySkip := !v.Marker && k.accepts(v, missingError{err})
+		if !maySkip {
 			return false, err
-		case isWorthRetrying(err) && attempt < attemptsMax:
-		case !k.sourceResponds(ctx):
-			return false, fixableError{err}
-		default:
-			k.lost[v.origin()] = missingError{err}
+		}
+		if !isWorthRetrying(err) {
+			break
 		}
 	}
+
+	responds := k.sourceResponds(ctx)
+	if !responds {
+		return false, fixableError{err}
+	}
+	k.lost[v.origin()] = missingError{err}
 	return false, nil
 }
 

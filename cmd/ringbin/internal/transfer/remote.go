@@ -67,9 +67,12 @@ func (r *remote) retry(ctx context.Context, attempt func(*client.Client) error) 
 			r.client.Store(c)
 			return nil
 		}
-		if n == attemptsMax || httpStatusOf(err) != http.StatusInternalServerError && !isWorthRetrying(err) {
+
+		isTemporary := httpStatusOf(err) == http.StatusInternalServerError || isWorthRetrying(err)
+		if !isTemporary || n == attemptsMax {
 			return r.explain(err)
 		}
+
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)

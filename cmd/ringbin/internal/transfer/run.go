@@ -81,6 +81,17 @@ func skipItemError(format string, args ...any) error {
 	return itemError{error: fmt.Errorf(format, args...)}
 }
 
+// retryItem makes up to attemptsMax attempts while their errors are worth it, and returns the last error.
+func retryItem(attempt func() error) (err error) {
+	for range attemptsMax {
+		err = attempt()
+		if !isWorthRetrying(err) {
+			break
+		}
+	}
+	return err
+}
+
 // isWorthRetrying reports whether another attempt at the same item may succeed.
 func isWorthRetrying(err error) bool {
 	e, ok := errors.AsType[itemError](err)
@@ -297,13 +308,8 @@ func (r *run) saveItem(e entry, current func(was entry) bool, download func() er
 		e.Path, e.CID, e.Size = was.Path, was.CID, was.Size
 		return r.recordOutcome(e, false, r.dir.addEntry(e))
 	}
-	err := download()
-	for range attemptsMax - 1 {
-		if isWorthRetrying(err) {
-			err = download()
-		}
-	}
-	if err != nil {
+
+	if err := retryItem(download); err != nil {
 		return r.recordUnreadable(e, err)
 	}
 	now, _ := r.dir.previousEntry(e)

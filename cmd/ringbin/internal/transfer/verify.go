@@ -24,10 +24,7 @@ func (b *bucketImport) verifyKey(ctx context.Context, h history) error {
 		return b.recordVersion(version{Key: h.key}, false, c.refused)
 	}
 	for _, p := range c.kept {
-		err := b.verifyVersion(ctx, p)
-		for attempt := 1; attempt < attemptsMax && isWorthRetrying(err); attempt++ {
-			err = b.verifyVersion(ctx, p)
-		}
+		err := retryItem(func() error { return b.verifyVersion(ctx, p) })
 		if _, ok := errors.AsType[unreadableError](err); ok {
 			err = fixableError{skipItemError("ringbin cannot read it: %w. %s", err, repairAdvice)}
 		}
