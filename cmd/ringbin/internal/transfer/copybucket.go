@@ -255,7 +255,11 @@ func (b *bucketImport) sortHistory(ctx context.Context, h history) history {
 func (b *bucketImport) histories(ctx context.Context) iter.Seq2[history, error] {
 	return func(yield func(history, error) bool) {
 		for h, err := range b.listing.histories() {
-			if err = cmp.Or(err, context.Cause(ctx)); !yield(b.sortHistory(ctx, h), err) || err != nil {
+			if err == nil {
+				err = context.Cause(ctx)
+			}
+			more := yield(b.sortHistory(ctx, h), err)
+			if !more || err != nil {
 				return
 			}
 		}

@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/md5" //nolint:gosec // the checksum of S3
 	"encoding/hex"
@@ -243,7 +242,10 @@ func (b *bucketImport) copyEachPart(ctx context.Context, v version, u upload) ([
 			return err
 		})
 	}
-	if err := cmp.Or(group.Wait(), context.Cause(ctx)); err != nil {
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
 	var end int64

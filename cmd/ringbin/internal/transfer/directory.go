@@ -280,7 +280,17 @@ func (d *directory) reserveExistingPaths() error {
 
 // beginExport writes a header that marks the export as unfinished, and opens the index file for appending.
 func (d *directory) beginExport() (err error) {
-	if err := cmp.Or(d.root.RemoveAll(partFolder), d.root.Mkdir(partFolder, 0o700), d.writeJSON(headerFile, d.header), d.writeIndex()); err != nil {
+	if err := d.root.RemoveAll(partFolder); err != nil {
+		return err
+	}
+	if err := d.root.Mkdir(partFolder, 0o700); err != nil {
+		return err
+	}
+
+	if err := d.writeJSON(headerFile, d.header); err != nil {
+		return err
+	}
+	if err := d.writeIndex(); err != nil {
 		return err
 	}
 	d.journal, err = d.root.OpenFile(indexFile, os.O_WRONLY|os.O_APPEND, 0)
@@ -300,7 +310,10 @@ func (d *directory) finishExport(prune bool, left []LeftOut) error {
 			folders[at] = true
 		}
 	}
-	if err := cmp.Or(d.writeIndex(), d.writeJSON(leftOutFile, left)); err != nil {
+	if err := d.writeIndex(); err != nil {
+		return err
+	}
+	if err := d.writeJSON(leftOutFile, left); err != nil {
 		return err
 	}
 	for folder := range folders {
@@ -308,9 +321,10 @@ func (d *directory) finishExport(prune bool, left []LeftOut) error {
 	}
 	d.header.Items = len(d.entries)
 	d.header.Finished = time.Now().UTC().Truncate(time.Second)
-	err := cmp.Or(d.writeJSON(headerFile, d.header), d.root.RemoveAll(partFolder))
+	writeErr := d.writeJSON(headerFile, d.header)
+	cleanupErr := d.root.RemoveAll(partFolder)
 	d.syncFolder(".")
-	return err
+	return cmp.Or(writeErr, cleanupErr)
 }
 
 // syncFolder fsyncs a folder, if the file system supports that.
@@ -376,7 +390,15 @@ func (d *directory) writeAtomically(name string, fill func(io.Writer) error) err
 	if err != nil {
 		return err
 	}
-	if err = cmp.Or(fill(f), f.Sync(), f.Close()); err == nil {
+
+	err = fill(f)
+	if err == nil {
+		err = f.Sync()
+	}
+	closeErr := f.Close()
+	err = cmp.Or(err, closeErr)
+
+	if err == nil {
 		err = d.root.MkdirAll(path.Dir(name), 0o700)
 	}
 	if err == nil {

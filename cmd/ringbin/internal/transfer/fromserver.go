@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -348,8 +347,11 @@ func (im *importRun) checkRoom(ctx context.Context, c *client.Client, buckets []
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(limits.Check(total, Load{}), cmp.Or(full...)); err != nil {
+	if err := limits.Check(total, Load{}); err != nil {
 		return err
+	}
+	if len(full) > 0 {
+		return full[0]
 	}
 	fits := fmt.Sprintf("the account grows by %s with %s, which the quotas allow", english.Plural(int(total.Items), "item", ""), formatBytes(total.Bytes))
 	switch free, known := im.readFreeSpace(ctx, c); {

@@ -178,7 +178,10 @@ func (r *run) fetchJSONBin(ctx context.Context, xl []string) error {
 	for _, l := range collections {
 		item := transfer.Item{Kind: transfer.Collection, ID: l.Record, Name: l.CollectionMeta.Name, Created: l.CreatedAt, Schema: l.SchemaDocID}
 		inside, err := listBins(ctx, c, l.Record)
-		if err := cmp.Or(err, r.saveMetadataOnly(entry{Item: item})); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := r.saveMetadataOnly(entry{Item: item}); err != nil {
 			return err
 		}
 		bins, schemas[l.SchemaDocID] = append(bins, inside...), true

@@ -120,7 +120,11 @@ func (im *importer) importEntries(ctx context.Context, c, s3 *client.Client, ent
 		objects = Load{objects.Bytes + b.plan.growth.Bytes, objects.Items + b.plan.growth.Items}
 	}
 	if dryRun {
-		return cmp.Or(im.dryRun(ctx, tasks), im.importBuckets(ctx, buckets), im.checkQuotaAndBalance(ctx, c, tasks, objects, true))
+		// Each part adds its findings to the report, also after another has failed.
+		itemsErr := im.dryRun(ctx, tasks)
+		bucketsErr := im.importBuckets(ctx, buckets)
+		limitsErr := im.checkQuotaAndBalance(ctx, c, tasks, objects, true)
+		return cmp.Or(itemsErr, bucketsErr, limitsErr)
 	}
 	if err := im.checkQuotaAndBalance(ctx, c, tasks, objects, false); err != nil {
 		return err

@@ -90,8 +90,12 @@ func (r *remote) listPage(ctx context.Context, params ...url.Values) (page listi
 		return page, err
 	}
 	var in listingXML
-	if err := xml.Unmarshal(text, &in); err != nil || in.XMLName.Local != root {
-		return page, skipItemError("the response to a listing is not a %s: %w", root, cmp.Or(err, errors.New("it is a "+in.XMLName.Local)))
+	err = xml.Unmarshal(text, &in)
+	if err == nil && in.XMLName.Local != root {
+		err = errors.New("it is a " + in.XMLName.Local)
+	}
+	if err != nil {
+		return page, skipItemError("the response to a listing is not a %s: %w", root, err)
 	}
 	page = in.decode()
 	for name := range page.next {
