@@ -20,6 +20,7 @@ type namesStore struct {
 	names   []string
 	refuses bool // it writes an object, and answers with an error
 	full    bool
+	age     time.Duration // of all objects
 }
 
 // ServeHTTP implements http.Handler.
@@ -43,7 +44,7 @@ func (s *namesStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		list := ""
 		for _, name := range s.names {
 			if strings.HasPrefix(name, r.URL.Query().Get("prefix")) {
-				list += "<Contents><Key>" + name + "</Key><LastModified>" + time.Now().UTC().Format(time.RFC3339) + "</LastModified></Contents>"
+				list += "<Contents><Key>" + name + "</Key><LastModified>" + time.Now().Add(-s.age).UTC().Format(time.RFC3339) + "</LastModified></Contents>"
 			}
 		}
 		_, _ = fmt.Fprintf(w, "<ListBucketResult>%s</ListBucketResult>", list)
@@ -56,7 +57,7 @@ func (s *namesStore) list() []string {
 	return slices.Clone(s.names)
 }
 
-func bucketIn(t *testing.T, s *namesStore) *bucket {
+func bucketIn(t *testing.T, s http.Handler) *bucket {
 	t.Helper()
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)

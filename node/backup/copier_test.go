@@ -9,10 +9,12 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"ringbin/node/feed"
 	"ringbin/node/internal/blobfetch"
+	"ringbin/node/internal/resume"
 	"ringbin/storage"
 )
 
@@ -106,4 +108,73 @@ func TestSingleRequestsKeepTheSnapshotProtected(t *testing.T) {
 			r.t.Errorf("%d single requests in %d periods", singles, periods)
 		}
 	})
+}
+
+// scriptedSource gives one response after the other, and then repeats the last.
+type scriptedSource struct {
+	Source
+
+	responses []any // the content, a reader or an error
+}
+
+func (s *scriptedSource) Blob(context.Context, storage.CID) (io.ReadCloser, error) {
+	next := s.responses[0]
+	if len(s.responses) > 1 {
+		s.responses = s.responses[1:]
+	}
+	switch next := next.(type) {
+	case []byte:
+		return io.NopCloser(bytes.NewReader(next)), nil
+	case io.Reader:
+		return io.NopCloser(next), nil
+	}
+	return nil, next.(error)
+}
+
+func TestWhatASegmentCountsAsLost(t *testing.T) {
+	t.Parallel()
+	good := bytes.Repeat([]byte("a"), 100)
+	wrong := bytes.Repeat([]byte("b"), 100)
+	erased := &storage.Error{Kind: storage.KindGone}
+	unreadable := &storage.Error{Kind: storage.KindNotFound}
+	type result struct {
+		stored, fails            bool
+		missing, burned, retried int
+	}
+
+	for name, c := range map[string]struct {
+		responses []any
+		burnable  bool
+		had       []byte
+		want      result
+	}{
+		"intact":              {responses: []any{good}, want: result{stored: true}},
+		"already stored":      {responses: []any{erased}, had: good, want: result{stored: true, retried: 1}},
+		"stored in part":      {responses: []any{good}, had: good[1:], want: result{stored: true}},
+		"erased":              {responses: []any{erased}, want: result{missing: 1}},
+		"unreadable":          {responses: []any{unreadable}, want: result{missing: 1, retried: 1}},
+		"an erased note":      {responses: []any{erased}, burnable: true, want: result{burned: 1}},
+		"an unreadable note":  {responses: []any{unreadable}, burnable: true, want: result{missing: 1, retried: 1}},
+		"wrong twice":         {responses: []any{wrong, good[1:], good}, want: result{stored: true}},
+		"wrong three times":   {responses: []any{wrong, wrong, wrong, good}, want: result{missing: 1, retried: 1}},
+		"a broken connection": {responses: []any{iotest.ErrReader(resume.ErrInterrupted)}, want: result{fails: true}},
+		"any other refusal":   {responses: []any{errors.New("401")}, want: result{fails: true}},
+	} {
+		cid := storage.SumCID(good)
+		b, stored := pruningRun()
+		stored.set(b.blobName(cid), c.had)
+		s := &shipper{archive: b.archive, unreadable: make(chan storage.CID, 2)}
+		s.o.Source = &scriptedSource{responses: c.responses}
+		next := segment{Entries: []feed.Entry{{Blobs: []storage.CID{cid}}}}
+		if c.burnable {
+			next.Entries[0].Burnable = []storage.CID{cid}
+		}
+
+		err := s.copyBlobs(t.Context(), &next)
+		isStored := bytes.Equal(stored.state()[b.blobName(cid)], good)
+		got := result{isStored, err != nil, len(next.Missing), len(next.Burned), len(s.unreadable)}
+		if got != c.want {
+			t.Errorf("%s: %+v, %v", name, got, err)
+		}
+	}
 }
