@@ -23,7 +23,7 @@ const (
 	faultOther       storeFault = iota
 	faultOutage                 // the store is unreachable or overloaded
 	faultInterrupted            // a download broke off
-	faultArchived               // the object is in a storage class that cannot be read
+	faultColdStorage            // the object is in a storage class that cannot be read
 	faultPathStyle              // the store needs the bucket in the host name
 )
 
@@ -42,8 +42,8 @@ func faultOf(err error) storeFault {
 	return e.fault
 }
 
-// isArchived reports whether a file exists, but must be retrieved from an archive class before it can be read.
-func isArchived(err error) bool { return faultOf(err) == faultArchived }
+// isInColdStorage reports whether a file exists, but must be retrieved from an archive class before it can be read.
+func isInColdStorage(err error) bool { return faultOf(err) == faultColdStorage }
 
 // pathStyleRefusals are the error codes of stores that accept only virtual-hosted requests.
 var pathStyleRefusals = []string{"PathStyleDomainForbidden", "VirtualHostDomainRequired", "SecondLevelDomainForbidden", "InvalidPathAccess"}
@@ -67,7 +67,7 @@ func (b *bucket) wrapS3Error(ctx context.Context, op string, err error) error {
 		e.Kind = storage.KindForbidden
 		e.Text = fmt.Sprintf("the store at %s has moved files of the backup to an archive storage class: "+
 			"retrieve them with the provider's tools, and remove the transition rules of bucket %s", b.host, b.name)
-		return storeFaultError{e, faultArchived}
+		return storeFaultError{e, faultColdStorage}
 	case slices.Contains(pathStyleRefusals, response.Code):
 		return storeFaultError{e, faultPathStyle}
 	case response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden:

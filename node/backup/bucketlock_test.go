@@ -104,7 +104,7 @@ func TestSleepEndsTheLock(t *testing.T) {
 
 func TestPruningAFullStore(t *testing.T) {
 	t.Parallel()
-	const blob = archiveBlobs + "/expired"
+	const blob = blobsDir + "/expired"
 	other := []string{locksDir + "/other"}
 	for name, c := range map[string]struct {
 		before, during     []string // files of another process
@@ -123,7 +123,7 @@ func TestPruningAFullStore(t *testing.T) {
 			store.mu.Lock()
 			store.full, store.names = c.staysFull, append(store.names, c.during...)
 			store.mu.Unlock()
-			_, err := b.removeAll(ctx, archiveBlobs, func(string) (bool, error) { return true, nil })
+			_, err := b.removeAll(ctx, blobsDir, func(string) (bool, error) { return true, nil })
 			return err
 		})
 		left := store.list()

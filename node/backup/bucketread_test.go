@@ -59,7 +59,7 @@ type halfWriter struct{ http.ResponseWriter }
 func (w halfWriter) Write(p []byte) (int, error) { return w.ResponseWriter.Write(p[:len(p)/2]) }
 
 func readText(ctx context.Context, b *bucket) (text string, err error) {
-	err = (&archive{files: b}).readFile(ctx, "file", func(r io.Reader) error {
+	err = (&target{files: b}).readFile(ctx, "file", func(r io.Reader) error {
 		content, err := io.ReadAll(r)
 		text = string(content)
 		return err
@@ -156,13 +156,13 @@ func TestStoreThatNeedsVirtualHosts(t *testing.T) {
 	}
 }
 
-func TestArchivedFileIsNoDamage(t *testing.T) {
+func TestColdFileIsNoDamage(t *testing.T) {
 	t.Parallel()
 	b := bucketServedBy(t, func(w http.ResponseWriter, _ *http.Request) {
 		refuseWith(w, http.StatusForbidden, "InvalidObjectState")
 	})
 	_, err := readText(t.Context(), b)
-	if !isArchived(err) || isMissingOrCorrupt(err) || !strings.Contains(ErrorMessage(err), "storage class") {
+	if !isInColdStorage(err) || isMissingOrCorrupt(err) || !strings.Contains(ErrorMessage(err), "storage class") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -109,7 +109,7 @@ func TestPruningABucket(t *testing.T) {
 		b := bucketIn(t, store)
 		err := b.withLock(t.Context(), pruning, func(ctx context.Context) error {
 			b.renewed.Store(new(time.Now().Add(-c.slept)))
-			_, err := b.removeAll(ctx, archiveBlobs, func(file string) (bool, error) { return file == expired, nil })
+			_, err := b.removeAll(ctx, blobsDir, func(file string) (bool, error) { return file == expired, nil })
 			return err
 		})
 

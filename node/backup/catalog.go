@@ -54,75 +54,75 @@ type catalog []Listed
 
 // List returns the backups at an address, oldest first. It takes no lock.
 func List(ctx context.Context, address string, access Access) ([]Listed, error) {
-	a, err := openArchive(address, access, nil)
+	tg, err := openTarget(address, access, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer a.files.close()
-	return a.listBackups(ctx)
+	defer tg.files.close()
+	return tg.listBackups(ctx)
 }
 
-func (a *archive) listBackups(ctx context.Context) (catalog, error) {
-	if _, err := a.checkEncryptionKey(ctx); err != nil {
+func (tg *target) listBackups(ctx context.Context) (catalog, error) {
+	if _, err := tg.checkEncryptionKey(ctx); err != nil {
 		return nil, err
 	}
-	c, err := a.readCatalog(ctx)
+	c, err := tg.readCatalog(ctx)
 	if err == nil && len(c) == 0 {
-		err = a.noBackupError()
+		err = tg.noBackupError()
 	}
 	return c, err
 }
 
-func (a *archive) noBackupError() error {
-	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s. Check the address, and that its disk is mounted", a.address, a.storedName(manifestFile))}
+func (tg *target) noBackupError() error {
+	return &storage.Error{Op: "backup.readCatalog", Kind: storage.KindNotFound, Text: fmt.Sprintf("%s holds no backup: it has no %s. Check the address, and that its disk is mounted", tg.address, tg.storedName(manifestFile))}
 }
 
 func manifestName(name string) string { return snapshotsDir + "/" + name + ".json" }
 
 // parseSnapshotName returns the number of the backup to which a file in snapshots/ belongs, and whether the file is a
 // manifest. `ours` is false for files that no backup has written.
-func (a *archive) parseSnapshotName(file string) (number uint64, isManifest, ours bool) {
+func (tg *target) parseSnapshotName(file string) (number uint64, isManifest, ours bool) {
 	name, kind, _ := strings.Cut(path.Base(file), ".")
-	if kind == a.storedName("snap") {
+	if kind == tg.storedName("snap") {
 		name, _, _ = strings.Cut(name, "-")
 	}
 	number, err := strconv.ParseUint(name, 10, 64)
-	isManifest = kind == a.storedName("json")
-	return number, isManifest, err == nil && path.Dir(file) == snapshotsDir && (isManifest || kind == a.storedName("snap"))
+	isManifest = kind == tg.storedName("json")
+	return number, isManifest, err == nil && path.Dir(file) == snapshotsDir && (isManifest || kind == tg.storedName("snap"))
 }
 
 // readManifest reads a manifest. It returns KindConflict if the manifest has the format of a newer version.
-func (a *archive) readManifest(ctx context.Context, file string) (Listed, error) {
+func (tg *target) readManifest(ctx context.Context, file string) (Listed, error) {
 	const op = "backup.readManifest"
 	var m Manifest
-	if err := a.readJSON(ctx, file, &m); err != nil {
+	if err := tg.readJSON(ctx, file, &m); err != nil {
 		return Listed{}, err
 	}
 	if m.Format > formatChunked {
 		return Listed{}, &storage.Error{
 			Op: op, Kind: storage.KindConflict,
-			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, a.address, m.Format, formatChunked),
+			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, tg.address, m.Format, formatChunked),
 		}
 	}
 	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))
 	number, err := strconv.ParseUint(m.Name, 10, 64)
-	ofSnapshot, _, ours := a.parseSnapshotName(a.storedName(m.snapshotName()))
+	ofSnapshot, _, ours := tg.parseSnapshotName(tg.storedName(m.snapshotName()))
 	if err != nil || !ours || ofSnapshot != number || number%generationUnit != m.Index || m.Format < datadir.FormatReleased ||
 		file != manifestFile && file != manifestName(m.Name) {
-		return Listed{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: a.storedName(file) + " is damaged: its fields contradict each other"}
+		return Listed{}, &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: tg.storedName(file) + " is damaged: its fields contradict each other"}
 	}
 	return Listed{Manifest: m, number: number}, nil
 }
 
 // readCatalog reads all manifests. A damaged one is an entry with a Problem, not an error.
-func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
+func (tg *target) readCatalog(ctx context.Context) (catalog, error) {
 	// manifest.json is read first, so that the list includes the backup that it names even if another run publishes.
-	head, err := a.readManifest(ctx, manifestFile)
+	head, err := tg.readManifest(ctx, manifestFile)
 	if err != nil && !isMissingOrCorrupt(err) {
 		return nil, err
 	}
 	hasHead := err == nil
-	c, err := a.readManifests(ctx)
+	c, err := tg.readManifests(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -145,10 +145,10 @@ func (a *archive) readCatalog(ctx context.Context) (catalog, error) {
 }
 
 // readManifests reads the manifests in snapshots/.
-func (a *archive) readManifests(ctx context.Context) (catalog, error) {
+func (tg *target) readManifests(ctx context.Context) (catalog, error) {
 	var c catalog
-	err := a.files.list(ctx, snapshotsDir, func(file string, _ int64) error {
-		if number, isManifest, ours := a.parseSnapshotName(file); ours && isManifest {
+	err := tg.files.list(ctx, snapshotsDir, func(file string, _ int64) error {
+		if number, isManifest, ours := tg.parseSnapshotName(file); ours && isManifest {
 			c = append(c, Listed{Manifest: Manifest{Name: strconv.FormatUint(number, 10), Index: number % generationUnit}, number: number})
 		}
 		if len(c) > snapshotFilesMax {
@@ -163,7 +163,7 @@ func (a *archive) readManifests(ctx context.Context) (catalog, error) {
 	g.SetLimit(fetchersMax)
 	for i := range c {
 		g.Go(func() error {
-			switch l, err := a.readManifest(ctx, manifestName(c[i].Name)); {
+			switch l, err := tg.readManifest(ctx, manifestName(c[i].Name)); {
 			case err == nil:
 				c[i] = l
 			case isMissingOrCorrupt(err) || storage.KindOf(err) == storage.KindConflict:
@@ -272,25 +272,25 @@ type selection struct {
 }
 
 // selectManifest returns the manifest of the selected backup. For the default backup it also describes the newer ones.
-func (a *archive) selectManifest(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
+func (tg *target) selectManifest(ctx context.Context, s selection) (m Manifest, skipped []string, err error) {
 	const op = "backup.selectManifest"
 	if _, err := strconv.ParseUint(s.name, 10, 64); s.name != "" && (err != nil || s.index != 0) {
 		return m, nil, badOptionError("backup-name", "use a name from \"ringbin backup list\", without --index")
 	}
-	c, err := a.readCatalog(ctx)
+	c, err := tg.readCatalog(ctx)
 	if storage.KindOf(err) == storage.KindForbidden { // the credentials may allow reading but not listing
-		l, err := a.readManifest(ctx, s.manifestFile())
+		l, err := tg.readManifest(ctx, s.manifestFile())
 		return l.Manifest, nil, err
 	}
 	if err != nil {
 		return m, nil, err
 	}
 	if s == (selection{}) {
-		return a.selectDefaultManifest(c)
+		return tg.selectDefaultManifest(c)
 	}
 	c = slices.DeleteFunc(c, func(l Listed) bool { return l.Name != s.name && (s.index == 0 || l.Index != s.index) })
 	if len(c) == 0 {
-		return m, nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: a.address + " has no such backup: see \"ringbin backup list\""}
+		return m, nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: tg.address + " has no such backup: see \"ringbin backup list\""}
 	}
 	last := c[len(c)-1]
 	if slices.ContainsFunc(c, func(l Listed) bool { return l.StateHash != last.StateHash }) {
@@ -307,9 +307,9 @@ func (s selection) manifestFile() string {
 	return manifestName(cmp.Or(s.name, strconv.FormatUint(s.index, 10)))
 }
 
-func (a *archive) selectDefaultManifest(c catalog) (m Manifest, skipped []string, err error) {
+func (tg *target) selectDefaultManifest(c catalog) (m Manifest, skipped []string, err error) {
 	if len(c) == 0 {
-		return m, nil, a.noBackupError()
+		return m, nil, tg.noBackupError()
 	}
 	at := c.defaultIndex()
 	if at < 0 {

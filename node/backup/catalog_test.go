@@ -38,9 +38,9 @@ func wantBackups(t *testing.T, dir string, chosen uint64, indexes ...uint64) {
 // writeManifest writes a manifest to files of a backup directory.
 func writeManifest(t *testing.T, dir string, m Manifest, files ...string) {
 	t.Helper()
-	a := archive{files: newDirectory(dir)}
+	tg := target{files: newDirectory(dir)}
 	for _, file := range files {
-		if err := a.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, file, m) }); err != nil {
+		if err := tg.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return tg.writeJSON(ctx, file, m) }); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -185,9 +185,9 @@ func TestChooseWithoutListing(t *testing.T) {
 	dir := t.TempDir()
 	first := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
 	created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 11, 0)})
-	a := archive{files: unlistable{newDirectory(dir)}}
+	tg := target{files: unlistable{newDirectory(dir)}}
 	for s, index := range map[selection]uint64{{}: 11, {name: first.Name}: 10} {
-		if m, _, err := a.selectManifest(t.Context(), s); err != nil || m.Index != index {
+		if m, _, err := tg.selectManifest(t.Context(), s); err != nil || m.Index != index {
 			t.Errorf("%+v: index %d: %v", s, m.Index, err)
 		}
 	}
@@ -201,8 +201,8 @@ func (lagging) list(context.Context, string, func(string, int64) error) error { 
 // TestUnlistedManifestFailsTheRun checks that a run does not report a backup that a restore would not find.
 func TestUnlistedManifestFailsTheRun(t *testing.T) {
 	t.Parallel()
-	a := &archive{files: lagging{newDirectory(t.TempDir())}, logger: slog.New(slog.DiscardHandler)}
-	b := &backup{archive: a, o: CreateOptions{Source: sourceAt(t, 10, 0)}}
+	tg := &target{files: lagging{newDirectory(t.TempDir())}, logger: slog.New(slog.DiscardHandler)}
+	b := &backup{target: tg, o: CreateOptions{Source: sourceAt(t, 10, 0)}}
 	if err := b.withLockAndWorkDir(t.Context(), adding, t.TempDir(), b.run); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("%+v: %v", b.report, err)
 	}

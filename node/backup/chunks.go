@@ -78,7 +78,7 @@ func decompress(data []byte, limit uint64) ([]byte, error) {
 
 // chunkWriter stores chunks concurrently.
 type chunkWriter struct {
-	*archive
+	*target
 
 	compressor *zstd.Encoder
 	writes     *errgroup.Group
@@ -106,10 +106,10 @@ func (w chunkWriter) add(ctx context.Context, list *packedCIDs, plain []byte) er
 }
 
 // storeChunks stores the local snapshot, and the list of the blobs in fsm. It returns the encoded [chunkIndex].
-func (a *archive) storeChunks(ctx context.Context, fsm *meta.FSM) ([]byte, error) {
+func (tg *target) storeChunks(ctx context.Context, fsm *meta.FSM) ([]byte, error) {
 	writes, ctx := errgroup.WithContext(ctx)
 	writes.SetLimit(fetchersMax)
-	w := chunkWriter{a, newCompressor(), writes}
+	w := chunkWriter{tg, newCompressor(), writes}
 	var index chunkIndex
 	err := w.addState(ctx, &index.State)
 	if err == nil {
@@ -160,9 +160,9 @@ func (w chunkWriter) addBlobList(ctx context.Context, list *packedCIDs, fsm *met
 }
 
 // readChunkIndex returns the chunks of a snapshot's state, and those of its list of blobs.
-func (a *archive) readChunkIndex(ctx context.Context, m Manifest) (state, blobs []storage.CID, err error) {
+func (tg *target) readChunkIndex(ctx context.Context, m Manifest) (state, blobs []storage.CID, err error) {
 	var index chunkIndex
-	err = a.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
+	err = tg.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
 		var data bytes.Buffer
 		if err := m.checkSnapshot(io.TeeReader(r, &data)); err != nil {
 			return err
@@ -174,12 +174,12 @@ func (a *archive) readChunkIndex(ctx context.Context, m Manifest) (state, blobs 
 	return state, blobs, cmp.Or(err, stateErr, blobsErr)
 }
 
-func (a *archive) readChunk(ctx context.Context, cid storage.CID) (plain []byte, err error) {
-	name := a.contentName(chunksDir, cid)
-	err = a.readFile(ctx, name, func(r io.Reader) (err error) {
+func (tg *target) readChunk(ctx context.Context, cid storage.CID) (plain []byte, err error) {
+	name := tg.contentName(chunksDir, cid)
+	err = tg.readFile(ctx, name, func(r io.Reader) (err error) {
 		data, _ := io.ReadAll(io.LimitReader(r, cid.Size()+1)) // readFile reports the errors of r
 		if storage.SumCID(data) != cid {
-			return &storage.Error{Op: "backup.readChunk", Kind: storage.KindCorrupt, Text: a.storedName(name) + " " + errOtherBytes.Error()}
+			return &storage.Error{Op: "backup.readChunk", Kind: storage.KindCorrupt, Text: tg.storedName(name) + " " + errOtherBytes.Error()}
 		}
 		plain, err = decompress(data, 2*chunkMax)
 		return err
@@ -188,18 +188,18 @@ func (a *archive) readChunk(ctx context.Context, cid storage.CID) (plain []byte,
 }
 
 // joinChunks writes the state of a chunked snapshot to the local file.
-func (a *archive) joinChunks(ctx context.Context, m Manifest) error {
-	state, _, err := a.readChunkIndex(ctx, m)
+func (tg *target) joinChunks(ctx context.Context, m Manifest) error {
+	state, _, err := tg.readChunkIndex(ctx, m)
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(a.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(tg.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return workDirError(a.work, err)
+		return workDirError(tg.work, err)
 	}
-	return errors.Join(readInOrder(ctx, state, fetchersMax, a.readChunk, func(plain []byte) error {
+	return errors.Join(readInOrder(ctx, state, fetchersMax, tg.readChunk, func(plain []byte) error {
 		if _, err := f.Write(plain); err != nil {
-			return workDirError(a.work, err)
+			return workDirError(tg.work, err)
 		}
 		return nil
 	}), f.Close())

@@ -216,7 +216,7 @@ func (r *round) lookUpBlob(ctx context.Context, cid storage.CID) (outcome, error
 
 // copyBlob copies a blob into the backup with a request of its own. It counts as missing if the source cannot read it,
 // or sends no intact copy in fetchTriesMax attempts. A broken connection says nothing about it, and is an error.
-func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (outcome, error) {
+func (tg *target) copyBlob(ctx context.Context, from Source, cid storage.CID) (outcome, error) {
 	var fault error // of the source
 	for range fetchTriesMax {
 		body, err := resume.OpenBlob(ctx, from, cid)
@@ -232,7 +232,7 @@ func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (o
 		}
 
 		checked := newBlobReader(body, cid)
-		err = a.writeFile(ctx, a.blobName(cid), checked, cid.Size())
+		err = tg.writeFile(ctx, tg.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
 
 		fault = checked.err
@@ -247,7 +247,7 @@ func (a *archive) copyBlob(ctx context.Context, from Source, cid storage.CID) (o
 	if ctx.Err() != nil {
 		return 0, context.Cause(ctx)
 	}
-	a.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", fault)
+	tg.logger.Warn("content has no readable replica or too few shards", "blob", cid, "err", fault)
 	return blobMissing, nil
 }
 

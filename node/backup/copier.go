@@ -30,7 +30,7 @@ type copyJob struct {
 type copier struct {
 	copyJob
 
-	to    *archive
+	to    *target
 	slots *semaphore.Weighted // limits the writes of all bundles and downloads together
 
 	mu      sync.Mutex // protects renewed
@@ -38,8 +38,8 @@ type copier struct {
 }
 
 // copyAbsentBlobs runs a job. It stops at the first error.
-func (a *archive) copyAbsentBlobs(ctx context.Context, fetcher *blobfetch.Fetcher, job copyJob) error {
-	c := &copier{copyJob: job, to: a, slots: semaphore.NewWeighted(fetchersMax)}
+func (tg *target) copyAbsentBlobs(ctx context.Context, fetcher *blobfetch.Fetcher, job copyJob) error {
+	c := &copier{copyJob: job, to: tg, slots: semaphore.NewWeighted(fetchersMax)}
 	return fetcher.Fetch(ctx, job.from, c, c.listAbsent)
 }
 

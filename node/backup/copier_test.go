@@ -62,10 +62,10 @@ func TestBundlesChangeOnlyTheNumberOfRequests(t *testing.T) {
 					r.t.Errorf("%d blobs were requested singly", singles)
 				}
 				for _, cid := range intact {
-					if !bytes.Equal(r.files.state()[r.a.blobName(cid)], r.blobs[cid]) {
+					if !bytes.Equal(r.files.state()[r.tg.blobName(cid)], r.blobs[cid]) {
 						r.t.Errorf("refusal %v: blob %s is not stored", refusal, cid)
 					}
-					r.files.set(r.a.blobName(cid), nil)
+					r.files.set(r.tg.blobName(cid), nil)
 				}
 			}
 
@@ -95,7 +95,7 @@ func TestSingleRequestsKeepTheSnapshotProtected(t *testing.T) {
 		}
 		source := &bundlingSource{followRig: r}
 
-		r.must(r.a.copyAbsentBlobs(r.t.Context(), new(blobfetch.Fetcher), copyJob{
+		r.must(r.tg.copyAbsentBlobs(r.t.Context(), new(blobfetch.Fetcher), copyJob{
 			from:  source,
 			blobs: blobfetch.ListOf(cids),
 			lookUp: func(context.Context, storage.CID) (outcome, error) {
@@ -163,7 +163,7 @@ func TestWhatASegmentCountsAsLost(t *testing.T) {
 		cid := storage.SumCID(good)
 		b, stored := pruningRun()
 		stored.set(b.blobName(cid), c.had)
-		s := &shipper{archive: b.archive, unreadable: make(chan storage.CID, 2)}
+		s := &shipper{target: b.target, unreadable: make(chan storage.CID, 2)}
 		s.o.Source = &scriptedSource{responses: c.responses}
 		next := segment{Entries: []feed.Entry{{Blobs: []storage.CID{cid}}}}
 		if c.burnable {

@@ -111,36 +111,36 @@ func Create(ctx context.Context, o CreateOptions) (CreateReport, error) {
 
 func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 	b := &backup{o: o}
-	run := func(ctx context.Context, a *archive) error {
-		b.archive = a
+	run := func(ctx context.Context, tg *target) error {
+		b.target = tg
 		return b.run(ctx)
 	}
-	err := withArchiveForWriting(ctx, o, adding, run)
+	err := withTargetForWriting(ctx, o, adding, run)
 	if storage.CodeOf(err) == codeInUse && (o.Check || o.Adopt) {
 		b.joined = true
-		err = withArchiveForWriting(ctx, o, joining, run)
+		err = withTargetForWriting(ctx, o, joining, run)
 	}
 	return b.report, err
 }
 
-func withArchiveForWriting(ctx context.Context, o CreateOptions, u use, work func(context.Context, *archive) error) error {
+func withTargetForWriting(ctx context.Context, o CreateOptions, u use, work func(context.Context, *target) error) error {
 	if want := InvalidTargetReason(o.Dir, ""); want != "" {
 		return badOptionError(theAddress, "%s", want)
 	}
-	a, err := openArchive(o.Dir, o.Access, o.Logger)
+	tg, err := openTarget(o.Dir, o.Access, o.Logger)
 	if err != nil {
 		return err
 	}
-	defer a.files.close()
+	defer tg.files.close()
 	if path := driveContaining(o.Dir); path != "" { // released versions accept such a target
-		a.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
+		tg.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
 	}
-	return a.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, a) })
+	return tg.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, tg) })
 }
 
 // backup is a backup that is being made.
 type backup struct {
-	*archive
+	*target
 
 	o       CreateOptions
 	report  CreateReport
@@ -163,9 +163,9 @@ func (b *backup) run(ctx context.Context) error {
 		return err
 	}
 	return withWorkDir(parent, func(dir string) error {
-		moved := *b.archive
+		moved := *b.target
 		moved.work = dir
-		b.archive = &moved
+		b.target = &moved
 		return b.runSteps(ctx)
 	})
 }
@@ -234,7 +234,7 @@ func (b *backup) prepareEncryption(ctx context.Context) error {
 	}
 	// No manifest shows whether the backup is encrypted. But an interrupted run may have left blobs, so check that they
 	// are encrypted if and only if this run has a key.
-	err = b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
+	err = b.files.list(ctx, blobsDir, func(name string, _ int64) error {
 		if isBlob, encrypted := classifyBlobFile(name); isBlob && encrypted != (b.key != nil) {
 			return badOptionError("backup-key-file", "%s has an unfinished backup that was started with a different value for this option: use that value, or another location", b.address)
 		}
@@ -243,7 +243,7 @@ func (b *backup) prepareEncryption(ctx context.Context) error {
 	if err != nil || b.key == nil {
 		return err
 	}
-	inClear := archive{files: b.files}
+	inClear := target{files: b.files}
 	return inClear.writeJSON(ctx, manifestFile, cover{Format: formatCovered, Encryption: encryptionAge, KeyID: b.key.fingerprint()})
 }
 
@@ -428,10 +428,10 @@ func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
 
 // writeLatestManifest copies the manifest of the newest complete backup to manifest.json, where the schedule and
 // released versions look for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
-func (a *archive) writeLatestManifest(ctx context.Context, c catalog) error {
+func (tg *target) writeLatestManifest(ctx context.Context, c catalog) error {
 	at := c.defaultIndex()
 	if at < 0 || c[at].IncompleteReason() != "" {
 		return nil
 	}
-	return a.writeJSON(ctx, manifestFile, c[at].Manifest)
+	return tg.writeJSON(ctx, manifestFile, c[at].Manifest)
 }

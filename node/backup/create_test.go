@@ -78,8 +78,8 @@ func TestWrongClockPrunesNothing(t *testing.T) {
 	dir := t.TempDir()
 	m := created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)}).Manifest
 	m.Created = m.Created.Add(-365 * day) // as a machine sees it whose clock is a year ahead
-	a := archive{files: newDirectory(dir)}
-	if err := a.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return a.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
+	tg := target{files: newDirectory(dir)}
+	if err := tg.withLockAndWorkDir(t.Context(), adding, "", func(ctx context.Context) error { return tg.writeJSON(ctx, manifestName(m.Name), m) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, step := range []struct {
@@ -116,11 +116,11 @@ func TestOvertakenBackup(t *testing.T) {
 	slow := sourceAt(t, 11, 0)
 	slow.asked = func() {
 		created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 12, 0)})
-		if err := os.Mkdir(filepath.Join(dir, archiveTmp), 0o700); err != nil {
+		if err := os.Mkdir(filepath.Join(dir, tmpDir), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b := &backup{archive: &archive{files: unlocked{newDirectory(dir)}}, o: CreateOptions{Source: slow, Prune: true}}
+	b := &backup{target: &target{files: unlocked{newDirectory(dir)}}, o: CreateOptions{Source: slow, Prune: true}}
 	b.logger = slog.New(slog.DiscardHandler)
 	if err := b.withLockAndWorkDir(t.Context(), adding, t.TempDir(), b.run); err != nil || b.report.Pruned != 2 {
 		t.Errorf("%+v: %v", b.report, err)

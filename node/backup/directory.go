@@ -54,7 +54,7 @@ func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) 
 }
 
 func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
-	tmp := d.localPath(archiveTmp + "/" + rand.Text())
+	tmp := d.localPath(tmpDir + "/" + rand.Text())
 	if err := d.writeAndRename(tmp, d.localPath(name), body); err != nil {
 		_ = os.Remove(tmp) // withWriteLock removes the whole folder later
 		return d.writeError("backup.put", err)

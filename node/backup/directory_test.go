@@ -37,7 +37,7 @@ func TestReaderCreatesNothingInTheTarget(t *testing.T) {
 		}
 	}
 	before := pathsBelow(t, dir)
-	err := withArchiveForReading(t.Context(), dir, Access{}, nil, func(context.Context, *archive) error {
+	err := withTargetForReading(t.Context(), dir, Access{}, nil, func(context.Context, *target) error {
 		if now := pathsBelow(t, dir); !slices.Equal(now, before) {
 			t.Errorf("the target has %q", now)
 		}
@@ -103,8 +103,8 @@ func TestShareWithoutDirectorySync(t *testing.T) {
 	for errno, works := range map[syscall.Errno]bool{syscall.EINVAL: true, syscall.ENOTSUP: true, syscall.EIO: false} {
 		d := newDirectory(t.TempDir())
 		d.fs = failingDirSync{d.fs, errno}
-		a := archive{files: d}
-		err := d.withLock(t.Context(), adding, func(ctx context.Context) error { return a.writeJSON(ctx, manifestFile, Manifest{}) })
+		tg := target{files: d}
+		err := d.withLock(t.Context(), adding, func(ctx context.Context) error { return tg.writeJSON(ctx, manifestFile, Manifest{}) })
 		if (err == nil) != works {
 			t.Errorf("%v: got %v", errno, err)
 		}

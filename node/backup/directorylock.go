@@ -39,7 +39,7 @@ func (d *directory) withLock(ctx context.Context, u use, work func(ctx context.C
 		return err
 	}
 	return d.withWriteLock(func() error {
-		if err := d.makeFolders(snapshotsDir, archiveBlobs, archiveTmp); err != nil {
+		if err := d.makeFolders(snapshotsDir, blobsDir, tmpDir); err != nil {
 			return err
 		}
 		return work(ctx)
@@ -78,7 +78,7 @@ func (d *directory) removeUnfinishedFiles() error {
 	if alone, err := readers.TryLock(); err == nil && !alone {
 		return nil
 	}
-	err := os.RemoveAll(d.localPath(archiveTmp))
+	err := os.RemoveAll(d.localPath(tmpDir))
 	return errors.Join(d.writeError("backup.removeUnfinishedFiles", err), readers.Close())
 }
 
@@ -88,7 +88,7 @@ func (d *directory) withPruningPostponed(ctx context.Context, work func(ctx cont
 	if _, err := lock.TryRLockContext(ctx, readerLockPoll); err != nil {
 		return inUseError(d.path, err)
 	}
-	if err := d.makeFolders(archiveTmp); err != nil {
+	if err := d.makeFolders(tmpDir); err != nil {
 		return errors.Join(err, lock.Close())
 	}
 	return errors.Join(work(ctx), lock.Close())

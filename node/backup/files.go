@@ -92,5 +92,5 @@ func readOptionFile(option, path string) (string, error) {
 }
 
 func badOptionError(option, format string, args ...any) error {
-	return &storage.Error{Op: "backup.openArchive", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
+	return &storage.Error{Op: "backup.openTarget", Kind: storage.KindInvalid, Text: option + ": " + fmt.Sprintf(format, args...)}
 }

@@ -101,18 +101,18 @@ func lockAndFollow(ctx context.Context, o FollowOptions) error {
 	if err := o.checkMounted(ctx); err != nil {
 		return err
 	}
-	return withArchiveForWriting(ctx, o.CreateOptions, adding, func(ctx context.Context, a *archive) error { return a.followOneLog(ctx, o) })
+	return withTargetForWriting(ctx, o.CreateOptions, adding, func(ctx context.Context, tg *target) error { return tg.followOneLog(ctx, o) })
 }
 
-func (a *archive) followOneLog(ctx context.Context, o FollowOptions) error {
-	if err := (&backup{archive: a}).prepareEncryption(ctx); err != nil {
+func (tg *target) followOneLog(ctx context.Context, o FollowOptions) error {
+	if err := (&backup{target: tg}).prepareEncryption(ctx); err != nil {
 		return err
 	}
-	c, err := a.readCatalog(ctx)
+	c, err := tg.readCatalog(ctx)
 	if err != nil {
 		return err
 	}
-	s, err := a.newShipper(ctx, o, c)
+	s, err := tg.newShipper(ctx, o, c)
 	if err == nil {
 		err = s.report(ctx) // from here on, the nodes keep their logs
 	}
@@ -206,11 +206,11 @@ func (s *shipper) runSnapshots(ctx context.Context, last Manifest) error {
 }
 
 func (s *shipper) takeSnapshot(ctx context.Context) (CreateReport, error) {
-	a, err := s.inFolder("snapshot")
+	tg, err := s.inFolder("snapshot")
 	if err != nil {
 		return CreateReport{}, err
 	}
-	b := &backup{archive: a, o: s.o.CreateOptions, shipper: s}
+	b := &backup{target: tg, o: s.o.CreateOptions, shipper: s}
 	err = b.run(ctx)
-	return b.report, errors.Join(err, storage.Wrap("backup.takeSnapshot", storage.KindInternal, os.RemoveAll(a.work)))
+	return b.report, errors.Join(err, storage.Wrap("backup.takeSnapshot", storage.KindInternal, os.RemoveAll(tg.work)))
 }

@@ -42,7 +42,7 @@ func TestPowerCutsWhileFollowing(t *testing.T) {
 				r.t.Fatalf("only the last %v can be restored", time.Since(from))
 			}
 		}
-		if pruned == 0 || r.files.state()[r.a.blobName(written[0].Blobs[0])] != nil || len(r.timeline().Ranges) != 1 {
+		if pruned == 0 || r.files.state()[r.tg.blobName(written[0].Blobs[0])] != nil || len(r.timeline().Ranges) != 1 {
 			r.t.Errorf("%d files were pruned; %+v", pruned, r.timeline().Ranges)
 		}
 		r.restores(written[len(written)-5:]...)
@@ -61,14 +61,14 @@ func TestUploadDuringPruning(t *testing.T) {
 		r.pass(2 * testKeep)
 		var again feed.Entry
 		r.files.onList = func(folder string) {
-			if folder == archiveBlobs && r.s.spared != nil { // pruning has just found the blob unneeded
+			if folder == blobsDir && r.s.spared != nil { // pruning has just found the blob unneeded
 				again = r.put("b", "returns")
 				r.ship()
 			}
 		}
 		r.snapshot()
 		r.checkFiles(r.files)
-		if r.restores(again); r.files.state()[r.a.blobName(gone.Blobs[0])] != nil {
+		if r.restores(again); r.files.state()[r.tg.blobName(gone.Blobs[0])] != nil {
 			r.t.Error("an expired blob was kept")
 		}
 	})
@@ -165,8 +165,8 @@ func TestPruningNeedsEvidence(t *testing.T) {
 			}
 		},
 		"Pruning resumes": func(r *followRig, base Manifest) {
-			chunks, _, _ := r.a.readChunkIndex(r.t.Context(), base)
-			r.files.set(r.a.contentName(chunksDir, chunks[0]), nil)
+			chunks, _, _ := r.tg.readChunkIndex(r.t.Context(), base)
+			r.files.set(r.tg.contentName(chunksDir, chunks[0]), nil)
 		},
 		"the whole history": func(r *followRig, _ Manifest) { r.s.o.Keep = 0 },
 	} {
@@ -219,7 +219,7 @@ func TestFollowingOutlivesMissingContent(t *testing.T) {
 			r.open(*e, func(p *pastState) {
 				var v VerifyReport
 				r.must(p.protect(r.t.Context()))
-				r.must(r.a.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v))
+				r.must(r.tg.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v))
 				if len(v.Problems) != want {
 					r.t.Errorf("point %d lacks %q", e.Index, v.Problems)
 				}
@@ -340,7 +340,7 @@ func TestSnapshotOfAnotherHistory(t *testing.T) {
 func TestOlderVersionsRefuseLogs(t *testing.T) {
 	t.Parallel()
 	withFollowRig(t, func(r *followRig) {
-		if head, err := r.a.readManifest(r.t.Context(), manifestFile); err != nil || head.Format <= formatCovered {
+		if head, err := r.tg.readManifest(r.t.Context(), manifestFile); err != nil || head.Format <= formatCovered {
 			r.t.Errorf("an older version would prune format %d: %v", head.Format, err)
 		}
 	})
@@ -360,7 +360,7 @@ func TestSnapshotsShareAndRepairChunks(t *testing.T) {
 			}
 		}
 		create := func() (added int, m Manifest) {
-			before, b := r.files.state(), &backup{archive: r.a, o: CreateOptions{Source: r}}
+			before, b := r.files.state(), &backup{target: r.tg, o: CreateOptions{Source: r}}
 			r.must(b.run(r.t.Context()))
 			for name, data := range r.files.state() {
 				added += len(data) - len(before[name])
@@ -368,14 +368,14 @@ func TestSnapshotsShareAndRepairChunks(t *testing.T) {
 			return added, b.report.Manifest
 		}
 		first, m := create()
-		chunks, _, err := r.a.readChunkIndex(r.t.Context(), m)
+		chunks, _, err := r.tg.readChunkIndex(r.t.Context(), m)
 		r.must(err)
-		r.files.state()[r.a.contentName(chunksDir, chunks[len(chunks)/2])][20]++
+		r.files.state()[r.tg.contentName(chunksDir, chunks[len(chunks)/2])][20]++
 		r.put("b", "2")
 		if second, _ := create(); second > first/2 {
 			r.t.Errorf("one object adds %d bytes to %d", second, first)
 		}
-		r.must(r.a.copySnapshot(r.t.Context(), m))
+		r.must(r.tg.copySnapshot(r.t.Context(), m))
 	})
 }
 
@@ -397,12 +397,12 @@ func TestReadersExcludeOnlyPruning(t *testing.T) {
 	t.Parallel()
 	o := CreateOptions{Dir: t.TempDir(), Source: sourceAt(t, 10, 0), Prune: true}
 	created(t, o)
-	err := withArchiveForReading(t.Context(), o.Dir, Access{}, nil, func(ctx context.Context, a *archive) error {
+	err := withTargetForReading(t.Context(), o.Dir, Access{}, nil, func(ctx context.Context, tg *target) error {
 		o.Source = sourceAt(t, 11, 0)
 		if r, err := Create(ctx, o); err != nil || r.Pruned != 0 || !strings.Contains(r.NotPruned, "restoring or verifying") {
 			t.Errorf("%+v: %v", r, err)
 		}
-		_, err := os.Stat(a.work)
+		_, err := os.Stat(tg.work)
 		return err
 	})
 	if err != nil || created(t, o).Pruned != 2 {

@@ -131,7 +131,7 @@ type followRig struct {
 	problems  string
 
 	files *memFiles
-	a     *archive
+	tg    *target
 	s     *shipper
 }
 
@@ -144,7 +144,7 @@ func withFollowRig(t *testing.T, test func(r *followRig)) {
 			t: t, entries: make([]feed.Entry, 1), hashes: make([]string, 1), live: make([][]storage.CID, 1),
 			blobs: map[storage.CID][]byte{}, failing: map[storage.CID]storage.Kind{}, files: &memFiles{now: map[string][]byte{}},
 		}
-		r.a = &archive{files: r.files, logger: slog.New(slog.DiscardHandler), work: t.TempDir()}
+		r.tg = &target{files: r.files, logger: slog.New(slog.DiscardHandler), work: t.TempDir()}
 		r.rewind(0)
 		defer func() { r.must(r.fsm.Close()) }()
 		ring, err := layout.ComputeRing(nil, []storage.RingNode{{ID: "n1", Incarnation: 1, Capacity: 1}}, 1)
@@ -262,9 +262,9 @@ func (r *followRig) Report(_ context.Context, p feed.Progress) error {
 // restart replaces the follower, as an election does.
 func (r *followRig) restart() {
 	ctx := r.t.Context()
-	c, err := r.a.readCatalog(ctx)
+	c, err := r.tg.readCatalog(ctx)
 	r.must(err)
-	r.s, err = r.a.newShipper(ctx, FollowOptions{CreateOptions: CreateOptions{Source: r, Prune: true, Keep: testKeep}, Feed: r, Name: "test"}, c)
+	r.s, err = r.tg.newShipper(ctx, FollowOptions{CreateOptions: CreateOptions{Source: r, Prune: true, Keep: testKeep}, Feed: r, Name: "test"}, c)
 	r.must(err)
 	r.must(r.s.report(ctx))
 }
@@ -291,7 +291,7 @@ func (r *followRig) pass(d time.Duration) {
 }
 
 func (r *followRig) timeline() *Timeline {
-	t, err := r.a.readTimeline(r.t.Context())
+	t, err := r.tg.readTimeline(r.t.Context())
 	r.must(err)
 	return t
 }
@@ -299,20 +299,20 @@ func (r *followRig) timeline() *Timeline {
 // checkFiles checks that a target reaches as far as was reported, and has the files of every point that it lists.
 func (r *followRig) checkFiles(files *memFiles) {
 	r.t.Helper()
-	a, has := &archive{files: files}, files.state()
-	t, err := a.readTimeline(r.t.Context())
+	tg, has := &target{files: files}, files.state()
+	t, err := tg.readTimeline(r.t.Context())
 	r.must(err)
 	if last := t.Ranges[len(t.Ranges)-1].last; r.reported.Reaches != 0 && last < r.reported.Index {
 		r.t.Fatalf("index %d was reported, but the backup ends at %d", r.reported.Index, last)
 	}
 	for _, l := range t.backups {
-		state, lists, err := a.readChunkIndex(r.t.Context(), l.Manifest)
+		state, lists, err := tg.readChunkIndex(r.t.Context(), l.Manifest)
 		r.must(err)
-		r.must(readInOrder(r.t.Context(), append(state, lists...), 1, a.readChunk, func([]byte) error { return nil }))
+		r.must(readInOrder(r.t.Context(), append(state, lists...), 1, tg.readChunk, func([]byte) error { return nil }))
 	}
 	for _, within := range t.Ranges {
 		for i := within.first; i <= within.last; i++ {
-			if slices.ContainsFunc(r.live[i], func(cid storage.CID) bool { return has[a.blobName(cid)] == nil }) {
+			if slices.ContainsFunc(r.live[i], func(cid storage.CID) bool { return has[tg.blobName(cid)] == nil }) {
 				r.t.Fatalf("point %d is listed, but lacks a blob", i)
 			}
 		}
@@ -322,7 +322,7 @@ func (r *followRig) checkFiles(files *memFiles) {
 // open loads the state at the time of an entry, and compares it with the cluster's.
 func (r *followRig) open(e feed.Entry, use func(*pastState)) {
 	r.t.Helper()
-	p, err := r.a.openPoint(r.t.Context(), formatDate(e.Date))
+	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date))
 	r.must(err)
 	defer func() { r.must(p.close()) }()
 	if p.point.Index != e.Index || p.point.StateHash != r.hashes[e.Index] {
@@ -341,7 +341,7 @@ func (r *followRig) restores(entries ...feed.Entry) {
 // refuses checks that the time of an entry is refused, and that each alternative which the message names works.
 func (r *followRig) refuses(e feed.Entry, why string, alternatives int) {
 	r.t.Helper()
-	p, err := r.a.openPoint(r.t.Context(), formatDate(e.Date))
+	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date))
 	if err == nil {
 		r.must(p.close())
 	}
@@ -350,7 +350,7 @@ func (r *followRig) refuses(e feed.Entry, why string, alternatives int) {
 		r.t.Fatalf("entry %d is not refused with %q: %v", e.Index, why, err)
 	}
 	for _, name := range names {
-		p, err := r.a.openPoint(r.t.Context(), name[1])
+		p, err := r.tg.openPoint(r.t.Context(), name[1])
 		r.must(err)
 		r.must(p.close())
 	}

@@ -34,12 +34,12 @@ func TestStoredLogReplays(t *testing.T) {
 		}
 		text, err := os.ReadFile(file)
 		r.must(errors.Join(err, json.Unmarshal(text, &stored)))
-		r.a.files = &memFiles{now: stored.Files}
+		r.tg.files = &memFiles{now: stored.Files}
 		for at, want := range stored.Hashes {
-			p, err := r.a.openPoint(r.t.Context(), at)
+			p, err := r.tg.openPoint(r.t.Context(), at)
 			r.must(err)
 			var v VerifyReport
-			if r.must(errors.Join(r.a.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v), p.close())); p.point.StateHash != want || v.Checked == 0 || v.Problems != nil {
+			if r.must(errors.Join(r.tg.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v), p.close())); p.point.StateHash != want || v.Checked == 0 || v.Problems != nil {
 				r.t.Errorf("%s: %+v, %+v", at, p.point, v)
 			}
 		}

@@ -34,13 +34,13 @@ const (
 )
 
 // newInventory returns an empty inventory, which the caller must close. Only one can be open at a time.
-func (a *archive) newInventory() (inventory, error) {
+func (tg *target) newInventory() (inventory, error) {
 	const op = "backup.newInventory"
-	dir := filepath.Join(a.work, "inventory")
+	dir := filepath.Join(tg.work, "inventory")
 	if err := os.RemoveAll(dir); err != nil {
 		return inventory{}, blob.DiskError(op, err)
 	}
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: pebbledb.Log{Logger: a.logger}})
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: pebbledb.Log{Logger: tg.logger}})
 	if err != nil {
 		return inventory{}, blob.DiskError(op, err)
 	}
@@ -48,12 +48,12 @@ func (a *archive) newInventory() (inventory, error) {
 }
 
 // listBlobFiles lists the blobs' files. The caller must close the result.
-func (a *archive) listBlobFiles(ctx context.Context) (inventory, error) {
-	i, err := a.newInventory()
+func (tg *target) listBlobFiles(ctx context.Context) (inventory, error) {
+	i, err := tg.newInventory()
 	if err != nil {
 		return i, err
 	}
-	err = a.files.list(ctx, archiveBlobs, func(name string, size int64) error {
+	err = tg.files.list(ctx, blobsDir, func(name string, size int64) error {
 		if isBlob, _ := classifyBlobFile(name); !isBlob {
 			return nil
 		}

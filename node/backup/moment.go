@@ -63,10 +63,10 @@ func (t *Timeline) orUnixTime(m moment, text string) moment {
 }
 
 // locate returns the place that a moment selects.
-func (a *archive) locate(ctx context.Context, t *Timeline, m moment) (place, error) {
+func (tg *target) locate(ctx context.Context, t *Timeline, m moment) (place, error) {
 	switch ends := t.ends(); {
 	case ends == nil:
-		return place{}, a.noBackupError()
+		return place{}, tg.noBackupError()
 	case m.name != "":
 		return t.locateName(m)
 	case m.time.IsZero():
@@ -78,7 +78,7 @@ func (a *archive) locate(ctx context.Context, t *Timeline, m moment) (place, err
 		if m.time.Before(r.From) || m.time.After(r.To) {
 			continue
 		}
-		index, err := a.lastIndexAt(ctx, r, m.time.UnixMilli())
+		index, err := tg.lastIndexAt(ctx, r, m.time.UnixMilli())
 		if err != nil {
 			return place{}, err
 		}
@@ -114,14 +114,14 @@ func (t *Timeline) locateName(m moment) (place, error) {
 }
 
 // lastIndexAt returns the last entry of a range that is dated at or before a date.
-func (a *archive) lastIndexAt(ctx context.Context, r Range, date int64) (uint64, error) {
+func (tg *target) lastIndexAt(ctx context.Context, r Range, date int64) (uint64, error) {
 	at := slices.IndexFunc(r.segments, func(f segmentFile) bool { return f.to > date })
 	if at < 0 {
 		return r.last, nil
 	}
 	f := r.segments[at]
 	index := max(r.first, f.after)
-	s, err := a.readSegment(ctx, f)
+	s, err := tg.readSegment(ctx, f)
 	if isMissingOrCorrupt(err) {
 		if date == max(f.from, r.From.UnixMilli()) { // the last moment that the list offers
 			return index, nil

@@ -72,7 +72,7 @@ func (c catalog) checkOwnerOfLog(writer string, batch feed.Batch) error {
 
 // checkSwitchStands refuses the successor of a planned switch if the target shows that its owner has served clients
 // again since then. The operator has then given the successor up, with a forced cancellation of the handover.
-func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor lineage) error {
+func (tg *target) checkSwitchStands(ctx context.Context, c catalog, successor lineage) error {
 	owner := c.cluster()
 	if !slices.Contains(successor.handedOverBy, owner) {
 		return nil
@@ -85,7 +85,7 @@ func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor li
 		return undone
 	}
 
-	all, err := a.listLogs(ctx)
+	all, err := tg.listLogs(ctx)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (a *archive) checkSwitchStands(ctx context.Context, c catalog, successor li
 	if end.last < successor.began {
 		return nil
 	}
-	last, err := a.readSegment(ctx, end)
+	last, err := tg.readSegment(ctx, end)
 	switch {
 	case isMissingOrCorrupt(err):
 		return OtherClusterError(owner, successor.id)

@@ -63,9 +63,9 @@ func TestAbandonedSuccessorGetsNoTarget(t *testing.T) {
 		r.do(meta.CompleteHandover{Log: "b", Applied: handover.Index, Successor: "b"})
 		successor := lineage{id: "b", handedOverBy: []string{"c"}, began: handover.Index + 1}
 		expect := func(when string, accepted bool) {
-			c, err := r.a.readCatalog(r.t.Context())
+			c, err := r.tg.readCatalog(r.t.Context())
 			r.must(err)
-			if err := r.a.checkSwitchStands(r.t.Context(), c, successor); (err == nil) != accepted {
+			if err := r.tg.checkSwitchStands(r.t.Context(), c, successor); (err == nil) != accepted {
 				t.Errorf("%s: %v", when, err)
 			}
 		}
@@ -77,11 +77,11 @@ func TestAbandonedSuccessorGetsNoTarget(t *testing.T) {
 		expect("with a snapshot of the retired owner", true)
 
 		r.do(meta.Tick{})
-		r.must((&backup{archive: r.a, o: CreateOptions{Source: r}}).run(r.t.Context())) // a snapshot outside the log
+		r.must((&backup{target: r.tg, o: CreateOptions{Source: r}}).run(r.t.Context())) // a snapshot outside the log
 		r.do(meta.CancelHandover{Force: true})
 		r.ship()
 		expect("with a segment after the cancellation", false)
-		r.must((&backup{archive: r.a, o: CreateOptions{Source: r}}).run(r.t.Context()))
+		r.must((&backup{target: r.tg, o: CreateOptions{Source: r}}).run(r.t.Context()))
 		expect("with a snapshot after the cancellation", false)
 	})
 }

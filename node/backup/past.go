@@ -35,18 +35,18 @@ type Past struct {
 
 // WithPast prepares a Past, calls `use`, and deletes it.
 func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Past) error) error {
-	return withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		state, err := a.openPoint(ctx, o.At)
+	return withTargetForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, tg *target) error {
+		state, err := tg.openPoint(ctx, o.At)
 		if err != nil {
 			return err
 		}
-		p := &Past{DataDir: filepath.Join(a.work, "node"), OpenBlob: a.openRange}
+		p := &Past{DataDir: filepath.Join(tg.work, "node"), OpenBlob: tg.openRange}
 		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {
 			err = state.protectFor(ctx, p.Account)
 		}
 		p.Point = *state.point
 		if err == nil {
-			err = p.WriteDataDir(state.fsm, state.at.base.Cluster, a.logger)
+			err = p.WriteDataDir(state.fsm, state.at.base.Cluster, tg.logger)
 		}
 		if err = errors.Join(err, state.close()); err != nil {
 			return err
@@ -103,8 +103,8 @@ func (p *Past) WriteDataDir(fsm *meta.FSM, from string, logger *slog.Logger) err
 
 // openRange reads a range of a blob from the backup. A file can only be verified as a whole, so it reads all of it, and
 // withholds the end of the range if it is damaged.
-func (a *archive) openRange(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
-	body, err := a.openBlob(ctx, cid)
+func (tg *target) openRange(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
+	body, err := tg.openBlob(ctx, cid)
 	if err != nil {
 		return nil, explainUnreadable(err)
 	}

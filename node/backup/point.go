@@ -39,17 +39,17 @@ type pastState struct {
 }
 
 // openPoint loads the state that the option --at selects.
-func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) {
+func (tg *target) openPoint(ctx context.Context, at string) (*pastState, error) {
 	m, err := parseMoment(at)
 	if err != nil {
 		return nil, err
 	}
 	p := &pastState{}
-	if p.timeline, err = a.readTimeline(ctx); err != nil {
+	if p.timeline, err = tg.readTimeline(ctx); err != nil {
 		return nil, err
 	}
 	m = p.timeline.orUnixTime(m, at)
-	if p.at, err = a.locate(ctx, p.timeline, m); err != nil {
+	if p.at, err = tg.locate(ctx, p.timeline, m); err != nil {
 		return nil, err
 	}
 	warnings, err := p.checkHistory(m)
@@ -57,7 +57,7 @@ func (a *archive) openPoint(ctx context.Context, at string) (*pastState, error) 
 		return nil, err
 	}
 
-	if p.replay, err = a.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
+	if p.replay, err = tg.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
 		return nil, p.explainDamagedBase(err)
 	}
 	if err = p.advance(ctx, p.timeline.logs[p.at.base.Log], p.at.index); isMissingOrCorrupt(err) {
@@ -179,18 +179,18 @@ func (p *pastState) openLater(ctx context.Context, base Listed) (*replay, error)
 	if base.Name != p.at.base.Name || p.fsm.AppliedIndex() != p.point.Index {
 		return p.openReplay(ctx, "later", base.Manifest)
 	}
-	a, err := p.inFolder("later")
+	tg, err := p.inFolder("later")
 	if err == nil {
-		err = p.fsm.CopyTo(a.work)
+		err = p.fsm.CopyTo(tg.work)
 	}
 	if err != nil {
 		return nil, err
 	}
-	fsm, err := stores.OpenMeta(a.work, a.logger)
+	fsm, err := stores.OpenMeta(tg.work, tg.logger)
 	if err != nil {
 		return nil, err
 	}
-	later := a.newReplay(fsm, base.Manifest)
+	later := tg.newReplay(fsm, base.Manifest)
 	later.last = p.last
 	return later, nil
 }
@@ -207,16 +207,16 @@ func (p *pastState) describe(ctx context.Context, r *VerifyReport) error {
 	return countBlobs(ctx, p.fsm, &r.Manifest)
 }
 
-// openSelected is [archive.openMetadata], or loads the moment `at` if that is not "". It then also returns that state.
-func (a *archive) openSelected(ctx context.Context, s selection, at string, r *VerifyReport) (*meta.FSM, *pastState, error) {
+// openSelected is [target.openMetadata], or loads the moment `at` if that is not "". It then also returns that state.
+func (tg *target) openSelected(ctx context.Context, s selection, at string, r *VerifyReport) (*meta.FSM, *pastState, error) {
 	if at == "" {
-		fsm, err := a.openMetadata(ctx, s, r)
+		fsm, err := tg.openMetadata(ctx, s, r)
 		return fsm, nil, err
 	}
 	if s != (selection{}) {
 		return nil, nil, badOptionError("at", "cannot be combined with --backup-name or --index: it accepts the name of a backup itself")
 	}
-	p, err := a.openPoint(ctx, at)
+	p, err := tg.openPoint(ctx, at)
 	if err != nil {
 		return nil, nil, err
 	}

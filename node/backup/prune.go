@@ -170,7 +170,7 @@ func (b *backup) removeUnneeded(ctx context.Context, p pruningPlan, needed inven
 		{snapshotsDir, b.isSnapshotFile},
 		{logsDir, isExpiredSegment},
 		{chunksDir, isContentFile},
-		{archiveBlobs, isContentFile},
+		{blobsDir, isContentFile},
 	}
 	for _, step := range steps {
 		removeErr := b.removeFiles(ctx, step, needed)
@@ -194,7 +194,7 @@ type pruningStep struct {
 
 func (b *backup) removeFiles(ctx context.Context, step pruningStep, needed inventory) error {
 	remove := b.files.removeAll
-	if step.folder == archiveBlobs && b.shipper != nil {
+	if step.folder == blobsDir && b.shipper != nil {
 		remove = b.shipper.removeBetweenRounds
 	}
 
@@ -211,13 +211,13 @@ func (b *backup) removeFiles(ctx context.Context, step pruningStep, needed inven
 	return err
 }
 
-func (a *archive) isManifestFile(name string) bool {
-	_, isManifest, ours := a.parseSnapshotName(name)
+func (tg *target) isManifestFile(name string) bool {
+	_, isManifest, ours := tg.parseSnapshotName(name)
 	return ours && isManifest
 }
 
-func (a *archive) isSnapshotFile(name string) bool {
-	_, _, ours := a.parseSnapshotName(name)
+func (tg *target) isSnapshotFile(name string) bool {
+	_, _, ours := tg.parseSnapshotName(name)
 	return ours
 }
 
@@ -375,15 +375,15 @@ func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) er
 
 // markChunkedSnapshot adds a snapshot's chunks and blobs to an inventory. It reads only those chunks of the list of blobs
 // that no earlier call has read.
-func (a *archive) markChunkedSnapshot(ctx context.Context, m Manifest, to inventory) error {
-	state, lists, err := a.readChunkIndex(ctx, m)
+func (tg *target) markChunkedSnapshot(ctx context.Context, m Manifest, to inventory) error {
+	state, lists, err := tg.readChunkIndex(ctx, m)
 	if err != nil {
 		return err
 	}
 
 	var unread []storage.CID
 	for _, cid := range lists {
-		name := a.storedName(a.contentName(chunksDir, cid))
+		name := tg.storedName(tg.contentName(chunksDir, cid))
 		file, err := to.get(name)
 		if err != nil {
 			return err
@@ -396,22 +396,22 @@ func (a *archive) markChunkedSnapshot(ctx context.Context, m Manifest, to invent
 		}
 	}
 
-	if err := a.markContent(to, chunksDir, state); err != nil {
+	if err := tg.markContent(to, chunksDir, state); err != nil {
 		return err
 	}
 
-	return readInOrder(ctx, unread, fetchersMax, a.readChunk, func(list []byte) error {
+	return readInOrder(ctx, unread, fetchersMax, tg.readChunk, func(list []byte) error {
 		blobs, err := packedCIDs(list).unpack()
 		if err != nil {
 			return err
 		}
-		return a.markContent(to, archiveBlobs, blobs)
+		return tg.markContent(to, blobsDir, blobs)
 	})
 }
 
-func (a *archive) markContent(to inventory, folder string, cids []storage.CID) error {
+func (tg *target) markContent(to inventory, folder string, cids []storage.CID) error {
 	for _, cid := range cids {
-		if err := to.set(a.storedName(a.contentName(folder, cid)), fileInfo{}); err != nil {
+		if err := to.set(tg.storedName(tg.contentName(folder, cid)), fileInfo{}); err != nil {
 			return err
 		}
 	}

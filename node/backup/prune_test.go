@@ -28,7 +28,7 @@ func pruningRun(names ...string) (*backup, *memFiles) {
 		stored.set(name, []byte{0})
 	}
 
-	b := &backup{archive: &archive{files: stored, logger: slog.New(slog.DiscardHandler)}, settled: pruningTime}
+	b := &backup{target: &target{files: stored, logger: slog.New(slog.DiscardHandler)}, settled: pruningTime}
 	b.o = CreateOptions{Prune: true, Keep: testKeep}
 	b.report.Created = pruningTime
 	return b, stored
@@ -378,9 +378,9 @@ func TestLateManifestStopsPruningOfAFullTarget(t *testing.T) {
 func TestRemoveUnneeded(t *testing.T) {
 	t.Parallel()
 	content := func(folder, word string) string {
-		return new(archive).contentName(folder, storage.SumCID([]byte(strings.Repeat(word, 100))))
+		return new(target).contentName(folder, storage.SumCID([]byte(strings.Repeat(word, 100))))
 	}
-	kept := []string{"snapshots/2.json", "snapshots/2-ab.snap", content(chunksDir, "a"), content(archiveBlobs, "a")}
+	kept := []string{"snapshots/2.json", "snapshots/2-ab.snap", content(chunksDir, "a"), content(blobsDir, "a")}
 	needed := inventoryOf(t, kept...)
 
 	for _, dropsLogs := range []bool{false, true} {
@@ -399,12 +399,12 @@ func TestRemoveUnneeded(t *testing.T) {
 			agedSegment(10, 11, 2*testKeep).name():        dropsLogs,
 			"log/old/1-2-0-0-0.seg":                       false,
 
-			content(chunksDir, "b"):    true,
-			content(archiveBlobs, "b"): true,
-			content("other", "b"):      false,
-			"chunks/000/notes":         false,
-			"blobs/000/notes":          false,
-			"blobs/000/abcd.age":       false,
+			content(chunksDir, "b"): true,
+			content(blobsDir, "b"):  true,
+			content("other", "b"):   false,
+			"chunks/000/notes":      false,
+			"blobs/000/notes":       false,
+			"blobs/000/abcd.age":    false,
 		}
 		names := slices.AppendSeq(slices.Clone(kept), maps.Keys(goes))
 		b, stored := pruningRun(names...)
@@ -455,7 +455,7 @@ func TestFailedStepEndsPruning(t *testing.T) {
 func TestSparedBlobs(t *testing.T) {
 	t.Parallel()
 	b, _ := pruningRun()
-	s := &shipper{archive: b.archive, turn: make(chan struct{}, 1)}
+	s := &shipper{target: b.target, turn: make(chan struct{}, 1)}
 	needed := inventoryOf(t)
 	ship := func(word string) {
 		if err := s.spare([]storage.CID{storage.SumCID([]byte(word))}); err != nil {
@@ -588,9 +588,9 @@ func TestCheckHasAllFiles(t *testing.T) {
 			"deleted":   {refusal: "is missing"},
 			"burned":    {burned: []storage.CID{cid}},
 		} {
-			r.files.set(r.a.blobName(cid), c.stored)
+			r.files.set(r.tg.blobName(cid), c.stored)
 			m.Burned = c.burned
-			b := &backup{archive: r.a}
+			b := &backup{target: r.tg}
 			checkRefusal(r.t, name, b.checkHasAllFiles(r.t.Context(), m), c.refusal)
 		}
 	})

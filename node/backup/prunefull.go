@@ -16,14 +16,14 @@ import (
 
 // pruneFullTarget removes what has expired, and returns the number of files.
 func pruneFullTarget(ctx context.Context, o CreateOptions) (int64, error) {
-	a, err := openArchive(o.Dir, o.Access, o.Logger)
+	tg, err := openTarget(o.Dir, o.Access, o.Logger)
 	if err != nil {
 		return 0, err
 	}
-	defer a.files.close()
+	defer tg.files.close()
 
-	b := &backup{archive: a, o: o}
-	err = a.withLockAndWorkDir(ctx, freeing, o.WorkDir, b.pruneWithoutNewBackup)
+	b := &backup{target: tg, o: o}
+	err = tg.withLockAndWorkDir(ctx, freeing, o.WorkDir, b.pruneWithoutNewBackup)
 	return b.report.Pruned, err
 }
 
@@ -139,7 +139,7 @@ func (b *backup) markLiveContent(ctx context.Context, to inventory) error {
 // estimateNextBackup returns how many bytes a backup would add. `live` has only the result of markLiveContent.
 func (b *backup) estimateNextBackup(ctx context.Context, live inventory) (int64, error) {
 	lacking := b.report.SnapshotBytes + b.report.BlobBytes
-	err := b.files.list(ctx, archiveBlobs, func(name string, _ int64) error {
+	err := b.files.list(ctx, blobsDir, func(name string, _ int64) error {
 		file, err := live.get(name)
 		lacking -= max(file.size, 0)
 		return err
@@ -206,7 +206,7 @@ func (b *backup) mustDropLogs(ctx context.Context, p pruningPlan, needed invento
 		}
 		return err
 	}
-	for _, folder := range []string{logsDir, archiveBlobs} {
+	for _, folder := range []string{logsDir, blobsDir} {
 		if err := b.files.list(ctx, folder, addIfUnneeded); err != nil {
 			return false, err
 		}

@@ -26,15 +26,15 @@ func (r *followRig) pruneFull(after time.Duration) error {
 	for end := time.Now().Add(after); time.Now().Before(end); r.do(meta.Tick{}) {
 		time.Sleep(silenceMax / 2)
 	}
-	a := *r.a
-	a.files = fullFiles{r.files}
+	tg := *r.tg
+	tg.files = fullFiles{r.files}
 	r.reported, r.files.onSync = feed.Progress{}, r.checkFiles
 	defer func() { r.files.onSync = nil }()
-	return (&backup{archive: &a, o: r.s.o.CreateOptions}).pruneWithoutNewBackup(r.t.Context())
+	return (&backup{target: &tg, o: r.s.o.CreateOptions}).pruneWithoutNewBackup(r.t.Context())
 }
 
 func (r *followRig) hasBlobOf(e feed.Entry) bool {
-	return r.files.state()[r.a.blobName(e.Blobs[0])] != nil
+	return r.files.state()[r.tg.blobName(e.Blobs[0])] != nil
 }
 
 func TestFullTargetLosesOnlyExpiredBackups(t *testing.T) {
@@ -58,12 +58,12 @@ func TestFullTargetLosesOnlyExpiredBackups(t *testing.T) {
 		}
 
 		r.files.set(newest.snapshotName(), index)
-		r.files.set(r.a.blobName(saved), nil)
+		r.files.set(r.tg.blobName(saved), nil)
 		if err := r.pruneFull(0); err == nil || !r.hasBlobOf(expired) {
 			t.Errorf("while the newest snapshot lacks a blob: %v", err)
 		}
 
-		r.files.set(r.a.blobName(saved), r.blobs[saved])
+		r.files.set(r.tg.blobName(saved), r.blobs[saved])
 		r.must(r.pruneFull(0))
 		r.restores(last)
 		if r.hasBlobOf(expired) || !r.hasBlobOf(returns) {
@@ -111,7 +111,7 @@ func TestFullTargetDropsItsLogLast(t *testing.T) {
 
 func TestFreeSpaceBeyondAQuotaDoesNotCount(t *testing.T) {
 	t.Parallel()
-	b := &backup{archive: &archive{files: newDirectory(t.TempDir())}}
+	b := &backup{target: &target{files: newDirectory(t.TempDir())}}
 	if underQuota, onSmallDisk := b.usableFreeBytes(1), b.usableFreeBytes(1<<62); underQuota != 0 || onSmallDisk == 0 {
 		t.Errorf("%d bytes count under a quota, and %d on a disk that is too small", underQuota, onSmallDisk)
 	}

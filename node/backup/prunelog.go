@@ -74,7 +74,7 @@ func (b *backup) markNeededLogs(ctx context.Context, kept catalog, all logs, tai
 	}
 
 	hasExpired := func(f segmentFile) bool { return b.hasExpired(f, kept) }
-	markBlobs := func(s *segment) error { return b.markContent(to, archiveBlobs, s.blobs()) }
+	markBlobs := func(s *segment) error { return b.markContent(to, blobsDir, s.blobs()) }
 	for _, log := range all {
 		staying := slices.DeleteFunc(slices.Clone(log), hasExpired)
 		if err := readInOrder(ctx, staying, segmentsAtOnce, b.readSegment, markBlobs); err != nil {
@@ -135,7 +135,7 @@ func (s *shipper) spare(blobs []storage.CID) error {
 	if s.spared == nil {
 		return nil
 	}
-	return s.markContent(*s.spared, archiveBlobs, blobs)
+	return s.markContent(*s.spared, blobsDir, blobs)
 }
 
 // removeBetweenRounds is files.removeAll for the blobs. It takes the turn for a few seconds at a time, and decides about
@@ -169,9 +169,9 @@ func (s *shipper) removeBetweenRounds(ctx context.Context, folder string, unneed
 }
 
 // listFoldersWith returns the sorted folders below `parent` that have a matching file.
-func (a *archive) listFoldersWith(ctx context.Context, parent string, matches func(string) (bool, error)) ([]string, error) {
+func (tg *target) listFoldersWith(ctx context.Context, parent string, matches func(string) (bool, error)) ([]string, error) {
 	folders := map[string]bool{}
-	err := a.files.list(ctx, parent, func(name string, _ int64) error {
+	err := tg.files.list(ctx, parent, func(name string, _ int64) error {
 		isMatch, err := matches(name)
 		if isMatch {
 			folders[path.Dir(name)] = true

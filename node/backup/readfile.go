@@ -17,12 +17,12 @@ import (
 //  2. It can't be read from the disk, or can't be decrypted: KindCorrupt.
 //  3. The directory or bucket failed, so nothing is known about the file: that failure's error.
 //  4. Otherwise the error of take.
-func (a *archive) readFile(ctx context.Context, name string, take func(io.Reader) error) error {
+func (tg *target) readFile(ctx context.Context, name string, take func(io.Reader) error) error {
 	for try := 1; ; try++ {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		f, err := a.openFile(ctx, name)
+		f, err := tg.openFile(ctx, name)
 		if err != nil {
 			return err
 		}
@@ -49,15 +49,15 @@ type openedFile struct {
 }
 
 // openFile opens a file. The caller reads f.plain unless that has failed already, and closes f.body.
-func (a *archive) openFile(ctx context.Context, name string) (*openedFile, error) {
-	body, err := a.files.open(ctx, a.storedName(name))
+func (tg *target) openFile(ctx context.Context, name string) (*openedFile, error) {
+	body, err := tg.files.open(ctx, tg.storedName(name))
 	if err != nil {
 		return nil, err
 	}
-	f := &openedFile{name: a.storedName(name), body: body, raw: &sourceErrors{r: body}}
+	f := &openedFile{name: tg.storedName(name), body: body, raw: &sourceErrors{r: body}}
 	f.plain = &sourceErrors{r: f.raw}
-	if a.key != nil {
-		f.plain.r, f.plain.err = a.key.decrypt(f.raw)
+	if tg.key != nil {
+		f.plain.r, f.plain.err = tg.key.decrypt(f.raw)
 	}
 	return f, nil
 }
@@ -93,14 +93,14 @@ func (s *sourceErrors) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (a *archive) readJSON(ctx context.Context, name string, v any) error {
-	return a.readFile(ctx, name, func(r io.Reader) error {
+func (tg *target) readJSON(ctx context.Context, name string, v any) error {
+	return tg.readFile(ctx, name, func(r io.Reader) error {
 		text, err := io.ReadAll(io.LimitReader(r, manifestMax))
 		if err == nil {
 			err = json.Unmarshal(text, v)
 		}
 		if err != nil {
-			return storage.E("backup.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", a.storedName(name), err))
+			return storage.E("backup.readJSON", storage.KindCorrupt, fmt.Errorf("%s: %w", tg.storedName(name), err))
 		}
 		return nil
 	})

@@ -10,29 +10,29 @@ import (
 	"ringbin/storage"
 )
 
-// openFileAt is like [archive.openFile] for the content from an offset on. The whole content has `size` bytes.
-func (a *archive) openFileAt(ctx context.Context, name string, offset, size int64) (*openedFile, error) {
+// openFileAt is like [target.openFile] for the content from an offset on. The whole content has `size` bytes.
+func (tg *target) openFileAt(ctx context.Context, name string, offset, size int64) (*openedFile, error) {
 	if offset == 0 {
-		return a.openFile(ctx, name)
+		return tg.openFile(ctx, name)
 	}
-	name = a.storedName(name)
-	stored := &storedFile{open: func(offset, end int64) (io.ReadCloser, error) { return a.openStoredRange(ctx, name, offset, end) }}
+	name = tg.storedName(name)
+	stored := &storedFile{open: func(offset, end int64) (io.ReadCloser, error) { return tg.openStoredRange(ctx, name, offset, end) }}
 	f := &openedFile{name: name, body: stored, raw: &stored.source, plain: &sourceErrors{}}
 
 	var content io.ReaderAt = stored
-	if a.key != nil {
-		content, _, f.plain.err = age.DecryptReaderAt(stored, a.storedSize(size), a.key.identity)
+	if tg.key != nil {
+		content, _, f.plain.err = age.DecryptReaderAt(stored, tg.storedSize(size), tg.key.identity)
 	}
 	f.plain.r = io.NewSectionReader(content, offset, size-offset)
 	return f, nil
 }
 
 // openStoredRange reads a file as it is stored, from an offset and at least up to `end`.
-func (a *archive) openStoredRange(ctx context.Context, name string, offset, end int64) (io.ReadCloser, error) {
-	if b, remote := a.files.(*bucket); remote {
+func (tg *target) openStoredRange(ctx context.Context, name string, offset, end int64) (io.ReadCloser, error) {
+	if b, remote := tg.files.(*bucket); remote {
 		return b.openRange(ctx, name, offset, end)
 	}
-	f, err := a.files.open(ctx, name)
+	f, err := tg.files.open(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -33,31 +33,31 @@ type Upload func(ctx context.Context, cid storage.CID, open func() (io.ReadClose
 // All backups at a target share their blob files, and a file's name follows from its CID. So a Refiller finds content of
 // any of them without reading their metadata. It takes no lock either, because files appear atomically and are hashed:
 // it works on a read-only target, and while a backup is running.
-type Refiller struct{ a *archive }
+type Refiller struct{ tg *target }
 
 // OpenRefiller opens the target at an address. The caller must close the result.
 func OpenRefiller(ctx context.Context, address string, access Access, logger *slog.Logger) (*Refiller, error) {
-	a, err := openArchive(address, access, logger)
+	tg, err := openTarget(address, access, logger)
 	if err != nil {
 		return nil, err
 	}
-	_, err = a.latestManifest(ctx)
-	if isMissingOrCorrupt(err) && a.hasBlobFiles(ctx) {
-		a.logger.Warn("the target has no readable manifest, but its content is used", "err", ErrorMessage(err))
+	_, err = tg.latestManifest(ctx)
+	if isMissingOrCorrupt(err) && tg.hasBlobFiles(ctx) {
+		tg.logger.Warn("the target has no readable manifest, but its content is used", "err", ErrorMessage(err))
 		err = nil
 	}
 	if err != nil {
-		a.files.close()
+		tg.files.close()
 		return nil, err
 	}
-	return &Refiller{a}, nil
+	return &Refiller{tg}, nil
 }
 
-// hasBlobFiles reports whether the target has a blob that is encrypted if and only if the archive has a key.
-func (a *archive) hasBlobFiles(ctx context.Context) (found bool) {
-	_ = a.files.list(ctx, archiveBlobs, func(name string, _ int64) error { // if the listing fails, none is found
+// hasBlobFiles reports whether the target has a blob that is encrypted if and only if the target has a key.
+func (tg *target) hasBlobFiles(ctx context.Context) (found bool) {
+	_ = tg.files.list(ctx, blobsDir, func(name string, _ int64) error { // if the listing fails, none is found
 		if isBlob, encrypted := classifyBlobFile(name); isBlob {
-			found = encrypted == (a.key != nil)
+			found = encrypted == (tg.key != nil)
 			return io.EOF // ends the listing
 		}
 		return nil
@@ -66,15 +66,15 @@ func (a *archive) hasBlobFiles(ctx context.Context) (found bool) {
 }
 
 // Close closes the connections to the target.
-func (r *Refiller) Close() { r.a.files.close() }
+func (r *Refiller) Close() { r.tg.files.close() }
 
 // Refill uploads distinct blobs concurrently, and returns the outcome for each. A file that is missing or damaged costs
 // only its own blob. After an error, the result has the blobs that were finished.
 func (r *Refiller) Refill(ctx context.Context, cids []storage.CID, upload Upload) (map[storage.CID]Outcome, error) {
-	return refillAll(ctx, r.a.openBlob, cids, upload)
+	return refillAll(ctx, r.tg.openBlob, cids, upload)
 }
 
-// blobOpener opens a blob as [archive.openBlob] does.
+// blobOpener opens a blob as [target.openBlob] does.
 type blobOpener func(context.Context, storage.CID) (io.ReadCloser, error)
 
 func refillAll(ctx context.Context, open blobOpener, cids []storage.CID, upload Upload) (map[storage.CID]Outcome, error) {
@@ -117,9 +117,9 @@ func refillBlob(ctx context.Context, open blobOpener, cid storage.CID, upload Up
 type sourceError struct{ error }
 
 // openBlob opens a blob for a reader that may be another goroutine. All errors are of type sourceError, with the kinds
-// of [archive.readFile]. The reader withholds the last bytes of a damaged blob.
-func (a *archive) openBlob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
-	f, err := a.openFile(ctx, a.blobName(cid))
+// of [target.readFile]. The reader withholds the last bytes of a damaged blob.
+func (tg *target) openBlob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
+	f, err := tg.openFile(ctx, tg.blobName(cid))
 	if err != nil {
 		return nil, sourceError{err}
 	}

@@ -29,8 +29,8 @@ func hashingUpload(_ context.Context, cid storage.CID, open func() (io.ReadClose
 	return Refilled, errors.Join(err, body.Close())
 }
 
-// openTarget makes a backup without content, and opens it for a refill.
-func openTarget(t *testing.T, access Access) (*Refiller, *directory) {
+// newRefiller makes a backup without content, and opens it for a refill.
+func newRefiller(t *testing.T, access Access) (*Refiller, *directory) {
 	t.Helper()
 	dir := t.TempDir()
 	created(t, CreateOptions{Dir: dir, Access: access, Source: sourceAt(t, 10, 0)})
@@ -43,12 +43,12 @@ func openTarget(t *testing.T, access Access) (*Refiller, *directory) {
 }
 
 // addBlob writes a blob to a target, as a backup does.
-func addBlob(t *testing.T, a *archive, seed byte) storage.CID {
+func addBlob(t *testing.T, tg *target, seed byte) storage.CID {
 	t.Helper()
 	b := bytes.Repeat([]byte{seed}, 200_000)
 	cid := storage.SumCID(b)
-	err := a.files.withLock(t.Context(), adding, func(ctx context.Context) error {
-		return a.writeFile(ctx, a.blobName(cid), bytes.NewReader(b), cid.Size())
+	err := tg.files.withLock(t.Context(), adding, func(ctx context.Context) error {
+		return tg.writeFile(ctx, tg.blobName(cid), bytes.NewReader(b), cid.Size())
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -59,16 +59,16 @@ func addBlob(t *testing.T, a *archive, seed byte) storage.CID {
 func TestDamagedFileCostsOnlyItsBlob(t *testing.T) {
 	t.Parallel()
 	for _, access := range []Access{{}, {KeyFile: fileWith(t, newKey(t))}} {
-		r, dir := openTarget(t, access)
-		want := map[storage.CID]Outcome{addBlob(t, r.a, 0): Refilled, storage.SumCID(make([]byte, 99)): NotInBackup}
+		r, dir := newRefiller(t, access)
+		want := map[storage.CID]Outcome{addBlob(t, r.tg, 0): Refilled, storage.SumCID(make([]byte, 99)): NotInBackup}
 		for i, damage := range []func([]byte) []byte{
 			func(b []byte) []byte { b[0] ^= 1; return b },
 			func(b []byte) []byte { b[len(b)-1] ^= 1; return b },
 			func(b []byte) []byte { return b[:len(b)/2] },
 			func([]byte) []byte { return nil },
 		} {
-			cid := addBlob(t, r.a, byte(i+1))
-			path := dir.localPath(r.a.storedName(r.a.blobName(cid)))
+			cid := addBlob(t, r.tg, byte(i+1))
+			path := dir.localPath(r.tg.storedName(r.tg.blobName(cid)))
 			b, err := os.ReadFile(path)
 			if err = errors.Join(err, os.WriteFile(path, damage(b), 0o600)); err != nil {
 				t.Fatal(err)
@@ -99,10 +99,10 @@ func (f *breakingFiles) open(ctx context.Context, name string) (io.ReadCloser, e
 // TestBrokenTransferIsNoDamage checks that a failing store is retried, and then ends the refill.
 func TestBrokenTransferIsNoDamage(t *testing.T) {
 	t.Parallel()
-	r, dir := openTarget(t, Access{})
-	cid := addBlob(t, r.a, 1)
+	r, dir := newRefiller(t, Access{})
+	cid := addBlob(t, r.tg, 1)
 	store := &breakingFiles{files: dir}
-	r.a.files = store
+	r.tg.files = store
 	store.breaks.Store(fetchTriesMax - 1)
 	if got, err := r.Refill(t.Context(), []storage.CID{cid}, hashingUpload); err != nil || got[cid] != Refilled {
 		t.Errorf("%v: %v", got, err)
@@ -121,9 +121,9 @@ func TestRefillNeedsNoManifest(t *testing.T) {
 		t.Errorf("an empty directory: %v", err)
 	}
 	access := Access{KeyFile: fileWith(t, newKey(t))}
-	r, dir := openTarget(t, access)
-	cid := addBlob(t, r.a, 1)
-	for _, name := range []string{snapshotsDir, manifestFile, r.a.storedName(manifestFile)} {
+	r, dir := newRefiller(t, access)
+	cid := addBlob(t, r.tg, 1)
+	for _, name := range []string{snapshotsDir, manifestFile, r.tg.storedName(manifestFile)} {
 		if err := os.RemoveAll(dir.localPath(name)); err != nil {
 			t.Fatal(err)
 		}

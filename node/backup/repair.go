@@ -47,7 +47,7 @@ func (b *backup) repairLog(ctx context.Context) error {
 	}
 
 	s := &shipper{
-		archive: b.archive, o: FollowOptions{CreateOptions: b.o, Feed: unreportedFeed{source}},
+		target: b.target, o: FollowOptions{CreateOptions: b.o, Feed: unreportedFeed{source}},
 		cluster: head.Cluster, log: base.Log, turn: make(chan struct{}, 1),
 	}
 	if err := s.replaceDamagedSegments(ctx, log, &b.report); err != nil {
@@ -62,9 +62,9 @@ func (b *backup) repairLog(ctx context.Context) error {
 
 // hasForked reports whether the cluster's history differs from the readable end of a log. It may still agree up to a
 // damaged segment, but its later entries would hide intact segments that are the only copy of theirs.
-func (a *archive) hasForked(ctx context.Context, source feed.Source, log segmentList) (bool, error) {
+func (tg *target) hasForked(ctx context.Context, source feed.Source, log segmentList) (bool, error) {
 	for _, f := range slices.Backward(log) {
-		inspected, err := a.inspectSegment(ctx, f)
+		inspected, err := tg.inspectSegment(ctx, f)
 		if err != nil {
 			return false, err
 		}
@@ -87,8 +87,8 @@ type inspectedSegment struct {
 	damaged bool
 }
 
-func (a *archive) inspectSegment(ctx context.Context, f segmentFile) (inspectedSegment, error) {
-	s, err := a.readSegment(ctx, f)
+func (tg *target) inspectSegment(ctx context.Context, f segmentFile) (inspectedSegment, error) {
+	s, err := tg.readSegment(ctx, f)
 	if isMissingOrCorrupt(err) {
 		return inspectedSegment{segmentFile: f, damaged: true}, nil
 	}
@@ -196,8 +196,8 @@ func (s *shipper) checkRecentSegments(ctx context.Context) (count int, err error
 	})
 }
 
-func (a *archive) readSegments(ctx context.Context, list segmentList) error {
-	return readInOrder(ctx, list, segmentsAtOnce, a.readSegment, func(*segment) error { return nil })
+func (tg *target) readSegments(ctx context.Context, list segmentList) error {
+	return readInOrder(ctx, list, segmentsAtOnce, tg.readSegment, func(*segment) error { return nil })
 }
 
 // checkStoredLog returns an error unless the target's files lead from the log's newest snapshot to an index.

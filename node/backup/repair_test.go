@@ -29,13 +29,13 @@ func TestCheckRepairsTheLog(t *testing.T) {
 			damaged := r.s.segments.end()
 			r.ship()
 			r.files.set(damaged.name(), c.damage)
-			blob := r.a.blobName(deleted.Blobs[0])
+			blob := r.tg.blobName(deleted.Blobs[0])
 			r.files.state()[blob][0]++
 			if c.lost > 0 {
 				r.compacted = damaged.last
 			}
 
-			b := &backup{archive: r.a, o: CreateOptions{Source: r, Check: true}}
+			b := &backup{target: r.tg, o: CreateOptions{Source: r, Check: true}}
 			r.must(b.run(r.t.Context()))
 			if b.report.RepairedSegments != c.repaired || b.report.LostSegments != c.lost || !bytes.Equal(r.files.state()[blob], r.blobs[deleted.Blobs[0]]) {
 				t.Errorf("%s: %+v", name, b.report)
@@ -68,7 +68,7 @@ func TestCheckKeepsTheLogOfAnotherHistory(t *testing.T) {
 		for r.fsm.AppliedIndex() <= intact.last {
 			r.put("a", "after the rollback")
 		}
-		b := &backup{archive: r.a, o: CreateOptions{Source: r, Check: true}}
+		b := &backup{target: r.tg, o: CreateOptions{Source: r, Check: true}}
 		r.must(b.run(r.t.Context()))
 
 		if end := r.timeline().logs[intact.log].end(); end != intact || b.report.RepairedSegments != 0 {

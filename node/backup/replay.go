@@ -17,15 +17,15 @@ import (
 
 // replay advances a snapshot through the segments of its log.
 type replay struct {
-	*archive
+	*target
 
 	fsm    *meta.FSM
 	last   feed.Position        // of the last entry that it has applied; at first only Date is set
 	burned map[storage.CID]bool // erased content of notes that the state may still have
 }
 
-func (a *archive) newReplay(fsm *meta.FSM, base Manifest) *replay {
-	r := &replay{archive: a, fsm: fsm, last: feed.Position{Date: base.date()}, burned: map[storage.CID]bool{}}
+func (tg *target) newReplay(fsm *meta.FSM, base Manifest) *replay {
+	r := &replay{target: tg, fsm: fsm, last: feed.Position{Date: base.date()}, burned: map[storage.CID]bool{}}
 	for _, cid := range base.Burned {
 		r.burned[cid] = true
 	}
@@ -33,20 +33,20 @@ func (a *archive) newReplay(fsm *meta.FSM, base Manifest) *replay {
 }
 
 // openReplay loads a snapshot into a folder of the work directory. The caller must close the result.
-func (a *archive) openReplay(ctx context.Context, folder string, base Manifest) (*replay, error) {
-	a, err := a.inFolder(folder)
+func (tg *target) openReplay(ctx context.Context, folder string, base Manifest) (*replay, error) {
+	tg, err := tg.inFolder(folder)
 	if err == nil {
-		err = a.copySnapshot(ctx, base)
+		err = tg.copySnapshot(ctx, base)
 	}
 	if err != nil {
 		return nil, err
 	}
-	fsm, err := a.openLocalSnapshot()
+	fsm, err := tg.openLocalSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	r := a.newReplay(fsm, base)
-	if err = errors.Join(r.checkHash(base.StateHash), os.Remove(a.localSnapshotPath())); err != nil {
+	r := tg.newReplay(fsm, base)
+	if err = errors.Join(r.checkHash(base.StateHash), os.Remove(tg.localSnapshotPath())); err != nil {
 		return nil, errors.Join(err, r.close())
 	}
 	return r, nil

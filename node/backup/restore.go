@@ -128,7 +128,7 @@ func Restore(ctx context.Context, o RestoreOptions) (RestoreReport, error) {
 		return RestoreReport{}, err
 	}
 
-	if r.archive, err = openArchive(o.Dir, o.Access, o.Logger); err != nil {
+	if r.target, err = openTarget(o.Dir, o.Access, o.Logger); err != nil {
 		return RestoreReport{}, err
 	}
 	defer r.files.close()
@@ -194,7 +194,7 @@ func (r *restore) beginEpoch(fsm *meta.FSM) error {
 func writeTemporaryNode(dataDir string, fsm *meta.FSM, origin RestoreReport, logger *slog.Logger) error {
 	id := newRestoredIdentity()
 	origin.Node, origin.Cluster = id.Node, id.Cluster
-	r := &restore{archive: &archive{logger: logger}, o: RestoreOptions{DataDir: dataDir}, report: origin}
+	r := &restore{target: &target{logger: logger}, o: RestoreOptions{DataDir: dataDir}, report: origin}
 	id, err := r.writeRaftLog(fsm)
 	if err != nil {
 		return err

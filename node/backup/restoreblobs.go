@@ -162,7 +162,7 @@ func (c *contentRestore) disappearedError() error {
 	return &storage.Error{Op: "backup.Restore", Kind: storage.KindUnavailable, Text: text}
 }
 
-// download copies a blob into the store. Its errors have the kinds of [archive.readFile].
+// download copies a blob into the store. Its errors have the kinds of [target.readFile].
 func (c *contentRestore) download(ctx context.Context, cid storage.CID, meter *blobMeter) error {
 	var file *openedFile
 	open := func(offset int64) (_ io.ReadCloser, err error) {

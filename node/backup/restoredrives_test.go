@@ -119,7 +119,7 @@ func TestFailedRestoreRemovesOnlyWhatItBegan(t *testing.T) {
 			}
 		}
 		empty, _ := pruningRun()
-		r := &restore{archive: empty.archive, o: o, fs: vfs.Default, meter: restoreMeter{o: &o}}
+		r := &restore{target: empty.target, o: o, fs: vfs.Default, meter: restoreMeter{o: &o}}
 
 		checkRefusal(t, "an empty target", r.run(t.Context()), "holds no backup")
 		if kept := datadir.PeekIdentity(o.DataDir).Node != ""; kept != resumed {

@@ -20,7 +20,7 @@ import (
 // restore is one run of [Restore]. Only content and the node's identity carry over to the next run. Each run loads the
 // metadata again, so it may select another moment, and knows the latest revocations.
 type restore struct {
-	*archive
+	*target
 
 	o        RestoreOptions
 	fs       vfs.FS

@@ -125,9 +125,9 @@ func TestRestoreResumesWithinBlob(t *testing.T) {
 				}
 
 				// A restore that read this part again would fail.
-				a, err := openArchive(r.o.Dir, r.o.Access, nil)
+				tg, err := openTarget(r.o.Dir, r.o.Access, nil)
 				r.must(err)
-				f, err := os.OpenFile(filepath.Join(r.o.Dir, a.storedName(a.blobName(large))), os.O_WRONLY, 0)
+				f, err := os.OpenFile(filepath.Join(r.o.Dir, tg.storedName(tg.blobName(large))), os.O_WRONLY, 0)
 				r.must(err)
 				_, err = f.WriteAt([]byte("damage"), large.Size()/5)
 				r.must(errors.Join(err, f.Close()))
@@ -252,10 +252,10 @@ func TestRestoreChecksSpaceBeforeCopying(t *testing.T) {
 				r.put(fmt.Sprint(i), strings.Repeat(fmt.Sprint(i), 40_000/blobs))
 			}
 			r.backUp()
-			a, err := openArchive(r.o.Dir, Access{}, nil)
+			tg, err := openTarget(r.o.Dir, Access{}, nil)
 			r.must(err)
 
-			attempt := &restore{archive: a, o: r.o, fs: smallVolume{vfs.Default, restoreFloorBytes + logMemTables*memTableMin + 1<<20}, meter: restoreMeter{o: &r.o}}
+			attempt := &restore{target: tg, o: r.o, fs: smallVolume{vfs.Default, restoreFloorBytes + logMemTables*memTableMin + 1<<20}, meter: restoreMeter{o: &r.o}}
 			err = attempt.run(r.t.Context())
 			left, _ := os.ReadDir(r.o.DataDir)
 			refused := storage.KindOf(err) == storage.KindFull && len(left) == 0
@@ -263,7 +263,7 @@ func TestRestoreChecksSpaceBeforeCopying(t *testing.T) {
 				r.t.Errorf("%d blobs: %v, and the directory has %v", blobs, err, left)
 			}
 			if !fits {
-				compressed := &restore{archive: a, o: r.o, fs: attempt.fs, meter: restoreMeter{o: &r.o}, mayCompress: true}
+				compressed := &restore{target: tg, o: r.o, fs: attempt.fs, meter: restoreMeter{o: &r.o}, mayCompress: true}
 				r.must(compressed.run(r.t.Context()))
 			}
 		})

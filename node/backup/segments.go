@@ -74,13 +74,13 @@ func (f segmentFile) name() string {
 }
 
 // parseSegmentName returns false for a file that no backup has written.
-func (a *archive) parseSegmentName(name string) (f segmentFile, ours bool) {
+func (tg *target) parseSegmentName(name string) (f segmentFile, ours bool) {
 	f.log = unique.Make(path.Base(path.Dir(name))).Value()
 	_, err := fmt.Sscanf(path.Base(name), segmentForm, &f.after, &f.last, &f.from, &f.to, &f.missing)
 	if err != nil || logNumber(f.log) == 0 || f.after >= f.last {
 		return f, false
 	}
-	return f, a.storedName(f.name()) == name
+	return f, tg.storedName(f.name()) == name
 }
 
 func logNumber(log string) uint64 {
@@ -123,10 +123,10 @@ func (l segmentList) through(index uint64) segmentList {
 type logs map[string]segmentList
 
 // listLogs lists the segments. It leaves out those whose entries are all in another one.
-func (a *archive) listLogs(ctx context.Context) (logs, error) {
+func (tg *target) listLogs(ctx context.Context) (logs, error) {
 	var files []segmentFile
-	err := a.files.list(ctx, logsDir, func(name string, _ int64) error {
-		if f, ours := a.parseSegmentName(name); ours {
+	err := tg.files.list(ctx, logsDir, func(name string, _ int64) error {
+		if f, ours := tg.parseSegmentName(name); ours {
 			files = append(files, f)
 		}
 		if len(files) > segmentsMax {
@@ -162,7 +162,7 @@ func (l logs) newest() (newest segmentList) {
 	return newest
 }
 
-func (a *archive) writeSegment(ctx context.Context, f segmentFile, s segment) error {
+func (tg *target) writeSegment(ctx context.Context, f segmentFile, s segment) error {
 	s.Format, s.Name = segmentFormat, f.name()
 	plain, err := table.Marshal(s)
 	if err != nil {
@@ -171,19 +171,19 @@ func (a *archive) writeSegment(ctx context.Context, f segmentFile, s segment) er
 	data := newCompressor().EncodeAll(plain, nil)
 	sum := sha256.Sum256(data)
 	data = append(data, sum[:]...)
-	if err := a.writeFile(ctx, s.Name, bytes.NewReader(data), int64(len(data))); err != nil {
+	if err := tg.writeFile(ctx, s.Name, bytes.NewReader(data), int64(len(data))); err != nil {
 		return err
 	}
-	return a.files.sync()
+	return tg.files.sync()
 }
 
-// readSegment has the errors of [archive.readFile], and KindConflict for the format of a newer version.
-func (a *archive) readSegment(ctx context.Context, f segmentFile) (*segment, error) {
+// readSegment has the errors of [target.readFile], and KindConflict for the format of a newer version.
+func (tg *target) readSegment(ctx context.Context, f segmentFile) (*segment, error) {
 	refusal := func(kind storage.Kind, why string) error {
-		return &storage.Error{Op: "backup.readSegment", Kind: kind, Text: a.storedName(f.name()) + why}
+		return &storage.Error{Op: "backup.readSegment", Kind: kind, Text: tg.storedName(f.name()) + why}
 	}
 	s := &segment{}
-	return s, a.readFile(ctx, f.name(), func(r io.Reader) error {
+	return s, tg.readFile(ctx, f.name(), func(r io.Reader) error {
 		data, _ := io.ReadAll(io.LimitReader(r, feed.EncodedMax)) // readFile reports the errors of r
 		end := len(data) - sha256.Size
 		if end < 0 || sha256.Sum256(data[:end]) != [sha256.Size]byte(data[end:]) {

@@ -30,7 +30,7 @@ var errLogBroken = errors.New("the cluster cannot continue the backup's log")
 
 // shipper appends the cluster's entries to one log.
 type shipper struct {
-	*archive
+	*target
 
 	o            FollowOptions
 	cluster, log string
@@ -52,16 +52,16 @@ type shipper struct {
 }
 
 // newShipper continues the target's newest log if the cluster confirms its end, and otherwise begins another.
-func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*shipper, error) {
-	all, err := a.listLogs(ctx)
+func (tg *target) newShipper(ctx context.Context, o FollowOptions, c catalog) (*shipper, error) {
+	all, err := tg.listLogs(ctx)
 	if err != nil {
 		return nil, err
 	}
 	log := all.newest()
-	s := &shipper{archive: a, o: o, log: log.end().log, unreadable: make(chan storage.CID, retriesMax), turn: make(chan struct{}, 1)}
+	s := &shipper{target: tg, o: o, log: log.end().log, unreadable: make(chan storage.CID, retriesMax), turn: make(chan struct{}, 1)}
 	var writer string // the cluster of the last segment
 	if log != nil {
-		if last, err := a.readSegment(ctx, log.end()); err == nil {
+		if last, err := tg.readSegment(ctx, log.end()); err == nil {
 			s.tail, writer = last.end(), last.Cluster
 		} else if !isMissingOrCorrupt(err) {
 			return nil, err
@@ -74,7 +74,7 @@ func (a *archive) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 	if err := c.checkOwnerOfLog(writer, batch); err != nil {
 		return nil, err
 	}
-	if err := a.checkSwitchStands(ctx, c, lineageInFeed(batch)); err != nil {
+	if err := tg.checkSwitchStands(ctx, c, lineageInFeed(batch)); err != nil {
 		return nil, err
 	}
 	s.cluster = batch.Cluster

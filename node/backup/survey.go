@@ -29,20 +29,20 @@ type Survey struct {
 
 // ReadSurvey is [List] and [ReadTimeline] without what depends on a missing snapshot or a damaged segment. It takes no lock.
 func ReadSurvey(ctx context.Context, address string, access Access) (*Survey, error) {
-	a, err := openArchive(address, access, nil)
+	tg, err := openTarget(address, access, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer a.files.close()
-	return a.survey(ctx)
+	defer tg.files.close()
+	return tg.survey(ctx)
 }
 
-func (a *archive) survey(ctx context.Context) (*Survey, error) {
-	c, err := a.listBackups(ctx)
+func (tg *target) survey(ctx context.Context) (*Survey, error) {
+	c, err := tg.listBackups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	all, err := a.listLogs(ctx)
+	all, err := tg.listLogs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -52,14 +52,14 @@ func (a *archive) survey(ctx context.Context) (*Survey, error) {
 		s.Warnings = []string{noDefaultWarning(err)}
 		c[c.defaultIndex()].Default = false
 	}
-	if err := a.markLostSnapshots(ctx, c); err != nil {
+	if err := tg.markLostSnapshots(ctx, c); err != nil {
 		return nil, err
 	}
 	if newTimeline(c, all).hasUnusableEnd(0) {
 		s.Warnings = append(s.Warnings, "the end of a history cannot be restored, because a file is missing or damaged, or its first snapshot is unfinished")
 	}
 
-	found := a.probeSegments(ctx, segmentsToProbe(c, all))
+	found := tg.probeSegments(ctx, segmentsToProbe(c, all))
 	s.dropDamaged(all, found)
 	s.Timeline = newTimeline(c, all)
 	return s, context.Cause(ctx)
@@ -68,9 +68,9 @@ func (a *archive) survey(ctx context.Context) (*Survey, error) {
 func noDefaultWarning(refusal error) string { return "a restore needs --" + ErrorMessage(refusal) }
 
 // markLostSnapshots gives a Problem to each backup whose snapshot file is missing or has the wrong size.
-func (a *archive) markLostSnapshots(ctx context.Context, c catalog) error {
+func (tg *target) markLostSnapshots(ctx context.Context, c catalog) error {
 	sizes := map[string]int64{}
-	err := a.files.list(ctx, snapshotsDir, func(name string, size int64) error {
+	err := tg.files.list(ctx, snapshotsDir, func(name string, size int64) error {
 		sizes[name] = size
 		return nil
 	})
@@ -80,7 +80,7 @@ func (a *archive) markLostSnapshots(ctx context.Context, c catalog) error {
 
 	for i := range c {
 		l := &c[i]
-		if name := a.storedName(l.snapshotName()); l.err == nil && sizes[name] != a.storedSize(l.SnapshotBytes) {
+		if name := tg.storedName(l.snapshotName()); l.err == nil && sizes[name] != tg.storedSize(l.SnapshotBytes) {
 			l.err = replayError("%s is missing or has the wrong size", name)
 			l.Problem = ErrorMessage(l.err)
 		}
@@ -121,7 +121,7 @@ type probe struct {
 	failure     error // of the store, which says nothing about a segment
 }
 
-func (a *archive) probeSegments(ctx context.Context, segments []segmentFile) *probe {
+func (tg *target) probeSegments(ctx context.Context, segments []segmentFile) *probe {
 	p := &probe{damaged: map[segmentFile]error{}}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(surveyReaders)
@@ -130,7 +130,7 @@ func (a *archive) probeSegments(ctx context.Context, segments []segmentFile) *pr
 			break
 		}
 		g.Go(func() error {
-			s, err := a.readSegment(ctx, f)
+			s, err := tg.readSegment(ctx, f)
 			return p.record(f, s, err)
 		})
 	}

@@ -7,7 +7,7 @@ import (
 
 func (r *followRig) surveyed() *Survey {
 	r.t.Helper()
-	s, err := r.a.survey(r.t.Context())
+	s, err := r.tg.survey(r.t.Context())
 	r.must(err)
 	return s
 }

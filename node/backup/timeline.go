@@ -53,20 +53,20 @@ func toTime(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
 // ReadTimeline returns the timeline of the target at an address. It reads only manifests and the names of files.
 func ReadTimeline(ctx context.Context, address string, access Access) (*Timeline, error) {
-	a, err := openArchive(address, access, nil)
+	tg, err := openTarget(address, access, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer a.files.close()
-	return a.readTimeline(ctx)
+	defer tg.files.close()
+	return tg.readTimeline(ctx)
 }
 
-func (a *archive) readTimeline(ctx context.Context) (*Timeline, error) {
-	c, err := a.readCatalog(ctx) // first, because the segments that lead to a snapshot are older than its manifest
+func (tg *target) readTimeline(ctx context.Context) (*Timeline, error) {
+	c, err := tg.readCatalog(ctx) // first, because the segments that lead to a snapshot are older than its manifest
 	if err != nil {
 		return nil, err
 	}
-	all, err := a.listLogs(ctx)
+	all, err := tg.listLogs(ctx)
 	return newTimeline(c, all), err
 }
 

@@ -54,7 +54,7 @@ type VerifyReport struct {
 	Coverage   *Coverage `json:"coverage,omitempty"`
 	Warnings   []string  `json:"warnings,omitempty"`
 
-	archived int // blobs that were skipped, because the store has moved them to an archive class
+	cold int // blobs that were skipped, because the store has moved them to an archive class
 }
 
 func (r *VerifyReport) addProblem(format string, args ...any) {
@@ -68,25 +68,25 @@ func Verify(ctx context.Context, o VerifyOptions) (VerifyReport, error) {
 	if o.Sample < 0 || o.Sample > SampleMax {
 		return r, badOptionError("sample", "%d is not between 0 and %d", o.Sample, SampleMax)
 	}
-	err := withArchiveForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, a *archive) error {
-		return a.verify(ctx, o, &r)
+	err := withTargetForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, tg *target) error {
+		return tg.verify(ctx, o, &r)
 	})
 	return r, err
 }
 
-func (a *archive) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) (err error) {
+func (tg *target) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) (err error) {
 	r.Problems, r.Coverage = []string{}, newCoverage()
 	if o.At != "" {
-		err = a.verifyMoment(ctx, o, r)
+		err = tg.verifyMoment(ctx, o, r)
 	} else {
-		err = a.verifySnapshots(ctx, selection{o.Name, o.Index}, o.Sample, r)
+		err = tg.verifySnapshots(ctx, selection{o.Name, o.Index}, o.Sample, r)
 	}
 	if err != nil {
 		return err
 	}
 
-	if _, err := a.readManifest(ctx, manifestFile); storage.KindOf(err) == storage.KindCorrupt {
-		r.Warnings = append(r.Warnings, a.storedName(manifestFile)+" is damaged. It is only a copy, which the next backup replaces")
+	if _, err := tg.readManifest(ctx, manifestFile); storage.KindOf(err) == storage.KindCorrupt {
+		r.Warnings = append(r.Warnings, tg.storedName(manifestFile)+" is damaged. It is only a copy, which the next backup replaces")
 	}
 	if o.Sample > 0 && (r.Checked < r.Blobs || r.Log != "") {
 		r.Coverage.omit("the content outside the sample of %d blobs", r.Checked)
@@ -95,38 +95,38 @@ func (a *archive) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) 
 	return nil
 }
 
-func (a *archive) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyReport) error {
-	fsm, _, err := a.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
+func (tg *target) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyReport) error {
+	fsm, _, err := tg.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
 	if err != nil {
 		return err
 	}
-	err = a.checkRestorable(ctx, fsm, o.Sample, r)
+	err = tg.checkRestorable(ctx, fsm, o.Sample, r)
 	r.Coverage.addEarlier(Period{r.Point.Time, r.Point.Time}, len(r.Problems) == 0)
 	r.Coverage.omit("all other moments and their content")
 	return errors.Join(err, fsm.Close())
 }
 
-// openMetadata is [archive.loadSnapshot] for the selected backup. It refuses a default that may be a stale copy.
-func (a *archive) openMetadata(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
+// openMetadata is [target.loadSnapshot] for the selected backup. It refuses a default that may be a stale copy.
+func (tg *target) openMetadata(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
 	r.Problems = []string{}
-	m, skipped, err := a.selectManifest(ctx, s)
+	m, skipped, err := tg.selectManifest(ctx, s)
 	if err != nil {
 		return nil, err
 	}
 	r.Manifest, r.Skipped = m, skipped
 	if s == (selection{}) {
-		if r.Warnings, err = a.checkDefault(ctx); err != nil {
+		if r.Warnings, err = tg.checkDefault(ctx); err != nil {
 			return nil, err
 		}
 	}
-	return a.loadSnapshot(ctx, r)
+	return tg.loadSnapshot(ctx, r)
 }
 
-func (a *archive) checkDefault(ctx context.Context) (warnings []string, err error) {
+func (tg *target) checkDefault(ctx context.Context) (warnings []string, err error) {
 	var all logs
-	c, err := a.readCatalog(ctx)
+	c, err := tg.readCatalog(ctx)
 	if err == nil {
-		all, err = a.listLogs(ctx)
+		all, err = tg.listLogs(ctx)
 	}
 	if storage.KindOf(err) == storage.KindForbidden {
 		return []string{"listing the target is not permitted, so it is unknown whether this is its newest backup"}, nil
@@ -139,13 +139,13 @@ func (a *archive) checkDefault(ctx context.Context) (warnings []string, err erro
 
 // loadSnapshot loads the metadata of the backup that r describes, and checks it against the manifest. If the metadata is
 // damaged and can't be read, loadSnapshot returns a nil FSM and records the problem in r.
-func (a *archive) loadSnapshot(ctx context.Context, r *VerifyReport) (fsm *meta.FSM, err error) {
+func (tg *target) loadSnapshot(ctx context.Context, r *VerifyReport) (fsm *meta.FSM, err error) {
 	m := r.Manifest
-	if err = a.copySnapshot(ctx, m); err != nil && !isMissingOrCorrupt(err) {
+	if err = tg.copySnapshot(ctx, m); err != nil && !isMissingOrCorrupt(err) {
 		return nil, err
 	}
 	if err == nil {
-		fsm, err = a.openLocalSnapshot()
+		fsm, err = tg.openLocalSnapshot()
 	}
 	if storage.CodeOf(err) == meta.CodeNewerLevel || drive.IsFull(err) {
 		return nil, err // the backup is not damaged: this program is too old, or this machine's disk is full
@@ -165,12 +165,12 @@ func (a *archive) loadSnapshot(ctx context.Context, r *VerifyReport) (fsm *meta.
 }
 
 // copySnapshot copies the snapshot of a manifest to this machine, and checks it.
-func (a *archive) copySnapshot(ctx context.Context, m Manifest) error {
+func (tg *target) copySnapshot(ctx context.Context, m Manifest) error {
 	if m.Format >= formatChunked {
-		return a.joinChunks(ctx, m)
+		return tg.joinChunks(ctx, m)
 	}
-	return a.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
-		f, err := os.OpenFile(a.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	return tg.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
+		f, err := os.OpenFile(tg.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {
 			return blob.DiskError("backup.copySnapshot", err)
 		}
@@ -200,17 +200,17 @@ func (m Manifest) omits(cid storage.CID) bool {
 }
 
 // blobChecker returns a function that hashes a blob and adds the result to r. It may be called concurrently.
-func (a *archive) blobChecker(r *VerifyReport) func(context.Context, storage.CID) error {
+func (tg *target) blobChecker(r *VerifyReport) func(context.Context, storage.CID) error {
 	var mu sync.Mutex // protects r
 	return func(ctx context.Context, cid storage.CID) error {
 		if r.omits(cid) {
 			return nil
 		}
-		err := a.checkBlob(ctx, cid)
+		err := tg.checkBlob(ctx, cid)
 		mu.Lock()
 		defer mu.Unlock()
-		if isArchived(err) {
-			r.archived++
+		if isInColdStorage(err) {
+			r.cold++
 			return nil
 		}
 		if err != nil && !isMissingOrCorrupt(err) {
@@ -227,8 +227,8 @@ func (a *archive) blobChecker(r *VerifyReport) func(context.Context, storage.CID
 
 // checkBlobs hashes the blobs of the backup that r describes, and adds the result to r. If count is above 0,
 // it checks only that many random blobs, and stops early once their total size reaches the argument `bytes`.
-func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
-	check := a.blobChecker(r)
+func (tg *target) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, bytes int64, r *VerifyReport) error {
+	check := tg.blobChecker(r)
 	defer func() { slices.Sort(r.Problems) }()
 	if count == 0 {
 		return forEachLiveBlobParallel(ctx, fsm, check)
@@ -248,11 +248,11 @@ func (a *archive) checkBlobs(ctx context.Context, fsm *meta.FSM, count int, byte
 	return g.Wait()
 }
 
-// checkRestorable is [archive.checkBlobs] for a reader, to which an archived blob is of no use.
-func (a *archive) checkRestorable(ctx context.Context, fsm *meta.FSM, count int, r *VerifyReport) error {
-	err := a.checkBlobs(ctx, fsm, count, math.MaxInt64, r)
-	if r.archived > 0 {
-		r.addProblem("%d blobs could not be read, because they are in an archive storage class: retrieve them with the store's tools", r.archived)
+// checkRestorable is [target.checkBlobs] for a reader, to which an archived blob is of no use.
+func (tg *target) checkRestorable(ctx context.Context, fsm *meta.FSM, count int, r *VerifyReport) error {
+	err := tg.checkBlobs(ctx, fsm, count, math.MaxInt64, r)
+	if r.cold > 0 {
+		r.addProblem("%d blobs could not be read, because they are in an archive storage class: retrieve them with the store's tools", r.cold)
 	}
 	return err
 }
@@ -277,12 +277,12 @@ func randomLiveBlobs(ctx context.Context, fsm *meta.FSM, count int) ([]storage.C
 }
 
 // checkBlob checks the bytes of a blob's file against the CID.
-func (a *archive) checkBlob(ctx context.Context, cid storage.CID) error {
-	return a.checkFile(ctx, a.blobName(cid), cid)
+func (tg *target) checkBlob(ctx context.Context, cid storage.CID) error {
+	return tg.checkFile(ctx, tg.blobName(cid), cid)
 }
 
-func (a *archive) checkFile(ctx context.Context, name string, cid storage.CID) error {
-	return a.readFile(ctx, name, func(r io.Reader) error {
+func (tg *target) checkFile(ctx context.Context, name string, cid storage.CID) error {
+	return tg.readFile(ctx, name, func(r io.Reader) error {
 		h := storage.NewHasher()
 		_, _ = io.Copy(h, io.LimitReader(r, cid.Size()+1)) // a.read reports the errors of r
 		if got, err := h.CID(); err != nil || got != cid {

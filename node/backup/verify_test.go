@@ -11,7 +11,7 @@ import (
 
 func (r *followRig) verified(o VerifyOptions) (v VerifyReport) {
 	r.t.Helper()
-	r.must(r.a.verify(r.t.Context(), o, &v))
+	r.must(r.tg.verify(r.t.Context(), o, &v))
 	return v
 }
 
@@ -62,7 +62,7 @@ func TestVerifySaysWhatItCovered(t *testing.T) {
 		}
 
 		old, _ := r.store("only in an old snapshot")
-		r.files.set(r.a.blobName(old), nil)
+		r.files.set(r.tg.blobName(old), nil)
 		if v := r.verified(VerifyOptions{}); len(v.Problems) != 1 || len(v.Coverage.Affected) != 1 || !v.Coverage.Affected[0].To.Equal(v.LogTime) {
 			r.t.Errorf("%q, %+v", v.Problems, v.Coverage)
 		}

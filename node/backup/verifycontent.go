@@ -10,7 +10,7 @@ import (
 
 // contentChecker hashes each blob once, however many snapshots and segments need it.
 type contentChecker struct {
-	*archive
+	*target
 
 	read    inventory
 	mu      sync.Mutex // protects damaged, and the stretch that is being checked
@@ -18,9 +18,9 @@ type contentChecker struct {
 }
 
 // newContentChecker returns a checker, which the caller must close.
-func (a *archive) newContentChecker() (*contentChecker, error) {
-	read, err := a.newInventory()
-	return &contentChecker{archive: a, read: read, damaged: map[storage.CID]error{}}, err
+func (tg *target) newContentChecker() (*contentChecker, error) {
+	read, err := tg.newInventory()
+	return &contentChecker{target: tg, read: read, damaged: map[storage.CID]error{}}, err
 }
 
 func (c *contentChecker) close() { _ = c.read.close() } // it is thrown away

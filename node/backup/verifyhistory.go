@@ -53,7 +53,7 @@ func (c *Coverage) addEarlier(p Period, intact bool) {
 
 // verifier checks snapshots and their logs, newest first.
 type verifier struct {
-	*archive
+	*target
 
 	report   *VerifyReport
 	sample   int
@@ -72,17 +72,17 @@ type stretch struct {
 }
 
 // verifySnapshots checks the selected snapshot and the log after it. Without a selection or a sample, it checks all.
-func (a *archive) verifySnapshots(ctx context.Context, s selection, sample int, r *VerifyReport) (err error) {
-	if r.Manifest, r.Skipped, err = a.selectManifest(ctx, s); err != nil {
+func (tg *target) verifySnapshots(ctx context.Context, s selection, sample int, r *VerifyReport) (err error) {
+	if r.Manifest, r.Skipped, err = tg.selectManifest(ctx, s); err != nil {
 		return err
 	}
-	v := &verifier{archive: a, report: r, sample: sample, nextBase: map[string]Manifest{}}
+	v := &verifier{target: tg, report: r, sample: sample, nextBase: map[string]Manifest{}}
 	chosen, err := v.choose(ctx, s)
 	if err != nil {
 		return err
 	}
 
-	if v.content, err = a.newContentChecker(); err != nil {
+	if v.content, err = tg.newContentChecker(); err != nil {
 		return err
 	}
 	defer v.content.close()

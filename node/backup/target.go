@@ -42,8 +42,8 @@ const (
 	manifestFile = "manifest.json"
 	snapshotsDir = "snapshots"
 	chunksDir    = "chunks"
-	archiveBlobs = "blobs"
-	archiveTmp   = "tmp"
+	blobsDir     = "blobs"
+	tmpDir       = "tmp"
 )
 
 // Limits of backups.
@@ -115,8 +115,8 @@ type cover struct {
 // [cover]). Versions of ringbin that can't decrypt backups refuse this number.
 const formatCovered = 3
 
-// archive is an open backup.
-type archive struct {
+// target is an open backup.
+type target struct {
 	address string
 	files   files
 	key     *backupKey // nil: the backup is not encrypted
@@ -124,31 +124,31 @@ type archive struct {
 	work    string // directory on this machine for copies of the metadata; set by hold
 }
 
-// openArchive opens the backup at an address, with the key and credential files that `access`
-// names. The caller must close a.files.
-func openArchive(address string, access Access, logger *slog.Logger) (*archive, error) {
-	a := &archive{address: address, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
+// openTarget opens the backup at an address, with the key and credential files that `access`
+// names. The caller must close tg.files.
+func openTarget(address string, access Access, logger *slog.Logger) (*target, error) {
+	tg := &target{address: address, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
 	var err error
 	if access.KeyFile != "" {
-		if a.key, err = readKey(access.KeyFile); err != nil {
+		if tg.key, err = readKey(access.KeyFile); err != nil {
 			return nil, err
 		}
 	}
-	if a.files, err = openStorage(address, access); err != nil {
+	if tg.files, err = openStorage(address, access); err != nil {
 		return nil, err
 	}
-	return a, nil
+	return tg, nil
 }
 
-// withLockAndWorkDir locks the backup and runs the callback `work`, with a.work set to a new temporary directory inside
+// withLockAndWorkDir locks the backup and runs the callback `work`, with tg.work set to a new temporary directory inside
 // `parent`. The default is the system's temporary directory, because the target may be full or read-only.
-func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
+func (tg *target) withLockAndWorkDir(ctx context.Context, u use, parent string, work func(ctx context.Context) error) error {
 	if parent == "" && !hasTempDir() {
-		parent = a.spareWorkParent()
+		parent = tg.spareWorkParent()
 	}
-	return a.files.withLock(ctx, u, func(ctx context.Context) error {
+	return tg.files.withLock(ctx, u, func(ctx context.Context) error {
 		return withWorkDir(parent, func(dir string) error {
-			a.work = dir
+			tg.work = dir
 			return work(ctx)
 		})
 	})
@@ -156,158 +156,158 @@ func (a *archive) withLockAndWorkDir(ctx context.Context, u use, parent string, 
 
 // spareWorkParent returns the target if it can stand in for the system's temporary directory, and otherwise "". An
 // encrypted target cannot, because the copies of the metadata are not encrypted.
-func (a *archive) spareWorkParent() string {
-	d, local := a.files.(*directory)
-	if !local || a.key != nil || pathcheck.Writable(d.path) != nil {
+func (tg *target) spareWorkParent() string {
+	d, local := tg.files.(*directory)
+	if !local || tg.key != nil || pathcheck.Writable(d.path) != nil {
 		return ""
 	}
 	return d.path
 }
 
-// inFolder returns the archive with an empty folder of its work directory as the work directory.
-func (a *archive) inFolder(name string) (*archive, error) {
-	inner := *a
-	inner.work = filepath.Join(a.work, name)
+// inFolder returns the target with an empty folder of its work directory as the work directory.
+func (tg *target) inFolder(name string) (*target, error) {
+	inner := *tg
+	inner.work = filepath.Join(tg.work, name)
 	if err := errors.Join(os.RemoveAll(inner.work), os.Mkdir(inner.work, 0o700), datadir.InheritOwner(inner.work)); err != nil {
 		return nil, blob.DiskError("backup.inFolder", err)
 	}
 	return &inner, nil
 }
 
-// withArchiveForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.
-func withArchiveForReading(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *archive) error) error {
-	a, err := openArchive(address, access, logger)
+// withTargetForReading opens an existing backup, locks it for reading, and runs the callback `work` on it.
+func withTargetForReading(ctx context.Context, address string, access Access, logger *slog.Logger, work func(context.Context, *target) error) error {
+	tg, err := openTarget(address, access, logger)
 	if err != nil {
 		return err
 	}
-	defer a.files.close()
-	if _, err := a.latestManifest(ctx); err != nil {
+	defer tg.files.close()
+	if _, err := tg.latestManifest(ctx); err != nil {
 		return err
 	}
-	return a.withLockAndWorkDir(ctx, reading, "", func(ctx context.Context) error { return work(ctx, a) })
+	return tg.withLockAndWorkDir(ctx, reading, "", func(ctx context.Context) error { return work(ctx, tg) })
 }
 
 // LatestManifest returns the manifest of the newest complete backup at an address, or of the newest incomplete one if
 // none is complete. It returns KindNotFound if no backup was finished there. It takes no lock, and usually reads only
 // manifest.json, which can be one backup behind after runs have overlapped.
 func LatestManifest(ctx context.Context, address string, access Access) (Manifest, error) {
-	a, err := openArchive(address, access, nil)
+	tg, err := openTarget(address, access, nil)
 	if err != nil {
 		return Manifest{}, err
 	}
-	defer a.files.close()
-	return a.latestManifest(ctx)
+	defer tg.files.close()
+	return tg.latestManifest(ctx)
 }
 
 // latestManifest checks that the encryption key matches the backup, and returns the manifest that [LatestManifest]
 // describes.
-func (a *archive) latestManifest(ctx context.Context) (Manifest, error) {
-	if _, err := a.checkEncryptionKey(ctx); err != nil {
+func (tg *target) latestManifest(ctx context.Context) (Manifest, error) {
+	if _, err := tg.checkEncryptionKey(ctx); err != nil {
 		return Manifest{}, err
 	}
-	head, headErr := a.readManifest(ctx, manifestFile)
+	head, headErr := tg.readManifest(ctx, manifestFile)
 	if headErr == nil && head.IncompleteReason() == "" || headErr != nil && !isMissingOrCorrupt(headErr) {
 		return head.Manifest, headErr
 	}
-	m, _, err := a.selectManifest(ctx, selection{})
+	m, _, err := tg.selectManifest(ctx, selection{})
 	if storage.KindOf(err) == storage.KindNotFound && storage.KindOf(headErr) == storage.KindCorrupt {
 		err = headErr
 	}
 	return m, err
 }
 
-// checkEncryptionKey returns an error unless a.key is the backup's encryption key, or is nil for an unencrypted
+// checkEncryptionKey returns an error unless tg.key is the backup's encryption key, or is nil for an unencrypted
 // backup. It reports whether the backup has a [cover], the file that marks it as encrypted.
-func (a *archive) checkEncryptionKey(ctx context.Context) (covered bool, err error) {
+func (tg *target) checkEncryptionKey(ctx context.Context) (covered bool, err error) {
 	const op = "backup.checkEncryptionKey"
 	var c cover
-	inClear := archive{files: a.files}
+	inClear := target{files: tg.files}
 	switch err := inClear.readJSON(ctx, manifestFile, &c); {
 	case isMissingOrCorrupt(err):
 		return false, nil
 	case err != nil:
 		return false, err
-	case c.Encryption == "" && a.key != nil:
-		return false, badOptionError("backup-key-file", "%s is not encrypted: omit the option, or start an encrypted backup in a new location", a.address)
+	case c.Encryption == "" && tg.key != nil:
+		return false, badOptionError("backup-key-file", "%s is not encrypted: omit the option, or start an encrypted backup in a new location", tg.address)
 	case c.Encryption == "":
 		return false, nil
 	case c.Encryption != encryptionAge:
-		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: a.address + " uses an encryption format that this version does not support: use a newer version"}
-	case a.key == nil:
-		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: a.address + " is encrypted: specify its key with --backup-key-file"}
-	case c.KeyID != a.key.fingerprint():
-		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + a.address + " is encrypted with a different key"}
+		return false, &storage.Error{Op: op, Kind: storage.KindConflict, Text: tg.address + " uses an encryption format that this version does not support: use a newer version"}
+	case tg.key == nil:
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: tg.address + " is encrypted: specify its key with --backup-key-file"}
+	case c.KeyID != tg.key.fingerprint():
+		return false, &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Text: "backup-key-file: " + tg.address + " is encrypted with a different key"}
 	}
 	return true, nil
 }
 
 // storedName returns a file's name in the backup's storage, which has an extra suffix if the backup is encrypted.
-func (a *archive) storedName(name string) string {
-	if a.key == nil {
+func (tg *target) storedName(name string) string {
+	if tg.key == nil {
 		return name
 	}
 	return name + sealedSuffix
 }
 
 // storedSize returns the stored size of a file whose plaintext has `content` bytes.
-func (a *archive) storedSize(content int64) int64 {
-	if a.key == nil {
+func (tg *target) storedSize(content int64) int64 {
+	if tg.key == nil {
 		return content
 	}
-	return a.key.encryptedSize(content)
+	return tg.key.encryptedSize(content)
 }
 
-func (a *archive) blobName(cid storage.CID) string { return a.contentName(archiveBlobs, cid) }
+func (tg *target) blobName(cid storage.CID) string { return tg.contentName(blobsDir, cid) }
 
-func (a *archive) contentName(folder string, cid storage.CID) string {
-	if a.key == nil {
+func (tg *target) contentName(folder string, cid storage.CID) string {
+	if tg.key == nil {
 		return fmt.Sprintf("%s/%03x/%s", folder, cid.Partition(), cid)
 	}
-	hidden := a.key.hashedName(cid.String())
+	hidden := tg.key.hashedName(cid.String())
 	return fmt.Sprintf("%s/%s/%s", folder, hidden[:3], hidden)
 }
 
 func (m Manifest) snapshotName() string { return snapshotsDir + "/" + m.Snapshot }
 
 // writeFile stores a file.
-func (a *archive) writeFile(ctx context.Context, name string, body io.Reader, size int64) (err error) {
-	if a.key != nil {
-		if body, err = a.key.encrypt(body); err != nil {
+func (tg *target) writeFile(ctx context.Context, name string, body io.Reader, size int64) (err error) {
+	if tg.key != nil {
+		if body, err = tg.key.encrypt(body); err != nil {
 			return err
 		}
 	}
-	return a.files.put(ctx, a.storedName(name), body, a.storedSize(size))
+	return tg.files.put(ctx, tg.storedName(name), body, tg.storedSize(size))
 }
 
 // writeJSON stores a file durably.
-func (a *archive) writeJSON(ctx context.Context, name string, v any) error {
+func (tg *target) writeJSON(ctx context.Context, name string, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return storage.E("backup.writeJSON", storage.KindInternal, err)
 	}
 	text = append(text, '\n')
-	if err := a.writeFile(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
+	if err := tg.writeFile(ctx, name, bytes.NewReader(text), int64(len(text))); err != nil {
 		return err
 	}
-	return a.files.sync()
+	return tg.files.sync()
 }
 
 // localSnapshotPath returns the path of the copy of a snapshot on this machine.
-func (a *archive) localSnapshotPath() string { return filepath.Join(a.work, "state.snap") }
+func (tg *target) localSnapshotPath() string { return filepath.Join(tg.work, "state.snap") }
 
 // openLocalSnapshot opens the local copy of a snapshot as a metadata database. Only one such database can be open at a
 // time.
-func (a *archive) openLocalSnapshot() (*meta.FSM, error) {
-	dir := filepath.Join(a.work, "state")
+func (tg *target) openLocalSnapshot() (*meta.FSM, error) {
+	dir := filepath.Join(tg.work, "state")
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, storage.E("backup.openLocalSnapshot", storage.KindInternal, err)
 	}
-	if file, err := os.Stat(a.localSnapshotPath()); err == nil { // otherwise openSnapshot reports the error
-		if err := checkWorkSpace(a.work, file.Size()); err != nil {
-			return nil, errors.Join(err, os.Remove(a.localSnapshotPath()))
+	if file, err := os.Stat(tg.localSnapshotPath()); err == nil { // otherwise openSnapshot reports the error
+		if err := checkWorkSpace(tg.work, file.Size()); err != nil {
+			return nil, errors.Join(err, os.Remove(tg.localSnapshotPath()))
 		}
 	}
-	return openSnapshot(dir, a.localSnapshotPath(), a.logger)
+	return openSnapshot(dir, tg.localSnapshotPath(), tg.logger)
 }
 
 // openSnapshot opens metadata from a snapshot file, and checks the file's trailer.
