@@ -39,8 +39,7 @@ func (b *bucketImport) inspectServer(ctx context.Context, source listedBucket, o
 	if err := b.checkIsNotItself(ctx, source, own); err != nil {
 		return err
 	}
-	// An empty data directory makes a server look as if everything had been deleted.
-	if b.record.Source != "" && b.record.Source != b.identity && b.plan.imported > 0 && b.plan.matched == 0 {
+	if b.isAnotherSource() {
 		return skipItemError("it is not the bucket that was imported before: it has another creation date or URL, and none of the imported objects. " +
 			"Check --from and the source's data. To start again, delete the bucket in ringbin")
 	}
@@ -49,6 +48,13 @@ func (b *bucketImport) inspectServer(ctx context.Context, source listedBucket, o
 	}
 	b.remarkAnonymousAccess(ctx)
 	return b.checkPermissions(ctx, b.plan.sample)
+}
+
+// isAnotherSource recognizes a server with an empty data directory, which looks as if everything had been deleted.
+func (b *bucketImport) isAnotherSource() bool {
+	hasNewIdentity := b.record.Source != "" && b.record.Source != b.identity
+	lacksAllImported := b.plan.imported > 0 && b.plan.matched == 0
+	return hasNewIdentity && lacksAllImported
 }
 
 // checkIsNotItself refuses a source that is this very bucket, as it is once the old server's name points to ringbin.
