@@ -178,3 +178,13 @@ func TestWhatASegmentCountsAsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestCanceledDownloadIsNoLoss(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	b, _ := pruningRun()
+	if _, err := b.copyBlob(ctx, fixedSource{}, storage.CID{}); !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+}

@@ -159,18 +159,20 @@ func TestBackupsToKeep(t *testing.T) {
 		kept   []uint64
 		due    bool
 	}{
-		"expired beyond the slack":      {aged(old), all[1:], true},
-		"at the end of the slack":       {aged(testKeep + slack), all[1:], false},
-		"just expired":                  {aged(testKeep + 1), all[1:], false},
-		"at the end of the period":      {aged(testKeep), all, false},
-		"young by this machine":         {func(_ *backup, c catalog) { c[0].Created = pruningTime }, all, false},
-		"young by the cluster":          {func(_ *backup, c catalog) { c[0].Time = pruningTime }, all, false},
-		"of an overlapping run":         {func(b *backup, c catalog) { b.earlier = c[1:] }, all, false},
-		"of this run":                   {func(b *backup, c catalog) { b.report.Name = c[0].Name }, all, false},
-		"no period":                     {func(b *backup, _ catalog) { b.o.Keep = 0 }, all[2:], true},
-		"damaged before an expired one": {damagedBefore(old), all[2:], true},
-		"damaged before a kept one":     {damagedBefore(testKeep), all, false},
-		"damaged after an expired one":  {func(_ *backup, c catalog) { c[1].err = errDamagedManifest }, all[1:], true},
+		"expired beyond the slack":         {aged(old), all[1:], true},
+		"at the end of the slack":          {aged(testKeep + slack), all[1:], false},
+		"just expired":                     {aged(testKeep + 1), all[1:], false},
+		"at the end of the period":         {aged(testKeep), all, false},
+		"young by this machine":            {func(_ *backup, c catalog) { c[0].Created = pruningTime }, all, false},
+		"young by the cluster":             {func(_ *backup, c catalog) { c[0].Time = pruningTime }, all, false},
+		"of an overlapping run":            {func(b *backup, c catalog) { b.earlier = c[1:] }, all, false},
+		"of this run":                      {func(b *backup, c catalog) { b.report.Name = c[0].Name }, all, false},
+		"no period":                        {func(b *backup, _ catalog) { b.o.Keep = 0 }, all[2:], true},
+		"no period, and nothing to remove": {func(b *backup, _ catalog) { *b = backup{} }, all, true},
+		"no default":                       {func(_ *backup, c catalog) { c[2].Default = false }, all[1:], true},
+		"damaged before an expired one":    {damagedBefore(old), all[2:], true},
+		"damaged before a kept one":        {damagedBefore(testKeep), all, false},
+		"damaged after an expired one":     {func(_ *backup, c catalog) { c[1].err = errDamagedManifest }, all[1:], true},
 	} {
 		b, _ := pruningRun()
 		listed := catalog{agedBackup(1, 10, "", old), agedBackup(1, 20, "", 0), agedBackup(1, 30, "", 0)}
@@ -223,6 +225,16 @@ func TestRecentRivals(t *testing.T) {
 		if rivals.has(listed[0].number) != c.spared || rivals.has(listed[1].number) != needsEvidence {
 			t.Errorf("%s: %v are spared", name, indexesOf(rivals))
 		}
+	}
+}
+
+func TestEvidenceOfARollbackKeepsNoLog(t *testing.T) {
+	t.Parallel()
+	listed := catalog{agedBackup(1, 21, "", time.Hour), agedBackup(2, 20, "2-a", time.Minute), agedBackup(2, 30, "2-a", 0)}
+	listed[2].Default = true
+	b, _ := pruningRun()
+	if spared := indexesOf(b.recentlyDisplaced(listed, nil)); !slices.Equal(spared, []uint64{21}) {
+		t.Errorf("%v are spared", spared)
 	}
 }
 

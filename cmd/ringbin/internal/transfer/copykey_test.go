@@ -18,16 +18,17 @@ import (
 
 // fakeBucket responds to requests in memory, and records the deletions.
 type fakeBucket struct {
-	status  int // of reads
-	code    string
-	header  http.Header
-	reads   int
-	deleted []string // VERSION@ORIGIN, with the origin that the request requires
+	status   int // of reads
+	code     string
+	header   http.Header
+	readOnly bool // deletions get the same response as reads
+	reads    int
+	deleted  []string // VERSION@ORIGIN, with the origin that the request requires
 }
 
 func (f *fakeBucket) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
-	if r.Method == http.MethodDelete {
+	if r.Method == http.MethodDelete && !f.readOnly {
 		origin, _, _ := strings.Cut(r.Header.Get(s3api.IfOriginHeader), "/")
 		f.deleted = append(f.deleted, r.URL.Query().Get("versionId")+"@"+origin)
 		return w.Result(), nil
@@ -98,6 +99,10 @@ func TestWhatAnImportDeletes(t *testing.T) {
 		}
 	}
 	hasAll := responds(http.StatusOK, "")
+	onlyRingbinHasVersions := func(r *importRig) {
+		hasAll(r)
+		r.comparer.keepsNull = false
+	}
 
 	for name, c := range map[string]struct {
 		source, ringbin string
@@ -114,22 +119,24 @@ func TestWhatAnImportDeletes(t *testing.T) {
 		"a verification":        {"", "1", func(r *importRig) { r.Verify = true }, ""},
 		"from an export":        {"", "1", func(r *importRig) { r.appends = true }, ""},
 
-		"no such key":             {"", "1", responds(http.StatusNotFound, "NoSuchKey"), "1@1"},
-		"no such bucket":          {"", "1", responds(http.StatusNotFound, "NoSuchBucket"), ""},
-		"a proxy's 404":           {"", "1", responds(http.StatusNotFound, ""), ""},
-		"another status":          {"", "1", responds(http.StatusForbidden, "NoSuchKey"), ""},
-		"still served":            {"", "1", hasAll, ""},
-		"still a marker":          {"", "1x", responds(http.StatusMethodNotAllowed, ""), ""},
-		"still an empty object":   {"", "1", responds(http.StatusRequestedRangeNotSatisfiable, ""), ""},
-		"SeaweedFS's directory":   {"", "1", serves(`"a-0"`, true), "1@1"},
-		"SeaweedFS's object":      {"", "1", serves(`"a-10"`, true), ""},
-		"that ETag elsewhere":     {"", "1", serves(`"a-0"`, false), ""},
-		"a marker of the rules":   {"", "expiry", hasAll, "expiry@" + meta.OriginExpiry},
-		"a marker for a loss":     {"", originLost + "x", hasAll, originLost + "@" + originLost},
-		"an overwritten null":     {"null:b", "null:a null:b", hasAll, "null@null"},
-		"a null that is unlisted": {"1", "null:a 1", hasAll, ""},
-		"a version beside a null": {"null:b", "1 null:b", hasAll, ""},
+		"no such key":              {"", "1", responds(http.StatusNotFound, "NoSuchKey"), "1@1"},
+		"no such bucket":           {"", "1", responds(http.StatusNotFound, "NoSuchBucket"), ""},
+		"a proxy's 404":            {"", "1", responds(http.StatusNotFound, ""), ""},
+		"another status":           {"", "1", responds(http.StatusForbidden, "NoSuchKey"), ""},
+		"still served":             {"", "1", hasAll, ""},
+		"still a marker":           {"", "1x", responds(http.StatusMethodNotAllowed, ""), ""},
+		"still an empty object":    {"", "1", responds(http.StatusRequestedRangeNotSatisfiable, ""), ""},
+		"SeaweedFS's directory":    {"", "1", serves(`"a-0"`, true), "1@1"},
+		"SeaweedFS's object":       {"", "1", serves(`"a-10"`, true), ""},
+		"that ETag elsewhere":      {"", "1", serves(`"a-0"`, false), ""},
+		"a marker of the rules":    {"", "expiry", hasAll, "expiry@" + meta.OriginExpiry},
+		"a marker for a loss":      {"", originLost + "x", hasAll, originLost + "@" + originLost},
+		"an overwritten null":      {"null:b", "null:a null:b", hasAll, "null@null"},
+		"one overwritten just now": {"nullx", "null:a", onlyRingbinHasVersions, "@null null@null"},
+		"a null that is unlisted":  {"1", "null:a 1", hasAll, ""},
+		"a version beside a null":  {"null:b", "1 null:b", hasAll, ""},
 
+		"a bucket without locks": {"", "1", func(r *importRig) { r.ringbin.status = http.StatusForbidden }, "1@1"},
 		"no legal hold":          {"", "1", locks(http.StatusOK, lockHold, "OFF"), "1@1"},
 		"a legal hold":           {"", "1", locks(http.StatusOK, lockHold, "ON"), ""},
 		"a marker has no lock":   {"", "1x", locks(http.StatusOK, lockHold, "ON"), "1@1"},
@@ -138,10 +145,14 @@ func TestWhatAnImportDeletes(t *testing.T) {
 		"no longer retained":     {"", "1", locks(http.StatusOK, lockUntil, "1999-01-01T00:00:00Z"), "1@1"},
 		"an unknown lock":        {"", "1", locks(http.StatusForbidden, lockHold, "OFF"), ""},
 
-		"a marker that overwrites": {"nullx", "null:a", same, "@null"},
-		"that without --delete":    {"nullx 2x", "null:a", unconfirmed, ""},
-		"that in a dry run":        {"nullx", "null:a", dryRun, ""},
-		"a marker that only hides": {"1 2x", "1", unconfirmed, "@1"},
+		"a marker that overwrites":   {"nullx", "null:a", same, "@null"},
+		"that without --delete":      {"nullx 2x", "null:a", unconfirmed, ""},
+		"that in a dry run":          {"nullx", "null:a", dryRun, ""},
+		"one that replaces a marker": {"nullx:b", "nullx:a", unconfirmed, "@null"},
+		"one before the deletion":    {"1x nullx", "null:a", unconfirmed, "@null"},
+		"two markers":                {"1x 2x", "", same, "@ @1"},
+		"an expiry only in ringbin":  {"1", "1 expiry", unconfirmed, "expiry@" + meta.OriginExpiry},
+		"a marker that only hides":   {"1 2x", "1", unconfirmed, "@1"},
 	} {
 		r := newImportRig(t)
 		c.change(r)
@@ -150,6 +161,34 @@ func TestWhatAnImportDeletes(t *testing.T) {
 		if got := strings.Join(r.ringbin.deleted, " "); got != c.deleted {
 			t.Errorf("%s: deleted %q, want %q: %v", name, got, c.deleted, err)
 		}
+	}
+}
+
+func TestSilentSourceConfirmsNoDeletion(t *testing.T) {
+	t.Parallel()
+	if err := checkMeansDeleted(client.ErrTimeout); !errors.Is(err, client.ErrTimeout) {
+		t.Error(err)
+	}
+}
+
+func TestFailedUpdateLeavesAKeyOutdated(t *testing.T) {
+	t.Parallel()
+	r := newImportRig(t)
+	r.comparesAll = true
+	r.from = &damagedSource{err: skipItemError("damaged")}
+	if err := r.importKey(t.Context(), historyOf("1", "1")); err != nil || r.outdated.Load() == nil {
+		t.Errorf("the key counts as up to date: %v", err)
+	}
+}
+
+func TestDeleteMarkerIsNeverSkipped(t *testing.T) {
+	t.Parallel()
+	r := newImportRig(t)
+	r.accepted.Objects = []string{"photos/k"}
+	r.source.status = http.StatusOK
+	r.ringbin = fakeBucket{status: http.StatusForbidden, readOnly: true}
+	if err := r.newKeyImport(historyOf("1x", "")).attempt(t.Context(), false); err == nil {
+		t.Error("the marker was skipped")
 	}
 }
 
@@ -225,6 +264,7 @@ func TestWhenAKeyIsListedAgain(t *testing.T) {
 		"a failed attempt":          {ringbin: "1", stillServed: true, listings: attemptsMax - 1, outdated: true},
 		"one that has written":      {source: "2x", ringbin: "1", stillServed: true, listings: relistsMax - 1, outdated: true},
 		"a conflict":                {source: "1:a", ringbin: "+1:b", outdated: true},
+		"nothing to delete":         {source: "1", ringbin: "1", keeps: true},
 		"a new key":                 {source: "1x"},
 		"one across pages":          {source: "1x", split: true, listings: attemptsMax},
 		"an old key across pages":   {source: "1x", ringbin: "1x", split: true},

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -25,20 +26,23 @@ func TestWhichSettingsMayBeApplied(t *testing.T) {
 		change  func(*bucketImport)
 		want    bool
 	}{
-		"rules":                       {"lifecycle", same, true},
-		"rules for earlier objects":   {"lifecycle", frozen, false},
-		"rules for clients' objects":  {"lifecycle", direct, false},
-		"rules that are not enforced": {"lifecycle", func(b *bucketImport) { b.plan.overdueKey = "k" }, false},
-		"rules before all objects":    {"lifecycle", func(b *bucketImport) { b.incomplete.Store(true) }, false},
-		"rules for an outdated key":   {"lifecycle", outdated, true},
-		"an ACL":                      {"acl", same, true},
-		"an ACL for clients' objects": {"acl", direct, false},
-		"an ACL for an outdated key":  {"acl", outdated, false},
-		"an ACL that is blocked":      {"acl", func(b *bucketImport) { b.has["publicAccessBlock"] = block }, false},
-		"a policy":                    {"policy", same, true},
-		"a policy for clients' ones":  {"policy", direct, false},
-		"a block for clients' ones":   {"publicAccessBlock", direct, false},
-		"tags for clients' objects":   {"tagging", direct, true},
+		"rules":                        {"lifecycle", same, true},
+		"rules for earlier objects":    {"lifecycle", frozen, false},
+		"rules for clients' objects":   {"lifecycle", direct, false},
+		"rules that are not enforced":  {"lifecycle", func(b *bucketImport) { b.plan.overdueKey = "k" }, false},
+		"rules before all objects":     {"lifecycle", func(b *bucketImport) { b.incomplete.Store(true) }, false},
+		"rules for an outdated key":    {"lifecycle", outdated, true},
+		"an ACL":                       {"acl", same, true},
+		"an ACL for clients' objects":  {"acl", direct, false},
+		"an ACL for an outdated key":   {"acl", outdated, false},
+		"an ACL that is blocked":       {"acl", func(b *bucketImport) { b.has["publicAccessBlock"] = block }, false},
+		"a policy":                     {"policy", same, true},
+		"a policy for clients' ones":   {"policy", direct, false},
+		"a block for clients' ones":    {"publicAccessBlock", direct, false},
+		"ownership for clients' ones":  {"ownershipControls", direct, false},
+		"tags before all objects":      {"tagging", func(b *bucketImport) { b.incomplete.Store(true) }, true},
+		"tags beside unenforced rules": {"tagging", func(b *bucketImport) { b.plan.overdueKey = "k" }, true},
+		"tags for clients' objects":    {"tagging", direct, true},
 	} {
 		b := newImportRig(t).bucketImport
 		b.server = nil
@@ -48,6 +52,35 @@ func TestWhichSettingsMayBeApplied(t *testing.T) {
 		}
 		if err := b.mergeSetting(t.Context(), c.setting, "text"); !c.want && err == nil {
 			t.Errorf("%s: it was applied", name)
+		}
+	}
+}
+
+func TestWhichPoliciesMayBeApplied(t *testing.T) {
+	t.Parallel()
+	const block = "<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>"
+	const form = `{"Version":"2012-10-17","Statement":[{"Effect":%q,"Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/%s"}]}`
+	for name, c := range map[string]struct {
+		effect, keys, block string
+		outdated, want      bool
+	}{
+		"public":                        {"Allow", "*", "", false, true},
+		"blocked":                       {"Allow", "*", block, false, false},
+		"an outdated key":               {"Allow", "*", "", true, false},
+		"a pattern and an outdated key": {"Allow", "*.jpg", "", true, false},
+		"it only denies":                {"Deny", "*", block, true, true},
+	} {
+		b := newImportRig(t).bucketImport
+		b.server = nil
+		b.has["publicAccessBlock"] = c.block
+		if c.outdated {
+			b.outdated.Store(new("k"))
+		}
+		text := fmt.Sprintf(form, c.effect, c.keys)
+		b.settings.policy = parseExportedPolicy(text, "photos")
+
+		if err := b.checkMayApply(t.Context(), "policy", text); (err == nil) != c.want {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }
