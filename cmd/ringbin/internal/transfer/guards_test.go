@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"path"
@@ -42,6 +41,7 @@ func TestWhichSettingsMayBeApplied(t *testing.T) {
 		"ownership for clients' ones":  {"ownershipControls", direct, false},
 		"tags before all objects":      {"tagging", func(b *bucketImport) { b.incomplete.Store(true) }, true},
 		"tags beside unenforced rules": {"tagging", func(b *bucketImport) { b.plan.overdueKey = "k" }, true},
+		"a lifted policy is no excuse": {"acl", func(b *bucketImport) { direct(b); b.lifted = true }, false},
 		"tags for clients' objects":    {"tagging", direct, true},
 	} {
 		b := newImportRig(t).bucketImport
@@ -58,17 +58,23 @@ func TestWhichSettingsMayBeApplied(t *testing.T) {
 
 func TestWhichPoliciesMayBeApplied(t *testing.T) {
 	t.Parallel()
-	const block = "<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>"
-	const form = `{"Version":"2012-10-17","Statement":[{"Effect":%q,"Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/%s"}]}`
+	const (
+		block   = "<PublicAccessBlockConfiguration><BlockPublicPolicy>true</BlockPublicPolicy></PublicAccessBlockConfiguration>"
+		reads   = `"Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/*"`
+		allow   = `{"Effect":"Allow",` + reads + `}`
+		allowIf = `{"Effect":"Allow","Condition":{"Bool":{"aws:SecureTransport":"true"}},` + reads + `}`
+		denyIf  = `{"Effect":"Deny","Condition":{"Bool":{"aws:SecureTransport":"false"}},` + reads + `}`
+	)
 	for name, c := range map[string]struct {
-		effect, keys, block string
-		outdated, want      bool
+		statements, block string
+		outdated, want    bool
 	}{
-		"public":                        {"Allow", "*", "", false, true},
-		"blocked":                       {"Allow", "*", block, false, false},
-		"an outdated key":               {"Allow", "*", "", true, false},
-		"a pattern and an outdated key": {"Allow", "*.jpg", "", true, false},
-		"it only denies":                {"Deny", "*", block, true, true},
+		"public":                {allow, "", false, true},
+		"blocked":               {allow, block, false, false},
+		"an outdated key":       {allow, "", true, false},
+		"that with a condition": {allowIf, "", true, false},
+		"that beside a Deny":    {allow + "," + denyIf, "", true, false},
+		"it only denies":        {denyIf, block, true, true},
 	} {
 		b := newImportRig(t).bucketImport
 		b.server = nil
@@ -76,7 +82,7 @@ func TestWhichPoliciesMayBeApplied(t *testing.T) {
 		if c.outdated {
 			b.outdated.Store(new("k"))
 		}
-		text := fmt.Sprintf(form, c.effect, c.keys)
+		text := `{"Version":"2012-10-17","Statement":[` + c.statements + `]}`
 		b.settings.policy = parseExportedPolicy(text, "photos")
 
 		if err := b.checkMayApply(t.Context(), "policy", text); (err == nil) != c.want {
