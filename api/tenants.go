@@ -95,7 +95,7 @@ func (c *tenants) withTenantAndSlot(r *http.Request, who fairshare.Tenant, own f
 func (c *tenants) findKnownKey(r *http.Request) (account string, isOperator bool) {
 	for _, secret := range credentialHeaders(r.Header) {
 		if accounts.IsPaymentToken(secret) {
-			id := accounts.PaymentTokensOf(c.s.Accounts).Recognize(r.Context(), secret)
+			id := c.s.Accounts.PaymentTokens().Recognize(r.Context(), secret)
 			if id != "" && strings.HasPrefix(r.URL.Path, "/api/admin/accounts/") {
 				return id, false
 			}

@@ -7,7 +7,7 @@ import (
 )
 
 // IsDigestPaused reports whether the expiry digest waits for [Service.ResumeEvents]. Only the operator may call it.
-func IsDigestPaused(ctx context.Context, s *Service, c accounts.Caller) (bool, error) {
+func (s *Service) IsDigestPaused(ctx context.Context, c accounts.Caller) (bool, error) {
 	if err := accounts.RequireOperator("node.IsDigestPaused", c); err != nil {
 		return false, err
 	}

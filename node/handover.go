@@ -113,7 +113,7 @@ func checkMayHandOver(followers []meta.Follower, to string, now int64) error {
 
 // RememberHandover records a completed handover in node.json. The state forgets it with a cancellation, after which the
 // abandoned cluster would pass for one that has replaced this one.
-func RememberHandover(s *Service) error {
+func (s *Service) RememberHandover() error {
 	applied := s.n.fsm.AppliedIndex() // first, so that it never includes the cancellation
 	successor := s.n.fsm.Handover().Successor
 	known := s.n.dir.Identity()
@@ -132,7 +132,7 @@ func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bo
 	if err := accounts.RequireOperator("node.CancelHandover", c); err != nil {
 		return err
 	}
-	if err := RememberHandover(s); err != nil {
+	if err := s.RememberHandover(); err != nil {
 		return err
 	}
 	err := s.state.RunCommand(ctx, meta.CancelHandover{Force: force})

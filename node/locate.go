@@ -80,7 +80,7 @@ func (a ObjectAddress) check(op string) error {
 }
 
 // LocateContent asks all members for their copies of a CID, for the operator. It also works without a quorum.
-func LocateContent(ctx context.Context, s *Service, c accounts.Caller, cid storage.CID) (Location, error) {
+func (s *Service) LocateContent(ctx context.Context, c accounts.Caller, cid storage.CID) (Location, error) {
 	if err := accounts.RequireOperator("node.LocateContent", c); err != nil {
 		return Location{}, err
 	}
@@ -91,8 +91,8 @@ func LocateContent(ctx context.Context, s *Service, c accounts.Caller, cid stora
 	return l, err
 }
 
-// LocateObject is like [LocateContent] for the content of an object, or for a page of its parts.
-func LocateObject(ctx context.Context, s *Service, c accounts.Caller, a ObjectAddress, cursor string) (Location, error) {
+// LocateObject is like [Service.LocateContent] for the content of an object, or for a page of its parts.
+func (s *Service) LocateObject(ctx context.Context, c accounts.Caller, a ObjectAddress, cursor string) (Location, error) {
 	const op = "node.LocateObject"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return Location{}, err

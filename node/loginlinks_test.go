@@ -162,7 +162,7 @@ func TestOperatorsLoginLinkRecoversAnAccount(t *testing.T) {
 	s := openLinkSite(t, smtptest.Mode{})
 	ctx, service, operator := t.Context(), s.n.Service().Accounts, accounts.Caller{Operator: true}
 	s.operate("POST /api/admin/accounts/kate@example.org/invitations", `{"mail":true}`, http.StatusCreated)
-	kate, err := accounts.PendingLogin(ctx, service, s.tokenIn(<-s.smtp.Mails))
+	kate, err := service.PendingLogin(ctx, s.tokenIn(<-s.smtp.Mails))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestLoginLinkNeedsAUsableAddress(t *testing.T) {
 		func(c *node.Config) { c.PasteBaseURL = "http://files.example" },
 	} {
 		r := openWith(t, configure)
-		_, err := accounts.Invite(t.Context(), r.s.Accounts, r.op, accounts.NewInvitation{Account: "kate@example.org"})
+		_, err := r.s.Accounts.Invite(t.Context(), r.op, accounts.NewInvitation{Account: "kate@example.org"})
 		if storage.CodeOf(err) != "no_site_url" {
 			t.Errorf("inviting: %v", err)
 		}

@@ -39,7 +39,7 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 	forBackups := map[string]any{
 		"FinishBackup":     s.FinishBackup,
 		"FinishBackupTo":   FinishBackupTo,
-		"RecordBackup":     RecordBackup,
+		"RecordBackup":     s.RecordBackup,
 		"ReadFeed":         ReadFeed,
 		"ReadBundle":       ReadBundle,
 		"ReportProgress":   ReportProgress,
@@ -47,7 +47,7 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 	}
 	forOperator := map[string]any{
 		"Events":               s.Events,
-		"IsDigestPaused":       IsDigestPaused,
+		"IsDigestPaused":       s.IsDigestPaused,
 		"ProbeDrives":          s.ProbeDrives,
 		"ReclaimDrive":         s.ReclaimDrive,
 		"RemoveDrive":          s.RemoveDrive,
@@ -55,8 +55,8 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"BeginHandover":        BeginHandover,
 		"CancelHandover":       CancelHandover,
 		"Init":                 s.Init,
-		"LocateContent":        LocateContent,
-		"LocateObject":         LocateObject,
+		"LocateContent":        s.LocateContent,
+		"LocateObject":         s.LocateObject,
 		"LostContent":          s.LostContent,
 		"ScheduleRepair":       s.ScheduleRepair,
 		"MemberID":             s.MemberID,

@@ -16,7 +16,7 @@ import (
 // renewWhileLeader charges the renewals that are due, until ctx ends. It is no task of the janitor, because it waits for
 // other nodes. The [renewalRetrier] takes over the renewals that cannot be charged.
 func (n *Node) renewWhileLeader(ctx context.Context, raft *cluster.Raft) {
-	uploads := content.RetentionOf(n.service.Content)
+	uploads := n.service.Content.Retention()
 	var checked time.Time
 	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
 		more := time.Since(checked) >= cleanupInterval(n.fsm.Settings())
@@ -62,7 +62,7 @@ type renewalTurn struct {
 }
 
 func newRenewalRetrier(view *localview.View, raft *cluster.Raft, uploads *content.Service) *renewalRetrier {
-	return &renewalRetrier{view: view, raft: raft, uploads: content.RetentionOf(uploads), turns: map[string]*renewalTurn{}}
+	return &renewalRetrier{view: view, raft: raft, uploads: uploads.Retention(), turns: map[string]*renewalTurn{}}
 }
 
 // runWhileLeader retries renewals until ctx ends, whenever this node is the leader.

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -27,7 +26,7 @@ func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) e
 
 // requireMailServer refuses to turn a setting on if no member can send mail.
 func (s *Service) requireMailServer(ctx context.Context, setting string) error {
-	if accounts.CanMail(s.Accounts) {
+	if s.Accounts.CanMail() {
 		return nil
 	}
 

@@ -60,7 +60,7 @@ func (d *dialect) resolveAccount(h rest.CallerHandler) rest.CallerHandler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 		name := p.ByName("id")
 		if strings.Contains(name, "@") {
-			id, err := accounts.FindID(r.Context(), d.s.Accounts, c, name)
+			id, err := d.s.Accounts.FindID(r.Context(), c, name)
 			if err != nil {
 				return err
 			}
@@ -68,7 +68,7 @@ func (d *dialect) resolveAccount(h rest.CallerHandler) rest.CallerHandler {
 		}
 		err := h(w, r, p, c)
 		if storage.KindOf(err) == storage.KindNotFound { // say so if it is the account that is missing
-			if _, missing := accounts.FindID(r.Context(), d.s.Accounts, c, name); storage.KindOf(missing) == storage.KindNotFound {
+			if _, missing := d.s.Accounts.FindID(r.Context(), c, name); storage.KindOf(missing) == storage.KindNotFound {
 				return missing
 			}
 		}

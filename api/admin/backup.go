@@ -9,7 +9,6 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
@@ -39,7 +38,7 @@ func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprout
 // finishBackup records that a backup is complete.
 func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	query := r.URL.Query()
-	if err := node.RecordBackup(r.Context(), d.s, c, query.Get("target"), query.Get("found_empty") == "true"); err != nil {
+	if err := d.s.RecordBackup(r.Context(), c, query.Get("target"), query.Get("found_empty") == "true"); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

@@ -32,7 +32,7 @@ func (d *dialect) invite(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 		return err
 	}
 
-	made, err := accounts.Invite(r.Context(), d.s.Accounts, c, wanted)
+	made, err := d.s.Accounts.Invite(r.Context(), c, wanted)
 	if err != nil {
 		return err
 	}

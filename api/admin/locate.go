@@ -16,7 +16,7 @@ func (d *dialect) locateContent(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	location, err := node.LocateContent(r.Context(), d.s, c, cid)
+	location, err := d.s.LocateContent(r.Context(), c, cid)
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (d *dialect) locateContent(w http.ResponseWriter, r *http.Request, p httpro
 func (d *dialect) locateObject(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	q := r.URL.Query()
 	address := node.ObjectAddress{Bucket: q.Get("bucket"), Key: q.Get("key"), Version: q.Get("version")}
-	location, err := node.LocateObject(r.Context(), d.s, c, address, q.Get("cursor"))
+	location, err := d.s.LocateObject(r.Context(), c, address, q.Get("cursor"))
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (d *dialect) requirePaymentToken(h rest.CallerHandler) web.Handler {
 			return advisePaymentToken(asOperator(w, r, p), token)
 		}
 
-		c, err := accounts.PaymentTokensOf(d.s.Accounts).Authenticate(r.Context(), token)
+		c, err := d.s.Accounts.PaymentTokens().Authenticate(r.Context(), token)
 		if err != nil {
 			return rest.CountFailedAuth(d.s, w, r, err)
 		}
@@ -109,7 +109,7 @@ func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httpr
 		return err
 	}
 
-	got, again, err := accounts.ReverseDeposit(r.Context(), d.s.Accounts, c, reversal, idem)
+	got, again, err := d.s.Accounts.ReverseDeposit(r.Context(), c, reversal, idem)
 	if err != nil {
 		return err
 	}
@@ -145,7 +145,7 @@ func (d *dialect) createPaymentToken(w http.ResponseWriter, r *http.Request, _ h
 		return err
 	}
 
-	token, secret, err := accounts.PaymentTokensOf(d.s.Accounts).Create(r.Context(), c, name)
+	token, secret, err := d.s.Accounts.PaymentTokens().Create(r.Context(), c, name)
 	if err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (d *dialect) createPaymentToken(w http.ResponseWriter, r *http.Request, _ h
 }
 
 func (d *dialect) listPaymentTokens(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	tokens, err := accounts.PaymentTokensOf(d.s.Accounts).List(r.Context(), c)
+	tokens, err := d.s.Accounts.PaymentTokens().List(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (d *dialect) listPaymentTokens(w http.ResponseWriter, r *http.Request, _ ht
 }
 
 func (d *dialect) revokePaymentToken(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	token, err := accounts.PaymentTokensOf(d.s.Accounts).Revoke(r.Context(), c, p.ByName("name"))
+	token, err := d.s.Accounts.PaymentTokens().Revoke(r.Context(), c, p.ByName("name"))
 	if err != nil {
 		return err
 	}

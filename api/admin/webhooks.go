@@ -65,7 +65,7 @@ type resumedJSON struct {
 }
 
 func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	digest, err := node.IsDigestPaused(r.Context(), d.s, c)
+	digest, err := d.s.IsDigestPaused(r.Context(), c)
 	if err != nil {
 		return err
 	}

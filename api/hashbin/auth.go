@@ -27,7 +27,7 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 			return err
 		}
 		c.Facts = web.Facts(r, node.ProxiesOf(d.s))
-		return accounts.AddPaymentLink(d.s.Accounts, c, h(w, r, p, c))
+		return d.s.Accounts.AddPaymentLink(c, h(w, r, p, c))
 	}
 }
 

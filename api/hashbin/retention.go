@@ -15,7 +15,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (d *dialect) retention() content.Retention { return content.RetentionOf(d.s.Content) }
+func (d *dialect) retention() content.Retention { return d.s.Content.Retention() }
 
 // includesExpired reports whether a list is to include the expired uploads that can still be extended.
 func includesExpired(r *http.Request) (bool, error) {

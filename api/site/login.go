@@ -179,7 +179,7 @@ const OperatorPath = "/admin"
 // too; it leads them to the login page.
 func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 	v := Visitor{Home: DashboardPath, HomeName: "Dashboard", Provider: l.Accounts.ProviderName(accounts.AsUser)}
-	mode := accounts.EmailLoginMode(l.Accounts)
+	mode := l.Accounts.EmailLoginMode()
 	v.EmailLogin, v.SignUp = mode.IsOn(), mode == meta.EmailLoginSignUp
 	if c.Account == "" {
 		return v

@@ -181,7 +181,7 @@ func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 	for {
 		found := standby.SurveySite(ctx, s.endpoints, s.identity().Cluster)
 		isHandedOver := node.CheckNotHandedOver(ctx, n.Service()) != nil
-		if err := node.RememberHandover(n.Service()); err != nil {
+		if err := n.Service().RememberHandover(); err != nil {
 			s.follow.Logger.Warn("failed to record the handover", "err", err)
 		}
 

@@ -6,7 +6,6 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/content"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
@@ -26,7 +25,7 @@ func (d *Dashboard) listUploadsByExpiry(v *forms.Visit, search, cursor string, w
 		var all []item
 		next = cursor
 		for range uploadSearchMax / limit {
-			page, err := content.RetentionOf(d.s.Content).ByExpiry(ctx, v.Caller, meta.UploadQuery{Cursor: next, Limit: limit, Expired: true})
+			page, err := d.s.Content.Retention().ByExpiry(ctx, v.Caller, meta.UploadQuery{Cursor: next, Limit: limit, Expired: true})
 			if err != nil {
 				return nil, err
 			}

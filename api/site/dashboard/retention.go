@@ -147,7 +147,7 @@ func (o *retentionOffer) renewalDaysOf(v *forms.Visit) (int, error) {
 func (d *Dashboard) extendAsOffered(ctx context.Context, v *forms.Visit, o *retentionOffer, r meta.Reference, days int) (int64, error) {
 	cents := meta.PriceCents(r.CID.Size(), days, o.monthlyPrice)
 	e := content.Extension{CID: r.CID, Days: days, CostMax: &cents, IfExpires: r.Expires}
-	result, _, err := content.RetentionOf(d.s.Content).Extend(ctx, v.Caller, e)
+	result, _, err := d.s.Content.Retention().Extend(ctx, v.Caller, e)
 	if refusal, ok := errors.AsType[*storage.Error](err); ok && refusal.Field == "days" {
 		return 0, storage.Invalid("dashboard.extendAsOffered", "invalid_parameter", "days", "fewer, because an expiry is at most 36500 days ahead")
 	}
@@ -160,7 +160,7 @@ func (d *Dashboard) offerForUpload(v *forms.Visit) (*retentionOffer, error) {
 	if err != nil || v.Params.ByName("kind") != kindUpload {
 		return nil, state.NotFoundError("dashboard.offerForUpload")
 	}
-	r, err := content.RetentionOf(d.s.Content).Upload(v.R.Context(), v.Caller, cid)
+	r, err := d.s.Content.Retention().Upload(v.R.Context(), v.Caller, cid)
 	if err != nil {
 		return nil, err
 	}
@@ -205,6 +205,6 @@ func (d *Dashboard) switchUploadRenewal(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	_, err = content.RetentionOf(d.s.Content).SetRenewal(v.R.Context(), v.Caller, offer.Uploads[0].CID, days)
+	_, err = d.s.Content.Retention().SetRenewal(v.R.Context(), v.Caller, offer.Uploads[0].CID, days)
 	return err
 }

@@ -18,7 +18,6 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
-	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -98,7 +97,7 @@ func (d *Dashboard) selectInFolder(v *forms.Visit) ([]meta.Reference, *retention
 func (d *Dashboard) readUploadFolder(v *forms.Visit, m *fairshare.Meter) (all []meta.Reference, err error) {
 	query := meta.UploadQuery{Prefix: strings.TrimSuffix(v.Field("name"), "/") + "/", Limit: state.PageMax, Expired: true}
 	for len(all) < uploadFolderMax {
-		page, err := content.RetentionOf(d.s.Content).Files(v.R.Context(), v.Caller, query)
+		page, err := d.s.Content.Retention().Files(v.R.Context(), v.Caller, query)
 		if err != nil {
 			return nil, err
 		}
@@ -163,7 +162,7 @@ func (d *Dashboard) switchFolderRenewal(v *forms.Visit) error {
 		if r.RenewDays == days {
 			return nil
 		}
-		_, err := content.RetentionOf(d.s.Content).SetRenewal(ctx, v.Caller, r.CID, days)
+		_, err := d.s.Content.Retention().SetRenewal(ctx, v.Caller, r.CID, days)
 		return err
 	})
 	return change.respond(v, err)

@@ -17,7 +17,7 @@ type warningsCard struct {
 
 // addWarnings adds the uploads and keys that will expire unless the owner acts.
 func (d *Dashboard) addWarnings(v *forms.Visit, page *overviewPage) error {
-	w, err := accounts.OwnWarnings(v.R.Context(), d.s.Accounts, v.Caller)
+	w, err := d.s.Accounts.OwnWarnings(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}

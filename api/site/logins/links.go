@@ -47,7 +47,7 @@ type emailPage struct {
 
 // newEmailPage returns the form for the request's path, or why this node does not offer it.
 func (p *Pages) newEmailPage(r *http.Request) (emailPage, error) {
-	if err := accounts.CheckEmailLogin(p.s.Accounts); err != nil {
+	if err := p.s.Accounts.CheckEmailLogin(); err != nil {
 		return emailPage{}, err
 	}
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
@@ -97,7 +97,7 @@ func (p *Pages) mailLink(r *http.Request, email string) error {
 	if err := p.s.Limits.Admit(limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
 		return err
 	}
-	return accounts.RequestLoginLink(r.Context(), p.s.Accounts, email)
+	return p.s.Accounts.RequestLoginLink(r.Context(), email)
 }
 
 // linkPage names the account of a link, so that a visitor notices a link that belongs to another person.
@@ -111,7 +111,7 @@ type linkPage struct {
 // showLink only asks for confirmation, because mail scanners fetch links too.
 func (p *Pages) showLink(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	token := r.URL.Query().Get("token")
-	account, err := accounts.PendingLogin(r.Context(), p.s.Accounts, token)
+	account, err := p.s.Accounts.PendingLogin(r.Context(), token)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.
 	if err != nil {
 		return err
 	}
-	cookie, err := accounts.RedeemLoginLink(r.Context(), p.s.Accounts, token)
+	cookie, err := p.s.Accounts.RedeemLoginLink(r.Context(), token)
 	if err != nil {
 		return err
 	}

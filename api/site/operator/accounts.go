@@ -120,7 +120,7 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 		return err
 	}
 	page.Keys, page.Cursor = slices.DeleteFunc(keys.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }), keys.Next
-	page.CanMail = a.Email != "" && accounts.CanMail(p.s.Accounts)
+	page.CanMail = a.Email != "" && p.s.Accounts.CanMail()
 	buckets, err := p.listBuckets(v, a.ID, "")
 	if err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 // invite shows or mails a login link for the account.
 func (p *Pages) invite(v *forms.Visit) error {
 	wanted := accounts.NewInvitation{Account: v.Params.ByName("id"), Mail: v.Field("mail") != ""}
-	made, err := accounts.Invite(v.R.Context(), p.s.Accounts, v.Caller, wanted)
+	made, err := p.s.Accounts.Invite(v.R.Context(), v.Caller, wanted)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func (p *Pages) reverseDeposit(v *forms.Visit) error {
 		r.AmountCents = &cents
 	}
 
-	done, repeated, err := accounts.ReverseDeposit(v.R.Context(), p.s.Accounts, v.Caller, r, nil)
+	done, repeated, err := p.s.Accounts.ReverseDeposit(v.R.Context(), v.Caller, r, nil)
 	if err != nil {
 		return err
 	}

@@ -264,7 +264,7 @@ func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Calle
 		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: "backups_only"})
 		return Caller{}, UnauthenticatedError(op, "backups_only")
 	case IsPaymentToken(token):
-		return Caller{}, PaymentTokensOf(s).refuse(ctx, op, token)
+		return Caller{}, s.PaymentTokens().refuse(ctx, op, token)
 	case !s.trust.CheckAdminToken(token):
 		return Caller{}, UnauthenticatedError(op, "auth_invalid")
 	}

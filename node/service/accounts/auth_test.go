@@ -120,7 +120,7 @@ func TestTokensOfTheOperator(t *testing.T) {
 	r.replaceSecret()
 	former := r.s.trust.AdminToken()
 	r.replaceSecret()
-	payments := PaymentTokensOf(r.s)
+	payments := r.s.PaymentTokens()
 	token, payment, err := payments.Create(t.Context(), operator, "shop")
 	if err != nil {
 		t.Fatal(err)

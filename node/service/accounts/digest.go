@@ -52,7 +52,7 @@ func NewDigestSender(s *Service, times func() clock.Times) *DigestSender {
 }
 
 // CanSend reports whether this node has a mail server.
-func (d *DigestSender) CanSend() bool { return CanMail(d.s) }
+func (d *DigestSender) CanSend() bool { return d.s.CanMail() }
 
 // IsFailing reports whether digests are waiting because this node's mail server fails.
 func (d *DigestSender) IsFailing() bool { return d.failing.Load() }
@@ -220,7 +220,7 @@ func (p *digestPass) deliver(ctx context.Context, due *dueDigest) error {
 	}
 
 	letter := composeDigest(due.to, due.warnings, p.s.pasteBaseURL, p.s.state.Settings().Contact)
-	err = SendMail(ctx, p.s, letter)
+	err = p.s.SendMail(ctx, letter)
 	retryAfter, refused := classifyRefusal(due.to, err)
 	p.noteOutage(err != nil && !refused)
 

@@ -39,7 +39,7 @@ var invitationRefusals = map[string]string{
 
 // Invite creates a login link for an account, whatever the setting email_login says. It replaces the account's
 // previous invitation.
-func Invite(ctx context.Context, s *Service, c Caller, in NewInvitation) (Invitation, error) {
+func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invitation, error) {
 	const op = "accounts.Invite"
 	if err := s.checkCanInvite(op, c, in); err != nil {
 		return Invitation{}, err
@@ -90,7 +90,7 @@ func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
 	if s.state.Applied.Level() < meta.Level7 {
 		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	}
-	if in.Mail && !CanMail(s) {
+	if in.Mail && !s.CanMail() {
 		return &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
 			Text: "This node has no mail server. Set the option smtp-host, or create the link without mailing it",
@@ -129,7 +129,7 @@ Open this link to continue. It works once and expires in %d days:
 Do not forward the link, because it gives full access to your account.
 `, hostOf(link), invitationDays, link)
 
-	if err := SendMail(ctx, s, Mail{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
+	if err := s.SendMail(ctx, Mail{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
 		return &storage.Error{
 			Op: "accounts.mailInvitation", Kind: storage.KindConflict, Code: errcode.MailFailed, Err: err,
 			Text: "The account exists, but the mail server did not accept its invitation. The node's log has the cause. Try again, or create the link without mailing it",

@@ -91,7 +91,7 @@ func (s *Service) createKeyRequest(ctx context.Context, name, email string) (str
 	token, hash := newLinkToken()
 	err := s.state.RunCommand(ctx, meta.RequestKey{
 		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
-		Unmailed: !CanMail(s) && s.state.Applied.Level() >= meta.Level7,
+		Unmailed: !s.CanMail() && s.state.Applied.Level() >= meta.Level7,
 	})
 	return token, err
 }

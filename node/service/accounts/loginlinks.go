@@ -28,15 +28,15 @@ const (
 )
 
 // EmailLoginMode returns the setting email_login, or off if this node does not mail links.
-func EmailLoginMode(s *Service) meta.EmailLogin {
-	if CheckEmailLogin(s) != nil {
+func (s *Service) EmailLoginMode() meta.EmailLogin {
+	if s.CheckEmailLogin() != nil {
 		return meta.EmailLoginOff
 	}
 	return s.state.Settings().EmailLogin
 }
 
 // CheckEmailLogin returns why visitors cannot request a login link from this node, or nil.
-func CheckEmailLogin(s *Service) error {
+func (s *Service) CheckEmailLogin() error {
 	const op = "accounts.CheckEmailLogin"
 	if !s.state.Settings().EmailLogin.IsOn() {
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeEmailLoginOff}
@@ -48,7 +48,7 @@ func CheckEmailLogin(s *Service) error {
 			Text: "Login by email is not available, because this server requires a role at its provider (oidc-user-role). Log in through the provider",
 		}
 	}
-	if !CanMail(s) {
+	if !s.CanMail() {
 		return &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
 			Text: "This node has no mail server. Ask the operator for a login link, or to set the option smtp-host",
@@ -107,9 +107,9 @@ func invalidMailboxError(op string) error {
 
 // RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
 // address, so neither its result nor its duration reveals an account. Only the link's page says what it opens.
-func RequestLoginLink(ctx context.Context, s *Service, email string) error {
+func (s *Service) RequestLoginLink(ctx context.Context, email string) error {
 	const op = "accounts.RequestLoginLink"
-	if err := CheckEmailLogin(s); err != nil {
+	if err := s.CheckEmailLogin(); err != nil {
 		return err
 	}
 	prefix, err := s.loginLinkPrefix(op)
@@ -144,7 +144,7 @@ If you did not request it, you can ignore this email.
 
 // PendingLogin returns the account that a token would open, or the refusal of [meta.RedeemLogin]. For a sign-up, the
 // account has only its Email. It does not use up the token.
-func PendingLogin(ctx context.Context, s *Service, token string) (meta.Account, error) {
+func (s *Service) PendingLogin(ctx context.Context, token string) (meta.Account, error) {
 	if !isWellFormedToken(token) {
 		return meta.Account{}, &storage.Error{Op: "accounts.PendingLogin", Kind: storage.KindNotFound, Code: meta.CodeLinkInvalid}
 	}
@@ -155,8 +155,8 @@ func PendingLogin(ctx context.Context, s *Service, token string) (meta.Account, 
 }
 
 // RedeemLoginLink uses up a token, and returns the cookie of a session with full access.
-func RedeemLoginLink(ctx context.Context, s *Service, token string) (cookie string, err error) {
-	account, err := PendingLogin(ctx, s, token)
+func (s *Service) RedeemLoginLink(ctx context.Context, token string) (cookie string, err error) {
+	account, err := s.PendingLogin(ctx, token)
 	if err != nil {
 		return "", err
 	}

@@ -47,13 +47,13 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		r.s.mails.cfg.Host = in.smtp
 		r.s.siteURL = func() string { return in.site }
 
-		statetest.ExpectCode(t, name, RequestLoginLink(t.Context(), r.s, in.email), row.want)
+		statetest.ExpectCode(t, name, r.s.RequestLoginLink(t.Context(), in.email), row.want)
 	}
 
 	statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: new(meta.EmailLoginOnly)}})
 	r.s.provider = nil
 	r.s.mails.cfg.Host = ""
-	statetest.ExpectCode(t, "no provider either", CheckEmailLogin(r.s), codeNoMailServer)
+	statetest.ExpectCode(t, "no provider either", r.s.CheckEmailLogin(), codeNoMailServer)
 }
 
 func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
@@ -62,7 +62,7 @@ func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
 	r.s.siteURL = func() string { return "https://site.test" }
 	start := r.st.Now()
 	r.setNow(start)
-	made, err := Invite(t.Context(), r.s, operator, NewInvitation{Account: r.account})
+	made, err := r.s.Invite(t.Context(), operator, NewInvitation{Account: r.account})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
 		{"used", token, 0, false},
 	} {
 		r.setNow(start + step.age.Milliseconds())
-		cookie, err := RedeemLoginLink(t.Context(), r.s, step.token)
+		cookie, err := r.s.RedeemLoginLink(t.Context(), step.token)
 		if (err == nil) != step.want || err == nil && r.back(cookie).Account != r.account {
 			t.Errorf("%s: %v", step.name, err)
 		}

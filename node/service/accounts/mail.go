@@ -95,11 +95,11 @@ func (m *mailer) isConfigured() bool { return m.cfg.Host != "" }
 type Mail struct{ To, Subject, Body string }
 
 // CanMail reports whether this node has a mail server.
-func CanMail(s *Service) bool { return s.mails.isConfigured() }
+func (s *Service) CanMail() bool { return s.mails.isConfigured() }
 
 // SendMail returns nil once the mail server has accepted the mail, which may take minutes. It aborts the mail when
 // ctx ends. Its error is KindUnavailable (mail_failed), and contains neither the body nor the SMTP password.
-func SendMail(ctx context.Context, s *Service, letter Mail) error {
+func (s *Service) SendMail(ctx context.Context, letter Mail) error {
 	return <-s.mails.start(ctx, letter)
 }
 

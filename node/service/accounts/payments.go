@@ -16,7 +16,7 @@ import (
 )
 
 // FindID is [Service.Find] for a caller who may have only a payment token, and so learns nothing but the account's id.
-func FindID(ctx context.Context, s *Service, c Caller, idOrEmail string) (string, error) {
+func (s *Service) FindID(ctx context.Context, c Caller, idOrEmail string) (string, error) {
 	const op = "accounts.FindID"
 	if err := requirePaymentAccess(op, c); err != nil {
 		return "", err
@@ -56,7 +56,7 @@ type NewReversal struct {
 
 // ReverseDeposit takes a deposit back, at most once. The bool reports that an earlier request did so. It returns
 // KindConflict (deposit_spent) if the balance is too low, and the deposit can then still be reversed later.
-func ReverseDeposit(ctx context.Context, s *Service, c Caller, r NewReversal, idem *state.Idempotency) (meta.Reversal, bool, error) {
+func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, idem *state.Idempotency) (meta.Reversal, bool, error) {
 	const op = "accounts.ReverseDeposit"
 	if err := requirePaymentAccess(op, c); err != nil {
 		return meta.Reversal{}, false, err
@@ -133,7 +133,7 @@ func PaymentLink(settings meta.Settings, account string) string {
 
 // AddPaymentLink gives an error about the caller's low balance the detail payment_url, if the operator has a payment
 // page. It returns other errors unchanged.
-func AddPaymentLink(s *Service, c Caller, err error) error {
+func (s *Service) AddPaymentLink(c Caller, err error) error {
 	refusal, ok := errors.AsType[*storage.Error](err)
 	if !ok || refusal.Kind != storage.KindPayment {
 		return err

@@ -27,8 +27,8 @@ func IsPaymentToken(secret string) bool { return paymentTokenForm.matches(secret
 // PaymentTokens manages and checks the tokens of payment scripts.
 type PaymentTokens struct{ state *state.State }
 
-// PaymentTokensOf returns the payment tokens of a service's cluster.
-func PaymentTokensOf(s *Service) PaymentTokens { return PaymentTokens{s.state} }
+// PaymentTokens returns the payment tokens of a service's cluster.
+func (s *Service) PaymentTokens() PaymentTokens { return PaymentTokens{s.state} }
 
 // Create adds a token for the operator, and returns its secret, which is not stored.
 func (p PaymentTokens) Create(ctx context.Context, c Caller, name string) (meta.PaymentToken, string, error) {

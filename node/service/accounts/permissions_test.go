@@ -81,13 +81,13 @@ func TestOperationsCheckTheirCaller(t *testing.T) {
 			"Delete":           statetest.ErrorOf(s.Delete(ctx, c, r.account)),
 			"Restore":          statetest.ErrorOf(s.Restore(ctx, c, r.account, false)),
 			"Init":             statetest.ErrorOf(s.Init(ctx, c, FirstAccount{}, meta.SettingsPatch{})),
-			"Invite":           statetest.ErrorOf(Invite(ctx, s, c, NewInvitation{})),
+			"Invite":           statetest.ErrorOf(s.Invite(ctx, c, NewInvitation{})),
 			"ImportKey":        statetest.ErrorOf(ImportKey(ctx, s, c, r.account, KeyImport{})),
 			"DeleteGroup":      DeleteGroup(ctx, s, c, "staff"),
 			"FindGroup":        statetest.ErrorOf(FindGroup(ctx, s, c, "staff")),
-			"Create":           statetest.ErrorOf3(PaymentTokensOf(s).Create(ctx, c, "shop")),
-			"List":             statetest.ErrorOf(PaymentTokensOf(s).List(ctx, c)),
-			"Revoke":           statetest.ErrorOf(PaymentTokensOf(s).Revoke(ctx, c, "shop")),
+			"Create":           statetest.ErrorOf3(s.PaymentTokens().Create(ctx, c, "shop")),
+			"List":             statetest.ErrorOf(s.PaymentTokens().List(ctx, c)),
+			"Revoke":           statetest.ErrorOf(s.PaymentTokens().Revoke(ctx, c, "shop")),
 			"CreateKey":        statetest.ErrorOf3(s.CreateKey(ctx, c, r.account, NewKey{})),
 			"RenameKey":        s.RenameKey(ctx, c, r.account, key.ID, "k"),
 			"RevokeKey":        statetest.ErrorOf(s.RevokeKey(ctx, c, r.account, key.ID)),
@@ -103,11 +103,11 @@ func TestOperationsCheckTheirCaller(t *testing.T) {
 		err  error
 		want string
 	}{
-		"FindID, a payer":      {statetest.ErrorOf(FindID(ctx, s, payer, r.account)), ""},
-		"FindID, the operator": {statetest.ErrorOf(FindID(ctx, s, operator, r.account)), ""},
-		"FindID":               {statetest.ErrorOf(FindID(ctx, s, stranger, r.account)), "auth_invalid"},
+		"FindID, a payer":      {statetest.ErrorOf(s.FindID(ctx, payer, r.account)), ""},
+		"FindID, the operator": {statetest.ErrorOf(s.FindID(ctx, operator, r.account)), ""},
+		"FindID":               {statetest.ErrorOf(s.FindID(ctx, stranger, r.account)), "auth_invalid"},
 		"Deposit":              {statetest.ErrorOf3(s.Deposit(ctx, stranger, r.account, 1, "r", nil)), "auth_invalid"},
-		"ReverseDeposit":       {statetest.ErrorOf3(ReverseDeposit(ctx, s, stranger, NewReversal{}, nil)), "auth_invalid"},
+		"ReverseDeposit":       {statetest.ErrorOf3(s.ReverseDeposit(ctx, stranger, NewReversal{}, nil)), "auth_invalid"},
 		"SetKeyPolicy":         {SetKeyPolicy(ctx, s, stranger, key.ID, nil), "not_found"},
 		"Keys":                 {statetest.ErrorOf(s.Keys(ctx, limited, meta.APIS3)), "auth_invalid"},
 		"Balance":              {statetest.ErrorOf(s.Balance(ctx, limited)), "scope_missing"},
@@ -206,7 +206,7 @@ func TestReversalTakesItsAmountOnce(t *testing.T) {
 		{1, "", true, 99},
 	} {
 		reversal := NewReversal{Account: r.account, Reference: "r", AmountCents: &step.cents}
-		_, again, err := ReverseDeposit(t.Context(), r.s, operator, reversal, nil)
+		_, again, err := r.s.ReverseDeposit(t.Context(), operator, reversal, nil)
 		statetest.ExpectCode(t, "reversal", err, step.code)
 		if a, err := r.s.ByID(r.account); err != nil || again != step.again || a.BalanceCents != step.balance {
 			t.Errorf("%+v: again %t, balance %d, %v", step, again, a.BalanceCents, err)

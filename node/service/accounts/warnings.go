@@ -69,7 +69,7 @@ func (w *Warnings) CountUntil(until int64) (n int64) {
 func (w *Warnings) ShortfallCents() int64 { return max(0, w.RenewalCents-w.BalanceCents) }
 
 // OwnWarnings returns the warnings of the caller's account, without what the caller may not list.
-func OwnWarnings(ctx context.Context, s *Service, c Caller) (*Warnings, error) {
+func (s *Service) OwnWarnings(ctx context.Context, c Caller) (*Warnings, error) {
 	a, err := s.Account(ctx, c)
 	if err != nil {
 		return nil, err

@@ -339,7 +339,7 @@ func (c *Content) closePart() error {
 
 // Extend is [Retention.Extend] without conditions.
 func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
-	return RetentionOf(s).Extend(ctx, c, Extension{CID: cid, Days: days, Idem: idem})
+	return s.Retention().Extend(ctx, c, Extension{CID: cid, Days: days, Idem: idem})
 }
 
 // Delete removes the caller's live upload of cid, without a refund. The bool reports that an

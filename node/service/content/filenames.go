@@ -31,7 +31,7 @@ func (s *Service) filenameToStore(name string) string {
 // Files lists the caller's live uploads, sorted by filename. An upload appears once for each
 // of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
-	return RetentionOf(s).Files(ctx, c, meta.UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit})
+	return s.Retention().Files(ctx, c, meta.UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit})
 }
 
 // Files is like [Service.Files], but can include expired uploads.

@@ -52,7 +52,7 @@ func TestUploadIsAffordable(t *testing.T) {
 func TestExtensionKeepsItsConditions(t *testing.T) {
 	t.Parallel()
 	s := newService(t)
-	r := RetentionOf(s)
+	r := s.Retention()
 	for i, row := range []struct {
 		costMax, expiryOffset int64
 		want                  string

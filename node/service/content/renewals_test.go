@@ -38,7 +38,7 @@ func TestLostContentIsNotCharged(t *testing.T) {
 
 		got := &recorder{Log: s.state.Log}
 		s.state.Log = got
-		_, err := RetentionOf(s).RenewDue(t.Context(), ref.Expires+31*state.DayMillis)
+		_, err := s.Retention().RenewDue(t.Context(), ref.Expires+31*state.DayMillis)
 		if err != nil || len(got.renewal.EntryIDs) != row.due || slices.Contains(got.renewal.Lost, cid) != row.lost {
 			t.Errorf("%s: %+v, %v", name, got.renewal, err)
 		}
@@ -61,7 +61,7 @@ func TestRenewalChargesOnlyWhatItHasChecked(t *testing.T) {
 			return nil, failure
 		}
 
-		_, err := RetentionOf(s).RenewDue(t.Context(), ref.Expires+1)
+		_, err := s.Retention().RenewDue(t.Context(), ref.Expires+1)
 		if !errors.Is(err, failure) || len(got.renewal.EntryIDs) != 0 {
 			t.Errorf("a search with the error %v: %+v, %v", failure, got.renewal, err)
 		}

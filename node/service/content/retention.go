@@ -15,8 +15,8 @@ import (
 // Retention lists uploads by expiry, and extends and renews them.
 type Retention struct{ s *Service }
 
-// RetentionOf returns the Retention of a service's uploads.
-func RetentionOf(s *Service) Retention { return Retention{s} }
+// Retention returns the Retention of a service's uploads.
+func (s *Service) Retention() Retention { return Retention{s} }
 
 // ByExpiry returns a page of the caller's uploads, the earliest expiry first.
 func (r Retention) ByExpiry(ctx context.Context, c accounts.Caller, q meta.UploadQuery) (state.Page[meta.Reference], error) {
