@@ -117,7 +117,7 @@ docs: ## the pages in docs/reference, from the program
 	RINGBIN_DOCS=1 $(GO) test -vet=off -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent' ./cmd/ringbin ./api
 
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
-	$(GO) test -vet=off -tags=$(TAGS),mutants -count=1 -v -parallel $(AT_ONCE) -timeout 180m -run TestMutants ./testcluster
+	RINGBIN_MUTANTS=$(or $(RINGBIN_MUTANTS),all) $(GO) test -vet=off -count=1 -v -parallel $(AT_ONCE) -timeout 180m -run '^TestMutants$$' ./testcluster/internal/mutants
 
 chaos-teeth: mutants ## deprecated name of make mutants
 

@@ -1,91 +1,94 @@
 package storage
 
-// Bug is a deliberate bug, which proves that the tests notice it. The bugs are compiled in only
-// with the build tag "mutants", and the environment variable RINGBIN_MUTANT turns on one of them. Each
-// bug is at a place where a programmer might make the same mistake, and runs only if [BugEnabled]
-// returns true.
+// Bug is the name of a deliberate bug. The source contains none, because "make mutants" plants them in an overlay.
+// The names in this file remain for programs that were written against earlier releases.
 type Bug string
 
-// The deliberate bugs.
+// BugEnabled returns false.
+//
+// Deprecated: No build has a bug to enable.
+func BugEnabled(Bug) bool { return false }
+
+// The deliberate bugs of 1.3.0.
 const (
-	BugNoRequestIDs    Bug = "no-request-ids"       // a request with a used id is executed again
-	BugStaleLeaderRead Bug = "stale-leader-read"    // strong reads do not verify leadership
-	BugNoBarrier       Bug = "no-barrier"           // a new leader answers before it is up to date
-	BugReceiptUnsynced Bug = "receipt-before-fsync" // a node confirms a stored copy before its fsync
-	BugOneCopy         Bug = "w1"                   // a put succeeds when only one copy is stored
-	BugSkipUnknown     Bug = "skip-unknown-command" // a node skips commands that it does not know
-	BugRingFromGossip  Bug = "ring-from-gossip"     // a node that seems dead is dropped from the ring
-	BugDeleteByAbsence Bug = "delete-by-absence"    // a node erases copies that its metadata does not list
-	BugLogUnsynced     Bug = "nosync-log"           // a node acknowledges Raft entries before the fsync of its log
-	BugChargeFirst     Bug = "charge-before-commit" // an account is charged first, and a refused command keeps what it has written
-	BugExpiredServed   Bug = "expired-served"       // expired content is served until it is erased
-	BugEvictByName     Bug = "evict-by-name"        // a new node replaces any silent member with the same name
-	BugReadyEarly      Bug = "ready-early"          // a node reports that it is ready as soon as it has a leader
-	BugBurnAfterSend   Bug = "burn-after-sending"   // a burn-after-read paste is sent first and burned afterwards
-	BugMatchEarly      Bug = "match-early"          // only the node that gets a conditional write checks the condition
-	BugPartAsWhole     Bug = "part-as-whole"        // a partly sent Raft append counts as complete
-	BugRulesUnlock     Bug = "rules-unlock"         // a bucket's lifecycle rules delete locked versions
-	BugLogGap          Bug = "log-gap"              // entries from before an installed snapshot stay, and the gap counts as damage
-	BugSplitCommit     Bug = "split-commit"         // the first part of an append commits entries that a later part replaces
+	BugNoRequestIDs    Bug = "no-request-ids"
+	BugStaleLeaderRead Bug = "stale-leader-read"
+	BugNoBarrier       Bug = "no-barrier"
+	BugReceiptUnsynced Bug = "receipt-before-fsync"
+	BugOneCopy         Bug = "w1"
+	BugSkipUnknown     Bug = "skip-unknown-command"
+	BugRingFromGossip  Bug = "ring-from-gossip"
+	BugDeleteByAbsence Bug = "delete-by-absence"
+	BugLogUnsynced     Bug = "nosync-log"
+	BugChargeFirst     Bug = "charge-before-commit"
+	BugExpiredServed   Bug = "expired-served"
+	BugEvictByName     Bug = "evict-by-name"
+	BugReadyEarly      Bug = "ready-early"
+	BugBurnAfterSend   Bug = "burn-after-sending"
+	BugMatchEarly      Bug = "match-early"
+	BugPartAsWhole     Bug = "part-as-whole"
+	BugRulesUnlock     Bug = "rules-unlock"
+	BugLogGap          Bug = "log-gap"
+	BugSplitCommit     Bug = "split-commit"
 
-	BugLogIgnoresReaders Bug = "log-ignores-readers" // a snapshot truncates the log, although a member is still installing an older one
+	BugLogIgnoresReaders Bug = "log-ignores-readers"
 
-	BugDriveDirUnsynced   Bug = "drive-dir-unsynced"   // a blob on a drive is acknowledged before its directory is synced
-	BugReceiptWithoutFile Bug = "receipt-without-file" // a node confirms a blob on a drive from its index row alone
+	BugDriveDirUnsynced   Bug = "drive-dir-unsynced"
+	BugReceiptWithoutFile Bug = "receipt-without-file"
 
-	BugFinalVerdict      Bug = "final-verdict"       // a quarantined file is never hashed again
-	BugCopyOwnsDrives    Bug = "copy-owns-drives"    // every copy of a data directory changes the drives that it remembers
-	BugFoundBesideDrives Bug = "found-beside-drives" // a node founds a cluster beside another's drives, and erases them after a takeover
+	BugFinalVerdict      Bug = "final-verdict"
+	BugCopyOwnsDrives    Bug = "copy-owns-drives"
+	BugFoundBesideDrives Bug = "found-beside-drives"
 
-	BugEraseAtCommand     Bug = "erase-at-command"     // replicas may be erased as soon as shards are the form
-	BugFiveReceipts       Bug = "five-receipts"        // shards become the form without a receipt for the last one
-	BugEraseConfirmed     Bug = "erase-confirmed"      // a replaced replica is erased although an upload has a receipt for it
-	BugUploadKeepsShards  Bug = "upload-keeps-shards"  // an upload of coded content rests on its shards
-	BugParityUnread       Bug = "parity-unread"        // the coder reads only the data shards back
-	BugOtherMatrix        Bug = "other-matrix"         // the library computes parity with another matrix
-	BugShardLeftBehind    Bug = "shard-left-behind"    // a hand-over does not wait for the new owners of shards
-	BugAbortMixesPlaces   Bug = "abort-mixes-places"   // an unfinished ring change mixes a partition's old and new places
-	BugSiblingsOnPut      Bug = "siblings-on-put"      // a new or repaired shard goes to any drive
-	BugSiblingsOnMove     Bug = "siblings-on-move"     // a shard that leaves its drive goes to any other
-	BugSiblingsStay       Bug = "siblings-stay"        // siblings that are found on one drive stay there
-	BugPurgeRemains       Bug = "purge-remains"        // a node erases the remaining shards of lost content
-	BugDecodeFillsDisks   Bug = "decode-fills-disks"   // the coder takes the space that is left for uploads
-	BugShardsFillDrives   Bug = "shards-fill-drives"   // rebuilt shards ignore a drive's minimum free space
-	BugBackupSkipsCoded   Bug = "backup-skips-coded"   // a backup copies only replicated content
-	BugRestoreKeepsForm   Bug = "restore-keeps-form"   // restored content still counts as coded
-	BugRecoverDropsShards Bug = "recover-drops-shards" // a recovery resets the forms, as a restore does
-	BugShardNamedAsCID    Bug = "shard-named-as-cid"   // a shard's file has a name that older versions take for a CID
-	BugHugeCIDIsShard     Bug = "huge-cid-is-shard"    // a CID with the top length bit reaches the shard with the same key
+	BugEraseAtCommand     Bug = "erase-at-command"
+	BugFiveReceipts       Bug = "five-receipts"
+	BugEraseConfirmed     Bug = "erase-confirmed"
+	BugUploadKeepsShards  Bug = "upload-keeps-shards"
+	BugParityUnread       Bug = "parity-unread"
+	BugOtherMatrix        Bug = "other-matrix"
+	BugShardLeftBehind    Bug = "shard-left-behind"
+	BugAbortMixesPlaces   Bug = "abort-mixes-places"
+	BugSiblingsOnPut      Bug = "siblings-on-put"
+	BugSiblingsOnMove     Bug = "siblings-on-move"
+	BugSiblingsStay       Bug = "siblings-stay"
+	BugPurgeRemains       Bug = "purge-remains"
+	BugDecodeFillsDisks   Bug = "decode-fills-disks"
+	BugShardsFillDrives   Bug = "shards-fill-drives"
+	BugBackupSkipsCoded   Bug = "backup-skips-coded"
+	BugRestoreKeepsForm   Bug = "restore-keeps-form"
+	BugRecoverDropsShards Bug = "recover-drops-shards"
+	BugShardNamedAsCID    Bug = "shard-named-as-cid"
+	BugHugeCIDIsShard     Bug = "huge-cid-is-shard"
 
-	BugRecordedNamesOnly Bug = "recorded-names-only" // salvage uses only the blobs that the content's record names
-	BugRingUnchecked     Bug = "ring-unchecked"      // zones alone decide where shards go, and the leader proposes any ring
-	BugUnstampedIsOwn    Bug = "unstamped-is-own"    // a drive without a stamp counts as the data directory's own
+	BugRecordedNamesOnly Bug = "recorded-names-only"
+	BugRingUnchecked     Bug = "ring-unchecked"
+	BugUnstampedIsOwn    Bug = "unstamped-is-own"
 
-	BugFormStaysPlain   Bug = "form-stays-plain"  // a form upload reports the encryption that it asks for, but is stored without
-	BugTruncationSealed Bug = "truncation-sealed" // an upload that breaks off is encrypted as if it were complete
+	BugFormStaysPlain   Bug = "form-stays-plain"
+	BugTruncationSealed Bug = "truncation-sealed"
 
-	BugFeedUncommitted   Bug = "feed-uncommitted"    // the feed has entries that are not committed
-	BugFeedOmitsParts    Bug = "feed-omits-parts"    // the feed does not name the content of multipart uploads
-	BugFeedSplicesForks  Bug = "feed-splices-forks"  // the feed trusts a follower's index
-	BugSilentGap         Bug = "silent-gap"          // a backup's ranges ignore missing segments
-	BugSegmentUnsynced   Bug = "segment-unsynced"    // a segment is written before its blobs are durable
-	BugLostBlobStalls    Bug = "lost-blob-stalls"    // a follower waits for content that the cluster no longer has
-	BugPruneIgnoresLog   Bug = "prune-ignores-log"   // pruning removes blobs that only segments name
-	BugPruneRacesLog     Bug = "prune-races-log"     // pruning removes blobs that are uploaded again while it runs
-	BugPastRevives       Bug = "past-revives"        // a restore to a time ignores later revocations, burns and takedowns
-	BugPastExpiresAgain  Bug = "past-expires-again"  // a restore to a time leaves lifecycle rules enabled
-	BugFirstMatchingTime Bug = "first-matching-time" // a restore picks one of several points that have the same time
-	BugLogInOldFormat    Bug = "log-in-old-format"   // a target with segments has manifests that older versions accept
+	BugFeedUncommitted   Bug = "feed-uncommitted"
+	BugFeedOmitsParts    Bug = "feed-omits-parts"
+	BugFeedSplicesForks  Bug = "feed-splices-forks"
+	BugSilentGap         Bug = "silent-gap"
+	BugSegmentUnsynced   Bug = "segment-unsynced"
+	BugLostBlobStalls    Bug = "lost-blob-stalls"
+	BugPruneIgnoresLog   Bug = "prune-ignores-log"
+	BugPruneRacesLog     Bug = "prune-races-log"
+	BugPastRevives       Bug = "past-revives"
+	BugPastExpiresAgain  Bug = "past-expires-again"
+	BugFirstMatchingTime Bug = "first-matching-time"
+	BugLogInOldFormat    Bug = "log-in-old-format"
 
-	BugHandoverAllowsWrites Bug = "handover-allows-writes" // a write that is under way commits after the handover
-	BugCancelAfterPromotion Bug = "cancel-after-promotion" // a handover can be cancelled although the standby has taken over
-	BugStandbyIgnoresHash   Bug = "standby-ignores-hash"   // a standby applies entries that lead to another state
-	BugStandbyFollowsFork   Bug = "standby-follows-fork"   // a standby replaces its state by that of a rewound primary
-	BugStandbySkipsContent  Bug = "standby-skips-content"  // a standby's state refers to content that the primary had erased
-	BugStandbyUnsynced      Bug = "standby-unsynced"       // a standby erases and reports before its state is durable
-	BugStandbyErasesCoded   Bug = "standby-erases-coded"   // a standby erases its replica once the primary has shards
-	BugStandbyErasesPending Bug = "standby-erases-pending" // a standby erases content that its next entries refer to again
-	BugStandbyServed        Bug = "standby-served"         // a node starts on a standby's data directory
-	BugReuseErases          Bug = "reuse-erases"           // a former primary erases the writes that only it has
-	BugPromoteUnchecked     Bug = "promote-unchecked"      // a promotion accepts another cluster secret
+	BugHandoverAllowsWrites Bug = "handover-allows-writes"
+	BugCancelAfterPromotion Bug = "cancel-after-promotion"
+	BugStandbyIgnoresHash   Bug = "standby-ignores-hash"
+	BugStandbyFollowsFork   Bug = "standby-follows-fork"
+	BugStandbySkipsContent  Bug = "standby-skips-content"
+	BugStandbyUnsynced      Bug = "standby-unsynced"
+	BugStandbyErasesCoded   Bug = "standby-erases-coded"
+	BugStandbyErasesPending Bug = "standby-erases-pending"
+	BugStandbyServed        Bug = "standby-served"
+	BugReuseErases          Bug = "reuse-erases"
+	BugPromoteUnchecked     Bug = "promote-unchecked"
 )
