@@ -1,4 +1,4 @@
-# ringbin: `make dev` is a running cluster, `make test` tries each part of the program.
+# ringbin: `make dev` is a running cluster, `make test` tries each part of the program, `make help` lists the rest.
 
 GO       ?= go
 PREFIX   ?= /usr/local
@@ -10,15 +10,19 @@ export GO PREFIX DESTDIR VERSION TARGETS
 
 # Every go command below gets the flags of `make build`, also those that scripts and tests run, so all of them share
 # compiled packages. Without the paths of this clone in them, the packages serve other clones, too.
+# The program and the tests are linked without debug information, so compiling it would only slow both steps.
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
-export GOFLAGS := $(strip -trimpath -tags=$(TAGS) $(GOFLAGS))
+export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: docs dev build install dist try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
 
-build:
+help: ## this list
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-12s %s\n", $$1, $$2 }' Makefile
+
+build: ## the program, as bin/ringbin
 	sh cmd/ringbin/package/build.sh bin/ringbin
 
 install: ## program, manual, completions and systemd unit below DESTDIR and PREFIX; builds what is missing
@@ -46,22 +50,39 @@ export RINGBIN_TEST_LONG := 1
 AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m $(TEST_FLAGS)
 
+# Pebble calls C, so Go would run the system's linker after its own for most tests. Only ringbin's own C code needs that.
+ifeq ($(shell $(GO) env GOOS GOARCH 2>/dev/null),linux amd64)
+OWN_C_CODE := ./cmd/ringbin $(addprefix ./cmd/ringbin/internal/,largepages mallocpolicy timerslack)
+ONE_LINKER := -ldflags=-linkmode=internal $(OWN_C_CODE:%=-ldflags=%=)
+endif
+
+# These packages only measure or test ringbin, and each of their tests would link nearly all of it.
+TEST_TOOLS := /internal/bench|/testcluster/(client|dialogue|internal/replay|soak|suites|workload)$$
+
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
-# The tag "quick" omits the tests of node that import api or testcluster, for which go test compiles both a second time.
+# The tag "quick" omits files that only long tests need, and the tests of node for which api would be compiled twice.
 # GOGC saves CPU time. make check runs the same tests without it, as production does.
 test: export RINGBIN_TEST_LONG := 0
 test: export RAPID_CHECKS ?= 20
 test: export GOGC ?= 200
-test: ## the quick tests, as in `go test ./...`, with 20 instead of 100 cases for each property test
+test: ## the quick tests, with 20 instead of 100 cases for each property test
 	@sh testcluster/needs.sh
 	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
-	@$(ALL_TESTS) -tags=$(TAGS),quick ./storage/... ./cluster/... ./testcluster/... ./...
-	@echo "The quick tests passed. make check adds the long tests, and .ci/run runs everything that a change must pass."
+	@packages=$$($(GO) list ./storage/... ./cluster/... ./testcluster/... ./...) && \
+		$(ALL_TESTS) $(ONE_LINKER) -tags=$(TAGS),quick $$(echo "$$packages" | grep -Ev '$(TEST_TOOLS)')
+	@echo "The quick tests passed. make changed checks a change, and .ci/run runs everything that it must pass."
 
 # The slowest packages start first, so that the others run beside them.
-check: ## all tests, quick and long
+PACKAGES := ./testcluster/... ./...
+
+check: ## all tests, quick and long, or those of PACKAGES
 	@sh testcluster/needs.sh
-	@$(ALL_TESTS) ./testcluster/... ./...
+	@$(ALL_TESTS) $(ONE_LINKER) $(PACKAGES)
+
+changed: ## lint, and all tests of the packages that differ from the upstream branch, or from the commit BASE
+	@.ci/changed $(BASE)
+
+race race-quick: export RINGBIN_TEST_SCALE ?= 3
 
 # Under the race detector one cluster keeps a core busy. With more tests at once than cores, nodes miss Raft's timeouts.
 race: ## all tests, or those of the packages RACE_LONG, with the race detector, which makes them several times slower
@@ -69,7 +90,8 @@ race: ## all tests, or those of the packages RACE_LONG, with the race detector, 
 
 # On one thread, because Go 1.26 can crash if the race detector runs the timers of a synctest bubble on two.
 # One test at a time, because one that computes would take that thread from the nodes of another.
-RACE_PACKAGES ?= ./storage/... ./cluster/... ./node/...
+STANDBY_SIMS  := ./testcluster/internal/secondsite
+RACE_PACKAGES ?= ./storage/... ./cluster/... ./node/... $(STANDBY_SIMS)
 RACE_QUICK    := -race -tags=$(TAGS),quick $(RACE_PACKAGES)
 
 race-quick: export RINGBIN_TEST_LONG := 0
@@ -86,13 +108,16 @@ precompile: ## fills the build cache for the targets that compile with other fla
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
 # has no effect, but differs between clones, keeps only those packages from being shared.
 lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
-lint:
+lint: ## the linters, and the rules for imports, chains of errors and the Go API
+	$(GO) test -C .ci/rules .
+	$(GO) run -C .ci/rules . errors
+	$(GO) run -C .ci/rules . api
 	$(GO) run $(LINT) run ./...
 
 CHAOS_TIME ?= 60s
 # make check skips the tests in CHAOS_ONLY or runs them briefly. It runs those in CHAOS_ALSO just as make chaos does.
 CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
-CHAOS_ALSO  := TestPartialFailures|TestNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
+CHAOS_ALSO  := TestSimPartialFailures|TestSimNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 
 mistakes: ## RINGBIN_MISTAKES random sequences of an operator's mistakes, in virtual time; a part of make chaos
@@ -124,7 +149,7 @@ chaos-teeth: mutants ## deprecated name of make mutants
 POWER_CUTS ?= 100
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; and at least POWER_CUTS cuts during erasure coding
-	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster
+	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster $(STANDBY_SIMS)
 
 FOLLOW_RUNS ?= 100
 
@@ -176,5 +201,5 @@ scale: build ## fills three nodes with each number of OBJECTS, and measures how 
 fuzz: ## each fuzzer for FUZZTIME
 	@sh testcluster/fuzz.sh $(FUZZTIME)
 
-clean:
+clean: ## removes bin and dist
 	rm -rf bin dist
