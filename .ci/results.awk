@@ -4,12 +4,38 @@
 #   failures  the last lines of each test that failed, and of the log
 #   causes    one line for each test that failed, or else the last lines of the log
 #   skips     the tests that ran in none of the logs, by reason, and what scripts have left out
+#   passed    for each package that passed: its path, "all" or "some", and a pattern of the tests that ran completely
 
 function remember(name, line) { lines[name, count[name]++ % kept] = line }
 
 function recall(name, most,    i) {
 	for (i = count[name] > most ? count[name] - most : 0; i < count[name]; i++)
 		print substr(lines[name, i % kept], 1, 500)
+}
+
+# A test that has skipped a subtest is incomplete, so the pattern names its other subtests instead.
+function print_passed(package,    name, level, depth, incomplete, extent, pattern) {
+	extent = "all"
+	for (name in result) {
+		if (result[name] == "PASS")
+			continue
+		split(name, level, "/")
+		incomplete[level[1]] = 1
+		incomplete[level[1] "/" level[2]] = 1
+		extent = "some"
+	}
+
+	pattern = "^$"
+	for (name in result) {
+		depth = split(name, level, "/")
+		if (name in incomplete || name !~ /^[-A-Za-z0-9_\/]+$/) # other characters have a meaning in a pattern
+			continue
+		if (depth == 1)
+			pattern = pattern "|^" name "$"
+		else if (depth == 2 && level[1] in incomplete)
+			pattern = pattern "|^" level[1] "$/^" level[2] "$"
+	}
+	print package, extent, pattern
 }
 
 # A package's name follows the results of its tests.
@@ -57,6 +83,8 @@ FNR == 1 { end_package("?") }
 		print "FAIL " $3 ":" substr(before_last[$3], 1, 200) substr(last[$3], 1, 200)
 	next
 }
+
+/^ok  \t/ && show == "passed" { print_passed($2) }
 
 /^(ok  |FAIL)\t/ { end_package($2); next }
 

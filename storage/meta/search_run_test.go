@@ -59,10 +59,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
 			s.grace, s.early = c.grace, c.early
-			steps := depth
-			if testenv.IsLong() {
-				steps += c.deep
-			}
+			steps := depth + c.deep
 			bad, worlds := explore(s.start(c.start...), steps, s.step, s.broken)
 			t.Logf("%d worlds, %d states of the metadata, %d steps", worlds, len(s.states), steps)
 			if bad != nil {

@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// IsLong reports whether long tests are enabled.
+// IsLong reports whether long tests are enabled. CI does not repeat a test that has passed without them, so a test
+// that can do more should skip a subtest with [Long] instead of asking this.
 func IsLong() bool { return os.Getenv("RINGBIN_TEST_LONG") == "1" }
 
 // Long skips the test unless long tests are enabled. Call it in the test itself, because a skip in
