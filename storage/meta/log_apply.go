@@ -84,9 +84,6 @@ func (t *tx) executeCommand(d decoded) Result {
 	if !ok {
 		table.AbortOnError(fmt.Errorf("%s: %w", d.spec.name, err))
 	}
-	if replay { // only with the injected bug: the command ran twice, and a refusal would hide that from the test
-		return known
-	}
 	return Result{Err: setRefusalOp(d.spec.name, refused)}
 }
 
