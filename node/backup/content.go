@@ -97,7 +97,6 @@ type round struct {
 
 	inventory inventory
 	check     bool
-	fetcher   blobfetch.Fetcher
 
 	mu      sync.Mutex // protects the fields below and the backup's report
 	done    int64

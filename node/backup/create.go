@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/internal/blobfetch"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -144,6 +145,7 @@ type backup struct {
 
 	o       CreateOptions
 	report  CreateReport
+	fetcher blobfetch.Fetcher
 	shipper *shipper // nil unless the backup is continuous
 	joined  bool     // another process has locked the directory
 
