@@ -29,7 +29,7 @@ func callWith(function any, values ...any) error {
 	}
 
 	results := f.Call(args)
-	err, _ := results[len(results)-1].Interface().(error)
+	err, _ := reflect.TypeAssert[error](results[len(results)-1])
 	return err
 }
 

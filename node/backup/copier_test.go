@@ -127,8 +127,10 @@ func (s *scriptedSource) Blob(context.Context, storage.CID) (io.ReadCloser, erro
 		return io.NopCloser(bytes.NewReader(next)), nil
 	case io.Reader:
 		return io.NopCloser(next), nil
+	case error:
+		return nil, next
 	}
-	return nil, next.(error)
+	panic("a response has an unknown type")
 }
 
 func TestWhatASegmentCountsAsLost(t *testing.T) {

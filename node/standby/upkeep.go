@@ -99,14 +99,18 @@ func (u *upkeep) standings(cids []storage.CID) ([]storage.Standing, error) {
 	mayErase := u.phase.get().mayErase()
 
 	all, err := u.current.fsm.Standings("", cids)
-	for i := range all {
+	if err != nil {
+		return nil, err
+	}
+
+	for i, cid := range cids {
 		s := &all[i]
 		s.Owned = true
 		s.Replaced = false
-		incoming := u.incoming[cids[i]]
+		incoming := u.incoming[cid]
 		s.Waiting = s.Waiting || incoming || !mayErase
 	}
-	return all, err
+	return all, nil
 }
 
 func (u *upkeep) runAudits(ctx context.Context) {

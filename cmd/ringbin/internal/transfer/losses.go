@@ -90,7 +90,7 @@ func (b *bucketImport) accepts(v version, err error) bool {
 // copyOrSkip copies a version, or records it in k.lost if it cannot be copied and the user has accepted that. Later
 // versions make a gap permanent, so it first retries, and makes sure that the source does not refuse everything.
 func (k *keyImport) copyOrSkip(ctx context.Context, v version, after string) (copied bool, err error) {
-	if k.lost[v.origin()] != nil {
+	if _, skipped := k.lost[v.origin()]; skipped {
 		return false, nil
 	}
 
