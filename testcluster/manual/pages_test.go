@@ -55,6 +55,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/operate/encryption.md", "aws", "the client may not be installed"},
 	{"docs/use/go.md", "go mod", "it needs a module of the reader's"},
 	{"docs/internals/development.md", "make build", "processes.Build does the same"},
+	{"docs/internals/development.md", "[[mutant.edit]]", "it is no configuration of a node"},
 	{"docs/internals/development.md", "make suites", "it needs a clone of the suite"},
 }
 
