@@ -90,7 +90,8 @@ FNR == 1 { end_package("?") }
 
 /^(panic|fatal error): |^WARNING: DATA RACE/ && show == "failures" && crashes++ < failures_max { print FILENAME ":" FNR ": " $0 }
 
-current != "" && /^ +[^ ]+\.go:[0-9]+: / { before_last[current] = last[current]; last[current] = $0 }
+# What a test cluster adds after a failure is not its cause.
+current != "" && /^ +[^ ]+\.go:[0-9]+: / && $1 !~ /^faultlog\.go:/ { before_last[current] = last[current]; last[current] = $0 }
 
 current != "" { remember(current, $0) }
 
