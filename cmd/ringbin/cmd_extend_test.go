@@ -70,7 +70,8 @@ func (r extendRig) setPrice(cents string) {
 func (r extendRig) wantExtended(n int) {
 	r.t.Helper()
 	var files []metadata
-	if err := json.Unmarshal([]byte(r.run(exitcode.OK, "ls", "--by-expiry", "--output=json")), &files); err != nil || len(files) != 13 {
+	listed := ringbin(r.t, "", "ls", "--by-expiry", "--output=json", r.key, r.url)
+	if err := json.Unmarshal([]byte(listed), &files); err != nil || len(files) != 13 {
 		r.t.Fatal(files, err)
 	}
 	for i, m := range files {
@@ -89,6 +90,10 @@ func (r extendRig) through(nth int32, happen func()) extendRig {
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
 	var extensions atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		// Otherwise the server closes the request's body with the first byte of the response, while the proxy may still read it.
+		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {
+			r.t.Error(err)
+		}
 		if !strings.HasSuffix(req.URL.Path, "/extend") || extensions.Add(1) != nth {
 			proxy.ServeHTTP(w, req)
 			return
