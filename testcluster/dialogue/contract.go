@@ -23,7 +23,8 @@ import (
 // contract is the OpenAPI description of an API. It also records which parts of the description the
 // tests have covered.
 type contract struct {
-	doc *openapi3.T
+	doc   *openapi3.T
+	paths []pathPattern // sorted by their text
 
 	mu    sync.Mutex
 	seen  map[string]bool // operations with a successful answer, by operationId
@@ -97,7 +98,7 @@ func (d *Dialect) loadContract() (*contract, error) {
 			d.loadErr = fmt.Errorf("the document can't be read: %w", err)
 			return
 		}
-		d.contract = &contract{doc: doc, seen: map[string]bool{}, notes: map[string]bool{}}
+		d.contract = &contract{doc: doc, paths: compilePaths(doc), seen: map[string]bool{}, notes: map[string]bool{}}
 	})
 	return d.contract, d.loadErr
 }
@@ -107,10 +108,11 @@ func (d *Dialect) loadContract() (*contract, error) {
 // GET.
 func (c *contract) findRoute(method, path string) *routers.Route {
 	var best *routers.Route
-	for _, pattern := range slices.Sorted(keys(c.doc.Paths.Map())) {
-		if !matchesPathPattern(pattern, path) {
+	for _, p := range c.paths {
+		if !p.exact.MatchString(path) {
 			continue
 		}
+		pattern := p.text
 		item := c.doc.Paths.Value(pattern)
 		op := item.GetOperation(method)
 		if op == nil && method == http.MethodHead {
@@ -139,9 +141,18 @@ func keys[V any](m map[string]V) func(yield func(string) bool) {
 
 var parameter = regexp.MustCompile(`\\\{[^/]*?\\\}`)
 
-func matchesPathPattern(pattern, path string) bool {
-	exact := parameter.ReplaceAllString(regexp.QuoteMeta(pattern), "[^/]+")
-	return regexp.MustCompile(`\A` + exact + `\z`).MatchString(path)
+// pathPattern is a path of the OpenAPI description, which may have parameters.
+type pathPattern struct {
+	text  string
+	exact *regexp.Regexp
+}
+
+func compilePaths(doc *openapi3.T) (paths []pathPattern) {
+	for _, text := range slices.Sorted(keys(doc.Paths.Map())) {
+		exact := parameter.ReplaceAllString(regexp.QuoteMeta(text), "[^/]+")
+		paths = append(paths, pathPattern{text, regexp.MustCompile(`\A` + exact + `\z`)})
+	}
+	return paths
 }
 
 // ValidateResponse validates a response against the OpenAPI description. If the request is not in the
