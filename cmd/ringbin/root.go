@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringbin/api"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/loglines"
 )
@@ -116,5 +117,5 @@ func newBufferedLogger(lines *loglines.Lines, format, level string) (*slog.Logge
 	if err != nil {
 		return nil, err
 	}
-	return slog.New(lines.FlushingHandler(log.Handler())), nil
+	return slog.New(lines.FlushingHandler(log.Handler(), api.RequestLine)), nil
 }

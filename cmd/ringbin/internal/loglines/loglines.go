@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/api"
 	"ringbin/node/audit"
 )
 
@@ -26,8 +25,9 @@ const (
 //
 // If the reader stalls, no caller waits for it again until it has caught up.
 type Lines struct {
-	to     io.Writer
-	logger *slog.Logger // reports dropped lines; set by FlushingHandler
+	routine string // the message of the lines about requests
+	to      io.Writer
+	logger  *slog.Logger // reports dropped lines; set by FlushingHandler
 
 	mu      sync.Mutex // protects the fields below; never held during a write
 	lines   []byte
@@ -43,8 +43,9 @@ type Lines struct {
 func New(to io.Writer) *Lines { return &Lines{to: to, logger: slog.New(slog.DiscardHandler)} }
 
 // FlushingHandler returns a handler that passes each record to h, which must write to l. The handler then flushes l
-// immediately, unless the record is a request log line below the warning level. Call it before l is used.
-func (l *Lines) FlushingHandler(h slog.Handler) slog.Handler {
+// immediately, unless the record has the message `routine` and is below the warning level. Call it before l is used.
+func (l *Lines) FlushingHandler(h slog.Handler, routine string) slog.Handler {
+	l.routine = routine
 	l.logger = slog.New(promptLines{h, l})
 	return l.logger.Handler()
 }
@@ -152,7 +153,7 @@ type promptLines struct {
 // Handle implements slog.Handler.
 func (h promptLines) Handle(ctx context.Context, r slog.Record) error {
 	err := h.Handler.Handle(ctx, r)
-	if r.Level >= slog.LevelWarn || r.Message != api.RequestLine {
+	if r.Level >= slog.LevelWarn || r.Message != h.lines.routine {
 		h.lines.Flush()
 	}
 	return err

@@ -42,7 +42,7 @@ func TestLogLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out countingWriter
 		lines := New(&out)
-		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil)))
+		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil), "request"))
 		check := func(when, want string, wantWrites int) {
 			t.Helper()
 			synctest.Wait()
@@ -77,7 +77,7 @@ func TestStalledReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reader, pipe := io.Pipe()
 		lines := New(pipe)
-		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil)))
+		log := slog.New(lines.FlushingHandler(slog.NewTextHandler(lines, nil), "request"))
 		const logged, lineBytes = 3000, 1000
 		start := time.Now()
 		for range logged {
