@@ -69,6 +69,7 @@ type Config struct {
 
 	TLSCert, TLSKey string // files for the public port, read again on Node.ReloadTLS
 	BehindTLS       bool   // a proxy in front of the public port terminates TLS
+	PlainHTTP       bool   // clients on a trusted network connect and log in without TLS
 	// HSTSMaxAge is how long browsers use only HTTPS for this host after a visit. It
 	// applies if the node terminates TLS itself. 0 means a day. If it is negative, the
 	// node does not ask browsers to do so.
@@ -205,11 +206,8 @@ func (c Config) validate() error {
 	if field, want := c.invalidAddressOption(); field != "" {
 		return bad(field, want)
 	}
-	if (c.TLSCert == "") != (c.TLSKey == "") {
-		return bad("tls-cert", "tls-cert and tls-key go together")
-	}
-	if field := c.plaintextPortOption(); field != "" {
-		return bad(field, "plain HTTP is served on loopback addresses only: give tls-cert and tls-key, or behind-tls if a proxy terminates TLS")
+	if field, want := c.invalidTLSOption(); field != "" {
+		return bad(field, want)
 	}
 	if field, want := c.invalidNumberOption(); field != "" {
 		return bad(field, want)
@@ -250,10 +248,47 @@ func (c Config) validate() error {
 	return nil
 }
 
-// plaintextPortOption returns the option of a port that would serve plain HTTP to other machines, or "".
+// invalidTLSOption returns the first option that leaves open how clients connect and the reason, or two empty strings.
+func (c Config) invalidTLSOption() (field, want string) {
+	if other := c.plainHTTPConflict(); other != "" {
+		return "plain-http", "means that clients connect directly and without TLS, which contradicts " + other +
+			": remove that option, or set plain-http to false"
+	}
+
+	if (c.TLSCert == "") != (c.TLSKey == "") {
+		return "tls-cert", "tls-cert and tls-key go together"
+	}
+
+	if field := c.plaintextPortOption(); field != "" {
+		return field, "plain HTTP is served on loopback addresses only: for HTTPS, give tls-cert and tls-key, " +
+			"or behind-tls if a proxy terminates TLS; on a trusted network, set plain-http"
+	}
+
+	return "", ""
+}
+
+// plainHTTPConflict names an option that contradicts PlainHTTP, or returns "".
+func (c Config) plainHTTPConflict() string {
+	switch {
+	case !c.PlainHTTP:
+	case c.TLSCert != "":
+		return "tls-cert"
+	case c.BehindTLS:
+		return "behind-tls"
+	case len(c.TrustedProxies) > 0:
+		return "trusted-proxies"
+	case strings.HasPrefix(strings.ToLower(c.PasteBaseURL), "https:"):
+		return "an https URL in paste-base-url"
+	}
+
+	return ""
+}
+
+// plaintextPortOption returns the option of a port that would serve plain HTTP to other machines although the operator
+// has not asked for that, or "".
 func (c Config) plaintextPortOption() string {
 	switch {
-	case c.TLSCert != "" || c.BehindTLS:
+	case c.TLSCert != "" || c.BehindTLS || c.PlainHTTP:
 	case !isLoopback(c.HTTP):
 		return "http"
 	case c.S3 != "" && !isLoopback(c.S3):

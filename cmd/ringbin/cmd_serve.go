@@ -192,6 +192,7 @@ func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 func addHTTPSFlags(f *pflag.FlagSet, cfg *node.Config, proxies *[]string) {
 	addCertificateFlags(f, cfg)
 	f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust proxies on private networks")
+	f.BoolVar(&cfg.PlainHTTP, "plain-http", false, "serve unencrypted HTTP on any address, including logins; only for a trusted network")
 	f.StringSliceVar(proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback and private networks with behind-tls")
 }
 
@@ -367,6 +368,8 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 		public = "TLS; API keys and the admin token"
 	case cfg.BehindTLS:
 		public = "plain HTTP; the reverse proxy must terminate TLS"
+	case cfg.PlainHTTP:
+		public = "plain HTTP, unencrypted: keep it on a trusted network"
 	}
 	admin := "metrics, pprof; no authentication: keep it on loopback or a private network"
 	if a.Admin == "" {
