@@ -160,7 +160,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 		cfg:      cfg,
 		logger:   cfg.Logger,
 		memory:   planMemory(cfg),
-		fs:       cfg.FS,
+		fs:       datadir.SparingDrives(cfg.FS),
 		registry: prometheus.NewRegistry(),
 		faults:   faults.New(cfg.Logger, cfg.OnFatal),
 	}

@@ -98,6 +98,8 @@ func (d *directory) writeError(op string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case storage.KindOf(err) == storage.KindConflict: // a drive is in the way
+		return err
 	case drive.IsFull(err):
 		errno, _ := errors.AsType[syscall.Errno](err)
 		return targetFullError(d.path, errno)
@@ -152,6 +154,9 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 		if errors.Is(err, fs.ErrPermission) {
 			return &storage.Error{Op: "backup.list", Kind: storage.KindForbidden, Text: d.path + ": " + err.Error()}
 		}
+		if err == nil && datadir.BelongsToDrive(d.localPath(name)) { // it is not the backup's to prune
+			return skipEntry(e)
+		}
 		if err != nil || ctx.Err() != nil || e.IsDir() {
 			return errors.Join(err, ctx.Err())
 		}
@@ -165,6 +170,14 @@ func (d *directory) list(ctx context.Context, folder string, each func(name stri
 	})
 	if err != nil {
 		return fmt.Errorf("scan %s: %w", d.localPath(folder), err)
+	}
+	return nil
+}
+
+// skipEntry makes a walk omit a file or a folder. For a file, SkipDir would omit its siblings too.
+func skipEntry(e fs.DirEntry) error {
+	if e.IsDir() {
+		return fs.SkipDir
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
+	"ringbin/storage/drive"
 )
 
 func pathsBelow(t *testing.T, dir string) (paths []string) {
@@ -107,6 +109,31 @@ func TestShareWithoutDirectorySync(t *testing.T) {
 		err := d.withLock(t.Context(), adding, func(ctx context.Context) error { return tg.writeJSON(ctx, manifestFile, Manifest{}) })
 		if (err == nil) != works {
 			t.Errorf("%v: got %v", errno, err)
+		}
+	}
+}
+
+func TestBackupSparesADriveInItsFolders(t *testing.T) {
+	t.Parallel()
+	for folder, refused := range map[string]bool{tmpDir: true, blobsDir: false, snapshotsDir: false, logsDir: false} {
+		dir := t.TempDir()
+		created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
+		disk := filepath.Join(dir, folder, "disk")
+		blobs := filepath.Join(disk, drive.ID(7).String())
+		err := errors.Join(os.MkdirAll(blobs, 0o700),
+			os.WriteFile(filepath.Join(blobs, "blob"), nil, 0o600), os.WriteFile(filepath.Join(disk, drive.MarkerFile), nil, 0o600))
+		if err != nil {
+			t.Fatal(err)
+		}
+		before := pathsBelow(t, disk)
+
+		d := newDirectory(dir)
+		err = d.withLock(t.Context(), freeing, func(ctx context.Context) error {
+			_, err := d.removeAll(ctx, folder, func(string) (bool, error) { return true, nil })
+			return err
+		})
+		if now := pathsBelow(t, disk); (err != nil) != refused || !slices.Equal(now, before) {
+			t.Errorf("%s: the drive has %q: %v", folder, now, err)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (d *directory) removeUnfinishedFiles() error {
 	if alone, err := readers.TryLock(); err == nil && !alone {
 		return nil
 	}
-	err := os.RemoveAll(d.localPath(tmpDir))
+	err := d.fs.RemoveAll(d.localPath(tmpDir))
 	return errors.Join(d.writeError("backup.removeUnfinishedFiles", err), readers.Close())
 }
 

@@ -43,6 +43,9 @@ const (
 	RestoreWork  = "restore.tmp" // the metadata of a backup that is being restored
 	RecoverWork  = "recover.tmp" // a copy of the metadata, to which a recovery applies the Raft log first
 
+	// ForgottenSuffix ends the names of Meta and Raft while they are being removed.
+	ForgottenSuffix = ".forgotten"
+
 	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
 	// first release lacks. That release accepts only FormatReleased, so it then refuses to start.
 	FormatReleased  = 1
@@ -284,6 +287,9 @@ func (d *Dir) EmptyFolder(folder string) error {
 	}
 	return durable.SyncDir(d.fs, d.Path(folder))
 }
+
+// RemoveFolder removes a folder and its content.
+func (d *Dir) RemoveFolder(folder string) error { return d.fs.RemoveAll(d.Path(folder)) }
 
 // Path returns the path of a file or subdirectory of the data directory.
 func (d *Dir) Path(name string) string { return d.fs.PathJoin(d.path, name) }

@@ -32,8 +32,9 @@ func InvalidDrivePathsReason(dataDir string, drives []string) string {
 
 // isNodeManagedPath reports whether path is the data directory, or lies in a part of it that the node manages.
 func isNodeManagedPath(dataDir, path string) bool {
-	for _, name := range []string{IdentityFile, LockFile, DriveStamps, SecretFile, Raft, Meta, Blobs, Logs, Spool, Ballast, RestoreWork} {
-		if isUnder(path, filepath.Join(dataDir, name)) {
+	for _, name := range append([]string{IdentityFile, SecretFile}, managedNames...) {
+		isUsedByNode := name != States // a standby checks its own folder
+		if isUsedByNode && isUnder(path, filepath.Join(dataDir, name)) {
 			return true
 		}
 	}

@@ -113,6 +113,12 @@ func TestWhereADriveMayBe(t *testing.T) {
 		"/data/logs":        false,
 		"/data/spool":       false,
 		"/data/restore.tmp": false,
+
+		"/data/recover.tmp/x":  false,
+		"/data/logs.new":       false,
+		"/data/meta.forgotten": false,
+		"/data/raft.forgotten": false,
+		"/data/standby":        true,
 	} {
 		if why := InvalidDrivePathsReason("/data", []string{"/mnt/a", path}); (why == "") != want {
 			t.Errorf("%q: %q", path, why)

@@ -20,7 +20,7 @@ import (
 // managedNames are the entries of a data directory that ringbin may overwrite, move or erase.
 var managedNames = []string{
 	Raft, Meta, Blobs, Logs, Spool, Ballast, States, DriveStamps, LockFile, RestoreWork, RecoverWork,
-	Logs + pebbledb.TempSuffix,
+	Logs + pebbledb.TempSuffix, Meta + ForgottenSuffix, Raft + ForgottenSuffix,
 }
 
 // IsOwnName reports whether ringbin writes the entry of a data directory that has this name.

@@ -104,8 +104,9 @@ func InheritOwner(path string) error {
 }
 
 // InheritingFS returns a file system that calls [InheritOwner] for all that it creates, so that even a killed process
-// leaves usable files. It returns `base` itself unless root is using the real file system.
+// leaves usable files. That applies only to root, but every user gets [SparingDrives].
 func InheritingFS(base vfs.FS) vfs.FS {
+	base = SparingDrives(base)
 	if os.Geteuid() != 0 || vfs.Root(base) != vfs.Default {
 		return base
 	}

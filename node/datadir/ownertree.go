@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"ringbin/storage"
@@ -172,6 +171,6 @@ func isWrittenByCommands(name string) bool {
 		return true
 	}
 	stem := strings.TrimSuffix(name, filepath.Ext(name)) // of a temporary file, or of a folder that is being removed
-	isOwn := IsOwnName(name) || IsOwnName(stem) && slices.Contains([]string{".tmp", ".forgotten"}, filepath.Ext(name))
+	isOwn := IsOwnName(name) || IsOwnName(stem) && filepath.Ext(name) == ".tmp"
 	return isOwn && name != SecretFile || name == "lost-blobs.txt"
 }

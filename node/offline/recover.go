@@ -91,9 +91,8 @@ type RemovedMember struct {
 const (
 	lostFile     = "lost-blobs.txt"
 	askWithin    = 3 * time.Second
-	askAtOnce    = 256          // addresses at which recover looks for members at the same time
-	recoverBatch = 1000         // blobs that the metadata lists in one call
-	forgotten    = ".forgotten" // suffix of directories that are about to be removed
+	askAtOnce    = 256  // addresses at which recover looks for members at the same time
+	recoverBatch = 1000 // blobs that the metadata lists in one call
 )
 
 // Recover turns a surviving node into a one-node cluster, after its cluster has permanently lost
@@ -137,7 +136,7 @@ func (r *recovery) close() error {
 	if r.log != nil {
 		errs = append(errs, r.log.Close())
 	}
-	return errors.Join(append(errs, os.RemoveAll(r.d.Path(datadir.RecoverWork)), r.d.Close())...)
+	return errors.Join(append(errs, r.d.RemoveFolder(datadir.RecoverWork), r.d.Close())...)
 }
 
 func (r *recovery) run(ctx context.Context) error {
@@ -185,8 +184,8 @@ func (r *recovery) run(ctx context.Context) error {
 // after the recovery.
 func (r *recovery) replayLogOnCopy() error {
 	const op = "offline.Recover"
-	if err := os.RemoveAll(r.d.Path(datadir.RecoverWork)); err != nil {
-		return storage.E(op, storage.KindInternal, err)
+	if err := r.d.RemoveFolder(datadir.RecoverWork); err != nil {
+		return err
 	}
 	if err := probeSpace(r.d.Path(datadir.RecoverWork)); err != nil {
 		return err
@@ -376,6 +375,13 @@ func ResetMembership(path string) (was, is storage.NodeID, err error) {
 	if err != nil {
 		return "", "", err
 	}
+	const forgotten = datadir.ForgottenSuffix
+	for _, name := range []string{datadir.Meta, datadir.Raft, datadir.Meta + forgotten, datadir.Raft + forgotten} {
+		if err := datadir.CheckHasNoDrive(d.Path(name)); err != nil {
+			return "", "", errors.Join(err, d.Close())
+		}
+	}
+
 	was = d.Identity().Node
 	// Remove the metadata first and then the Raft log, each with an atomic rename. So a crash here is safe: at its next
 	// start the node replays the log if it is still there, and otherwise takes a new id by itself.
