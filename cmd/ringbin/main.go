@@ -64,6 +64,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
+	err = explainFileError(err)
 	if cmd.Name() == "serve" { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()
 		err = explainFailedStart(ctx, cmd, err)
