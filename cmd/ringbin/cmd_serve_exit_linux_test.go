@@ -162,24 +162,16 @@ func TestSecondSignalExitsImmediately(t *testing.T) {
 func TestServeAsAService(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	dir, socket := t.TempDir(), "@ringbin-test-"+rand.Text()
+	dir := t.TempDir()
 	data, own := filepath.Join(dir, "data"), cluster.NewSecret()
-	manager, err := net.ListenPacket("unixgram", socket)
-	if err == nil {
-		t.Cleanup(func() { _ = manager.Close() })
-		err = os.WriteFile(filepath.Join(dir, datadir.SecretFile), []byte(cluster.NewSecret()), 0o600)
-	}
-	if err != nil {
+	socket, wantMessage := listenAsSystemd(t)
+	if err := os.WriteFile(filepath.Join(dir, datadir.SecretFile), []byte(cluster.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	start := func(variables, want string) *servedProcess {
 		t.Helper()
 		p := startServe(t, data, fmt.Sprintf(`export NOTIFY_SOCKET=%s CREDENTIALS_DIRECTORY=%s %s; set -- "$@" --cluster-secret-file %[2]s/cluster.secret; `, socket, dir, variables), nil)
-		message := make([]byte, 4096)
-		_ = manager.SetDeadline(time.Now().Add(testenv.Scale(time.Minute)))
-		if n, _, err := manager.ReadFrom(message); err != nil || !strings.HasPrefix(string(message[:n]), want) {
-			t.Fatalf("systemd gets %q, want %q: %v", message[:n], want, err)
-		}
+		wantMessage(want)
 		return p
 	}
 	for variables, want := range map[string]string{"RINGBIN_RAFT_LOG=paper": "STATUS=raft-log", "RINGBIN_GEOIP_FILE=/missing": "STATUS=geoip-file"} {
@@ -189,4 +181,50 @@ func TestServeAsAService(t *testing.T) {
 	}
 	start("RINGBIN_CLUSTER_SECRET="+own, "READY=1")
 	wait.For(t, time.Minute, "the configured secret", func() bool { return slices.Equal(datadir.PeekIdentity(data).SecretMarks, fingerprints(own, "")) })
+}
+
+// listenAsSystemd returns a socket for notifications, and a function that checks how the next one begins.
+func listenAsSystemd(t *testing.T) (socket string, wantMessage func(prefix string)) {
+	t.Helper()
+	socket = "@ringbin-test-" + rand.Text()
+	manager, err := net.ListenPacket("unixgram", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = manager.Close() })
+
+	return socket, func(prefix string) {
+		t.Helper()
+		message := make([]byte, 4096)
+		_ = manager.SetDeadline(time.Now().Add(testenv.Scale(time.Minute)))
+		if n, _, err := manager.ReadFrom(message); err != nil || !strings.HasPrefix(string(message[:n]), prefix) {
+			t.Fatalf("systemd gets %q, want %q: %v", message[:n], prefix, err)
+		}
+	}
+}
+
+// TestStandbyAsAService has no primary at its URL, which must not fail the start.
+func TestStandbyAsAService(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	socket, wantMessage := listenAsSystemd(t)
+	start := func(variables ...string) *exec.Cmd {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "ringbin", "standby", "follow", "--data-dir", t.TempDir(), "--admin", "", "--url", "http://"+testenv.FreeAddr(t))
+		cmd.Env = slices.Concat(os.Environ(), variables, []string{"NOTIFY_SOCKET=" + socket})
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+		return cmd
+	}
+
+	misconfigured := start("RINGBIN_ADMIN_TOKEN_FILE=/missing")
+	wantMessage("STATUS=admin-token-file")
+	if err := misconfigured.Wait(); misconfigured.ProcessState.ExitCode() != exitcode.Config {
+		t.Errorf("without its token: %v", err)
+	}
+
+	start("RINGBIN_ADMIN_TOKEN=token")
+	wantMessage("READY=1")
 }

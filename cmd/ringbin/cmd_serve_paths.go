@@ -18,7 +18,7 @@ import (
 	"ringbin/node/pathcheck"
 )
 
-// testRequiredPaths tests the paths without which a node cannot start. It takes them from the flags of serve, so that
+// testRequiredPaths tests the paths without which a service cannot start. It takes them from its flags, so that
 // it covers every option that names a file.
 func testRequiredPaths(f *pflag.FlagSet) error {
 	var problems []error
@@ -96,12 +96,17 @@ func reportStarted(ctx context.Context, cfg node.Config) {
 	}
 }
 
+// isService reports whether a command is one that the packaged units run.
+func isService(cmd *cobra.Command) bool {
+	return cmd.Name() == "serve" || cmd.CommandPath() == "ringbin standby follow"
+}
+
 // explainFailedStart gives a configuration error the exit code after which systemd does not restart the service.
-func explainFailedStart(ctx context.Context, serve *cobra.Command, err error) error {
+func explainFailedStart(ctx context.Context, service *cobra.Command, err error) error {
 	if !systemd.IsStarting() {
 		return err
 	}
-	if problem := testRequiredPaths(serve.Flags()); problem != nil || exitcode.ForError(err) == exitcode.Usage {
+	if problem := testRequiredPaths(service.Flags()); problem != nil || exitcode.ForError(err) == exitcode.Usage {
 		err = exitcode.Attach(exitcode.Config, cmp.Or(problem, err))
 	}
 	_ = systemd.Failed(ctx, errorLine(err)) // the journal gets the message, too

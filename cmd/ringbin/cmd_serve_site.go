@@ -126,7 +126,7 @@ func serveOrFollow(ctx context.Context, w io.Writer, cfg node.Config, other *oth
 }
 
 func (s *otherSite) runStandby(ctx context.Context, cfg node.Config) error {
-	return followWithStatusPort(ctx, s.follow, cfg.Admin, func() { reportStarted(ctx, cfg) })
+	return followWithStatusPort(ctx, s.follow, cfg)
 }
 
 // serveUntilReplaced runs the node unless its cluster has a successor. An unreachable site does not prevent the start,

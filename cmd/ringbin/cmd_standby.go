@@ -19,6 +19,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/standby"
@@ -77,7 +78,7 @@ A standby repeats deletions, so it does not replace a backup.`,
 			c.urls, c.caFile = other.urls, other.caFile
 		}
 		if err := completeFollowOptions(&o, c, *admin); err != nil {
-			return err
+			return asConfigError(err)
 		}
 		return use(cmd, o, *admin)
 	}
@@ -108,7 +109,7 @@ func completeFollowOptions(o *standby.FollowOptions, c *clientOptions, admin str
 func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string) error {
 	isForService := cmd.Flags().Changed("other-site") && (o.Reuse || o.Resync)
 	if !isForService {
-		return followWithStatusPort(cmd.Context(), o, admin, func() {})
+		return followWithStatusPort(cmd.Context(), o, node.Config{DataDir: o.DataDir, Drives: o.Drives, Admin: admin, Logger: o.Logger})
 	}
 
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -135,7 +136,16 @@ func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client
 	}
 }
 
-func followWithStatusPort(ctx context.Context, o standby.FollowOptions, address string, onStart func()) error {
+// firstResponseWait is how long "systemctl start" waits for the primary to accept or reject a new standby.
+const firstResponseWait = 10 * time.Second
+
+// followWithStatusPort runs a standby as a service. It takes the admin address and the paths to test from cfg.
+func followWithStatusPort(ctx context.Context, o standby.FollowOptions, cfg node.Config) error {
+	onStart := sync.OnceFunc(func() { reportStarted(ctx, cfg) })
+	withoutPrimary := time.AfterFunc(firstResponseWait, onStart)
+	defer withoutPrimary.Stop()
+
+	address := cfg.Admin
 	o.Logger.Info("standby", "version", programVersion(), "name", o.Name, "data", o.DataDir, "admin", address)
 	o.OnStart = func(func() standby.Status) { onStart() }
 	if address == "" {

@@ -65,7 +65,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	}
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
 	err = explainFileError(err)
-	if cmd.Name() == "serve" { // the reader of its log may have stalled
+	if isService(cmd) { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()
 		err = explainFailedStart(ctx, cmd, err)
 	}

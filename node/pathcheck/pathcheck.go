@@ -134,7 +134,7 @@ func (m mount) explain(path string, err error) error {
 		if strings.ContainsAny(entry, ` "'`) {
 			entry = strconv.Quote(entry)
 		}
-		return fmt.Errorf(`%s is read-only for the service: create it for the node's user, run "systemctl edit ringbin", and add ReadWritePaths=%s under [Service]`, absolute, entry)
+		return fmt.Errorf(`%s is read-only for the service: create it for the node's user, run "systemctl edit ringbin" (or ringbin-standby), and add ReadWritePaths=%s under [Service]`, absolute, entry)
 	}
 	return nil
 }
