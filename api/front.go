@@ -48,12 +48,15 @@ type front struct {
 	enter   func(*http.Request) (with *http.Request, leave func(), err error)
 	linger  *web.Linger
 	onPanic func(value any, stack []byte)
+
+	plainHTTP bool
 }
 
 func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s), history: &history{s: s, bulk: map[string]time.Time{}},
+		plainHTTP: s.Config().PlainHTTP,
 	}
 }
 
@@ -75,6 +78,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
 	ctx, _ = audit.WithTrail(ctx, f.audit != nil)
+	rec.PlainHTTP = f.plainHTTP
 	rec.Crowded = httpserver.AreConnectionsScarce(ctx)
 	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires
 	r.URL = escapeSemicolons(r.URL)

@@ -3,8 +3,8 @@ package api
 import (
 	"fmt"
 	"net/http"
-	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/storage"
@@ -14,7 +14,7 @@ import (
 const headerMax = 36 << 10
 
 // headerFitsLimit reports whether the URL and the headers of a request fit into headerMax. If they are too large,
-// it first removes all cookies except the __Host- ones, which only this host can set. Otherwise other hosts
+// it first removes all cookies except those of the site's logins. Otherwise other hosts
 // below the same domain could set so many cookies for this site that every request is refused.
 func headerFitsLimit(r *http.Request) bool {
 	fits := func() bool {
@@ -32,7 +32,7 @@ func headerFitsLimit(r *http.Request) bool {
 	cookies := r.Cookies()
 	r.Header.Del("Cookie")
 	for _, c := range cookies {
-		if strings.HasPrefix(c.Name, "__Host-") {
+		if site.IsOwnCookie(r, c.Name) {
 			r.AddCookie(c)
 		}
 	}

@@ -282,7 +282,17 @@ var keyPage = regexp.MustCompile(`/dashboard/keys/key_[^"]+`)
 func TestDashboardFitsScreens(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	r := newReader(t)
+	inspectAllPages(t, newReader(t))
+}
+
+func TestPlainHTTPShowsAllPages(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	inspectAllPages(t, newReader(t, withPlainHTTP))
+}
+
+func inspectAllPages(t *testing.T, r *reader) {
+	t.Helper()
 	bearer := []string{"Authorization", "Bearer " + r.keys["paste69"]}
 	for _, name := range []string{"ring.go", "notes-with-a-very-long-name-that-somebody-gave-to-a-file-about-nothing.md"} {
 		request(t, http.MethodPost, r.base+"/p?expires_in=3d&filename="+name, "package "+name, bearer...)
@@ -308,15 +318,25 @@ func TestDashboardFitsScreens(t *testing.T) {
 	r.putObject(cookie, objects.Write{Bucket: "photos", Key: "2026/b.jpg"}, "picture")
 	r.post("/dashboard/buckets/photos", "do=drop&pick=2026/b.jpg", cookie)
 
+	note = strings.TrimPrefix(note, r.base)
+	if r.n.Service().Config().PlainHTTP {
+		r.leaveLocalhost()
+	}
+
 	r.logIn()
 	r.open("/admin/login")
 	r.do("log in as the operator", chromedp.SendKeys("#token", r.n.AdminToken()+"\r"))
 	r.until("the cluster", `location.pathname === "/admin"`)
 	pages := []string{
-		"/", "/?from=" + strings.TrimSuffix(own[1:], ".txt"), own, "/docs", strings.TrimPrefix(note, r.base), r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
+		"/", "/?from=" + strings.TrimSuffix(own[1:], ".txt"), own, "/docs", "/login", "/admin/login", "/stats", "/report", note, r.post("/dashboard/links", "do=shorten&target=https://example.com/short", cookie).header.Get("Location"), "/dashboard", "/dashboard/upload", "/dashboard/files", "/dashboard/files?kind=note", "/dashboard/files?kind=upload", "/dashboard/files/upload/" + cid, "/dashboard/links",
 		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos/settings", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}
+	inspectPages(t, r, pages)
+}
+
+func inspectPages(t *testing.T, r *reader, pages []string) {
+	t.Helper()
 	for i, s := range browser.Screens {
 		if i%3 != 0 && !browser.WantsAllScreens() {
 			continue

@@ -34,7 +34,7 @@ type linkSite struct {
 	cookie string
 }
 
-var loginLinkIn = regexp.MustCompile(`https://files\.example/login/link\?token=([0-9a-f]{64})`)
+var loginLinkIn = regexp.MustCompile(`(https?://files\.example)/login/link\?token=([0-9a-f]{64})`)
 
 func openLinkSite(t *testing.T, mode smtptest.Mode, edits ...func(*node.Config)) *linkSite {
 	t.Helper()
@@ -103,10 +103,10 @@ func (s *linkSite) operate(request, body string, status int) {
 func (s *linkSite) tokenIn(text string) string {
 	s.t.Helper()
 	found := loginLinkIn.FindStringSubmatch(strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(text))
-	if found == nil {
+	if found == nil || found[1] != s.n.Service().Config().PasteBaseURL {
 		s.t.Fatalf("no link in %s", text)
 	}
-	return found[1]
+	return found[2]
 }
 
 func TestSignUpByLoginLink(t *testing.T) {
@@ -222,6 +222,19 @@ func TestLoginLinkNeedsAUsableAddress(t *testing.T) {
 			t.Errorf("the refused invitation left an account: %v", err)
 		}
 	}
+}
+
+func TestLoginLinkOverPlainHTTP(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{}, func(c *node.Config) { c.PlainHTTP, c.PasteBaseURL = true, "http://files.example" })
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup"}`, http.StatusOK)
+
+	s.expect("GET /login/signup", "", http.StatusOK, "unencrypted")
+	s.expect("POST /login/signup", "email=kate@example.org", http.StatusForbidden, "another site", "Origin", "null")
+	s.expect("POST /login/signup", "email=kate@example.org", http.StatusOK, "Check your email", "Origin", "http://files.example")
+
+	s.expect("POST /login/link", "token="+s.tokenIn(<-s.smtp.Mails), http.StatusSeeOther, "", "Origin", "http://files.example")
+	s.expect("GET /dashboard/account", "", http.StatusOK, "kate@example.org")
 }
 
 func TestLoginLinksNeedAMailServer(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/internal/rest"
+	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 )
@@ -27,6 +28,9 @@ func (d *dialect) invite(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 		Account: p.ByName("id"),
 		Name:    rest.ValueOr(in.StringMember("name"), ""),
 		Mail:    rest.ValueOr(in.BoolMember("mail"), false),
+	}
+	if !d.adminPort {
+		wanted.SiteURL = site.InvitationSite(r, d.s)
 	}
 	if err := in.Err(); err != nil {
 		return err

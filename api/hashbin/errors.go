@@ -42,7 +42,7 @@ var messages = map[string]string{
 	"email_unverified":        "No login link opens an account that was created under an unverified address",
 	"email_ambiguous":         "The account's address differs from this one in a non-ASCII letter",
 	"no_mail_server":          "This node has no mail server: set the option smtp-host",
-	"no_site_url":             "Login links need the site's HTTPS address: set the option paste-base-url",
+	"no_site_url":             "Login links need the site's HTTPS address: set the option paste-base-url, or plain-http on a trusted network",
 	"mail_failed":             "The mail server did not accept the email",
 	"email_taken":             "Another account already uses this email address",
 	"already_initialized":     "The cluster already has or had accounts, so nothing was changed",

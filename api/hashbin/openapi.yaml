@@ -1585,7 +1585,7 @@ paths:
       description: >-
         The link opens a session with full access, expires after 3 days, and replaces the account's previous invitation.
         An unknown email address gets a new account. The status is 409 if no link can open the account, if the node lacks
-        an HTTPS address, or if the link cannot be mailed.
+        both an HTTPS address and the option plain-http, or if the link cannot be mailed.
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/account'

@@ -134,7 +134,7 @@ func (v *visit) createToken(t accounts.NewToken, in *input, back string) error {
 	if err != nil {
 		return err
 	}
-	site.SetNewKeyCookie(v.W, back, token)
+	site.CookiesFor(v.W, v.R).SetNewKey(back, token)
 	return v.redirect(http.StatusSeeOther, back)
 }
 

@@ -41,7 +41,7 @@ func (v *visit) showLogin() error {
 
 func (v *visit) newLoginPage(to string) loginPage {
 	mode := site.KeyDeliveryMode(v.service().Config(), v.service().Settings())
-	return loginPage{To: PathAfterLogin(to), Lost: v.At.Untrusted, KeyRequests: mode != "closed"}
+	return loginPage{To: PathAfterLogin(to), Warning: v.At.LoginWarning(v.R), KeyRequests: mode != "closed"}
 }
 
 // Messages of the login page for keys that are refused.
@@ -76,7 +76,7 @@ func (v *visit) login() error {
 	}
 	_, cookie, err := v.service().Accounts.OpenSession(v.R.Context(), key)
 	if err == nil {
-		site.SetLoginCookie(v.W, cookie)
+		site.CookiesFor(v.W, v.R).SetLogin(cookie)
 		return v.redirect(http.StatusSeeOther, PathAfterLogin(to))
 	}
 	page := v.newLoginPage(to)
@@ -102,6 +102,6 @@ func (v *visit) logout() error {
 			return err
 		}
 	}
-	site.SetLoginCookie(v.W, "")
+	site.CookiesFor(v.W, v.R).SetLogin("")
 	return v.redirect(http.StatusSeeOther, loginPath)
 }

@@ -145,7 +145,7 @@ func (v *visit) handleReadError(err error, hash string) error {
 }
 
 func (v *visit) askPassword(hash string, wrong bool) error {
-	return v.renderWithStatus(http.StatusForbidden, "password", "Password required", passwordPage{Hash: hash, Wrong: wrong})
+	return v.renderWithStatus(http.StatusForbidden, "password", "Password required", passwordPage{Hash: hash, Wrong: wrong, Warning: v.At.ConnectionWarning()})
 }
 
 func (v *visit) setUnlockCookie(hash, unlock string) {

@@ -30,8 +30,9 @@ type pages struct {
 
 // passwordPage asks for the password of a note.
 type passwordPage struct {
-	Hash  string
-	Wrong bool // the password that was sent is wrong
+	Warning string // about the connection
+	Hash    string
+	Wrong   bool // the password that was sent is wrong
 }
 
 // warningPage asks for confirmation before a burn-after-reading paste is shown, which deletes it.
@@ -63,9 +64,9 @@ type notePage struct {
 
 // loginPage asks for a key.
 type loginPage struct {
-	To    string // route of the page that follows
-	Wrong string // why the last key was refused; "" at first
-	Lost  bool   // the site is on plain HTTP, where browsers drop the cookie
+	To      string // route of the page that follows
+	Wrong   string // why the last key was refused; "" at first
+	Warning string // about the connection
 
 	KeyRequests bool // visitors may request a key
 }

@@ -75,7 +75,7 @@ func samplePages(tb testing.TB) []samplePage {
 		plain("secret", "warning", http.StatusOK, warningPage{Hash: "Ab3Xy9Qk", Expires: soon, Ready: sampleReady}),
 		plain("login", "login", http.StatusOK, loginPage{To: keysPath}),
 		plain("login-wrong", "login", http.StatusForbidden, loginPage{To: keysPath, Wrong: keyRefused}),
-		plain("login-lost", "login", http.StatusOK, loginPage{To: keysPath, Lost: true}),
+		plain("login-lost", "login", http.StatusOK, loginPage{To: keysPath, Warning: site.NeedsHTTPS}),
 		plain("report", "report", http.StatusOK, newReportPage(abuse.NewReport{Link: evil, Reason: evil, Contact: evil})),
 		plain("report-wrong", "report", http.StatusNotFound, reportPage{Wrong: nothingThere, Link: "https://paste.example/u/abc123", ReasonMax: 9}),
 		plain("report-sent", "report", http.StatusOK, reportPage{Sent: true}),

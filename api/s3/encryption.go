@@ -97,6 +97,8 @@ func (c *call) parseClientKey(prefix string) (*objects.ClientKey, error) {
 	key, err := base64.StdEncoding.DecodeString(values[1])
 	sum := md5.Sum(key) //nolint:gosec // see the import
 	switch {
+	case !c.isConfidential() && c.s.Config().PlainHTTP:
+		return nil, invalidArgumentError(strings.ToLower(names[1]), "must be sent over HTTPS, which a node with --plain-http does not serve")
 	case !c.isConfidential():
 		return nil, invalidArgumentError(strings.ToLower(names[1]),
 			"must be sent over HTTPS. Behind a proxy, the node needs --trusted-proxies, and the proxy must set X-Forwarded-Proto")
@@ -128,6 +130,10 @@ func isAboutClientKey(field string) bool {
 // isConfidential reports whether the client is on this machine, or has used TLS up to this node or a trusted proxy.
 func (c *call) isConfidential() bool {
 	cfg, r := c.s.Config(), cmp.Or(c.form, c.r)
+	if cfg.PlainHTTP && !web.IsLoopbackHost(r.Host) {
+		return false // a container's port forwarder can make remote clients appear on loopback
+	}
+
 	scheme, _ := web.RequestOrigin(r, cfg.TrustedProxies, cfg.BehindTLS)
 	return web.ClientAddr(r, cfg.TrustedProxies).IsLoopback() || scheme == "https" && (r.TLS != nil || web.IsFromTrustedProxy(r, cfg.TrustedProxies))
 }

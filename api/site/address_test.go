@@ -3,7 +3,11 @@ package site
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+
+	"ringbin/api/web"
+	"ringbin/node"
 )
 
 // Forms are accepted from pages of this site, or from no page.
@@ -69,6 +73,73 @@ func TestFormsByPlainHTTP(t *testing.T) {
 		}
 		if addressForHost("http", tt.host, tt.base).IsSameOrigin(r) != tt.own {
 			t.Errorf("at %s (%s), Sec-Fetch-Site %q, Origin %q: own is %v", tt.host, tt.base, tt.fetchSite, tt.origin, !tt.own)
+		}
+	}
+}
+
+// requestAtNAS returns a request from another machine. It has one header for each line of `headers`.
+func requestAtNAS(t *testing.T, cfg node.Config, headers string) *http.Request {
+	t.Helper()
+	ctx, rec := web.WithRecord(t.Context())
+	rec.PlainHTTP = cfg.PlainHTTP
+
+	r := httptest.NewRequestWithContext(ctx, http.MethodPost, "http://nas:8080/keys", http.NoBody)
+	for line := range strings.Lines(headers) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		r.Header.Set(name, value)
+	}
+
+	return r
+}
+
+func TestCheckForm(t *testing.T) {
+	t.Parallel()
+	const login = "\nCookie: ringbin-http8080=ann"
+	plain, proxied := node.Config{PlainHTTP: true}, node.Config{BehindTLS: true}
+	for _, tt := range []struct {
+		cfg              node.Config
+		headers, refusal string
+	}{
+		{plain, "", ""},
+		{plain, "Origin: http://nas:8080" + login, ""},
+		{plain, "Referer: http://nas:8080/dashboard" + login, ""},
+		{plain, "Sec-Fetch-Site: same-origin" + login, ""},
+		{plain, "Sec-Fetch-Site: same-site\nOrigin: http://nas:8080", CrossSite},
+		{plain, "Origin: http://nas:9000" + login, CrossSite},
+		{plain, "Origin: http://nas", CrossSite},
+		{plain, "Origin: https://nas:8080", CrossSite},
+		{plain, "Origin: http://bucket.nas:8080", CrossSite},
+		{plain, "Origin: http://other.test\nX-Forwarded-Host: other.test", CrossSite},
+		{plain, "Origin: null", CrossSite},
+		{plain, "Origin: null\nReferer: http://nas:8080/raw/sandboxed" + login, CrossSite},
+		{plain, "Referer: http://nas:9000/", CrossSite},
+		{plain, "Referer: http://nas:8080@other.test/", CrossSite},
+		{plain, "Referer: %", CrossSite},
+		{plain, "Cookie: ringbin-http8080=ann", "Origin header"},
+		{plain, "Cookie: ringbin-http8080-operator=ann", "Origin header"},
+		{proxied, "Origin: https://nas:8080", ""},
+		{proxied, "Origin: null", httpsAdvice},
+		{proxied, "Origin: http://nas:8080", httpsAdvice},
+		{proxied, "Origin: http://other.test", CrossSite},
+		{proxied, "Origin: null\nX-Forwarded-Proto: https", CrossSite},
+		{proxied, "Origin: null\nSec-Fetch-Site: cross-site", CrossSite},
+	} {
+		r := requestAtNAS(t, tt.cfg, tt.headers)
+
+		err := BaseAddress(r, tt.cfg).CheckForm(r)
+		if (err == nil) != (tt.refusal == "") || err != nil && !strings.Contains(err.Error(), tt.refusal) {
+			t.Errorf("plain-http %t, %q: got %v, want %q", tt.cfg.PlainHTTP, tt.headers, err, tt.refusal)
+		}
+	}
+}
+
+func TestNoLoginWarningBehindProxy(t *testing.T) {
+	t.Parallel()
+	cfg := node.Config{BehindTLS: true}
+	for _, header := range []string{"Sec-Fetch-Site: none", "X-Forwarded-Proto: https", "X-Forwarded-For: 192.0.2.7"} {
+		r := requestAtNAS(t, cfg, header)
+		if warning := BaseAddress(r, cfg).LoginWarning(r); warning != "" {
+			t.Errorf("%s: %s", header, warning)
 		}
 	}
 }

@@ -7,68 +7,14 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
+	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
-
-// Names of the login cookies. With the prefix __Host-, browsers accept a cookie only if it is Secure and
-// limited to this host. Browsers count plain HTTP to localhost as secure.
-const (
-	userCookie     = "__Host-ringbin"
-	operatorCookie = "__Host-ringbin-operator"
-	ticketCookie   = "__Host-ringbin-ticket" // during a login at the OpenID Connect provider
-)
-
-// LoginCookie returns the value of the user's login cookie, or "".
-func LoginCookie(r *http.Request) string { return cookieValue(r, userCookie) }
-
-func cookieValue(r *http.Request, name string) string {
-	cookie, err := r.Cookie(name)
-	if err != nil {
-		return ""
-	}
-	return cookie.Value
-}
-
-// SetLoginCookie sets the cookie of a user's login; "" deletes it.
-func SetLoginCookie(w http.ResponseWriter, value string) {
-	cookie := &http.Cookie{Name: userCookie, Value: value, Path: "/", HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode}
-	if value == "" {
-		cookie.MaxAge = -1
-	}
-	http.SetCookie(w, cookie)
-}
-
-// SetOperatorCookie sets the cookie of the operator's login, valid for the duration `life`. An empty value deletes it.
-func SetOperatorCookie(w http.ResponseWriter, value string, life time.Duration) {
-	cookie := &http.Cookie{
-		Name: operatorCookie, Value: value, Path: "/", MaxAge: int(life.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
-	}
-	if value == "" {
-		cookie.MaxAge = -1
-	}
-	http.SetCookie(w, cookie)
-}
-
-// TicketCookie returns the ticket of the OpenID Connect login that this browser has begun, or "".
-func TicketCookie(r *http.Request) string { return cookieValue(r, ticketCookie) }
-
-// SetTicketCookie sets the cookie that tracks an OpenID Connect login in progress; "" deletes it. It is SameSite=Lax,
-// because the browser would not send a Strict cookie when it returns from the provider's site.
-func SetTicketCookie(w http.ResponseWriter, value string) {
-	cookie := &http.Cookie{
-		Name: ticketCookie, Value: value, Path: "/", MaxAge: int(accounts.TicketLife.Seconds()), HttpOnly: true, Secure: true, SameSite: http.SameSiteLaxMode,
-	}
-	if value == "" {
-		cookie.MaxAge = -1
-	}
-	http.SetCookie(w, cookie)
-}
 
 // PathAfterLogin returns the page to open after a login: the URL `to` if isPage accepts its path, or else `home`.
 // `to` is untrusted, since anybody can write a link to the login page. Browsers resolve ".." in a redirect,
@@ -85,38 +31,17 @@ func PathAfterLogin(to, home string, isPage func(route string) bool) string {
 	return (&url.URL{Path: route, RawQuery: u.RawQuery}).String()
 }
 
-// newKeyCookie passes a newly created API key across the redirect to the page that displays it once. That page's
-// path is appended to the cookie's name, so that no other page displays the key. The prefix __Host- keeps other
-// hosts in the same domain from setting this cookie.
-const (
-	newKeyCookie  = "__Host-ringbin-new-key"
-	newKeySeconds = 60
-)
-
-// SetNewKeyCookie stores a newly created API key in a short-lived cookie, so that the page at `route` can display it
-// after a redirect. It ignores any query in `route`.
-func SetNewKeyCookie(w http.ResponseWriter, route, secret string) {
-	route, _, _ = strings.Cut(route, "?")
-	http.SetCookie(w, makeNewKeyCookie(route, secret, newKeySeconds))
-}
-
-func makeNewKeyCookie(route, secret string, seconds int) *http.Cookie {
-	return &http.Cookie{
-		Name: newKeyCookie + strings.ReplaceAll(route, "/", "."), Value: url.QueryEscape(secret), Path: "/", MaxAge: seconds, HttpOnly: true, Secure: true,
-		SameSite: http.SameSiteStrictMode,
-	}
-}
-
-// TakeNewKeyCookie returns the new API key that SetNewKeyCookie stored in a cookie, or "" if there is none. It deletes
-// the cookie.
-func TakeNewKeyCookie(w http.ResponseWriter, r *http.Request) string {
-	gone := makeNewKeyCookie(r.URL.Path, "", -1)
-	secret, err := url.QueryUnescape(cookieValue(r, gone.Name))
-	if err != nil || secret == "" {
+// InvitationSite returns the value of [accounts.NewInvitation].SiteURL for an operator's request to the public port.
+// With plain-http and no configured address, it is the one that the operator uses, because a node in a container
+// knows neither the machine's name nor the published port.
+func InvitationSite(r *http.Request, s *node.Service) string {
+	cfg := s.Config()
+	isConfigured := cfg.PasteBaseURL != "" || s.Settings().PasteWizard.BaseURL != ""
+	if !cfg.PlainHTTP || isConfigured || web.IsLoopbackHost(r.Host) {
 		return ""
 	}
-	http.SetCookie(w, gone)
-	return secret
+
+	return web.BaseURL(r, cfg.TrustedProxies, cfg.BehindTLS)
 }
 
 // Logins identifies the sender of a request by the login cookie. It leaves permission checks to package accounts.

@@ -182,6 +182,10 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	}
 	h := w.Header()
 	SetPageHeaders(h)
+	if web.RecordOf(r).PlainHTTP {
+		h.Set("Referrer-Policy", "same-origin") // no-referrer would hide the Origin that Address.IsSameOrigin needs
+	}
+
 	policy := contentSecurityPolicy(page.Script)
 	if page.Sends || page.Script != "" {
 		policy += "; connect-src 'self'"

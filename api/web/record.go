@@ -17,6 +17,8 @@ type Record struct {
 	Err     error     // the error of the handler
 	Render  ErrorFunc // how the API writes errors; nil until a router has the request
 
+	PlainHTTP bool // the node has the option plain-http
+
 	BeforeResponse func() // runs when the status is written; may be nil
 
 	Known   bool // the request has a known key, of any API, or the operator's token

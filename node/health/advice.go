@@ -311,7 +311,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeProxy, severity: SeverityWarning,
 		meaning: "A host that is not a trusted proxy sends X-Forwarded-For. The node ignores the header, so all clients behind that host share one address and one rate limit.",
-		do:      "If the host is your proxy, add it to --trusted-proxies and restart the node. If it is not, allow only the proxy to reach the public port; the reason clears 10 minutes after the host's last request.",
+		do:      "If the host is your proxy, add it to --trusted-proxies and restart the node. A node with --plain-http trusts no proxy, so first let the proxy terminate TLS, and replace that option with --behind-tls. If the host is not your proxy, allow only the proxy to reach the public port; the reason clears 10 minutes after the host's last request.",
 	},
 	{
 		code: CodeRequestLog, severity: SeverityWarning,
@@ -371,7 +371,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeLinks, severity: SeverityInfo,
 		meaning: "Requests come through a proxy, and the links that the node generates do not point to it.",
-		do:      "Restart the node with --behind-tls, and configure the proxy to forward Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/reverse-proxy.md for Caddy, nginx and Traefik.",
+		do:      "Restart the node with --behind-tls and without --plain-http, and configure the proxy to forward Host and set X-Forwarded-Proto. The reason clears 10 minutes after the last wrong link. See docs/start/reverse-proxy.md for Caddy, nginx and Traefik.",
 	},
 	{
 		code: CodeUnlimited, severity: SeverityInfo,

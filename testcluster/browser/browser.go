@@ -16,6 +16,10 @@ import (
 // tests use the machine too.
 const Timeout = 3 * time.Minute
 
+// InsecureHost is a name that the browser resolves to 127.0.0.1, as it does its subdomains. Unlike localhost, it is not
+// a secure context, so pages behave as they do over plain HTTP from another machine.
+const InsecureHost = "nas.test"
+
 // programs are the usual names of the browser's executable.
 var programs = []string{"chromium", "chromium-browser", "google-chrome", "chrome-headless-shell"}
 
@@ -29,6 +33,7 @@ func Start(t *testing.T) context.Context {
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(program), chromedp.UserDataDir(t.TempDir()))
 	options = append(options, chromedp.WSURLReadTimeout(Timeout)) // a busy machine needs more than the default of 20 s
+	options = append(options, chromedp.Flag("host-resolver-rules", "MAP *"+InsecureHost+" 127.0.0.1"))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium's own sandbox refuses root
 	}

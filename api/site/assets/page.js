@@ -44,6 +44,8 @@ try { // a browser that keeps no data for sites throws
   });
 } catch {}
 
+document.querySelectorAll("[data-insecure]").forEach((note) => { note.hidden = window.isSecureContext; });
+
 // Copy buttons.
 
 function textOf(button) {
@@ -78,6 +80,7 @@ function arm(button) {
   button.addEventListener("click", async () => {
     try {
       await copy(textOf(button));
+      button.focus();
       button.textContent = "Copied";
     } catch {
       button.textContent = "Press Ctrl+C";
@@ -203,7 +206,7 @@ async function reveal(box) {
   const key = keyOf(location.href), kept = box.querySelector(".snippet");
   box.querySelectorAll(".choices, .code").forEach((old) => old.remove()); // of another key
   if (!key) return say("This link is missing its decryption key, the part after the #. Ask the sender for the complete link.");
-  if (!window.isSecureContext) return say("Decryption in the browser requires HTTPS. Open the link with https://.");
+  if (!window.isSecureContext) return say("Decryption in the browser requires HTTPS. Pass the complete link to ringbin get instead.");
   let text;
   try {
     const answer = box.dataset.raw ? await fetch(box.dataset.raw) : null;
@@ -244,7 +247,7 @@ function withKey() {
   const key = keyOf(location.href), link = byID("link"), whole = (url) => url.split("#")[0] + (key && "#" + key);
   if (byID("keyless")) {
     if (link) link.textContent = whole(link.textContent);
-    byID("keyless").hidden = Boolean(key) && window.isSecureContext;
+    byID("keyless").hidden = Boolean(key);
   }
   if (key) document.querySelectorAll("form").forEach((form) => { if (new URL(form.action).pathname === location.pathname) form.action = whole(form.action); });
   // A link with a key promises encrypted content. The stored paste must not decide whether that is checked.

@@ -45,8 +45,8 @@ func (d *Dashboard) ServeNewPasteForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (d *Dashboard) createPasteFromForm(w http.ResponseWriter, r *http.Request) error {
-	if !d.siteAddress(r).IsSameOrigin(r) {
-		return &storage.Error{Op: "dashboard.createPasteFromForm", Kind: storage.KindForbidden, Text: site.CrossSite}
+	if err := d.siteAddress(r).CheckForm(r); err != nil {
+		return err
 	}
 	user, err := d.logins.CurrentUser(r.Context(), r)
 	if err != nil {

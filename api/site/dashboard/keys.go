@@ -219,7 +219,7 @@ func checkKeyOptions(v *forms.Visit) error {
 // redirectWithNewKey redirects to the page of keys, which shows the new key's secret once, with an example of its use.
 func redirectWithNewKey(v *forms.Visit, api, secret string) {
 	v.Next = "/dashboard/keys?" + url.Values{"api": {api}}.Encode()
-	site.SetNewKeyCookie(v.W, v.Next, secret)
+	site.CookiesFor(v.W, v.R).SetNewKey(v.Next, secret)
 }
 
 // createMasterKey makes the account's first master key.

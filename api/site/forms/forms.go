@@ -135,8 +135,8 @@ func (h *Handler) NewVisit(w http.ResponseWriter, r *http.Request, p httprouter.
 // handleSubmit handles a submitted form. If the form fails and its page can't be shown again, for example because
 // there is no Raft leader, handleSubmit responds with an error page that repeats all input.
 func (h *Handler) handleSubmit(v *Visit, p Page) error {
-	if !v.At.IsSameOrigin(v.R) {
-		return &storage.Error{Op: "forms.handleSubmit", Kind: storage.KindForbidden, Text: site.CrossSite}
+	if err := v.At.CheckForm(v.R); err != nil {
+		return err
 	}
 	if p.Post != nil {
 		return h.serveWithLogin(v, p.Post)

@@ -42,6 +42,7 @@ type emailPage struct {
 	SignUp        bool
 	Email         string // as typed into a refused form
 	Wrong         string
+	Warning       string // about the connection
 	Sent          bool
 }
 
@@ -51,13 +52,14 @@ func (p *Pages) newEmailPage(r *http.Request) (emailPage, error) {
 		return emailPage{}, err
 	}
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
+	warning := p.siteAddress(r).LoginWarning(r)
 	if r.URL.Path != signUpPath {
-		return emailPage{Site: frame, Title: "Log in by email", Action: emailPath}, nil
+		return emailPage{Site: frame, Title: "Log in by email", Action: emailPath, Warning: warning}, nil
 	}
 	if !frame.Visitor.SignUp {
 		return emailPage{}, &storage.Error{Op: "logins.newEmailPage", Kind: storage.KindForbidden, Text: "Sign-up is off on this server. Ask the operator for an invitation"}
 	}
-	return emailPage{Site: frame, Title: "Sign up", Action: signUpPath, SignUp: true}, nil
+	return emailPage{Site: frame, Title: "Sign up", Action: signUpPath, SignUp: true, Warning: warning}, nil
 }
 
 func (p *Pages) showEmailForm(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
@@ -106,6 +108,7 @@ type linkPage struct {
 
 	Account meta.Account // for a sign-up, it has only its Email
 	Token   string
+	Warning string // about the connection
 }
 
 // showLink only asks for confirmation, because mail scanners fetch links too.
@@ -116,7 +119,8 @@ func (p *Pages) showLink(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		return err
 	}
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
-	return p.pages.Show(w, r, site.Page{Site: frame, Name: "link", Title: "Log in", Secret: true, Body: linkPage{frame, account, token}})
+	page := linkPage{Site: frame, Account: account, Token: token, Warning: p.siteAddress(r).LoginWarning(r)}
+	return p.pages.Show(w, r, site.Page{Site: frame, Name: "link", Title: "Log in", Secret: true, Body: page})
 }
 
 // redeemLink leads to the keys, because a new user needs one, and so does a user who has lost theirs.
@@ -129,7 +133,7 @@ func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.
 	if err != nil {
 		return err
 	}
-	site.SetLoginCookie(w, cookie)
+	site.CookiesFor(w, r).SetLogin(cookie)
 	return site.Redirect(w, http.StatusSeeOther, p.siteAddress(r).Prefix+site.DashboardPath+"/keys?api="+accounts.APIHashBin)
 }
 
@@ -140,8 +144,8 @@ func (p *Pages) readField(r *http.Request, name string) (string, error) {
 	if at.Untrusted {
 		return "", &storage.Error{Op: op, Kind: storage.KindForbidden, Code: codePlainHTTP}
 	}
-	if !at.IsSameOrigin(r) {
-		return "", &storage.Error{Op: op, Kind: storage.KindForbidden, Text: site.CrossSite}
+	if err := at.CheckForm(r); err != nil {
+		return "", err
 	}
 
 	body, release, err := web.ReadBody(r, linkFormMax, web.OneCopy)

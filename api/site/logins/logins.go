@@ -103,8 +103,8 @@ func (p *Pages) loginHandler(purpose accounts.Purpose) web.Handler {
 // startLinkingIdentity starts linking the user's account to an identity at the provider. The account page sends
 // it as a form, not a link, so that other sites can't trigger it.
 func (p *Pages) startLinkingIdentity(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	if !p.siteAddress(r).IsSameOrigin(r) {
-		return &storage.Error{Op: "logins.startLinkingIdentity", Kind: storage.KindForbidden, Text: site.CrossSite}
+	if err := p.siteAddress(r).CheckForm(r); err != nil {
+		return err
 	}
 	c, err := p.logins.CurrentUser(r.Context(), r)
 	if err != nil {
@@ -125,7 +125,7 @@ func (p *Pages) beginLogin(w http.ResponseWriter, r *http.Request, c accounts.Ca
 	}
 	ticket, location, err := p.s.Accounts.BeginLogin(r.Context(), c, purpose, to, at.Base+callbackPath)
 	if err == nil {
-		site.SetTicketCookie(w, ticket)
+		site.CookiesFor(w, r).SetTicket(ticket)
 	}
 	return location, err
 }
@@ -139,7 +139,7 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	site.SetTicketCookie(w, "")
+	site.CookiesFor(w, r).SetTicket("")
 	var c accounts.Caller
 	if t.Purpose == accounts.ToConnect {
 		if c, err = p.logins.CurrentUser(ctx, r); err != nil {
@@ -149,7 +149,7 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	cookie, who, err := p.s.Accounts.FinishLogin(ctx, c, t, query)
 	if err != nil {
 		if t.Purpose == accounts.AsOperator && storage.CodeOf(err) == accounts.CodeRoleMissing {
-			site.SetOperatorCookie(w, "", 0)
+			site.CookiesFor(w, r).SetOperator("", 0)
 		}
 		return p.showLoginError(w, r, t, err)
 	}
@@ -157,10 +157,10 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	switch t.Purpose {
 	case accounts.AsOperator:
 		p.s.RecordLogin(ctx, who)
-		site.SetOperatorCookie(w, cookie, accounts.OperatorLife)
+		site.CookiesFor(w, r).SetOperator(cookie, accounts.OperatorLife)
 		return p.redirectWithRefresh(w, r, site.OperatorHeaderInfo(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
 	case accounts.AsUser:
-		site.SetLoginCookie(w, cookie)
+		site.CookiesFor(w, r).SetLogin(cookie)
 	case accounts.ToConnect: // the user keeps the current session
 	}
 	return site.Redirect(w, http.StatusSeeOther, next)

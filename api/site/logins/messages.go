@@ -3,6 +3,7 @@ package logins
 import (
 	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/errcode"
 	"ringbin/node/openid"
@@ -41,7 +42,7 @@ var messages = map[string]string{
 	"account_disabled": "This account is disabled. Contact the operator",
 	"session_limit":    "You have reached the session limit. Log out of another session first",
 	"scope_missing":    "To connect PROVIDER, log in with a full-access key, or ask the operator for one",
-	codePlainHTTP:      "Logging in does not work over plain HTTP, because browsers reject the session cookie. Use HTTPS, or open the site at localhost",
+	codePlainHTTP:      site.NeedsHTTPS,
 }
 
 // explainLoginError returns the status and the message for an error of a login.

@@ -198,7 +198,7 @@ func (p *Pages) createKey(v *forms.Visit) error {
 		secret = made.ID + " " + secret // clients of S3 need both
 	}
 	if err == nil {
-		site.SetNewKeyCookie(v.W, v.R.URL.Path, secret)
+		site.CookiesFor(v.W, v.R).SetNewKey(v.R.URL.Path, secret)
 	}
 	return err
 }

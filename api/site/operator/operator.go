@@ -95,12 +95,12 @@ func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 }
 
 type loginPage struct {
-	Lost     bool   // the site is on plain HTTP, where browsers drop the cookie
+	Warning  string // about the connection
 	Provider string // name of the OpenID Connect provider; "": login is only possible with the token
 }
 
 func (p *Pages) showLogin(v *forms.Visit) error {
-	return v.Show("login", "Log in as the operator", loginPage{Lost: v.At.Untrusted, Provider: p.s.Accounts.ProviderName(accounts.AsOperator)})
+	return v.Show("login", "Log in as the operator", loginPage{Warning: v.At.LoginWarning(v.R), Provider: p.s.Accounts.ProviderName(accounts.AsOperator)})
 }
 
 // PathAfterLogin returns the page that follows the operator's login, see [site.PathAfterLogin].
@@ -131,13 +131,13 @@ func (p *Pages) login(v *forms.Visit) error {
 		return err
 	}
 	p.s.RecordLogin(v.R.Context(), "")
-	site.SetOperatorCookie(v.W, cookie, accounts.OperatorLife)
+	site.CookiesFor(v.W, v.R).SetOperator(cookie, accounts.OperatorLife)
 	v.Next, web.RecordOf(v.R).Unchanged = PathAfterLogin(v.Field("to")), true
 	return nil
 }
 
 func (p *Pages) logout(v *forms.Visit) error {
-	site.SetOperatorCookie(v.W, "", 0)
+	site.CookiesFor(v.W, v.R).SetOperator("", 0)
 	v.Next, web.RecordOf(v.R).Unchanged = loginPath, true
 	return nil
 }

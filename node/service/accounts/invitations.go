@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -19,6 +20,7 @@ type NewInvitation struct {
 	Account string // an id or an email address; an unknown address gets a new account
 	Name    string // of a new account; "": the part of the address before the @
 	Mail    bool
+	SiteURL string // where the link leads; "": the address that the node knows
 }
 
 // Invitation is a login link from the operator.
@@ -44,7 +46,7 @@ func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invit
 	if err := s.checkCanInvite(op, c, in); err != nil {
 		return Invitation{}, err
 	}
-	prefix, err := s.loginLinkPrefix(op)
+	prefix, err := s.loginLinkPrefix(op, cmp.Or(in.SiteURL, s.siteURL()))
 	if err != nil {
 		return Invitation{}, err
 	}

@@ -54,17 +54,17 @@ func (s *Service) CheckEmailLogin() error {
 			Text: "This node has no mail server. Ask the operator for a login link, or to set the option smtp-host",
 		}
 	}
-	_, err := s.loginLinkPrefix(op)
+	_, err := s.loginLinkPrefix(op, s.siteURL())
 	return err
 }
 
 // loginLinkPrefix returns a login link without its token.
-func (s *Service) loginLinkPrefix(op string) (string, error) {
-	base := strings.TrimRight(s.siteURL(), "/")
-	if !keepsLoginCookie(base) {
+func (s *Service) loginLinkPrefix(op, site string) (string, error) {
+	base := strings.TrimRight(site, "/")
+	if !s.plainHTTP && !keepsLoginCookie(base) {
 		return "", &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: codeNoSiteURL,
-			Text: "Login links need the site's HTTPS address. The operator must set the node's option paste-base-url, such as https://files.example.com",
+			Text: "Login links need the site's HTTPS address. The operator must set the node's option paste-base-url, such as https://files.example.com, or plain-http on a trusted network",
 		}
 	}
 	return base + LoginLinkPath + "?token=", nil
@@ -112,7 +112,7 @@ func (s *Service) RequestLoginLink(ctx context.Context, email string) error {
 	if err := s.CheckEmailLogin(); err != nil {
 		return err
 	}
-	prefix, err := s.loginLinkPrefix(op)
+	prefix, err := s.loginLinkPrefix(op, s.siteURL())
 	if err != nil {
 		return err
 	}

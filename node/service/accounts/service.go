@@ -33,6 +33,8 @@ type Options struct {
 	Provider *openid.Provider
 	// SiteURL returns the configured address of the web pages for login links, or "".
 	SiteURL func() string
+	// PlainHTTP means that browsers can log in without TLS.
+	PlainHTTP bool
 }
 
 // Service authenticates callers and manages accounts, keys, tokens and sessions.
@@ -46,6 +48,7 @@ type Service struct {
 	maxStale     time.Duration
 	pasteBaseURL string
 	siteURL      func() string
+	plainHTTP    bool
 	logger       *slog.Logger
 	provider     *openid.Provider
 }
@@ -59,5 +62,6 @@ func New(o Options) *Service {
 	return &Service{
 		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
 		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, siteURL: o.SiteURL, logger: o.Logger,
+		plainHTTP: o.PlainHTTP,
 	}
 }
