@@ -20,25 +20,36 @@ type InitConfig struct {
 	AccessKey, Secret string // the account's S3 key
 	SecretFile        string // the file that Secret was read from, if any
 	Buckets           []string
+	// Auto generates keys into the data directory unless an S3 key is given. With it, not even an unfinished upgrade
+	// lets the node serve clients before the account exists.
+	Auto bool
 }
 
-func (c InitConfig) isSet() bool { return c.AccessKey != "" || c.Secret != "" || len(c.Buckets) > 0 }
+func (c InitConfig) isSet() bool {
+	return c.Auto || c.AccessKey != "" || c.Secret != "" || len(c.Buckets) > 0
+}
 
 func (c InitConfig) account() accounts.FirstAccount {
+	if c.generatesKeys() && len(c.Buckets) == 0 {
+		c.Buckets = []string{autoBucket}
+	}
 	return accounts.FirstAccount{AccessKey: c.AccessKey, Secret: c.Secret, Buckets: c.Buckets}
 }
 
 // invalidOption returns the first option that is not valid and its requirement, or two empty strings.
 func (c InitConfig) invalidOption() (field, want string) {
+	first := c.account()
 	switch {
 	case !c.isSet():
 		return "", ""
+	case c.generatesKeys():
+		first = first.WithRandomKeys()
 	case c.AccessKey == "":
 		return "init-access-key", "required with init-secret, init-secret-file or init-buckets"
 	case c.Secret == "":
 		return "init-secret-file", "required with init-access-key, unless RINGBIN_INIT_SECRET holds the secret"
 	}
-	if e, ok := errors.AsType[*storage.Error](c.account().Validate()); ok {
+	if e, ok := errors.AsType[*storage.Error](first.Validate()); ok {
 		return "init-" + strings.ReplaceAll(e.Field, "_", "-"), fmt.Sprint(e.Details[e.Field])
 	}
 	return "", ""
@@ -130,15 +141,19 @@ const initRetryPause = 200 * time.Millisecond
 // initFromOptions applies Config.Init, and retries until the cluster has accepted or refused it. Until then the node is
 // not ready, so a client that waits for readiness can use the key and the buckets immediately.
 func (n *Node) initFromOptions(ctx context.Context) {
-	defer n.logCheck.SetAwaitsInit(false)
+	defer func() {
+		if ctx.Err() == nil { // requests that wait while the node stops must not reach a new cluster
+			n.logCheck.SetAwaitsInit(false)
+		}
+	}()
 	for {
-		done, err := n.service.Init(ctx, accounts.Caller{Operator: true}, n.cfg.Init.account())
+		done, err := n.applyInitOptions(ctx)
 		switch code := storage.CodeOf(err); {
 		case err == nil && done.Repeated:
 			n.logger.Info("the init options were already applied")
 			return
 		case err == nil:
-			n.logger.Info("initialized a private server from the init options", "account", done.Account, "email", accounts.FirstEmail, "buckets", n.cfg.Init.Buckets)
+			n.logger.Info("initialized a private server from the init options", "account", done.Account, "email", accounts.FirstEmail, "buckets", n.cfg.Init.account().Buckets)
 			for _, warning := range done.Warnings {
 				n.logger.Warn("the server is not completely private", "why", warning)
 			}
@@ -147,7 +162,7 @@ func (n *Node) initFromOptions(ctx context.Context) {
 			n.logger.Warn("the init options are ignored, because the cluster was initialized with other values or has had accounts: " +
 				`use "ringbin key create" and "ringbin bucket create" instead`)
 			return
-		case code == meta.CodeUpgradeUnfinished:
+		case code == meta.CodeUpgradeUnfinished && !n.cfg.Init.Auto:
 			if n.logCheck.SetAwaitsInit(false) { // a rolling upgrade continues only once this node is ready
 				n.logger.Warn("the init options will be applied once all members are upgraded")
 			}

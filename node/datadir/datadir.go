@@ -33,6 +33,7 @@ const (
 	LockFile     = drive.LockFile
 	DriveStamps  = drive.StampsFile
 	SecretFile   = "cluster.secret"
+	KeysFile     = "keys.env" // the generated keys of the first account, for the operator
 	Raft         = "raft"
 	Meta         = "meta"
 	Blobs        = "blobs"
@@ -395,14 +396,14 @@ const (
 	othersBits = 0o077
 )
 
-// RestrictPermissions removes other users' permissions from the data directory, and from the cluster secret
+// RestrictPermissions removes other users' permissions from the data directory, and from the secrets
 // that the node made in it. An administrator, a restore or a copy may have loosened the modes.
 // Callers only log the error, since a node also runs in a directory whose mode it can't change.
 func (d *Dir) RestrictPermissions() error {
 	if vfs.Root(d.fs) != vfs.Default {
 		return nil // a file system in memory has no modes
 	}
-	return errors.Join(restrictMode(d.path, dirMode), restrictMode(d.Path(SecretFile), secretMode))
+	return errors.Join(restrictMode(d.path, dirMode), restrictMode(d.Path(SecretFile), secretMode), restrictMode(d.Path(KeysFile), secretMode))
 }
 
 // errShared is the error for a directory with the sticky bit, such as /tmp. Protect
@@ -431,8 +432,13 @@ func restrictMode(path string, mode os.FileMode) error {
 
 // WriteSecret writes the cluster secret of a node that runs alone. Only this user can
 // read the file.
-func (d *Dir) WriteSecret(b []byte) error {
-	if err := d.WriteFile(SecretFile, b); err != nil {
+func (d *Dir) WriteSecret(b []byte) error { return d.writePrivate(SecretFile, b) }
+
+// WriteKeys writes KeysFile in the same way.
+func (d *Dir) WriteKeys(b []byte) error { return d.writePrivate(KeysFile, b) }
+
+func (d *Dir) writePrivate(name string, b []byte) error {
+	if err := d.WriteFile(name, b); err != nil {
 		return err
 	}
 	_ = d.RestrictPermissions() // the node calls RestrictPermissions again after it has started, and logs the error

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	iofs "io/fs"
+
+	"ringbin/node/datadir"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// autoBucket is the bucket of a generated key if the options name none.
+const autoBucket = "files"
+
+// keysFormat is the content of [datadir.KeysFile], which suits a shell and Docker's --env-file.
+const keysFormat = "RINGBIN_KEY=%s\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n"
+
+// errNoRing postpones the generation of keys: without a ring, the metadata may only seem new.
+var errNoRing = errors.New("the cluster has not formed yet")
+
+func (c InitConfig) generatesKeys() bool { return c.Auto && c.AccessKey == "" && c.Secret == "" }
+
+// applyInitOptions makes one attempt to create the first account.
+func (n *Node) applyInitOptions(ctx context.Context) (Initialized, error) {
+	operator, first := accounts.Caller{Operator: true}, n.cfg.Init.account()
+	if !n.cfg.Init.generatesKeys() {
+		return n.service.Init(ctx, operator, first)
+	}
+
+	if ring, _ := n.fsm.Ring(); ring == nil {
+		return Initialized{}, errNoRing
+	}
+	if isNew, err := n.IsClusterNew(); err != nil || !isNew {
+		return Initialized{InitResult: meta.InitResult{Repeated: true}}, err
+	}
+
+	first, err := n.withSavedKeys(first)
+	if err != nil {
+		n.faults.RecordFatal("can't prepare the keys of the first account", err)
+		return Initialized{}, err
+	}
+	return n.service.Init(ctx, operator, first)
+}
+
+// withSavedKeys adds the keys of the keys file, which it creates if necessary. The file is durable before the account
+// exists, and is never replaced, because the log may hold a command with its keys from before a crash.
+func (n *Node) withSavedKeys(first accounts.FirstAccount) (accounts.FirstAccount, error) {
+	saved, err := n.dir.ReadFile(datadir.KeysFile)
+	if errors.Is(err, iofs.ErrNotExist) {
+		first = first.WithRandomKeys()
+		return first, n.dir.WriteKeys(fmt.Appendf(nil, keysFormat, first.Key, first.AccessKey, first.Secret))
+	}
+	if err != nil {
+		return first, err
+	}
+
+	_, err = fmt.Sscanf(string(saved), keysFormat, &first.Key, &first.AccessKey, &first.Secret)
+	if err != nil || first.Validate() != nil {
+		return first, &storage.Error{
+			Op: "node.withSavedKeys", Kind: storage.KindInvalid, Field: "auto-init",
+			Text: "auto-init: " + n.dir.Path(datadir.KeysFile) + " does not contain generated keys: move it elsewhere, and start the node again",
+		}
+	}
+	return first, nil
+}
