@@ -12,7 +12,7 @@ RUN make build VERSION="$VERSION"
 
 # Slim rather than distroless: compose.yaml needs a shell to make the secret, and Kubernetes
 # runs sleep before it stops a node.
-FROM debian:trixie-slim
+FROM debian:trixie-slim AS base
 LABEL org.opencontainers.image.description="Distributed storage cluster for files, pastes, JSON documents and S3"
 # A fixed id, so that the owner of a volume's files outlives the image. The
 # directories exist with that owner because a new named volume takes it from them.
@@ -23,9 +23,18 @@ RUN groupadd --gid 10001 ringbin \
 # webhooks need them.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /src/bin/ringbin /usr/local/bin/ringbin
+# Selects the program's defaults for containers, which flags, variables and files all override.
+ENV RINGBIN_IMAGE_VOLUME=/data
+
+# The last stage is the default target.
+FROM base AS ringbin
+# A new named volume takes this mode, so that it works with any --user. A node that owns /data closes it to others.
+RUN install -d -m 0777 -o ringbin -g ringbin /data /backup
 USER 10001:10001
 VOLUME /data
 # Public API, raft and peer RPC, gossip. The admin port stays on loopback.
 EXPOSE 8080 8081 8082/tcp 8082/udp
+# Opening a large store after a crash takes time. The first success ends the start period.
+HEALTHCHECK --interval=10s --timeout=15s --start-period=10m CMD ["ringbin", "healthcheck"]
 ENTRYPOINT ["ringbin"]
 CMD ["serve", "--data-dir", "/data"]

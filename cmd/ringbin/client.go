@@ -273,6 +273,12 @@ func (o *clientOptions) operatorClient() (*client.Client, error) {
 	if errors.Is(err, errNoSecret) {
 		token, err = o.packagedOperatorToken(packagedConfigFor(o.cmd))
 	}
+	if errors.Is(err, errNoSecret) && inImage() {
+		if err := o.useContainerSecret(); err != nil {
+			return nil, err
+		}
+		token, err = o.operatorToken()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -35,6 +35,9 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 					return err
 				}
 			}
+			if err := o.useContainerSecret(); err != nil {
+				return err
+			}
 			if o.secret+o.secretFile == "" {
 				return exitcode.Usagef("cluster-secret-file: required")
 			}

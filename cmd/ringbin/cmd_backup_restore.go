@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -10,6 +12,7 @@ import (
 
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 )
 
 // restoreOutageWait is how long a restore waits for a store that has stopped responding.
@@ -60,9 +63,19 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 		if err != nil {
 			return err
 		}
+		warnIfSecretIsOutsideVolume(cmd, o.DataDir)
 		return printResult(cmd, r, func(w io.Writer) { printRestoreReport(w, r, o.Drives) })
 	}
 	return cmd
+}
+
+// warnIfSecretIsOutsideVolume also warns if the restore was given the secret, because the node runs in another container.
+func warnIfSecretIsOutsideVolume(cmd *cobra.Command, dataDir string) {
+	path := filepath.Join(dataDir, datadir.SecretFile)
+	if _, err := os.Stat(path); err != nil && inImage() {
+		warn(cmd, "the volume has no cluster secret. Unless the node's options name one, copy the saved secret to %s before you start it, "+
+			"or S3 keys will not work (docs/start/container.md#restore)", path)
+	}
 }
 
 func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {

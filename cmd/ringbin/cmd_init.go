@@ -67,7 +67,7 @@ and changes nothing if the cluster has or ever had an account.
 
 Without options, it connects to the node on this machine. It finds the cluster secret
 through ` + packagedConfig + `, which requires sudo, and falls back to
-./` + trialDataDir + `/cluster.secret. For containers, see the --init options of "ringbin serve".`,
+./` + trialDataDir + `/cluster.secret. For containers, see --auto-init of "ringbin serve".`,
 	}
 	o := addOperatorFlags(cmd)
 	f := cmd.Flags()
@@ -100,6 +100,9 @@ func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error 
 			return exitcode.Attach(exitcode.Denied, fmt.Errorf("cluster-secret-file: required to initialize %s. Give the file that its nodes use", o.urls[i]))
 		}
 		if err := o.usePackagedNode(packaged); err != nil {
+			return err
+		}
+		if err := o.useContainerSecret(); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"net"
 	"net/netip"
 	"os"
@@ -82,6 +83,9 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if cfg.DataDir == "" {
 			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
 		}
+		if err := checkAutoInit(cmd, cfg.Init); err != nil {
+			return err
+		}
 		cfg.Secret = []byte(secret)
 		deriveOptions(cmd, &cfg)
 		var err error
@@ -118,7 +122,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 			enableContentionProfiles()
 		}
 		defer memory.startGCPacer(cmd.Context())()
-		return use(cmd.Context(), lines.FlushingWriter(), cfg, &other)
+		return use(cmd.Context(), noticeWriter(lines.FlushingWriter(), format), cfg, &other)
 	}
 	return cmd
 }
@@ -358,6 +362,24 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 	}
 }
 
+// noticeWriter returns the writer for the banner and the next steps, which must not break a JSON log.
+func noticeWriter(log io.Writer, format string) io.Writer {
+	if format != "json" {
+		return log
+	}
+	return jsonNotices{slog.New(slog.NewJSONHandler(log, nil))}
+}
+
+// jsonNotices turns each write into a log record. Like the text that it replaces, it ignores the log level.
+type jsonNotices struct{ log *slog.Logger }
+
+func (j jsonNotices) Write(p []byte) (int, error) {
+	if words := strings.Fields(string(p)); len(words) > 0 {
+		j.log.Info("notice", "text", strings.Join(words, " "))
+	}
+	return len(p), nil
+}
+
 // printBanner prints the addresses on which the node listens, and what protects each
 // of them.
 func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
@@ -381,9 +403,13 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	if host, _, err := net.SplitHostPort(a.RPC); err == nil && isLoopback(host) {
 		rpc = "mutual TLS; on loopback only, so other machines cannot join"
 	}
+	pages := "dashboard at /login, admin pages at /admin"
+	if inImage() && cfg.PasteBaseURL == "" {
+		pages = "inside the container; " + pages
+	}
 	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", programVersion(), n.ID())
 	for _, row := range [][3]string{
-		{"web", n.Service().SiteURL(), "dashboard at /login, admin pages at /admin"},
+		{"web", n.Service().SiteURL(), pages},
 		{"public API", a.HTTP, public},
 		{"S3", a.S3, "only S3; TLS as on the public port"},
 		{"node RPC", a.RPC, rpc},

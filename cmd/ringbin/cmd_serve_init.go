@@ -8,19 +8,24 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/service/accounts"
 )
 
 // addInitFlags adds the options with which a node creates the first account of a new cluster.
 func addInitFlags(f *pflag.FlagSet, c *node.InitConfig) {
+	f.BoolVar(&c.Auto, "auto-init", false, "set up a new node as a private server before it serves requests; without init-access-key, generate keys into DATA-DIR/"+
+		datadir.KeysFile+" and create the bucket \"files\"; default: off, but on for a single node with plain-http in the container image")
 	f.StringVar(&c.AccessKey, "init-access-key", "", "set up a new cluster as a private server, as \"ringbin init\" does, with this S3 access key id; ignored if the cluster has or had accounts")
 	f.StringVar(&c.SecretFile, "init-secret-file", "", "file with the S3 secret key for init-access-key, 8 to 128 characters; RINGBIN_INIT_SECRET can hold the secret itself")
 	addSecretOption(f, &c.Secret, "init-secret", "init-secret-file", "the S3 secret key for init-access-key")
-	f.StringSliceVar(&c.Buckets, "init-buckets", nil, "buckets to create for init-access-key, separated by commas")
+	f.StringSliceVar(&c.Buckets, "init-buckets", nil, "buckets to create for init-access-key or auto-init, separated by commas")
 }
 
 // loadInitOptions reads the secret's file, and removes the white space that files and lists tend to have.
@@ -34,22 +39,83 @@ func loadInitOptions(c *node.InitConfig) (err error) {
 	return err
 }
 
-// awaitNextStep waits until the node is ready. It returns a message that names "ringbin init" if the cluster has never
-// had an account, and otherwise "".
+// checkAutoInit refuses to generate keys in a cluster, where each node would save others, and only one set would work.
+func checkAutoInit(serve *cobra.Command, c node.InitConfig) error {
+	if c.Auto && c.AccessKey == "" && hasOtherNodes(serve) {
+		return exitcode.Usagef("auto-init: generates keys only on a single node: with join or other-site, give init-access-key and its secret")
+	}
+	return nil
+}
+
+// awaitNextStep waits until the node is ready, and returns what the operator should do next, or "".
 func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
-	if cfg.Init.AccessKey != "" || n.WaitReady(ctx) != nil {
+	if n.WaitReady(ctx) != nil {
 		return ""
 	}
-	if isNew, err := n.IsClusterNew(); err != nil || !isNew { // a failed read stops the node, which reports it
+	isNew, err := n.IsClusterNew()
+	if err != nil { // a failed read stops the node, which reports it
 		return ""
 	}
-	site := n.Service().SiteURL()
-	return "\nThis cluster has no accounts yet. To set it up as a private server, run:\n\n  " +
-		initCommandLine(cfg, site, n.Addresses().Admin) + "\n\nThen log in at " + site + "/login\n\n"
+
+	var steps []string
+	switch site := n.Service().SiteURL(); {
+	case inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == "":
+		steps = append(steps, closedPortAdvice)
+		if isNew {
+			steps = append(steps, `This cluster has no accounts yet. Those options create the first one, and so does "ringbin init" in the container.`)
+		}
+	case isNew && cfg.Init.AccessKey == "":
+		steps = append(steps, "This cluster has no accounts yet. To set it up as a private server, run:",
+			commandForOperator(initCommandLine(cfg, site, n.Addresses().Admin)), "Then log in at "+site+"/login")
+	case cfg.Init.Auto:
+		steps = loginSteps(cfg)
+	}
+
+	hasOwnSecret := len(cfg.Secret) == 0 && cfg.SecretFile == ""
+	if hasOwnSecret && (inImage() || cfg.Init.Auto) {
+		steps = append(steps, "A restore needs the cluster secret, which backups do not contain. Keep a copy on another machine:",
+			commandToPrint(filepath.Join(cfg.DataDir, datadir.SecretFile)))
+	}
+
+	if len(steps) == 0 {
+		return ""
+	}
+	return "\n" + strings.Join(steps, "\n\n") + "\n\n"
+}
+
+const closedPortAdvice = `The node listens on loopback only, so a published port cannot reach it. To serve a trusted network, add
+--plain-http after the image's name. Behind a proxy that terminates TLS, add --behind-tls --auto-init.`
+
+// loginSteps tells the operator how to get a key. The keys themselves must stay out of the log.
+func loginSteps(cfg node.Config) []string {
+	keys := filepath.Join(cfg.DataDir, datadir.KeysFile)
+	if _, err := os.Stat(keys); err == nil {
+		return []string{"This command prints the S3 key, and the RINGBIN_KEY with which you log in at /login:", commandToPrint(keys)}
+	}
+	if !inImage() { // the command would need options
+		return nil
+	}
+	return []string{
+		"If you have no key to log in with at /login, create one:",
+		commandForOperator("ringbin key create --account " + accounts.FirstEmail + " --name browser"),
+	}
+}
+
+func commandToPrint(path string) string { return commandForOperator("cat " + health.ShellQuote(path)) }
+
+// commandForOperator indents a command line, and in the image makes it one for the host.
+func commandForOperator(line string) string {
+	if inImage() {
+		return "  docker exec CONTAINER " + line
+	}
+	return "  " + line
 }
 
 // initCommandLine returns the command that initializes the node with these options, public URL and admin address.
 func initCommandLine(cfg node.Config, site, admin string) string {
+	if inImage() {
+		return "ringbin init"
+	}
 	// The packaged service reads a private copy of the secret, and init finds the original.
 	if dir := os.Getenv("CREDENTIALS_DIRECTORY"); dir != "" && filepath.Dir(cfg.SecretFile) == dir {
 		return "sudo ringbin init"

@@ -107,9 +107,9 @@ func mergeOptions(cmd *cobra.Command) error {
 	// stored login, because a node's configuration file has no user keys. Operator commands prefer the node that the file
 	// configures, because the file's secret must be sent only to that node.
 	if acceptsAPIKey(cmd) && actsAsUser(cmd) {
-		return errors.Join(applyStoredLogin(cmd), setDefaultURLFromNodeConfig(cmd, file))
+		return errors.Join(applyStoredLogin(cmd), setDefaultURLFromNodeConfig(cmd, file), applyImageDefaults(cmd))
 	}
-	return errors.Join(setDefaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd))
+	return errors.Join(setDefaultURLFromNodeConfig(cmd, file), applyStoredLogin(cmd), applyImageDefaults(cmd))
 }
 
 // readConfigFile reads a TOML file.

@@ -52,7 +52,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}
 	}
-	root.SetArgs(args)
+	root.SetArgs(withImageCommand(root, args))
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitcode.OK
@@ -64,6 +64,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
+	err = adviseForContainer(cmd, err)
 	err = explainFileError(err)
 	if isService(cmd) { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()

@@ -13,7 +13,8 @@ import (
 	"ringbin/node/backup"
 )
 
-// nodeConfig is the configuration of the node on this machine: the file of --config, or else the packaged one.
+// nodeConfig is the configuration of the node on this machine: the file of --config, the packaged one, or else
+// the options of the container's node.
 type nodeConfig struct {
 	path    string
 	options map[string]any
@@ -38,6 +39,9 @@ func readNodeConfig(cmd *cobra.Command) (nodeConfig, error) {
 	path := packagedConfigFor(cmd)
 	options, err := readConfigFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
+		if n := findContainerNode(); n != nil {
+			return n.configFor(cmd), nil
+		}
 		err = nil
 	}
 	return nodeConfig{path: path, options: options}, err

@@ -53,7 +53,7 @@ func newRootCommand(s streams) *cobra.Command {
 	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
 	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(), benchCommand())
 	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
-	root.AddCommand(versionCommand(), manCommand())
+	root.AddCommand(versionCommand(), manCommand(), healthcheckCommand())
 	adaptToLocalNode(root)
 	finishCommandTree(root)
 	addUsageHints(root)

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/datadir"
+	"ringbin/node/health"
+	"ringbin/storage"
+)
+
+// imageVolumeVariable is set by the Dockerfile, to the path of the volume. The image cannot use the variables of the
+// options for its defaults, because they would override a mounted configuration file.
+const imageVolumeVariable = "RINGBIN_IMAGE_VOLUME"
+
+// imageHTTP is the address that a published port can reach.
+const imageHTTP = "0.0.0.0:8080"
+
+func imageVolume() string { return os.Getenv(imageVolumeVariable) }
+
+// inImage reports whether the program runs in a container of ringbin's image.
+func inImage() bool { return imageVolume() != "" }
+
+// withImageCommand puts "serve" before a command line that has only options, because any argument of "docker run"
+// replaces the image's whole command.
+func withImageCommand(root *cobra.Command, args []string) []string {
+	if !inImage() || len(args) == 0 || !strings.HasPrefix(args[0], "-") {
+		return args
+	}
+	if args[0] == "-h" || args[0] == "--help" || slices.Contains(args, "--version") {
+		return args
+	}
+
+	// Cobra would take the value in "--plain-http --name backup" for a command, so the flags of serve decide.
+	probe := serveCommand()
+	probe.Flags().AddFlagSet(newRootCommand(streams{}).PersistentFlags())
+	hasOnlyOptions := probe.ParseFlags(args) == nil && probe.Flags().NArg() == 0
+	if named, _, _ := root.Find(args); named != root && !hasOnlyOptions {
+		return args
+	}
+	return append([]string{"serve"}, args...)
+}
+
+// imageDefaults returns the defaults of serve in the image.
+//
+// Only options that 1.3.0 lacks can open the port, so that an upgrade exposes no existing container, whatever its volume
+// holds. The port opens only with auto-init, which holds requests back until the server has an owner.
+func imageDefaults(serve *cobra.Command, volume string) map[string]any {
+	autoInit := isFlagTrue(serve, "plain-http") && !hasOtherNodes(serve)
+	if serve.Flags().Changed("auto-init") {
+		autoInit = isFlagTrue(serve, "auto-init")
+	}
+	hasTransport := isFlagTrue(serve, "plain-http") || isFlagTrue(serve, "behind-tls") || flagText(serve, "tls-cert") != ""
+
+	defaults := map[string]any{"data-dir": volume}
+	if autoInit {
+		defaults["auto-init"] = true
+	}
+	if autoInit && hasTransport {
+		defaults["http"] = imageHTTP
+	}
+	return defaults
+}
+
+func hasOtherNodes(serve *cobra.Command) bool {
+	return len(listOption(serve, "join")) > 0 || len(listOption(serve, "other-site")) > 0
+}
+
+// applyImageDefaults is the source of options with the lowest precedence.
+func applyImageDefaults(cmd *cobra.Command) error {
+	switch {
+	case !inImage():
+		return nil
+	case cmd.CommandPath() == "ringbin serve":
+		return applyOptionSource(cmd, imageDefaults(cmd, imageVolume()), func(option string) string { return "the image's default for " + option })
+	}
+	return setDefaultURLFromContainer(cmd)
+}
+
+// adviseForContainer replaces the advice about an unusable data directory with advice for the host. There, the path and
+// even the user's id can mean something else, so the command that it names runs in a container, too.
+func adviseForContainer(cmd *cobra.Command, err error) error {
+	dir := flagText(cmd, "data-dir")
+	if !inImage() || dir == "" || storage.CodeOf(err) != "data_dir_access" || !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+
+	existing := nearestExisting(resolvedPath(dir))
+	mountPoint := existing
+	if strings.HasPrefix(existing+"/", imageVolume()+"/") {
+		mountPoint = imageVolume()
+	} else if existing != resolvedPath(dir) {
+		return exitcode.Attach(exitcode.ForError(err), fmt.Errorf("data directory %s cannot be created by the container's user: mount a volume at that path", dir))
+	}
+
+	text := fmt.Sprintf(`data directory %s is not writable for the container's user %d. On the host, run `+
+		`"docker run --rm --user 0 -v SOURCE:%s --entrypoint chown IMAGE -R %[2]d:%[4]d %[5]s", with this container's image and the volume or directory that it mounts there`,
+		dir, os.Getuid(), health.ShellQuote(mountPoint), os.Getgid(), health.ShellQuote(existing))
+	if owner := datadir.OwnerOf(existing); !owner.IsRoot() && owner.UID != os.Getuid() {
+		text += fmt.Sprintf(`. To keep the present owner instead, start the container with "--user %d:%d"`, owner.UID, owner.GID)
+	}
+	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
+}

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/node/datadir"
+)
+
+// containerNode is the node that runs in this container. A command in "docker exec" does not inherit the node's flags,
+// so it reads them from /proc. That needs no writable directory, and finds nothing once the node has stopped.
+type containerNode struct {
+	serve   *cobra.Command // holds the node's options
+	workDir string
+}
+
+// findContainerNode returns nil outside the image, and in a container that runs no node.
+func findContainerNode() *containerNode {
+	if !inImage() {
+		return nil
+	}
+	return findNodeProcess(os.DirFS("/proc"))
+}
+
+// findNodeProcess returns the node with the lowest process id among those that have the root file system of this process.
+func findNodeProcess(proc fs.FS) *containerNode {
+	entries, _ := fs.ReadDir(proc, ".") // without /proc, no node is found
+	var pids []int
+	for _, entry := range entries {
+		if pid, err := strconv.Atoi(entry.Name()); err == nil {
+			pids = append(pids, pid)
+		}
+	}
+	slices.Sort(pids)
+
+	for _, pid := range pids {
+		if n := readNodeProcess(proc, strconv.Itoa(pid)); n != nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// readNodeProcess returns nil unless a process is a node of this container whose options can be read.
+func readNodeProcess(proc fs.FS, pid string) *containerNode {
+	args := readProcessList(proc, pid+"/cmdline")
+	if len(args) == 0 || filepath.Base(args[0]) != "ringbin" || firstMount(proc, pid) != firstMount(proc, "self") {
+		return nil
+	}
+
+	root := newRootCommand(streams{out: io.Discard, err: io.Discard})
+	serve, flags, err := root.Find(withImageCommand(root, args[1:]))
+	if err != nil || serve.CommandPath() != "ringbin serve" || serve.ParseFlags(flags) != nil {
+		return nil
+	}
+
+	// Another user can read neither of these, but "docker exec" starts with the same values.
+	workDir, _ := fs.ReadLink(proc, pid+"/cwd")
+	environment := readProcessList(proc, pid+"/environ")
+	if environment == nil {
+		environment = os.Environ()
+	}
+
+	n := &containerNode{serve: serve, workDir: workDir}
+	if n.mergeOptions(environment) != nil {
+		return nil
+	}
+	return n
+}
+
+func readProcessList(proc fs.FS, name string) []string {
+	text, err := fs.ReadFile(proc, name)
+	if err != nil {
+		return nil
+	}
+	return strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00")
+}
+
+// firstMount tells containers apart that share their process ids, because a mount's id is unique on the machine.
+func firstMount(proc fs.FS, pid string) string {
+	table, _ := fs.ReadFile(proc, pid+"/mountinfo") // a process that has exited matches no other
+	id, _, _ := strings.Cut(string(table), " ")
+	return id
+}
+
+// mergeOptions completes the node's flags as the node has done.
+func (n *containerNode) mergeOptions(environment []string) (err error) {
+	lookup := func(name string) (string, bool) {
+		for _, variable := range environment {
+			if value, ok := strings.CutPrefix(variable, name+"="); ok {
+				return value, true
+			}
+		}
+		return "", false
+	}
+
+	var file map[string]any
+	inEnvironment, _ := lookup(envName("config"))
+	if path := n.absolute(cmp.Or(n.option("config"), inEnvironment)); path != "" {
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			return fmt.Errorf("%s cannot be read again", path)
+		}
+		if file, err = readConfigFile(path); err != nil {
+			return err
+		}
+	}
+
+	if err := applyEnvAndConfig(n.serve, file, lookup); err != nil {
+		return err
+	}
+	return applyImageDefaults(n.serve)
+}
+
+func (n *containerNode) option(name string) string { return flagText(n.serve, name) }
+
+func (n *containerNode) absolute(path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(n.workDir, path)
+}
+
+func (n *containerNode) dataDir() string { return n.absolute(n.option("data-dir")) }
+
+func (n *containerNode) publicURLs() []string {
+	if n.option("tls-cert") != "" {
+		return urlsOfListener("https://", n.option("http"))
+	}
+	return urlsOfListener("http://", n.option("http"))
+}
+
+// urls returns the URLs that certainly lead to the node, those of the admin port first.
+func (n *containerNode) urls() []string {
+	urls := urlsOfListener("http://", n.option("admin"))
+	if datadir.PeekIdentity(n.dataDir()).Format == datadir.FormatStandby { // it leaves the public port to others
+		return urls
+	}
+	return append(urls, n.publicURLs()...)
+}
+
+func urlsOfListener(scheme, address string) []string {
+	_, port, err := net.SplitHostPort(address)
+	if err != nil || port == "0" {
+		return nil
+	}
+
+	urls := []string{scheme + dialableAddress(address)}
+	if isWildcard := dialableAddress(address) != address; isWildcard {
+		urls = append(urls, scheme+"localhost:"+port)
+	}
+	return urls
+}
+
+// servesAll reports whether a command with these URLs may use the node's secret. A loopback address is not enough,
+// because the container may share its network with other servers.
+func (n *containerNode) servesAll(urls []string) bool {
+	own := n.urls()
+	return !slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(own, strings.TrimRight(u, "/")) })
+}
+
+// configFor returns the node's options that other commands use. It has the secret only if cmd contacts no other server.
+func (n *containerNode) configFor(cmd *cobra.Command) nodeConfig {
+	options := map[string]any{"data-dir": n.dataDir(), "admin": n.option("admin")}
+	for _, name := range []string{"http", "tls-cert", "backup-to", "backup-region", "backup-key-file", "backup-credentials-file", "backup-ca-file"} {
+		if value := n.option(name); value != "" {
+			options[name] = value
+		}
+	}
+
+	switch {
+	case !n.servesAll(listOption(cmd, "url")):
+	case n.option("cluster-secret") != "":
+		options["cluster-secret"] = n.option("cluster-secret")
+	default:
+		options["cluster-secret-file"] = cmp.Or(n.absolute(n.option("cluster-secret-file")), filepath.Join(n.dataDir(), datadir.SecretFile))
+	}
+	return nodeConfig{path: "the options of the container's node", options: options}
+}
+
+// setDefaultURLFromContainer points a command at the container's node if the usual default would miss it.
+func setDefaultURLFromContainer(cmd *cobra.Command) error {
+	urls := append(listOption(cmd, "url"), listOption(cmd, "admin-url")...)
+	if len(urls) == 0 {
+		return nil
+	}
+
+	n := findContainerNode()
+	if n == nil || n.servesAll(urls) {
+		return nil
+	}
+	return setDefaultURLFromNodeConfig(cmd, n.configFor(cmd).options)
+}
+
+// useContainerSecret gives a command without a credential the secret of the container's node, if it may have it.
+func (o *clientOptions) useContainerSecret() error {
+	if !inImage() || o.adminToken+o.adminTokenFile+o.secret+o.secretFile != "" {
+		return nil
+	}
+
+	if n := findContainerNode(); n != nil {
+		if err := n.configFor(o.cmd).apply(o.cmd, []string{"cluster-secret", "cluster-secret-file"}); err != nil {
+			return err
+		}
+		return o.awaitGeneratedSecret()
+	}
+
+	inVolume := filepath.Join(imageVolume(), datadir.SecretFile)
+	if _, err := os.Stat(inVolume); err == nil && o.cmd.Flags().Lookup("url") == nil { // the command sends nothing
+		o.secretFile = inVolume
+	}
+	return nil
+}
