@@ -28,6 +28,8 @@ import (
 // page.
 var leftOut = []struct{ page, begins, why string }{
 	{"README.md", "make dev", "startDev stands for it"},
+	{"README.md", "docker build", "TestContainerGuide in testcluster/containers runs them"},
+	{"docs/start/container.md", "", "TestContainerGuide in testcluster/containers runs them, and fails if it leaves one out"},
 	{"docs/start/cluster.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
 	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
 	{standbyPage, "ringbin bucket import", "it needs lost writes, which TestStandbySwitchesAndReturns has"},
