@@ -28,6 +28,9 @@ func IsOwnName(name string) bool {
 	return name == IdentityFile || name == SecretFile || slices.Contains(managedNames, name)
 }
 
+// NestedFolder is the data directory within a volume whose other folders stand for buckets, as they do for MinIO.
+const NestedFolder = ".ringbin"
+
 const (
 	minioFolder    = ".minio.sys"
 	lostAndFound   = "lost+found"
@@ -37,27 +40,45 @@ const (
 // CheckFirstUse returns an error if a directory that is new to ringbin belongs to MinIO, or has files where ringbin
 // keeps its own. It changes nothing. Other files, such as a configuration file, are allowed and never touched.
 func CheckFirstUse(fs vfs.FS, path string) error {
-	refuse := func(format string, args ...any) error {
-		return &storage.Error{Op: "datadir.CheckFirstUse", Kind: storage.KindConflict, Text: fmt.Sprintf(format, args...)}
-	}
 	d := &Dir{fs: fs, path: path}
 	if d.Exists(IdentityFile) {
 		return nil
 	}
-	if d.Exists(minioFolder) {
-		return refuse(`data directory %s is a MinIO volume (it contains %s), which ringbin cannot read: `+
-			`use an empty directory, and copy the buckets from the running MinIO server with "ringbin bucket import"`, path, minioFolder)
-	}
-
-	wasUsedByNode := slices.ContainsFunc([]string{Meta, Blobs, Logs}, d.hasDatabase)
+	wasUsedByNode := slices.ContainsFunc([]string{Meta, Blobs, Logs}, d.hasDatabase) && !d.Exists(minioFolder)
 	if wasUsedByNode {
 		return nil
 	}
+
+	if err := CheckNotMinIO(fs, path); err != nil {
+		return err
+	}
+	if d.Exists(fs.PathJoin(NestedFolder, IdentityFile)) {
+		return firstUseError("%s has the data of a node that took MinIO's place: use --data-dir %s, or an empty directory", path, d.Path(NestedFolder))
+	}
 	if i := slices.IndexFunc(managedNames, d.isOccupied); i >= 0 {
-		return refuse("data directory %s is not empty: it has no %s, and ringbin would overwrite %s. Use an empty directory, or move that elsewhere",
+		return firstUseError("data directory %s is not empty: it has no %s, and ringbin would overwrite %s. Use an empty directory, or move that elsewhere",
 			path, IdentityFile, d.Path(managedNames[i]))
 	}
 	return nil
+}
+
+// CheckNotMinIO returns an error if a directory is a drive of MinIO, has one as a folder, or is a folder of one. A node
+// would close such a directory to MinIO's user, or appear as a bucket.
+func CheckNotMinIO(fs vfs.FS, path string) error {
+	names, _ := fs.List(path) // the first write reports the error
+	for _, name := range append([]string{".", ".."}, names...) {
+		marker := fs.PathJoin(path, name, minioFolder)
+		if _, err := fs.Stat(marker); err == nil {
+			return firstUseError(`%s is a MinIO volume (it contains %s), which ringbin cannot read, so nothing was changed. `+
+				`Give ringbin a new volume or directory, start MinIO on this one again, and copy the buckets with "ringbin bucket import" (docs/use/migration.md)`,
+				fs.PathDir(marker), minioFolder)
+		}
+	}
+	return nil
+}
+
+func firstUseError(format string, args ...any) error {
+	return &storage.Error{Op: "datadir.CheckFirstUse", Kind: storage.KindConflict, Text: fmt.Sprintf(format, args...)}
 }
 
 // isOccupied reports whether an entry may have content. An empty folder has none, even if it is the root of a volume.
