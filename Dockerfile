@@ -26,6 +26,26 @@ COPY --from=build /src/bin/ringbin /usr/local/bin/ringbin
 # Selects the program's defaults for containers, which flags, variables and files all override.
 ENV RINGBIN_IMAGE_VOLUME=/data
 
+# Takes MinIO's place in a Compose file or a CI job: docker build --target minio
+FROM base AS minio
+# Health checks and setup scripts expect these clients in the server's container.
+RUN apt-get update \
+ && apt-get install -y --no-install-recommends ca-certificates curl minio-client wget \
+ && rm -rf /var/lib/apt/lists/*
+# Under MinIO's names, the program translates MinIO's command line and variables.
+RUN ln -s minio-client /usr/bin/mc \
+ && ln -s /usr/local/bin/ringbin /usr/bin/minio \
+ && ln -s /usr/local/bin/ringbin /usr/bin/docker-entrypoint.sh \
+ && install -d -m 0777 -o ringbin -g ringbin /data /bitnami/minio/data /backup
+ENV MC_CONFIG_DIR=/tmp/.mc MC_UPDATE=off
+VOLUME /data
+# Only the S3 port, as in MinIO's image, because proxies and CI runners choose a port by this list.
+EXPOSE 9000
+HEALTHCHECK --interval=5s --timeout=15s --start-period=10m CMD ["ringbin", "healthcheck"]
+# It starts as root, because volumes for MinIO belong to root, and then changes its user.
+ENTRYPOINT ["minio"]
+CMD []
+
 # The last stage is the default target.
 FROM base AS ringbin
 # A new named volume takes this mode, so that it works with any --user. A node that owns /data closes it to others.

@@ -23,6 +23,9 @@ type InitConfig struct {
 	// Auto generates keys into the data directory unless an S3 key is given. With it, not even an unfinished upgrade
 	// lets the node serve clients before the account exists.
 	Auto bool
+	// Maintain, if set, runs at every start with the id of the first account, until ctx ends at the latest. Requests
+	// wait until it calls ready. It runs again after a temporary error, and any other error stops the node.
+	Maintain func(ctx context.Context, s *Service, account string, ready func()) error
 }
 
 func (c InitConfig) isSet() bool {
@@ -125,7 +128,9 @@ const initWait = 10 * time.Second
 // unknown, and the server would accept anonymous uploads. The error is KindUnavailable.
 func AwaitInit(ctx context.Context, s *Service) error {
 	for began := time.Now(); s.n.logCheck.AwaitsInit(); time.Sleep(initRetryPause / 4) {
-		if isNew, err := s.n.IsClusterNew(); err != nil || !isNew {
+		isNew, err := s.n.IsClusterNew()
+		keysMayChange := isNew || s.n.cfg.Init.Maintain != nil
+		if err != nil || !keysMayChange {
 			return err
 		}
 		if ctx.Err() != nil || time.Since(began) > initWait {
@@ -141,11 +146,46 @@ const initRetryPause = 200 * time.Millisecond
 // initFromOptions applies Config.Init, and retries until the cluster has accepted or refused it. Until then the node is
 // not ready, so a client that waits for readiness can use the key and the buckets immediately.
 func (n *Node) initFromOptions(ctx context.Context) {
-	defer func() {
+	ready := func() {
 		if ctx.Err() == nil { // requests that wait while the node stops must not reach a new cluster
 			n.logCheck.SetAwaitsInit(false)
 		}
-	}()
+	}
+
+	n.createFirstAccount(ctx)
+	if n.cfg.Init.Maintain == nil {
+		ready()
+		return
+	}
+
+	for ctx.Err() == nil {
+		err := n.maintainFirstAccount(ctx, ready)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if kind := storage.KindOf(err); kind != storage.KindUnavailable && kind != storage.KindUnknown {
+			n.faults.RecordFatal("can't update the first account", err)
+			return
+		}
+		time.Sleep(initRetryPause)
+	}
+}
+
+func (n *Node) maintainFirstAccount(ctx context.Context, ready func()) error {
+	if err := n.CatchUp(ctx); err != nil {
+		return err
+	}
+	first, err := n.fsm.InitState()
+	if err != nil {
+		return err
+	}
+	if first.Account == "" {
+		return errors.New(`the cluster was not set up by "ringbin init" or the init options: start it with "ringbin serve"`)
+	}
+	return n.cfg.Init.Maintain(ctx, n.service, first.Account, ready)
+}
+
+func (n *Node) createFirstAccount(ctx context.Context) {
 	for {
 		done, err := n.applyInitOptions(ctx)
 		switch code := storage.CodeOf(err); {
@@ -157,6 +197,8 @@ func (n *Node) initFromOptions(ctx context.Context) {
 			for _, warning := range done.Warnings {
 				n.logger.Warn("the server is not completely private", "why", warning)
 			}
+			return
+		case code == meta.CodeAlreadyInitialized && n.cfg.Init.Maintain != nil:
 			return
 		case code == meta.CodeAlreadyInitialized:
 			n.logger.Warn("the init options are ignored, because the cluster was initialized with other values or has had accounts: " +

@@ -35,8 +35,10 @@ func loadInitOptions(c *node.InitConfig) (err error) {
 		c.Buckets[i] = strings.TrimSpace(name)
 	}
 	c.Buckets = slices.DeleteFunc(c.Buckets, func(name string) bool { return name == "" })
-	c.Secret, err = secretOrFile(c.Secret, "init-secret-file", c.SecretFile)
-	return err
+	if c.Secret, err = secretOrFile(c.Secret, "init-secret-file", c.SecretFile); err != nil {
+		return err
+	}
+	return loadMinIODeclaration(c)
 }
 
 // checkAutoInit refuses to generate keys in a cluster, where each node would save others, and only one set would work.

@@ -29,6 +29,10 @@ var version string
 const lastLineWait = 500 * time.Millisecond
 
 func main() {
+	if code, called := runIfCalledAsMinIO(os.Stdout, os.Stderr, os.Args); called {
+		os.Exit(code)
+	}
+
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	ctx := watchdog.Start(context.Background(), signals, exitWithin, forceExit)

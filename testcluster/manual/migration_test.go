@@ -66,7 +66,10 @@ func TestMigrationPage(t *testing.T) {
 	ofOld := strings.NewReplacer("https://old.example", old.translate("http://127.0.0.1:8080"), "EGjU9ROd", strings.TrimSpace(paste))
 	var steps []step
 	for _, b := range blocks(t, "docs/use/migration.md") {
-		steps = append(steps, b.steps()...)
+		needsEngine := b.language == "yaml" || strings.HasPrefix(b.text, "docker ") // TestImportFromMinIOWithCompose runs these
+		if !needsEngine {
+			steps = append(steps, b.steps()...)
+		}
 	}
 	tryAll(t, steps, func(step) []*shell { return []*shell{reader.shell} }, func(text string) string { return ofOld.Replace(reader.translate(text)) })
 }

@@ -1,0 +1,15 @@
+//go:build !linux
+
+package main
+
+import (
+	"io"
+
+	"ringbin/node"
+)
+
+// Only the Linux image takes MinIO's place.
+
+func runIfCalledAsMinIO(io.Writer, io.Writer, []string) (code int, called bool) { return 0, false }
+
+func loadMinIODeclaration(*node.InitConfig) error { return nil }
