@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"regexp"
 	"syscall"
@@ -21,8 +20,12 @@ func explainFileError(err error) error {
 	if step == "" || !internalFaultLabel.MatchString(line) {
 		return err
 	}
-	cause := internalFaultLabel.ReplaceAllString(line, "")
-	return exitcode.Attach(exitcode.ForError(err), fmt.Errorf("%s: %s", cause, step))
+
+	line = internalFaultLabel.ReplaceAllString(line, "")
+	if e, ok := errors.AsType[*storage.Error](err); !ok || e.Text == "" { // a text has its own advice
+		line += ": " + step
+	}
+	return exitcode.Attach(exitcode.ForError(err), errors.New(line))
 }
 
 // nextStepForFile returns "" unless the user can remove the cause of an error.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -89,6 +90,15 @@ func (f *fsck) addProblem(format string, args ...any) {
 	}
 }
 
+// addOpenFailure reports a store that cannot be opened. A missing permission must not look like damage.
+func (f *fsck) addOpenFailure(store string, err error) {
+	if at, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(at, fs.ErrPermission) {
+		f.addProblem("%s: %v, so it was not checked: run the command as root", store, at)
+		return
+	}
+	f.addProblem("%s: %v", store, err)
+}
+
 func (f *fsck) run(ctx context.Context) error {
 	f.checkIdentity()
 	f.report.Log = cluster.CheckLog(f.d.Path(datadir.Raft), meta.CheckEntry, func(p string) { f.addProblem("%s", p) })
@@ -131,7 +141,7 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 		OnHalt: func(err error) { f.addProblem("metadata: %v", err) },
 	})
 	if err != nil {
-		f.addProblem("metadata: %v", err)
+		f.addOpenFailure("metadata", err)
 		return nil, nil // the problem was reported
 	}
 	if err := fsm.Check(ctx, func(p string) { f.addProblem("%s", p) }); err != nil {
@@ -172,7 +182,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
 	if err != nil {
-		f.addProblem("blob store: %v", err)
+		f.addOpenFailure("blob store", err)
 		return nil
 	}
 	err = f.checkListedBlobs(ctx, store, fsm)
