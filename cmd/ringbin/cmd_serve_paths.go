@@ -75,9 +75,10 @@ func inOption(name string, err error) error {
 // pathTestWait limits the test of paths at the start, because a failed drive or a network mount can hang.
 const pathTestWait = 5 * time.Second
 
-// reportStarted tells systemd that the ports are open. It does not wait for a quorum, because the other nodes may
-// start later. A system call cannot be cancelled, so nothing waits for a test that hangs.
+// reportStarted logs unsuitable paths, and tells systemd that the ports are open. It does not wait for a quorum, because
+// the other nodes may start later. A system call cannot be cancelled, so nothing waits for a test that hangs.
 func reportStarted(ctx context.Context, cfg node.Config) {
+	go logDisposablePaths(cfg)
 	if !systemd.IsStarting() {
 		return
 	}

@@ -75,6 +75,7 @@ func adaptToLocalNode(cmd *cobra.Command) {
 			return err
 		}
 		warnIfUnmounted(cmd, args)
+		warnIfDisposable(cmd, args)
 		return runForService(cmd, args, run)
 	}
 }

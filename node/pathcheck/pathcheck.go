@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -55,6 +56,14 @@ func Lasting(path string) error {
 		return fmt.Errorf("%s is in the service's private temporary directory (PrivateTmp=), which every restart erases: choose another directory", path)
 	case m.kind == "tmpfs" && !m.isHidden() && os.Getenv("CREDENTIALS_DIRECTORY") != "":
 		return fmt.Errorf("%s is in memory (tmpfs), so a restart of the machine erases it: choose another directory", path)
+	}
+	return nil
+}
+
+// OutlivesContainer returns an error if a directory can be lost when this process's container is replaced.
+func OutlivesContainer(path string) error {
+	if place := mountOf(path).disposablePlace(); place != "" {
+		return fmt.Errorf("%s is in %s, which can be lost with the container: use a named volume or a bind mount", path, place)
 	}
 	return nil
 }
@@ -122,6 +131,24 @@ type mount struct {
 func (m mount) isPrivateTemporary() bool { return strings.Contains(m.root, "/systemd-private-") }
 
 func (m mount) isHidden() bool { return strings.Contains(m.root, "/inaccessible/") }
+
+// anonymousVolume matches the directory of a volume for which Docker or Podman has drawn a name.
+var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}/_data$`)
+
+// disposablePlace describes a mount that belongs to one container or pod, and returns "" for any other.
+func (m mount) disposablePlace() string {
+	switch {
+	case m.point == "/":
+		return "the container's writable layer"
+	case m.kind == "tmpfs" && m.root == "/": // with another root, it is a directory of the host
+		return "memory (tmpfs)"
+	case anonymousVolume.MatchString(m.root):
+		return "an anonymous volume"
+	case strings.Contains(m.root, "/kubernetes.io~empty-dir/"):
+		return "an emptyDir volume"
+	}
+	return ""
+}
 
 // explain returns nil unless the service's unit is the cause of an error.
 func (m mount) explain(path string, err error) error {

@@ -51,3 +51,26 @@ func TestOwnerIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestDisposableMountsOfAContainer(t *testing.T) {
+	t.Parallel()
+	mounts := `1 0 0:9 / / rw - overlay overlay rw
+2 1 8:1 /var/lib/docker/volumes/ringbin/_data /data rw - ext4 /dev/sda1 rw
+3 1 8:1 /var/lib/docker/volumes/` + strings.Repeat("0f", 32) + `/_data /unnamed rw - ext4 /dev/sda1 rw
+4 1 8:2 / /disk rw - ext4 /dev/sdb1 rw
+5 1 0:5 / /tmp rw - tmpfs tmpfs rw
+6 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/a /pod rw - ext4 /dev/sda1 rw
+`
+	for path, want := range map[string]string{
+		"/data/backup": "",
+		"/disk":        "",
+		"/data2":       "the container's writable layer",
+		"/unnamed":     "an anonymous volume",
+		"/tmp/backup":  "memory (tmpfs)",
+		"/pod":         "an emptyDir volume",
+	} {
+		if got := findMount(mounts, path).disposablePlace(); got != want {
+			t.Errorf("%s: %q, want %q", path, got, want)
+		}
+	}
+}
