@@ -60,9 +60,7 @@ func TestThreeMachines(t *testing.T) {
 	for _, m := range all {
 		m.must("/usr/share/ringbin/setup.sh") // packages run it
 		if !founds(m) {                       // the others get their names from the manual
-			for _, h := range all {
-				m.must("echo " + h.addr + " " + h.name + " >>/etc/hosts")
-			}
+			m.learnNames(all)
 		}
 	}
 	typePagesWithCopies(t, all, machinePages...)
@@ -83,7 +81,7 @@ func needMachines(t *testing.T, programs ...string) {
 	if os.Getenv("RINGBIN_MACHINES") == "" {
 		t.Skip("make try-cluster runs this")
 	}
-	lacks := exec.CommandContext(t.Context(), "sh", append([]string{"cmd/ringbin/package/try/lacks.sh", "bash"}, programs...)...)
+	lacks := exec.CommandContext(t.Context(), "sh", append([]string{"cmd/ringbin/package/try/lacks.sh", "bash", "ss"}, programs...)...)
 	lacks.Dir = root
 	if out, err := lacks.CombinedOutput(); err != nil || len(out) > 0 {
 		t.Skipf("left out: %s", out)
@@ -213,7 +211,7 @@ func startMachinesWith(t *testing.T, files string, some []machine) []machine {
 		must("-n", ns, "link", "set", "eth0", "up")
 		name, _, _ := strings.Cut(h.name, ".")
 		cmd := exec.Command("ip", "netns", "exec", ns, "unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child",
-			"sh", "cmd/ringbin/package/try/root.sh", work, "machine", strings.ReplaceAll(name, " ", "-"))
+			"sh", "cmd/ringbin/package/try/root.sh", work, strings.ReplaceAll(name, " ", "-"))
 		cmd.Dir = root
 		scripts := filepath.Join(work, "shared", fmt.Sprintf("scripts-%d", i))
 		if err := os.Mkdir(scripts, 0o700); err != nil {
@@ -294,11 +292,16 @@ func startInstalledMachines(t *testing.T, some []machine) []machine {
 func installOn(all []machine) []machine {
 	for _, m := range all {
 		m.must("/usr/share/ringbin/setup.sh")
-		for _, h := range all {
-			m.must("echo " + h.addr + " " + h.name + " >>/etc/hosts")
-		}
+		m.learnNames(all)
 	}
 	return all
+}
+
+func (m machine) learnNames(all []machine) {
+	m.t.Helper()
+	for _, h := range all {
+		m.must("echo " + h.addr + " " + h.name + " >>/etc/hosts")
+	}
 }
 
 func TestMinimalClusterOnMachines(t *testing.T) {

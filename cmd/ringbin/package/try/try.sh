@@ -1,58 +1,21 @@
 #!/bin/sh
-# try.sh runs the commands of docs/start/install.md, and the first upload of single-node.md. They run as root, in root directories
-# that have this machine's programs, nothing of the project, and no network but loopback. A command that can't run
-# there is named with the reason.
+# try.sh runs the tests that install the files of dist/ on machines with systemd. It builds those files if they are
+# missing, and the package of 1.3.0, from which the tests upgrade.
 set -eu
-page=docs/start/install.md
-here=cmd/ringbin/package/try
 
 left_out() {
 	echo "left out: $1"
 	exit 0
 }
-lacks=$(sh $here/lacks.sh dpkg)
+lacks=$(testcluster/internal/box/box.sh lacks systemd)
 [ -z "$lacks" ] || left_out "$lacks"
-[ "$(dpkg --print-architecture)" = amd64 ] || left_out "the page has the commands for amd64"
-! command -v ringbin >/dev/null || left_out "ringbin is installed on this machine"
+[ "$(uname -m)" = x86_64 ] || left_out "docs/start/install.md has the commands for amd64"
 
-# commands prints the commands of the sections that are given: their indented lines.
-commands() {
-	for section in "$@"; do
-		awk -v section="## $section" '/^## / { on = $0 == section } on && /^    / { print substr($0, 5) }' $page
-	done
-}
-
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-trap 'exit 130' INT TERM
-grep -qs '_amd64.deb$' dist/SHA256SUMS || ${MAKE:-make} dist
+export TARGETS=linux/amd64
+grep -qs '_amd64.deb$' dist/SHA256SUMS || ${MAKE:-make} dist IMAGES=
 (cd dist && sha256sum --quiet --check SHA256SUMS)
 
-# run DIRECTORY SECTION... runs sections in a new root directory. They begin in a directory below
-# /srv, which has the files of make dist in dist and a clone of the project in ringbin.
-run() {
-	directory=$1
-	shift
-	commands "$@" >"$work/commands"
-	cat "$work/commands" >>"$work/all"
-	unshare --mount --net --pid --fork sh $here/root.sh "$work" "$directory"
-}
-run dist Package "Upgrade and removal"
-run dist Archive
-# A plain "go install" has no build tags, so it needs modules that no make target has downloaded.
-GOFLAGS= ${GO:-go} list -deps ./cmd/ringbin >/dev/null
-run ringbin Source Container
-if [ "$(wc -l <"$work/all")" != "$(grep -c '^    ' $page)" ]; then
-	echo "$page has commands in a section that $here/try.sh does not run" >&2
-	exit 1
-fi
-
-# The guide continues where the installation ends. sed drops its comments and joins its continued lines.
-page=docs/start/single-node.md
-{
-	echo 'sudo dpkg -i ringbin_*_amd64.deb'
-	echo 'sudo systemctl enable --now ringbin'
-	echo 'sudo ringbin init'
-	commands "Store an object" | sed -e '/^#/d' -e :a -e '/\\$/N; s/\\\n *//; ta'
-} >"$work/commands"
-unshare --mount --net --pid --fork sh $here/root.sh "$work" dist
+exec sh testcluster/release/with-release.sh 0b7e62e4 sh -ec '
+	(cd "$RINGBIN_RELEASE_SOURCE" && VERSION= PACKAGES=deb sh cmd/ringbin/package/dist.sh)
+	export RINGBIN_RELEASE_DIST="$RINGBIN_RELEASE_SOURCE/dist"
+	"${GO:-go}" test -vet=off -count=1 -v -timeout 120m -run "UnderSystemd$" ./testcluster/manual'
