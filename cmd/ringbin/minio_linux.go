@@ -83,6 +83,9 @@ func startAsMinIO(stderr io.Writer, args []string) error {
 	if err := dropRoot(log, plan.Volume, dataDir); err != nil {
 		return err
 	}
+	if err := checkVolumeWritable(dataDir); err != nil {
+		return err
+	}
 	return execNode(plan, dataDir)
 }
 

@@ -124,7 +124,7 @@ func (m *minioNode) applyKeyAndOrigins(ctx context.Context) error {
 		m.s.Logger().Warn("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD are not set, so the existing keys stay, and MinIO's default credentials do not work")
 		return nil
 	case !key.works:
-		m.s.Logger().Warn("the root credentials have changed: replacing the root key")
+		m.s.Logger().Warn("replacing the root key, because the stored one does not match the variables")
 	}
 	return m.replaceRootKey(ctx, keys, key.needsCreation())
 }

@@ -98,6 +98,16 @@ func prepareForUser(volume, dataDir string) (datadir.Owner, error) {
 	return owner, err
 }
 
+// checkVolumeWritable gives advice for MinIO's directory. The node's own would ask for a volume at the nested one.
+func checkVolumeWritable(dataDir string) error {
+	dir := nearestExisting(dataDir)
+	if err := unix.Access(dir, unix.W_OK); err != nil {
+		return exitcode.Attach(exitcode.Denied, fmt.Errorf("user %d cannot write to %s, which belongs to user %d: %w. "+
+			"Mount a writable volume at the server's directory, and run the container as its owner", os.Geteuid(), dir, datadir.OwnerOf(dir).UID, err))
+	}
+	return nil
+}
+
 func mayChangeUser() bool {
 	const needed = 1<<unix.CAP_SETUID | 1<<unix.CAP_SETGID
 	var sets [2]unix.CapUserData

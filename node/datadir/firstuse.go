@@ -52,7 +52,7 @@ func CheckFirstUse(fs vfs.FS, path string) error {
 	if err := CheckNotMinIO(fs, path); err != nil {
 		return err
 	}
-	if d.Exists(fs.PathJoin(NestedFolder, IdentityFile)) {
+	if d.isOccupied(NestedFolder) { // its node.json may be closed to this user
 		return firstUseError("%s has the data of a node that took MinIO's place: use --data-dir %s, or an empty directory", path, d.Path(NestedFolder))
 	}
 	if i := slices.IndexFunc(managedNames, d.isOccupied); i >= 0 {
