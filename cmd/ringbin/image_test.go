@@ -1,6 +1,8 @@
 package main
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,5 +96,26 @@ func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
 		if _, got := config.options["cluster-secret-file"]; got != tt.want {
 			t.Errorf("%+v: the command gets %v", tt, config.options)
 		}
+	}
+}
+
+func TestImageHealthCheck(t *testing.T) {
+	t.Setenv(imageVolumeVariable, t.TempDir())
+	for _, tt := range []struct {
+		args    string
+		status  int
+		healthy bool
+	}{
+		{"serve", http.StatusOK, true},
+		{"serve", http.StatusServiceUnavailable, false},
+		{"serve --join n2", http.StatusServiceUnavailable, true},
+	} {
+		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(tt.status) }))
+		n := findNodeProcess(processTable("100", "ringbin "+tt.args+" --admin= --tls-cert cert.pem --http "+server.Listener.Addr().String(), ""))
+
+		if err := n.checkHealth(t.Context()); (err == nil) != tt.healthy {
+			t.Errorf("%+v: got %v", tt, err)
+		}
+		server.Close()
 	}
 }
