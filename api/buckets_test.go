@@ -22,7 +22,8 @@ import (
 // caller returns the rights of a login.
 func (d *desk) caller(cookie string) accounts.Caller {
 	d.t.Helper()
-	c, err := d.n.Service().Accounts.Session(d.t.Context(), strings.TrimPrefix(cookie, "__Host-ringbin="))
+	_, session, _ := strings.Cut(cookie, "=")
+	c, err := d.n.Service().Accounts.Session(d.t.Context(), session)
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 const headerMax = 36 << 10
 
 // headerFitsLimit reports whether the URL and the headers of a request fit into headerMax. If they are too large,
-// it first removes all cookies except those of the site's logins. Otherwise other hosts
+// it first removes all cookies except the site's own. Otherwise other hosts
 // below the same domain could set so many cookies for this site that every request is refused.
 func headerFitsLimit(r *http.Request) bool {
 	fits := func() bool {

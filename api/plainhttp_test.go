@@ -77,7 +77,7 @@ func TestPlainHTTPLogins(t *testing.T) {
 	r.open("/admin/accounts/" + r.account)
 	r.do("log in as the operator", chromedp.SendKeys("#token", r.n.AdminToken()+"\r"))
 	r.sees("ann@example.com")
-	r.eval(`document.querySelector("button[value=invite]").click()`)
+	r.do("invite", chromedp.Click("form:has([value=invite]) button"))
 	r.sees(r.base + "/login/link?token=")
 	invitation := r.eval(`document.body.innerText.match(/\/login\/link\?token=\w+/)`)
 	logOut("/admin")
@@ -88,9 +88,8 @@ func TestPlainHTTPLogins(t *testing.T) {
 	r.sees("logged in as Ann")
 
 	r.open("/dashboard/account")
-	r.do("connect the provider", chromedp.Click(`form[action$="/connect"] button`))
-	r.until("the keys", `location.pathname === "/dashboard/keys"`)
-	logOut("/dashboard")
+	r.do("connect the provider", chromedp.Click("#connect"))
+	r.sees(unencrypted) // connecting closes the sessions of login links
 	r.do("log in through the provider", chromedp.Click("#provider"))
 	r.sees("logged in as Ann")
 
@@ -124,7 +123,8 @@ func TestPlainHTTPPageFunctions(t *testing.T) {
 	r.sees("Decryption in the browser requires HTTPS")
 	burning := r.compose(cookie, append(sealed, "burn", "1")...).header.Get("Location")
 	r.open(strings.TrimPrefix(burning, r.base) + key)
-	r.sees("Do not open this paste here")
+	r.sees("You cannot read this paste here")
+	r.until("no way to lose it", `document.querySelector("button.risky").disabled`)
 
 	r.logIn()
 	r.post("/dashboard/buckets", "do=create&name=photos", cookie)

@@ -73,7 +73,7 @@ func (r *reader) until(what, condition string) {
 			return
 		}
 		if ctx.Err() != nil || !strings.Contains(err.Error(), "ontext") && !strings.Contains(err.Error(), "navigat") { // the page went away: look in the next one
-			r.t.Fatalf("%s: %v", what, err)
+			r.t.Fatalf("%s: %v; the page shows %.1000q", what, err, r.eval(`document.body?.innerText`))
 		}
 	}
 }
@@ -282,16 +282,16 @@ var keyPage = regexp.MustCompile(`/dashboard/keys/key_[^"]+`)
 func TestDashboardFitsScreens(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	inspectAllPages(t, newReader(t))
+	inspectAllPages(t, newReader(t), browser.Screens)
 }
 
 func TestPlainHTTPShowsAllPages(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	inspectAllPages(t, newReader(t, withPlainHTTP))
+	inspectAllPages(t, newReader(t, withPlainHTTP), browser.Screens[:1])
 }
 
-func inspectAllPages(t *testing.T, r *reader) {
+func inspectAllPages(t *testing.T, r *reader, screens []browser.Screen) {
 	t.Helper()
 	bearer := []string{"Authorization", "Bearer " + r.keys["paste69"]}
 	for _, name := range []string{"ring.go", "notes-with-a-very-long-name-that-somebody-gave-to-a-file-about-nothing.md"} {
@@ -332,12 +332,12 @@ func inspectAllPages(t *testing.T, r *reader) {
 		"/dashboard/bins", bin, "/dashboard/buckets", "/dashboard/buckets/photos/settings", "/dashboard/buckets/photos?folder=2026/", "/dashboard/buckets/photos/file?key=2026/a+long+name+of+a+photo+from+the+garden.jpg", "/dashboard/buckets/photos/versions?folder=2026/", "/dashboard/keys", keyPage.FindString(r.get("/dashboard/keys", cookie).body), "/dashboard/money", "/dashboard/account", "/api_keys.php",
 		"/admin", "/admin/nodes/n0", "/admin/accounts", "/admin/accounts/" + r.account, "/admin/settings", "/admin/takedowns", "/admin/activity", "/admin/api_tokens", "/admin/api_logs",
 	}
-	inspectPages(t, r, pages)
+	inspectPages(t, r, screens, pages)
 }
 
-func inspectPages(t *testing.T, r *reader, pages []string) {
+func inspectPages(t *testing.T, r *reader, screens []browser.Screen, pages []string) {
 	t.Helper()
-	for i, s := range browser.Screens {
+	for i, s := range screens {
 		if i%3 != 0 && !browser.WantsAllScreens() {
 			continue
 		}

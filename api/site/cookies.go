@@ -36,9 +36,9 @@ func cookieName(r *http.Request, kind string) string {
 	return "ringbin-http" + (&url.URL{Host: r.Host}).Port() + kind
 }
 
-// IsOwnCookie reports whether a cookie's name is one that the site uses for logins.
+// IsOwnCookie reports whether a cookie's name is one that only this host can set, or that it uses for logins.
 func IsOwnCookie(r *http.Request, name string) bool {
-	return strings.HasPrefix(name, cookieName(r, ""))
+	return strings.HasPrefix(name, "__Host-") || strings.HasPrefix(name, cookieName(r, ""))
 }
 
 // hasPlantedCookie reports whether a request has several cookies of one kind. The site sets only one, but without the

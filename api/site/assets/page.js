@@ -249,6 +249,8 @@ function withKey() {
     if (link) link.textContent = whole(link.textContent);
     byID("keyless").hidden = Boolean(key);
   }
+  // Burning a paste that this browser cannot decrypt would lose it.
+  if (key && !window.isSecureContext) document.querySelector("[data-insecure] ~ form .risky")?.setAttribute("disabled", "");
   if (key) document.querySelectorAll("form").forEach((form) => { if (new URL(form.action).pathname === location.pathname) form.action = whole(form.action); });
   // A link with a key promises encrypted content. The stored paste must not decide whether that is checked.
   if (key && document.querySelector("[data-paste]") && !byID("encrypted") && !byID(key)) {
