@@ -411,7 +411,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	for _, row := range [][3]string{
 		{"web", n.Service().SiteURL(), pages},
 		{"public API", a.HTTP, public},
-		{"S3", a.S3, "only S3; TLS as on the public port"},
+		{"S3", a.S3, "only S3; HTTP or HTTPS as on the public port"},
 		{"node RPC", a.RPC, rpc},
 		{"gossip", a.Gossip, "AES-256-GCM; the key is derived from the cluster secret"},
 		{"admin", a.Admin, admin},
