@@ -11,6 +11,9 @@
 #
 # To choose the values, set RINGBIN_INIT_ACCESS_KEY, RINGBIN_INIT_SECRET and
 # RINGBIN_INIT_BUCKETS before the first start. Later changes have no effect.
+#
+# To serve other machines of a trusted network without TLS, set PLAIN_HTTP_ADDRESS to an
+# address of this machine, for example in the file .env. The ports are then published there.
 
 x-image: &image
   image: ringbin:local
@@ -31,6 +34,8 @@ x-node: &node
     RINGBIN_INIT_SECRET: ${RINGBIN_INIT_SECRET:-} # if it is empty, the file is used
     RINGBIN_INIT_SECRET_FILE: /secret/s3.secret
     RINGBIN_INIT_BUCKETS: ${RINGBIN_INIT_BUCKETS:-files}
+    RINGBIN_PLAIN_HTTP: ${PLAIN_HTTP_ADDRESS:+true}
+    RINGBIN_BALLAST_BYTES: ${RINGBIN_BALLAST_BYTES:-64MiB} # three nodes would reserve 3 GiB of one disk
   # After SIGTERM a node finishes its requests and transfers leadership. It exits
   # within 30 s.
   stop_grace_period: 40s
@@ -68,7 +73,7 @@ services:
   # --behind-tls lets a node serve plain HTTP on more than loopback. Inside the
   # container it has to listen on all interfaces to be published at all, and it
   # is published on the host's loopback only, so no plain HTTP leaves the machine.
-  # For others, put a TLS terminator in front; don't publish these ports.
+  # For others, put a TLS terminator in front, or set PLAIN_HTTP_ADDRESS.
   n1:
     <<: *node
     command:
@@ -76,7 +81,7 @@ services:
       - --data-dir=/data
       - --name=n1
       - --http=0.0.0.0:8080
-      - --behind-tls
+      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -84,7 +89,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["127.0.0.1:8080:8080"]
+    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8080:8080"]
     volumes: ["n1:/data", "secret:/secret:ro"]
 
   n2:
@@ -94,7 +99,7 @@ services:
       - --data-dir=/data
       - --name=n2
       - --http=0.0.0.0:8080
-      - --behind-tls
+      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -102,7 +107,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["127.0.0.1:8090:8080"]
+    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8090:8080"]
     volumes: ["n2:/data", "secret:/secret:ro"]
 
   n3:
@@ -112,7 +117,7 @@ services:
       - --data-dir=/data
       - --name=n3
       - --http=0.0.0.0:8080
-      - --behind-tls
+      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -120,7 +125,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["127.0.0.1:8100:8080"]
+    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8100:8080"]
     volumes: ["n3:/data", "secret:/secret:ro"]
 
 networks:

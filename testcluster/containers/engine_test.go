@@ -174,9 +174,19 @@ func (e *engine) releasedImage() string {
 		}
 
 		// The release can name an older Go than the stand-in has.
-		builder := regexp.MustCompile(`golang:\S+`).FindString(e.output(exec.Command("cat", filepath.Join(sourceRoot, "Dockerfile"))))
-		return []string{"--from", builder, "--volume", program + ":/prebuilt:ro", e.releasedSource("Dockerfile", "go.mod", "go.sum")}
+		builder := regexp.MustCompile(`golang:\S+`).FindString(e.sourceText("Dockerfile"))
+		return []string{"--from", builder, "--volume", program + ":/released:ro", e.releasedSource("Dockerfile", "go.mod", "go.sum")}
 	})
+}
+
+// sourceText returns a file of the repository.
+func (e *engine) sourceText(name string) string {
+	e.t.Helper()
+	text, err := os.ReadFile(filepath.Join(sourceRoot, name))
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	return string(text)
 }
 
 // releasedSource returns a directory with the given files of the newest release, or with all of them.

@@ -23,6 +23,7 @@ env = ["PODMAN_IGNORE_CGROUPSV1_WARNING=1"]
 events_logger = "file"
 pull_policy = "never"
 runtime = "runc"
+volume_path = "/var/lib/containers/volumes"
 CONF
 sed -i s/unlimited/-1/g /etc/containers/containers.conf
 ln -s /usr/bin/podman /usr/local/bin/docker
@@ -35,6 +36,10 @@ graphroot = "/var/lib/containers/storage"
 runroot = "/run/containers/storage"
 CONF
 
+# Unmounting a container flushes the whole file system of its layers, which takes seconds on a busy disk. Volumes stay there.
+mkdir -p /var/lib/containers/storage
+mount -t tmpfs tmpfs /var/lib/containers/storage
+
 mkdir -p /tmp/base/{etc/apt,var/local} /tmp/go/{etc/ssl/certs,usr/local/bin} /run/podman
 cp -r "$cache/packages" /tmp/base/var/local/
 echo 'deb [trusted=yes] file:/var/local/packages ./' >/tmp/base/etc/apt/sources.list
@@ -42,7 +47,12 @@ echo 'deb [trusted=yes] file:/var/local/packages ./' >/tmp/base/etc/apt/sources.
 # The tests provide the program, because compiling it in a new container takes minutes.
 cp /etc/ssl/certs/ca-certificates.crt /tmp/go/etc/ssl/certs/
 printf '#!/bin/sh\n' >/tmp/go/usr/local/bin/go
-printf '#!/bin/sh\ninstall -D /prebuilt bin/ringbin\n' >/tmp/go/usr/local/bin/make
+cat >/tmp/go/usr/local/bin/make <<'MAKE'
+#!/bin/sh -e
+[ "$1" = build ]
+mkdir -p bin
+if [ -f /released ]; then cp /released bin/ringbin; else ln -s /prebuilt bin/ringbin; fi
+MAKE
 chmod +x /tmp/go/usr/local/bin/*
 cp /prebuilt /tmp/go/
 
