@@ -4,7 +4,7 @@
 # needs more memory. $TARGETS limits the systems.
 #
 # The archives come first, and need no module beyond those of the program. The packages need nfpm.
-# $PACKAGES lists their formats, and may be empty.
+# $PACKAGES lists their formats, and may be empty. The container images come last; see images.sh.
 set -eu
 go=${GO:-go}
 package=cmd/ringbin/package
@@ -73,4 +73,9 @@ for arch in $linux; do
 		checksums
 	done
 done
+
+status=0
+sh $package/images.sh dist "$version" "$linux" || status=$?
+checksums
 ls -l dist
+exit $status
