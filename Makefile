@@ -14,13 +14,13 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-12s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
 build: ## the program, as bin/ringbin
 	sh cmd/ringbin/package/build.sh bin/ringbin
@@ -29,10 +29,23 @@ install: ## program, manual, completions and systemd unit below DESTDIR and PREF
 	test -x bin/ringbin || $(MAKE) build
 	sh cmd/ringbin/package/install.sh bin/ringbin
 
-dist: ## archives, packages and checksums in dist/, for all systems or those in TARGETS
+dist: ## archives, packages, container images and checksums in dist/, for all systems or those in TARGETS; IMAGES= omits the images
 	sh cmd/ringbin/package/dist.sh
 
-try-install: ## the commands of docs/start/install.md, in a root directory without anything of this project
+boxes: ## as root, downloads the Debian system in which tests run Podman, Kubernetes and systemd
+	testcluster/internal/box/prepare.sh all
+
+# Only these two targets pass the variable on, so that make check starts no containers.
+unexport RINGBIN_CONTAINERS
+CONTAINER_TESTS := $(GO) test -vet=off -count=1 -v -parallel 4 -timeout 60m
+
+try-containers: ## the images and compose.yaml in real containers; RINGBIN_CONTAINERS selects docker, podman or box
+	RINGBIN_CONTAINERS=$(or $(RINGBIN_CONTAINERS),auto) $(CONTAINER_TESTS) $(TEST_FLAGS) ./testcluster/containers ./testcluster/internal/box
+
+try-kubernetes: ## the chart on real kubelets; needs make boxes, and the programs that .ci/release installs
+	RINGBIN_CONTAINERS=box RINGBIN_KUBERNETES=1 $(CONTAINER_TESTS) -run '^TestKubernetes' ./testcluster/containers
+
+try-install: ## the commands of docs/start/install.md and the units, under real systemd; needs make boxes
 	sh cmd/ringbin/package/try/try.sh
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
@@ -57,7 +70,7 @@ ONE_LINKER := -ldflags=-linkmode=internal $(OWN_C_CODE:%=-ldflags=%=)
 endif
 
 # These packages only measure or test ringbin, and each of their tests would link nearly all of it.
-TEST_TOOLS := /internal/bench|/testcluster/(client|dialogue|internal/replay|soak|suites|workload)$$
+TEST_TOOLS := /internal/bench|/testcluster/(client|containers|dialogue|internal/box|internal/replay|soak|suites|workload)$$
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 # The tag "quick" omits files that only long tests need, and the tests of node for which api would be compiled twice.
@@ -138,8 +151,8 @@ matrix: ## each fault alone on leader, follower and owner, then random pairs
 	@echo "seed $(SEED)"
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MATRIX=1 $(GO) test -vet=off -parallel 4 -count=1 -v -timeout 180m -run TestFaultMatrix ./testcluster
 
-docs: ## the pages in docs/reference, from the program
-	RINGBIN_DOCS=1 $(GO) test -vet=off -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent' ./cmd/ringbin ./api
+docs: ## the pages in docs/reference, from the program, and the Kubernetes manifest, from the chart
+	RINGBIN_DOCS=1 $(GO) test -vet=off -count=1 -run 'TestReferenceIsCurrent|TestHeaderPageIsCurrent|TestManifestIsCurrent' ./cmd/ringbin ./api ./testcluster/manual
 
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
 	RINGBIN_MUTANTS=$(or $(RINGBIN_MUTANTS),all) $(GO) test -vet=off -count=1 -v -parallel $(AT_ONCE) -timeout 180m -run '^TestMutants$$' ./testcluster/internal/mutants
