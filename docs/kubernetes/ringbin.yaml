@@ -1,5 +1,37 @@
 # A three-node ringbin cluster. Create its secrets first: see ../operate/kubernetes.md.
-
+# "make docs" generates this file from the chart.
+# The admin port serves metrics without authentication, so only the namespace of Prometheus can reach it.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: ringbin}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: 8080}]
+    - ports: [{port: 8081}, {port: 8082}, {port: 8082, protocol: UDP}]
+      from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: ringbin}
+    - ports: [{port: 8083}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: "monitoring"}
+---
+# Three nodes can spare one, and a single node must not block a drain.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ringbin
+  labels: {app.kubernetes.io/name: ringbin}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: ringbin}
+---
 # Gives each pod a name. Nodes must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
@@ -59,6 +91,19 @@ spec:
       containers:
         - name: ringbin
           image: ringbin:1.3.0
+          command: # a pod in maintenance has its volumes but runs no node, for a restore or a recovery
+            - sh
+            - -c
+            - |
+              case ",$MAINTENANCE_PODS," in *[,\ ]"$POD_NAME"[,\ ]*)
+                echo '{"level":"WARN","msg":"in maintenance: to start the node, delete the ConfigMap ringbin-maintenance and then this pod"}'
+                trap 'exit 0' TERM
+                sleep infinity &
+                wait
+                exit 1
+              esac
+              exec ringbin "$@"
+            - sh
           args:
             - serve
             - --data-dir=/data/node # the volume's root belongs to root, so the node could not close it to others
@@ -76,19 +121,24 @@ spec:
                 fieldRef: {fieldPath: metadata.name}
             - name: RINGBIN_CLUSTER_SECRET_FILE # also for commands in "kubectl exec"
               value: /secret/cluster.secret
+            - name: RINGBIN_DATA_DIR
+              value: /data/node
+            - name: MAINTENANCE_PODS
+              valueFrom:
+                configMapKeyRef: {name: ringbin-maintenance, key: pods, optional: true}
           envFrom: # the RINGBIN_INIT_* variables, with which a new cluster creates its first account
-            - secretRef: {name: ringbin-init, optional: true}
+            - secretRef: {name: "ringbin-init", optional: true}
           ports:
             - {name: http, containerPort: 8080}
             - {name: rpc, containerPort: 8081}
             - {name: gossip-tcp, containerPort: 8082}
             - {name: gossip-udp, containerPort: 8082, protocol: UDP}
             - {name: admin, containerPort: 8083}
-          startupProbe: # opening a large store after a crash takes time
+          startupProbe: # opening a large store after a crash takes time, and a restore can take days
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 300
+            failureThreshold: 302400 # a week
           livenessProbe: # a node that is not ready recovers automatically, and a restart only delays it
             httpGet: {path: /livez, port: http}
             periodSeconds: 10
@@ -101,9 +151,12 @@ spec:
           lifecycle:
             preStop: # the pod leaves the service before the node refuses requests
               exec: {command: [sleep, "5"]}
-          resources:
-            requests: {cpu: 250m, memory: 1Gi}
-            limits: {memory: 1Gi} # the node sizes its caches and buffers for this limit
+          resources: # the node sizes its caches and buffers for the memory limit
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -115,7 +168,7 @@ spec:
       volumes:
         - name: secret
           secret:
-            secretName: ringbin
+            secretName: "ringbin"
             defaultMode: 288 # 0440
         - name: tmp
           emptyDir: {}
@@ -126,35 +179,3 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 100Gi}
----
-# Three nodes can spare one.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: ringbin
-  labels: {app.kubernetes.io/name: ringbin}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: ringbin}
----
-# The admin port serves metrics without authentication, so only the namespace "monitoring" can reach it.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: ringbin
-  labels: {app.kubernetes.io/name: ringbin}
-spec:
-  podSelector:
-    matchLabels: {app.kubernetes.io/name: ringbin}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{port: 8080}]
-    - ports: [{port: 8081}, {port: 8082}, {port: 8082, protocol: UDP}]
-      from:
-        - podSelector:
-            matchLabels: {app.kubernetes.io/name: ringbin}
-    - ports: [{port: 8083}]
-      from:
-        - namespaceSelector:
-            matchLabels: {kubernetes.io/metadata.name: monitoring}

@@ -1,0 +1,64 @@
+{{- define "ringbin.name" -}}
+{{ .Release.Name }}{{ if not (contains "ringbin" .Release.Name) }}-ringbin{{ end }}
+{{- end }}
+
+{{/* The selector of an installed StatefulSet cannot change, so this one label must tell releases apart. */}}
+{{- define "ringbin.labels" -}}
+{app.kubernetes.io/name: {{ include "ringbin.name" . }}}
+{{- end }}
+
+{{- define "ringbin.clusterSecret" -}}
+{{ .Values.secrets.cluster | default (include "ringbin.name" .) }}
+{{- end }}
+
+{{- define "ringbin.initSecret" -}}
+{{ .Values.secrets.init | default (print (include "ringbin.name" .) "-init") }}
+{{- end }}
+
+{{- define "ringbin.claim" -}}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with .storageClass }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ .size }}}
+{{- end }}
+
+{{/* Helm reads numbers as floats, and would print a million as 1e+06. */}}
+{{- define "ringbin.optionValue" -}}
+{{ if kindIs "float64" . }}{{ int64 . }}{{ else if kindIs "slice" . }}{{ join "," . }}{{ else }}{{ . }}{{ end }}
+{{- end }}
+
+{{/* Refuses what the schema cannot check, or cannot explain. */}}
+{{- define "ringbin.check" }}
+  {{- $name := include "ringbin.name" . }}
+  {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
+    {{- fail (printf "release name: %s must begin with a letter, and have at most 52 letters, digits and hyphens" $name) }}
+  {{- end }}
+
+  {{- if eq (int .Values.replicas) 2 }}
+    {{- fail "replicas: two nodes stop when either fails; use 1, or 3 and more" }}
+  {{- end }}
+  {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
+  {{- if gt (sub $running .Values.replicas) 1 }}
+    {{- fail (printf "replicas: the cluster has %v pods; decommission one at a time, as in docs/operate/kubernetes.md#scaling" $running) }}
+  {{- end }}
+
+  {{- $options := .Values.options | default dict }}
+  {{- $target := toString (get $options "backup-to") }}
+  {{- if and $target (not (hasPrefix "s3:" $target)) }}
+    {{- fail "options.backup-to: a directory would be lost with the pod or its volume; use s3:https://HOST/BUCKET/PREFIX" }}
+  {{- end }}
+
+  {{- if and .Values.ingress.enabled (not .Values.ingress.hosts) }}
+    {{- fail "ingress.hosts: list at least one host name" }}
+  {{- end }}
+  {{- $expectsProxy := or .Values.ingress.tlsSecret (get $options "trusted-proxies") }}
+  {{- if and .Values.plainHTTP $expectsProxy }}
+    {{- fail "plainHTTP: turn it off, or remove ingress.tlsSecret and options.trusted-proxies" }}
+  {{- end }}
+  {{- if and .Values.serviceMonitor.enabled (not .Values.monitoringNamespace) }}
+    {{- fail "monitoringNamespace: name the namespace of Prometheus, or turn serviceMonitor.enabled off" }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,58 @@
+# The guide is docs/operate/kubernetes.md. NAME stands for the name of the release, followed by
+# "-ringbin" unless it contains that word.
+
+# 1, or 3 and more. Each pod needs its own Kubernetes node.
+replicas: 3
+
+image:
+  repository: ringbin
+  tag: "" # default: the chart's version
+  pullSecrets: [] # names of secrets
+
+# You create the secrets. The chart only mounts them, so it cannot replace or delete one.
+secrets:
+  cluster: "" # has the file cluster.secret; default: NAME
+  init: "" # has the RINGBIN_INIT_* variables; default: NAME-init
+  requireInit: true # pods wait for that secret, because a new cluster without it accepts anonymous pastes
+  files: [] # names of further secrets, each mounted at /secrets/SECRET
+
+# The volume for the data directory.
+storage:
+  size: 100Gi
+  storageClass: "" # default: the default storage class
+
+# Volumes for large blobs, mounted at /drives/1, /drives/2 and so on, such as {size: 4Ti, storageClass: hdd}.
+drives: []
+
+# Node options by name, such as "log-level: debug"; see docs/reference/options.md.
+options: {}
+
+# Serve a trusted network without TLS, instead of running behind a proxy that terminates it.
+plainHTTP: false
+
+service:
+  type: ClusterIP
+
+ingress:
+  enabled: false
+  hosts: []
+  className: "" # default: the default ingress class
+  tlsSecret: "" # default: the certificate of the ingress controller
+  annotations: {}
+
+# The only namespace that can reach the admin port. If it is "", the port listens on the pod's loopback.
+monitoringNamespace: monitoring
+
+# Requires the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {} # by which your Prometheus selects it
+
+# The memory limit is required, because a node without one sizes its caches for the whole host.
+resources:
+  requests: {cpu: 250m} # the memory request defaults to the limit
+  limits: {memory: 1Gi}
+
+nodeSelector: {}
+tolerations: []
