@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	iofs "io/fs"
+	"slices"
 
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
@@ -33,11 +34,20 @@ func (n *Node) applyInitOptions(ctx context.Context) (Initialized, error) {
 	if ring, _ := n.fsm.Ring(); ring == nil {
 		return Initialized{}, errNoRing
 	}
-	if isNew, err := n.IsClusterNew(); err != nil || !isNew {
-		return Initialized{InitResult: meta.InitResult{Repeated: true}}, err
+	known, err := n.fsm.InitState()
+	if err != nil {
+		return Initialized{}, err
 	}
 
-	first, err := n.withSavedKeys(first)
+	lacksBucket := slices.ContainsFunc(n.cfg.Init.Buckets, func(name string) bool { return !n.service.Objects.Knows(name) })
+	if known.Account != "" && !lacksBucket {
+		return Initialized{InitResult: meta.InitResult{Account: known.Account, Repeated: true}}, nil
+	}
+	if !known.New {
+		return Initialized{}, &storage.Error{Op: "node.applyInitOptions", Kind: storage.KindConflict, Code: meta.CodeAlreadyInitialized}
+	}
+
+	first, err = n.withSavedKeys(first)
 	if err != nil {
 		n.faults.RecordFatal("can't prepare the keys of the first account", err)
 		return Initialized{}, err

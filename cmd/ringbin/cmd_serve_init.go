@@ -59,9 +59,12 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 		return ""
 	}
 
+	isClosed := inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == ""
+	staysPublic := !isNew && !accounts.IsPrivateServer(n.Service().Accounts)
+
 	var steps []string
 	switch site := n.Service().SiteURL(); {
-	case inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == "":
+	case isClosed:
 		steps = append(steps, closedPortAdvice)
 		if isNew {
 			steps = append(steps, `This cluster has no accounts yet. Those options create the first one, and so does "ringbin init" in the container.`)
@@ -69,8 +72,13 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 	case isNew && cfg.Init.AccessKey == "":
 		steps = append(steps, "This cluster has no accounts yet. To set it up as a private server, run:",
 			commandForOperator(initCommandLine(cfg, site, n.Addresses().Admin)), "Then log in at "+site+"/login")
-	case cfg.Init.Auto:
+	case cfg.Init.Auto && !staysPublic:
 		steps = loginSteps(cfg)
+	}
+
+	if staysPublic && (isClosed || cfg.Init.Auto) {
+		steps = append(steps, "Warning: this server is not private, so anyone who reaches its port can upload or get a key. Unless that is intended, run:",
+			commandForOperator("ringbin settings set paste69.anonymous_uploads=false paste69.keys_mode=closed jsonbin.public_update=false"))
 	}
 
 	hasOwnSecret := len(cfg.Secret) == 0 && cfg.SecretFile == ""

@@ -84,6 +84,22 @@ func applyImageDefaults(cmd *cobra.Command) error {
 	return setDefaultURLFromContainer(cmd)
 }
 
+// checkBackupVolume refuses a backup to the image's mount point if its volume was forgotten. The directory is writable
+// only so that a new volume is. Root could always write there, and gets just a warning.
+func checkBackupVolume(cmd *cobra.Command, args []string) error {
+	const mountPoint = "/backup"
+	if !inImage() || cmd.CommandPath() != "ringbin backup create" || os.Geteuid() == 0 {
+		return nil
+	}
+
+	mounts, err := fs.ReadFile(os.DirFS("/proc/self"), "mountinfo")
+	lacksVolume := err == nil && !strings.Contains(string(mounts), " "+mountPoint)
+	if lacksVolume && strings.HasPrefix(resolvedPath(args[0])+"/", mountPoint+"/") {
+		return fmt.Errorf(`no volume is mounted at %s, so the backup would be lost with the container: add "-v SOURCE:%[1]s" to its command`, mountPoint)
+	}
+	return nil
+}
+
 // adviseForContainer replaces the advice about an unusable data directory with advice for the host. There, the path and
 // even the user's id can mean something else, so the command that it names runs in a container, too.
 func adviseForContainer(cmd *cobra.Command, err error) error {

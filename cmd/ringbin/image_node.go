@@ -190,7 +190,8 @@ func (n *containerNode) configFor(cmd *cobra.Command) nodeConfig {
 // setDefaultURLFromContainer points a command at the container's node if the usual default would miss it.
 func setDefaultURLFromContainer(cmd *cobra.Command) error {
 	urls := append(listOption(cmd, "url"), listOption(cmd, "admin-url")...)
-	if len(urls) == 0 {
+	usesSavedLogin := cmd.Flags().Lookup("admin-url") != nil && savedAdminURLs() != nil
+	if len(urls) == 0 || usesSavedLogin {
 		return nil
 	}
 

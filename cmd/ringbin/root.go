@@ -74,6 +74,9 @@ func adaptToLocalNode(cmd *cobra.Command) {
 		if err != nil {
 			return err
 		}
+		if err := checkBackupVolume(cmd, args); err != nil {
+			return err
+		}
 		warnIfUnmounted(cmd, args)
 		warnIfDisposable(cmd, args)
 		return runForService(cmd, args, run)

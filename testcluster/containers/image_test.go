@@ -60,6 +60,26 @@ func TestImageUpgradeOpensNoPort(t *testing.T) {
 	}
 }
 
+// TestImageWarnsOfAPublicServer uses a volume with an account that init has not created, and follows the advice.
+func TestImageWarnsOfAPublicServer(t *testing.T) {
+	e := newEngine(t)
+	args := []string{"-v", e.name("data") + ":/data", e.image("")}
+	closed := e.startPublished("closed", args...)
+	e.awaitOutput("no accounts yet", "logs", closed)
+	e.docker("exec", closed, "ringbin", "account", "create", "--email", "ada@example.com", "--name", "Ada")
+	e.docker("stop", closed)
+
+	opened := e.startPublished("opened", append(args, "--plain-http")...)
+	log := e.awaitOutput("cat /data/cluster.secret", "logs", opened)
+	advice := regexp.MustCompile(`docker exec CONTAINER ringbin settings .*`).FindString(log)
+	if advice == "" || !strings.Contains(log, "init options are ignored") {
+		t.Fatal("the log lacks the warnings")
+	}
+
+	e.sh(strings.Replace(advice, "CONTAINER", opened, 1))
+	e.awaitPrivate(opened)
+}
+
 // TestImageAsAnotherUser follows the advice for a directory that the container's user cannot write to.
 func TestImageAsAnotherUser(t *testing.T) {
 	e := newEngine(t)
@@ -80,6 +100,9 @@ func TestImageAsAnotherUser(t *testing.T) {
 	bound := e.startPublished("bound", args...)
 	e.awaitPrivate(bound)
 	e.docker("exec", bound, "ringbin", "cluster", "status")
+	if out, err := e.try("exec", bound, "ringbin", "backup", "create", "/backup"); err == nil || !strings.Contains(out, "no volume is mounted") {
+		t.Errorf("a backup without its volume is not refused: %v\n%s", err, out)
+	}
 
 	// Docker gives a new volume the owner and the mode of the image's directory, whereas Podman gives it to the user.
 	copied := e.dir()
