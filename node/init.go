@@ -23,6 +23,8 @@ type InitConfig struct {
 	// Auto generates keys into the data directory unless an S3 key is given. With it, not even an unfinished upgrade
 	// lets the node serve clients before the account exists.
 	Auto bool
+	// ExtraScopes of the S3 key, and the setting cors_origins, are stored together with the account.
+	ExtraScopes, CORSOrigins []string
 	// Maintain, if set, runs at every start with the id of the first account, until ctx ends at the latest. Requests
 	// wait until it calls ready. It runs again after a temporary error, and any other error stops the node.
 	Maintain func(ctx context.Context, s *Service, account string, ready func()) error
@@ -79,7 +81,11 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 			settings.KeysMax = new(int64(privateKeysMax))
 		}
 	}
-	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings)
+	if origins := s.n.cfg.Init.CORSOrigins; origins != nil {
+		settings.CORSOrigins = &origins
+	}
+
+	done.InitResult, err = accounts.InitWithScopes(ctx, s.Accounts, c, a, settings, s.n.cfg.Init.ExtraScopes)
 	if err == nil && a.Public {
 		done.Missing, err = s.n.missingSetupSteps(done.Account)
 	}

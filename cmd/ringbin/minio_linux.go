@@ -66,6 +66,10 @@ func startAsMinIO(stderr io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+	flags, err := minioServeFlags(plan, dataDir)
+	if err != nil {
+		return err
+	}
 
 	log := slog.New(slog.NewTextHandler(stderr, nil))
 	if plan.JSON || os.Getenv(envName("log-format")) == "json" {
@@ -86,7 +90,7 @@ func startAsMinIO(stderr io.Writer, args []string) error {
 	if err := checkVolumeWritable(dataDir); err != nil {
 		return err
 	}
-	return execNode(plan, dataDir)
+	return execNode(plan, flags)
 }
 
 // checkMinIONames applies ringbin's rules for keys and buckets, and names MinIO's variable in the error.
@@ -130,16 +134,12 @@ func writeLocalAlias(plan minioentry.Plan) error {
 	return errors.Join(err, file.Close())
 }
 
-func execNode(plan minioentry.Plan, dataDir string) error {
+func execNode(plan minioentry.Plan, flags []string) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	declared, err := json.Marshal(plan.Declared)
-	if err != nil {
-		return err
-	}
-	flags, err := minioServeFlags(plan, dataDir)
 	if err != nil {
 		return err
 	}
@@ -160,11 +160,9 @@ const anyLoopbackPort = "127.0.0.1:0"
 
 // minioServeFlags returns the node's flags. It leaves out the defaults that the user has overridden.
 func minioServeFlags(plan minioentry.Plan, dataDir string) (flags []string, err error) {
-	var own nodeConfig
-	if path := os.Getenv(envName("config")); path != "" {
-		if own.options, err = readConfigFile(path); err != nil {
-			return nil, exitcode.Usagef("config %s: %w", path, err)
-		}
+	own, err := readOwnOptions(plan)
+	if err != nil {
+		return nil, err
 	}
 	isGiven := func(option string) bool { return own.text(option) != "" || own.options[option] != nil }
 	byDefault := func(option, value string) {
@@ -203,6 +201,25 @@ func minioServeFlags(plan minioentry.Plan, dataDir string) (flags []string, err 
 		byDefault("free-floor-bytes", strconv.FormatInt(min(total/10, blob.DefaultFloor(total)), 10))
 	}
 	return flags, nil
+}
+
+// readOwnOptions reads ringbin's configuration file, and refuses the options that the plan would override.
+func readOwnOptions(plan minioentry.Plan) (own nodeConfig, err error) {
+	if own.path = os.Getenv(envName("config")); own.path != "" {
+		if own.options, err = readConfigFile(own.path); err != nil {
+			return own, exitcode.Usagef("config %s: %w", own.path, err)
+		}
+	}
+
+	for option := range own.options {
+		if instead := minioentry.ReplacementFor(envName(option)); instead != "" {
+			return own, exitcode.Usagef("config %s: %s is not available in MinIO's place. Use %s", own.path, option, instead)
+		}
+	}
+	if domain := own.text("s3-domain"); domain != "" && plan.Domain != "" && domain != plan.Domain {
+		return own, exitcode.Usagef("s3-domain and MINIO_DOMAIN differ: remove one of them")
+	}
+	return own, nil
 }
 
 // freeAddressFrom returns an address, or one of the next ports if its own is in use or planned for another listener.

@@ -11,13 +11,10 @@ import (
 func TestWhenTheRootKeyIsCreated(t *testing.T) {
 	t.Parallel()
 	for key, want := range map[rootKeyState]bool{
-		{}:                                  true,
-		{isComplete: true}:                  true,
-		{works: true}:                       true,
-		{works: true, isDefault: true}:      true,
-		{works: true, isComplete: true}:     false,
-		{isDefault: true}:                   false,
-		{isDefault: true, isComplete: true}: false,
+		{}:                             true,
+		{works: true}:                  false,
+		{isDefault: true}:              false,
+		{works: true, isDefault: true}: false,
 	} {
 		if got := key.needsCreation(); got != want {
 			t.Errorf("%+v: got %t", key, got)
@@ -31,7 +28,9 @@ func TestDataDirInMinIOVolume(t *testing.T) {
 		{files: "", dir: ".ringbin"},
 		{files: "logs/a spool/a", dir: ".ringbin"},
 		{files: ".ringbin/node.json.tmp", dir: ".ringbin"},
-		{files: ".ringbin/node.json .minio.sys/a mounted/a", dir: ".ringbin"},
+		{files: ".ringbin/node.json mounted/a", dir: ".ringbin"},
+		{files: ".ringbin/node.json .minio.sys/a", refusal: "also has a ringbin node"},
+		{files: "node.json .minio.sys/a", refusal: "also has a ringbin node"},
 		{files: "node.json", dir: "."},
 		{files: ".minio.sys/a", refusal: "bucket import"},
 		{files: "drive1/.minio.sys/a", refusal: "bucket import"},

@@ -51,6 +51,10 @@ func loadMinIODeclaration(c *node.InitConfig) error {
 		return fmt.Errorf("%s: %w", declarationVariable, err)
 	}
 
+	c.ExtraScopes = []string{meta.S3Bypass}
+	if m.Origins == nil { // only a new cluster gets MinIO's default, so that it never undoes a restriction
+		c.CORSOrigins = []string{"*"}
+	}
 	c.Maintain = func(ctx context.Context, s *node.Service, account string, ready func()) error {
 		m.s, m.account, m.seen = s, account, nil
 		return m.run(ctx, ready)
@@ -59,7 +63,10 @@ func loadMinIODeclaration(c *node.InitConfig) error {
 }
 
 func (m *minioNode) run(ctx context.Context, ready func()) error {
-	if err := m.applyKeyAndOrigins(ctx); err != nil {
+	if err := m.applyOrigins(ctx); err != nil {
+		return fmt.Errorf("MINIO_API_CORS_ALLOW_ORIGIN: %w", err)
+	}
+	if err := m.applyKey(ctx); err != nil {
 		return err
 	}
 	for _, b := range m.Buckets {
@@ -86,36 +93,19 @@ func (m *minioNode) run(ctx context.Context, ready func()) error {
 
 // rootKeyState compares the declared key with the stored one.
 type rootKeyState struct {
-	isDefault  bool // no variable has set it
-	works      bool
-	isComplete bool // it has the scopes of a root key, which the init options do not give
+	isDefault bool // no variable has set it
+	works     bool
 }
 
 // needsCreation never lets the well-known default into a server that does not have it, as after a lost .env file.
-func (k rootKeyState) needsCreation() bool {
-	if k.works {
-		return !k.isComplete
-	}
-	return !k.isDefault
-}
+func (k rootKeyState) needsCreation() bool { return !k.works && !k.isDefault }
 
-func (m *minioNode) applyKeyAndOrigins(ctx context.Context) error {
-	keys, err := m.s.Accounts.Keys(ctx, accounts.Caller{Operator: true, Account: m.account}, meta.APIS3)
-	if err != nil {
-		return err
-	}
-
-	caller, secret, err := m.s.Accounts.Key(ctx, m.user)
+func (m *minioNode) applyKey(ctx context.Context) error {
+	_, secret, err := m.s.Accounts.Key(ctx, m.user)
 	if storage.CodeOf(err) == "no_leader" { // other errors mean that the key is missing or cannot be decrypted
 		return err
 	}
-	key := rootKeyState{
-		isDefault: m.IsDefaultKey, works: err == nil && secret == m.password, isComplete: caller.Objects().Acts&meta.ActionBypass != 0,
-	}
-
-	if err := m.applyOrigins(ctx, key.works && !key.isComplete); err != nil {
-		return fmt.Errorf("MINIO_API_CORS_ALLOW_ORIGIN: %w", err)
-	}
+	key := rootKeyState{isDefault: m.IsDefaultKey, works: err == nil && secret == m.password}
 
 	switch {
 	case key.isDefault && key.works:
@@ -124,40 +114,41 @@ func (m *minioNode) applyKeyAndOrigins(ctx context.Context) error {
 		m.s.Logger().Warn("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD are not set, so the existing keys stay, and MinIO's default credentials do not work")
 		return nil
 	case !key.works:
-		m.s.Logger().Warn("replacing the root key, because the stored one does not match the variables")
+		m.s.Logger().Warn("replacing the root key, because the stored one does not match the variables", "scopes", "read,write,bypass")
 	}
-	return m.replaceRootKey(ctx, keys, key.needsCreation())
+	return m.replaceRootKey(ctx, key.needsCreation())
 }
 
-// applyOrigins uses MinIO's default only at the first start, so that it never undoes the operator's restriction.
-func (m *minioNode) applyOrigins(ctx context.Context, isFirstStart bool) error {
-	wanted, present := m.Origins, m.s.Settings().CORSOrigins
-	if wanted == nil && isFirstStart && len(present) == 0 {
-		wanted = []string{"*"}
-	}
-	if wanted == nil || slices.Equal(wanted, present) {
+func (m *minioNode) applyOrigins(ctx context.Context) error {
+	if m.Origins == nil || slices.Equal(m.Origins, m.s.Settings().CORSOrigins) {
 		return nil
 	}
 
-	_, err := m.s.SetSettings(ctx, m.operator, meta.SettingsPatch{CORSOrigins: &wanted})
+	_, err := m.s.SetSettings(ctx, m.operator, meta.SettingsPatch{CORSOrigins: &m.Origins})
 	return err
 }
 
 // replaceRootKey revokes first, so that an interruption never leaves an old password valid.
-func (m *minioNode) replaceRootKey(ctx context.Context, keys []meta.Key, create bool) error {
+func (m *minioNode) replaceRootKey(ctx context.Context, create bool) error {
+	keys, err := m.s.Accounts.Keys(ctx, accounts.Caller{Operator: true, Account: m.account}, meta.APIS3)
+	if err != nil {
+		return err
+	}
+
 	for _, k := range keys {
 		isFormerRoot := k.ID != m.user && k.Name == rootKeyName && k.CreatedWith == ""
 		if isFormerRoot || k.ID == m.user && create {
 			if _, err := m.s.Accounts.RevokeKey(ctx, m.operator, m.account, k.ID); err != nil {
 				return err
 			}
+			m.s.Logger().Warn("revoked the previous root key", "access_key", k.ID)
 		}
 	}
 	if !create {
 		return nil
 	}
 
-	_, _, err := m.s.Accounts.CreateKey(ctx, m.operator, m.account, accounts.NewKey{
+	_, _, err = m.s.Accounts.CreateKey(ctx, m.operator, m.account, accounts.NewKey{
 		API: meta.APIS3, Name: rootKeyName, AccessKey: m.user, Secret: m.password, Scopes: []string{meta.S3Read, meta.S3Write, meta.S3Bypass},
 	})
 	return err

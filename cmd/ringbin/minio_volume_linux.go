@@ -23,14 +23,16 @@ var imageUser = datadir.Owner{UID: 10001, GID: 10001}
 // dataDirInVolume returns the node's directory in MinIO's, or why no node may start there. It changes nothing.
 func dataDirInVolume(volume string, mountPoints []string) (string, error) {
 	nested := filepath.Join(volume, datadir.NestedFolder)
-	for _, dir := range []string{nested, volume} { // the main image and a restore use the volume itself
-		if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err == nil {
-			return dir, nil
-		}
+	if info, err := os.Lstat(nested); err == nil && !info.IsDir() { // root must not follow a link of the volume's owner
+		return "", exitcode.Usagef("%s is a link or a file: mount the node's directory there instead", nested)
 	}
 
-	if err := datadir.CheckNotMinIO(vfs.Default, volume); err != nil {
-		return "", err
+	existing := findNodeDir(nested, volume) // the main image and a restore use the volume itself
+	switch err := datadir.CheckNotMinIO(vfs.Default, volume); {
+	case err != nil && existing != "":
+		return "", exitcode.Attach(exitcode.Refused, fmt.Errorf("%s. The volume also has a ringbin node, which the main image starts with --data-dir %s", errorLine(err), existing))
+	case err != nil || existing != "":
+		return existing, err
 	}
 
 	for _, mount := range mountPoints {
@@ -43,6 +45,16 @@ func dataDirInVolume(volume string, mountPoints []string) (string, error) {
 	return nested, datadir.CheckFirstUse(vfs.Default, nested)
 }
 
+// findNodeDir returns the first directory that has a node, or "".
+func findNodeDir(dirs ...string) string {
+	for _, dir := range dirs {
+		if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err == nil {
+			return dir
+		}
+	}
+	return ""
+}
+
 // dropRoot continues as the owner of the data directory. Where it cannot, it remains root, as MinIO does, and says so.
 func dropRoot(log *slog.Logger, volume, dataDir string) error {
 	if os.Geteuid() != 0 {
@@ -50,8 +62,7 @@ func dropRoot(log *slog.Logger, volume, dataDir string) error {
 	}
 	owner, err := prepareForUser(volume, dataDir)
 	if err != nil {
-		log.Warn("the node runs as root", "why", err)
-		return nil
+		return remainRoot(log, dataDir, err)
 	}
 
 	groups, err := syscall.Getgroups()
@@ -67,6 +78,21 @@ func dropRoot(log *slog.Logger, volume, dataDir string) error {
 	if err := syscall.Setuid(owner.UID); err != nil {
 		return fmt.Errorf("change to user %d: %w", owner.UID, err)
 	}
+	return nil
+}
+
+// remainRoot refuses links of other users, which could lead root's writes anywhere.
+func remainRoot(log *slog.Logger, dataDir string, why error) error {
+	for at := dataDir; at != "/"; at = filepath.Dir(at) {
+		if err := datadir.CheckLink(at); err != nil {
+			return err
+		}
+	}
+	if owner := datadir.OwnerOf(dataDir); !owner.IsRoot() {
+		return exitcode.Usagef(`%s belongs to another user, and %w: start the container with "--user %d:%d"`, dataDir, why, owner.UID, owner.GID)
+	}
+
+	log.Warn("the node runs as root", "why", why)
 	return nil
 }
 

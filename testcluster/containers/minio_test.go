@@ -157,6 +157,8 @@ func TestMinIOAccess(t *testing.T) {
 	expectMinIORefusal(e, "Anonymous clients can only read", "exec", s.container, "mc", "anonymous", "set", "public", "local/site")
 	expectMinIORefusal(e, "MINIO_KMS_AUTO_ENCRYPTION", "run", "--name", e.name("kms"), "-e", "MINIO_KMS_AUTO_ENCRYPTION=on", e.image("minio"))
 	expectMinIORefusal(e, "user 1000 cannot write to /srv", "run", "--name", e.name("user"), "--user", "1000", e.image("minio"), "server", "/srv")
+	expectMinIORefusal(e, "is a link", "exec", s.container, "sh", "-c", "ln -s /opt /mnt/.ringbin && minio server /mnt")
+	expectMinIORefusal(e, "http is not available", "exec", s.container, "sh", "-c", `echo 'http = ":1"' >/tmp/c && RINGBIN_CONFIG=/tmp/c minio server /srv`)
 
 	for request, want := range map[string]int{"GET /site/a": 200, "GET /logs/a": 403, "PUT /site/b": 403, "OPTIONS /logs/a": 204} {
 		method, path, _ := strings.Cut(request, " ")
@@ -164,6 +166,8 @@ func TestMinIOAccess(t *testing.T) {
 			t.Errorf("%s: status %d for the origin %q, want %d for all", request, status, origin, want)
 		}
 	}
+
+	s.sh("mc mb --with-lock local/held; mc cp --legal-hold on /etc/passwd local/held/a; mc legalhold clear local/held/a; mc rm --versions --force local/held/a")
 
 	s.sh("mkdir /data/late")
 	wait.For(t, 10*time.Second, "the new folder is a bucket", func() bool {

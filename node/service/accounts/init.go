@@ -81,6 +81,11 @@ func (a FirstAccount) Normalized() FirstAccount {
 // Repeating a request that took effect changes nothing, and sets Repeated in the result. Any other request to a cluster
 // that has or had accounts returns KindConflict (already_initialized).
 func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings meta.SettingsPatch) (meta.InitResult, error) {
+	return InitWithScopes(ctx, s, c, a, settings, nil)
+}
+
+// InitWithScopes is like [Service.Init], but the S3 key has scopes in addition to read and write.
+func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, settings meta.SettingsPatch, scopes []string) (meta.InitResult, error) {
 	const op = "accounts.Init"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.InitResult{}, err
@@ -121,7 +126,7 @@ func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings m
 	}
 	hash := hashChosenKey(a.AccessKey, a.Secret)
 	cmd.S3Key = meta.CreateS3Key{
-		ID: a.AccessKey, Account: cmd.Account.ID, Name: firstKeyName, Scopes: []string{meta.S3Read, meta.S3Write}, Chosen: true,
+		ID: a.AccessKey, Account: cmd.Account.ID, Name: firstKeyName, Scopes: append([]string{meta.S3Read, meta.S3Write}, scopes...), Chosen: true,
 		Hash: hash, Sealed: EncryptKey(sealer, cmd.Account.ID, hash, a.Secret),
 	}
 	return state.Submit[meta.InitResult](ctx, s.state, c, cmd)

@@ -37,21 +37,22 @@ func (t *translation) chooseVolume() {
 	}
 }
 
-// findVolume prefers a directory with data. Otherwise only Bitnami's mount shows an intent, because the image always
-// has a volume at the default.
+// findVolume looks for Bitnami's mount. One at the default shows no intent, because the image always has a volume there.
 func (t *translation) findVolume() string {
-	for _, dir := range []string{bitnamiVolume, defaultVolume} {
-		if first, _ := FirstFile(t.Files, t.inFiles(dir)); first != "" { // the start reports an unreadable volume
-			return dir
-		}
+	hasFiles := func(dir string) bool {
+		first, err := FirstFile(t.Files, t.inFiles(dir))
+		return first != "" || err != nil
 	}
+	isMounted := slices.ContainsFunc(t.MountPoints(), func(mount string) bool { return strings.HasPrefix(bitnamiVolume+"/", mount+"/") })
 
-	for _, mount := range t.MountPoints() {
-		if strings.HasPrefix(bitnamiVolume+"/", mount+"/") {
-			return bitnamiVolume
-		}
+	switch {
+	case hasFiles(bitnamiVolume):
+	case !isMounted:
+		return defaultVolume
+	case hasFiles(defaultVolume):
+		t.refuse("%s has files, but an empty volume is mounted at %s. Move them there, or choose one with MINIO_DATA_DIR", defaultVolume, bitnamiVolume)
 	}
-	return defaultVolume
+	return bitnamiVolume
 }
 
 // MountPoints lists the paths at which something is mounted.

@@ -46,7 +46,6 @@ func TestTranslated(t *testing.T) {
 		{"/proc/self/mounts=a~/~b|a~/data~b|a~/bit~b", same},
 		{"/proc/self/mounts=a~/data~b|a~/bitnami~b", volume(bitnamiVolume)},
 		{"/proc/self/mounts=a~/bitnami/minio/data~b", volume(bitnamiVolume)},
-		{"/proc/self/mounts=a~/bitnami~b /data/.minio.sys/format.json=x", same},
 		{"server --address :80 /data -console-address=:81", ports},
 		{"MINIO_ADDRESS=:80 MINIO_CONSOLE_ADDRESS=:81", ports},
 		{"MINIO_API_PORT_NUMBER=80 MINIO_CONSOLE_PORT_NUMBER=81", ports},
@@ -80,6 +79,7 @@ func TestTranslated(t *testing.T) {
 func TestRefused(t *testing.T) {
 	t.Parallel()
 	for _, row := range [][2]string{
+		{"/proc/self/mounts=a~/bitnami~b /data/.ringbin/node.json=x", "MINIO_DATA_DIR"},
 		{"gateway s3", "gateway:"},
 		{"serve", "unknown command"},
 		{"server /a /b", "several drives"},

@@ -70,6 +70,9 @@ var replacedOptions = map[string]string{
 	"RINGBIN_JOIN":             "ringbin's main image",
 }
 
+// ReplacementFor returns what takes the place of one of ringbin's variables, or "" if the variable works.
+func ReplacementFor(variable string) string { return replacedOptions[variable] }
+
 func isOn(value string) bool {
 	return slices.Contains([]string{"on", "true", "yes", "1", "enabled"}, strings.ToLower(value))
 }
