@@ -11,9 +11,6 @@
 #
 # To choose the values, set RINGBIN_INIT_ACCESS_KEY, RINGBIN_INIT_SECRET and
 # RINGBIN_INIT_BUCKETS before the first start. Later changes have no effect.
-#
-# To serve other machines of a trusted network without TLS, set PLAIN_HTTP_ADDRESS to an
-# address of this machine, for example in the file .env. The ports are then published there.
 
 x-image: &image
   image: ringbin:local
@@ -34,7 +31,6 @@ x-node: &node
     RINGBIN_INIT_SECRET: ${RINGBIN_INIT_SECRET:-} # if it is empty, the file is used
     RINGBIN_INIT_SECRET_FILE: /secret/s3.secret
     RINGBIN_INIT_BUCKETS: ${RINGBIN_INIT_BUCKETS:-files}
-    RINGBIN_PLAIN_HTTP: ${PLAIN_HTTP_ADDRESS:+true}
     RINGBIN_BALLAST_BYTES: ${RINGBIN_BALLAST_BYTES:-64MiB} # three nodes would reserve 3 GiB of one disk
   # After SIGTERM a node finishes its requests and transfers leadership. It exits
   # within 30 s.
@@ -73,7 +69,7 @@ services:
   # --behind-tls lets a node serve plain HTTP on more than loopback. Inside the
   # container it has to listen on all interfaces to be published at all, and it
   # is published on the host's loopback only, so no plain HTTP leaves the machine.
-  # For others, put a TLS terminator in front, or set PLAIN_HTTP_ADDRESS.
+  # For others, put a TLS terminator in front; don't publish these ports.
   n1:
     <<: *node
     command:
@@ -81,7 +77,7 @@ services:
       - --data-dir=/data
       - --name=n1
       - --http=0.0.0.0:8080
-      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
+      - --behind-tls
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -89,7 +85,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8080:8080"]
+    ports: ["127.0.0.1:8080:8080"]
     volumes: ["n1:/data", "secret:/secret:ro"]
 
   n2:
@@ -99,7 +95,7 @@ services:
       - --data-dir=/data
       - --name=n2
       - --http=0.0.0.0:8080
-      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
+      - --behind-tls
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -107,7 +103,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8090:8080"]
+    ports: ["127.0.0.1:8090:8080"]
     volumes: ["n2:/data", "secret:/secret:ro"]
 
   n3:
@@ -117,7 +113,7 @@ services:
       - --data-dir=/data
       - --name=n3
       - --http=0.0.0.0:8080
-      - --behind-tls${PLAIN_HTTP_ADDRESS:+=false}
+      - --behind-tls
       - --rpc=0.0.0.0:8081
       - --gossip=0.0.0.0:8082
       - --admin=127.0.0.1:8083
@@ -125,7 +121,7 @@ services:
       - --cluster-secret-file=/secret/cluster.secret
       - --bootstrap-expect=3
       - --join=n1:8081,n2:8081,n3:8081
-    ports: ["${PLAIN_HTTP_ADDRESS:-127.0.0.1}:8100:8080"]
+    ports: ["127.0.0.1:8100:8080"]
     volumes: ["n3:/data", "secret:/secret:ro"]
 
 networks:

@@ -22,8 +22,7 @@ var composePorts = map[string]string{"n1": "8080", "n2": "8090", "n3": "8100"}
 // composeCluster is a project of the shipped compose.yaml.
 type composeCluster struct {
 	*project
-	t    *testing.T
-	host string // where the ports are published
+	t *testing.T
 }
 
 // newComposeCluster uses the compose.yaml in a directory. Only on a developer's engine does it rename the image,
@@ -31,7 +30,7 @@ type composeCluster struct {
 func newComposeCluster(e *engine, dir string, env ...string) composeCluster {
 	e.t.Helper()
 	env = append(env, "COMPOSE_DISABLE_ENV_FILE=true")
-	c := composeCluster{project: e.compose(filepath.Join(dir, "compose.yaml"), env...), t: e.t, host: "127.0.0.1"}
+	c := composeCluster{project: e.compose(filepath.Join(dir, "compose.yaml"), env...), t: e.t}
 
 	if e.box == nil {
 		c.override("services: {secret: &image {image: '" + c.imageName() + "'}, n1: *image, n2: *image, n3: *image}")
@@ -67,7 +66,7 @@ func (c composeCluster) onSecretVolume(commands string) string {
 	return c.run("run", "--rm", "--workdir", "/secret", "secret", commands)
 }
 
-func (c composeCluster) address(node string) string { return c.host + ":" + composePorts[node] }
+func (c composeCluster) address(node string) string { return "127.0.0.1:" + composePorts[node] }
 
 // composeContent is large enough to be stored in a file of its own.
 func composeContent(name string) string { return strings.Repeat(name, 100_000) }
@@ -191,7 +190,7 @@ func (c composeCluster) followManual() (secret, key string) {
 	return secret, regexp.MustCompile(`hb_\S+`).FindString(created)
 }
 
-// TestComposeCluster follows the manual, opens the cluster to a network, and restores it after the loss of all its data.
+// TestComposeCluster follows the manual, and restores the cluster after the loss of all its data.
 func TestComposeCluster(t *testing.T) {
 	e := newEngine(t)
 	c := newComposeCluster(e, sourceRoot)
@@ -205,16 +204,9 @@ func TestComposeCluster(t *testing.T) {
 	c.checkPages(key)
 	c.put(secret, "first")
 
-	// The backup's volume is the only addition. A developer's machine is not opened to its network.
+	// The backup's volume is the only addition.
 	c.override("{services: {n1: {volumes: ['backup:/backup']}}, volumes: {backup: {}}}")
-	if e.box != nil {
-		c.host = "10.77.0.1"
-		e.sh("ip address replace " + c.host + " dev lo")
-	}
-	c.env = append(c.env, "PLAIN_HTTP_ADDRESS="+c.host)
 	c.up()
-	c.checkPublishedPorts()
-	c.checkPages(key)
 	c.checkAllNodesServe(secret, "first")
 
 	c.run("exec", "n1", "ringbin", "backup", "create", "/backup")
