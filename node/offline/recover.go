@@ -183,7 +183,6 @@ func (r *recovery) run(ctx context.Context) error {
 // replayLogOnCopy applies the whole Raft log to a copy of the metadata, which shows the state
 // after the recovery.
 func (r *recovery) replayLogOnCopy() error {
-	const op = "offline.Recover"
 	if err := r.d.RemoveFolder(datadir.RecoverWork); err != nil {
 		return err
 	}

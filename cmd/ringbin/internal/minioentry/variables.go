@@ -59,7 +59,7 @@ var hints = []rule{
 }
 
 // replacedOptions are ringbin's variables that a plan would override, and what takes their place.
-var replacedOptions = map[string]string{
+var replacedOptions = map[string]string{ //nolint:gosec // these are names of variables, not their values
 	"RINGBIN_DATA_DIR":         "server DIR",
 	"RINGBIN_S3":               "--address",
 	"RINGBIN_HTTP":             "--console-address",
