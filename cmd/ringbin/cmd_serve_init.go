@@ -64,6 +64,11 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 
 	var steps []string
 	switch site := n.Service().SiteURL(); {
+	case isClosed && len(cfg.Join) > 0:
+		steps = append(steps, closedMemberAdvice)
+		if isNew {
+			steps = append(steps, `This cluster has no accounts yet. First run "ringbin init" in the container, to make it private.`)
+		}
 	case isClosed:
 		steps = append(steps, closedPortAdvice)
 		if isNew {
@@ -95,6 +100,10 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 
 const closedPortAdvice = `The node listens on loopback only, so a published port cannot reach it. To serve a trusted network, add
 --plain-http after the image's name. Behind a proxy that terminates TLS, add --behind-tls --auto-init.`
+
+// closedMemberAdvice is for a node of a cluster, whose port the image never opens by default.
+const closedMemberAdvice = `The node listens on loopback only, so a published port cannot reach it. Add --http ` + imageHTTP + `,
+with --plain-http on a trusted network, or with --behind-tls behind a proxy that terminates TLS.`
 
 // loginSteps tells the operator how to get a key. The keys themselves must stay out of the log.
 func loginSteps(cfg node.Config) []string {
