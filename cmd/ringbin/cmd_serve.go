@@ -415,7 +415,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 		{"node RPC", a.RPC, rpc},
 		{"gossip", a.Gossip, "AES-256-GCM; the key is derived from the cluster secret"},
 		{"admin", a.Admin, admin},
-		{"data", cfg.DataDir, "files are readable by this user only"},
+		{"data", cfg.DataDir, describeAccess(cfg.DataDir)},
 	} {
 		if row[1] != "" {
 			_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
@@ -427,6 +427,15 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	if full := n.Full(); full != "" {
 		_, _ = fmt.Fprintf(w, "  %-11s %s\n", "disk", full)
 	}
+}
+
+// describeAccess says who can use the data directory. A node cannot close one that another user owns, such as a volume.
+func describeAccess(dir string) string {
+	const openToOthers = 0o007
+	if info, err := os.Stat(dir); err == nil && info.Mode()&openToOthers != 0 {
+		return "the directory is open to other users"
+	}
+	return "files are readable by this user only"
 }
 
 func isLoopback(host string) bool {

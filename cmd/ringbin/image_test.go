@@ -119,3 +119,14 @@ func TestImageHealthCheck(t *testing.T) {
 		server.Close()
 	}
 }
+
+func TestBannerAdmitsAnOpenVolume(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for mode, want := range map[os.FileMode]string{0o700: "this user only", 0o777: "open to other users"} {
+		if err := os.Chmod(dir, mode); err != nil {
+			t.Fatal(err)
+		}
+		contains(t, describeAccess(dir), want)
+	}
+}
