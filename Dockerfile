@@ -33,7 +33,9 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates curl minio-client wget \
  && rm -rf /var/lib/apt/lists/*
 # Under MinIO's names, the program translates MinIO's command line and variables.
+# Unlike dash, Bash replaces itself with the last command of "sh -c", which then receives the signal to stop.
 RUN ln -s minio-client /usr/bin/mc \
+ && ln -sf bash /usr/bin/sh \
  && ln -s /usr/local/bin/ringbin /usr/bin/minio \
  && ln -s /usr/local/bin/ringbin /usr/bin/docker-entrypoint.sh \
  && install -d -m 0777 -o ringbin -g ringbin /data /bitnami/minio/data /backup

@@ -124,6 +124,10 @@ func TestMinIOSetups(t *testing.T) {
 			"mc ready local; ringbin cluster status; cd /data", "10001",
 		},
 		{
+			"a shell without exec", minioRoot + "--entrypoint sh",
+			"-c 'mkdir -p /data/logs && minio server /data'", "cd /data", "10001",
+		},
+		{
 			"Bitnami's service", minioRoot + "--user 1001 -v VOLUME:/bitnami/minio/data -e MINIO_DEFAULT_BUCKETS=logs",
 			"", "mc ls local/logs; cd /bitnami/minio/data", "1001",
 		},
@@ -142,6 +146,11 @@ func TestMinIOSetups(t *testing.T) {
 			s.upload("logs")
 			s.expectRead(minioUser, minioPassword, "")
 			e.awaitHealthy(s.container)
+
+			e.docker("stop", "-t", "40", s.container)
+			if code := e.docker("inspect", "--format", "{{.State.ExitCode}}", s.container); code != "0" {
+				t.Errorf("a stop ends the container with the status %s", code)
+			}
 		})
 	}
 }
