@@ -63,19 +63,26 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 		if err != nil {
 			return err
 		}
-		warnIfSecretIsOutsideVolume(cmd, o.DataDir)
+		warnIfSecretIsOutsideVolume(cmd, o)
 		return printResult(cmd, r, func(w io.Writer) { printRestoreReport(w, r, o.Drives) })
 	}
 	return cmd
 }
 
 // warnIfSecretIsOutsideVolume also warns if the restore was given the secret, because the node runs in another container.
-func warnIfSecretIsOutsideVolume(cmd *cobra.Command, dataDir string) {
-	path := filepath.Join(dataDir, datadir.SecretFile)
-	if _, err := os.Stat(path); err != nil && inImage() {
-		warn(cmd, "the volume has no cluster secret. Unless the node's options name one, copy the saved secret to %s before you start it, "+
-			"or S3 keys will not work (docs/start/container.md#restore)", path)
+// Such a secret must stay outside the volume, where it would be stored beside the objects that it encrypts.
+func warnIfSecretIsOutsideVolume(cmd *cobra.Command, o backup.RestoreOptions) {
+	path := filepath.Join(o.DataDir, datadir.SecretFile)
+	if _, err := os.Stat(path); err == nil || !inImage() {
+		return
 	}
+
+	if o.SecretFile != "" || len(o.Secret) > 0 {
+		warn(cmd, "the volume has no cluster secret, so give the server the same one as this command, or S3 keys will not work")
+		return
+	}
+	warn(cmd, "the volume has no cluster secret. Unless the node's options name one, copy the saved secret to %s before you start it, "+
+		"or S3 keys will not work (docs/start/container.md#restore)", path)
 }
 
 func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {

@@ -183,6 +183,12 @@ func TestContainerGuide(t *testing.T) {
 		t.Errorf("a restore without the secret does not warn:\n%s", out)
 	}
 
+	const secretElsewhere = `--user 0 -v "$PWD/cluster.secret:/secret/key:ro" ringbin backup restore /backup --data-dir /data --cluster-secret-file /secret/key`
+	out = r.enter("docker run --rm -v ringbin-backup:/backup " + secretElsewhere)
+	if !strings.Contains(out, "the same one") || strings.Contains(out, "/data/cluster.secret") {
+		t.Errorf("a restore does not advise keeping the secret outside the volume:\n%s", out)
+	}
+
 	r.enter("docker stop ringbin; docker rm ringbin")
 	r.enter(r.take("--user"))
 	r.awaitPrivate(r.server)
