@@ -324,7 +324,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 	nextStep := make(chan string, 1)
 	waiting, stopWaiting := context.WithCancel(ctx)
 	var waiter sync.WaitGroup
-	waiter.Go(func() { nextStep <- awaitNextStep(waiting, n, cfg) })
+	waiter.Go(func() { nextStep <- awaitNextStep(waiting, n, cfg, other.isSet()) })
 	replaced := make(chan struct{})
 	waiter.Go(func() {
 		if other.isSet() && other.awaitSuccessor(waiting, n) {

@@ -50,7 +50,7 @@ func checkAutoInit(serve *cobra.Command, c node.InitConfig) error {
 }
 
 // awaitNextStep waits until the node is ready, and returns what the operator should do next, or "".
-func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
+func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config, hasOtherSite bool) string {
 	if n.WaitReady(ctx) != nil {
 		return ""
 	}
@@ -60,11 +60,12 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 	}
 
 	isClosed := inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == ""
+	opensPortByDefault := len(cfg.Join) == 0 && !hasOtherSite
 	staysPublic := !isNew && !accounts.IsPrivateServer(n.Service().Accounts)
 
 	var steps []string
 	switch site := n.Service().SiteURL(); {
-	case isClosed && len(cfg.Join) > 0:
+	case isClosed && !opensPortByDefault:
 		steps = append(steps, closedMemberAdvice)
 		if isNew {
 			steps = append(steps, `This cluster has no accounts yet. First run "ringbin init" in the container, to make it private.`)
@@ -101,7 +102,7 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config) string {
 const closedPortAdvice = `The node listens on loopback only, so a published port cannot reach it. To serve a trusted network, add
 --plain-http after the image's name. Behind a proxy that terminates TLS, add --behind-tls --auto-init.`
 
-// closedMemberAdvice is for a node of a cluster, whose port the image never opens by default.
+// closedMemberAdvice is for a node with peers or another site, whose port the image never opens by default.
 const closedMemberAdvice = `The node listens on loopback only, so a published port cannot reach it. Add --http ` + imageHTTP + `,
 with --plain-http on a trusted network, or with --behind-tls behind a proxy that terminates TLS.`
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/datadir"
@@ -123,4 +124,39 @@ func adviseForContainer(cmd *cobra.Command, err error) error {
 		text += fmt.Sprintf(`. To keep the present owner instead, start the container with "--user %d:%d"`, owner.UID, owner.GID)
 	}
 	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
+}
+
+// nameContainerUser adds the user's id if an option names a file that is closed to it. The operator seldom knows that id.
+func nameContainerUser(cmd *cobra.Command, err error) error {
+	if !inImage() {
+		return err
+	}
+
+	var closed []string
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if isFileFlag(flag) && isClosedFile(flag.Value.String()) {
+			closed = append(closed, flag.Value.String())
+		}
+	})
+	if len(closed) == 0 {
+		return err
+	}
+
+	text := fmt.Sprintf(`%s. The container runs as user %d, who cannot read %s: on the host, give that user access to the mounted file, or choose its owner with "--user"`,
+		errorLine(err), os.Geteuid(), strings.Join(closed, ", "))
+	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
+}
+
+// isClosedFile opens only regular files, because a pipe would block.
+func isClosedFile(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return errors.Is(err, fs.ErrPermission)
+	}
+
+	file, err := os.Open(path)
+	if err == nil {
+		_ = file.Close() // nothing was written
+	}
+	return errors.Is(err, fs.ErrPermission)
 }

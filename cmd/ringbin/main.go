@@ -70,6 +70,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
 	err = adviseForContainer(cmd, err)
 	err = explainFileError(err)
+	err = nameContainerUser(cmd, err)
 	if isService(cmd) { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()
 		err = explainFailedStart(ctx, cmd, err)

@@ -144,3 +144,34 @@ func TestImageFindsItsNode(t *testing.T) {
 		t.Errorf("the health check does not notice a closed port: %v\n%s", err, out)
 	}
 }
+
+// TestImageWithAnotherSite follows the advice for a secret that the node cannot read, and for its closed port.
+func TestImageWithAnotherSite(t *testing.T) {
+	e := newEngine(t)
+	volume := e.name("data") + ":/data"
+	first := e.startPublished("first", "-v", volume, e.image(""), "--plain-http")
+	e.awaitPrivate(first)
+
+	secret := filepath.Join(e.dir(), "cluster.secret")
+	if err := os.WriteFile(secret, []byte(e.docker("exec", first, "cat", "/data/cluster.secret")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e.docker("stop", first)
+
+	args := []string{
+		"-v", volume, "-v", secret + ":/secret/key:ro", e.image(""),
+		"--plain-http", "--other-site", "http://127.0.0.1:1", "--cluster-secret-file", "/secret/key",
+	}
+	if out, err := e.try(append([]string{"run", "--rm"}, args...)...); err == nil || !strings.Contains(out, "runs as user 10001") {
+		t.Errorf("the message does not name the user who cannot read the secret: %v\n%s", err, out)
+	}
+	if err := os.Chmod(secret, 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	closed := e.startPublished("closed", args...)
+	e.awaitOutput("Add --http 0.0.0.0:8080", "logs", closed)
+	e.docker("stop", closed)
+
+	e.awaitPrivate(e.startPublished("open", append(args, "--http", "0.0.0.0:8080")...))
+}
