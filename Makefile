@@ -49,7 +49,7 @@ try-install: ## the commands of docs/start/install.md and the units, under real 
 	sh cmd/ringbin/package/try/try.sh
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
-	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -timeout 20m -run 'Machines$$' ./testcluster/manual
+	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -parallel 3 -timeout 20m -run 'Machines$$' ./testcluster/manual
 
 DRILL ?= full
 drill: ## the manual's recovery procedures on mounted disks that fail; DRILL=short runs each once, and TRIALS=REGEXP selects some

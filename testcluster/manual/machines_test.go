@@ -55,6 +55,7 @@ var machineComment = regexp.MustCompile(`^# on (each machine|your computer|[a-z]
 // TestThreeMachines runs the lines for several machines, each where the page says. The machines have
 // no network but the one between them.
 func TestThreeMachines(t *testing.T) {
+	t.Parallel()
 	needMachines(t, "openssl", "nft")
 	all := startMachines(t, processes.Build(t), hosts)
 	for _, m := range all {
@@ -305,6 +306,7 @@ func (m machine) learnNames(all []machine) {
 }
 
 func TestMinimalClusterOnMachines(t *testing.T) {
+	t.Parallel()
 	needMachines(t)
 	all := startInstalledMachines(t, hosts[:3])
 	typePagesWithCopies(t, all, minimalClusterPage)

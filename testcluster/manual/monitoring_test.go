@@ -122,6 +122,7 @@ func TestAlertsFire(t *testing.T) {
 // TestMonitoringOnMachines types the page about monitoring, and asks that Prometheus for each
 // expression. It scrapes three nodes, of which two stop in the end.
 func TestMonitoringOnMachines(t *testing.T) {
+	t.Parallel()
 	needMachines(t, "prometheus", "promtool")
 	all := startMachines(t, processes.Build(t), hosts[:4])
 	a, watcher := all[0], all[3]

@@ -35,8 +35,10 @@ var proxies = []proxy{
 // TestProxiesOnMachines types the page about proxies, once for each proxy. The machines have no way
 // out, and no proxy is set up to ask for certificates or updates.
 func TestProxiesOnMachines(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
+			t.Parallel()
 			needMachines(t, "openssl", p.name)
 			all := startMachines(t, processes.Build(t), []machine{hosts[0], hosts[len(hosts)-1]})
 			server, user := all[0], all[1]

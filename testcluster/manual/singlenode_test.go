@@ -11,6 +11,7 @@ const singleNodePage = "docs/start/single-node.md"
 
 // TestSingleNodeOnMachines types the page about a single node on a machine with the package.
 func TestSingleNodeOnMachines(t *testing.T) {
+	t.Parallel()
 	needMachines(t)
 	all := startMachines(t, processes.Build(t), hosts[:1])
 	server := all[0]

@@ -51,6 +51,7 @@ func startTwoSites(t *testing.T) []machine {
 
 // TestStandbyOnMachines types the page with the packaged service. Both sites back up to one target. TestDrill has the disaster.
 func TestStandbyOnMachines(t *testing.T) {
+	t.Parallel()
 	all := startTwoSites(t)
 	a, b := all[0], all[1]
 	for _, m := range all {
@@ -84,6 +85,7 @@ func TestStandbyOnMachines(t *testing.T) {
 
 // TestReleasedStandbyGuideOnMachines uses both services and both files, up to the old primary following the new one.
 func TestReleasedStandbyGuideOnMachines(t *testing.T) {
+	t.Parallel()
 	all := startTwoSites(t)
 	all[0].must("systemctl start ringbin; ringbin init")
 	typePagesWithCopies(t, all, "testcluster/manual/testdata/standby-1.3.0.txt")
