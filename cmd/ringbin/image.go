@@ -14,6 +14,7 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/optionfile"
 	"ringbin/storage"
 )
 
@@ -147,16 +148,13 @@ func nameContainerUser(cmd *cobra.Command, err error) error {
 	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
 }
 
-// isClosedFile opens only regular files, because a pipe would block.
+// isClosedFile reads only regular files, because a pipe would block.
 func isClosedFile(path string) bool {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() {
 		return errors.Is(err, fs.ErrPermission)
 	}
 
-	file, err := os.Open(path)
-	if err == nil {
-		_ = file.Close() // nothing was written
-	}
+	_, err = optionfile.ReadBytes(path, 1)
 	return errors.Is(err, fs.ErrPermission)
 }
