@@ -70,7 +70,7 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 }
 
 // warnIfSecretIsOutsideVolume also warns if the restore was given the secret, because the node runs in another container.
-// Such a secret must stay outside the volume, where it would be stored beside the objects that it encrypts.
+// It must not advise copying that secret into the volume, which holds the objects that the secret encrypts.
 func warnIfSecretIsOutsideVolume(cmd *cobra.Command, o backup.RestoreOptions) {
 	path := filepath.Join(o.DataDir, datadir.SecretFile)
 	if _, err := os.Stat(path); err == nil || !inImage() {

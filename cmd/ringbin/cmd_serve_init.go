@@ -60,12 +60,12 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config, hasOtherS
 	}
 
 	isClosed := inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == ""
-	opensPortByDefault := len(cfg.Join) == 0 && !hasOtherSite
+	hasPeers := len(cfg.Join) > 0 || hasOtherSite
 	staysPublic := !isNew && !accounts.IsPrivateServer(n.Service().Accounts)
 
 	var steps []string
 	switch site := n.Service().SiteURL(); {
-	case isClosed && !opensPortByDefault:
+	case isClosed && hasPeers:
 		steps = append(steps, closedMemberAdvice)
 		if isNew {
 			steps = append(steps, `This cluster has no accounts yet. First run "ringbin init" in the container, to make it private.`)
