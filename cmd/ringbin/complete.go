@@ -59,7 +59,7 @@ func registerFlagCompletions(cmd *cobra.Command) {
 		}
 		completeFlag(cmd, f.Name, values)
 	}
-	cmd.NonInheritedFlags().VisitAll(complete)
+	visitDeclaredFlags(cmd, complete)
 	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}

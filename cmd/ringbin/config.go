@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/BurntSushi/toml"
 	"github.com/spf13/cobra"
@@ -150,6 +151,8 @@ func rejectUnknownKeys(root *cobra.Command, file map[string]any) error {
 	return errors.Join(faults...)
 }
 
+var describedSettings = sync.OnceValue(meta.DescribeSettings)
+
 // settingForKey returns the cluster setting that a key of the file or the name of an environment variable stands for,
 // or "". If the value is a section, it looks at the keys in it.
 func settingForKey(key string, value any) string {
@@ -162,7 +165,7 @@ func settingForKey(key string, value any) string {
 		return ""
 	}
 	plain := strings.NewReplacer("-", "_", ".", "_")
-	for _, s := range meta.DescribeSettings() {
+	for _, s := range describedSettings() {
 		if strings.EqualFold(plain.Replace(s.Name), plain.Replace(key)) {
 			return s.Name
 		}
@@ -282,9 +285,23 @@ func isSetToEmpty(f *pflag.Flag) bool {
 func allOptionNames(cmd *cobra.Command) map[string]bool {
 	all := ownOptionNames(cmd)
 	for _, c := range cmd.Commands() {
-		maps.Copy(all, allOptionNames(c))
+		addDeclaredOptionNames(all, c)
 	}
 	return all
+}
+
+func addDeclaredOptionNames(all map[string]bool, cmd *cobra.Command) {
+	visitDeclaredFlags(cmd, func(f *pflag.Flag) { all[f.Name] = true })
+	for _, c := range cmd.Commands() {
+		addDeclaredOptionNames(all, c)
+	}
+}
+
+// visitDeclaredFlags visits the flags of a command, including the inherited ones once cobra has searched or run it.
+// It is for walks of the whole tree, because cobra's LocalFlags would build several sets for each command.
+func visitDeclaredFlags(cmd *cobra.Command, visit func(*pflag.Flag)) {
+	cmd.Flags().VisitAll(visit)
+	cmd.PersistentFlags().VisitAll(visit)
 }
 
 func ownOptionNames(cmd *cobra.Command) map[string]bool {

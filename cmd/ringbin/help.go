@@ -47,12 +47,12 @@ func finishCommandTree(root *cobra.Command) {
 		printHelp(cmd, args)
 	})
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return exitcode.Attach(exitcode.Usage, err) })
+	addValidationAndCompletion(root) // before Find, which adds the inherited flags to a command
 	for _, f := range txtar.Parse(examples).Files {
 		if cmd, _, err := root.Find(strings.Fields(f.Name)[1:]); err == nil { // a test finds wrong names
 			cmd.Example = "  " + strings.ReplaceAll(strings.TrimSpace(string(f.Data)), "\n", "\n  ")
 		}
 	}
-	addValidationAndCompletion(root)
 }
 
 func addValidationAndCompletion(cmd *cobra.Command) {

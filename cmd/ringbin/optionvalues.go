@@ -23,7 +23,7 @@ func isDirectoryFlag(f *pflag.Flag) bool {
 // normalizeFlagValues gives the flags of a command the rules for numbers, lists and paths that all commands share. It
 // applies the rule for paths to a final argument DIR, too.
 func normalizeFlagValues(cmd *cobra.Command) {
-	cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
+	visitDeclaredFlags(cmd, func(f *pflag.Flag) {
 		option.Normalize(f)
 		if isFileFlag(f) || isDirectoryFlag(f) {
 			option.MarkAsPath(f)

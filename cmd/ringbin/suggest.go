@@ -97,10 +97,12 @@ func isAddress(arg string) bool {
 	return err == nil || strings.Contains(arg, "://")
 }
 
+var optionSeparators = strings.NewReplacer("-", "", "_", "")
+
 // suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
 // underscores do not count.
 func suggestOption(typed string, known map[string]bool) string {
-	plain := func(s string) string { return strings.NewReplacer("-", "", "_", "").Replace(strings.ToLower(s)) }
+	plain := func(s string) string { return optionSeparators.Replace(strings.ToLower(s)) }
 	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
 	// distance for short names, which would otherwise all match each other.
 	typed = plain(typed)
