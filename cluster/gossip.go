@@ -77,11 +77,17 @@ type aliveNode struct {
 	meta GossipMeta
 }
 
+// memberList is a [memberlist.Memberlist]. As a field, that type would make each importer compile its B-tree again.
+type memberList interface {
+	Join(addrs []string) (int, error)
+	Shutdown() error
+}
+
 // Gossip reports which nodes seem alive. That is only a hint: authority,
 // placement and deletion never depend on it.
 type Gossip struct {
 	o      GossipOptions
-	list   *memberlist.Memberlist
+	list   memberList
 	events chan struct{}
 	cancel context.CancelFunc
 	wg     sync.WaitGroup

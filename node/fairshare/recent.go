@@ -9,7 +9,13 @@ import (
 // Recent is an LRU cache of values by name. It is safe for concurrent use.
 type Recent[V any] struct {
 	mu   sync.Mutex
-	kept *simplelru.LRU[string, V]
+	kept lru[V]
+}
+
+// lru is a [simplelru.LRU]. As a field, that type would make each package that mentions a service compile it again.
+type lru[V any] interface {
+	Get(name string) (V, bool)
+	Add(name string, value V) (evicted bool)
 }
 
 // NewRecent returns a Recent for at most size names, a positive number.

@@ -27,8 +27,17 @@ type completeParts struct {
 // range requests, and without the cache each request would read one row for every part.
 type partCache struct {
 	mu    sync.Mutex
-	kept  *simplelru.LRU[string, completeParts]
+	kept  partsByUpload
 	parts int // of all uploads in kept
+}
+
+// partsByUpload is a [simplelru.LRU]. As a field, that type would make each package that mentions [FSM] compile it again.
+type partsByUpload interface {
+	Get(upload string) (completeParts, bool)
+	Add(upload string, p completeParts) (evicted bool)
+	Remove(upload string) (present bool)
+	RemoveOldest() (string, completeParts, bool)
+	Purge()
 }
 
 func newPartCache() *partCache {

@@ -6,7 +6,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"ringbin/cluster"
@@ -39,7 +38,7 @@ type Keyring struct {
 	state *state.State
 	file  secretFile
 
-	sealers      sync.Map    // *secrets.Sealer by sealerName
+	sealers      sealerCache
 	secretProven atomic.Bool // set once this node has reached a leader since its start
 	// unreadable reports the stored secrets that this node can't decrypt; nil: there are none.
 	unreadable atomic.Pointer[health.Reason]
@@ -72,8 +71,7 @@ func (kr *Keyring) Sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 
 	clusters := append([]string{id}, epoch.FormerClusters...)
 	name := sealerName{kind, strings.Join(clusters, " ")}
-	kept, _ := kr.sealers.Load(name) // each S3 request needs a sealer, and deriving its keys is slow
-	if s, ok := kept.(*secrets.Sealer); ok {
+	if s := kr.sealers.get(name); s != nil {
 		return s, nil
 	}
 
@@ -82,7 +80,7 @@ func (kr *Keyring) Sealer(kind cluster.SealInfo) (*secrets.Sealer, error) {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 
-	kr.sealers.Store(name, s)
+	kr.sealers.put(name, s)
 	return s, nil
 }
 

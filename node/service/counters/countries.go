@@ -30,7 +30,7 @@ var countryPaths = [][]any{
 // Countries finds the country of an address in a local GeoIP database. It makes no
 // network requests. Without a database no country is known.
 type Countries struct {
-	db *maxminddb.Reader // nil if there is no database
+	find func(netip.Addr) (country string, err error) // nil if there is no database
 }
 
 // OpenGeoIP reads a GeoIP database in the MMDB format. An empty file name means that
@@ -44,7 +44,7 @@ func OpenGeoIP(file string) (*Countries, error) {
 	if err != nil {
 		return nil, &storage.Error{Op: "counters.OpenGeoIP", Kind: storage.KindInvalid, Field: "geoip-file", Text: "geoip-file: " + err.Error()}
 	}
-	return &Countries{db}, nil
+	return &Countries{find: func(a netip.Addr) (string, error) { return decodeCountry(db.Lookup(a)) }}, nil
 }
 
 func readDatabase(file string) (*maxminddb.Reader, error) {
@@ -123,9 +123,9 @@ func decodeCountry(record maxminddb.Result) (string, error) {
 
 // countryOf returns the two-letter code of an address's country, or "" if it is unknown.
 func (c *Countries) countryOf(a netip.Addr) string {
-	if c.db == nil || !a.IsValid() {
+	if c.find == nil || !a.IsValid() {
 		return ""
 	}
-	code, _ := decodeCountry(c.db.Lookup(a.Unmap().WithZone(""))) // a click counts even without its country
+	code, _ := c.find(a.Unmap().WithZone("")) // a click counts even without its country
 	return code
 }
