@@ -3,10 +3,10 @@ package site
 import (
 	"fmt"
 	"html/template"
-	"strconv"
 	"strings"
 	"time"
 
+	"ringbin/api/site/internal/figures"
 	"ringbin/storage/quantity"
 )
 
@@ -44,19 +44,7 @@ func assetPath(name string) string { return assetPrefix + name + "?v=" + assets(
 func FormatDate(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006, 15:04 UTC") }
 
 // FormatSize formats a number of bytes for display, such as "1.5 MiB".
-func FormatSize(n int64) string {
-	if n < 1<<10 {
-		return Pluralize(n, "byte", "bytes")
-	}
-	value, unit := float64(n), ""
-	for _, u := range []string{"KiB", "MiB", "GiB", "TiB", "PiB"} {
-		if value < 1<<10 {
-			break
-		}
-		value, unit = value/(1<<10), u
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(value, 'f', 1, 64), ".0") + "\u00a0" + unit
-}
+func FormatSize(n int64) string { return figures.Size(n) }
 
 // FormatQuota returns a quota for an input field: exact, always with a unit, and "" for none.
 func FormatQuota(bytes int64) string {
@@ -67,29 +55,10 @@ func FormatQuota(bytes int64) string {
 }
 
 // FormatCount formats a number with non-breaking spaces as thousands separators.
-func FormatCount(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	head := len(digits) % 3
-	if n < 0 || len(digits) <= 4 {
-		return digits
-	}
-	groups := []string{}
-	if head > 0 {
-		groups = append(groups, digits[:head])
-	}
-	for at := head; at < len(digits); at += 3 {
-		groups = append(groups, digits[at:at+3])
-	}
-	return strings.Join(groups, "\u202f")
-}
+func FormatCount(n int64) string { return figures.Count(n) }
 
 // Pluralize returns a count with its noun.
-func Pluralize(n int64, one, many string) string {
-	if n == 1 {
-		return "1\u00a0" + one
-	}
-	return FormatCount(n) + "\u00a0" + many
-}
+func Pluralize(n int64, one, many string) string { return figures.Plural(n, one, many) }
 
 // FormatMoney returns an amount in cents as dollars.
 func FormatMoney(cents int64) string {

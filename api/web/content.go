@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"ringbin/api/internal/syntax"
 	"ringbin/storage"
 )
 
@@ -177,7 +178,7 @@ func normalizeRange(header string, size int64) string {
 		last, to := parseRangeBound(last)
 		switch {
 		case strings.TrimSpace(spec) == "": // an empty element of a list is ignored
-		case !found || !consistsOf(first+last, digits) || first != "" && last != "" && from > to:
+		case !found || !syntax.ConsistsOf(first+last, syntax.Digits) || first != "" && last != "" && from > to:
 			return ""
 		case first == "" && to == 0:
 			dropped = true
@@ -199,7 +200,7 @@ func normalizeRange(header string, size int64) string {
 // parseRangeBound parses one end of a byte range. A number that overflows becomes math.MaxInt64.
 func parseRangeBound(text string) (clean string, n int64) {
 	text = strings.TrimSpace(text)
-	if !consistsOf(text, digits) {
+	if !syntax.ConsistsOf(text, syntax.Digits) {
 		return text, 0
 	}
 	n, _ = strconv.ParseInt(text, 10, 64)

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringbin/api/internal/syntax"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/rawjson"
 	"ringbin/storage"
@@ -168,7 +169,7 @@ func (o *Object) IntMember(name string) *int64 {
 	if raw == nil {
 		return nil
 	}
-	if !consistsOf(strings.TrimPrefix(string(raw), "-"), digits) {
+	if !syntax.ConsistsOf(strings.TrimPrefix(string(raw), "-"), syntax.Digits) {
 		o.wrong = append(o.wrong, Fault{name, "must be an integer"})
 		return nil
 	}

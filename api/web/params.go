@@ -11,18 +11,13 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"ringbin/api/internal/syntax"
 	"ringbin/node/service/limits"
 )
 
 // ParseUint parses a number that has decimal digits only. It returns false if s is not a number, or
 // if the number is above limit.
-func ParseUint(s string, limit int64) (int64, bool) {
-	if !consistsOf(s, digits) {
-		return 0, false
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	return n, err == nil && n <= limit
-}
+func ParseUint(s string, limit int64) (int64, bool) { return syntax.ParseUint(s, limit) }
 
 // ParsePaging returns the limit and the cursor in a query. The limit must be from 1 to `maximum`, and defaults to
 // `standard`. An invalid limit gives KindInvalid.
@@ -123,28 +118,10 @@ func parseAddr(s string) netip.Addr {
 
 // MediaType returns the type and subtype of a Content-Type in lower case,
 // without parameters. ok is false if it is malformed.
-func MediaType(contentType string) (mediaType string, ok bool) {
-	mediaType, _, _ = strings.Cut(contentType, ";")
-	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
-	kind, sub, found := strings.Cut(mediaType, "/")
-	return mediaType, found && consistsOf(kind, tokenChars) && consistsOf(sub, tokenChars) && len(mediaType) <= mediaTypeMax
-}
+func MediaType(contentType string) (mediaType string, ok bool) { return syntax.MediaType(contentType) }
 
-// mediaTypeMax is the longest type that RFC 6838 allows.
-const mediaTypeMax = 127 + 1 + 127
-
-// Sets of characters.
-const (
-	digits     = "0123456789"
-	lowerCase  = "abcdefghijklmnopqrstuvwxyz"
-	tokenChars = digits + lowerCase + "!#$%&'*+-.^_`|~" // of RFC 9110, in lower case
-
-	// Alphanumeric has the letters and digits of ASCII.
-	Alphanumeric = digits + lowerCase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
-)
-
-// consistsOf reports whether s is non-empty and consists only of characters in set.
-func consistsOf(s, set string) bool { return s != "" && strings.Trim(s, set) == "" }
+// Alphanumeric has the letters and digits of ASCII.
+const Alphanumeric = syntax.Digits + syntax.LowerCase + "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 // BaseURL returns "scheme://host" for building absolute links to this node, with the values from [RequestOrigin]. If
 // the request has no host (HTTP/1.0), it uses the address that the client connected to.
@@ -202,7 +179,7 @@ func lastHeaderValue(h http.Header, name string) string {
 const hostMax = 253 + len(":65535")
 
 // isHost reports whether s can be the host or host:port of a URL.
-func isHost(s string) bool { return consistsOf(s, Alphanumeric+"-._:[]") && len(s) <= hostMax }
+func isHost(s string) bool { return syntax.ConsistsOf(s, Alphanumeric+"-._:[]") && len(s) <= hostMax }
 
 // HeaderToUTF8 converts a header value to UTF-8. If the value is not valid UTF-8, it is decoded as Latin-1, the
 // encoding that browsers and Python use for headers.

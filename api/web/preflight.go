@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"ringbin/api/internal/syntax"
 )
 
 // requestHeadersMax is the maximum length in bytes of the list of header names that AllowRequestedHeaders accepts.
@@ -41,5 +43,5 @@ func AllowRequestedHeaders(h http.Header, r *http.Request) {
 // isHeaderList reports whether s has only characters of header names, commas, spaces
 // and tabs, and at most requestHeadersMax bytes.
 func isHeaderList(s string) bool {
-	return consistsOf(s, tokenChars+Alphanumeric+", \t") && len(s) <= requestHeadersMax
+	return syntax.ConsistsOf(s, syntax.TokenChars+Alphanumeric+", \t") && len(s) <= requestHeadersMax
 }

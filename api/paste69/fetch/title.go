@@ -15,7 +15,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"ringbin/api/web"
+	"ringbin/api/internal/syntax"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 )
@@ -39,7 +39,7 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	}
 	defer func() { _ = resp.Body.Close() }() // a close after reading can't lose data
 	contentType := resp.Header.Get("Content-Type")
-	if mediaType, _ := web.MediaType(contentType); mediaType != "text/html" && mediaType != "application/xhtml+xml" {
+	if mediaType, _ := syntax.MediaType(contentType); mediaType != "text/html" && mediaType != "application/xhtml+xml" {
 		return ""
 	}
 	// Tags can be found without decoding the page, unless it is in UTF-16.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/site"
+	"ringbin/api/site/internal/figures"
 )
 
 // Retention holds the settings that decide how long a paste is kept.
@@ -53,7 +53,7 @@ func (c *canvas) scaleY(v float64) float64 { return chartSide - v/c.yMax*chartSi
 func (c *canvas) openFigure(name, class, title, description string, scale []float64) {
 	fmt.Fprintf(&c.out, `<figure class="plot%s"><div class="y" aria-hidden="true">`, class)
 	for _, v := range slices.Backward(scale) {
-		fmt.Fprintf(&c.out, "<span>%s</span>", site.FormatCount(int64(v)))
+		fmt.Fprintf(&c.out, "<span>%s</span>", figures.Count(int64(v)))
 	}
 	fmt.Fprintf(&c.out, `</div><svg viewBox="0 0 %g %g" preserveAspectRatio="none" role="img" aria-labelledby="%s-title %s-desc">`,
 		chartSide, chartSide, name, name)
@@ -118,7 +118,7 @@ func DrawRetention(r Retention, anonymous bool) template.HTML {
 	scale := axisTicks(float64(max(r.KeyMaxDays, r.AnonymousMaxDays, r.KeyMinDays, r.AnonymousMinDays)), 4)
 	reference := float64(max(1, r.Reference))
 	c := &canvas{xMax: reference * 1.25, yMax: scale[len(scale)-1]}
-	summary := fmt.Sprintf("With an API key, from %d days for the smallest pastes to %d days at %s or more.", r.KeyMaxDays, r.KeyMinDays, site.FormatSize(r.Reference))
+	summary := fmt.Sprintf("With an API key, from %d days for the smallest pastes to %d days at %s or more.", r.KeyMaxDays, r.KeyMinDays, figures.Size(r.Reference))
 	legend := fmt.Sprintf(`<span class="keyed">with a key: %d to %d days</span>`, r.KeyMaxDays, r.KeyMinDays)
 	if anonymous {
 		summary += fmt.Sprintf(" Without one, from %d to %d days.", r.AnonymousMaxDays, r.AnonymousMinDays)
@@ -131,7 +131,7 @@ func DrawRetention(r Retention, anonymous bool) template.HTML {
 	c.drawCurve(r, true)
 	below := []string{"0"}
 	for i := range int64(4) {
-		below = append(below, site.FormatSize(r.Reference*(i+1)/4))
+		below = append(below, figures.Size(r.Reference*(i+1)/4))
 	}
 	return c.closeFigure("even", append(below, ""), `<figcaption class="legend">`+legend+`</figcaption>`)
 }
@@ -190,7 +190,7 @@ func DrawClicks(r Range, low bool) template.HTML {
 	}
 	scale := axisTicks(float64(maximum), marks)
 	c := &canvas{xMax: float64(max(1, len(all))), yMax: scale[len(scale)-1]}
-	c.openFigure("clicks", class, "Clicks by day", fmt.Sprintf("%s from %s to %s.", site.Pluralize(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To)), scale)
+	c.openFigure("clicks", class, "Clicks by day", fmt.Sprintf("%s from %s to %s.", figures.Plural(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To)), scale)
 	gap := 0.3
 	if len(all) > 45 {
 		gap = 0.15
@@ -201,7 +201,7 @@ func DrawClicks(r Range, low bool) template.HTML {
 			days += " to " + FormatDay(b.to)
 		}
 		left := float64(i)
-		fmt.Fprintf(&c.out, `<g class="day"><title>%s: %s</title>`, days, site.Pluralize(b.number, "click", "clicks"))
+		fmt.Fprintf(&c.out, `<g class="day"><title>%s: %s</title>`, days, figures.Plural(b.number, "click", "clicks"))
 		fmt.Fprintf(&c.out, `<path class="hit" d="M%.2f 0H%.2fV%gH%.2fZ"/>`, c.scaleX(left), c.scaleX(left+1), chartSide, c.scaleX(left))
 		if b.number > 0 {
 			fmt.Fprintf(&c.out, `<path d="M%.2f %gV%.1fH%.2fV%gZ"/>`,
@@ -226,7 +226,7 @@ func DrawSparkline(r Range) template.HTML {
 		fmt.Fprintf(&bars, "M%d %dv-%dh%dv%dz", (d.Day-r.From)*step, height, tall, step-1, tall)
 	}
 	return template.HTML(fmt.Sprintf(`<svg class="spark" viewBox="0 0 %d %d" role="img" aria-label="%s from %s to %s"><path d="%s"/></svg>`, //nolint:gosec // numbers and words only
-		(r.To-r.From+1)*step, height, site.Pluralize(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To), bars.String()))
+		(r.To-r.From+1)*step, height, figures.Plural(sum, "click", "clicks"), FormatDay(r.From), FormatDay(r.To), bars.String()))
 }
 
 // FormatDay returns a day as text, such as 2030-03-20.

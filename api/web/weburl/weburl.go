@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"ringbin/api/web"
+	"ringbin/api/internal/syntax"
 	"ringbin/storage"
 )
 
@@ -59,7 +59,7 @@ func hostEnd(s string) int {
 // not be all digits, which rules out IP addresses and version numbers.
 func isHostName(s string) bool {
 	name, port, hasPort := strings.Cut(s, ":")
-	if _, ok := web.ParseUint(port, 1<<16-1); hasPort && !ok {
+	if _, ok := syntax.ParseUint(port, 1<<16-1); hasPort && !ok {
 		return false
 	}
 	ascii, err := idna.Lookup.ToASCII(name)
@@ -125,7 +125,7 @@ func Port(u *url.URL) (port int64, ok bool) {
 	if u.Port() == "" {
 		return port, true
 	}
-	port, ok = web.ParseUint(u.Port(), 1<<16-1)
+	port, ok = syntax.ParseUint(u.Port(), 1<<16-1)
 	return port, ok && port > 0
 }
 
