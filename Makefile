@@ -59,14 +59,15 @@ drill: ## the manual's recovery procedures on mounted disks that fail; DRILL=sho
 export RINGBIN_TEST_LONG := 1
 
 # Tests of clusters wait most of the time, so more tests and packages run concurrently than there are cores.
-# `make lint` vets the code. A compiler that collects its garbage less often needs a sixth less time.
+# `make lint` vets the code. A compiler that seldom collects its garbage needs a fifth less time.
 AT_ONCE   := $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
-ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=300' -p $(AT_ONCE) -parallel 4 -timeout 60m $(TEST_FLAGS)
+ALL_TESTS := $(GO) test -vet=off -toolexec 'env GOGC=1000 GOMEMLIMIT=1500MiB' -p $(AT_ONCE) -parallel 4 -timeout 60m $(TEST_FLAGS)
 
 # Pebble calls C, so Go would run the system's linker after its own for most tests. Only ringbin's own C code needs that.
+# The other tests need nothing from libgcc, whose search reads every relocation again.
 ifeq ($(shell $(GO) env GOOS GOARCH 2>/dev/null),linux amd64)
 OWN_C_CODE := ./cmd/ringbin $(addprefix ./cmd/ringbin/internal/,largepages mallocpolicy timerslack)
-ONE_LINKER := -ldflags=-linkmode=internal $(OWN_C_CODE:%=-ldflags=%=)
+ONE_LINKER := -ldflags='-linkmode=internal -libgcc=none' $(OWN_C_CODE:%=-ldflags=%=)
 endif
 
 # These packages only measure or test ringbin, and each of their tests would link nearly all of it.
@@ -77,7 +78,7 @@ TEST_TOOLS := /internal/bench|/testcluster/(client|containers|dialogue|internal/
 # GOGC saves CPU time. make check runs the same tests without it, as production does.
 test: export RINGBIN_TEST_LONG := 0
 test: export RAPID_CHECKS ?= 20
-test: export GOGC ?= 200
+test: export GOGC ?= 400
 test: ## the quick tests, with 20 instead of 100 cases for each property test
 	@sh testcluster/needs.sh
 	@echo "Running the quick tests. The first run also compiles the dependencies, which takes a few minutes."
