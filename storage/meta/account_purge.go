@@ -93,7 +93,7 @@ func (s *purgeStep) run() (passed bool) {
 		stages = append(stages, s.removeKeptQuotas, s.leaveGroups, s.leaveBuckets)
 	}
 	if s.level() >= Level7 {
-		stages = append(stages, s.removeLapsedUploads)
+		stages = append(stages, s.removeLapsedUploads, s.removeDisplaced)
 	}
 	for s.job.Stage < len(stages) && stages[s.job.Stage]() {
 		s.job.Stage, s.job.From = s.job.Stage+1, nil

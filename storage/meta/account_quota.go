@@ -179,7 +179,8 @@ func (t *tx) requireWithinQuotas(a Account, size, references int64, free bool) {
 	if refused := t.cache.settings.quotaExceededError(t.level(), a.lastingUsage(t.level()), size, references, free); refused != nil {
 		table.AbortOnError(refused)
 	}
-	if t.level() < Level5 {
+	// A restoration adds no bytes to the disks, and making room for it could erase what is to be restored next.
+	if t.level() < Level5 || t.restoring {
 		return
 	}
 	// Deleted content is checked last, so that none is erased early for a write that would not fit anyway.

@@ -263,6 +263,7 @@ func (t *tx) updateCreatesVersion(b Bin, c UpdateBin) bool {
 func (t *tx) deleteBin(h Header, c DeleteBin) Bin {
 	b := t.requireBin(h, c.ID)
 	c.IfMatch.requireRevision(b)
+	t.rememberBin(b)
 	t.removeBin(b)
 	return b
 }

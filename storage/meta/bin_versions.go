@@ -181,6 +181,7 @@ func (t *tx) removeDetachedVersion(k []byte) {
 	v := splitVersionKey(k)
 	r, ok := table.Get[versionRecord](t, k)
 	abortDamagedIf(!ok, "version that is not there")
+	t.keepPart(binPartList(v.bin, v.clearing), Part{Number: v.n, CID: r.CID, TakenDown: r.TakenDown})
 	if !r.TakenDown {
 		id := refID{cid: r.CID, kind: refBin, holder: versionHolderID(v)}
 		ref, ok := t.findReference(id)

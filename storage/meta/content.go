@@ -141,6 +141,7 @@ func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	hasEnded := u.hasExpired(t.now.Date) && u.ref.Renewal.Days == 0
 	refuseMissingIf(!found || hasEnded)
 
+	t.rememberUpload(u, c.Filename)
 	stays := false
 	if c.Filename != "" {
 		hasOtherNames := t.removeUploadFilename(c.Account, c.Filename, u.ref.Filenames)

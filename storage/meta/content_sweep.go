@@ -30,6 +30,8 @@ const (
 	dueMembership byte = 'g' // a role that no login has confirmed lapses
 	dueTransfer   byte = 't' // the next charges of a bucket move to its new owner
 	dueLapsed     byte = 'x' // an expired upload can no longer be extended
+	dueUndoLog    byte = 'o' // the oldest displaced records of an account are dropped
+	dueKeptParts  byte = 'p' // the parts that no displaced record needs are dropped
 )
 
 // sweepMax is the largest number of records that one Sweep removes.
@@ -136,6 +138,10 @@ func (t *tx) runScheduledRemoval(row []byte, limit int) int {
 	case dueLapsed:
 		t.sweepLapsedUpload(string(id))
 		return 1
+	case dueUndoLog:
+		return t.sweepUndoLog(string(id), limit)
+	case dueKeptParts:
+		return t.removeRows(row, limit, keptPartsPrefix(string(id)))
 	case dueNote:
 		t.removeExpiredNote(row, string(id))
 		return 1
@@ -231,6 +237,11 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 	case dueLapsed:
 		l, ok := lapsedUploads.Get(c.r, string(id))
 		return ok && l.Due == at
+	case dueUndoLog:
+		log, ok := undoLogs.Get(c.r, string(id))
+		return ok && log.Due == at
+	case dueKeptParts:
+		return len(id) > 1
 	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
 		return ok && n.Ends == at

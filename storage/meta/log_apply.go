@@ -62,6 +62,7 @@ func (t *tx) executeCommand(d decoded) Result {
 	var replay bool
 	var value any
 	t.actor, t.sender = d.header.Actor, Client{}
+	t.restoring = false
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)
 		if known, replay = t.replayIdempotent(d); replay {

@@ -145,6 +145,14 @@ func newContentOf(command Command) (cid storage.CID, burnable bool) {
 		receipts = c.Receipts
 	case PutPart:
 		receipts = c.Receipts
+	case RestoreObject:
+		receipts = c.Receipts
+	case RestorePart:
+		receipts = c.Receipts
+	case RestoreItem:
+		receipts = c.Receipts
+	case RestoreBinVersion:
+		receipts = c.Receipts
 	case CopyObject:
 		if c.Content != nil {
 			receipts = c.Content.Receipts

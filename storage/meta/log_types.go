@@ -148,6 +148,14 @@ var specs = indexSpecsByType(
 	defineCommand(207, "RetryRenewal", (*tx).retryRenewal).withMinLevel(Level7),
 
 	defineCommand(210, "SetDigest", (*tx).setDigest).withMinLevel(Level7),
+
+	defineCommand(220, "RestoreObject", (*tx).restoreObject).withMinLevel(Level7),
+	defineCommand(221, "RestorePart", (*tx).restorePart).withMinLevel(Level7),
+	defineCommand(222, "RestoreBucket", (*tx).restoreBucket).withMinLevel(Level7),
+	defineCommand(223, "RestoreItem", (*tx).restoreItem).withMinLevel(Level7),
+	defineCommand(224, "RestoreBinVersion", (*tx).restoreBinVersion).withMinLevel(Level7),
+	defineCommand(225, "ForgetDisplaced", (*tx).forgetDisplaced).withMinLevel(Level7),
+	defineCommand(226, "SetBucketUndo", (*tx).setBucketUndo).withMinLevel(Level7),
 )
 
 // byCommand maps the Go type of each command to its spec.

@@ -143,12 +143,17 @@ func (t *tx) createNote(h Header, c CreateNote) Note {
 	b, known := t.requireContentAllowed(n.CID, c.Receipts)
 	requireBelowItemLimit(a.Notes)
 	t.requireWithinQuota(a, n.CID, true, nil)
-	t.counts.Notes++
-	t.putNote(a, n, nil, b, known)
 	t.markIDIssued(n.Hash)
 	t.markIDIssued(n.Code)
-	t.Set(noteCodeKey(n.Code), []byte(n.Hash))
+	t.putNewNote(a, n, b, known)
 	return n.redacted()
+}
+
+// putNewNote is [tx.putNote] for a note that does not exist.
+func (t *tx) putNewNote(a Account, n Note, b blobRecord, known bool) {
+	t.counts.Notes++
+	t.putNote(a, n, nil, b, known)
+	t.Set(noteCodeKey(n.Code), []byte(n.Hash))
 }
 
 // requireNoteIDsNeverIssued refuses a note whose hash or code was ever used as a hash or a code.
@@ -195,6 +200,7 @@ func (t *tx) deleteNote(h Header, c DeleteNote) Note {
 	requireOwnAccount(h, c.Account)
 	n := t.requireOwnNote(c.Hash, c.Account, c.Admin)
 	t.requireOwnerNotDeleted(n.Account)
+	t.rememberNote(n)
 	if n.HasContent() {
 		t.dropRef(n.refID(), n.toRefRecord())
 	}

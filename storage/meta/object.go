@@ -328,6 +328,7 @@ func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, r
 		was = new(b.objectContentRef(replaced.Key, *replaced))
 	}
 	refer(was)
+	t.rememberOverwritten(&b, old, replaced, o)
 	if replaced != nil && replaced.Upload != "" {
 		t.releaseUpload(replaced.Upload)
 	}
@@ -445,6 +446,7 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 			continue
 		}
 		table.AbortOnError(err)
+		t.rememberDeletion(&b, d, o)
 		switch {
 		case versions != nil && d.Version == "":
 			checkObjectKey(d.Key)

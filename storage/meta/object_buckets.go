@@ -75,6 +75,8 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	GuestsIndexed bool      `cbor:"32,keyasint,omitempty"`
 	Members       []Member  `cbor:"33,keyasint,omitempty"`
 	Transfer      *Transfer `cbor:"34,keyasint,omitempty"` // nil unless a former owner is still charged
+
+	Undo BucketUndo `cbor:"35,keyasint,omitzero"`
 }
 
 // InertOptions is a set of options in a bucket's S3 configurations that have no effect here. They are stored because
@@ -367,6 +369,7 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	}
 	buckets.remove(t, b.Name)
 	t.keepOperatorQuota(b)
+	t.rememberBucket(b)
 	b.Search = 0
 	return b
 }

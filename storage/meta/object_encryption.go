@@ -130,6 +130,9 @@ const (
 
 // checkEncryption refuses a new object or upload whose encryption is malformed, or not what the bucket requires.
 func (t *tx) checkEncryption(b Bucket, e Encryption) {
+	if t.restoring { // the object returns as it was stored
+		return
+	}
 	if e.IsZero() {
 		refuseIf(t.cache.settings.S3.Encryption.Requires(b), storage.KindConflict, CodeEncryptionRequired)
 		return

@@ -287,8 +287,10 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 		switch {
 		case o == nil || !b.isObjectExpired(*o, t.now.Settled):
 		case b.Versioning == VersionsNever:
+			t.rememberDeleted(&b, o)
 			t.eraseVersion(&b, *o)
 		default:
+			t.rememberDeleted(&b, o)
 			t.addDeleteMarker(&b, k, o, b.expiryImport(o))
 		}
 	}

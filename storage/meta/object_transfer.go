@@ -71,6 +71,7 @@ func (t *tx) transferBucket(h Header, c TransferBucket) Bucket {
 	t.chargeMetadataQuota(c.To, b.References)
 	b.Transfer = &Transfer{From: b.Account, Due: t.now.Settled, Upload: b.uploadsPrefix()}
 	b.Account = c.To
+	t.abandonChanges(&b)
 	b = b.withoutMember(Member{Account: c.To})
 	buckets.put(t, b)
 	return b

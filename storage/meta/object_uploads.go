@@ -480,7 +480,10 @@ func (t *tx) removeUploadParts(row []byte, id string, limit int) int {
 	prefix := uploadPartsPrefix(id)
 	keys := table.Keys(t, prefix, table.PrefixEnd(prefix), limit)
 	for _, k := range keys {
-		t.dropPart(u, int64(binary.BigEndian.Uint64(k[len(prefix):])))
+		p, _ := table.Get[Part](t, k)
+		p.Number = int64(binary.BigEndian.Uint64(k[len(prefix):]))
+		t.keepPart(uploadPartList(id), p)
+		t.dropPart(u, p.Number)
 	}
 	if len(keys) == limit {
 		return limit // there may be more

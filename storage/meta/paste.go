@@ -55,7 +55,15 @@ func (c CreatePaste) requiredLevel() Level {
 
 // DeletePaste removes a paste; applying it returns the removed [Paste].
 type DeletePaste struct {
-	ID string `cbor:"1,keyasint"`
+	ID    string `cbor:"1,keyasint"`
+	Final bool   `cbor:"2,keyasint,omitempty"` // it cannot be undone, because the client used the delete key
+}
+
+func (c DeletePaste) requiredLevel() Level {
+	if c.Final {
+		return Level7
+	}
+	return LevelReleased
 }
 
 // SetPasteExpiry changes when a paste expires, to an earlier or a later time; applying
@@ -98,13 +106,18 @@ func (t *tx) createPaste(h Header, c CreatePaste) Paste {
 		UTF8: c.UTF8, Private: c.Private, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
 		Charset: c.Charset,
 	}
+	t.markIDIssued(p.ID)
+	t.putNewPaste(a, p, b, known)
+	return p
+}
+
+// putNewPaste stores a paste with its reference. b is the record of its content; `known` is false if there is none yet.
+func (t *tx) putNewPaste(a Account, p Paste, b blobRecord, known bool) {
 	a.Pastes++ // not stored for the anonymous account
 	t.counts.Pastes++
 	t.addReference(&a, p.refID(), b, known, nil, p.toRefRecord(), Entry{})
-	t.markIDIssued(p.ID)
 	t.Set(p.accountIndexKey(), nil)
 	table.Put(t, pasteKey(p.ID), p)
-	return p
 }
 
 // findLivePaste returns a paste that has not expired, even if it is taken down.
@@ -117,6 +130,9 @@ func (t *tx) deletePaste(_ Header, c DeletePaste) Paste {
 	p, ok := t.findLivePaste(c.ID)
 	refuseMissingIf(!ok)
 	t.requireOwnerNotDeleted(p.Account)
+	if !c.Final {
+		t.rememberPaste(p)
+	}
 	t.dropRef(p.refID(), p.toRefRecord())
 	return p
 }

@@ -132,6 +132,7 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 	if at >= Level3 {
 		s.ClockProofSeconds = clockProofDefault
 	}
+	s.Undo = at >= Level7
 	return s
 }
 

@@ -62,6 +62,7 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 			c.checkHashes, c.loadScheduledRemovals, c.checkAccounts, c.checkReferences, c.checkBlobs, c.checkForms, c.checkLedger, c.checkStoredResults, c.checkMembers, c.checkCounts,
 			c.checkPastes, c.checkListIndex, c.checkClicks, c.checkRemovals, c.checkBucketObjects, c.checkDeclaredTables, c.checkVersions, c.checkBinAccounts,
 			c.checkNotes, c.checkTokens, c.checkAccountNumbers, c.checkReports, c.checkUploads, c.checkStoredS3Results, c.checkEvents, c.checkFilenames,
+			c.checkDisplaced,
 		} {
 			table.AbortOnError(ctx.Err())
 			c.runAndReportDamage(step)

@@ -180,6 +180,11 @@ type Settings struct {
 	// ExpiryDigest turns on the mail that warns of expiring uploads and keys. It is stored only from Level7 on.
 	ExpiryDigest bool `cbor:"90,keyasint,omitempty" json:"expiry_digest"`
 
+	// Undo keeps the records of deleted and overwritten items for DeletionGraceSeconds. UndoRecordsMax is the cap for
+	// each account, and 0 means undoRecordsDefault. They are stored only from Level7 on.
+	Undo           bool  `cbor:"91,keyasint,omitempty" json:"undo"`
+	UndoRecordsMax int64 `cbor:"92,keyasint,omitempty" json:"undo_records_max"`
+
 	// SingleNodeOK declares that a cluster of one member is intended. It is stored only from Level6 on.
 	SingleNodeOK bool `cbor:"69,keyasint,omitempty" json:"single_node_ok"`
 
@@ -246,6 +251,9 @@ type SettingsPatch struct {
 	ExpiryDigest  *bool          `cbor:"90,keyasint,omitempty" json:"expiry_digest,omitempty"`
 	KeysMax       *int64         `cbor:"68,keyasint,omitempty" json:"keys_max,omitempty"`
 	SingleNodeOK  *bool          `cbor:"69,keyasint,omitempty" json:"single_node_ok,omitempty"`
+
+	Undo           *bool  `cbor:"91,keyasint,omitempty" json:"undo,omitempty"`
+	UndoRecordsMax *int64 `cbor:"92,keyasint,omitempty" json:"undo_records_max,omitempty"`
 
 	Paste69 *Paste69Patch `cbor:"46,keyasint,omitempty" json:"paste69,omitempty"`
 

@@ -48,6 +48,11 @@ const (
 	tableCondemned    byte = 0x25 // time of its Condemn, cid: content that nodes may erase; its record is dropped later
 	tableDeletedOf    byte = 0x26 // account, log index of the deletion, cid: deleted content that is charged to the account
 
+	tableDisplaced byte = 0x27 // see displacedID -> displaced
+	tableUndoLogs  byte = 0x28 // account -> undoLog
+	tablePartLists byte = 0x29 // id of a list -> partList
+	tableKeptParts byte = 0x2a // id of a list, number -> Part
+
 	tablePastes    byte = 0x30 // id -> Paste
 	tablePastesOf  byte = 0x31 // account, newest first, id
 	tableLinks     byte = 0x32 // id -> Link

@@ -19,6 +19,8 @@ type tx struct {
 	newest Level  // the highest level that this program knows
 	stored Counts // the counts as last written to the database
 
+	restoring bool // the command restores a displaced record; see [tx.requireRecord]
+
 	results []table.Result // results to the commands of the entry that is being applied
 	queues  resultQueues
 }

@@ -1,0 +1,304 @@
+package meta
+
+import (
+	"cmp"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// displacedUpload is a deleted HashBin upload, or one of its filenames. The row's name is the filename, or else the CID.
+type displacedUpload struct {
+	CID     storage.CID `cbor:"1,keyasint"`
+	Ref     refRecord   `cbor:"2,keyasint"` // without its filenames
+	Unnamed bool        `cbor:"3,keyasint,omitempty"`
+}
+
+// displacedFilenamesMax is how many filenames are kept of an upload that is deleted with all of them.
+const displacedFilenamesMax = 1000
+
+// remembersDeletionFor reports whether the current command keeps an item that it deletes. It does so only if the owner
+// deletes it, and not the operator, an administrator or the holder of a delete link.
+func (t *tx) remembersDeletionFor(owner string) bool {
+	return t.cache.settings.Undo && owner != anonymous && t.actor.Account == owner
+}
+
+// isReported reports whether an item has an open report. Restoring it could bring it back after the report was closed
+// because the item was gone.
+func (t *tx) isReported(i Item) bool { return table.Has(t, i.reportKey()) }
+
+func (t *tx) isBinReported(b Bin) bool {
+	if t.counts.Reports+t.counts.Hidden == 0 {
+		return false
+	}
+	versions := key(tableReports).byte(byte(ItemBin)).raw([]byte(b.ID + "/"))
+	return t.isReported(Item{ItemXLBin, b.ID}) || hasRows(t, versions, 1)
+}
+
+func (t *tx) rememberItem(owner string, kind PlaceKind, name string, d displaced) {
+	t.remember(change{owner: owner, place: place{kind: kind}, name: name, what: wasDeleted}, d)
+}
+
+func (t *tx) rememberPaste(p Paste) {
+	if t.remembersDeletionFor(p.Account) && !t.isReported(Item{ItemPaste, p.ID}) {
+		t.rememberItem(p.Account, InPastes, p.ID, displaced{Paste: &p})
+	}
+}
+
+// rememberNote keeps no note that burns, because its key must not outlive it.
+func (t *tx) rememberNote(n Note) {
+	canReturn := n.HasContent() && !n.Burn && !n.Expired(t.now.Date)
+	if canReturn && t.remembersDeletionFor(n.Account) && !t.isReported(Item{ItemNote, n.Hash}) {
+		t.rememberItem(n.Account, InNotes, n.Hash, displaced{Note: &n})
+	}
+}
+
+func (t *tx) rememberBin(b Bin) {
+	if !b.BaseTaken && t.remembersDeletionFor(b.Account) && !t.isBinReported(b) {
+		t.rememberItem(b.Account, InBins, b.ID, displaced{Bin: &b})
+	}
+}
+
+// rememberUpload keeps one filename of an upload, or the whole upload if filename is "".
+func (t *tx) rememberUpload(u ownUpload, filename string) {
+	owner := u.id.holder
+	if !t.remembersDeletionFor(owner) || u.hasExpired(t.now.Date) {
+		return
+	}
+
+	names := []string{filename}
+	if filename == "" {
+		names = filenamesIn(t, u.ref.Filenames, displacedFilenamesMax+1)
+	}
+	ref := refRecord{Uploaded: u.ref.Uploaded, Expires: u.ref.Expires, Class: u.ref.Class, ContentType: u.blob.contentTypeOf(u.ref), Renewal: u.ref.Renewal}
+	for _, name := range names[:min(len(names), displacedFilenamesMax)] {
+		t.rememberItem(owner, InUploads, name, displaced{Upload: &displacedUpload{CID: u.id.cid, Ref: ref}})
+	}
+	if filename == "" && (len(names) == 0 || u.ref.Unnamed) {
+		t.rememberItem(owner, InUploads, u.id.cid.String(), displaced{Upload: &displacedUpload{CID: u.id.cid, Ref: ref, Unnamed: true}})
+	}
+
+	if len(names) > displacedFilenamesMax {
+		log := undoLogs.MustGet(t, owner)
+		log.IncompleteUntil = max(log.IncompleteUntil, t.now.Date)
+		t.putUndoLog(log)
+	}
+}
+
+// RestoreItem brings back a deleted upload, paste, note or bin at its address, with its expiry and protection, and
+// charges nothing. Applying it returns an [ItemRestored].
+type RestoreItem struct {
+	Record   RecordID          `cbor:"1,keyasint"`
+	Receipts []storage.Receipt `cbor:"2,keyasint,omitempty"`
+	// Replaces is the upload that has the filename now, and may lose it. nil: the filename must be free.
+	Replaces *storage.CID `cbor:"3,keyasint,omitempty"`
+}
+
+// ItemRestored is the result of [RestoreItem].
+type ItemRestored struct {
+	CID storage.CID `cbor:"1,keyasint,omitzero"` // of an upload
+}
+
+// CodeExpiredMeanwhile is the error code for a deleted item whose expiry has passed.
+const CodeExpiredMeanwhile = "expired_meanwhile"
+
+func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
+	s := t.requireRecord(h, c.Record)
+	cid, isItem := s.itemContent()
+	refuseIf(!isItem, storage.KindNotFound, CodeNotRestorable)
+	refuseIf(s.hasExpired(t.now.Date), storage.KindGone, CodeExpiredMeanwhile)
+	owner := t.requireLiveAccount(s.id.group.owner)
+
+	if s.Upload != nil {
+		t.restoreUpload(owner.ID, s, c)
+		return ItemRestored{CID: cid} // the record stays, so that repeating an undo chooses it again, and not a later one of the name
+	}
+
+	content, known := t.requireContentAllowed(cid, c.Receipts)
+	t.requireWithinQuota(owner, cid, true, nil)
+	switch {
+	case s.Paste != nil:
+		t.requireRowAbsent(pasteKey(s.Paste.ID))
+		requireBelowItemLimit(owner.Pastes)
+		t.putNewPaste(owner, *s.Paste, content, known)
+	case s.Note != nil:
+		t.requireRowAbsent(noteKey(s.Note.Hash))
+		requireBelowItemLimit(owner.Notes)
+		t.putNewNote(owner, *s.Note, content, known)
+	default:
+		t.restoreBin(s.displaced, content, known)
+	}
+	t.forget(owner.ID, s.row)
+	return ItemRestored{}
+}
+
+// itemContent returns the content of an upload, a paste or a note, or the base of a bin.
+func (d displaced) itemContent() (cid storage.CID, isItem bool) {
+	switch {
+	case d.Upload != nil:
+		return d.Upload.CID, true
+	case d.Paste != nil:
+		return d.Paste.CID, true
+	case d.Note != nil:
+		return d.Note.CID, true
+	case d.Bin != nil:
+		return d.Bin.Base, true
+	}
+	return cid, false
+}
+
+// hasExpired reports whether the item would have expired by the date `now` if it had not been deleted.
+func (d displaced) hasExpired(now int64) bool {
+	switch {
+	case d.Upload != nil:
+		return !d.Upload.Ref.isServedAt(now)
+	case d.Paste != nil:
+		return !d.Paste.isLive(now)
+	case d.Note != nil:
+		return d.Note.Expired(now)
+	}
+	return false
+}
+
+// filename returns the filename of a displaced upload, or "".
+func (s storedRecord) filename() string {
+	if s.Upload.Unnamed {
+		return ""
+	}
+	return s.id.name
+}
+
+// uploadWithFilename returns the content that one of an account's filenames resolves to at the date `now`, or nil.
+func uploadWithFilename(r table.Reader, account, name string, now int64) *storage.CID {
+	f, found := table.Get[filenameRecord](r, filenameKey(account, name))
+	if !found {
+		return nil
+	}
+	if _, live := f.resolveUpload(r, account, uploadFilter{now: now}); !live {
+		return nil
+	}
+	return &f.CID
+}
+
+// restoreUpload gives the account the upload again, or adds the filename if it still has the upload.
+func (t *tx) restoreUpload(account string, s storedRecord, c RestoreItem) {
+	cid, filename := s.Upload.CID, s.filename()
+	if holder := uploadWithFilename(t, account, filename, t.now.Date); holder != nil && *holder != cid {
+		requirePrecondition(c.Replaces != nil && *c.Replaces == *holder)
+	}
+
+	old, held := t.findUploadToReplace(cid, account) // first, because it can change the account
+	a := t.mustGetOwner(account)
+	content, known := t.requireContentAllowed(cid, c.Receipts)
+	live := held && old.isServedAt(t.now.Date)
+	next := s.Upload.restoredRef(old, live)
+	if !held {
+		t.requireWithinQuota(a, cid, next.Class != classPaid, nil)
+	}
+
+	var named filenameRecord
+	if filename != "" {
+		named = t.validateFilename(a, CommitUpload{Account: account, CID: cid, Filename: filename}, next.Filenames, held)
+		next.Filenames = named.Set
+	}
+	if live && (old.Filenames == 0) != (filename == "") { // as in commitUpload
+		next.Unnamed = true
+	}
+
+	t.addReference(&a, uploadRef(cid, account), content, known, refOrNil(held, old), next, Entry{})
+	if !live {
+		t.dropFilenames(account, old.Filenames)
+	}
+	if filename != "" {
+		t.putFilename(account, filename, named, named.Set != old.Filenames)
+	}
+}
+
+// restoredRef returns the reference of a restored upload. If the account has a live one, that keeps its settings, and
+// gets the later of the two expiries, both of which were paid for.
+func (u displacedUpload) restoredRef(present refRecord, live bool) refRecord {
+	next := u.Ref
+	if live {
+		next = present
+		next.Expires = max(present.Expires, u.Ref.Expires)
+	}
+	next.Renewal = scheduledRenewal(cmp.Or(present.Renewal.Days, u.Ref.Renewal.Days))
+	return next
+}
+
+// stagedMillis is for how long the versions of an interrupted restoration stay after the last one was added.
+const stagedMillis = 60 * 60_000
+
+// restoredBin returns a deleted bin as it returns. Its versions get new rows, because a sweep may not have removed the
+// old ones yet.
+func (d displaced) restoredBin() Bin {
+	b := *d.Bin
+	b.Clearings++
+	return b
+}
+
+// RestoreBinVersion adds a reference to one version of a deleted bin. The versions stay invisible until [RestoreItem]
+// restores the bin, and are removed if it does not. Applying it returns nothing.
+type RestoreBinVersion struct {
+	Record   RecordID          `cbor:"1,keyasint"`
+	Number   int64             `cbor:"2,keyasint"`
+	Receipts []storage.Receipt `cbor:"3,keyasint,omitempty"` // empty if the version was taken down
+}
+
+func (t *tx) restoreBinVersion(h Header, c RestoreBinVersion) none {
+	s := t.requireRecord(h, c.Record)
+	p, found := s.part(t, c.Number)
+	refuseIf(s.Bin == nil || !found, storage.KindNotFound, CodeNotRestorable)
+	owner := t.requireLiveAccount(s.Bin.Account)
+	t.requireRowAbsent(binKey(s.Bin.ID))
+
+	b := s.restoredBin()
+	t.setStagedUntil(s.displaced, t.now.Settled+stagedMillis)
+	if table.Has(t, b.versionID(p.Number).key()) {
+		return none{}
+	}
+
+	if p.TakenDown || isTakenDown(t, p.CID) { // it stays gone, and the other versions keep their numbers
+		t.setVersionContent(&b, p.Number, p.CID, true, classNone, blobRecord{}, false, nil)
+		return none{}
+	}
+	content, known := t.requireContentAllowed(p.CID, c.Receipts)
+	t.checkContentQuota(owner, p.CID, nil)
+	t.setVersionContent(&b, p.Number, p.CID, false, classNone, content, known, nil)
+	return none{}
+}
+
+// setStagedUntil moves the removal of the versions that were added for a deleted bin, or cancels it if `until` is 0.
+func (t *tx) setStagedUntil(d displaced, until int64) {
+	list, _ := d.partList()
+	b := d.restoredBin()
+	job := versionCleanupJobID(b.ID, b.Clearings)
+	modifyRecord(t, partListKey(list), func(l *partList) {
+		t.cancelRemoval(l.StagedUntil, dueVersions, job)
+		t.scheduleRemoval(until, dueVersions, job)
+		l.StagedUntil = until
+	})
+}
+
+// CodeVersionsMissing is the error code for the restoration of a bin before that of its versions.
+const CodeVersionsMissing = "versions_missing"
+
+func (t *tx) restoreBin(d displaced, content blobRecord, known bool) {
+	b := d.restoredBin()
+	t.requireRowAbsent(binKey(b.ID))
+	has := t.binAccount(b.Account)
+	requireBelowLimit(has.Bins, binsMax)
+	if b.Versions > 0 {
+		refuseIf(!hasRows(t, binVersionsPrefix(b.ID, b.Clearings), int(b.Versions)), storage.KindConflict, CodeVersionsMissing)
+		t.setStagedUntil(d, 0)
+	}
+
+	if _, found := collections.Get(t, b.Collection); !found {
+		b.Collection = ""
+	}
+	t.raiseRevision(&b)
+	has.Bins++
+	t.addContentRef(b.baseContent(), content, known, nil)
+	t.putBinAccount(b.Account, has)
+	bins.put(t, b)
+}

@@ -1,0 +1,272 @@
+package meta
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"ringbin/storage"
+	"ringbin/storage/table"
+)
+
+// Prospect says what undo would do with a name. Its values are part of the API.
+type Prospect string
+
+// The values of Prospect.
+const (
+	Restorable Prospect = "restorable"
+	Unchanged  Prospect = "unchanged" // the name has what undo would restore
+	Newer      Prospect = "newer"     // restoring would replace something that was written after the change
+
+	ContentErased    Prospect = "erased"
+	ContentTakenDown Prospect = "taken_down"
+	VersionDeleted   Prospect = "version_deleted" // permanently, or by a lifecycle rule
+	ExpiredMeanwhile Prospect = "expired"
+)
+
+// Restoration is the record to restore for one name.
+type Restoration struct {
+	Record   RecordID
+	Name     string
+	Title    string // what the owner called a paste or a bin; may be empty
+	Time     int64  // of the displacement
+	Size     int64
+	Prospect Prospect
+
+	Replaces  bool // the name is in use, and what it has now would be displaced in turn
+	WasPublic bool // the object had a public ACL, which does not return
+
+	// The fields below are for the commands.
+
+	Content      storage.CID  // needs receipts; zero for a bucket, a version or a multipart object
+	Parts        int64        // of a multipart object, or the versions of a bin; see [FSM.DisplacedParts]
+	Match        ObjectMatch  // holds until another client writes the object
+	FilenameFrom *storage.CID // for [RestoreItem].Replaces
+	Emptied      Burst        // the deletions that preceded that of a bucket
+}
+
+// RestorationPage is a page of restorations, sorted by name.
+type RestorationPage struct {
+	Found        bool // false: there is no such bucket
+	Restorations []Restoration
+	More         bool
+}
+
+// planPartsMax ends a page once its records have this many parts, each of which is read.
+const planPartsMax = 2 * PartsMax
+
+// Restorations returns the first displaced record of up to limit selected names that sort after `after`. `now` is in
+// Unix milliseconds.
+func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now int64) (page RestorationPage, err error) {
+	isOn := f.Settings().Undo
+	err = f.viewSnapshot("Restorations", func(r table.Reader) {
+		s, found := newSelector(r, c, q)
+		page.Found = found
+		if !found || !isOn || q.Kind == 0 {
+			return
+		}
+
+		var parts int64
+		for _, h := range s.histories(after, limit+1) {
+			page.More = len(page.Restorations) == limit || parts >= planPartsMax
+			if page.More {
+				return
+			}
+			next := s.plan(h, now)
+			page.Restorations = append(page.Restorations, next)
+			parts += next.Parts
+		}
+	})
+	return page, err
+}
+
+// history has the first and the last selected row of a name.
+type history struct {
+	name        string
+	first, last historyRow
+}
+
+type historyRow struct {
+	rowOrder
+
+	key []byte
+}
+
+// histories merges the groups, and returns the lowest `limit` names after `after`.
+func (s *selector) histories(after string, limit int) (all []history) {
+	s.eachGroup(nil, func(g changeGroup, it *table.Iterator) bool {
+		s.eachRow(g, it, after, func(name []byte, o rowOrder) bool {
+			at, known := slices.BinarySearchFunc(all, string(name), func(h history, name string) int { return cmp.Compare(h.name, name) })
+			if at == limit {
+				return false
+			}
+
+			row := historyRow{o, bytes.Clone(it.Key())}
+			if known {
+				all[at].add(row)
+				return true
+			}
+			all = slices.Insert(all, at, history{name: string(name), first: row, last: row})
+			all = all[:min(len(all), limit)]
+			return true
+		})
+		return true
+	})
+	return all
+}
+
+func (h *history) add(row historyRow) {
+	if row.isBefore(h.first.rowOrder) {
+		h.first = row
+	}
+	if row.sequence > h.last.sequence {
+		h.last = row
+	}
+}
+
+func (s *selector) read(row historyRow) storedRecord {
+	record, found := findRecord(s.r, recordIDOf(s.owner, row.key))
+	abortDamagedIf(!found, "displaced record that vanished from a snapshot")
+	return record
+}
+
+func (s *selector) plan(h history, now int64) Restoration {
+	if s.Kind == InBuckets {
+		h.first = h.last // the rows of one name are different buckets, and users mean the latest
+	}
+	record := s.read(h.first)
+	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name, Title: record.title(), Time: h.first.time}
+
+	switch {
+	case record.Object != nil:
+		s.planObject(&p, record, s.read(h.last).Object, now)
+	case record.Bucket != nil:
+		p.Prospect, p.Emptied = Restorable, record.Bucket.Emptied
+	default:
+		s.planItem(&p, record, now)
+	}
+	return p
+}
+
+// planObject fills p. `last` is the latest selected displacement of the name.
+func (s *selector) planObject(p *Restoration, record storedRecord, last *displacedObject, now int64) {
+	b := *s.known[s.only]
+	old := &record.Object.Was
+	if record.Object.IsVersion {
+		old = record.Object.version(s.r, b, p.Name)
+	}
+	if old == nil {
+		p.Prospect = VersionDeleted
+		return
+	}
+	p.Size, p.WasPublic = old.Size, old.Traits.Access == AccessPublic
+
+	current := currentVersion(s.r, b, p.Name)
+	p.Replaces = current != nil && !b.isObjectExpired(*current, now)
+	p.Match = ObjectMatch{Absent: true}
+	if p.Replaces {
+		p.Match = ObjectMatch{ETag: current.ETag, If: &ObjectConditions{Modified: &current.Modified}}
+	}
+	if p.Replaces && current.isRestorationOf(*old) {
+		p.Prospect = Unchanged
+		return
+	}
+
+	switch {
+	case old.Taken:
+		p.Prospect = ContentTakenDown
+	case record.Object.IsVersion:
+		p.Prospect = Restorable
+	case old.Upload != "":
+		p.Prospect, p.Parts = partsProspect(s.r, record.displaced), old.Parts
+	default:
+		p.Prospect, p.Content = contentProspect(s.r, old.CID), old.CID
+	}
+	if p.Prospect == Restorable && p.Replaces && !last.wrote(*current) {
+		p.Prospect = Newer
+	}
+}
+
+func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {
+	p.Content, _ = record.itemContent()
+	p.Size = p.Content.Size()
+	_, p.Parts = record.partList()
+
+	p.Prospect = contentProspect(s.r, p.Content)
+	switch {
+	case record.Upload != nil && record.isUploadBack(s.r, now):
+		p.Prospect = Unchanged
+	case record.hasExpired(now):
+		p.Prospect = ExpiredMeanwhile
+	case p.Prospect != Restorable:
+	case record.Bin != nil:
+		p.Prospect = partsProspect(s.r, record.displaced)
+	case record.Upload != nil:
+		holder := uploadWithFilename(s.r, s.owner, record.filename(), now)
+		if holder != nil && *holder != p.Content {
+			p.Prospect, p.Replaces, p.FilenameFrom = Newer, true, holder
+		}
+	}
+}
+
+// isUploadBack reports whether the account has the upload under the record's name, for at least as long.
+func (s storedRecord) isUploadBack(r table.Reader, now int64) bool {
+	owner, cid := s.id.group.owner, s.Upload.CID
+	u, found := findOwnUpload(r, owner, cid)
+	if !found || u.hasExpired(now) || u.ref.Expires < s.Upload.Ref.Expires {
+		return false
+	}
+	if s.Upload.Unnamed {
+		return u.ref.Filenames == 0 || u.ref.Unnamed
+	}
+	holder := uploadWithFilename(r, owner, s.id.name, now)
+	return holder != nil && *holder == cid
+}
+
+// contentProspect returns Restorable unless content is taken down, or nodes were allowed to erase it.
+func contentProspect(r table.Reader, cid storage.CID) Prospect {
+	b, _ := readBlobRecord(r, cid)
+	switch {
+	case b.Blocked:
+		return ContentTakenDown
+	case cid.Inline() || b.References > 0 || b.Unreferenced != 0:
+		return Restorable
+	}
+	return ContentErased
+}
+
+// partsProspect is like contentProspect for all parts of an object, or all versions of a bin. A bin returns without the
+// versions that were taken down.
+func partsProspect(r table.Reader, d displaced) Prospect {
+	parts, complete := d.parts(r)
+	if !complete {
+		return ContentErased
+	}
+	for _, p := range parts {
+		prospect := contentProspect(r, p.CID)
+		if p.TakenDown {
+			prospect = ContentTakenDown
+		}
+		if prospect == ContentErased || prospect == ContentTakenDown && d.Bin == nil {
+			return prospect
+		}
+	}
+	return Restorable
+}
+
+// DisplacedParts returns the parts of a displaced object, or the versions of a displaced bin. Those that are taken down
+// have TakenDown set. It returns KindNotFound if the record or one of them is gone.
+func (f *FSM) DisplacedParts(id RecordID) (parts []Part, err error) {
+	err = f.viewSnapshot("DisplacedParts", func(r table.Reader) {
+		record, found := findRecord(r, id)
+		if found {
+			parts, found = record.parts(r)
+		}
+		refuseIf(!found, storage.KindNotFound, CodeNotRestorable)
+
+		for i, p := range parts {
+			parts[i].TakenDown = p.TakenDown || isTakenDown(r, p.CID)
+		}
+	})
+	return parts, err
+}

@@ -1,0 +1,141 @@
+package meta
+
+import (
+	"bytes"
+	"math"
+
+	"ringbin/storage/access"
+	"ringbin/storage/table"
+)
+
+// Selection selects displaced records.
+type Selection struct {
+	Kind   PlaceKind // 0: all places of the client's own account, which only [FSM.Changes] accepts
+	Bucket string    // with InBucket
+
+	Prefix string // of the names
+	Exact  bool   // Prefix is a whole name
+
+	Since int64   // in Unix milliseconds, inclusive
+	Until int64   // inclusive; 0: no limit
+	By    *Author // nil: anybody
+}
+
+// selector finds the rows of a Selection that a client may see.
+type selector struct {
+	Selection
+
+	r      table.Reader
+	client Client
+	owner  string
+	only   place             // zero if Kind is 0
+	known  map[place]*Bucket // the buckets whose rows it selects
+
+	withErased bool // it also selects the erased versions that their bucket does not offer
+}
+
+// newSelector returns false if there is no such bucket.
+func newSelector(r table.Reader, c Client, q Selection) (s *selector, found bool) {
+	if q.Until == 0 {
+		q.Until = math.MaxInt64
+	}
+	s = &selector{Selection: q, r: r, client: c, owner: c.Account, only: place{kind: q.Kind}, known: map[place]*Bucket{}}
+
+	switch q.Kind { //nolint:exhaustive // the other kinds need no bucket
+	case InBucket:
+		b, found := buckets.Get(r, q.Bucket)
+		if !found {
+			return nil, false
+		}
+		s.owner, s.only = b.Account, b.undoPlace()
+		s.known[s.only] = &b
+	case 0:
+		for _, b := range buckets.ListByIndex(r, accountBucketsPrefix(c.Account)) {
+			s.known[b.undoPlace()] = &b
+		}
+	}
+	return s, true
+}
+
+// eachGroup visits the selected groups that sort before the key `before`, the newest first, until visit returns
+// false. If `before` is nil, it visits all. visit may move the iterator.
+func (s *selector) eachGroup(before []byte, visit func(changeGroup, *table.Iterator) bool) {
+	from := displacedPrefix(s.owner).time(max(s.Since, 0) / undoSlotMillis)
+	to := []byte(displacedPrefix(s.owner).time(max(s.Until, 0)/undoSlotMillis + 1))
+	if before == nil || bytes.Compare(before, to) > 0 {
+		before = to
+	}
+	if bytes.Compare(from, before) >= 0 {
+		return
+	}
+
+	it := table.Iterate(s.r, from, to)
+	defer table.Close(it)
+	for it.SeekLT(before) {
+		g := splitDisplacedKey(it.Key()).group
+		before = s.nextPosition(g)
+		if s.selects(g) && !visit(g, it) {
+			return
+		}
+	}
+}
+
+// nextPosition returns the key before which the walk continues after a group. It skips the other places of a slot.
+func (s *selector) nextPosition(g changeGroup) []byte {
+	if s.Kind == 0 || g.place == s.only {
+		return g.prefix()
+	}
+	wanted := changeGroup{owner: g.owner, slot: g.slot, place: s.only}.placePrefix()
+	if bytes.Compare(g.placePrefix(), wanted) > 0 {
+		return table.PrefixEnd(wanted)
+	}
+	return g.slotPrefix()
+}
+
+func (s *selector) selects(g changeGroup) bool {
+	inPlace := s.Kind == 0 || g.place == s.only
+	isAbandoned := g.place.kind == InBucket && s.known[g.place] == nil
+	byAuthor := s.By == nil || *s.By == g.author
+	return inPlace && !isAbandoned && byAuthor && g.isShownTo(s.client.Account)
+}
+
+// eachRow visits the selected rows of a group whose names sort after `after`, until visit returns false. The name and
+// the iterator's row are valid only during the call.
+func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visit func(name []byte, o rowOrder) bool) {
+	group := g.prefix()
+	names := g.prefix().raw([]byte(s.Prefix))
+	if s.Exact {
+		names = names.byte(0)
+	}
+	start := names
+	if resume := g.prefix().raw([]byte(after)).byte(1); after != "" && bytes.Compare(resume, start) > 0 {
+		start = resume
+	}
+
+	b := s.known[g.place]
+	for ok := it.SeekGE(start); ok && bytes.HasPrefix(it.Key(), names); ok = it.Next() {
+		head, o := splitRowOrder(it.Key())
+		name := head[len(group):]
+		inPeriod := s.Since <= o.time && o.time <= s.Until
+		if inPeriod && s.shows(b, name, o) && !visit(name, o) {
+			return
+		}
+	}
+}
+
+// shows reports whether the client sees a row. b is nil unless that is an object.
+func (s *selector) shows(b *Bucket, name []byte, o rowOrder) bool {
+	if b == nil {
+		return true
+	}
+	return (s.withErased || b.Undo.offers(o)) && s.client.mayRestore(b, name)
+}
+
+// mayRestore reports whether a client may now read and write a name in a bucket.
+func (c *Client) mayRestore(b *Bucket, name []byte) bool {
+	if c.InPerson && c.Account == b.Account && len(b.Policy) == 0 {
+		return true // saves two decisions for each row
+	}
+	q := access.Request{Actions: access.GetObject, Bucket: b.Name, Name: string(name), Encryption: access.NotChosen}
+	return c.InPerson && c.Decide(b, q).Allowed && c.Decide(b, q.For(access.PutObject)).Allowed
+}
