@@ -25,6 +25,7 @@ import (
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/node/service/transfer"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
 	"ringbin/storage/meta"
@@ -54,6 +55,7 @@ type Service struct {
 	Requests *requestlog.Service
 	Abuse    *abuse.Service
 	Moving   *transfer.Service
+	Undo     *undo.Service
 }
 
 func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
@@ -76,6 +78,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.Sealer, n.trust)
 	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.Sealer, n.cfg.S3Domain)
+	s.Undo = undo.New(st, s.Content, s.Objects)
 	s.Requests = requestlog.New(requestlog.Options{
 		State: st, Accounts: s.Accounts, Self: n.view.SelfID, Peers: n.peers, Logger: n.logger,
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Logs), CheckFreeSpace: n.store.CheckFreeSpace, RetireEvery: n.cfg.MaintenanceEvery,

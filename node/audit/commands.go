@@ -43,7 +43,7 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 }
 
 func targetOf(cmd meta.Command, res meta.Result) Target {
-	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), paymentTarget(cmd), teamTarget(cmd), clusterTarget(cmd))
+	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), paymentTarget(cmd), teamTarget(cmd), clusterTarget(cmd), undoTarget(cmd, res))
 	if target.Bucket == "" {
 		target.ID = cmp.Or(target.ID, resultID(res))
 	}

@@ -185,3 +185,18 @@ func (p timeParts) zoneError(local time.Time) error {
 	}
 	return errors.New("has no time zone. " + advice)
 }
+
+// ParseTime reads a time in the forms that the option --at accepts. `precision` is the length of the period that the
+// text stands for: a minute for 14:03, and a second for 14:03:05.
+func ParseTime(text string) (at time.Time, precision time.Duration, err error) {
+	m, err := parseTime(text, time.Now())
+	switch {
+	case errors.Is(err, errNotATime):
+		return at, 0, errors.New(`is not a time such as 20m, "today 14:03" or 2030-01-31T14:03:00Z`)
+	case m.wholeMinute:
+		return m.time, time.Minute, err
+	case m.time.Nanosecond() == 0:
+		return m.time, time.Second, err
+	}
+	return m.time, time.Millisecond, err
+}

@@ -91,6 +91,25 @@ func (c Caller) May(a Permission) bool {
 	return false
 }
 
+// MayUndo reports whether the caller may list, restore and forget the deleted items of a kind. Only a login or a
+// full-access key may, so that a key which lies in a program's configuration cannot make its deletions final.
+func (c Caller) MayUndo(kind meta.PlaceKind) bool {
+	if !c.session && !c.keys {
+		return false
+	}
+	switch kind {
+	case meta.InBucket, meta.InBuckets:
+		return c.May(UseBuckets)
+	case meta.InUploads:
+		return c.May(Spend)
+	case meta.InPastes, meta.InNotes:
+		return c.May(See) && c.May(Change)
+	case meta.InBins:
+		return c.May(UseBins)
+	}
+	return false
+}
+
 // RequirePermission returns KindForbidden (scope_missing) if the caller's login session does not allow the action a.
 func RequirePermission(op string, c Caller, a Permission) error {
 	if !c.May(a) {

@@ -262,12 +262,13 @@ func (s *Service) SetPasteExpiry(ctx context.Context, c accounts.Caller, id, del
 	return state.Submit[meta.Paste](ctx, s.state, c, meta.SetPasteExpiry{ID: id, Expires: expires})
 }
 
-// DeletePaste deletes a paste. The caller must own it or have its delete key.
+// DeletePaste deletes a paste. The caller must own it or have its delete key. With the key, the deletion is final.
 func (s *Service) DeletePaste(ctx context.Context, c accounts.Caller, id, deleteKey string) error {
 	if _, err := s.findManagedPaste(ctx, "pastes.DeletePaste", c, id, deleteKey); err != nil {
 		return err
 	}
-	return s.state.RunCommandFor(ctx, c, meta.DeletePaste{ID: id})
+	isFinal := deleteKey != "" && s.state.Applied.Level() >= meta.Level7
+	return s.state.RunCommandFor(ctx, c, meta.DeletePaste{ID: id, Final: isFinal})
 }
 
 // List returns a page of the caller's pastes, and the number of pastes on all pages.
