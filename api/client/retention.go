@@ -65,3 +65,9 @@ func (c *Client) SetRenewal(ctx context.Context, cid storage.CID, days int) erro
 	}
 	return c.Call(ctx, http.MethodPut, path, map[string]int{"days": days}, nil)
 }
+
+// CallCopying is like [Client.Call] for a POST before whose response the node may have to copy up to `bytes`. It waits
+// as long as for an upload of that size.
+func (c *Client) CallCopying(ctx context.Context, path string, bytes int64, in, v any) error {
+	return c.callJSON(ctx, Request{Method: http.MethodPost, Path: path, Write: true, copiedBytes: bytes}, in, v)
+}

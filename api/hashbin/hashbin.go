@@ -33,6 +33,7 @@ func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
 	rt := NewRouter(s)
 	d.addAccountRoutes(rt)
+	d.addUndoRoutes(rt)
 	d.addContentRoutes(rt)
 	return rt
 }

@@ -16,6 +16,7 @@ tags:
   - name: money
   - name: content
   - name: buckets
+  - name: undo
   - name: moving
   - name: operator
 paths:
@@ -706,6 +707,140 @@ paths:
           $ref: '#/components/responses/NotFound'
         "409":
           $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}/undo:
+    put:
+      operationId: setBucketUndo
+      tags: [undo]
+      summary: Turn undo on or off for a bucket; turning it off makes the earlier changes final (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BucketUndo'}
+      responses:
+        "200":
+          description: The new state
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketUndo'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/undo:
+    get:
+      operationId: listChanges
+      tags: [undo]
+      summary: List recent deletions and overwrites (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - {name: place, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: bucket, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: prefix, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: name, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: since, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: until, in: query, description: As in UndoSelection, schema: {type: string}}
+        - {name: by, in: query, description: As in UndoSelection, schema: {type: string}}
+      responses:
+        "200":
+          description: About 50 changes, the newest first
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Changes'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    post:
+      operationId: undoChanges
+      tags: [undo]
+      summary: Restore the next names that the selected changes have displaced; send "next" until it is null (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UndoRequest'}
+      responses:
+        "200":
+          description: What this step has done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/UndoStep'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/undo/forget:
+    post:
+      operationId: forgetChanges
+      tags: [undo]
+      summary: Make the selected changes final (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UndoSelection'}
+      responses:
+        "200":
+          description: The changes are final
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Forgotten'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -4895,7 +5030,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, expiry_digest, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, expiry_digest, undo, undo_records_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -4918,6 +5053,8 @@ components:
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
+        undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
+        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
@@ -4953,6 +5090,8 @@ components:
         clock_proof_seconds: {type: integer, format: int64, minimum: 0, description: "How long the clocks must agree on a date before content that expired by then is removed"}
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
+        undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
+        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
@@ -5140,6 +5279,99 @@ components:
       properties:
         per_second: {type: integer, format: int64, minimum: 0}
         burst: {type: integer, format: int64, minimum: 0}
+    BucketUndo:
+      type: object
+      required: [enabled]
+      additionalProperties: false
+      properties:
+        enabled: {type: boolean}
+    UndoSelection:
+      type: object
+      required: [place]
+      additionalProperties: false
+      properties:
+        place: {type: string, enum: [objects, buckets, uploads, pastes, notes, bins], description: "pastes are those of Paste69, and notes those of PasteWizard. Only a list may omit it, and then covers the whole account"}
+        bucket: {type: string, description: Only and always with the place objects}
+        prefix: {type: string}
+        name: {type: string, description: "One whole name, instead of a prefix"}
+        since: {type: string, format: date-time, description: Inclusive}
+        until: {type: string, format: date-time, description: Inclusive}
+        by: {type: string, description: From the list of changes}
+    UndoRequest:
+      type: object
+      required: [place, since]
+      additionalProperties: false
+      properties:
+        place: {type: string, enum: [objects, buckets, uploads, pastes, notes, bins], description: "pastes are those of Paste69, and notes those of PasteWizard. Only a list may omit it, and then covers the whole account"}
+        bucket: {type: string, description: Only and always with the place objects}
+        prefix: {type: string}
+        name: {type: string, description: "One whole name, instead of a prefix"}
+        since: {type: string, format: date-time, description: Inclusive}
+        until: {type: string, format: date-time, description: Inclusive}
+        by: {type: string, description: From the list of changes}
+        dry_run: {type: boolean}
+        replace_newer: {type: boolean, description: Also restore the names that were written again after the change}
+        as: {type: string, description: Another name for a deleted bucket}
+        cursor: {type: string}
+    Change:
+      type: object
+      required: [place, since, until, time, deleted, overwritten, who]
+      additionalProperties: false
+      properties:
+        place: {type: string, enum: [objects, buckets, uploads, pastes, notes, bins], description: "pastes are those of Paste69, and notes those of PasteWizard. Only a list may omit it, and then covers the whole account"}
+        bucket: {type: string, description: Only and always with the place objects}
+        prefix: {type: string}
+        name: {type: string, description: "One whole name, instead of a prefix"}
+        since: {type: string, format: date-time, description: Inclusive}
+        until: {type: string, format: date-time, description: Inclusive}
+        by: {type: string, description: From the list of changes}
+        time: {type: string, format: date-time}
+        deleted: {type: integer, format: int64}
+        overwritten: {type: integer, format: int64}
+        example: {type: string, description: "One of the names, or its title"}
+        folder: {type: string, description: The innermost folder that contains all names}
+        who: {type: string}
+    Changes:
+      type: object
+      required: [changes, more, kept_seconds]
+      additionalProperties: false
+      properties:
+        changes: {type: array, items: {$ref: '#/components/schemas/Change'}}
+        more: {type: boolean}
+        older_until: {type: string, format: date-time, description: The value of until for the next page}
+        "off": {type: string, enum: [undo_off, undo_off_in_bucket]}
+        kept_seconds: {type: integer, format: int64}
+        incomplete_until: {type: string, format: date-time, description: "The account had more changes than undo remembers, so some up to this time are missing"}
+    UndoStep:
+      type: object
+      required: [restored, bytes, replaced, were_public, unchanged, buckets, skipped, next]
+      additionalProperties: false
+      properties:
+        restored: {type: integer, format: int64}
+        bytes: {type: integer, format: int64}
+        replaced: {type: integer, format: int64, description: "Of those restored, how many displaced what the name had"}
+        were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
+        unchanged: {type: integer, format: int64}
+        buckets: {type: integer, format: int64}
+        skipped:
+          type: array
+          items:
+            type: object
+            required: [name, reason, text]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              reason: {type: string, description: "newer, erased, lost, taken_down, version_deleted, expired, or an error code"}
+              text: {type: string}
+        next:
+          nullable: true
+          allOf: [{$ref: '#/components/schemas/UndoRequest'}]
+    Forgotten:
+      type: object
+      required: [forgotten]
+      additionalProperties: false
+      properties:
+        forgotten: {type: integer, format: int64}
     DriveProbeWish:
       type: object
       properties:
