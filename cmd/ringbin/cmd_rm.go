@@ -10,12 +10,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/service/undo"
 )
 
 // removal identifies one item that "ringbin rm" removes. The API's response is also decoded into it.
@@ -52,7 +54,10 @@ func rmCommand() *cobra.Command {
 Removing a name deletes the content only if it has no other name. Removing a CID deletes
 your upload with all its names. Nothing is refunded. To delete a paste or a short link,
 pass its delete URL, or its ordinary URL if it belongs to your account. If any operand
-does not exist or is not yours, nothing is removed.`,
+does not exist or is not yours, nothing is removed.
+
+"ringbin undo" brings back your files and pastes for a day, unless the operator has changed
+that. Short links, and pastes that you remove by their delete URL, do not come back.`,
 	}
 	o := addClientFlags(cmd)
 	o.addPasteKeyFlags()
@@ -78,13 +83,30 @@ does not exist or is not yours, nothing is removed.`,
 				return err
 			}
 		}
-		return batch[removalJob, removal]{
+		err = batch[removalJob, removal]{
 			cmd: cmd, progress: o.progress(), parallel: *parallel,
 			work: func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
 			done: func(_ removalJob, r removal) error { return printResult(cmd, r, r.print) },
 		}.run(c, jobs)
+		if err == nil && slices.ContainsFunc(jobs, removalJob.canBeUndone) {
+			mentionUndo(cmd, c)
+		}
+		return err
 	}
 	return cmd
+}
+
+func (j removalJob) canBeUndone() bool { return !j.link.short && j.link.deleteKey == "" }
+
+// mentionUndo tells a user at a terminal how to take a removal back, if the server has remembered it.
+func mentionUndo(cmd *cobra.Command, c *client.Client) {
+	if !isTerminal(cmd.ErrOrStderr()) || !isFullAccessKey(c.Key) {
+		return
+	}
+	list, err := fetchChanges(cmd.Context(), c, undo.Selection{Since: time.Now().Add(-time.Minute)})
+	if err == nil && len(list.Changes) > 0 {
+		printHint(cmd, `if that was a mistake, run "ringbin undo" within %s`, describeKept(list.KeptSeconds))
+	}
 }
 
 // planRemovals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes

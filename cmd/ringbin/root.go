@@ -49,7 +49,7 @@ func newRootCommand(s streams) *cobra.Command {
 		}
 		return checkOutputFormat(cmd)
 	}
-	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), extendCommand(), rmCommand(), cidCommand(), pasteCommand(), shortenCommand())
+	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), extendCommand(), rmCommand(), undoCommand(), cidCommand(), pasteCommand(), shortenCommand())
 	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
 	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(), benchCommand())
 	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())

@@ -1,0 +1,227 @@
+package main
+
+import (
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/backup"
+	"ringbin/node/service/undo"
+	"ringbin/storage/meta"
+)
+
+// undoOptions are the flags of "ringbin undo".
+type undoOptions struct {
+	*clientOptions
+
+	since, until string
+	last         bool
+	replaceNewer bool
+	as           string
+	forget       bool
+	dryRun       bool
+	yes          *bool
+}
+
+func undoCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "undo [WHAT]", Short: "List recent deletions and overwrites, or undo them", Args: cobra.MaximumNArgs(1),
+		Long: `List what was recently deleted or overwritten. With --last or --since, restore it in place:
+the command shows its plan, and asks before it changes anything.
+
+WHAT is a bucket, BUCKET/FOLDER/ or BUCKET/FILE, a file, folder or CID of your uploads, or
+the link or ID of a paste or bin. Begin it with s3:// to select only a bucket. Without WHAT,
+the command covers your whole account.
+
+Each name gets back what it had before its first change in the period. Undo deletes nothing,
+and skips the names that were written again afterwards. If it is interrupted, repeat it.
+
+A change can be undone for as long as the server keeps deleted content, which is one day
+by default. That is no substitute for a backup.`,
+	}
+	o := &undoOptions{clientOptions: addClientFlags(cmd), yes: addYesFlag(cmd)}
+
+	f := cmd.Flags()
+	f.BoolVar(&o.last, "last", false, "undo the latest change that was not itself an undo")
+	f.StringVar(&o.since, "since", "", `undo the changes from this time on, such as 20m or "today 14:03"`)
+	f.StringVar(&o.until, "until", "", "leave out the changes after this time")
+	f.BoolVar(&o.replaceNewer, "replace-newer", false, "also restore the names that were written again after the change")
+	f.StringVar(&o.as, "as", "", "restore a deleted bucket under this name")
+	f.BoolVar(&o.forget, "forget", false, "make the selected changes final instead, so that nobody can undo them")
+	f.BoolVar(&o.dryRun, "dry-run", false, "only show the plan")
+	for _, name := range []string{"last", "since", "until", "replace-newer", "as", "forget", "dry-run"} {
+		ignoreEnvironment(f, name)
+	}
+	cmd.MarkFlagsMutuallyExclusive("last", "since")
+	cmd.MarkFlagsMutuallyExclusive("forget", "replace-newer")
+	cmd.MarkFlagsMutuallyExclusive("forget", "as")
+	cmd.RunE = func(_ *cobra.Command, args []string) error { return o.run(args) }
+	return cmd
+}
+
+func (o *undoOptions) run(args []string) error {
+	period, err := o.checkFlags(args)
+	if err != nil {
+		return err
+	}
+	sought, err := undoSelections(args, period)
+	if err != nil {
+		return err
+	}
+	c, err := o.accountClient()
+	if err != nil {
+		return err
+	}
+
+	found, err := findChanges(o.cmd.Context(), c, sought)
+	if err != nil {
+		return err
+	}
+	found.warnIfIncomplete(o.cmd)
+	if !o.selectsChanges() {
+		return o.printChanges(found)
+	}
+
+	requests, err := o.requestsFor(found)
+	if err != nil {
+		return err
+	}
+	if o.forget {
+		return o.forgetChanges(c, found, requests)
+	}
+	return o.undoChanges(c, requests)
+}
+
+// selectsChanges reports whether the command acts, instead of listing.
+func (o *undoOptions) selectsChanges() bool { return o.last || o.cmd.Flags().Changed("since") }
+
+// checkFlags returns a selection that has only the period.
+func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err error) {
+	given := o.cmd.Flags().Changed
+	for _, name := range []string{"replace-newer", "as", "forget", "dry-run"} {
+		if given(name) && !o.selectsChanges() {
+			return period, exitcode.Usagef("%s: needs --last or --since", name)
+		}
+	}
+	if given("as") && (len(args) == 0 || !meta.IsBucketName(o.as)) {
+		return period, exitcode.Usagef("as: expected 3 to 63 lowercase letters, digits, dots and hyphens, and the deleted bucket as WHAT")
+	}
+
+	if given("since") {
+		if period.Since, _, err = backup.ParseTime(o.since); err != nil {
+			return period, exitcode.Usagef("since: %q %v", o.since, err)
+		}
+	}
+	if given("until") {
+		until, precision, err := backup.ParseTime(o.until)
+		if err != nil {
+			return period, exitcode.Usagef("until: %q %v", o.until, err)
+		}
+		period.Until = until.Add(precision - time.Millisecond)
+	}
+	if given("until") && period.Until.Before(period.Since) {
+		return period, exitcode.Usagef("until: %q is before --since", o.until)
+	}
+	return period, nil
+}
+
+// undoSelections returns everything that an operand can stand for. The plan shows which of them have changes.
+func undoSelections(args []string, period undo.Selection) ([]undo.Selection, error) {
+	if len(args) == 0 {
+		return []undo.Selection{period}, nil
+	}
+	what := args[0]
+	if what == "" {
+		return nil, exitcode.Usagef("WHAT: is empty; leave it out to select your whole account")
+	}
+	if address, isS3 := strings.CutPrefix(what, "s3://"); isS3 {
+		all := bucketSelections(address, period)
+		if len(all) == 0 {
+			return nil, exitcode.Usagef("WHAT: expected s3://BUCKET or s3://BUCKET/PATH, with the name of a bucket such as photos")
+		}
+		return all, nil
+	}
+
+	if link, err := url.Parse(what); err == nil && (link.Scheme == "http" || link.Scheme == "https") {
+		id, _, _ := strings.Cut(path.Base(link.Path), ".")
+		return itemSelections(id, period, undo.Uploads, undo.Pastes, undo.Notes, undo.Bins), nil
+	}
+
+	uploads := period
+	uploads.Place = undo.Uploads
+	all := append(bucketSelections(what, period), fileOrFolder(uploads, uploadName(what))...)
+	if !strings.Contains(what, "/") {
+		all = append(all, itemSelections(what, period, undo.Pastes, undo.Notes, undo.Bins)...)
+	}
+	return all, nil
+}
+
+// uploadName removes what a shell's completion puts before a name. A dot stands for all files.
+func uploadName(what string) string {
+	if what == "." {
+		return ""
+	}
+	return strings.TrimPrefix(what, "./")
+}
+
+func bucketSelections(address string, q undo.Selection) []undo.Selection {
+	bucket, name, _ := strings.Cut(address, "/")
+	if !meta.IsBucketName(bucket) {
+		return nil
+	}
+
+	var deleted []undo.Selection
+	if name == "" {
+		deleted = itemSelections(bucket, q, undo.Buckets)
+	}
+	q.Place, q.Bucket = undo.Objects, bucket
+	return append(deleted, fileOrFolder(q, name)...)
+}
+
+// fileOrFolder narrows a selection to a folder, and also to a file unless the name ends with a slash.
+func fileOrFolder(q undo.Selection, name string) []undo.Selection {
+	file, folder := q, q
+	if name == "" || strings.HasSuffix(name, "/") {
+		folder.Prefix = name
+		return []undo.Selection{folder}
+	}
+	file.Name, folder.Prefix = name, name+"/"
+	return []undo.Selection{file, folder}
+}
+
+func itemSelections(id string, q undo.Selection, places ...undo.Place) (all []undo.Selection) {
+	for _, place := range places {
+		q.Place, q.Name = place, id
+		all = append(all, q)
+	}
+	return all
+}
+
+// requestsFor returns the requests that undo the changes which were found.
+func (o *undoOptions) requestsFor(found foundChanges) (all []undo.Request, err error) {
+	selections := found.places
+	if o.last {
+		selections = []undo.Selection{found.latest().Selection}
+	}
+	if len(selections) == 0 || selections[0].Place == undo.Everywhere {
+		return nil, found.nothingToUndoError()
+	}
+
+	isBucket := func(q undo.Selection) bool { return q.Place == undo.Buckets }
+	if o.as != "" {
+		// What happened in the bucket that has the name now is not part of the mistake.
+		selections = slices.DeleteFunc(selections, func(q undo.Selection) bool { return !isBucket(q) })
+	}
+	if len(selections) == 0 {
+		return nil, exitcode.Usagef("as: applies only to a deleted bucket, and the selected changes include none")
+	}
+	for _, q := range selections {
+		all = append(all, undo.Request{Selection: q, ReplaceNewer: o.replaceNewer, As: o.as})
+	}
+	return all, nil
+}
