@@ -32,6 +32,8 @@ type linkSite struct {
 	smtp   *smtptest.Server
 	log    lockedBuffer
 	cookie string
+
+	location string // of the last response
 }
 
 var loginLinkIn = regexp.MustCompile(`(https?://files\.example)/login/link\?token=([0-9a-f]{64})`)
@@ -88,6 +90,7 @@ func (s *linkSite) expect(request, body string, status int, part string, header 
 		s.t.Fatalf("%s: want %d %q, got %d %s (%v)", request, status, part, resp.StatusCode, text, err)
 	}
 
+	s.location = resp.Header.Get("Location")
 	if cookie := resp.Header.Get("Set-Cookie"); cookie != "" && strings.Contains(path, "/login") {
 		s.cookie, _, _ = strings.Cut(cookie, ";")
 	}
@@ -136,6 +139,37 @@ func TestSignUpByLoginLink(t *testing.T) {
 	if strings.Contains(s.log.String(), token) {
 		t.Error("the token is in the log")
 	}
+}
+
+func TestLoginLinkLeadsToTheRequestedPage(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup"}`, http.StatusOK)
+	const page = "/dashboard/buckets/team/file?key=a%2Fb+c"
+	to := "to=" + url.QueryEscape(page)
+
+	s.expect("GET /login?"+to, "", http.StatusOK, `href="/login/email?`+to+`"`)
+	s.expect("GET /login?"+to, "", http.StatusOK, `href="/login/signup?`+to+`"`)
+	s.expect("GET /login/signup?"+to, "", http.StatusOK, `action="/login/signup?`+to+`"`)
+	s.expect("GET /login/email?"+to, "", http.StatusOK, `action="/login/email?`+to+`"`)
+
+	for query, want := range map[string]string{to: page, "to=https://evil.example/": "/dashboard/keys?api=hashbin"} {
+		s.expect("POST /login/email?"+query, "email=kate@example.org", http.StatusOK, "Check your email")
+		mail := strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(<-s.smtp.Mails)
+		token := s.tokenIn(mail)
+		if strings.Contains(mail, token+"&"+query) != (want == page) {
+			t.Errorf("%s: the mail is %s", query, mail)
+		}
+
+		s.expect("POST /login/link?"+query, "token="+token, http.StatusSeeOther, "")
+		if s.location != want {
+			t.Errorf("%s leads to %s, want %s", query, s.location, want)
+		}
+	}
+
+	s.expect("POST /login/email?"+to, "email=kate@example.org", http.StatusOK, "Check your email")
+	s.expect("GET /login/link?token="+s.tokenIn(<-s.smtp.Mails)+"&"+to, "", http.StatusOK, `action="/login/link?`+to+`"`)
+	s.expect("GET /login/link?token=used&"+to, "", http.StatusNotFound, `<a class="button main" href="/login?`+to+`"`)
 }
 
 func TestLoginLinkRequestsRevealNoAccount(t *testing.T) {

@@ -26,11 +26,11 @@ func (v *visit) loadLogin() (err error) {
 
 func (v *visit) logins() site.Logins { return site.Logins{Accounts: v.service().Accounts} }
 
-// PathAfterLogin returns the page to open after a login. That is the requested URL `to` if it is the front page or a
+// PathAfterLogin returns the page to open after a login. That is the requested URL `to` if it is a public page or a
 // page that needs a login, and the dashboard otherwise. See [site.PathAfterLogin].
 func PathAfterLogin(to string) string {
 	return site.PathAfterLogin(to, site.DashboardPath, func(path string) bool {
-		return dashboard.IsPage(path) || slices.Contains([]string{"/", keysPath, tokensPath, logsPath}, path)
+		return dashboard.IsPage(path) || site.IsPublicPage(path) || slices.Contains([]string{keysPath, tokensPath, logsPath}, path)
 	})
 }
 

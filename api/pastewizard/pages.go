@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,6 +70,14 @@ type loginPage struct {
 	Warning string // about the connection
 
 	KeyRequests bool // visitors may request a key
+}
+
+// Onward returns the query with which the other ways to log in lead to the same page, or "" for their own default.
+func (p loginPage) Onward() string {
+	if p.To == site.DashboardPath {
+		return ""
+	}
+	return "?" + url.Values{"to": {p.To}}.Encode()
 }
 
 // scopeBoxes are checkboxes, one for each scope in All.

@@ -149,7 +149,7 @@ func (v *visit) authorize(need access) (admitted bool, err error) {
 	case need == loginOptional:
 		return true, nil
 	case v.Caller.Account == "":
-		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.Path}}.Encode())
+		return false, v.redirect(v.redirectStatus(), loginPath+"?"+url.Values{"to": {v.R.URL.RequestURI()}}.Encode())
 	}
 	if err := checkPageScopes(v.Caller, need); err != nil {
 		return false, err

@@ -13,7 +13,9 @@ func TestAfterLogin(t *testing.T) {
 	t.Parallel()
 	for to, want := range map[string]string{
 		"": site.DashboardPath, keysPath: keysPath, tokensPath: tokensPath, logsPath: logsPath, "/": "/", "/dashboard/bins": "/dashboard/bins",
-		"//evil.example/": site.DashboardPath, "https://evil.example": site.DashboardPath, "/p/Ab3Xy9Qk": site.DashboardPath, "/dashboard.evil.example": site.DashboardPath,
+		"//evil.example/": site.DashboardPath, "https://evil.example": site.DashboardPath, "/p/Ab3Xy9Qk": "/p/Ab3Xy9Qk", "/Ab3Xy9Qk.tar.gz": "/Ab3Xy9Qk.tar.gz",
+		"/u/abc/stats": "/u/abc/stats", "/u/abc": site.DashboardPath, "/p/Ab3Xy9Qk/deletekey": site.DashboardPath, `/\evil.example`: site.DashboardPath,
+		"/login": site.DashboardPath, "/logout": site.DashboardPath, "/admin": site.DashboardPath, ".evil.example": site.DashboardPath,
 		"/dashboard/../u/abc": site.DashboardPath, "/dashboard/files?kind=upload": "/dashboard/files?kind=upload",
 	} {
 		if got := PathAfterLogin(to); got != want {

@@ -2,9 +2,11 @@ package site
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -29,6 +31,42 @@ func PathAfterLogin(to, home string, isPage func(route string) bool) string {
 		return home
 	}
 	return (&url.URL{Path: route, RawQuery: u.RawQuery}).String()
+}
+
+// publicPage matches the front page, other pages of one path segment, pastes, and the statistics of short links. It
+// must match nothing that redirects to another site, as short links do.
+var publicPage = regexp.MustCompile(`^/(|((p|s|share)/)?[\w-]{1,32}(\.[\w.+-]+)?|(u|url)/[\w-]+/stats)$`)
+
+// IsPublicPage reports whether a login may return to a page that does not redirect anonymous visitors to the login.
+func IsPublicPage(route string) bool {
+	return publicPage.MatchString(route) && !slices.Contains([]string{loginPath, "/logout", OperatorPath}, route)
+}
+
+const loginPath = "/login"
+
+// publicParameters select what a public page shows. Other parameters can hold a key, which no page may repeat.
+var publicParameters = []string{"view", "from", "link", "start_date", "end_date"}
+
+// loginLink returns the route of the header's link to the login, which leads back to the page of the request.
+func loginLink(r *http.Request) string {
+	to := pageToReturnTo(r)
+	if to == "" || to == "/" { // the front page's own link returns to its form
+		return loginPath
+	}
+	return loginPath + "?" + url.Values{"to": {to}}.Encode()
+}
+
+func pageToReturnTo(r *http.Request) string {
+	query := r.URL.Query()
+	if isCurrentTab(r.URL.Path, loginPath) {
+		return query.Get("to")
+	}
+	if r.Method == http.MethodPost || !IsPublicPage(r.URL.Path) {
+		return ""
+	}
+
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains(publicParameters, name) })
+	return (&url.URL{Path: r.URL.Path, RawQuery: query.Encode()}).String()
 }
 
 // InvitationSite returns the value of [accounts.NewInvitation].SiteURL for an operator's request to the public port.

@@ -171,8 +171,8 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	var text *web.Rendered
 	in := struct {
 		Page
-		Route string
-	}{page, r.URL.Path}
+		Route, Login string
+	}{page, r.URL.Path, loginLink(r)}
 	sheet, err := p.sheets[page.Name]()
 	if err == nil {
 		text, err = web.Render(func(out io.Writer) error { return sheet.ExecuteTemplate(out, "layout", in) })

@@ -15,6 +15,9 @@ function make(name, className, text) {
 // The current tab of a small screen.
 document.querySelector(".sub [aria-current]")?.scrollIntoView({block: "nearest", inline: "center"});
 
+// Browsers keep a fragment through the login's form and redirects, without sending it.
+byID("login")?.addEventListener("click", (event) => { event.target.hash = location.hash; });
+
 // Dates are written in UTC, for browsers without scripts.
 document.querySelectorAll("time").forEach((time) => {
   if (!time.textContent.endsWith(" UTC")) return;

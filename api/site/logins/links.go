@@ -1,6 +1,7 @@
 package logins
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -34,11 +35,30 @@ func (p *Pages) addLinkRoutes() {
 	p.Handle(http.MethodPost, accounts.LoginLinkPath, web.FixedLimit(linkFormMax), p.redeemLink)
 }
 
+// pageAfterLink returns the page that the visitor wanted before requesting a link, or "" if there is none. It travels
+// in the query of each step, including the mailed link, which may be opened in another browser.
+func (p *Pages) pageAfterLink(r *http.Request) string {
+	to := p.requestedPage(r, accounts.AsUser)
+	if to == p.after[accounts.AsUser]("") {
+		return ""
+	}
+	return to
+}
+
+// onwardQuery returns the query that passes the page `to` on to the next step of a login.
+func onwardQuery(to string) string {
+	if to == "" {
+		return ""
+	}
+	return "?" + url.Values{"to": {to}}.Encode()
+}
+
 // emailPage is the form that requests a link, or its result.
 type emailPage struct {
 	site.Site
 
 	Title, Action string
+	Onward        string // see onwardQuery
 	SignUp        bool
 	Email         string // as typed into a refused form
 	Wrong         string
@@ -53,13 +73,14 @@ func (p *Pages) newEmailPage(r *http.Request) (emailPage, error) {
 	}
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
 	warning := p.siteAddress(r).LoginWarning(r)
+	onward := onwardQuery(p.pageAfterLink(r))
 	if r.URL.Path != signUpPath {
-		return emailPage{Site: frame, Title: "Log in by email", Action: emailPath, Warning: warning}, nil
+		return emailPage{Site: frame, Title: "Log in by email", Action: emailPath + onward, Onward: onward, Warning: warning}, nil
 	}
 	if !frame.Visitor.SignUp {
 		return emailPage{}, &storage.Error{Op: "logins.newEmailPage", Kind: storage.KindForbidden, Text: "Sign-up is off on this server. Ask the operator for an invitation"}
 	}
-	return emailPage{Site: frame, Title: "Sign up", Action: signUpPath, SignUp: true, Warning: warning}, nil
+	return emailPage{Site: frame, Title: "Sign up", Action: signUpPath + onward, Onward: onward, SignUp: true, Warning: warning}, nil
 }
 
 func (p *Pages) showEmailForm(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
@@ -99,7 +120,7 @@ func (p *Pages) mailLink(r *http.Request, email string) error {
 	if err := p.s.Limits.Admit(limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
 		return err
 	}
-	return p.s.Accounts.RequestLoginLink(r.Context(), email)
+	return p.s.Accounts.RequestLoginLinkTo(r.Context(), email, p.pageAfterLink(r))
 }
 
 // linkPage names the account of a link, so that a visitor notices a link that belongs to another person.
@@ -108,6 +129,7 @@ type linkPage struct {
 
 	Account meta.Account // for a sign-up, it has only its Email
 	Token   string
+	Onward  string // see onwardQuery
 	Warning string // about the connection
 }
 
@@ -119,11 +141,12 @@ func (p *Pages) showLink(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		return err
 	}
 	frame := p.siteData(r, p.logins.HeaderInfo(accounts.Caller{}))
-	page := linkPage{Site: frame, Account: account, Token: token, Warning: p.siteAddress(r).LoginWarning(r)}
+	page := linkPage{Site: frame, Account: account, Token: token, Onward: onwardQuery(p.pageAfterLink(r)), Warning: p.siteAddress(r).LoginWarning(r)}
 	return p.pages.Show(w, r, site.Page{Site: frame, Name: "link", Title: "Log in", Secret: true, Body: page})
 }
 
-// redeemLink leads to the keys, because a new user needs one, and so does a user who has lost theirs.
+// redeemLink leads to the page that the visitor wanted. Without one it leads to the keys, because a new user needs one,
+// and so does a user who has lost theirs.
 func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
 	token, err := p.readField(r, "token")
 	if err != nil {
@@ -134,7 +157,8 @@ func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.
 		return err
 	}
 	site.CookiesFor(w, r).SetLogin(cookie)
-	return site.Redirect(w, http.StatusSeeOther, p.siteAddress(r).Prefix+site.DashboardPath+"/keys?api="+accounts.APIHashBin)
+	next := cmp.Or(p.pageAfterLink(r), site.DashboardPath+"/keys?api="+accounts.APIHashBin)
+	return site.Redirect(w, http.StatusSeeOther, p.siteAddress(r).Prefix+next)
 }
 
 // readField returns a field of a form that a page of this site has sent.

@@ -5,8 +5,8 @@ package logins
 import (
 	"cmp"
 	"embed"
+	"encoding/json"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -31,9 +31,9 @@ const (
 	callbackPath = userPath + "/callback"
 )
 
-// toMax limits the length in bytes of the link to open after a login. The link is stored in the
-// ticket (the state of a pending login), which has to fit into a cookie.
-const toMax = 400
+// toMax limits the length in bytes of the link to open after a login, as JSON. The link is stored in the
+// ticket (the state of a pending login), which has to fit into a cookie of 4,096 bytes.
+const toMax = 2200
 
 // After returns the page to open after a login. The argument `to` is the requested page, and is not trusted.
 type After func(to string) string
@@ -88,16 +88,22 @@ func (p *Pages) loginHandler(purpose accounts.Purpose) web.Handler {
 			query.Set("moved", "1")
 			return site.Redirect(w, http.StatusSeeOther, base+r.URL.Path+"?"+query.Encode())
 		}
-		to := p.after[purpose](query.Get("to"))
-		if len(to) > toMax {
-			to = p.after[purpose]("")
-		}
+		to := p.requestedPage(r, purpose)
 		location, err := p.beginLogin(w, r, accounts.Caller{}, purpose, to)
 		if err != nil {
 			return p.showLoginError(w, r, accounts.Ticket{Purpose: purpose, To: to}, err)
 		}
 		return site.Redirect(w, http.StatusSeeOther, location)
 	}
+}
+
+// requestedPage returns the page to open after a login, which the query's parameter "to" names.
+func (p *Pages) requestedPage(r *http.Request, purpose accounts.Purpose) string {
+	to := p.after[purpose](r.URL.Query().Get("to"))
+	if encoded, err := json.Marshal(to); err != nil || len(encoded) > toMax {
+		return p.after[purpose]("")
+	}
+	return to
 }
 
 // startLinkingIdentity starts linking the user's account to an identity at the provider. The account page sends
@@ -180,7 +186,7 @@ func (p *Pages) siteData(r *http.Request, visitor site.Visitor) site.Site {
 
 // WriteError responds with the page of an error.
 func (p *Pages) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	if p.showLoginError(w, r, accounts.Ticket{}, err) != nil {
+	if p.showLoginError(w, r, accounts.Ticket{To: p.pageAfterLink(r)}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }
@@ -203,9 +209,7 @@ func (p *Pages) showLoginError(w http.ResponseWriter, r *http.Request, t account
 		back, backFor, t.To = site.DashboardPath+"/account", "Back to your account", ""
 	case accounts.AsUser:
 	}
-	if t.To != "" {
-		back += "?" + url.Values{"to": {t.To}}.Encode()
-	}
+	back += onwardQuery(t.To)
 	status, message := explainLoginError(err, t.Purpose, cmp.Or(frame.Visitor.Provider, "The provider"))
 	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		web.SetRetryAfter(w.Header(), err)

@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -86,7 +87,7 @@ func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 		if v.Visitor = p.logins.HeaderInfo(accounts.Caller{}); v.R.URL.Path == loginPath {
 			return "", nil
 		}
-		return loginPath + "?" + url.Values{"to": {v.R.URL.Path}}.Encode(), nil
+		return loginPath + "?" + url.Values{"to": {v.R.URL.RequestURI()}}.Encode(), nil
 	}
 	h := p.s.Health()
 	v.Caller, v.Visitor, v.Waiting = c, site.OperatorHeaderInfo(v.Now, expires), int64(len(h.Waiting()))
@@ -103,9 +104,14 @@ func (p *Pages) showLogin(v *forms.Visit) error {
 	return v.Show("login", "Log in as the operator", loginPage{Warning: v.At.LoginWarning(v.R), Provider: p.s.Accounts.ProviderName(accounts.AsOperator)})
 }
 
+// tokenPages are PasteWizard's pages that accept the operator's login.
+var tokenPages = []string{site.OperatorPath + "/api_tokens", site.OperatorPath + "/api_logs"}
+
 // PathAfterLogin returns the page that follows the operator's login, see [site.PathAfterLogin].
 func PathAfterLogin(to string) string {
-	return site.PathAfterLogin(to, site.OperatorPath, func(path string) bool { return IsPage(path) && path != loginPath })
+	return site.PathAfterLogin(to, site.OperatorPath, func(path string) bool {
+		return IsPage(path) && path != loginPath || slices.Contains(tokenPages, path)
+	})
 }
 
 // tokenRefused is the message for a wrong token.
