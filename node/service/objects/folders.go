@@ -26,6 +26,8 @@ const (
 	SearchedMax = 100_000 // names that one search reads
 	MovedMax    = 1000    // objects that are renamed at a time
 	movesAtOnce = 8
+
+	searchedFoldersMax = 10_000 // subfolders that one search opens, each with a read of its own
 )
 
 // Entry is one entry of a folder listing: an object or a subfolder. For a subfolder, only Bucket and Key are set.
@@ -37,32 +39,30 @@ func (e Entry) IsFolder() bool { return strings.HasSuffix(e.Key, "/") }
 // Search returns a page of a folder's entries in the order o, and the number of entries that match o.Search.
 // It reads only the first SearchedMax entries. The result `more` reports whether the folder has further ones.
 func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
-	const op = "objects.Search"
-	q := access.Request{Actions: access.ListObjects, Bucket: bucket, Name: folder, Delimiter: "/"}
-	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
+	return s.search(ctx, folderWalk{s: s, caller: c, bucket: bucket, top: folder}, o)
+}
+
+// SearchTree is [Service.Search] for a folder and those of its subfolders that the caller may list. Entries that are
+// nearer to the folder come first. The result `more` reports whether a limit has left some unread.
+func (s *Service) SearchTree(ctx context.Context, c accounts.Caller, bucket, folder string, o lists.Order) (page []Entry, total int, more bool, err error) {
+	return s.search(ctx, folderWalk{s: s, caller: c, bucket: bucket, top: folder, descends: true}, o)
+}
+
+func (s *Service) search(ctx context.Context, start folderWalk, o lists.Order) (page []Entry, total int, more bool, err error) {
+	c, bucket, q := start.caller, start.bucket, start.request(start.top)
+	if err := s.authorizer.authorizeRead(ctx, opSearch, c, q); err != nil {
 		return nil, 0, false, err
 	}
-	if err := s.authorizer.authorizeListing(op, c, q); err != nil {
+	if err := s.authorizer.authorizeListing(opSearch, c, q); err != nil {
 		return nil, 0, false, err
 	}
+
 	now := s.state.ClusterTime()
 	scan := func(each func(meta.Listed)) error {
-		l := meta.ObjectList{Bucket: bucket, Prefix: folder, Delimiter: "/", Limit: listMax, Now: now, Detail: meta.DetailBrief}
-		for range SearchedMax / listMax {
-			found, err := s.state.Applied.Objects(l)
-			if err == nil {
-				err = s.authorizer.checkAccess(op, c, found.Bucket, q)
-			}
-			if err != nil {
-				return err
-			}
-			forEachListed(found, folder, each)
-			if more = found.More; !more {
-				return nil
-			}
-			l.After = found.Last
-		}
-		return nil
+		walk := start // the scan is repeated if it has to wait for memory
+		err := walk.run(ctx, now, each)
+		more = walk.incomplete
+		return err
 	}
 	page, total, err = lists.SelectPage(ctx, o, lists.Objects, scan, func(key string) (Entry, bool, error) {
 		if strings.HasSuffix(key, "/") {
@@ -72,6 +72,83 @@ func (s *Service) Search(ctx context.Context, c accounts.Caller, bucket, folder 
 		return Entry{s.listedObject(c, found.Bucket, found.Object, "", false)}, found.Found, err
 	}, func(e Entry) int { return len(e.Key) + meta.MetadataBytes(e.Header, e.Traits.Tags) })
 	return page, total, more, err
+}
+
+const opSearch = "objects.Search"
+
+// folderWalk reads folders breadth first, so that one large subfolder cannot use up the limit before its siblings are
+// seen. It authorizes each like a listing of that folder, because a policy can allow one prefix and deny a longer one.
+type folderWalk struct {
+	s        *Service
+	caller   accounts.Caller
+	bucket   string
+	top      string
+	descends bool
+
+	queue      []string // all folders that were found, including those that have been read
+	queueBytes int
+	names      int // how many were read
+	incomplete bool
+}
+
+func (w *folderWalk) request(folder string) access.Request {
+	return access.Request{Actions: access.ListObjects, Bucket: w.bucket, Name: folder, Delimiter: "/"}
+}
+
+func (w *folderWalk) run(ctx context.Context, now int64, each func(meta.Listed)) error {
+	w.queue = []string{w.top}
+	for i := 0; i < len(w.queue); i++ {
+		if err := ctx.Err(); err != nil {
+			return storage.E(opSearch, storage.KindUnavailable, err)
+		}
+		if err := w.readFolder(w.queue[i], now, each); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *folderWalk) readFolder(folder string, now int64, each func(meta.Listed)) error {
+	l := meta.ObjectList{Bucket: w.bucket, Prefix: folder, Delimiter: "/", Now: now, Detail: meta.DetailBrief}
+	for w.names < SearchedMax {
+		l.Limit = min(listMax, SearchedMax-w.names)
+		found, err := w.s.state.Applied.Objects(l)
+		if err != nil {
+			return err
+		}
+		if err := w.s.authorizer.checkAccess(opSearch, w.caller, found.Bucket, w.request(folder)); err != nil {
+			return err
+		}
+
+		w.names += len(found.Objects) + len(found.Prefixes)
+		forEachListed(found, folder, each)
+		if w.descends {
+			w.enqueueSubfolders(found)
+		}
+
+		if !found.More {
+			return nil
+		}
+		l.After = found.Last
+	}
+	w.incomplete = true
+	return nil
+}
+
+func (w *folderWalk) enqueueSubfolders(page meta.ObjectPage) {
+	for _, folder := range page.Prefixes {
+		if w.s.authorizer.checkAccess(opSearch, w.caller, page.Bucket, w.request(folder)) != nil {
+			continue
+		}
+
+		isFull := len(w.queue) > searchedFoldersMax || w.queueBytes+len(folder) > pageBytesMax
+		if isFull {
+			w.incomplete = true
+			return
+		}
+		w.queue = append(w.queue, folder)
+		w.queueBytes += len(folder)
+	}
 }
 
 // forEachListed calls `each` for the objects and folders of a page, sorted by name.
