@@ -44,7 +44,7 @@ func TestFoldersOnPages(t *testing.T) {
 		b.put("2026/"+name, strings.Repeat("x", len(name)))
 	}
 	b.lists("?folder=2026/", "2026/trip/", "2026/Beach.png", "2026/a", "2026/c", "2026/notes about a beach")
-	b.lists("?folder=2026/&q=BEACH", "2026/Beach.png", "2026/notes about a beach")
+	b.lists("?folder=2026/&q=BEACH", "2026/Beach.png", "2026/notes about a beach", "2026/trip/beach")
 	b.lists("?folder=2026/&sort=size", "2026/notes about a beach", "2026/Beach.png", "2026/a", "2026/c", "2026/trip/")
 	b.lists("?folder=2026/&sort=size&turn=1", "2026/trip/", "2026/a", "2026/c", "2026/Beach.png", "2026/notes about a beach")
 	b.lists("?folder=2026/&turn=1", "2026/trip/", "2026/notes about a beach", "2026/c", "2026/a", "2026/Beach.png")
@@ -70,9 +70,9 @@ func TestMoveOnPages(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "2026/day 1/", "to", "2025/")
 	b.has("2025/day 1/c/d", "text of 2026/day 1/c/d")
 	b.has("2026/day 1/b", "")
-	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "2025/day 1/", "to", "first day")
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "2025/day 1/", "to", "/first day")
 	b.has("first day/b", "text of 2026/day 1/b")
-	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "first day/b", "to", "B.txt")
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "first day/b", "to", "/B.txt")
 	b.has("B.txt", "text of 2026/day 1/b")
 	if a := b.fill(http.StatusConflict, b.page, "do", "move", "pick", "2026/a", "to", "2025/"); !strings.Contains(a.body, "A file named 2025/a already exists") || !strings.Contains(a.body, `value="2025/"`) {
 		t.Errorf("a name that is taken: %s", a.body)

@@ -135,7 +135,7 @@ func TestPlainHTTPPageFunctions(t *testing.T) {
 		document.body.dispatchEvent(new DragEvent("drop", {dataTransfer: data, bubbles: true, cancelable: true}));
 	})()`)
 	r.until("the file", `document.querySelector("tbody").textContent.includes("a.txt")`)
-	r.do("share it", chromedp.Click(`[aria-label="Copy link to a.txt"]`), chromedp.Click(`[value="an hour"]`))
+	r.do("share it", chromedp.Click(`[aria-label="Copy link to a.txt"]`))
 	r.sees(r.base + "/photos/a.txt?")
 	r.do("open the link", chromedp.Navigate(r.eval(`document.querySelector(".notice [data-copy]").dataset.copy`)))
 	r.sees("for friends")

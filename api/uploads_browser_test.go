@@ -47,16 +47,16 @@ func TestPeopleUploadFiles(t *testing.T) {
 	r.until("the refusal", `document.getElementById("sum").textContent.startsWith("1 of 2") && document.getElementById("sending").textContent.includes("A file with this name already exists")`)
 	b.has("2026/taken.txt", "first")
 	b.has("2026/50% off, now\n.txt", "dropped")
-	r.do("replace it", chromedp.Click(`#upload [name=replace]`), chromedp.Click(`#sending .again`))
+	r.do("replace it", chromedp.Click(`[name=replace]`), chromedp.Click(`#sending .again`))
 	r.until("both files", `!document.querySelector("#sending li") && document.querySelector("table").textContent.includes("taken.txt")`)
 	b.has("2026/taken.txt", "dropped")
 
 	r.do("tick", chromedp.Click(`[aria-label="Select taken.txt"]`), chromedp.Click(`.picked summary`))
-	r.eval(`document.getElementById("to").value = "2026/new name.txt"`)
+	r.eval(`document.getElementById("to").value = "new name.txt"`)
 	r.do("rename with the Enter key", chromedp.SendKeys("#to", "\r"))
 	r.until("the new name", `document.querySelector("table").textContent.includes("new name.txt")`)
 	b.has("2026/new name.txt", "dropped")
-	r.do("get a link", chromedp.Click(`[aria-label="Copy link to new name.txt"]`), chromedp.Click(`[value="an hour"]`), chromedp.WaitVisible(".notice [data-copy]"))
+	r.do("get a link", chromedp.Click(`[aria-label="Copy link to new name.txt"]`), chromedp.WaitVisible(".notice [data-copy]"))
 	if a := request(t, http.MethodGet, r.eval(`document.querySelector(".notice [data-copy]").dataset.copy`), ""); a.body != "dropped" {
 		t.Errorf("the link gives %d %s", a.status, a.body)
 	}

@@ -38,7 +38,7 @@ func TestUploadWhileLeaderDies(t *testing.T) {
 	near, far := (leader+1)%3, (leader+2)%3
 	base := "http://" + p.Addr(near)
 	u.do("log in", chromedp.Navigate(base+"/login"), chromedp.SendKeys("#key", key+"\r"), chromedp.WaitVisible(".figures"))
-	u.do("make a bucket", chromedp.Navigate(base+"/dashboard/buckets"), chromedp.SendKeys("#name", "photos\r"), chromedp.WaitVisible("#drop"))
+	u.do("make a bucket", chromedp.Navigate(base+"/dashboard/buckets"), chromedp.SendKeys("#name", "photos\r"), chromedp.WaitReady("#drop:not([hidden])"))
 	if _, err := chromedp.Run(u.ctx, chromedp.Evaluate[bool](`document.querySelector("#upload [name=file]").webkitdirectory = true`)); err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
-// The script of a bucket's page: uploads with progress. It runs after page.js and uses its functions.
-// Without it, the form of the page uploads files.
+// The script of a bucket's page: uploads with progress, and links to private files.
+// It runs after page.js and uses its functions. Without it, the form of the page uploads files.
 "use strict";
 
 const MiB = 2 ** 20;
@@ -66,6 +66,7 @@ function uploads(form) {
         let text = answer.status ? "Error " + answer.status : "Cannot connect to the server";
         try { text = JSON.parse(answer.responseText).error || text; } catch { /* a proxy may answer with anything */ }
         if (answer.status === 404) item.upload = null;
+        if (answer.status === 412) sum.after(replace.parentElement); // the message names this checkbox
         throw new Error(text);
       }
       item.state.textContent = "Waiting to retry";
@@ -151,6 +152,7 @@ function uploads(form) {
   }
 
   function add(all) {
+    form.parentElement.open = false; // it would cover the progress
     total += all.length;
     for (const one of all) {
       waiting.push({...one, id: Date.now() + "-" + Math.random()});
@@ -193,6 +195,38 @@ function uploads(form) {
 }
 
 if (byID("upload")) uploads(byID("upload"));
+
+// Links to private files.
+
+// copySigned creates a link that expires, and copies it. It also shows the link with a button, because some
+// browsers refuse the clipboard after a request.
+async function copySigned(page) {
+  const life = "a day", notice = make("div", "notice", ""), close = make("button", "button slim", "Close"), buttons = make("p", "choices", "");
+  try {
+    const response = await fetch(page, {method: "POST", headers: {Accept: "application/json"}, body: new URLSearchParams({do: "link", life})});
+    if (!response.ok) throw new Error(response.status);
+    const {url} = await response.json();
+    const copied = await copy(url).then(() => true, () => false);
+    const again = make("button", "button slim", "Copy"), more = make("a", "", "Choose another expiry");
+    again.dataset.copy = url;
+    arm(again);
+    more.href = page + "#share";
+    notice.append(make("p", "", (copied ? "Link copied." : "Your link is ready.") + " Anyone with it can open the file for " + life + "."), make("code", "", url));
+    buttons.append(again, close, more);
+  } catch {
+    notice.classList.add("bad");
+    notice.append(make("p", "", "The link could not be created. The file may be gone, or your session may have expired. Reload the page and try again."));
+    buttons.append(close);
+  }
+  close.addEventListener("click", () => notice.remove());
+  notice.append(buttons);
+  byID("copied").replaceChildren(notice);
+}
+
+document.querySelectorAll("[data-sign]").forEach((button) => {
+  button.hidden = false;
+  button.addEventListener("click", () => copySigned(button.dataset.sign));
+});
 
 // Ticks.
 

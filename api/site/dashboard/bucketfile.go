@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"mime"
+	"net/http"
 	"net/url"
 	"path"
 	"slices"
@@ -30,6 +31,8 @@ type filePreview struct {
 	objects.Object
 	highlight.Listing
 	folderView
+	controls
+	neighbors
 
 	Name      string // without its folders
 	Kind      string // text, image, audio, video, pdf or none
@@ -38,6 +41,8 @@ type filePreview struct {
 	Truncated bool   // the page has only the start of a text
 	Versions  string // path of the old versions; "": there are none
 	IsOwn     bool
+
+	KeepsVersions bool // of the bucket
 
 	Public string // public URL of the file; "": it has none
 	Signed string // a presigned URL that was just created
@@ -80,7 +85,11 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}
-	if b.Versioning != meta.VersionsNever && controlsIn(v, b, o.Key).MayListVersions {
+	page.controls, page.KeepsVersions = controlsIn(v, b, o.Key), b.Versioning == meta.VersionsEnabled
+	if page.neighbors, err = d.findNeighbors(v, n); err != nil {
+		return err
+	}
+	if b.Versioning != meta.VersionsNever && page.MayListVersions {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
 	if d.s.Objects.IsOpen(b.Bucket, o) {
@@ -90,6 +99,51 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		return v.ShowSecret("bucketfile", name, page)
 	}
 	return v.Show("bucketfile", name, page)
+}
+
+func bucketFilePath(bucket, key string) string {
+	return bucketPath(bucket) + "/file?" + url.Values{"key": {key}}.Encode()
+}
+
+// findPageFile returns the file whose page has sent a form. It refuses a folder's placeholder, whose name would select
+// everything in the folder.
+func (d *Dashboard) findPageFile(v *forms.Visit) (objects.Object, error) {
+	key := v.R.URL.Query().Get("key")
+	if strings.HasSuffix(key, "/") {
+		return objects.Object{}, invalidFormError("This is a folder. To rename or delete it, select it in the list of files", nil)
+	}
+	return d.s.Objects.Object(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: key})
+}
+
+func (d *Dashboard) renameBucketFile(v *forms.Visit) error {
+	o, err := d.findPageFile(v)
+	if err != nil {
+		return err
+	}
+	if v.Field("name") == "" {
+		return invalidFormError("Enter the file’s new name", nil)
+	}
+
+	names := []string{o.Key}
+	targets, err := planMove(names, v.Field("name"))
+	if err != nil {
+		return err
+	}
+
+	if renamed, changes := targets[o.Key]; changes {
+		v.Next = bucketFilePath(o.Bucket, renamed) + saved
+	}
+	return d.moveNames(v, names, targets)
+}
+
+func (d *Dashboard) deleteBucketFile(v *forms.Visit) error {
+	o, err := d.findPageFile(v)
+	if err != nil {
+		return err
+	}
+
+	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key)) + deleted
+	return d.deleteNames(v, []string{o.Key})
 }
 
 // needsClientKey reports whether an object is encrypted with a client's key (SSE-C), so that no page can read it.
@@ -146,7 +200,13 @@ func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return d.showFilePreview(v, link, v.Field("life"))
+	if !forms.WantsJSON(v.R) {
+		return d.showFilePreview(v, link, v.Field("life"))
+	}
+
+	v.Next = ""
+	v.W.Header().Set("Cache-Control", site.CacheSecret)
+	return web.WriteJSON(v.W, http.StatusOK, map[string]string{"url": link})
 }
 
 // encodingExtensions maps content codings to their file extensions. The first is the usual one.

@@ -115,7 +115,9 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
 			"restore": d.restoreVersion, "undelete": d.removeDeleteMarkers, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
-		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{"link": d.createPresignedLink}},
+		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{
+			"link": d.createPresignedLink, "rename": d.renameBucketFile, "drop": d.deleteBucketFile,
+		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},
 		{Pattern: site.DashboardPath + "/keys", Show: d.showKeys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
 		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.rotateMasterKey, "revoke": d.revokeKey, "policy": d.saveKeyPolicy}},

@@ -82,7 +82,7 @@ func (*folderPage) SearchLimit() int64 { return objects.SearchedMax }
 type row struct {
 	objects.Entry
 
-	Name   string // without the folder
+	Name   string // without the page's folder
 	Path   string // of its page
 	Bytes  string // path of a file's bytes
 	Link   string // public URL of the file; "": it has none
@@ -193,10 +193,14 @@ func (d *Dashboard) markPublicAccess(v *forms.Visit, b meta.Bucket, page *folder
 }
 
 // listFolderPage returns the files and subfolders for one page of a folder listing. In the default order, by name,
-// it reads only that page from the index. For a search or any other order it must scan the whole folder.
+// it reads only that page from the index. Any other order scans the whole folder, and a search its subfolders too.
 func (d *Dashboard) listFolderPage(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
 	if o.Sort != "" || o.Reverse || o.Search != "" {
-		all, total, cut, err := d.s.Objects.Search(v.R.Context(), v.Caller, bucket, prefix, o)
+		search := d.s.Objects.Search
+		if o.Search != "" {
+			search = d.s.Objects.SearchTree
+		}
+		all, total, cut, err := search(v.R.Context(), v.Caller, bucket, prefix, o)
 		page.Total, page.Cut = int64(total), cut
 		if o.Page*o.Limit < total {
 			page.Next = nextPageURL(v, "page", strconv.Itoa(o.Page+1))
@@ -237,7 +241,7 @@ func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e o
 		return r
 	}
 	query := url.Values{"key": {e.Key}}.Encode()
-	r.Path, r.Bytes = own+"/file?"+query, own+"/object?"+query
+	r.Path, r.Bytes = v.Path(bucketFilePath(b.Name, e.Key)), own+"/object?"+query
 	if d.s.Objects.IsOpen(b, e.Object) && !r.NeedsKey() {
 		r.Link = d.publicURL(v, b.Name, e.Key)
 	}

@@ -81,9 +81,8 @@ func selectedNames(v *forms.Visit) []string {
 	return names
 }
 
-// selectedFiles returns the files that are ticked, and those in ticked folders.
-func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Object, more bool, err error) {
-	names := selectedNames(v)
+// selectedFiles returns the files among `names`, and those in the folders among them.
+func (d *Dashboard) selectedFiles(v *forms.Visit, names []string, limit int) (all []objects.Object, more bool, err error) {
 	if len(names) == 0 || len(names) > pickedMax {
 		return nil, false, &storage.Error{Op: "dashboard.selectedFiles", Kind: storage.KindInvalid, Text: "Select between 1 and " + site.FormatCount(pickedMax) + " files or folders"}
 	}
@@ -93,15 +92,17 @@ func (d *Dashboard) selectedFiles(v *forms.Visit, limit int) (all []objects.Obje
 	return d.s.Objects.Selected(v.R.Context(), v.Caller, v.Params.ByName("name"), names, limit)
 }
 
-// deleteSelected deletes the ticked files and folders. In a bucket with versioning, it only adds delete markers.
-func (d *Dashboard) deleteSelected(v *forms.Visit) error {
-	if err := d.unshareFolders(v, selectedNames(v)); err != nil {
+func (d *Dashboard) deleteSelected(v *forms.Visit) error { return d.deleteNames(v, selectedNames(v)) }
+
+// deleteNames deletes files and folders. In a bucket with versioning, it only adds delete markers.
+func (d *Dashboard) deleteNames(v *forms.Visit, names []string) error {
+	if err := d.unshareFolders(v, names); err != nil {
 		return err
 	}
 	for deleted := 0; deleted < deletedMax; {
-		n, more, err := d.deleteBatch(v)
+		n, more, err := d.deleteBatch(v, names)
 		if deleted += n; err != nil || !more {
-			preserveErr := d.preserveEmptiedSharedFolders(v, selectedNames(v)) // a partial failure can empty a folder too
+			preserveErr := d.preserveEmptiedSharedFolders(v, names) // a partial failure can empty a folder too
 			return cmp.Or(partialFailureError("deleted", deleted, err), preserveErr)
 		}
 	}
@@ -109,10 +110,10 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 }
 
 // deleteBatch deletes the first of the selected files. It returns how many it deleted, also after an error.
-func (d *Dashboard) deleteBatch(v *forms.Visit) (deleted int, more bool, err error) {
+func (d *Dashboard) deleteBatch(v *forms.Visit, names []string) (deleted int, more bool, err error) {
 	const batchSize = 1000
 	defer fairshare.Mark(v.R.Context())()
-	found, more, err := d.selectedFiles(v, batchSize)
+	found, more, err := d.selectedFiles(v, names, batchSize)
 	if err != nil {
 		return 0, false, err
 	}
@@ -144,16 +145,21 @@ func partialFailureError(verb string, done int, err error) error {
 
 // moveSelected moves the ticked files and folders to the destination in the form field "to".
 func (d *Dashboard) moveSelected(v *forms.Visit) error {
-	found, more, err := d.selectedFiles(v, objects.MovedMax)
+	targets, err := planMove(selectedNames(v), v.Field("to"))
+	if err != nil {
+		return err
+	}
+	return d.moveNames(v, selectedNames(v), targets)
+}
+
+// moveNames moves the selected files and folders to the targets from [planMove].
+func (d *Dashboard) moveNames(v *forms.Visit, selected []string, targets map[string]string) error {
+	found, more, err := d.selectedFiles(v, selected, objects.MovedMax)
 	if err != nil {
 		return err
 	}
 	if more {
 		return invalidMoveError(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.FormatCount(objects.MovedMax)))
-	}
-	targets, err := planMove(selectedNames(v), strings.TrimPrefix(v.Field("to"), "/"))
-	if err != nil {
-		return err
 	}
 	names := slices.Sorted(maps.Keys(targets))
 	rename := func(key string) string {
@@ -176,8 +182,11 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 }
 
 // planMove maps the names that a move changes to their new names. A destination `to` that is empty or ends with
-// a slash is a folder. Any other destination is the new name of a single file or folder.
+// a slash is a folder. Any other destination is the new name of a single file or folder, which stays in its folder
+// unless that name has a slash. Paths begin at the top of the bucket.
 func planMove(names []string, to string) (map[string]string, error) {
+	staysInFolder := !strings.Contains(to, "/")
+	to = strings.TrimPrefix(to, "/")
 	intoFolder := to == "" || strings.HasSuffix(to, "/")
 	if !intoFolder && len(names) > 1 {
 		return nil, invalidMoveError("To move several items, end the name of the destination folder with a slash")
@@ -190,7 +199,10 @@ func planMove(names []string, to string) (map[string]string, error) {
 		target, isFolder := to, strings.HasSuffix(name, "/")
 		if intoFolder {
 			target += baseName(name)
-		} else if isFolder {
+		} else if staysInFolder {
+			target = parentFolder(name) + to
+		}
+		if isFolder && !intoFolder {
 			target += "/"
 		}
 		if target == name {
@@ -213,3 +225,6 @@ func invalidMoveError(text string) error {
 func baseName(key string) string {
 	return key[strings.LastIndexByte(strings.TrimSuffix(key, "/"), '/')+1:]
 }
+
+// parentFolder returns the folder that contains a file or folder, or "" at the top of the bucket.
+func parentFolder(key string) string { return strings.TrimSuffix(key, baseName(key)) }

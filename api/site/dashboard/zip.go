@@ -75,7 +75,7 @@ func (d *Dashboard) planZip(v *forms.Visit) ([]zipEntry, error) {
 	if _, err := fairshare.Reserve(ctx, op, zipPlanMemory-objects.SelectedMemory(zipFilesMax)); err != nil {
 		return nil, err
 	}
-	found, more, err := d.selectedFiles(v, zipFilesMax)
+	found, more, err := d.selectedFiles(v, selectedNames(v), zipFilesMax)
 	if err != nil {
 		return nil, err
 	}
