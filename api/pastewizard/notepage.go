@@ -181,6 +181,7 @@ func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 	}
 	if !n.Burn {
 		page.Ready = v.shareLinkCard(n)
+		page.Editable = n.Account == v.Caller.Account && v.Caller.May(accounts.Change)
 	}
 	if view.Note.Privacy != meta.PrivacyPublic {
 		page.Privacy = privacyName(view.Note.Privacy)

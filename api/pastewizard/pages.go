@@ -55,6 +55,7 @@ type notePage struct {
 	Markdown         bool          // the content can be rendered, so the page shows the tabs
 	Prose            template.HTML // rendered Markdown; empty: the page shows the source
 	Burned           bool          // this view has burned the note
+	Editable         bool          // the visitor is the author, and may change it
 	Privacy          string        // "" for a public note
 	Language         string
 	Owner            string // display name; "" if the account is gone

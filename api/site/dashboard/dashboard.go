@@ -79,6 +79,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 	// for URL encoding, which expands a byte of a file name to at most 5 bytes, and a byte of JSON to at most 3.
 	ticks := func() int64 { return filesPerPage*5<<10 + 64<<10 }
 	record := func() int64 { return 3*s.Settings().JSONBin.RecordMaxBytes + 64<<10 }
+	note := func() int64 { return 6*s.Settings().PasteWizard.ContentMaxBytes + 64<<10 } // a line feed is sent as %0D%0A
 	oneFile := func() int64 { return s.Settings().MaxUploadBytes }
 	manyFiles := func() int64 { return fields.PartsMax * oneFile() }
 	d.Handler = forms.New(forms.Options{
@@ -89,6 +90,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{
 			"keep": d.changeFileExpiry, "extend": d.extendUpload, "renew": d.switchUploadRenewal, "unrenew": d.switchUploadRenewal, "delete": d.deleteFile,
 		}},
+		{Pattern: site.DashboardPath + "/files/:kind/:id/edit", Show: d.showNoteEditor, Max: note, Do: map[string]func(*forms.Visit) error{"save": d.saveNote}},
 		{Pattern: site.DashboardPath + "/folder", Show: d.showUploadFolder, Do: map[string]func(*forms.Visit) error{
 			"extend": d.extendUploadFolder, "renew": d.switchFolderRenewal, "unrenew": d.switchFolderRenewal,
 		}},

@@ -5,7 +5,9 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/api/web/encrypted"
 	"ringbin/api/web/expiry"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/notes"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"
@@ -15,6 +17,8 @@ import (
 
 type filePage struct {
 	item
+
+	Editor string // path of the page that edits a note's text; "": there is none
 
 	// These are only for uploads.
 	Offer   *retentionOffer
@@ -50,7 +54,11 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 			return err
 		}
 		shown := noteItem(v, n)
-		return v.Show("file", shown.Name, filePage{item: shown})
+		page := filePage{item: shown}
+		if !n.Burn && n.Title != encrypted.Name && v.Caller.May(accounts.Change) {
+			page.Editor = shown.More + "/edit"
+		}
+		return v.Show("file", shown.Name, page)
 	case kindUpload:
 		return d.showUpload(v)
 	}

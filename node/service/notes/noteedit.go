@@ -2,6 +2,7 @@ package notes
 
 import (
 	"context"
+	"errors"
 
 	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
@@ -24,12 +25,46 @@ func (s *Service) findManagedNote(ctx context.Context, op string, c accounts.Cal
 	return n, err
 }
 
+// OpenForEditing returns a note of the caller's account with its content, and counts no view. It refuses a
+// burn-after-read note with KindConflict, because only the reader who burns it may get its content.
+func (s *Service) OpenForEditing(ctx context.Context, c accounts.Caller, hash string) (*NoteView, error) {
+	const op = "notes.OpenForEditing"
+	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
+		return nil, err
+	}
+	n, err := s.findReadableNote(ctx, op, NoteReader{Caller: c}, hash)
+	if err != nil {
+		return nil, err
+	}
+	if n.Account != c.Account {
+		return nil, state.NotFoundError(op)
+	}
+	if n.Burn {
+		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "A paste that burns after reading cannot be edited, because its text is shown only once"}
+	}
+
+	release, err := s.ReserveMemory(ctx, n.CID.Size())
+	if err != nil {
+		return nil, err
+	}
+	text, err := s.readNoteContent(ctx, op, n)
+	if errors.Is(err, errNoteChanged) {
+		err = &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "note_changing"}
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return &NoteView{Note: n, Content: text, release: release}, nil
+}
+
 // EditNote changes a note of the caller. Administrators may change any note. EditNote returns
 // KindNotFound (not_found) if there is no such note, or if it is somebody else's private note.
 // It returns KindForbidden (not_owner) for other notes of somebody else, and KindGone for a
 // note that was burned (note_burned) or has expired (note_expired). It returns KindTooLarge
 // (payload_too_large) if the new content is too large. It returns KindUnavailable
-// (note_changing) if every attempt lost a race with another edit.
+// (note_changing) if every attempt lost a race with another edit, and KindConflict
+// (revision_changed) if the note no longer has e.Revision.
 func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, e NoteEdit) (meta.Note, error) {
 	const op = "notes.EditNote"
 	if err := accounts.RequirePermission(op, c, accounts.Change); err != nil {
@@ -43,6 +78,9 @@ func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, 
 		if err != nil {
 			return meta.Note{}, err
 		}
+		if e.Revision != 0 && e.Revision != n.Revision {
+			return meta.Note{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.RevisionChanged}
+		}
 		edited, err := s.editNote(ctx, op, c, n, e)
 		if storage.CodeOf(err) != errcode.RevisionChanged && err != errNoteChanged { //nolint:errorlint // it is never wrapped
 			return edited, err
@@ -53,7 +91,7 @@ func (s *Service) EditNote(ctx context.Context, c accounts.Caller, hash string, 
 
 func (s *Service) editNote(ctx context.Context, op string, c accounts.Caller, n meta.Note, e NoteEdit) (meta.Note, error) {
 	cmd := meta.EditNote{
-		Hash: n.Hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin),
+		Hash: n.Hash, Account: c.Account, Admin: c.Can(meta.TokenAdmin), Revision: e.Revision,
 		Title: e.Title, Language: e.Language, Privacy: e.Privacy,
 	}
 	if e.Language != nil && *e.Language == LanguageAuto {

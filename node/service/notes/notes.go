@@ -63,6 +63,7 @@ type NoteEdit struct {
 	Password      *string // empty: no change
 	ClearPassword bool    // removes the password; Password is then ignored
 	Expiry        NoteExpiry
+	Revision      uint64 // that the note must still have; 0: any
 }
 
 // NoteReader is a client that reads a note, with the password or unlock token that it sent.
