@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"ringbin/node/audit"
 	"ringbin/node/health"
 	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
@@ -68,6 +69,29 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 		page.Next = strconv.FormatInt(all[len(all)-1].Number, 10)
 	}
 	return page, nil
+}
+
+// CurrentName returns the name of an account, bucket or member that an event mentions, or "" if it no longer exists.
+// Like [Service.Events], it is only for the operator and needs no quorum.
+func (s *Service) CurrentName(c accounts.Caller, kind audit.Kind, id string) (string, error) {
+	if err := accounts.RequireOperator("node.CurrentName", c); err != nil {
+		return "", err
+	}
+
+	if kind == audit.Bucket {
+		b, _, err := s.n.fsm.Bucket(id)
+		return b.Name, err
+	}
+	if kind == audit.Account {
+		a, _, err := s.n.fsm.Account(id)
+		return cmp.Or(a.Name, a.Email, a.ID), err
+	}
+	for _, m := range s.n.fsm.Nodes() {
+		if kind == audit.Member && (string(m.ID) == id || m.Name == id) {
+			return m.Name, nil
+		}
+	}
+	return "", nil
 }
 
 // FinishBackup is [FinishBackupTo] for a backup whose target is not known.

@@ -115,7 +115,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 	killed, near, far := killLeader(p)
 	u.logInAsOperator(near, p.OperatorToken())
 	u.reloads(near+"/admin", "has been unreachable for", "If one more voter fails, writes stop", "Action needed", "1 reported item is waiting for your decision",
-		"Recent activity", "stopped answering", "leads the cluster now", "spam.txt was reported as abuse", "$12.50 deposited")
+		"Recent activity", "stopped answering", "leads the cluster now", "spam.txt was reported as abuse", "$12.50 was deposited")
 	if title := u.eval("document.title"); !strings.HasPrefix(title, "(") {
 		t.Errorf("the title %q has no number", title)
 	}

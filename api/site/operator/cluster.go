@@ -119,40 +119,15 @@ func (p *Pages) showCluster(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range recent.Items {
-		if e.Date > v.Now-state.DayMillis {
-			page.Events = append(page.Events, event{site.DescribeEvent(e), e.Date})
-		}
+	today := slices.DeleteFunc(recent.Items, func(e node.Event) bool { return e.Date <= v.Now-state.DayMillis })
+	if page.Events, err = p.describeEvents(v, today); err != nil {
+		return err
 	}
 	return v.Show("cluster", "Cluster", page)
 }
 
 // eventsShown is how many recent events the cluster page shows at most.
 const eventsShown = 10
-
-// event is an entry in the cluster's activity log.
-type event struct {
-	site.EventWords
-
-	Date int64
-}
-
-type activityPage struct {
-	Events []event
-	Cursor string // of the next page; "": there is none
-}
-
-func (p *Pages) showActivity(v *forms.Visit) error {
-	all, err := p.s.Events(v.R.Context(), v.Caller, state.PageMax, v.Field("cursor"))
-	if err != nil {
-		return err
-	}
-	page := activityPage{Cursor: all.Next}
-	for _, e := range all.Items {
-		page.Events = append(page.Events, event{site.DescribeEvent(e), e.Date})
-	}
-	return v.Show("activity", "Activity", page)
-}
 
 func (p *Pages) pauseRebalance(v *forms.Visit) error {
 	return p.s.HoldMoves(v.R.Context(), v.Caller, true)

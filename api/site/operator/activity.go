@@ -1,0 +1,149 @@
+package operator
+
+import (
+	"cmp"
+	"net/url"
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/site/forms"
+	"ringbin/node"
+	"ringbin/node/audit"
+	"ringbin/node/service/state"
+	"ringbin/storage/meta"
+)
+
+// event is an entry in the cluster's activity log.
+type event struct {
+	Sentence    sentence
+	More, Class string // as in [site.EventWords]
+	Record      string // the exact text of a change, with its ids
+	Date        int64
+}
+
+// sentence is text of which some parts are links.
+type sentence []phrase
+
+type phrase struct{ Text, Link string }
+
+func plain(text string) sentence { return sentence{{Text: text}} }
+
+// placeholder marks where a name goes in the format of a sentence. No stored text contains it.
+const placeholder = "\x00"
+
+// fill replaces the placeholders of a text, in order.
+func fill(text string, names ...sentence) (s sentence) {
+	for i, part := range strings.SplitN(text, placeholder, len(names)+1) {
+		if i > 0 {
+			s = append(s, names[i-1]...)
+		}
+		s = append(s, phrase{Text: part})
+	}
+	return s
+}
+
+// say is [fill] for a constant format, in which each %s is a name.
+func say(format string, names ...sentence) sentence {
+	return fill(strings.ReplaceAll(format, "%s", placeholder), names...)
+}
+
+// enumerate joins parts as in "a, b and c".
+func enumerate(parts []sentence) (s sentence) {
+	for i, part := range parts {
+		switch {
+		case i == 0:
+		case i == len(parts)-1:
+			s = append(s, phrase{Text: " and "})
+		default:
+			s = append(s, phrase{Text: ", "})
+		}
+		s = append(s, part...)
+	}
+	return s
+}
+
+type activityPage struct {
+	Events []event
+	Cursor string // of the next page; "": there is none
+}
+
+func (p *Pages) showActivity(v *forms.Visit) error {
+	all, err := p.s.Events(v.R.Context(), v.Caller, state.PageMax, v.Field("cursor"))
+	if err != nil {
+		return err
+	}
+	events, err := p.describeEvents(v, all.Items)
+	if err != nil {
+		return err
+	}
+	return v.Show("activity", "Activity", activityPage{events, all.Next})
+}
+
+func (p *Pages) describeEvents(v *forms.Visit, all []node.Event) ([]event, error) {
+	n := narrator{at: v.Site, lookUp: func(kind audit.Kind, id string) (string, error) { return p.s.CurrentName(v.Caller, kind, id) }}
+	events := make([]event, len(all))
+	for i, e := range all {
+		events[i] = n.describe(e)
+	}
+	return events, n.err
+}
+
+// narrator turns events into sentences. It looks up names when a page is shown, so old events get them too.
+type narrator struct {
+	at     site.Site
+	lookUp func(kind audit.Kind, id string) (name string, err error)
+	err    error // of a failed lookup
+}
+
+// link returns the present name of something with a link to its page, or the text `gone` if it no longer exists.
+func (n *narrator) link(kind audit.Kind, id, gone string) sentence {
+	name, err := n.lookUp(kind, id)
+	if err != nil {
+		n.err = err
+	}
+	if name == "" {
+		return plain(gone)
+	}
+
+	page := map[audit.Kind]string{audit.Account: "/accounts/" + id, audit.Bucket: "/buckets/" + name, audit.Member: "/nodes/" + url.PathEscape(name)}[kind]
+	return sentence{{name, n.at.Path(site.OperatorPath + page)}}
+}
+
+func (n *narrator) account(id string) sentence {
+	return n.link(audit.Account, id, "a deleted account ("+id+")")
+}
+
+func (n *narrator) bucket(name string) sentence { return n.link(audit.Bucket, name, name) }
+
+func (n *narrator) member(idOrName string) sentence { return n.link(audit.Member, idOrName, idOrName) }
+
+// describe takes the words of most events from [site.DescribeEvent], and adds the link to their subject.
+func (n *narrator) describe(e node.Event) event {
+	words := site.DescribeEvent(e)
+	shown := event{Sentence: plain(words.What), More: words.More, Class: words.Class, Date: e.Date}
+
+	marked := e
+	switch e.Kind {
+	case meta.ActivityChange:
+		shown.Sentence, shown.More, shown.Record = n.describeChanges(e.Text), "", e.Text
+	case meta.ActivityAway, meta.ActivityBack, meta.ActivityJoined, meta.ActivityLeader, meta.ActivityDriveOut, meta.ActivityDriveBack:
+		if e.Subject != "" {
+			marked.Subject = placeholder
+			shown.Sentence = fill(site.DescribeEvent(marked).What, n.member(e.Subject))
+		}
+	case meta.ActivityDeposit:
+		shown.Sentence = say("%s was deposited for %s", plain(site.FormatMoney(e.Amount)), n.account(e.Subject))
+		shown.More = strings.TrimSuffix(words.More, " of "+e.Subject) // the reference of an opening balance
+	case meta.ActivityReversal:
+		shown.Sentence = say("%s of a deposit was reversed for %s", plain(site.FormatMoney(e.Amount)), n.account(e.Subject))
+	case meta.ActivityAccountDeleting, meta.ActivityAccountRestored, meta.ActivityAccountDeleted:
+		marked.Text = placeholder
+		shown.Sentence = fill(site.DescribeEvent(marked).What, n.link(audit.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
+		shown.More, shown.Record = strings.TrimPrefix(strings.TrimPrefix(words.More, e.Subject), ", "), e.Subject
+	case meta.ActivityReported, meta.ActivityDismissed, meta.ActivityTakedown, meta.ActivityAllowed:
+		shown.Sentence[0].Link = n.at.Path(site.OperatorPath + "/takedowns")
+	case meta.ActivitySettings:
+		shown.Sentence[0].Link = n.at.Path(site.OperatorPath + "/settings")
+	}
+	return shown
+}
