@@ -73,6 +73,11 @@ func findLeaks() error {
 		goleak.IgnoreAnyFunction("testing.tRunner"), // a test that is starting or ending
 		goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
 		goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"),
+		// A parallel test without a cluster, such as a script, may be waiting for a process.
+		goleak.IgnoreAnyFunction("os/exec.(*Cmd).Wait"),
+		goleak.IgnoreAnyFunction("os/exec.(*Cmd).watchCtx"),
+		goleak.IgnoreAnyFunction("os/exec.(*Cmd).writerDescriptor.func1"),
+		goleak.IgnoreAnyFunction("github.com/rogpeppe/go-internal/testscript.waitOrStop.func1"),
 		// These goroutines end by their own timeouts, and memberlist's Shutdown does not wait for
 		// them.
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),
