@@ -19,6 +19,8 @@ type ForgetDisplaced struct {
 	Until  int64     `cbor:"6,keyasint,omitempty"`
 	By     *Author   `cbor:"7,keyasint,omitempty"`
 	Resume []byte    `cbor:"8,keyasint,omitempty"` // of the previous result
+	// Erased selects only the versions that were deleted by their ids, which could return with their bucket.
+	Erased bool `cbor:"9,keyasint,omitempty"`
 }
 
 // Forgotten is the result of [ForgetDisplaced].
@@ -46,7 +48,10 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 	work := 0
 	s.eachGroup(c.Resume, func(g changeGroup, it *table.Iterator) bool {
 		work++
-		s.eachRow(g, it, "", func(name []byte, _ rowOrder) bool {
+		s.eachRow(g, it, "", func(name []byte, o rowOrder) bool {
+			if c.Erased && o.what != wasErased {
+				return true
+			}
 			refuseIf(b != nil && !client.mayEraseVersions(b, string(name)), storage.KindForbidden, codeDenied)
 			rows = append(rows, displacedRow{bytes.Clone(it.Key()), bytes.Clone(it.Value())})
 			work++

@@ -37,6 +37,7 @@ func TestUndoRestoresUploadsWithoutCharge(t *testing.T) {
 	w.must(w.named("ann", "c", sized(2000, 4)))
 	balance, entries := w.account("ann").BalanceCents, w.rows(tableEntries)
 
+	equal(t, "by CID", w.prospects(asAnn, Selection{Kind: InUploads, Prefix: twice.String(), Exact: true}), "a restorable, b restorable")
 	equal(t, "restored", w.undo(asAnn, inUploads), 3)
 	equal(t, "uploads", uploads(), before)
 	equal(t, "files", w.files("ann", ""), "a=1073741824 b=1073741824 c=2000")

@@ -190,6 +190,7 @@ func goldenUndoCommands() []Command {
 		RestoreBinVersion{Record: id, Number: 300, Receipts: receipts},
 		ForgetDisplaced{
 			Kind: InBucket, Bucket: "photos", Prefix: "2026/", Exact: true, Since: testStart, Until: testStart + 1, By: &Author{"acc_1", "key_1", true}, Resume: []byte{1},
+			Erased: true,
 		},
 		SetBucketUndo{Name: "photos", Off: true},
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/table"
 )
@@ -14,7 +15,7 @@ type Selection struct {
 	Bucket string    // with InBucket
 
 	Prefix string // of the names
-	Exact  bool   // Prefix is a whole name
+	Exact  bool   // Prefix is a whole name; a CID also selects all filenames of that upload
 
 	Since int64   // in Unix milliseconds, inclusive
 	Until int64   // inclusive; 0: no limit
@@ -31,7 +32,8 @@ type selector struct {
 	only   place             // zero if Kind is 0
 	known  map[place]*Bucket // the buckets whose rows it selects
 
-	withErased bool // it also selects the erased versions that their bucket does not offer
+	content    *storage.CID // replaces the names
+	withErased bool         // it also selects the erased versions that their bucket does not offer
 }
 
 // newSelector returns false if there is no such bucket.
@@ -42,6 +44,10 @@ func newSelector(r table.Reader, c Client, q Selection) (s *selector, found bool
 	s = &selector{Selection: q, r: r, client: c, owner: c.Account, only: place{kind: q.Kind}, known: map[place]*Bucket{}}
 
 	switch q.Kind { //nolint:exhaustive // the other kinds need no bucket
+	case InUploads:
+		if cid, err := storage.ParseCID(q.Prefix); err == nil && q.Exact {
+			s.content = &cid
+		}
 	case InBucket:
 		b, found := buckets.Get(r, q.Bucket)
 		if !found {
@@ -104,7 +110,10 @@ func (s *selector) selects(g changeGroup) bool {
 func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visit func(name []byte, o rowOrder) bool) {
 	group := g.prefix()
 	names := g.prefix().raw([]byte(s.Prefix))
-	if s.Exact {
+	switch {
+	case s.content != nil:
+		names = group
+	case s.Exact:
 		names = names.byte(0)
 	}
 	start := names
@@ -117,10 +126,20 @@ func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visi
 		head, o := splitRowOrder(it.Key())
 		name := head[len(group):]
 		inPeriod := s.Since <= o.time && o.time <= s.Until
-		if inPeriod && s.shows(b, name, o) && !visit(name, o) {
+		if inPeriod && s.hasContent(it, name) && s.shows(b, name, o) && !visit(name, o) {
 			return
 		}
 	}
+}
+
+// hasContent reports whether the iterator's row has the selected content, if there is such a selection. A filename can
+// look like a CID too.
+func (s *selector) hasContent(it *table.Iterator, name []byte) bool {
+	if s.content == nil || string(name) == s.Prefix {
+		return true
+	}
+	cid, _ := table.Decode[displaced](it.Key(), it.Value()).itemContent()
+	return cid == *s.content
 }
 
 // shows reports whether the client sees a row. b is nil unless that is an object.

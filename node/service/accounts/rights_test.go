@@ -262,3 +262,32 @@ func TestLoginsKeepToTheirRights(t *testing.T) {
 		}
 	}
 }
+
+func TestMayUndo(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, meta.Level2)
+	const kinds = "okhpnj?" // the last is unknown
+	for _, c := range []struct {
+		api            string
+		scopes         []string
+		request, login string
+	}{
+		{APIHashBin, nil, "okhpnj", "okhpnj"},
+		{APIPaste69, nil, "", "pn"},
+		{APIJSONBin, nil, "", "pnj"},
+		{APIPasteWizard, []string{meta.TokenRead}, "", ""},
+		{APIPasteWizard, []string{meta.TokenWrite}, "", ""},
+		{APIPasteWizard, []string{meta.TokenRead, meta.TokenWrite}, "", "pn"},
+	} {
+		_, secret := r.key(c.api, c.scopes...)
+		login, _ := r.login(secret)
+		for _, kind := range []byte(kinds) {
+			if got := r.with(secret).MayUndo(meta.PlaceKind(kind)); got != strings.Contains(c.request, string(kind)) {
+				t.Errorf("a request with a key of %s %v: %t for %c", c.api, c.scopes, got, kind)
+			}
+			if got := login.MayUndo(meta.PlaceKind(kind)); got != strings.Contains(c.login, string(kind)) {
+				t.Errorf("a login with a key of %s %v: %t for %c", c.api, c.scopes, got, kind)
+			}
+		}
+	}
+}

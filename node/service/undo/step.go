@@ -78,6 +78,9 @@ var explanations = map[meta.Prospect]string{
 	meta.ExpiredMeanwhile: "it has expired since",
 }
 
+// Explain returns the text of a name that is skipped because of its prospect.
+func Explain(p meta.Prospect) string { return explanations[p] }
+
 // Step restores the next page of the selected names. After an error, the client can repeat the same request.
 func (s *Service) Step(ctx context.Context, c accounts.Caller, r Request) (Step, error) {
 	const op = "undo.Step"

@@ -178,6 +178,16 @@ func (s *Service) SetForBucket(ctx context.Context, c accounts.Caller, bucket st
 
 // Forget makes the selected changes final, and returns how many records it has dropped. The bytes are erased as before.
 func (s *Service) Forget(ctx context.Context, c accounts.Caller, q Selection) (records int64, err error) {
+	return s.forget(ctx, c, q, false)
+}
+
+// ForgetErased keeps the versions of an object that were deleted by their ids from returning with their bucket.
+func (s *Service) ForgetErased(ctx context.Context, c accounts.Caller, bucket, name string) error {
+	_, err := s.forget(ctx, c, Selection{Place: Objects, Bucket: bucket, Name: name}, true)
+	return err
+}
+
+func (s *Service) forget(ctx context.Context, c accounts.Caller, q Selection, onlyErased bool) (records int64, err error) {
 	const op = "undo.Forget"
 	selected, err := s.admit(ctx, op, c, q)
 	if err != nil {
@@ -197,6 +207,7 @@ func (s *Service) Forget(ctx context.Context, c accounts.Caller, q Selection) (r
 
 	cmd := meta.ForgetDisplaced{
 		Kind: selected.Kind, Bucket: selected.Bucket, Prefix: selected.Prefix, Exact: selected.Exact, Since: selected.Since, Until: selected.Until, By: selected.By,
+		Erased: onlyErased,
 	}
 	for {
 		done, err := state.Submit[meta.Forgotten](ctx, s.state, c, cmd)
