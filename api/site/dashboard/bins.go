@@ -14,6 +14,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -187,6 +188,9 @@ func (d *Dashboard) clearVersions(v *forms.Visit) error {
 
 func (d *Dashboard) deleteBin(v *forms.Visit) error {
 	v.Next = "/dashboard/bins" + deleted
-	_, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, v.Params.ByName("id"), nil)
-	return err
+	b, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, v.Params.ByName("id"), nil)
+	if err != nil {
+		return err
+	}
+	return d.forgetIfAsked(v, undo.Selection{Place: undo.Bins, Name: b.ID})
 }

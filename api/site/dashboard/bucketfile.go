@@ -42,7 +42,7 @@ type filePreview struct {
 	Versions  string // path of the old versions; "": there are none
 	IsOwn     bool
 
-	KeepsVersions bool // of the bucket
+	KeepsVersions, HasVersions bool // of the bucket
 
 	Public string // public URL of the file; "": it has none
 	Signed string // a presigned URL that was just created
@@ -86,6 +86,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		}
 	}
 	page.controls, page.KeepsVersions = controlsIn(v, b, o.Key), b.Versioning == meta.VersionsEnabled
+	page.HasVersions = b.Versioning != meta.VersionsNever
 	if page.neighbors, err = d.findNeighbors(v, n); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -22,6 +23,7 @@ import (
 type bucketsPage struct {
 	Buckets []bucket
 	Site    string // URL that S3 clients are given
+	Deleted changeList
 }
 
 func (d *Dashboard) showBuckets(v *forms.Visit) error {
@@ -32,7 +34,11 @@ func (d *Dashboard) showBuckets(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return v.Show("buckets", "Buckets", bucketsPage{found, v.URL("")})
+	gone, err := d.listChanges(v, undo.Selection{Place: undo.Buckets})
+	if err != nil {
+		return err
+	}
+	return v.Show("buckets", "Buckets", bucketsPage{found, v.URL(""), gone})
 }
 
 func (d *Dashboard) listBuckets(v *forms.Visit) ([]bucket, error) {
@@ -72,6 +78,9 @@ func (d *Dashboard) describeReached(b objects.Reached) bucket {
 
 // IsSuspended reports whether versioning was enabled and then suspended.
 func (b bucket) IsSuspended() bool { return b.Versioning == meta.VersionsSuspended }
+
+// HasVersions reports whether the bucket has ever had versioning.
+func (b bucket) HasVersions() bool { return b.Versioning != meta.VersionsNever }
 
 // KeepsVersions reports whether the bucket keeps the old versions of files.
 func (b bucket) KeepsVersions() bool { return b.Versioning == meta.VersionsEnabled }

@@ -69,6 +69,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		"clicks": chart.DrawClicks, "spark": chart.DrawSparkline, "short": withoutScheme, "join": strings.Join,
 		"quoted": func(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }, // for a shell
 		"month":  func(ms int64) string { return time.UnixMilli(ms).UTC().Format("January 2006") },
+		"span":   site.FormatDuration,
 		"rows":   func(v *forms.Visit, all []item) rows { return rows{v, all} },
 	})
 	if err != nil {
@@ -109,7 +110,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/settings", Show: d.showSettings, Do: map[string]func(*forms.Visit) error{
 			"keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock, "quota": d.setBucketQuota,
-			"add": d.addMembers, "role": d.addMembers, "remove": d.removeMember,
+			"add": d.addMembers, "role": d.addMembers, "remove": d.removeMember, "undo-on": d.switchBucketUndo, "undo-off": d.switchBucketUndo,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/lifecycle", Show: d.showLifecycleRule, Do: map[string]func(*forms.Visit) error{"save": d.saveLifecycleRule, "delete": d.deleteLifecycleRule}},
 		{Pattern: site.DashboardPath + "/buckets/:name/cors", Show: d.showCORSRule, Do: map[string]func(*forms.Visit) error{"save": d.saveCORSRule, "delete": d.deleteCORSRule}},
@@ -121,6 +122,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 			"link": d.createPresignedLink, "rename": d.renameBucketFile, "drop": d.deleteBucketFile,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/object", Show: d.sendObject},
+		{Pattern: undoPath, Show: d.showUndo, Do: map[string]func(*forms.Visit) error{"undo": d.undoChange, "forget": d.forgetChange}},
 		{Pattern: site.DashboardPath + "/keys", Show: d.showKeys, Do: map[string]func(*forms.Visit) error{"create": d.createKey}},
 		{Pattern: site.DashboardPath + "/keys/:id", Show: d.showKey, Do: map[string]func(*forms.Visit) error{"rename": d.renameKey, "replace": d.rotateMasterKey, "revoke": d.revokeKey, "policy": d.saveKeyPolicy}},
 		{Pattern: site.DashboardPath + "/money", Show: d.showBalance},
@@ -146,6 +148,9 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	}
 	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
 	v.Offer = site.OfferOf(d.s.Settings())
+	if settings := d.s.Settings(); settings.Undo {
+		v.UndoMillis = settings.DeletionGraceSeconds * time.Second.Milliseconds()
+	}
 	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/notes"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -144,20 +145,30 @@ const (
 	deleted = "#deleted"
 )
 
-func (d *Dashboard) deleteFile(v *forms.Visit) (err error) {
-	ctx, id, kind := v.R.Context(), v.Params.ByName("id"), v.Params.ByName("kind")
+func (d *Dashboard) deleteFile(v *forms.Visit) error {
+	id := v.Params.ByName("id")
 	v.Next = "/dashboard/files" + deleted
+	place, err := d.deleteItem(v, v.Params.ByName("kind"), id)
+	if err != nil {
+		return err
+	}
+	return d.forgetIfAsked(v, undo.Selection{Place: place, Name: id})
+}
+
+// deleteItem deletes a paste, a note or an upload, and returns where undo finds it.
+func (d *Dashboard) deleteItem(v *forms.Visit, kind, id string) (undo.Place, error) {
+	ctx := v.R.Context()
 	switch kind {
 	case kindPaste:
-		return d.s.Pastes.DeletePaste(ctx, v.Caller, id, "")
+		return undo.Pastes, d.s.Pastes.DeletePaste(ctx, v.Caller, id, "")
 	case kindNote:
-		return d.s.Notes.DeleteNote(ctx, v.Caller, id)
+		return undo.Notes, d.s.Notes.DeleteNote(ctx, v.Caller, id)
 	case kindUpload:
 		cid, err := storage.ParseCID(id)
 		if err == nil {
 			_, _, err = d.s.Content.Delete(ctx, v.Caller, cid, nil)
 		}
-		return err
+		return undo.Uploads, err
 	}
-	return state.NotFoundError("dashboard.deleteFile")
+	return "", state.NotFoundError("dashboard.deleteItem")
 }

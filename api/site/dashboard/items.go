@@ -27,6 +27,7 @@ type item struct {
 	Private bool
 	Created int64
 	Expires int64 // 0: never
+	Burns   bool  // its first reader deletes it
 
 	// These are only for uploads.
 	Folder    string // path of its folder's page, or ""
@@ -104,7 +105,7 @@ func noteItem(v *forms.Visit, n meta.Note) item {
 	}
 	return item{
 		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
-		Views: n.Views, Uses: uses, Private: n.Privacy == meta.PrivacyPrivate, Created: n.Created, Expires: n.Expires,
+		Views: n.Views, Uses: uses, Private: n.Privacy == meta.PrivacyPrivate, Created: n.Created, Expires: n.Expires, Burns: n.Burn,
 	}
 }
 

@@ -23,7 +23,11 @@ func (d *Dashboard) enterBucket(v *forms.Visit) (objects.Reached, error) {
 func (b bucket) HasSize() bool { return b.Role != objects.RolePolicy }
 
 // controls lists the forms that a page offers. Each request is still decided on its own.
-type controls struct{ MayUpload, MayDelete, MayErase, MayListVersions bool }
+type controls struct {
+	MayUpload, MayDelete, MayErase, MayListVersions bool
+
+	UndoMillis int64 // for how long a deletion in the bucket can be undone; 0: it is final
+}
 
 // controlsIn returns what the visitor may do in a folder. The owner gets all forms, whose refusals name any Deny.
 func controlsIn(v *forms.Visit, b objects.Reached, folder string) controls {
@@ -31,7 +35,14 @@ func controlsIn(v *forms.Visit, b objects.Reached, folder string) controls {
 		q := access.To(actions, b.Name, folder).OfVersion(version).With(access.NotChosen)
 		return b.IsOwn() || v.Caller.Client().Decide(&b.Bucket, q).Allowed
 	}
-	return controls{may(access.PutObject, ""), may(access.DeleteObject, ""), may(access.DeleteObject, meta.VersionNull), may(access.ListVersions, "")}
+	c := controls{
+		MayUpload: may(access.PutObject, ""), MayDelete: may(access.DeleteObject, ""),
+		MayErase: may(access.DeleteObject, meta.VersionNull), MayListVersions: may(access.ListVersions, ""),
+	}
+	if !b.Undo.Off {
+		c.UndoMillis = v.UndoMillis
+	}
+	return c
 }
 
 // listableFolders returns the folders below one that a guest cannot list, which the policy's grants let it list.

@@ -96,12 +96,19 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error { return d.deleteNames(
 
 // deleteNames deletes files and folders. In a bucket with versioning, it only adds delete markers.
 func (d *Dashboard) deleteNames(v *forms.Visit, names []string) error {
+	if err := d.checkPermanentDeletion(v, names); err != nil {
+		return err
+	}
 	if err := d.unshareFolders(v, names); err != nil {
 		return err
 	}
 	for deleted := 0; deleted < deletedMax; {
 		n, more, err := d.deleteBatch(v, names)
-		if deleted += n; err != nil || !more {
+		deleted += n
+		if err == nil && !more {
+			err = d.forgetNamesIfAsked(v, names)
+		}
+		if err != nil || !more {
 			preserveErr := d.preserveEmptiedSharedFolders(v, names) // a partial failure can empty a folder too
 			return cmp.Or(partialFailureError("deleted", deleted, err), preserveErr)
 		}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"ringbin/api/site/forms"
+	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -21,6 +23,9 @@ type versionsPage struct {
 	File string // the file whose versions are listed; "": all files in the folder
 	Rows []version
 	More string // path of the next page; "": there is none
+
+	Recent  changeList
+	Deleted map[string]string // the form value of each subfolder that has only deleted files, by its name
 }
 
 // version is a row in the list of versions: a version of a file, or an S3 delete marker.
@@ -97,7 +102,37 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 		query.Set("after_version", found.Last)
 		page.More = v.Path(v.R.URL.Path) + "?" + query.Encode()
 	}
-	return v.Show("versions", "Old versions", page)
+
+	recent := undo.Selection{Place: undo.Objects, Bucket: b.Name, Prefix: list.Prefix}
+	if page.File != "" {
+		recent.Prefix, recent.Name = "", page.File
+	}
+	if page.Recent, err = d.listChanges(v, recent); err != nil {
+		return err
+	}
+	if page.Deleted, err = d.findDeletedFolders(v, b, folder, found.Prefixes); err != nil {
+		return err
+	}
+	return v.Show("versions", "Deleted files", page)
+}
+
+// findDeletedFolders returns the value of [versionsPage].Deleted. `subfolders` have versions or delete markers.
+func (d *Dashboard) findDeletedFolders(v *forms.Visit, b objects.Reached, folder string, subfolders []string) (map[string]string, error) {
+	gone := map[string]string{}
+	if b.Versions == 0 && b.IsOwn() {
+		return gone, nil
+	}
+	for _, prefix := range subfolders {
+		left, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: prefix, Limit: 1, Brief: true})
+		switch {
+		case storage.KindOf(err) == storage.KindForbidden: // a guest may be allowed to list only versions
+		case err != nil:
+			return nil, err
+		case len(left.Objects) == 0 && !left.More:
+			gone[strings.TrimPrefix(prefix, folder)] = encodedName(prefix)
+		}
+	}
+	return gone, nil
 }
 
 // versionFromForm returns the bucket, key and version id of the object version that the submitted form refers to.
@@ -137,37 +172,76 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	return err
 }
 
-// removeDeleteMarkers removes the delete markers that hide a file. There are several if it was deleted more than once.
+// removeDeleteMarkers removes the delete markers that hide a file, or all files of a folder. A file has several if it
+// was deleted more than once. The form of a file, which may be a folder's placeholder, names a version.
 func (d *Dashboard) removeDeleteMarkers(v *forms.Visit) error {
-	bucket, key := v.Params.ByName("name"), decodedName(v.Field("key"))
-	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, objects.VersionList{Bucket: bucket, Prefix: key, Limit: markersMax, Brief: true})
+	key := decodedName(v.Field("key"))
+	walk := markerWalk{key: key, isFolder: strings.HasSuffix(key, "/") && v.Field("version") == ""}
+	list := objects.VersionList{Bucket: v.Params.ByName("name"), Prefix: key, Limit: markersPerPage, Brief: true}
+
+	for more := true; more; {
+		release := fairshare.Mark(v.R.Context())
+		found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, list)
+		if err == nil {
+			err = d.deleteVersions(v, list.Bucket, walk.hidingMarkers(found.Versions))
+		}
+		release()
+		if err != nil {
+			return err
+		}
+		list.AfterKey, list.AfterVersion = found.LastKey, found.Last
+		more = found.More && (walk.isFolder || walk.hidden == key)
+	}
+	return nil
+}
+
+const markersPerPage = 1000
+
+// markerWalk finds delete markers in the pages of a list of versions.
+type markerWalk struct {
+	key      string
+	isFolder bool
+
+	last   string // name of the previous version
+	hidden string // the same, if that version and all newer ones of its name are markers
+}
+
+func (w *markerWalk) hidingMarkers(page []objects.Version) (markers []meta.ObjectDeletion) {
+	for _, o := range page {
+		isOnTop := o.Key != w.last || o.Key == w.hidden
+		w.last, w.hidden = o.Key, ""
+		if o.Marker && isOnTop && (w.isFolder || o.Key == w.key) {
+			markers = append(markers, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
+			w.hidden = o.Key
+		}
+	}
+	return markers
+}
+
+func (d *Dashboard) deleteVersions(v *forms.Visit, bucket string, all []meta.ObjectDeletion) error {
+	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, all, objects.Condition{})
 	if err != nil {
 		return err
 	}
-	var markers []meta.ObjectDeletion
-	for _, o := range found.Versions {
-		if o.Key != key || !o.Marker {
-			break
-		}
-		markers = append(markers, meta.ObjectDeletion{Key: key, Version: o.Version})
-	}
-	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, markers, objects.Condition{})
 	for _, r := range results {
-		err = cmp.Or(err, r.Err)
+		if r.Err != nil {
+			return r.Err
+		}
 	}
-	return err
+	return nil
 }
-
-// markersMax is how many delete markers of a file one call of undelete removes.
-const markersMax = 1000
 
 // eraseVersion deletes a version for good.
 func (d *Dashboard) eraseVersion(v *forms.Visit) error {
 	n, err := versionFromForm(v)
-	if err == nil {
-		_, err = d.s.Objects.Delete(v.R.Context(), v.Caller, n, objects.Condition{})
+	if err != nil {
+		return err
 	}
-	return err
+	erased, err := d.s.Objects.Delete(v.R.Context(), v.Caller, n, objects.Condition{})
+	if err != nil || erased.Marker {
+		return err
+	}
+	return explainUnforgotten(d.s.Undo.ForgetErased(v.R.Context(), v.Caller, n.Bucket, n.Key))
 }
 
 // lockVersion sets an S3 object lock on a version. The lock lasts through the date in the form field "until" (UTC).

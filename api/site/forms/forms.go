@@ -307,6 +307,8 @@ type Visit struct {
 	Wrong   string // why the form was refused; "": it was not, or there was none
 	Asks    bool   // Wrong is a question, and the page offers to send the form with the response
 	Script  string // of the page, as in [site.Page]
+	// UndoMillis is for how long a deletion can be undone, or 0 if the setting undo is off.
+	UndoMillis int64
 
 	status int
 	sent   bool
