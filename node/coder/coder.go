@@ -118,6 +118,11 @@ func (c *Coder) grace() time.Duration {
 	return time.Duration(c.o.FSM.Settings().DeletionGraceSeconds) * time.Second
 }
 
+// waitMax limits the wait for new content, so that a long grace period for undo does not cost a week of replicas.
+const waitMax = 24 * time.Hour
+
+func isRecent(age, grace time.Duration) bool { return age < min(grace, waitMax) }
+
 // pass is one walk over the content that is this node's job.
 type pass struct {
 	*Coder
@@ -286,7 +291,8 @@ func (c *Coder) findJob(form storage.Form) (j job, found bool, err error) {
 		if err != nil {
 			return j, false, err
 		}
-		j.recent = !held || info.Corrupt || c.o.FSM.Times().Running-info.Time < c.o.FSM.Settings().DeletionGraceSeconds*1000
+		age := time.Duration(c.o.FSM.Times().Running-info.Time) * time.Millisecond
+		j.recent = !held || info.Corrupt || isRecent(age, c.grace())
 	}
 	return j, true, nil
 }

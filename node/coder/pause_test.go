@@ -2,6 +2,7 @@ package coder
 
 import (
 	"testing"
+	"time"
 
 	"ringbin/cluster/peer"
 	"ringbin/storage"
@@ -22,6 +23,24 @@ func TestOnlyDrivesThatLeaveAGapPauseTheCoder(t *testing.T) {
 	} {
 		if fault := describeFault(peer.Status{Drives: []storage.DriveStatus{tc.drive}}); (fault != "") != tc.pauses {
 			t.Errorf("%s: the fault is %q", name, fault)
+		}
+	}
+}
+
+func TestNewContentWaitsForAtMostADay(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		age, grace time.Duration
+		want       bool
+	}{
+		{time.Minute, time.Hour, true},
+		{time.Hour, time.Hour, false},
+		{day - time.Second, 7 * day, true},
+		{day, 7 * day, false},
+	} {
+		if got := isRecent(c.age, c.grace); got != c.want {
+			t.Errorf("content of the age %v, with a grace period of %v: recent is %t", c.age, c.grace, got)
 		}
 	}
 }
