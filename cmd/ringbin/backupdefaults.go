@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/backup"
@@ -44,13 +45,65 @@ func takesTarget(cmd *cobra.Command) bool { return strings.HasSuffix(cmd.Use, op
 
 // applyBackupDefaults completes the operands and options of a command that uses the node's backup target.
 func applyBackupDefaults(cmd *cobra.Command, args []string) ([]string, error) {
-	switch {
-	case takesTarget(cmd):
+	if takesTarget(cmd) {
 		return defaultTargetOperand(cmd, args)
-	case cmd.Flags().Lookup("from-backup") != nil:
-		return args, defaultFromBackup(cmd)
 	}
-	return args, nil
+
+	flag := cmd.Flags().Lookup("from-backup")
+	if flag == nil {
+		return args, nil
+	}
+	if target, ok := flag.Value.(*optionalBackup); ok && target.String() == nodesTarget {
+		return target.complete(cmd, args)
+	}
+	return args, defaultFromBackup(cmd)
+}
+
+// nodesTarget is the value of an optionalBackup that was given without one.
+const nodesTarget = "backup-to"
+
+// optionalBackup is --from-backup in a command with one operand and without --at. Alone, it selects the node's target.
+// The flag parser then takes the DIR of "--from-backup DIR" for an operand.
+type optionalBackup struct {
+	pflag.Value
+
+	flags *pflag.FlagSet
+	next  int // position of the operand that follows the flag
+}
+
+func makeBackupOptional(f *pflag.FlagSet) {
+	flag := f.Lookup("from-backup")
+	flag.Value = &optionalBackup{Value: flag.Value, flags: f}
+	flag.NoOptDefVal = nodesTarget
+}
+
+// Set implements pflag.Value.
+func (b *optionalBackup) Set(text string) error {
+	b.next = b.flags.NArg()
+	return b.Value.Set(text)
+}
+
+// complete gives the flag its value, and returns the remaining operands.
+func (b *optionalBackup) complete(cmd *cobra.Command, args []string) ([]string, error) {
+	if at := b.next; len(args) > 1 && at < len(args) {
+		if err := b.Value.Set(args[at]); err != nil {
+			return nil, err
+		}
+		return slices.Concat(args[:at], args[at+1:]), defaultFromBackup(cmd)
+	}
+
+	config, err := readNodeConfig(cmd)
+	target := config.text("backup-to")
+	switch {
+	case err != nil:
+		return nil, exitcode.Usagef("from-backup: needs DIR, because the node's configuration %s cannot be read: %w", config.path, err)
+	case target == "":
+		return nil, exitcode.Usagef("from-backup: needs DIR, for example --from-backup /backup/ringbin. On a node, it defaults to backup-to in %s", config.path)
+	}
+	if err := b.Value.Set(target); err != nil {
+		return nil, err
+	}
+	return args, useOptionsForOmittedTarget(cmd, config)
 }
 
 func defaultTargetOperand(cmd *cobra.Command, args []string) ([]string, error) {

@@ -105,9 +105,14 @@ func addOperatorFlags(cmd *cobra.Command) *clientOptions {
 	f := cmd.Flags()
 	f.StringVar(&o.adminToken, "admin-token", "", "the admin token")
 	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the admin token")
-	addSecretOption(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
-	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, from which the admin token is derived; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	o.addSecretFlags("from which the admin token is derived")
 	return o
+}
+
+func (o *clientOptions) addSecretFlags(purpose string) {
+	f := o.cmd.Flags()
+	addSecretOption(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, "+purpose+"; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 }
 
 // setRunWithClient sets the command's RunE to a function that calls connect to get a client, and then calls action

@@ -26,11 +26,12 @@ type undoOptions struct {
 	forget       bool
 	dryRun       bool
 	yes          *bool
+	past         *pastSource
 }
 
 func undoCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "undo [WHAT]", Short: "List recent deletions and overwrites, or undo them", Args: cobra.MaximumNArgs(1),
+		Use: "undo [WHAT]", Short: "List recent deletions and overwrites, or undo them", Args: checkUndoOperands,
 		Long: `List what was recently deleted or overwritten. With --last or --since, restore it in place:
 the command shows its plan, and asks before it changes anything.
 
@@ -42,9 +43,14 @@ Each name gets back what it had before its first change in the period. Undo dele
 and skips the names that were written again afterwards. If it is interrupted, repeat it.
 
 A change can be undone for as long as the server keeps deleted content, which is one day
-by default. That is no substitute for a backup.`,
+by default. For older changes to a bucket, the operator adds --from-backup, which restores
+the objects that it had at --since. Existing objects count as newer work, except those
+that were overwritten up to --until.`,
 	}
 	o := &undoOptions{clientOptions: addClientFlags(cmd), yes: addYesFlag(cmd)}
+	o.past = addFromBackupFlags(o.clientOptions)
+	makeBackupOptional(cmd.Flags())
+	o.addSecretFlags("with which --from-backup reads encrypted objects")
 
 	f := cmd.Flags()
 	f.BoolVar(&o.last, "last", false, "undo the latest change that was not itself an undo")
@@ -60,14 +66,28 @@ by default. That is no substitute for a backup.`,
 	cmd.MarkFlagsMutuallyExclusive("last", "since")
 	cmd.MarkFlagsMutuallyExclusive("forget", "replace-newer")
 	cmd.MarkFlagsMutuallyExclusive("forget", "as")
+	for _, name := range []string{"last", "as", "forget"} {
+		cmd.MarkFlagsMutuallyExclusive("from-backup", name)
+	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return o.run(args) }
 	return cmd
+}
+
+// checkUndoOperands leaves room for the DIR of --from-backup; see [optionalBackup].
+func checkUndoOperands(cmd *cobra.Command, args []string) error {
+	if flagText(cmd, "from-backup") == nodesTarget {
+		return cobra.MaximumNArgs(2)(cmd, args)
+	}
+	return cobra.MaximumNArgs(1)(cmd, args)
 }
 
 func (o *undoOptions) run(args []string) error {
 	period, err := o.checkFlags(args)
 	if err != nil {
 		return err
+	}
+	if o.cmd.Flags().Changed("from-backup") {
+		return o.undoFromBackup(args, period)
 	}
 	sought, err := undoSelections(args, period)
 	if err != nil {

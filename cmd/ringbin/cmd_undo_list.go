@@ -136,7 +136,7 @@ func (f foundChanges) explainAbsence() string {
 	if f.Off != "" {
 		return undo.ExplainOff(f.Off, f.offBucket)
 	}
-	text := "Undo remembers changes for " + describeKept(f.KeptSeconds)
+	text := "Undo remembers changes for " + describeKept(f.KeptSeconds) + ", and the operator can undo older ones with --from-backup"
 	if f.missingBucket != nil {
 		text += fmt.Sprintf(". If you mean a bucket: %v. To restore a deleted one, give only its name", f.missingBucket)
 	}

@@ -22,6 +22,8 @@ type undoOutcome struct {
 	DryRun  bool           `json:"dry_run"`
 	Places  []string       `json:"places"`
 	Skipped []undo.Skipped `json:"skipped"`
+
+	fromBackup bool // undo may be off, so what it replaces may be gone
 }
 
 // stepCopyBytes is what a node may have to copy in one step: a blob of the default maximum size, if it is erasure-coded.
@@ -41,11 +43,7 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 		return errors.Join(printResult(o.cmd, plan, plan.print), plan.skippedError())
 	}
 
-	silent := isFlagTrue(o.cmd, "quiet") || wantsJSON(o.cmd)
-	if !silent || !*o.yes {
-		plan.printPlan(o.cmd.ErrOrStderr())
-	}
-	if err := confirm(o.cmd, *o.yes, "Restore?", "nothing was restored"); err != nil {
+	if err := o.confirmPlan(plan); err != nil {
 		return err
 	}
 
@@ -57,6 +55,14 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 		err = fmt.Errorf("the undo stopped; to resume it, %s: %w", o.resumeAdvice(requests[0]), err)
 	}
 	return errors.Join(err, printResult(o.cmd, result, result.print), result.skippedError())
+}
+
+func (o *undoOptions) confirmPlan(plan undoOutcome) error {
+	silent := isFlagTrue(o.cmd, "quiet") || wantsJSON(o.cmd)
+	if !silent || !*o.yes {
+		plan.printPlan(o.cmd.ErrOrStderr())
+	}
+	return confirm(o.cmd, *o.yes, "Restore?", "nothing was restored")
 }
 
 // resumeAdvice names a fixed period, because "20m" means another one later.
@@ -133,7 +139,11 @@ func (u undoOutcome) fields() (fields [][2]string) {
 	}
 	fields = append(fields, [2]string{restored, humanize.Comma(u.Restored) + size})
 	add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, policy or rules")
-	add(replaced, u.Replaced, "; this can be undone too")
+	if u.fromBackup {
+		add(replaced, u.Replaced, "")
+	} else {
+		add(replaced, u.Replaced, "; this can be undone too")
+	}
 	add("without public ACL", u.WerePublic, "; access does not return with the data")
 	add("already as before", u.Unchanged, "")
 	add("skipped", int64(len(u.Skipped)), "")

@@ -37,10 +37,15 @@ type pastSource struct {
 }
 
 func addPastFlags(o *clientOptions) *pastSource {
+	s := addFromBackupFlags(o)
+	s.addFlag(&s.At, "at", atUsage+"; default: latest")
+	return s
+}
+
+func addFromBackupFlags(o *clientOptions) *pastSource {
 	s, f := &pastSource{o: o}, o.cmd.Flags()
 	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
 	ignoreEnvironment(f, "from-backup")
-	s.addFlag(&s.At, "at", atUsage+"; default: latest")
 	addBackupAccessFlags(f, &s.Access)
 	return s
 }
@@ -68,7 +73,12 @@ type pastNode struct {
 
 	service       *node.Service
 	client        *client.Client // without a key
+	account       string
 	keyID, secret string
+}
+
+func (n pastNode) source() transfer.Source {
+	return transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
 }
 
 // describeOmitted returns a line for each member of a bucket, its policy, and each rule that this node has disabled.
@@ -143,7 +153,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 			return err
 		}
 		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
-		return use(ctx, pastNode{past.Point, n.Service(), c, made.ID, secret})
+		return use(ctx, pastNode{past.Point, n.Service(), c, past.Account, made.ID, secret})
 	})
 }
 
@@ -197,7 +207,7 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 	}
 	s.Bucket = in.Buckets[0]
 	return s.withNode(accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}, func(ctx context.Context, n pastNode) error {
-		in.From = transfer.Source{Client: n.client, AccessKey: n.keyID, Secret: n.secret}
+		in.From = n.source()
 		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
 		var err error
 		if in.Backup.Omitted, err = n.describeOmitted(ctx, s.Bucket); err != nil {

@@ -48,6 +48,7 @@ type bucketImport struct {
 	lifted        bool // it has the interim policy only because its own hinders the import
 	prepared      bool // it is ready for its objects
 	blocksACLs    bool // it then refuses public ACLs
+	replaces      bool // see undo.go
 
 	listing  *sortedListing
 	comparer comparer

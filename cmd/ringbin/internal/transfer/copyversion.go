@@ -51,6 +51,8 @@ func (b *bucketImport) etagDigest(v version, d description) []byte {
 	return sum
 }
 
+var errChangedInRingbin = itemError{error: fixableError{errors.New("it changed in ringbin while it was copied: run the import again")}, again: true}
+
 // explainWriteError classifies the failure of an import's write in ringbin.
 func explainWriteError(err error) error {
 	e, _ := errors.AsType[*client.Error](err)
@@ -58,7 +60,7 @@ func explainWriteError(err error) error {
 	case e == nil || errors.Is(err, client.ErrTimeout):
 		return err
 	case e.Status == http.StatusPreconditionFailed, e.Code() == "NoSuchUpload": // or its own first attempt has succeeded
-		return itemError{error: fixableError{errors.New("it changed in ringbin while it was copied: run the import again")}, again: true}
+		return errChangedInRingbin
 	case e.Code() == "BadDigest":
 		return errMismatch
 	case errors.Is(err, client.ErrChanged):
@@ -70,7 +72,11 @@ func explainWriteError(err error) error {
 }
 
 // importHeaders returns the headers that make a write the next version of its key, after the one with the origin `after`.
+// An undo gives that version's ETag instead.
 func (b *bucketImport) importHeaders(v version, after string) map[string]string {
+	if b.replaces {
+		return replaceHeaders(v, after)
+	}
 	if b.appends {
 		return appendHeaders(v, after)
 	}

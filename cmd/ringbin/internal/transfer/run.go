@@ -165,15 +165,20 @@ func (r *run) workers(maximum int) int {
 
 // forEachParallel calls the function `do` for all items, several at a time, until one call fails.
 func forEachParallel[T any](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
-	items := func(yield func(T, error) bool) {
-		for i := 0; i < len(all) && yield(all[i], nil); {
-			i++
-		}
-	}
-	return forEachOf(ctx, r.workers(workersMax), items, func() func(context.Context, T) error {
+	return forEachOf(ctx, r.workers(workersMax), withoutErrors(all), func() func(context.Context, T) error {
 		own := c.Clone()
 		return func(ctx context.Context, item T) error { return do(ctx, own, item) }
 	})
+}
+
+func withoutErrors[T any](all []T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for _, item := range all {
+			if !yield(item, nil) {
+				return
+			}
+		}
+	}
 }
 
 // forEachOf passes the items of a sequence to workers, until one fails. newWorker returns the function of one worker.

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/undo"
+	"ringbin/storage/meta"
+)
+
+func (o *undoOptions) undoFromBackup(args []string, period undo.Selection) error {
+	if len(args) != 1 {
+		return exitcode.Usagef(`WHAT: --from-backup needs one bucket, BUCKET/FOLDER/ or BUCKET/FILE. For uploads, pastes and bins, use "ringbin account export --at TIME"`)
+	}
+	bucket, path, _ := strings.Cut(strings.TrimPrefix(args[0], "s3://"), "/")
+	if !meta.IsBucketName(bucket) {
+		return exitcode.Usagef("WHAT: %q is not the name of a bucket", bucket)
+	}
+	if period.Since.IsZero() {
+		return exitcode.Usagef(`since: required with --from-backup: a time before the mistake, within the range that "ringbin backup list" shows`)
+	}
+
+	c, err := o.accountClient()
+	if err != nil {
+		return err
+	}
+	if err := transfer.RequireBucket(o.cmd.Context(), c, bucket); err != nil {
+		return err
+	}
+
+	in := transfer.UndoOptions{Options: transfer.Options{Client: c}, Bucket: bucket, Path: path, ReplaceNewer: o.replaceNewer}
+	return o.withMoments(bucket, period, func(ctx context.Context, before transfer.Source, after *transfer.Source) error {
+		in.Before, in.After = before, after
+		return o.restoreFromMoments(ctx, in, period)
+	})
+}
+
+// withMoments serves the states before and after a period. There is no later one if the period has no end.
+func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func(context.Context, transfer.Source, *transfer.Source) error) error {
+	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
+	first, second := *o.past, *o.past
+	first.At, first.Bucket = formatExactTime(period.Since.Add(-time.Millisecond)), bucket
+
+	return first.withNode(key, func(ctx context.Context, before pastNode) error {
+		if period.Until.IsZero() {
+			return use(ctx, before.source(), nil)
+		}
+
+		second.At, second.Account = formatExactTime(period.Until), before.account
+		return second.withNode(key, func(ctx context.Context, after pastNode) error {
+			if after.Name == before.Name {
+				return exitcode.Attach(exitcode.NotFound, errors.New("the backup has no change between --since and --until: give a later --until, or leave it out"))
+			}
+			return use(ctx, before.source(), new(after.source()))
+		})
+	})
+}
+
+func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOptions, period undo.Selection) error {
+	q := undo.Selection{Place: undo.Objects, Bucket: in.Bucket, Prefix: in.Path}
+	outcomeOf := func(step undo.Step, dryRun bool) undoOutcome {
+		u := undoOutcome{DryRun: dryRun, Places: []string{describeSelection(q)}, Skipped: []undo.Skipped{}, fromBackup: true}
+		u.add(q, step)
+		return u
+	}
+
+	bar := o.progress()
+	var restoring *task // nil until the plan is confirmed
+	in.Restored = func(bytes int64) { restoring.addProgress(bytes, 0) }
+	in.Confirm = func(plan undo.Step) (bool, error) {
+		if o.dryRun || plan.Restored == 0 {
+			return false, nil
+		}
+		if err := o.confirmPlan(outcomeOf(plan, true)); err != nil {
+			return false, err
+		}
+		restoring = bar.newTask("restoring", plan.Bytes)
+		return true, nil
+	}
+
+	step, err := transfer.UndoFromBackup(ctx, in)
+	bar.hide()
+	switch {
+	case err != nil && restoring == nil:
+		return err
+	case err != nil:
+		err = fmt.Errorf("the undo stopped; to resume it, %s: %w", o.resumeAdvice(undo.Request{Selection: period}), err)
+	case step.Tally == undo.Tally{} && len(step.Skipped) == 0:
+		const form = "nothing that %s had at that time has changed: check the name, or give an earlier --since"
+		return exitcode.Attach(exitcode.NotFound, fmt.Errorf(form, describeSelection(q)))
+	}
+
+	if in.After == nil && slices.ContainsFunc(step.Skipped, undo.Skipped.IsNewer) {
+		printNotice(o.cmd, "to undo overwrites too, and keep later work, add --until with the time when the mistake ended")
+	}
+	result := outcomeOf(step, o.dryRun)
+	return errors.Join(err, printResult(o.cmd, result, result.print), result.skippedError())
+}
