@@ -33,13 +33,16 @@ const placeholder = "\x00"
 
 // fill replaces the placeholders of a text, in order.
 func fill(text string, names ...sentence) (s sentence) {
-	for i, part := range strings.SplitN(text, placeholder, len(names)+1) {
-		if i > 0 {
-			s = append(s, names[i-1]...)
+	for _, name := range names {
+		before, after, found := strings.Cut(text, placeholder)
+		if !found {
+			break
 		}
-		s = append(s, phrase{Text: part})
+		s = append(s, phrase{Text: before})
+		s = append(s, name...)
+		text = after
 	}
-	return s
+	return append(s, phrase{Text: text})
 }
 
 // say is [fill] for a constant format, in which each %s is a name.
