@@ -36,6 +36,11 @@ func TestDocument(t *testing.T) {
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 		"Drive.conflict", "Drive.displaced", "Drive.protected_for", "Drive.unreadable", "Drive.unreadable_cause",
 		"Revocation.revoked_service_accounts", "EventsResumed.digest_resumed", "Account.unverified_email",
+		"UndoSelection.bucket", "UndoSelection.prefix", "UndoSelection.name", "UndoSelection.since", "UndoSelection.until", "UndoSelection.by",
+		"UndoRequest.bucket", "UndoRequest.prefix", "UndoRequest.name", "UndoRequest.until", "UndoRequest.by",
+		"UndoRequest.dry_run", "UndoRequest.replace_newer", "UndoRequest.as", "UndoRequest.cursor",
+		"Change.bucket", "Change.prefix", "Change.name", "Change.by", "Change.example", "Change.folder",
+		"Changes.older_until", "Changes.off", "Changes.incomplete_until",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members
