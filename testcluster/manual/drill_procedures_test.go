@@ -45,9 +45,12 @@ func (d *drill) getBucketBack() {
 	a, target := d.startNodeWithBackup()
 	d.examples = append(d.examples, "2026-12-30T14:00:00Z", time.Now().UTC().Format(time.RFC3339Nano))
 	a.must("rclone delete rb:photos/2026")
+	d.examples = append(d.examples, "2026-12-30T15:00:00Z", time.Now().UTC().Format(time.RFC3339Nano)+" --yes")
+	a.must("rclone mkdir rb:later") // so that the backup reaches beyond that time
 	d.awaitFollower(a, "continuous backup")
 
 	d.doomed = &target
+	d.follow(backupPage, "Undo from a backup")
 	d.follow(backupPage, "Get a bucket back")
 	a.must("find ada -type f -exec cmp -s {} " + journalPath + `/upload-2 \; -print | grep .`)
 	d.finish(a)

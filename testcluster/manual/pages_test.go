@@ -48,7 +48,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
 	{"docs/operate/backup.md", "ringbin bucket import", "it needs a past; TestBucketFromBackup runs it"},
 	{"docs/operate/backup.md", "ringbin account export", "it needs a past; TestAccountFromBackup runs it"},
-	{backupPage, "rclone copy", "TestDrill runs it"},
+	{backupPage, "ringbin undo", "TestDrill runs it"},
 	{backupPage, "# on a node", "TestDrill runs them"},
 	{troubleshootingPage, "# on a node", "TestDrill runs them"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
