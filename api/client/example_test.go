@@ -1,5 +1,3 @@
-//go:build !quick
-
 package client_test
 
 import (
