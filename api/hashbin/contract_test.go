@@ -40,7 +40,7 @@ func TestDocument(t *testing.T) {
 		"UndoRequest.bucket", "UndoRequest.prefix", "UndoRequest.name", "UndoRequest.until", "UndoRequest.by",
 		"UndoRequest.dry_run", "UndoRequest.replace_newer", "UndoRequest.as", "UndoRequest.cursor",
 		"Change.bucket", "Change.prefix", "Change.name", "Change.by", "Change.example", "Change.folder",
-		"Changes.older_until", "Changes.off", "Changes.incomplete_until",
+		"Changes.older_until", "Changes.off", "Changes.incomplete_until", "UndoStep.replaced_names",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members

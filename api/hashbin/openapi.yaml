@@ -5350,6 +5350,7 @@ components:
         restored: {type: integer, format: int64}
         bytes: {type: integer, format: int64}
         replaced: {type: integer, format: int64, description: "Of those restored, how many displaced what the name had"}
+        replaced_names: {type: array, maxItems: 10, items: {type: string}, description: The first of those}
         were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
         unchanged: {type: integer, format: int64}
         buckets: {type: integer, format: int64}

@@ -40,7 +40,8 @@ the link or ID of a paste or bin. Begin it with s3:// to select only a bucket. W
 the command covers your whole account.
 
 Each name gets back what it had before its first change in the period. Undo deletes nothing,
-and skips the names that were written again afterwards. If it is interrupted, repeat it.
+and skips the names that were written after their last change in it.
+If it is interrupted, repeat it.
 
 A change can be undone for as long as the server keeps deleted content, which is one day
 by default. For older changes to a bucket, the operator adds --from-backup, which restores
@@ -54,20 +55,15 @@ that were overwritten up to --until.`,
 
 	f := cmd.Flags()
 	f.BoolVar(&o.last, "last", false, "undo the latest change that was not itself an undo")
-	f.StringVar(&o.since, "since", "", `undo the changes from this time on, such as 20m or "today 14:03"`)
+	f.StringVar(&o.since, "since", "", `undo the changes from this time on, such as 20m or "today 14:03 UTC"`)
 	f.StringVar(&o.until, "until", "", "leave out the changes after this time")
 	f.BoolVar(&o.replaceNewer, "replace-newer", false, "also restore the names that were written again after the change")
 	f.StringVar(&o.as, "as", "", "restore a deleted bucket under this name")
-	f.BoolVar(&o.forget, "forget", false, "make the selected changes final instead, so that nobody can undo them")
+	f.BoolVar(&o.forget, "forget", false, "make the selected changes final instead, so that they cannot be undone")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the plan")
+	f.BoolVar(&o.past.AllowLostSecret, "allow-lost-secret", false, "with --from-backup: continue without the cluster secret of that time, and leave out the objects that need it")
 	for _, name := range []string{"last", "since", "until", "replace-newer", "as", "forget", "dry-run"} {
 		ignoreEnvironment(f, name)
-	}
-	cmd.MarkFlagsMutuallyExclusive("last", "since")
-	cmd.MarkFlagsMutuallyExclusive("forget", "replace-newer")
-	cmd.MarkFlagsMutuallyExclusive("forget", "as")
-	for _, name := range []string{"last", "as", "forget"} {
-		cmd.MarkFlagsMutuallyExclusive("from-backup", name)
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return o.run(args) }
 	return cmd
@@ -120,9 +116,19 @@ func (o *undoOptions) run(args []string) error {
 // selectsChanges reports whether the command acts, instead of listing.
 func (o *undoOptions) selectsChanges() bool { return o.last || o.cmd.Flags().Changed("since") }
 
+// undoConflicts are the flags that exclude each other.
+var undoConflicts = [][2]string{
+	{"last", "since"}, {"forget", "replace-newer"}, {"forget", "as"}, {"last", "from-backup"}, {"as", "from-backup"}, {"forget", "from-backup"},
+}
+
 // checkFlags returns a selection that has only the period.
 func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err error) {
 	given := o.cmd.Flags().Changed
+	for _, pair := range undoConflicts {
+		if given(pair[0]) && given(pair[1]) {
+			return period, exitcode.Usagef("%s: cannot be combined with --%s", pair[0], pair[1])
+		}
+	}
 	for _, name := range []string{"replace-newer", "as", "forget", "dry-run"} {
 		if given(name) && !o.selectsChanges() {
 			return period, exitcode.Usagef("%s: needs --last or --since", name)
@@ -168,7 +174,7 @@ func undoSelections(args []string, period undo.Selection) ([]undo.Selection, err
 	}
 
 	if link, err := url.Parse(what); err == nil && (link.Scheme == "http" || link.Scheme == "https") {
-		id, _, _ := strings.Cut(path.Base(link.Path), ".")
+		id, _, _ := strings.Cut(path.Base(strings.TrimSuffix(link.Path, "/latest")), ".")
 		return itemSelections(id, period, undo.Uploads, undo.Pastes, undo.Notes, undo.Bins), nil
 	}
 
@@ -203,7 +209,7 @@ func bucketSelections(address string, q undo.Selection) []undo.Selection {
 	return append(deleted, fileOrFolder(q, name)...)
 }
 
-// fileOrFolder narrows a selection to a folder, and also to a file unless the name ends with a slash.
+// fileOrFolder narrows a selection to a file, unless the name ends with a slash, and to a folder. See [isFolderOfFile].
 func fileOrFolder(q undo.Selection, name string) []undo.Selection {
 	file, folder := q, q
 	if name == "" || strings.HasSuffix(name, "/") {
@@ -212,6 +218,11 @@ func fileOrFolder(q undo.Selection, name string) []undo.Selection {
 	}
 	file.Name, folder.Prefix = name, name+"/"
 	return []undo.Selection{file, folder}
+}
+
+// isFolderOfFile reports whether q selects the folder that has the name of a file. The user then means the file, if it has changes.
+func isFolderOfFile(q, file undo.Selection) bool {
+	return q.Place == file.Place && q.Bucket == file.Bucket && file.Name != "" && q.Prefix == file.Name+"/"
 }
 
 func itemSelections(id string, q undo.Selection, places ...undo.Place) (all []undo.Selection) {

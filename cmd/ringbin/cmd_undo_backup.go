@@ -42,7 +42,7 @@ func (o *undoOptions) undoFromBackup(args []string, period undo.Selection) error
 	})
 }
 
-// withMoments serves the states before and after a period. There is no later one if the period has no end.
+// withMoments serves the states before and after a period. Without period.Until, it serves only the first.
 func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func(context.Context, transfer.Source, *transfer.Source) error) error {
 	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
 	first, second := *o.past, *o.past
@@ -91,7 +91,7 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	case err != nil && restoring == nil:
 		return err
 	case err != nil:
-		err = fmt.Errorf("the undo stopped; to resume it, %s: %w", o.resumeAdvice(undo.Request{Selection: period}), err)
+		err = fmt.Errorf("the undo stopped, and may have restored more than it lists; to resume it, %s: %w", o.resumeAdvice(undo.Request{Selection: period}), err)
 	case step.Tally == undo.Tally{} && len(step.Skipped) == 0:
 		const form = "nothing that %s had at that time has changed: check the name, or give an earlier --since"
 		return exitcode.Attach(exitcode.NotFound, fmt.Errorf(form, describeSelection(q)))

@@ -49,15 +49,19 @@ type foundChanges struct {
 
 	places        []undo.Selection // cover all changes, also those that are not listed
 	offBucket     string           // the bucket for which undo is off
-	missingBucket error
+	missingBucket string
 }
 
 func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection) (found foundChanges, err error) {
 	found.Changes.Changes = []undo.Change{}
 	for _, q := range sought {
+		if slices.ContainsFunc(found.places, func(file undo.Selection) bool { return isFolderOfFile(q, file) }) {
+			continue
+		}
+
 		list, err := fetchChanges(ctx, c, q)
 		if q.Place == undo.Objects && hasStatus(err, http.StatusNotFound) {
-			found.missingBucket = err
+			found.missingBucket = q.Bucket
 			continue
 		}
 		if hasStatus(err, http.StatusNotFound) {
@@ -136,11 +140,11 @@ func (f foundChanges) explainAbsence() string {
 	if f.Off != "" {
 		return undo.ExplainOff(f.Off, f.offBucket)
 	}
-	text := "Undo remembers changes for " + describeKept(f.KeptSeconds) + ", and the operator can undo older ones with --from-backup"
-	if f.missingBucket != nil {
-		text += fmt.Sprintf(". If you mean a bucket: %v. To restore a deleted one, give only its name", f.missingBucket)
+	text := "Undo remembers changes for " + describeKept(f.KeptSeconds)
+	if f.missingBucket != "" {
+		return text + fmt.Sprintf(". You have no bucket %s; \"ringbin undo\" without WHAT lists the deleted ones", f.missingBucket)
 	}
-	return text
+	return text + ". For a bucket, the operator can undo older ones with --from-backup"
 }
 
 func (f foundChanges) nothingToUndoError() error {
@@ -171,8 +175,8 @@ func (o *undoOptions) printChanges(found foundChanges) error {
 }
 
 func printChangeTable(w io.Writer, changes []undo.Change) {
-	printTable(w, "TIME\tCHANGE\tWHERE\tBY", changes, func(c undo.Change) []any {
-		return []any{formatMoment(c.Time), describeCounts(c), describeWhere(c), c.Who}
+	printTable(w, "TIME\tLASTED\tCHANGE\tWHERE\tBY", changes, func(c undo.Change) []any {
+		return []any{formatMoment(c.Time), c.Until.Sub(c.Since).Round(time.Second), describeCounts(c), describeWhere(c), c.Who}
 	})
 }
 

@@ -23,6 +23,8 @@ type undoOutcome struct {
 	Places  []string       `json:"places"`
 	Skipped []undo.Skipped `json:"skipped"`
 
+	ReplacedNames undo.Examples `json:"replaced_names,omitempty"`
+
 	fromBackup bool // undo may be off, so what it replaces may be gone
 }
 
@@ -52,7 +54,7 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 	result, err := o.runSteps(c, requests, restoring)
 	bar.hide()
 	if err != nil {
-		err = fmt.Errorf("the undo stopped; to resume it, %s: %w", o.resumeAdvice(requests[0]), err)
+		err = fmt.Errorf("the undo stopped, and may have restored more than it lists; to resume it, %s: %w", o.resumeAdvice(requests[0]), err)
 	}
 	return errors.Join(err, printResult(o.cmd, result, result.print), result.skippedError())
 }
@@ -106,6 +108,9 @@ func adviseOtherName(err error) error {
 
 func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 	u.Add(step.Tally)
+	for _, name := range step.ReplacedNames {
+		u.ReplacedNames.Add(describePlace(q, name))
+	}
 	for _, s := range step.Skipped {
 		s.Name = describePlace(q, s.Name)
 		u.Skipped = append(u.Skipped, s)
@@ -114,12 +119,25 @@ func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 
 func (u undoOutcome) printPlan(w io.Writer) {
 	printFields(w, append([][2]string{{"undo in", sanitizeForTerminal(strings.Join(u.Places, ", "))}}, u.fields()...))
+	u.printReplaced(w)
 	printSkipped(w, u.Skipped[:min(len(u.Skipped), skippedInPlan)])
 }
 
 func (u undoOutcome) print(w io.Writer) {
 	printFields(w, u.fields())
+	if u.DryRun {
+		u.printReplaced(w)
+	}
 	printSkipped(w, u.Skipped)
+}
+
+func (u undoOutcome) printReplaced(w io.Writer) {
+	for _, name := range u.ReplacedNames {
+		_, _ = fmt.Fprintln(w, "replaces", sanitizeForTerminal(name))
+	}
+	if more := u.Replaced - int64(len(u.ReplacedNames)); more > 0 {
+		_, _ = fmt.Fprintln(w, "replaces", humanize.Comma(more), "more")
+	}
 }
 
 func (u undoOutcome) fields() (fields [][2]string) {
@@ -137,7 +155,11 @@ func (u undoOutcome) fields() (fields [][2]string) {
 	if u.Bytes > 0 {
 		size = " (" + formatBytes(u.Bytes) + ")"
 	}
-	fields = append(fields, [2]string{restored, humanize.Comma(u.Restored) + size})
+	count := humanize.Comma(u.Restored)
+	if u.DryRun && u.Buckets > 0 { // the plan of a deleted bucket counts deletions, and a name can have several
+		count = "up to " + count
+	}
+	fields = append(fields, [2]string{restored, count + size})
 	add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, policy or rules")
 	if u.fromBackup {
 		add(replaced, u.Replaced, "")

@@ -64,7 +64,7 @@ func TestUndoCommand(t *testing.T) {
 	h.must("s3", "PUT /photos/2026/b", "garbage")
 	h.must("s3", "PUT /photos/2026/c", "new work")
 	h.undo(exitcode.OK, "photos/2026", `2 deleted, 1 overwritten s3://photos/2026/ key "test"`)
-	h.undo(exitcode.OK, "photos/2026 --since 20m --dry-run", "to restore 2", "to replace 1", "skipped s3://photos/2026/c")
+	h.undo(exitcode.OK, "photos/2026 --since 20m --dry-run", "to restore 2", "to replace 1", "replaces s3://photos/2026/b", "skipped s3://photos/2026/c")
 	h.undo(exitcode.Usage, "photos/2026 --since 20m", "add --yes")
 	h.wantObject("/photos/2026/b", "garbage")
 
@@ -79,10 +79,16 @@ func TestUndoCommand(t *testing.T) {
 	h.undo(exitcode.OK, "s3://photos/2026/ --last --yes --replace-newer", "restored 1", "already as before 2")
 	h.wantObject("/photos/2026/c", long+"2026/c")
 
-	h.undo(exitcode.OK, "photos/2026x --since 20m --forget --yes", "forgotten: 1")
+	h.must("s3", "PUT /photos/2026x/inside", "in the folder that has the file's name")
+	h.must("s3", "DELETE /photos/2026x/inside", "")
+	h.undo(exitcode.OK, "photos/2026x --last --forget --yes", "forgotten: 1")
+	h.undo(exitcode.OK, "photos/2026x/ --last --yes", "restored 1")
+	h.undo(exitcode.OK, "photos/2026x/ --last --forget --yes", "forgotten: 1")
 	h.undo(exitcode.NotFound, "photos/2026x --since 20m --yes")
 	h.undo(exitcode.Usage, "photos --since soon", `since: "soon" is not a time`)
 	h.undo(exitcode.Usage, "photos --forget", "needs --last or --since")
+	h.undo(exitcode.Usage, "photos --last --since 20m", "last: cannot be combined with --since")
+	h.undo(exitcode.OK, "phtos", "You have no bucket phtos")
 	h.operate("settings", "set", "undo=false")
 	h.undo(exitcode.NotFound, "photos --last", "Undo is off on this server")
 }

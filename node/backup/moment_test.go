@@ -37,7 +37,7 @@ func TestParseTime(t *testing.T) {
 	}
 
 	for says, texts := range map[string][]string{
-		"--at 2026-09-03T14:00:00Z. For this machine's, use --at 2026-09-03T14:00:00+08:00": {
+		"use 2026-09-03T14:00:00Z. For this machine's, use 2026-09-03T14:00:00+08:00": {
 			"2026-09-03 14:00:00", "Sep 3, 2026, 2:00 PM", "Thu Sep 3 14:00:00 2026",
 		},
 		"ambiguous time zone": {"Thu Sep 3 14:00:00 IST 2026", "2026-09-03 14:00 XYZ", "2026-09-03 14:00-15:00", "2026-09-03 02:00 +0100 PM"},

@@ -179,9 +179,9 @@ func (p timeParts) zoneError(local time.Time) error {
 		return fmt.Errorf("has the unknown or ambiguous time zone %q: give its offset, in the form %s+HH:MM", p.zone, withoutZone)
 	}
 
-	advice := "For this machine's, use --at " + local.Format(time.RFC3339Nano)
+	advice := "For this machine's, use " + local.Format(time.RFC3339Nano)
 	if _, offset := local.Zone(); offset != 0 {
-		advice = fmt.Sprintf("For UTC, which ringbin's commands and APIs print, use --at %sZ. %s", withoutZone, advice)
+		advice = fmt.Sprintf("For UTC, which ringbin's commands and APIs print, use %sZ. %s", withoutZone, advice)
 	}
 	return errors.New("has no time zone. " + advice)
 }
@@ -192,7 +192,7 @@ func ParseTime(text string) (at time.Time, precision time.Duration, err error) {
 	m, err := parseTime(text, time.Now())
 	switch {
 	case errors.Is(err, errNotATime):
-		return at, 0, errors.New(`is not a time such as 20m, "today 14:03" or 2030-01-31T14:03:00Z`)
+		return at, 0, errors.New(`is not a time such as 20m, "today 14:03 UTC" or 2030-01-31T14:03:00Z`)
 	case m.wholeMinute:
 		return m.time, time.Minute, err
 	case m.time.Nanosecond() == 0:

@@ -56,10 +56,19 @@ func (d *Dashboard) listChanges(v *forms.Visit, q undo.Selection) (changeList, e
 		list.Incomplete = found.IncompleteUntil.UnixMilli()
 	}
 	for _, c := range found.Changes {
-		plan := v.Path(undoPath) + "?" + selectionQuery(c.Selection).Encode()
+		plan := v.Path(undoPath) + "?" + selectionQuery(narrowToFolder(c)).Encode()
 		list.Rows = append(list.Rows, changeRow{Time: c.Time.UnixMilli(), What: describeChange(c), Where: describeChanged(c), Who: c.Who, Plan: plan})
 	}
 	return list, nil
+}
+
+// narrowToFolder selects the same records as the change, so that its plan names the place that its line does.
+func narrowToFolder(c undo.Change) undo.Selection {
+	q := c.Selection
+	if q.Place == undo.Objects && q.Name == "" && strings.HasPrefix(c.Folder, q.Prefix) {
+		q.Prefix = c.Folder
+	}
+	return q
 }
 
 func describeChange(c undo.Change) string {
@@ -145,6 +154,8 @@ type undoPage struct {
 	Newer     int64
 	Failed    int64
 	Skipped   []undo.Skipped // the first skippedShown
+
+	ReplacedNames undo.Examples
 }
 
 // Limits of an undo in the browser.
@@ -212,6 +223,7 @@ func (d *Dashboard) runUndo(v *forms.Visit, r undo.Request) (undoPage, error) {
 
 func (p *undoPage) add(step undo.Step) {
 	p.Add(step.Tally)
+	p.ReplacedNames.Add(step.ReplacedNames...)
 	for _, s := range step.Skipped {
 		if s.IsNewer() {
 			p.Newer++

@@ -92,7 +92,7 @@ func (c Caller) May(a Permission) bool {
 }
 
 // MayUndo reports whether the caller may list, restore and forget the deleted items of a kind. Only a login or a
-// full-access key may, so that a key which lies in a program's configuration cannot make its deletions final.
+// full-access key may, so that a key in a program's configuration cannot make its deletions final.
 func (c Caller) MayUndo(kind meta.PlaceKind) bool {
 	if !c.session && !c.keys {
 		return false

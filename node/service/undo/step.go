@@ -59,8 +59,20 @@ func (s Skipped) IsNewer() bool { return s.Reason == string(meta.Newer) }
 type Step struct {
 	Tally
 
-	Skipped []Skipped `json:"skipped"`
-	Next    *Request  `json:"next"` // nil: the undo is complete
+	ReplacedNames Examples  `json:"replaced_names,omitempty"`
+	Skipped       []Skipped `json:"skipped"`
+	Next          *Request  `json:"next"` // nil: the undo is complete
+}
+
+// Examples are the first names of a longer list.
+type Examples []string
+
+const examplesMax = 10
+
+// Add adds names as far as there is room.
+func (e *Examples) Add(names ...string) {
+	room := max(0, examplesMax-len(*e))
+	*e = append(*e, names[:min(room, len(names))]...)
 }
 
 // Limits of a step.
@@ -193,6 +205,9 @@ func summarize(all []meta.Restoration, outcomes []outcome) Step {
 		switch o.reason {
 		case "":
 			step.Add(tallyOf(planned))
+			if planned.Replaces {
+				step.ReplacedNames.Add(planned.Name)
+			}
 		case string(meta.Unchanged):
 			step.Unchanged++
 		default:

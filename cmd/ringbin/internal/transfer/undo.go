@@ -104,7 +104,7 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 	return u, nil
 }
 
-// RequireBucket returns an error unless the client's account has a bucket. It saves the time to load a backup in vain.
+// RequireBucket returns an error unless the client's account has a bucket. Call it first, because loading a backup takes long.
 func RequireBucket(ctx context.Context, c *client.Client, name string) error {
 	own, err := listOwnBuckets(ctx, c)
 	if err != nil || findOwnBucket(own, name).Name != "" {
@@ -186,6 +186,9 @@ func (t *undoTally) add(r restoration, err error) error {
 	case err == nil:
 		t.step.Add(r.tally())
 		t.restored = append(t.restored, r)
+		if r.now.exists() {
+			t.step.ReplacedNames.Add(r.old.Key)
+		}
 	case errors.Is(err, errAsBefore):
 		t.step.Unchanged++
 	case errors.Is(err, errNewerWork), errors.Is(err, errChangedInRingbin):
@@ -214,7 +217,7 @@ func (u *bucketUndo) makePlan(ctx context.Context) ([]restoration, undo.Step, er
 	return plan.restored, plan.total(), err
 }
 
-// judge returns nil if an object is to be restored.
+// judge returns nil if the undo must restore an object.
 func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 	b := u.copier
 	old, err := b.head(ctx, b.from, r.old)
