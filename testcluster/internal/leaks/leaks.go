@@ -3,6 +3,10 @@
 package leaks
 
 import (
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +22,8 @@ var (
 	paused int        // running simulations
 	before goleak.Option
 	failed bool // after a failed test, remaining goroutines are not reported
+	// postponed is set if the last check could not decide. The next one then covers its goroutines too.
+	postponed bool
 )
 
 // exitWait is how long goroutines get to exit after the last cluster has ended, which may take a while on a busy
@@ -31,7 +37,7 @@ func Watch(tb testing.TB) {
 	tb.Helper()
 	mu.Lock()
 	defer mu.Unlock()
-	if inUse == 0 {
+	if inUse == 0 && !postponed {
 		before = goleak.IgnoreCurrent()
 	}
 	inUse++
@@ -58,13 +64,38 @@ func checkOnLastRelease(tb testing.TB) {
 	if inUse > 0 || paused > 0 || failed {
 		return
 	}
-	err := findLeaks()
-	for until := time.Now().Add(exitWait); err != nil && time.Now().Before(until); {
-		err = findLeaks()
-	}
-	if err != nil {
+	if err := awaitExits(exitWait); err != nil {
 		tb.Error(err)
 	}
+}
+
+// awaitExits returns an error that lists the leaked goroutines. It postpones the check while a test without a cluster
+// is running, because they may be that test's servers or processes.
+func awaitExits(wait time.Duration) error {
+	for until := time.Now().Add(wait); ; {
+		err := findLeaks()
+		postponed = err != nil && isOtherTestRunning()
+		if err == nil || postponed {
+			return nil
+		}
+		if time.Now().After(until) {
+			return err
+		}
+	}
+}
+
+// waitsForTests matches the stack of a test that waits for its turn or for its subtests.
+var waitsForTests = regexp.MustCompile(`\]:\ntesting\.`)
+
+// stacksMax is enough for thousands of goroutines.
+const stacksMax = 16 << 20
+
+func isOtherTestRunning() bool {
+	dump := make([]byte, stacksMax)
+	stacks := strings.Split(string(dump[:runtime.Stack(dump, true)]), "\n\n")
+	return slices.ContainsFunc(stacks[1:], func(stack string) bool { // the first is the caller's
+		return strings.Contains(stack, "\ntesting.tRunner(") && !waitsForTests.MatchString(stack)
+	})
 }
 
 // findLeaks returns an error that lists the leaked goroutines. It first gives them about half a second to exit.
@@ -73,11 +104,6 @@ func findLeaks() error {
 		goleak.IgnoreAnyFunction("testing.tRunner"), // a test that is starting or ending
 		goleak.IgnoreAnyFunction("net/http.(*persistConn).readLoop"),
 		goleak.IgnoreAnyFunction("net/http.(*persistConn).writeLoop"),
-		// A parallel test without a cluster, such as a script, may be waiting for a process.
-		goleak.IgnoreAnyFunction("os/exec.(*Cmd).Wait"),
-		goleak.IgnoreAnyFunction("os/exec.(*Cmd).watchCtx"),
-		goleak.IgnoreAnyFunction("os/exec.(*Cmd).writerDescriptor.func1"),
-		goleak.IgnoreAnyFunction("github.com/rogpeppe/go-internal/testscript.waitOrStop.func1"),
 		// These goroutines end by their own timeouts, and memberlist's Shutdown does not wait for
 		// them.
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode"),

@@ -1,31 +1,36 @@
 package leaks
 
 import (
-	"bytes"
-	"os/exec"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 
 	"go.uber.org/goleak"
 )
 
 func TestOnlyLeaksAreFound(t *testing.T) {
-	if _, err := exec.LookPath("sleep"); err != nil {
-		t.Skip("no sleep on this machine")
-	}
 	before = goleak.IgnoreCurrent()
-
-	process := exec.CommandContext(t.Context(), "sleep", "600")
-	process.Stdout = &bytes.Buffer{}
-	if err := process.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = process.Wait() }() // it ends with the test's context
-	if err := findLeaks(); err != nil {
-		t.Errorf("the process of another test counts as a leak: %v", err)
-	}
-
+	t.Run("waits for its turn", func(t *testing.T) { t.Parallel() })
 	go func() { <-t.Context().Done() }()
-	if findLeaks() == nil {
+
+	serving, finish, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		t.Run("has a server", func(*testing.T) {
+			defer httptest.NewServer(http.NotFoundHandler()).Close()
+			close(serving)
+			<-finish
+		})
+	}()
+
+	<-serving
+	if err := awaitExits(0); err != nil || !postponed {
+		t.Errorf("the server of another test counts as a leak: %v", err)
+	}
+
+	close(finish)
+	<-ended
+	if awaitExits(0) == nil {
 		t.Error("a goroutine that remains is not found")
 	}
 }
