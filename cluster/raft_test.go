@@ -286,10 +286,31 @@ func (rt *raftTest) apply(text string) uint64 {
 		if err == nil {
 			return index
 		}
-		if storage.CodeOf(err) != "not_leader" {
+
+		switch storage.CodeOf(err) {
+		case "not_leader":
+		case "outcome_unknown": // a slow machine has elected another leader
+			if index, found := rt.findLast(ctx, text); found {
+				return index
+			}
+		default:
 			rt.t.Fatal(err)
 		}
 	}
+}
+
+// findLast reports whether a text is the last command in the cluster's log, and returns the applied index.
+func (rt *raftTest) findLast(ctx context.Context, text string) (index uint64, found bool) {
+	rt.t.Helper()
+	for ctx.Err() == nil {
+		leader := rt.leader()
+		if leader.raft.Barrier(ctx) == nil {
+			applied, index, _ := leader.fsm.state()
+			return index, len(applied) > 0 && applied[len(applied)-1] == text
+		}
+	}
+	rt.t.Fatalf("the outcome of %q stays unknown", text)
+	return 0, false
 }
 
 // mustReach waits until a node has applied an index, and compares the commands
