@@ -32,7 +32,7 @@ func openWithProtectedDrive(t *testing.T) (n *Node, path string) {
 	n = openReady(t, path)
 	wait.For(t, partsTimeout, "the drive", func() bool { return n.Drives()[0].State.InService() })
 	data := driveBlob()
-	_, err = n.store.Put(t.Context(), storage.SumCID(data), bytes.NewReader(data), blob.Mark{})
+	_, err = n.store.Put(t.Context(), storage.SumCID(data), bytes.NewReader(data), freshMark(n))
 	viewtest.Must(t, err)
 	return n, path
 }
@@ -62,3 +62,8 @@ func TestWhenADriveIsReclaimed(t *testing.T) {
 
 // driveBlob returns content that is large enough to be stored on a drive.
 func driveBlob() []byte { return make([]byte, 2<<20) }
+
+// freshMark keeps the node from collecting a blob that nothing refers to while the test runs.
+func freshMark(n *Node) blob.Mark {
+	return blob.Mark{Generation: n.fsm.AppliedIndex(), Time: n.Times().Running}
+}

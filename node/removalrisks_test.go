@@ -14,7 +14,6 @@ import (
 	"ringbin/node/internal/viewtest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
-	"ringbin/storage/blob"
 	"ringbin/storage/drive"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
@@ -68,7 +67,7 @@ func TestCloneRemovalRisk(t *testing.T) {
 		return d.State.InService()
 	})
 	data := driveBlob()
-	_, err = n.store.Put(t.Context(), storage.SumCID(data), bytes.NewReader(data), blob.Mark{})
+	_, err = n.store.Put(t.Context(), storage.SumCID(data), bytes.NewReader(data), freshMark(n))
 	viewtest.Must(t, err)
 
 	blobs := filepath.Join(original, marker.ID.String())
