@@ -121,7 +121,7 @@ func (f *foundChanges) addOlderPlaces(ctx context.Context, c *client.Client, q u
 
 // latest returns the change that --last selects, or the zero value. It is never an undo, so that repeating the command
 // resumes it.
-func (f foundChanges) latest() undo.Change {
+func (f *foundChanges) latest() undo.Change {
 	for _, change := range f.Changes.Changes {
 		if !change.IsUndo() {
 			return change
@@ -130,13 +130,13 @@ func (f foundChanges) latest() undo.Change {
 	return undo.Change{}
 }
 
-func (f foundChanges) warnIfIncomplete(cmd *cobra.Command) {
+func (f *foundChanges) warnIfIncomplete(cmd *cobra.Command) {
 	if !f.IncompleteUntil.IsZero() {
 		warn(cmd, "warning: the account had more changes than undo remembers, so some of those up to %s are missing", formatMoment(f.IncompleteUntil))
 	}
 }
 
-func (f foundChanges) explainAbsence() string {
+func (f *foundChanges) explainAbsence() string {
 	if f.Off != "" {
 		return undo.ExplainOff(f.Off, f.offBucket)
 	}
@@ -147,7 +147,7 @@ func (f foundChanges) explainAbsence() string {
 	return text + ". For a bucket, the operator can undo older ones with --from-backup"
 }
 
-func (f foundChanges) nothingToUndoError() error {
+func (f *foundChanges) nothingToUndoError() error {
 	return exitcode.Attach(exitcode.NotFound, errors.New("found no such change. "+f.explainAbsence()))
 }
 

@@ -117,13 +117,13 @@ func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 	}
 }
 
-func (u undoOutcome) printPlan(w io.Writer) {
+func (u *undoOutcome) printPlan(w io.Writer) {
 	printFields(w, append([][2]string{{"undo in", sanitizeForTerminal(strings.Join(u.Places, ", "))}}, u.fields()...))
 	u.printReplaced(w)
 	printSkipped(w, u.Skipped[:min(len(u.Skipped), skippedInPlan)])
 }
 
-func (u undoOutcome) print(w io.Writer) {
+func (u *undoOutcome) print(w io.Writer) {
 	printFields(w, u.fields())
 	if u.DryRun {
 		u.printReplaced(w)
@@ -131,7 +131,7 @@ func (u undoOutcome) print(w io.Writer) {
 	printSkipped(w, u.Skipped)
 }
 
-func (u undoOutcome) printReplaced(w io.Writer) {
+func (u *undoOutcome) printReplaced(w io.Writer) {
 	for _, name := range u.ReplacedNames {
 		_, _ = fmt.Fprintln(w, "replaces", sanitizeForTerminal(name))
 	}
@@ -140,7 +140,7 @@ func (u undoOutcome) printReplaced(w io.Writer) {
 	}
 }
 
-func (u undoOutcome) fields() (fields [][2]string) {
+func (u *undoOutcome) fields() (fields [][2]string) {
 	add := func(label string, n int64, text string) {
 		if n > 0 {
 			fields = append(fields, [2]string{label, humanize.Comma(n) + text})
@@ -179,7 +179,7 @@ func printSkipped(w io.Writer, all []undo.Skipped) {
 }
 
 // skippedError makes a command fail that could not do all that it was asked.
-func (u undoOutcome) skippedError() error {
+func (u *undoOutcome) skippedError() error {
 	if len(u.Skipped) == 0 || u.DryRun {
 		return nil
 	}

@@ -115,7 +115,7 @@ func (l laptop) upload(name, content string) {
 // share returns a link to a file on the open page.
 func (l laptop) share(name string) string {
 	l.t.Helper()
-	l.do(chromedp.Click(chromedp.CSS(`[aria-label="Copy link to `+name+`"]`)))
+	l.do(chromedp.Click(chromedp.CSS(`[aria-label="Copy link to ` + name + `"]`)))
 	return l.await(`document.querySelector(".notice [data-copy]").dataset.copy`, nasSite+"/")
 }
 

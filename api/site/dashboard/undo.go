@@ -154,6 +154,7 @@ type undoPage struct {
 	Newer     int64
 	Failed    int64
 	Skipped   []undo.Skipped // the first skippedShown
+	Unlisted  int64          // the other skipped names
 
 	ReplacedNames undo.Examples
 }
@@ -232,12 +233,11 @@ func (p *undoPage) add(step undo.Step) {
 		}
 		if len(p.Skipped) < skippedShown {
 			p.Skipped = append(p.Skipped, s)
+		} else {
+			p.Unlisted++
 		}
 	}
 }
-
-// Unlisted returns how many skipped names the page does not show.
-func (p undoPage) Unlisted() int64 { return p.Newer + p.Failed - int64(len(p.Skipped)) }
 
 // pathOfPlace returns the page that lists the items of a selection.
 func pathOfPlace(q undo.Selection) string {
