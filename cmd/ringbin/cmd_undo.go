@@ -134,6 +134,9 @@ func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err erro
 			return period, exitcode.Usagef("%s: needs --last or --since", name)
 		}
 	}
+	if given("allow-lost-secret") && !given("from-backup") {
+		return period, exitcode.Usagef("allow-lost-secret: needs --from-backup")
+	}
 	if given("as") && (len(args) == 0 || !meta.IsBucketName(o.as)) {
 		return period, exitcode.Usagef("as: expected 3 to 63 lowercase letters, digits, dots and hyphens, and the deleted bucket as WHAT")
 	}
