@@ -97,7 +97,7 @@ func configureBucket(r *reader) {
 	}
 	r.do("confirm", click(`#confirm button`, "#versioning"))
 	r.do("enable versioning", click(`[value=keep]`, `[value=replace]`))
-	r.do("enable object lock", click(`form summary`, `[value=locks]`), chromedp.Click(`[value=locks]`), chromedp.WaitNotPresent(`[value=locks]`))
+	r.do("enable object lock", click(`[aria-labelledby=versioning] summary`, `[value=locks]`), chromedp.Click(`[value=locks]`), chromedp.WaitNotPresent(`[value=locks]`))
 	r.step("configured", chromedp.SendKeys("#quota", "5GiB\r"), chromedp.WaitVisible("meter"))
 	b.shows(b.page+"/settings", "versioned locked expiring", "old logs Applies to objects whose names begin with logs/", "from s3", "of its 5 GiB quota")
 

@@ -63,11 +63,16 @@ func (c *followedRig) write(through, size int) {
 // awaitShipped returns the index that the backup reports once it has all that was written.
 func (c *followedRig) awaitShipped() (index uint64) {
 	c.t.Helper()
-	now := time.Now()
+	return c.awaitReached(time.Now())
+}
+
+// awaitReached returns the index that the backup reports once it reaches beyond a time.
+func (c *followedRig) awaitReached(moment time.Time) (index uint64) {
+	c.t.Helper()
 	c.WaitFor("the backup", func() bool {
 		time.Sleep(followPeriod / 4) // a status costs more than a second of the simulation
 		for _, f := range c.Status(0).Followers {
-			if f.Reaches != nil && f.Reaches.After(now) {
+			if f.Reaches != nil && f.Reaches.After(moment) {
 				index = f.Index
 			}
 		}

@@ -167,7 +167,11 @@ func (c *raceRig) run() {
 		c.t.Errorf("the standby lacks %d blobs", lost)
 	}
 
-	c.awaitShipped()
+	// An idle backup reports only once a minute, and in whole seconds.
+	restored := time.Now()
+	time.Sleep(time.Second)
+	c.key.put(c.t, c.Cluster, 0, "/photos/last", "", nil)
+	c.awaitReached(restored)
 	ranges := c.timeline().Ranges
 	c.verify("", ranges[len(ranges)-1].Last)
 }

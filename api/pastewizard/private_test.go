@@ -38,8 +38,9 @@ func TestPrivateNoteIsAnsweredLikeNone(t *testing.T) {
 		short := a.JSONMember(t, "short_url")
 		return ids{a.JSONMember(t, "hash"), short[strings.LastIndexByte(short, '/')+1:]}
 	}
-	unknown := ids{"Unknown1", "Unkno1"}
 	private := []ids{create(``), create(`,"password":"pw"`), create(`,"burn_after_read":1`)}
+	// A page's link to the login has its path, so the ids must have the same lengths.
+	unknown := ids{strings.Repeat("U", len(private[0].hash)), strings.Repeat("V", len(private[0].code))}
 
 	answer := func(q dialogue.Request, of ids) string {
 		named := strings.NewReplacer("HASH", of.hash, "CODE", of.code)

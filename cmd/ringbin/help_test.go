@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +32,7 @@ func testRoot() *cobra.Command {
 // parseLine returns the command that a line calls, without the program's name, and an error if the
 // command does not accept its flags and arguments.
 func parseLine(line string) (*cobra.Command, error) {
-	called, args, err := testRoot().Find(strings.Fields(line))
+	called, args, err := testRoot().Find(shellWord.FindAllString(line, -1))
 	if err == nil {
 		err = called.ParseFlags(args)
 	}
@@ -40,6 +41,9 @@ func parseLine(line string) (*cobra.Command, error) {
 	}
 	return called, err
 }
+
+// shellWord matches a word of a command line, which may have spaces between double quotes.
+var shellWord = regexp.MustCompile(`(?:"[^"]*"|\S)+`)
 
 // TestExamples: each command has an example, and each example is a command line that is accepted.
 func TestExamples(t *testing.T) {
