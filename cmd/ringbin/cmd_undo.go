@@ -39,9 +39,8 @@ WHAT is a bucket, BUCKET/FOLDER/ or BUCKET/FILE, a file, folder or CID of your u
 the link or ID of a paste or bin. Begin it with s3:// to select only a bucket. Without WHAT,
 the command covers your whole account.
 
-Each name gets back what it had before its first change in the period. Undo deletes nothing,
-and skips the names that were written after their last change in it.
-If it is interrupted, repeat it.
+With --since, each name gets back what it had at that time. Undo deletes nothing, and skips
+the names that were written again after their first change. If it is interrupted, repeat it.
 
 A change can be undone for as long as the server keeps deleted content, which is one day
 by default. For older changes to a bucket, the operator adds --from-backup, which restores

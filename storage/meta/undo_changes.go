@@ -76,8 +76,12 @@ func (l *changeList) add(g changeGroup, it *table.Iterator) bool {
 	if l.omittedUntil != 0 && g.slot < l.oldestSlot-1 {
 		return false
 	}
-	if g.place.kind == InBuckets {
+	switch {
+	case g.place.kind == InBuckets:
 		l.addBuckets(g, it)
+		return true
+	case g.place.kind == InBucket && l.selector.Exact:
+		l.addHistory(g, it)
 		return true
 	}
 
@@ -120,6 +124,16 @@ func (l *changeList) addBuckets(g changeGroup, it *table.Iterator) {
 	})
 }
 
+// addHistory lists each record of a single object as a change of its own, so that each of them can be restored.
+func (l *changeList) addHistory(g changeGroup, it *table.Iterator) {
+	l.selector.eachRow(g, it, "", func(name []byte, o rowOrder) bool {
+		c := Change{Kind: InBucket, Bucket: l.selector.Bucket, By: g.author, Since: o.time, Example: string(name), Folder: string(name)}
+		c.count(o)
+		l.begin(g, c)
+		return true
+	})
+}
+
 func (l *changeList) sum(g changeGroup, it *table.Iterator) Change {
 	c := Change{Kind: g.place.kind, By: g.author}
 	if b := l.selector.known[g.place]; b != nil {
@@ -132,16 +146,20 @@ func (l *changeList) sum(g changeGroup, it *table.Iterator) Change {
 			c.Example = cmp.Or(table.Decode[displaced](it.Key(), it.Value()).title(), c.Example)
 		}
 		c.Folder = c.Folder[:commonPrefixLength(c.Folder, name)]
-		c.Since = min(c.Since, o.time)
-		c.Until = max(c.Until, o.time)
-		if o.what == wasOverwritten {
-			c.Overwritten++
-		} else {
-			c.Deleted++
-		}
+		c.count(o)
 		return true
 	})
 	return c
+}
+
+func (c *Change) count(o rowOrder) {
+	c.Since = min(c.Since, o.time)
+	c.Until = max(c.Until, o.time)
+	if o.what == wasOverwritten {
+		c.Overwritten++
+	} else {
+		c.Deleted++
+	}
 }
 
 func (c *Change) join(older Change) {

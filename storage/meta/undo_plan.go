@@ -55,8 +55,8 @@ type RestorationPage struct {
 // planPartsMax ends a page once its records have this many parts, each of which is read.
 const planPartsMax = 2 * PartsMax
 
-// Restorations returns the first displaced record of up to limit selected names that sort after `after`. `now` is in
-// Unix milliseconds.
+// Restorations returns the record to restore for up to limit selected names that sort after `after`. `now` is in Unix
+// milliseconds.
 func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now int64) (page RestorationPage, err error) {
 	isOn := f.Settings().Undo
 	err = f.viewSnapshot("Restorations", func(r table.Reader) {
@@ -130,9 +130,19 @@ func (s *selector) read(row historyRow) storedRecord {
 	return record
 }
 
-func (s *selector) plan(h history, now int64) Restoration {
+// prefersLast reports whether a name gets its last record back, and not the one from the beginning of the selection.
+func (s *selector) prefersLast(h history) bool {
 	if s.Kind == InBuckets {
-		h.first = h.last // the rows of one name are different buckets, and users mean the latest
+		return true // the rows of one name are different buckets, and users mean the latest
+	}
+	// A listed change joins all that a key did without a pause, so it can begin with ordinary saves of what it deletes.
+	isListedChange := s.By != nil
+	return isListedChange && h.first.what != wasErased && h.last.what == wasDeleted
+}
+
+func (s *selector) plan(h history, now int64) Restoration {
+	if s.prefersLast(h) {
+		h.first = h.last
 	}
 	record := s.read(h.first)
 	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name, Title: record.title(), Time: h.first.time}
@@ -182,9 +192,15 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	default:
 		p.Prospect, p.Content = contentProspect(s.r, old.CID), old.CID
 	}
-	if p.Prospect == Restorable && p.Replaces && !last.wrote(*current) {
+	if p.Prospect == Restorable && p.Replaces && isNewerWork(*current, record.Object, last) {
 		p.Prospect = Newer
 	}
+}
+
+// isNewerWork reports whether an object is anything else than what overwrote the record `first`. A client that repeats
+// its request writes the same content again, which is no newer work. `last` is the name's latest selected record.
+func isNewerWork(current Object, first, last *displacedObject) bool {
+	return current.ETag != first.NextETag || !last.wrote(current)
 }
 
 func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {

@@ -19,7 +19,7 @@ type Selection struct {
 
 	Since int64   // in Unix milliseconds, inclusive
 	Until int64   // inclusive; 0: no limit
-	By    *Author // nil: anybody
+	By    *Author // nil: anybody; otherwise the selection is a listed change, see [selector.prefersLast]
 }
 
 // selector finds the rows of a Selection that a client may see.

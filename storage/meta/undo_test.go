@@ -31,11 +31,10 @@ func TestUndoRestoresObjects(t *testing.T) {
 
 	w.wait(minute)
 	w.deleteAs(asAnn, "a", "tiny", "parts", "never there")
-	w.mustAs(asAnn, w.object("b", 7))
 	w.mustAs(asAnn, w.object("b", 8))
 	w.mustAs(asAnn, w.object("new", 9))
 	w.must(Sweep{Limit: 2}) // the parts are in both tables now
-	equal(t, "changes", w.changes(asAnn, inOne), "3-2~ by ann-login")
+	equal(t, "changes", w.changes(asAnn, inOne), "3-1~ by ann-login")
 	w.sound(t)
 
 	equal(t, "restored", w.undo(asAnn, inOne), 4)
@@ -109,6 +108,38 @@ func TestUndoKeepsNewerWork(t *testing.T) {
 	}
 	w.mustAs(asAnn, w.restoration(asAnn, mistake, plan[2]))
 	equal(t, "replaced on request", w.current("recreated").Size, int64(1000))
+}
+
+func TestUndoOfNameThatChangedSeveralTimes(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	write := func(name string, sizes ...int64) {
+		for _, size := range sizes {
+			w.wait(1)
+			c := w.object(name, size)
+			c.ETag = fmt.Sprint("etag", size)
+			w.mustAs(asAnn, c)
+		}
+	}
+	write("saved", 100, 200, 300)
+	write("repeated", 100, 200, 200)
+	write("deleted", 100, 200)
+	w.wait(1)
+	w.deleteAs(asAnn, "deleted")
+
+	listed := inOne
+	listed.By = &Author{Account: "ann", Key: "ann-login"}
+	for _, q := range []Selection{inOne, listed} {
+		equal(t, "plan", w.prospects(asAnn, q), "deleted restorable, repeated restorable, saved newer")
+	}
+	equal(t, "a period returns its beginning", w.restorations(asAnn, inOne)[0].Size, int64(100))
+	equal(t, "a listed change returns what was deleted", w.restorations(asAnn, listed)[0].Size, int64(200))
+
+	file := Selection{Kind: InBucket, Bucket: "one", Prefix: "deleted", Exact: true}
+	equal(t, "a file's changes", w.changes(asAnn, file), "1-0~ by ann-login, 0-1~ by ann-login")
+	overwrite := w.changePage(asAnn, file, 9).Changes[1]
+	file.Since, file.Until, file.By = overwrite.Since, overwrite.Until, &overwrite.By
+	equal(t, "the older one returns", w.onlyRestoration(asAnn, file).Size, int64(100))
 }
 
 // Making room would erase the very content that the undo restores next.

@@ -14,8 +14,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Request asks for the next step of an undo. For each selected name, undo restores the first record that was displaced.
-// It deletes nothing, and what it replaces can be restored in turn.
+// Request asks for the next step of an undo. For each selected name, undo restores the first record that was displaced,
+// or with By the one that was deleted last. It deletes nothing, and what it replaces can be restored in turn.
 type Request struct {
 	Selection
 
