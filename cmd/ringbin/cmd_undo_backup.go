@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node/backup"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/undo"
 	"ringbin/storage/meta"
@@ -45,22 +46,38 @@ func (o *undoOptions) undoFromBackup(args []string, period undo.Selection) error
 // withMoments serves the states before and after a period. Without period.Until, it serves only the first.
 func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func(context.Context, transfer.Source, *transfer.Source) error) error {
 	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
+	o.past.ExcludesNextWrite = true
 	first, second := *o.past, *o.past
 	first.At, first.Bucket = formatExactTime(period.Since.Add(-time.Millisecond)), bucket
 
-	return first.withNode(key, func(ctx context.Context, before pastNode) error {
+	err := first.withNode(key, func(ctx context.Context, before pastNode) error {
 		if period.Until.IsZero() {
 			return use(ctx, before.source(), nil)
 		}
 
 		second.At, second.Account = formatExactTime(period.Until), before.account
-		return second.withNode(key, func(ctx context.Context, after pastNode) error {
+		err := second.withNode(key, func(ctx context.Context, after pastNode) error {
 			if after.Name == before.Name {
 				return exitcode.Attach(exitcode.NotFound, errors.New("the backup has no change between --since and --until: give a later --until, or leave it out"))
 			}
 			return use(ctx, before.source(), new(after.source()))
 		})
+		return explainOutOfReach("until", err)
 	})
+	return explainOutOfReach("since", err)
+}
+
+// explainOutOfReach replaces the message for a time that the backup lacks, because that recommends the flag --at.
+func explainOutOfReach(flag string, err error) error {
+	var times []string
+	for _, t := range backup.NearestMoments(err) {
+		times = append(times, formatExactTime(t))
+	}
+	if times == nil {
+		return err
+	}
+	const form = `%s: the backup has no state at that time; the nearest is %s. A continuous backup needs up to a minute, and "ringbin backup list" shows its ranges`
+	return exitcode.Usagef(form, flag, strings.Join(times, " or "))
 }
 
 func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOptions, period undo.Selection) error {
@@ -74,6 +91,7 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	bar := o.progress()
 	var restoring *task // nil until the plan is confirmed
 	in.Restored = func(bytes int64) { restoring.addProgress(bytes, 0) }
+	in.Differs = func(name, how string) { warn(o.cmd, "%s was restored %s", sanitizeForTerminal(describePlace(q, name)), how) }
 	in.Confirm = func(plan undo.Step) (bool, error) {
 		if o.dryRun || plan.Restored == 0 {
 			return false, nil

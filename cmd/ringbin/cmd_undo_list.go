@@ -9,10 +9,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
@@ -176,30 +174,8 @@ func (o *undoOptions) printChanges(found foundChanges) error {
 
 func printChangeTable(w io.Writer, changes []undo.Change) {
 	printTable(w, "TIME\tLASTED\tCHANGE\tWHERE\tBY", changes, func(c undo.Change) []any {
-		return []any{formatMoment(c.Time), c.Until.Sub(c.Since).Round(time.Second), describeCounts(c), describeWhere(c), c.Who}
+		return []any{formatMoment(c.Time), c.Until.Sub(c.Since).Round(time.Second), c.Summary(), describePlace(c.Selection, c.Subject()), c.Who}
 	})
-}
-
-func describeCounts(c undo.Change) string {
-	var parts []string
-	if c.Place == undo.Buckets {
-		parts = append(parts, "bucket deleted")
-	}
-	if c.Deleted > 0 {
-		parts = append(parts, humanize.Comma(c.Deleted)+" deleted")
-	}
-	if c.Overwritten > 0 {
-		parts = append(parts, humanize.Comma(c.Overwritten)+" overwritten")
-	}
-	return strings.Join(parts, ", ")
-}
-
-func describeWhere(c undo.Change) string {
-	name := c.Folder
-	if c.Deleted+c.Overwritten == 1 {
-		name = c.Example
-	}
-	return describePlace(c.Selection, name)
 }
 
 // describePlace names a file or folder in the place of a selection.

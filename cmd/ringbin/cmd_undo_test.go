@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
@@ -44,6 +43,12 @@ func (h *host) wantObject(path, want string) {
 	if a := h.ask("s3", "GET "+path, ""); a.Body != want {
 		h.t.Errorf("%s: %d %.100q, want %q", path, a.Status, a.Body, want)
 	}
+}
+
+// sinceNow returns the flag for a period that begins after all earlier writes.
+func sinceNow() string {
+	momentNow() // waits for the next date
+	return strings.Replace(momentNow(), "--at", " --since", 1)
 }
 
 func TestUndoCommand(t *testing.T) {
@@ -136,7 +141,7 @@ func TestUndoCommandRestoresBucket(t *testing.T) {
 	h.must("s3", "DELETE /vault", "")
 	h.must("s3", "PUT /vault", "")
 
-	h.undo(exitcode.OK, "vault", "bucket deleted, 5 deleted")
+	h.undo(exitcode.OK, "vault", "Bucket deleted, 5 deleted")
 	h.undo(exitcode.Refused, "vault --last --yes", "add --as NAME")
 	h.undo(exitcode.OK, "vault --last --yes --as vault-old", "restored 5", "deleted buckets 1")
 	for name, header := range headers {
@@ -164,8 +169,7 @@ func TestUndoFromBackup(t *testing.T) { //nolint:paralleltest // a whole cluster
 		before[name] = h.objectState("/vault/" + name)
 	}
 
-	time.Sleep(2 * time.Millisecond) // dates have milliseconds
-	since := strings.Replace(momentNow(), "--at", " --since", 1)
+	since := sinceNow()
 	for _, name := range []string{"2026/a", "2026x", "asked", "parts", "mine"} {
 		h.must("s3", "DELETE /vault/"+name, "")
 	}
@@ -180,7 +184,7 @@ func TestUndoFromBackup(t *testing.T) { //nolint:paralleltest // a whole cluster
 	h.awaitBackup()
 
 	from := " --from-backup " + h.target + " " + strings.Join(h.access, " ")
-	h.undo(exitcode.OK, "vault/2026"+from+since+" --dry-run", "to restore 3", "!to replace", "add --until")
+	h.undo(exitcode.OK, "vault/2026"+from+since+" --dry-run", "to restore 3", "!to replace", "add --until", "!--at")
 	h.undo(exitcode.Usage, from+" vault/2026"+since+until, "to restore 3", "to replace 2", "add --yes")
 	h.wantObject("/vault/2026/b", "garbage")
 
@@ -197,6 +201,7 @@ func TestUndoFromBackup(t *testing.T) { //nolint:paralleltest // a whole cluster
 	}
 
 	h.undo(exitcode.NotFound, "vault/plain"+from+since, "has changed")
+	h.undo(exitcode.Usage, "vault"+from+" --since 3d", "since: the backup has no state at that time", "!--at")
 	h.undo(exitcode.NotFound, "other"+from+since, "bucket import other")
 	h.undo(exitcode.Usage, "vault"+from, "since: required")
 	h.undo(exitcode.Usage, "vault --from-backup"+since, "needs DIR")
@@ -211,8 +216,7 @@ func TestUndoFromBackupPublishesNothing(t *testing.T) { //nolint:paralleltest //
 	h.must("s3", "PUT /home/shared", "open", "X-Amz-Acl", "public-read")
 	anonymous := map[string]int{"/site/page": http.StatusOK, "/site/draft": http.StatusForbidden, "/home/shared": http.StatusForbidden}
 
-	time.Sleep(2 * time.Millisecond) // dates have milliseconds
-	since := strings.Replace(momentNow(), "--at", " --since", 1)
+	since := sinceNow()
 	for path := range anonymous {
 		h.must("s3", "DELETE "+path, "")
 	}

@@ -120,16 +120,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 		withPast = standby.WithFormer
 	}
 	return withPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
-		if !isFlagTrue(cmd, "quiet") {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "reading the state of %s (--at %s), without what was burned or taken down until %s\n",
-				past.Time.Format(time.RFC3339), past.Name, past.ProtectedUntil.Format(time.RFC3339))
-		}
-		if !past.Asked.IsZero() {
-			printNotice(cmd, "that is the last state up to %s", past.Asked.Format(time.RFC3339Nano))
-		}
-		for _, text := range past.Warnings {
-			warn(cmd, "%s", text)
-		}
+		s.announce(past)
 		pass := privatePass(rand.Text())
 		n, err := node.OpenPast(ctx, cfg, past, func(s *node.Service) node.Handlers { return node.Handlers{Public: pass.guard(api.New(s).Public)} })
 		if err != nil {
@@ -155,6 +146,26 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
 		return use(ctx, pastNode{past.Point, n.Service(), c, past.Account, made.ID, secret})
 	})
+}
+
+// announce tells the user which state the command reads.
+func (s *pastSource) announce(past *backup.Past) {
+	cmd, when := s.o.cmd, past.Time.Format(time.RFC3339)
+	if cmd.Flags().Lookup("at") == nil {
+		printNotice(cmd, "reading the backup's state of %s", when)
+	} else {
+		if !isFlagTrue(cmd, "quiet") {
+			const form = "reading the state of %s (--at %s), without what was burned or taken down until %s\n"
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), form, when, past.Name, past.ProtectedUntil.Format(time.RFC3339))
+		}
+		if !past.Asked.IsZero() {
+			printNotice(cmd, "that is the last state up to %s", past.Asked.Format(time.RFC3339Nano))
+		}
+	}
+
+	for _, text := range past.Warnings {
+		warn(cmd, "%s", text)
+	}
 }
 
 // privatePass keeps the other users of this machine from a temporary node, which would serve them deleted content.

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringbin/storage"
 )
 
 // Latest selects the last moment that a target can restore.
@@ -161,16 +163,41 @@ func (t *Timeline) locateSnapshot(at time.Time) (place, error) {
 		edges = append(edges, edge{r.From, r.First, nil}, edge{r.To, r.Last, nil})
 	}
 	slices.SortStableFunc(edges, func(x, y edge) int { return x.time.Compare(y.time) })
-	switch next, asked := sort.Search(len(edges), func(i int) bool { return edges[i].time.After(at) }), formatDate(at.UnixMilli()); {
+
+	next := sort.Search(len(edges), func(i int) bool { return edges[i].time.After(at) })
+	asked := formatDate(at.UnixMilli())
+	var nearest []time.Time
+	for _, e := range edges[max(next-1, 0):min(next+1, len(edges))] {
+		nearest = append(nearest, e.time)
+	}
+	switch {
 	case next == 0:
-		return place{}, badOptionError("at", "%s is before the oldest backup. The earliest moment is %s", asked, describe(edges[0]))
+		return place{}, outOfReachError(nearest, "%s is before the oldest backup. The earliest moment is %s", asked, describe(edges[0]))
 	case edges[next-1].plain != nil && len(choices) > 1:
 		return place{}, ambiguousError(at, choices)
 	case edges[next-1].plain != nil:
 		return place{*edges[next-1].plain, edges[next-1].plain.Index}, nil
 	case next == len(edges):
-		return place{}, badOptionError("at", "the backup does not reach %s. If it is running, try again in a minute. Its last moment is %s", asked, describe(edges[next-1]))
+		return place{}, outOfReachError(nearest, "the backup does not reach %s. If it is running, try again in a minute. Its last moment is %s", asked, describe(edges[next-1]))
 	default:
-		return place{}, badOptionError("at", "%s is in a gap of the backup. The nearest moments are %s and %s", asked, describe(edges[next-1]), describe(edges[next]))
+		return place{}, outOfReachError(nearest, "%s is in a gap of the backup. The nearest moments are %s and %s", asked, describe(edges[next-1]), describe(edges[next]))
 	}
+}
+
+const detailNearest = "nearest_moments"
+
+func outOfReachError(nearest []time.Time, format string, args ...any) error {
+	text := "at: " + fmt.Sprintf(format, args...)
+	return &storage.Error{Op: "backup.locate", Kind: storage.KindInvalid, Text: text, Details: map[string]any{detailNearest: nearest}}
+}
+
+// NearestMoments returns the one or two restorable times next to the one that an error has refused, or nil if the error
+// has another cause.
+func NearestMoments(err error) []time.Time {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok {
+		return nil
+	}
+	nearest, _ := e.Details[detailNearest].([]time.Time)
+	return nearest
 }

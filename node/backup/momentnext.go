@@ -36,6 +36,7 @@ func (p *pastState) mentionNextWrites(ctx context.Context, m moment) error {
 		text += fmt.Sprintf(". The last one within that %s is at %s", unit, describe(writes[len(writes)-1]))
 	}
 	p.warn("%s", text)
+	p.nextWriteWarning = text
 	p.point.NextWrite = place{p.at.base, writes[0].Index}.String()
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,9 @@ type PastOptions struct {
 
 	// Either a bucket is read, or an account's other items. The account is an id or an email address.
 	Bucket, Account string
+
+	// ExcludesNextWrite is set if At is meant to be just before a write, so that needs no warning.
+	ExcludesNextWrite bool
 }
 
 // Past is a temporary data directory with the metadata of a past moment. Its content stays in the backup.
@@ -45,6 +49,9 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 			err = state.protectFor(ctx, p.Account)
 		}
 		p.Point = *state.point
+		if o.ExcludesNextWrite {
+			p.Warnings = slices.DeleteFunc(p.Warnings, func(text string) bool { return text == state.nextWriteWarning })
+		}
 		if err == nil {
 			err = p.WriteDataDir(state.fsm, state.at.base.Cluster, tg.logger)
 		}
@@ -58,7 +65,7 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 // FindAccount returns the account whose data is asked for, or an error if that data cannot be read.
 func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 	absent := func(what string) error {
-		text := fmt.Sprintf("the cluster had no %s at %s: check the name, or give a time at which it existed with --at", what, formatDate(at.UnixMilli()))
+		text := fmt.Sprintf("the cluster had no %s at %s: check the name, or give a time at which it existed", what, formatDate(at.UnixMilli()))
 		return &storage.Error{Op: "backup.WithPast", Kind: storage.KindNotFound, Text: text}
 	}
 	if o.Bucket != "" {

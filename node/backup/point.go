@@ -36,6 +36,8 @@ type pastState struct {
 	timeline *Timeline
 	at       place
 	point    *Point
+
+	nextWriteWarning string // one of the point's warnings, or ""
 }
 
 // openPoint loads the state that the option --at selects.

@@ -57,7 +57,7 @@ func (d *Dashboard) listChanges(v *forms.Visit, q undo.Selection) (changeList, e
 	}
 	for _, c := range found.Changes {
 		plan := v.Path(undoPath) + "?" + selectionQuery(narrowToFolder(c)).Encode()
-		list.Rows = append(list.Rows, changeRow{Time: c.Time.UnixMilli(), What: describeChange(c), Where: describeChanged(c), Who: c.Who, Plan: plan})
+		list.Rows = append(list.Rows, changeRow{Time: c.Time.UnixMilli(), What: c.Summary(), Where: describePlace(c.Selection, c.Subject()), Who: c.Who, Plan: plan})
 	}
 	return list, nil
 }
@@ -69,27 +69,6 @@ func narrowToFolder(c undo.Change) undo.Selection {
 		q.Prefix = c.Folder
 	}
 	return q
-}
-
-func describeChange(c undo.Change) string {
-	var parts []string
-	if c.Place == undo.Buckets {
-		parts = append(parts, "Bucket deleted")
-	}
-	if c.Deleted > 0 {
-		parts = append(parts, site.FormatCount(c.Deleted)+" deleted")
-	}
-	if c.Overwritten > 0 {
-		parts = append(parts, site.FormatCount(c.Overwritten)+" overwritten")
-	}
-	return strings.Join(parts, ", ")
-}
-
-func describeChanged(c undo.Change) string {
-	if c.Deleted+c.Overwritten == 1 {
-		return describePlace(c.Selection, c.Example)
-	}
-	return describePlace(c.Selection, c.Folder)
 }
 
 var placeLabels = map[undo.Place]string{undo.Uploads: "Uploads", undo.Pastes: "Pastes", undo.Notes: "Secrets", undo.Bins: "JSON documents"}
@@ -217,6 +196,9 @@ func (d *Dashboard) runUndo(v *forms.Visit, r undo.Request) (undoPage, error) {
 		}
 		page.add(step)
 		page.Back = v.Path(pathOfPlace(next.Selection))
+		if page.IsBucket && next.Bucket != "" {
+			page.Where = next.Bucket // it may have a new name
+		}
 		next = step.Next
 	}
 	return page, nil

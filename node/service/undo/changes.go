@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
@@ -25,6 +27,29 @@ type Change struct {
 
 // IsUndo reports whether an undo made the change.
 func (c Change) IsUndo() bool { return strings.HasPrefix(c.By, byUndo+":") }
+
+// Summary returns the counts in words, such as "412 deleted, 3 overwritten".
+func (c Change) Summary() string {
+	var parts []string
+	if c.Place == Buckets {
+		parts = append(parts, "Bucket deleted")
+	}
+	if c.Deleted > 0 {
+		parts = append(parts, humanize.Comma(c.Deleted)+" deleted")
+	}
+	if c.Overwritten > 0 {
+		parts = append(parts, humanize.Comma(c.Overwritten)+" overwritten")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Subject returns the name of the only item that has changed, or else the folder of all.
+func (c Change) Subject() string {
+	if c.Deleted+c.Overwritten == 1 {
+		return c.Example
+	}
+	return c.Folder
+}
 
 // Changes is a list of recent changes, the newest first.
 type Changes struct {
@@ -113,7 +138,7 @@ func (s *Service) describeAuthor(c accounts.Caller, a meta.Author) string {
 	}
 
 	if a.Undo {
-		return "an undo by " + who
+		return who + " (undo)"
 	}
 	return who
 }

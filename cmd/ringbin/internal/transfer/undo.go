@@ -39,6 +39,8 @@ type UndoOptions struct {
 	Confirm func(plan undo.Step) (bool, error)
 	// Restored is called for each object, concurrently.
 	Restored func(bytes int64)
+	// Differs is called for each property that a restored object has lost, after all have been copied.
+	Differs func(name, how string)
 }
 
 // UndoFromBackup writes objects from a backup into their existing bucket. It returns the plan unless that was confirmed,
@@ -144,6 +146,7 @@ type restoration struct {
 	old, after, now version
 
 	wasPublic bool
+	losses    []string // of the copy
 }
 
 func (v version) exists() bool { return v.Key != "" }
@@ -319,17 +322,28 @@ func (c *sortedCursor) find(ctx context.Context, key string) (version, error) {
 	return version{}, nil
 }
 
+// undoLosses are the losses of a copy that can occur between two states of one bucket, and that the plan does not count.
+var undoLosses = map[string]string{lossETag: "with another ETag", lossChecksum: "without its checksum"}
+
 func (u *bucketUndo) restoreAll(ctx context.Context, work []restoration, plan undo.Step) (undo.Step, error) {
 	done := undoTally{step: undo.Step{Tally: undo.Tally{Unchanged: plan.Unchanged}, Skipped: slices.Clone(plan.Skipped)}}
 	restore := func(ctx context.Context, r restoration) error {
-		err := retryItem(func() error {
-			_, err := u.copier.copyVersion(ctx, r.old, r.now.ETag)
+		err := retryItem(func() (err error) {
+			r.losses, err = u.copier.copyVersion(ctx, r.old, r.now.ETag)
 			return err
 		})
 		u.o.Restored(r.old.Size)
 		return done.add(r, err)
 	}
 	err := forEachOf(ctx, serverWorkersMax, withoutErrors(work), func() func(context.Context, restoration) error { return restore })
+
+	for _, r := range done.restored {
+		for _, loss := range r.losses {
+			if text, matters := undoLosses[loss]; matters {
+				u.o.Differs(r.old.Key, text)
+			}
+		}
+	}
 	return done.total(), err
 }
 
