@@ -42,7 +42,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	indexed, done := s.index.beginWrite()
 	defer done()
 	if small {
-		err = s.eraseSmall(cid, indexed)
+		err = s.eraseSmall(held, indexed)
 	} else {
 		s.uploadCache.evictByCID(cid)
 		err = s.eraseLarge(ctx, held, indexed)
@@ -61,23 +61,35 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	return d == nil || s.drives.mayDeleteFile(d, cid), nil
 }
 
-func (s *Store) eraseSmall(cid storage.CID, indexed bool) error {
-	b := pebbledb.Unwrap(s.db).NewBatch() // keeps the keys on the stack
+func (s *Store) eraseSmall(c copyState, indexed bool) error {
+	cid, b := c.CID, s.db.NewBatch()
 	defer func() { _ = b.Close() }()
 	err := b.Delete(markKey(cid), nil)
 	if indexed {
 		err = errors.Join(err, b.Delete(indexKey(cid), nil))
 	}
-	if s.lay.chunkCount(cid.Size()) == 0 { // only one key: a range deletion would cost more than it frees
-		err = errors.Join(err, b.Delete(s.lay.chunkKey(cid, headerChunk), nil))
-	} else {
-		start, end := s.lay.keyRange(cid)
-		err = errors.Join(err, b.DeleteRange(start, end, nil))
-	}
-	if err != nil {
+	if err := errors.Join(err, s.deleteSmallRows(b, c)); err != nil {
 		return err
 	}
 	return b.Commit(s.sync)
+}
+
+// deleteSmallRows adds the deletion of a small blob's header and chunks to a batch.
+//
+// After each range deletion, Pebble's next read sorts all those of the memtable again, so a series of them takes
+// quadratic time. Only a corrupt copy gets one, because that keeps reads away from its blocks.
+func (s *Store) deleteSmallRows(b pebbledb.Batch, c copyState) error {
+	if c.Corrupt {
+		start, end := s.lay.keyRange(c.CID)
+		return b.DeleteRange(start, end, nil)
+	}
+
+	for i := range s.lay.chunkCount(c.CID.Size()) {
+		if err := b.Delete(s.lay.chunkKey(c.CID, i), nil); err != nil {
+			return err
+		}
+	}
+	return b.Delete(s.lay.chunkKey(c.CID, headerChunk), nil)
 }
 
 // eraseLarge removes a large blob. On a drive, the row goes before the file, so power loss may leave a

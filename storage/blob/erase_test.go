@@ -3,8 +3,10 @@ package blob
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
@@ -139,6 +141,28 @@ func TestEraseKeepsProtectedFile(t *testing.T) {
 		erased, err := f.s.Erase(f.cid, 3)
 		if deleted := !f.isOn(f.home); erased != tt.want || deleted != tt.want || err != nil {
 			t.Errorf("%s: reported %t, deleted %t, %v", name, erased, deleted, err)
+		}
+	}
+}
+
+// Each range deletion in a memtable makes the next read slower.
+func TestErasingLeavesNoRangeDeletions(t *testing.T) {
+	t.Parallel()
+	s := openTest(t, testOptions(vfs.NewMem()))
+	for _, size := range []int{70, 90, 330} {
+		cid := put(t, s, content(1, size), Mark{Generation: 1})
+		if erased, err := s.Erase(cid, 2); !erased || err != nil {
+			t.Fatal(erased, err)
+		}
+	}
+	mustBeEmpty(t, s)
+
+	must(t, s.db.Flush())
+	levels, err := pebbledb.Unwrap(s.db).SSTables(pebble.WithProperties())
+	must(t, err)
+	for _, table := range slices.Concat(levels...) {
+		if n := table.Properties.NumRangeDeletions; n > 0 {
+			t.Errorf("%d range deletions", n)
 		}
 	}
 }
