@@ -67,6 +67,9 @@ func (s *Store) putAll(ctx context.Context, blobs []bundledBlob, m Mark) []PutRe
 			r.Info, r.Err = s.Put(ctx, p.cid, bytes.NewReader(p.content), m)
 		}
 	}
+	if slices.ContainsFunc(blobs, func(p bundledBlob) bool { return s.lay.isMedium(p.cid) }) {
+		s.medium.awaitRoom(ctx)
+	}
 	if len(b.order) > 0 {
 		b.storeSmallBlobs()
 	}
@@ -86,10 +89,10 @@ type bundle struct {
 // bundleWrite describes what to write for one blob. If the store has a good copy already, that is
 // only a newer mark (the row with the copy's generation and time). Otherwise it is the whole blob.
 type bundleWrite struct {
-	i       int
-	whole   bool
-	newMark bool // write the mark, too; see Store.addSmallBlobToBatch
-	held    bool // the store has a copy already, which the new one replaces
+	i     int
+	whole bool
+	old   copyState // what the whole blob replaces
+	held  bool      // that is a copy
 }
 
 func (b *bundle) newInfo(cid storage.CID) storage.BlobInfo {
@@ -127,7 +130,7 @@ func (b *bundle) storeSmallBlobs() {
 // missing or corrupt.
 func (b *bundle) planWrite(i int) {
 	cid, r := b.blobs[i].cid, &b.results[i]
-	held, ok, err := b.s.readCopyState(cid)
+	held, ok, err := b.s.readCopyStateAndCheckFile(cid)
 	switch {
 	case err != nil:
 		r.Err = err
@@ -142,7 +145,10 @@ func (b *bundle) planWrite(i int) {
 			return
 		}
 		r.Info = b.newInfo(cid)
-		b.writes = append(b.writes, bundleWrite{i: i, whole: true, newMark: ok || held.marked, held: ok})
+		if !ok && held.place != inDatabase { // receipts for the copy on the absent drive are still valid
+			r.Info.Generation, r.Info.Time = max(held.Generation, b.m.Generation), max(held.Time, b.m.Time)
+		}
+		b.writes = append(b.writes, bundleWrite{i: i, whole: true, old: held, held: ok})
 	}
 }
 
@@ -168,15 +174,17 @@ func (b *bundle) commit() error {
 }
 
 func (b *bundle) addToBatch(batch pebbledb.Batch, w bundleWrite, indexed bool) error {
+	info := b.results[w.i].Info
+	m := Mark{Generation: info.Generation, Time: info.Time}
 	if w.whole && indexed {
-		if err := b.s.addIndexRow(batch, b.blobs[w.i].cid, indexRow{Mark: b.m}); err != nil {
+		if err := b.s.addIndexRow(batch, info.CID, indexRow{Mark: m}); err != nil {
 			return err
 		}
 	}
 	if w.whole {
-		return b.s.addSmallBlobToBatch(batch, b.blobs[w.i].cid, b.blobs[w.i].content, b.m, w.newMark)
+		return b.s.addSmallBlobToBatch(batch, info.CID, b.blobs[w.i].content, m, w.old)
 	}
-	key, value := b.s.encodeMarkRow(b.results[w.i].Info)
+	key, value := b.s.encodeMarkRow(info)
 	return batch.Set(key, value, nil)
 }
 
@@ -187,6 +195,10 @@ func (b *bundle) recordResults(err error) {
 		switch {
 		case err != nil:
 			r.Info, r.Err = storage.BlobInfo{}, DiskError("blob.PutAll", err)
+		case w.whole && b.s.lay.isMedium(cid):
+			w.old.CID = cid
+			b.s.recountAndRemoveOldCopy(w.old, w.held, inDatabase)
+			b.s.medium.enqueue(cid)
 		case w.whole:
 			b.s.damage.dropCachedErrors(cid)
 			if !w.held {

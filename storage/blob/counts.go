@@ -14,15 +14,20 @@ import (
 // tally is the number and size of some blobs.
 type tally struct{ blobs, bytes int64 }
 
+func (t tally) plus(cid storage.CID, n int64) tally {
+	return tally{t.blobs + n, t.bytes + n*cid.Size()}
+}
+
 // counts has the counters that Stats reports. countBlobsAtStartup adds the blobs that existed at startup, and
 // every later write keeps them up to date.
 type counts struct {
 	lay     layout
 	counted atomic.Bool
 
-	mu     sync.Mutex // protects the fields below
-	small  tally
-	large  map[drive.ID]tally // by place, including drives that are out of service
+	mu     sync.Mutex         // protects the fields below
+	small  tally              // in the database
+	medium tally              // the part of `small` that could move to drives
+	large  map[drive.ID]tally // the blobs with a file of their own, by place, including drives that are out of service
 	shards map[drive.ID]tally // the part of `large` that is shards
 }
 
@@ -42,8 +47,11 @@ func (c *counts) moveBetweenDrives(cid storage.CID, from, to drive.ID) {
 }
 
 func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
-	if c.lay.sizeClass(cid.Size()) == classSmall {
-		c.small = tally{c.small.blobs + n, c.small.bytes + n*cid.Size()}
+	if c.lay.sizeClass(cid.Size()) == classSmall && place == inDatabase {
+		c.small = c.small.plus(cid, n)
+		if c.lay.isMedium(cid) {
+			c.medium = c.medium.plus(cid, n)
+		}
 		return
 	}
 	addToPlace(c.large, cid, place, n)
@@ -53,8 +61,8 @@ func (c *counts) addLocked(cid storage.CID, place drive.ID, n int64) {
 }
 
 func addToPlace(byPlace map[drive.ID]tally, cid storage.CID, place drive.ID, n int64) {
-	t := byPlace[place]
-	if byPlace[place] = (tally{t.blobs + n, t.bytes + n*cid.Size()}); byPlace[place] == (tally{}) {
+	byPlace[place] = byPlace[place].plus(cid, n)
+	if byPlace[place] == (tally{}) {
 		delete(byPlace, place)
 	}
 }
@@ -69,6 +77,12 @@ func (c *counts) largeBlobTally(place drive.ID) tally {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.large[place]
+}
+
+func (c *counts) smallBlobTallies() (all, medium tally) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.small, c.medium
 }
 
 // copyOfCounters returns a copy of all counters.

@@ -76,6 +76,8 @@ type crashed struct {
 	disk     *crashDisk
 	promises map[storage.CID]promise
 	drives   []string
+
+	movesMedium bool
 }
 
 // crasher runs a workload on a disk and loses power before each write operation.
@@ -87,6 +89,9 @@ type crasher struct {
 	noSync   bool
 	percents []int // of the unsynced data that survives, one for each power loss at a write
 	scanning atomic.Bool
+
+	movesMedium bool // also after each power loss
+
 	mu       sync.Mutex // protects the fields below; held during a clone, so that no promise is added then
 	promises map[storage.CID]promise
 	crashes  []crashed
@@ -119,7 +124,7 @@ func (c *crasher) crash(before string) {
 	defer c.mu.Unlock()
 	for _, percent := range c.percents {
 		c.crashes = append(c.crashes, crashed{
-			before: before, unsynced: percent, promises: maps.Clone(c.promises), drives: c.drives,
+			before: before, unsynced: percent, promises: maps.Clone(c.promises), drives: c.drives, movesMedium: c.movesMedium,
 			disk: c.disk.losePower(percent, c.rng),
 		})
 	}
@@ -359,6 +364,7 @@ func (c crashed) check(t *testing.T) (lost int) {
 	if len(c.drives) == 0 { // otherwise a move may be in progress
 		mustStageNothing(t, s)
 	} else if lost == 0 {
+		s.MoveMediumBlobs(c.movesMedium)
 		attach(t, s)
 		mustAgreeWithFiles(t, s, c.disk)
 	}

@@ -45,7 +45,7 @@ func (s *Store) loadKnownDrives() ([]knownDrive, error) {
 
 // indexLacksFile is the store's [indexLacks]. A row that cannot be read counts as missing.
 func (s *Store) indexLacksFile(cid storage.CID, on drive.ID) bool {
-	if !s.IsLarge(cid) {
+	if !s.lay.mayBeOnDrive(cid) {
 		return false
 	}
 	row, err := s.readIndexRow(cid)

@@ -38,7 +38,7 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	if ok, err := may(held.BlobInfo); err != nil || !ok {
 		return false, err
 	}
-	small := s.lay.sizeClass(cid.Size()) == classSmall
+	small := s.IsSmall(cid) && held.place == inDatabase
 	indexed, done := s.index.beginWrite()
 	defer done()
 	if small {
@@ -92,7 +92,7 @@ func (s *Store) deleteSmallRows(b pebbledb.Batch, c copyState) error {
 	return b.Delete(s.lay.chunkKey(c.CID, headerChunk), nil)
 }
 
-// eraseLarge removes a large blob. On a drive, the row goes before the file, so power loss may leave a
+// eraseLarge removes a blob with a file of its own. On a drive, the row goes before the file, so power loss may leave a
 // file to adopt, but never a row without its file. Without the index, power loss may leave the mark
 // behind, and the next Put overwrites it.
 func (s *Store) eraseLarge(ctx context.Context, c copyState, indexed bool) error {

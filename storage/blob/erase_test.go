@@ -69,7 +69,7 @@ func TestReclaim(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	o := testOptions(vfs.NewMem())
-	o.layout = layout{chunk: 64 << 10, tinyMax: 16 << 10, smallMax: 256 << 10}
+	o.layout = layout{chunk: 64 << 10, tinyMax: 16 << 10, mediumMin: 64 << 10, smallMax: 256 << 10}
 	s := openTest(t, o)
 	tables := func() int64 { return pebbledb.Unwrap(s.db).Metrics().Total().TablesSize }
 	var small, large []storage.CID

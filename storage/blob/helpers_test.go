@@ -17,8 +17,8 @@ import (
 )
 
 // testLayout has all classes of blobs below 1 KB: tiny up to 80 bytes, small
-// below 400, large from there on. A chunk has 100 bytes.
-var testLayout = layout{chunk: 100, tinyMax: 80, smallMax: 400}
+// below 400 and medium from 100, large from there on. A chunk has 100 bytes.
+var testLayout = layout{chunk: 100, tinyMax: 80, mediumMin: 100, smallMax: 400}
 
 const testDir = "data/blobs"
 

@@ -87,15 +87,18 @@ func (s *Store) readIndexRow(cid storage.CID) (row indexRow, err error) {
 func (s *Store) writeIndexRow(cid storage.CID, row indexRow, newMark bool, o *pebble.WriteOptions) error {
 	b := s.db.NewBatch()
 	defer func() { _ = b.Close() }()
-	err := s.addIndexRow(b, cid, row)
-	if err == nil && newMark {
-		key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: row.Generation, Time: row.Time})
-		err = b.Set(key, value, nil)
-	}
-	if err != nil {
+	if err := s.addIndexRowAndMark(b, cid, row, newMark); err != nil {
 		return err
 	}
 	return b.Commit(o)
+}
+
+func (s *Store) addIndexRowAndMark(b pebbledb.Batch, cid storage.CID, row indexRow, newMark bool) error {
+	if err := s.addIndexRow(b, cid, row); err != nil || !newMark {
+		return err
+	}
+	key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: row.Generation, Time: row.Time})
+	return b.Set(key, value, nil)
 }
 
 // deleteIndexRow deletes a blob's index row and its mark. The caller holds the CID's lock.
@@ -207,16 +210,22 @@ func (s *Store) EnableIndex() error {
 	return nil
 }
 
-// IndexStatus describes the index, and the large blobs that are on no drive.
+// IndexStatus describes the index, and the blobs that are on no drive.
 type IndexStatus struct {
 	Enabled, Complete      bool
 	LargeBlobs, LargeBytes int64
+	// SmallBytes is the size of all other blobs in the data directory, and MediumBytes the part that could move to drives.
+	SmallBytes, MediumBytes int64
 }
 
 // IndexStatus returns the state of the index. It only reads counters.
 func (s *Store) IndexStatus() IndexStatus {
 	large := s.counts.largeBlobTally(inDatabase)
-	return IndexStatus{Enabled: s.index.enabled.Load(), Complete: s.index.complete.Load(), LargeBlobs: large.blobs, LargeBytes: large.bytes}
+	small, medium := s.counts.smallBlobTallies()
+	return IndexStatus{
+		Enabled: s.index.enabled.Load(), Complete: s.index.complete.Load(),
+		LargeBlobs: large.blobs, LargeBytes: large.bytes, SmallBytes: small.bytes, MediumBytes: medium.bytes,
+	}
 }
 
 // buildIndex adds the rows of the blobs that are older than the index. Only the last write is

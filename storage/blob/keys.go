@@ -39,15 +39,21 @@ const (
 
 // layout determines how a blob is divided into rows.
 type layout struct {
-	chunk    int64 // bytes of a chunk
-	tinyMax  int64 // up to this size the content is part of the header's value
-	smallMax int64 // smaller blobs are written as one batch, others as a table
+	chunk     int64 // bytes of a chunk
+	tinyMax   int64 // up to this size the content is part of the header's value
+	mediumMin int64 // small blobs of at least this size can move to drives; see medium.go
+	smallMax  int64 // smaller blobs are written as one batch, others as a table
 }
 
-// IsLarge reports whether a blob is large enough to be stored on a drive.
+// IsLarge reports whether a blob is large enough to be written directly to a drive.
 func (s *Store) IsLarge(cid storage.CID) bool { return s.lay.sizeClass(cid.Size()) == classLarge }
 
-var defaultLayout = layout{chunk: 256 << 10, tinyMax: 16 << 10, smallMax: 512 << 10}
+var defaultLayout = layout{chunk: 256 << 10, tinyMax: 16 << 10, mediumMin: storage.BundledMax + 1, smallMax: 512 << 10}
+
+// mayBeOnDrive reports whether a blob is large or medium.
+func (l layout) mayBeOnDrive(cid storage.CID) bool { return cid.Size() >= l.mediumMin }
+
+func (l layout) isMedium(cid storage.CID) bool { return l.mayBeOnDrive(cid) && cid.Size() < l.smallMax }
 
 func (l layout) sizeClass(size int64) byte {
 	if size < l.smallMax {

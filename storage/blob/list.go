@@ -33,7 +33,7 @@ func (s *Store) ListOnDrive(id drive.ID, after *storage.CID, limit int) ([]stora
 
 func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func(place drive.ID) bool) ([]storage.BlobInfo, error) {
 	if after == nil && !include(inDatabase) {
-		after = s.lay.beforeLargeBlobs()
+		after = beforeSize(s.lay.mediumMin)
 	}
 	page, err := s.listPage(after, limit, func(l listed) bool { return !l.absent && include(l.place) })
 	if len(page) == 0 {
@@ -46,13 +46,11 @@ func (s *Store) listOnDrivesMatching(after *storage.CID, limit int, include func
 	return infos, err
 }
 
-// forEachLargeBlobOnDrives calls `each` for every large blob whose place `include` accepts, until it returns an error.
-// Until the index is complete, `include` must reject inDatabase.
-func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place drive.ID) bool, each func(listed) error) error {
-	for after := s.lay.beforeLargeBlobs(); ; {
-		page, err := s.listPage(after, s.opts.pageSize, func(l listed) bool {
-			return !l.absent && s.lay.sizeClass(l.CID.Size()) == classLarge && include(l.place)
-		})
+// forEachBlobAt calls `each` for every blob of at least sizeMin bytes whose place `include` accepts, the smallest first,
+// until it returns an error. Until the index is complete, `include` must reject inDatabase.
+func (s *Store) forEachBlobAt(ctx context.Context, sizeMin int64, include func(place drive.ID) bool, each func(listed) error) error {
+	for after := beforeSize(sizeMin); ; {
+		page, err := s.listPage(after, s.opts.pageSize, func(l listed) bool { return !l.absent && l.CID.Size() >= sizeMin && include(l.place) })
 		for i := 0; err == nil && i < len(page); i++ {
 			if err = ctx.Err(); err == nil {
 				err = each(page[i])
@@ -65,9 +63,9 @@ func (s *Store) forEachLargeBlobOnDrives(ctx context.Context, include func(place
 	}
 }
 
-// beforeLargeBlobs returns a name that sorts after every small blob, and before every other.
-func (l layout) beforeLargeBlobs() *storage.CID {
-	key := append(binary.BigEndian.AppendUint64(nil, uint64(l.smallMax-1)), bytes.Repeat([]byte{0xff}, sha512.Size)...)
+// beforeSize returns a name that sorts after every smaller blob, and before every other.
+func beforeSize(size int64) *storage.CID {
+	key := append(binary.BigEndian.AppendUint64(nil, uint64(size-1)), bytes.Repeat([]byte{0xff}, sha512.Size)...)
 	cid, _ := storage.CIDFromKey(key[len(key)-storage.CIDBinaryMax:]) // it has the length of a key
 	return &cid
 }

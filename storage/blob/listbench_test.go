@@ -37,8 +37,8 @@ func BenchmarkListing(b *testing.B) {
 		lay                 layout
 		blobs, size, drives int
 	}{
-		{"drives", layout{chunk: 400, tinyMax: 80, smallMax: 400}, 1_000_000, 500, 4},
-		{"tables", layout{chunk: 400, tinyMax: 80, smallMax: 400}, 100_000, 500, 0},
+		{"drives", layout{chunk: 400, tinyMax: 80, mediumMin: 400, smallMax: 400}, 1_000_000, 500, 4},
+		{"tables", layout{chunk: 400, tinyMax: 80, mediumMin: 400, smallMax: 400}, 100_000, 500, 0},
 		{"100KiB", defaultLayout, 20_000, 100 << 10, 0},
 	} {
 		b.Run(tt.name, func(b *testing.B) {

@@ -125,12 +125,29 @@ func (s *Store) readCopyStateOnce(cid storage.CID) (copyState, bool, error) {
 			return c, s.drives.isPlaceInService(row.place), nil
 		}
 	}
+
+	var rowFault error
+	if s.lay.isMedium(cid) && s.index.enabled.Load() {
+		row, err := s.readIndexRow(cid)
+		switch {
+		case err == nil && row.place != inDatabase:
+			c.place = row.place
+			c.raiseMarkTo(row.Mark)
+			return c, s.drives.isPlaceInService(row.place), nil
+		case err != nil && !errors.Is(err, pebble.ErrNotFound):
+			rowFault = err
+		}
+	}
+
 	if quarantined { // the header need not be read again
 		return c, true, nil
 	}
 	err = s.readHeader(&c)
 	if errors.Is(err, pebble.ErrNotFound) {
-		return c, false, nil
+		if rowFault == nil {
+			return c, false, nil
+		}
+		err = rowFault // the unreadable row may have named a drive
 	}
 	err = c.recordIfCorrupt(err)
 	return c, err == nil, err
@@ -201,7 +218,7 @@ func (s *Store) readCopyStateAndCheckFile(cid storage.CID) (copyState, bool, err
 
 // DriveIDOf returns the id of the drive that has a blob, or 0 if it is on no drive.
 func (s *Store) DriveIDOf(cid storage.CID) drive.ID {
-	if s.lay.sizeClass(cid.Size()) == classSmall || !s.drives.hasDrives() {
+	if !s.lay.mayBeOnDrive(cid) || !s.drives.hasDrives() {
 		return inDatabase
 	}
 	row, _ := s.readIndexRow(cid) // without a readable row, the caller's read fails and finds the cause

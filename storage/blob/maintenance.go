@@ -101,6 +101,7 @@ func (s *Store) runDueMaintenance(ctx context.Context) error {
 			errs = append(errs, err)
 		}
 	}
+	s.medium.requestSweep()
 	errs = append(errs, s.moveToDrives(ctx))
 	separation := s.separateSiblings(ctx)
 	switch err := errors.Join(errs...); {

@@ -9,6 +9,9 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -32,41 +35,104 @@ func (n corruptBlobsError) Error() string {
 	return fmt.Sprintf("%d corrupt blobs cannot be moved until repair replaces them", int(n))
 }
 
-// moveBlobsFrom moves the large blobs at a place to where new blobs go. It skips those that are corrupt or do
-// not fit, and then returns an error.
+// moveBlobsFrom moves the blobs with files of their own from a place to where new blobs go. It skips those that are corrupt
+// or do not fit, and then returns an error.
 func (s *Store) moveBlobsFrom(ctx context.Context, from drive.ID) error {
-	corrupt := 0
-	var skipped error
-	tooLarge := int64(math.MaxInt64)
-	err := s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == from }, func(l listed) error {
-		if from == inDatabase && !s.usesDrives() {
-			return nil // the last drive is being removed
-		}
-		if l.CID.Size() >= tooLarge {
-			return nil
-		}
+	sizeMin := s.lay.mediumMin
+	if from == inDatabase {
+		sizeMin = s.lay.smallMax
+	}
+
+	p := s.newMovePass(ctx, from)
+	err := s.forEachBlobAt(ctx, sizeMin, func(place drive.ID) bool { return place == from }, func(l listed) error {
 		if l.Corrupt {
 			s.Recheck(ctx, l.CID)
 		}
-		err := s.moveBlob(ctx, l.CID, from)
-		switch {
-		case err == nil:
-		case storage.KindOf(err) == storage.KindCorrupt:
-			corrupt++
-			return nil
-		case storage.KindOf(err) == storage.KindUnavailable: // only this blob's directory may be unusable
-			skipped = err
-			return nil
-		case storage.KindOf(err) == storage.KindNotFound && s.drives.isPlaceInService(from): // erased
-			return nil
-		case storage.KindOf(err) == storage.KindFull: // smaller blobs follow, because shards are listed last
-			skipped, tooLarge = err, l.CID.Size()
-			return nil
-		}
-		return err
+		return p.move(l.CID)
 	})
-	if err = cmp.Or(err, skipped); err == nil && corrupt > 0 {
-		return corruptBlobsError(corrupt)
+	return p.finish(err)
+}
+
+// Limits of the medium blobs that one pass moves concurrently, so that their fsyncs share the drive's flushes.
+const (
+	moversMin       = 4
+	moversMax       = 16
+	moverCacheBytes = 2 << 20 // of the cache size for each one, whose buffers take nearly as much
+)
+
+// movePass moves a series of blobs from one place, and remembers those that it had to skip.
+type movePass struct {
+	s      *Store
+	ctx    context.Context // ends with the first failure
+	from   drive.ID
+	movers *errgroup.Group
+
+	mu       sync.Mutex // protects the fields below
+	corrupt  int
+	skipped  error
+	tooLarge int64 // no blob of this size fits
+}
+
+// newMovePass returns a pass whose method finish must be called.
+func (s *Store) newMovePass(ctx context.Context, from drive.ID) *movePass {
+	movers, ctx := errgroup.WithContext(ctx)
+	movers.SetLimit(int(min(max(s.opts.CacheBytes/moverCacheBytes, moversMin), moversMax)))
+	return &movePass{s: s, ctx: ctx, from: from, movers: movers, tooLarge: math.MaxInt64}
+}
+
+// move moves a large blob, or begins to move a medium one. It returns an error if the pass cannot continue.
+func (p *movePass) move(cid storage.CID) error {
+	if err := context.Cause(p.ctx); err != nil {
+		return err
+	}
+	if p.from == inDatabase && !p.s.usesDrives() {
+		return nil // the last drive is being removed
+	}
+	if !p.mayFit(cid) {
+		return nil
+	}
+
+	work := func() error { return p.record(cid, p.s.moveBlob(p.ctx, cid, p.from)) }
+	if !p.s.lay.isMedium(cid) {
+		return work()
+	}
+	p.movers.Go(work)
+	return nil
+}
+
+func (p *movePass) mayFit(cid storage.CID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return cid.Size() < p.tooLarge
+}
+
+// record returns the result of a move unless that concerns only this blob.
+func (p *movePass) record(cid storage.CID, err error) error {
+	wasErased := err != nil && storage.KindOf(err) == storage.KindNotFound && p.s.drives.isPlaceInService(p.from)
+	if err == nil || wasErased {
+		return nil
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch kind := storage.KindOf(err); kind { //nolint:exhaustive // the other kinds end the pass
+	case storage.KindCorrupt:
+		p.corrupt++
+	case storage.KindUnavailable: // only this blob's directory may be unusable
+		p.skipped = err
+	case storage.KindFull: // smaller blobs follow, because shards are listed last
+		p.skipped, p.tooLarge = err, min(p.tooLarge, cid.Size())
+	default:
+		return err
+	}
+	return nil
+}
+
+// finish waits for the moves in progress, and returns an error unless all blobs have moved. err is the caller's own.
+func (p *movePass) finish(err error) error {
+	moveErr := p.movers.Wait()
+	if err = cmp.Or(err, moveErr, p.skipped); err == nil && p.corrupt > 0 {
+		return corruptBlobsError(p.corrupt)
 	}
 	return err
 }
@@ -84,8 +150,12 @@ func (s *Store) moveBlob(ctx context.Context, cid storage.CID, from drive.ID) (e
 	case held.Corrupt:
 		return storage.E("blob.moveBlob", storage.KindCorrupt, held.fault)
 	}
+	if s.lay.isMedium(cid) && !s.usesDrives() {
+		return s.moveIntoDatabase(ctx, cid, from)
+	}
+
 	var t *stagedTable
-	if from == inDatabase && !cid.IsShard() { // the drive of a shard depends on its siblings
+	if from == inDatabase && s.IsLarge(cid) && !cid.IsShard() { // the drive of a shard depends on its siblings
 		t = s.stageHardLink(ctx, cid)
 	}
 	linked := t != nil
@@ -183,7 +253,7 @@ func (s *Store) dropRowsOfForgottenDrives(ctx context.Context) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(large)), s.drives.isForgotten) {
 		return nil
 	}
-	return s.forEachLargeBlobOnDrives(ctx, s.drives.isForgotten, func(l listed) error {
+	return s.forEachBlobAt(ctx, s.lay.mediumMin, s.drives.isForgotten, func(l listed) error {
 		return s.ForgetAbsentCopy(ctx, l.CID)
 	})
 }

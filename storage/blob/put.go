@@ -24,6 +24,9 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 	if !cid.Storable() {
 		return storage.BlobInfo{}, &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: "insufficient_storage", Err: errors.New("no blob can be that large")}
 	}
+	if s.lay.isMedium(cid) { // its file can vanish with a drive, so the body is kept until the copy is confirmed
+		return s.putMedium(ctx, cid, body, m)
+	}
 	held, ok, err := s.CheckCopy(cid)
 	if err == nil && ok { // wait for an erasure in progress, because the body cannot be read again
 		unlock := s.locks.lock(cid)
@@ -110,14 +113,18 @@ func smallBatchBytes(content []byte) int {
 // addSmallBlobToBatch adds all rows of a small blob to a batch. It builds each value and its checksum directly
 // in the batch's memory, which saves a copy.
 //
-// If newMark is true, addSmallBlobToBatch also writes the blob's mark, the row that holds updates to its header. The
-// caller sets newMark if an earlier copy or mark exists, even a corrupt one. Deleting the old mark would not be enough:
-// Pebble reads past a deleted key into older tables, and would hit the corrupt block again.
-func (s *Store) addSmallBlobToBatch(b pebbledb.Batch, cid storage.CID, content []byte, m Mark, newMark bool) error {
-	if newMark { // replaces a corrupt copy, or an older mark
-		start, end := s.lay.keyRange(cid)
+// If the earlier copy `old` is corrupt or has left a mark, the row that holds updates to its header, the blob gets a new
+// mark. Deleting the old one would not be enough: Pebble reads past a deleted key into older tables, and would hit the
+// corrupt block again.
+func (s *Store) addSmallBlobToBatch(b pebbledb.Batch, cid storage.CID, content []byte, m Mark, old copyState) error {
+	if old.Corrupt && old.place == inDatabase {
+		if err := s.deleteSmallRows(b, old); err != nil {
+			return err
+		}
+	}
+	if old.Corrupt || old.marked {
 		key, value := s.encodeMarkRow(storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time})
-		if err := errors.Join(b.DeleteRange(start, end, nil), b.Set(key, value, nil)); err != nil {
+		if err := b.Set(key, value, nil); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func (s *Store) Recheck(ctx context.Context, cid storage.CID) bool {
 // checks say, and reports whether the store now has a copy to serve or to salvage. Callers use it before they
 // call content lost. The mark is as for [Store.IndexDriveFiles].
 func (s *Store) Rediscover(ctx context.Context, cid storage.CID, m Mark) bool {
-	if !s.IsLarge(cid) {
+	if !s.lay.mayBeOnDrive(cid) {
 		return false
 	}
 	exists := func(d *drive.Drive) bool { return d.CheckBlobFileSize(cid, s.lay.chunksEnd(cid.Size())) == nil }

@@ -27,7 +27,7 @@ type driveRegistry struct {
 	maintenanceDue signal
 }
 
-// indexLacks reports whether a file on a drive is a large blob that the index does not place there.
+// indexLacks reports whether a file on a drive is a blob that the index does not place there.
 type indexLacks func(cid storage.CID, on drive.ID) bool
 
 // newDriveRegistry returns a registry without drives. The options must have their defaults.

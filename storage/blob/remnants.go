@@ -110,7 +110,7 @@ func (s *Store) partlyIndexedDrives() []*drive.Drive {
 func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([][]storage.CID, error) {
 	byDirectory := map[int][]int{}
 	for i, content := range contents {
-		if s.IsLarge(content) {
+		if s.lay.mayBeOnDrive(content) {
 			directory := int(content.Digest()[0])
 			byDirectory[directory] = append(byDirectory[directory], i)
 		}
@@ -138,11 +138,11 @@ func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([
 // blob's copies in which the range's first chunk passes its checksum, and has loaded that chunk when it returns.
 func (s *Store) OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	r, err := loadFirstChunk(s.Open(ctx, cid, offset, length))
-	if err == nil || storage.KindOf(err) == storage.KindRange || s.lay.chunkCount(cid.Size()) <= 1 {
+	if err == nil || storage.KindOf(err) == storage.KindRange || !s.lay.mayBeOnDrive(cid) {
 		return r, err
 	}
 	places := []*drive.Drive{nil}
-	if s.IsLarge(cid) {
+	if s.lay.mayBeOnDrive(cid) {
 		places = slices.Concat(places, s.drives.activeDrivesMatching(anySlot), s.drives.spareDrives())
 	}
 	for _, d := range places {

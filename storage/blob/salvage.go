@@ -17,7 +17,7 @@ import (
 
 // findSpareFile returns a drive that is out of service and has a blob's file, or nil. It skips files that are known to be bad.
 func (s *Store) findSpareFile(cid storage.CID) (*drive.Drive, Mark) {
-	if !s.IsLarge(cid) {
+	if !s.lay.mayBeOnDrive(cid) {
 		return nil, Mark{}
 	}
 	for _, d := range s.drives.spareDrives() {

@@ -109,7 +109,7 @@ func (s *Store) indexFilesOnDrive(ctx context.Context, d *drive.Drive, m Mark) e
 		return err
 	}
 	slices.Sort(files)
-	err = s.forEachLargeBlobOnDrives(ctx, func(place drive.ID) bool { return place == d.ID() }, func(l listed) error {
+	err = s.forEachBlobAt(ctx, s.lay.mediumMin, func(place drive.ID) bool { return place == d.ID() }, func(l listed) error {
 		if _, found := slices.BinarySearch(files, fingerprint(l.CID)); found {
 			return nil
 		}
@@ -132,7 +132,7 @@ func fingerprint(cid storage.CID) uint64 {
 	return binary.BigEndian.Uint64(digest[:])
 }
 
-// forEachFile calls `each` for every file of a large blob on a drive, until it returns an error. It
+// forEachFile calls `each` for every file of a blob on a drive, until it returns an error. It
 // skips directories that cannot be read, which the drive reports.
 func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(storage.CID) error) error {
 	for shard := range drive.Shards {
@@ -141,7 +141,7 @@ func (s *Store) forEachFile(ctx context.Context, d *drive.Drive, each func(stora
 			continue
 		}
 		for i := 0; err == nil && i < len(cids); i++ {
-			if err = ctx.Err(); err == nil && s.lay.sizeClass(cids[i].Size()) == classLarge {
+			if err = ctx.Err(); err == nil && s.lay.mayBeOnDrive(cids[i]) {
 				err = each(cids[i])
 			}
 		}

@@ -193,7 +193,7 @@ func TestIndexLacksFile(t *testing.T) {
 		"indexed here":          {f.cid, f.home, false},
 		"indexed elsewhere":     {f.cid, f.other, true},
 		"no row":                {storage.SumCID(content(2, 900)), f.home, true},
-		"too small for a drive": {storage.SumCID(content(2, 100)), f.home, false},
+		"too small for a drive": {storage.SumCID(content(2, 80)), f.home, false},
 	} {
 		if got := f.s.indexLacksFile(tt.cid, tt.on.ID()); got != tt.want {
 			t.Errorf("%s: %t", name, got)
