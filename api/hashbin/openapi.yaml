@@ -5030,7 +5030,7 @@ components:
         next_cursor: {type: string, nullable: true}
     Settings:
       type: object
-      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, expiry_digest, undo, undo_records_max, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
+      required: [contact, payment_url, terms_url, hide_after_reports, hashbin, s3, paste69, jsonbin, pastewizard, deletion_grace_seconds, clock_proof_seconds, keys_max, email_login, expiry_digest, undo, undo_records_max, medium_blobs_on_drives, single_node_ok, erasure_coding, max_upload_bytes, price_cents_per_gib_month, rate_limit_key_per_minute, rate_limit_ip_per_minute, cors_origins, admin_api, quota_bytes, anonymous_quota_bytes, anonymous_daily_bytes, free_quota_bytes, unlimited_ok, copies, voter_target, concurrent_requests_key, concurrent_requests_ip]
       additionalProperties: false
       properties:
         max_upload_bytes: {type: integer, format: int64}
@@ -5055,6 +5055,7 @@ components:
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
         undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
+        medium_blobs_on_drives: {type: boolean, description: "Nodes with drives move blobs above 64 KiB there"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: "Number of reporters after which an item is hidden from the public until the operator decides; 0 to disable"}
@@ -5092,6 +5093,7 @@ components:
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
         undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
+        medium_blobs_on_drives: {type: boolean, description: "Nodes with drives move blobs above 64 KiB there"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
         hide_after_reports: {type: integer, format: int64, minimum: 0, maximum: 10, description: Not 1}
@@ -5650,6 +5652,7 @@ components:
         usable_bytes: {type: integer, format: int64, minimum: 0, description: "Stored content plus free_bytes"}
         free_bytes: {type: integer, format: int64, minimum: 0}
         limited_by: {type: string, description: "Name of the member that reaches its minimum free space first"}
+        data_dir_first: {type: boolean, description: "Present if that member has drives, but its data directory fills before them"}
     Coding:
       type: object
       description: Absent while coding is off, no content is coded and the ring has no places for shards

@@ -375,9 +375,10 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
-	"SetSettings.Patch.Undo":           SetSettings{Patch: SettingsPatch{Undo: new(true)}},
-	"SetSettings.Patch.UndoRecordsMax": SetSettings{Patch: SettingsPatch{UndoRecordsMax: new(int64(300))}},
-	"DeletePaste.Final":                DeletePaste{ID: "abc12345", Final: true},
+	"SetSettings.Patch.Undo":                SetSettings{Patch: SettingsPatch{Undo: new(true)}},
+	"SetSettings.Patch.MediumBlobsOnDrives": SetSettings{Patch: SettingsPatch{MediumBlobsOnDrives: new(true)}},
+	"SetSettings.Patch.UndoRecordsMax":      SetSettings{Patch: SettingsPatch{UndoRecordsMax: new(int64(300))}},
+	"DeletePaste.Final":                     DeletePaste{ID: "abc12345", Final: true},
 
 	"SetSettings.Patch.EmailLogin": SetSettings{Patch: SettingsPatch{EmailLogin: new(EmailLoginSignUp)}},
 	"RequestKey.Unmailed":          RequestKey{Email: "ann@example.org", Unmailed: true},
@@ -441,8 +442,14 @@ var laterInValues = map[string]bool{
 	"Account.NoKeyLinks": true, "Redeemed.Account.NoKeyLinks": true, // in TestGoldenNoKeyLinks
 	"Account.ReversedCents": true, "Redeemed.Account.ReversedCents": true, "Activity.Token": true, "Settings.PaymentURL": true, "Settings.TermsURL": true, // in TestGoldenPayments
 	"Redeemed.Account.DepositedCents": true, "Redeemed.Account.LastUpload": true, "Key.Index": true, "Redeemed.Key.Index": true,
-	"Settings.Undo": true, "Settings.UndoRecordsMax": true, "Bucket.Undo": true, // in TestGoldenUndo
+	"Settings.MediumBlobsOnDrives": true,                                                       // in TestGoldenMediumBlobs
+	"Settings.Undo":                true, "Settings.UndoRecordsMax": true, "Bucket.Undo": true, // in TestGoldenUndo
 	"Settings.ExpiryDigest": true, "Account.NewKeys": true, "Redeemed.Account.NewKeys": true, "Key.Buckets": true, "Redeemed.Key.Buckets": true,
+}
+
+func TestGoldenMediumBlobs(t *testing.T) {
+	t.Parallel()
+	goldenRecord(t, "medium-blobs-settings", Settings{MediumBlobsOnDrives: true})
 }
 
 // TestGoldenLaterMembers checks commands with a field that was added later.

@@ -133,6 +133,7 @@ func NewClusterSettings(at Level, volumeBytes int64) Settings {
 		s.ClockProofSeconds = clockProofDefault
 	}
 	s.Undo = at >= Level7
+	s.MediumBlobsOnDrives = at >= Level7
 	return s
 }
 

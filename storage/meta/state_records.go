@@ -185,6 +185,9 @@ type Settings struct {
 	Undo           bool  `cbor:"91,keyasint,omitempty" json:"undo"`
 	UndoRecordsMax int64 `cbor:"92,keyasint,omitempty" json:"undo_records_max"`
 
+	// MediumBlobsOnDrives makes nodes with drives move blobs above 64 KiB there. It is stored only from Level7 on.
+	MediumBlobsOnDrives bool `cbor:"93,keyasint,omitempty" json:"medium_blobs_on_drives"`
+
 	// SingleNodeOK declares that a cluster of one member is intended. It is stored only from Level6 on.
 	SingleNodeOK bool `cbor:"69,keyasint,omitempty" json:"single_node_ok"`
 
@@ -254,6 +257,8 @@ type SettingsPatch struct {
 
 	Undo           *bool  `cbor:"91,keyasint,omitempty" json:"undo,omitempty"`
 	UndoRecordsMax *int64 `cbor:"92,keyasint,omitempty" json:"undo_records_max,omitempty"`
+
+	MediumBlobsOnDrives *bool `cbor:"93,keyasint,omitempty" json:"medium_blobs_on_drives,omitempty"`
 
 	Paste69 *Paste69Patch `cbor:"46,keyasint,omitempty" json:"paste69,omitempty"`
 
