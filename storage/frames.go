@@ -26,6 +26,9 @@ const (
 	pieceHead     = 4
 	pieceFoot     = 4
 	pieceOverhead = pieceHead + pieceFoot
+
+	// FrameBytes is the size of a whole piece in the stream.
+	FrameBytes = pieceOverhead + PieceBytes
 )
 
 // FramedSize returns the size in bytes of a framed stream that carries length bytes of content.

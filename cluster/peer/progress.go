@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
+	"strconv"
 	"sync"
 	"time"
 
@@ -17,6 +18,10 @@ import (
 const (
 	progressHeader = "Ringbin-Progress"
 	reportEvery    = time.Second
+
+	// idleHeader has the microseconds for which the receiver has waited for the sender since its last report.
+	idleHeader      = "Ringbin-Idle"
+	idleReportEvery = 100 * time.Millisecond
 )
 
 // requestProgress returns a request whose context receives the other node's reports.
@@ -24,9 +29,12 @@ func requestProgress(req *http.Request) *http.Request {
 	ctx := req.Context()
 	req.Header.Set(progressHeader, "1")
 	return req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+		Got1xxResponse: func(status int, h textproto.MIMEHeader) error {
 			if status == http.StatusProcessing {
 				progress.Report(ctx)
+			}
+			if micros, err := strconv.ParseInt(h.Get(idleHeader), 10, 64); err == nil {
+				progress.ReportIdle(ctx, time.Duration(micros)*time.Microsecond)
 			}
 			return nil
 		},
@@ -59,16 +67,42 @@ func forwardProgress(w http.ResponseWriter, r *http.Request) context.Context {
 	if r.Header.Get(progressHeader) == "" {
 		return r.Context()
 	}
-	var mu sync.Mutex // protects w and last
-	last := time.Now()
-	return progress.WithObserver(r.Context(), func() {
-		if !mu.TryLock() {
-			return
-		}
-		defer mu.Unlock()
-		if now := time.Now(); now.Sub(last) >= reportEvery {
-			last = now
-			w.WriteHeader(http.StatusProcessing)
-		}
-	})
+	f := &progressForwarder{w: w, last: time.Now()}
+	ctx := progress.WithIdleObserver(r.Context(), f.reportIdle)
+	return progress.WithObserver(ctx, f.report)
+}
+
+// progressForwarder sends reports as interim responses.
+type progressForwarder struct {
+	mu   sync.Mutex // protects the fields below
+	w    http.ResponseWriter
+	last time.Time
+	idle time.Duration // since then
+}
+
+func (f *progressForwarder) report() {
+	if !f.mu.TryLock() {
+		return
+	}
+	defer f.mu.Unlock()
+	if time.Since(f.last) >= reportEvery {
+		f.send()
+	}
+}
+
+func (f *progressForwarder) reportIdle(waited time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.idle += waited
+	if f.idle >= idleReportEvery {
+		f.send()
+	}
+}
+
+// send needs f.mu.
+func (f *progressForwarder) send() {
+	f.w.Header().Set(idleHeader, strconv.FormatInt(f.idle.Microseconds(), 10))
+	f.w.WriteHeader(http.StatusProcessing)
+	f.w.Header().Del(idleHeader)
+	f.last, f.idle = time.Now(), 0
 }

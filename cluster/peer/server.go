@@ -222,7 +222,8 @@ func (s *Server) putBlob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	receipt, err := s.b.PutBlob(r.Context(), cid, newProgressReader(w, r))
+	body := newProgressReader(w, r)
+	receipt, err := s.b.PutBlob(body.ctx, cid, body)
 	if err != nil {
 		return err
 	}

@@ -236,6 +236,9 @@ type Status struct {
 	LogFailing bool   `cbor:"60,keyasint,omitempty"` // its log of API requests is incomplete
 	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds of the second slowest recent write to its Raft log (older programs: the median); 0: not known
 
+	// Dropped has for each owner the uploads through this node that have recently continued without it.
+	Dropped map[storage.NodeID]int64 `cbor:"62,keyasint,omitempty"`
+
 	// Level is the highest cluster feature level that the node's program supports. Older programs
 	// send 0.
 	Level uint64 `cbor:"70,keyasint,omitempty"`
@@ -250,6 +253,9 @@ type Status struct {
 	// FreeBytes and TotalBytes describe the data directory's volume, also on a node with drives; see ContentSpace.
 	Drives     []storage.DriveStatus `cbor:"90,keyasint,omitempty"`
 	LargeBlobs int64                 `cbor:"91,keyasint,omitempty"` // large blobs in the data directory; 0 before the store has an index
+	// SmallBytes is the size of the blobs below 512 KiB in the data directory. MediumBytes is the part above 64 KiB.
+	SmallBytes  int64 `cbor:"92,keyasint,omitempty"`
+	MediumBytes int64 `cbor:"93,keyasint,omitempty"`
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
 

@@ -184,11 +184,14 @@ type ownedShards struct {
 }
 
 func (s ownedShards) OpenShard(shard storage.CID, offset, length int64) (storage.PieceReader, error) {
-	return s.r.OpenBlob(s.ctx, shard, offset, length)
+	g := &get{r: s.r, ctx: s.ctx, cid: shard, yields: true}
+	return g.open(offset, length)
 }
 
-// IsSlow reports whether all owners of a shard seem dead, or have timed out recently.
+// IsSlow reports whether all owners of a shard seem dead, have timed out recently, or send more slowly than others.
 func (s ownedShards) IsSlow(shard storage.CID) bool {
-	responds := func(id storage.NodeID) bool { return s.r.o.Placement.Alive(id) && !s.r.late.isLate(id) }
+	responds := func(id storage.NodeID) bool {
+		return s.r.o.Placement.Alive(id) && !s.r.late.isLate(id) && !s.r.late.isSlowSource(id)
+	}
 	return !s.r.owns(shard) && !slices.ContainsFunc(s.r.peersToReadFrom(shard), responds)
 }

@@ -22,6 +22,15 @@ const (
 	nextByteTimeout  = 5 * time.Second
 )
 
+// A read measures the speed of another node whenever it has waited for so long, or has got so many bytes.
+const (
+	rateSampleWait  = 400 * time.Millisecond
+	rateSampleBytes = 8 << 20
+)
+
+// errSlowSource ends the read of a shard, so that it is computed from faster nodes.
+var errSlowSource = errors.New("the node sends more slowly than others")
+
 // OpenBlob returns length bytes of a blob from offset. A negative length means to the end. The bytes
 // come from one holder at a time. If a holder fails, stalls or has a bad copy, the read continues
 // at the same byte with the next holder.
@@ -51,11 +60,16 @@ func endOfRange(cid storage.CID, offset, length int64) (int64, error) {
 
 // openOn is like OpenBlob, but asks the given nodes instead of the owners, unless there are none.
 func (r *Replicator) openOn(ctx context.Context, nodes []storage.NodeID, cid storage.CID, offset, length int64) (storage.PieceReader, error) {
-	end, err := endOfRange(cid, offset, length)
+	g := &get{r: r, ctx: ctx, cid: cid, located: nodes}
+	return g.open(offset, length)
+}
+
+func (g *get) open(offset, length int64) (storage.PieceReader, error) {
+	end, err := endOfRange(g.cid, offset, length)
 	if err != nil {
 		return nil, err
 	}
-	g := &get{r: r, ctx: ctx, cid: cid, offset: offset, end: end, located: nodes}
+	g.offset, g.end = offset, end
 	g.Pieces = storage.NewPieces(g.nextPiece)
 	if offset == end {
 		return g, nil
@@ -114,6 +128,46 @@ type get struct {
 	from      storage.NodeID   // "": no node was asked yet
 	reader    storage.PieceReader
 	errs      []error
+
+	sample    rateSample
+	isLeaving bool // the next piece must come from another node
+	wasSlow   bool // `from` was known to be slow when it was opened, so no better node is left
+	yields    bool // the caller has another source than the blob's holders
+}
+
+// rateSample is what a read has got from a node since it last measured its speed.
+type rateSample struct {
+	bytes  int64
+	waited time.Duration
+}
+
+// measure adds a piece to the sample, and reports whether the read should leave its node for a faster one.
+func (g *get) measure(bytes int, waited time.Duration) (shouldLeave bool) {
+	if g.from == g.r.o.Owner.id { // a busy node's own disk seems slow, and asking the others would only add to the load
+		return false
+	}
+	g.sample.bytes += int64(bytes)
+	g.sample.waited += waited
+	sample := g.sample
+	if sample.waited < rateSampleWait && sample.bytes < rateSampleBytes {
+		return false
+	}
+
+	g.sample = rateSample{}
+	g.r.late.recordRate(g.from, sample.bytes, sample.waited)
+	hasChoice := g.yields || len(g.holders)+len(g.skipped) > 0
+	isNearlyDone := g.end-g.offset <= sample.bytes
+	return hasChoice && !isNearlyDone && !g.wasSlow && g.r.late.isSlowSource(g.from)
+}
+
+// leaveSlowSource continues with another holder, and keeps this one as the last resort.
+func (g *get) leaveSlowSource() error {
+	g.isLeaving = false
+	if len(g.holders)+len(g.skipped) == 0 {
+		return errSlowSource
+	}
+	g.skipped = append(g.skipped, g.from)
+	return g.openNextSource(nil)
 }
 
 // openNextSource moves the read on to the next node that has a copy, and opens that copy. `why` is the error
@@ -127,6 +181,7 @@ func (g *get) openNextSource(why error) error {
 		reader, err := g.openOnNode(g.from)
 		if err == nil {
 			g.reader = reader
+			g.sample, g.wasSlow = rateSample{}, g.from != g.r.o.Owner.id && g.r.late.isSlowSource(g.from)
 			return nil
 		}
 		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, storage.WithoutEOF(err)))
@@ -277,14 +332,22 @@ func (g *get) nextPiece() ([]byte, error) {
 	if g.offset == g.end {
 		return nil, io.EOF
 	}
+	if g.isLeaving && g.reader != nil {
+		if err := g.leaveSlowSource(); err != nil {
+			return nil, err
+		}
+	}
+
 	for {
 		if g.reader == nil {
 			return nil, io.ErrClosedPipe
 		}
+		began := time.Now()
 		piece, err := g.reader.Next()
 		if err == nil {
 			piece = piece[:min(int64(len(piece)), g.end-g.offset)]
 			g.offset += int64(len(piece))
+			g.isLeaving = g.measure(len(piece), time.Since(began))
 			return piece, nil
 		}
 		if errors.Is(err, io.EOF) {

@@ -60,7 +60,7 @@ func (o *Owner) Receive(ctx context.Context, cid storage.CID, body io.Reader) (s
 // of the stream confirms that the hash matched. Without that end nothing is stored. ReceiveFramed
 // is only for uploads: a copy that is moved or repaired is hashed by the node that fetches it.
 func (o *Owner) ReceiveFramed(ctx context.Context, cid storage.CID, sealed io.Reader) (storage.Receipt, error) {
-	body := storage.NewUnframer(cid, 0, cid.Size(), sealed)
+	body := storage.NewUnframer(cid, 0, cid.Size(), &idleReporter{ctx: ctx, framed: sealed})
 	defer body.Close()
 	return o.receiveVerified(ctx, cid, body)
 }

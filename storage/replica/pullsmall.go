@@ -71,7 +71,7 @@ func (b *pullBundle) pull(ctx context.Context, cids []storage.CID) {
 	cids = slices.DeleteFunc(cids, func(cid storage.CID) bool {
 		info, held, err := r.o.Owner.store.Stat(cid)
 		b.stored[cid] = err == nil && held && !info.Corrupt
-		return b.stored[cid]
+		return b.stored[cid] || r.o.Owner.store.CheckRepairRoom(cid) != nil
 	})
 	var blobs []storage.VerifiedBlob
 	for choice := 0; len(cids) > 0 && ctx.Err() == nil; choice++ {

@@ -74,7 +74,8 @@ func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Read
 	p.setUpStreaming()
 	sendCtx, stop := r.detachedContext(ctx)
 	for _, s := range p.sends {
-		r.wg.Go(func() { s.finish(r.sendToOwner(progress.WithObserver(sendCtx, s.progress.Record), s, cid)) })
+		observed := progress.WithIdleObserver(progress.WithObserver(sendCtx, s.progress.Record), s.pace.addIdle)
+		r.wg.Go(func() { s.finish(r.sendToOwner(observed, s, cid)) })
 	}
 	return r.awaitPutResult(ctx, sendCtx, stop, p, p.streamBody(ctx, body))
 }
@@ -138,6 +139,8 @@ type put struct {
 	late   *lateOwners
 	check  *storage.Check
 	framer *storage.Framer // nil unless the body is streamed
+
+	paceSince time.Time
 }
 
 func newPut(cid storage.CID, rings []*storage.Ring) *put {
@@ -159,7 +162,7 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 // setUpStreaming sets up the per-owner queues with which the method feed sends a large body in
 // pieces. Small bodies are sent in bundles instead.
 func (p *put) setUpStreaming() {
-	p.framer = storage.NewFramer(p.cid, 0)
+	p.framer, p.paceSince = storage.NewFramer(p.cid, 0), time.Now()
 	for _, s := range p.sends {
 		s.pieces, s.progress = make(chan *storage.Piece, piecesQueued), new(progress.Clock)
 	}
@@ -225,6 +228,7 @@ func (p *put) verifyAndFinish() error {
 // broadcastPiece queues a piece of the body for every owner, except those dropped as slow or failed.
 func (p *put) broadcastPiece(ctx context.Context, piece *storage.Piece) {
 	began := time.Now()
+	p.agePace()
 	for _, s := range p.sends {
 		if s.isDropped() {
 			continue
@@ -237,16 +241,37 @@ func (p *put) broadcastPiece(ctx context.Context, piece *storage.Piece) {
 	p.collectResults()
 }
 
-// enqueuePiece adds a piece of the body to one node's send queue, and reports whether it did. If the queue is full,
-// enqueuePiece waits up to lagMax, or less if the node was slow before or has accepted nothing yet. Then it aborts the
-// transfer to that node, provided that enough other nodes remain for a write quorum. After decideTimeout without
-// progress it aborts the transfer in any case, so that the upload can't hang. Repair later restores that node's copy.
+// enqueuePiece adds a piece of the body to one node's send queue, and reports whether it did. While the queue is full, it
+// decides whether to drop the node. Repair later restores that node's copy.
 func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, began time.Time) bool {
 	select {
 	case s.pieces <- piece:
 		return true
 	default:
 	}
+
+	waited := time.Now()
+	defer func() { s.pace.heldUp += time.Since(waited) }()
+	check := time.NewTicker(paceCheckEvery)
+	defer check.Stop()
+	for p.dropIfTooSlow(s, 0, began); !s.isDropped(); {
+		select {
+		case s.pieces <- piece:
+			return true
+		case other := <-p.done:
+			p.recordResult(other)
+		case <-check.C:
+			p.dropIfTooSlow(s, time.Since(waited), began)
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return false
+}
+
+// dropIfTooSlow aborts the transfer to a node that hangs or is outpaced, provided that a write quorum remains. After
+// decideTimeout without progress it aborts the transfer in any case, so that the upload can't hang.
+func (p *put) dropIfTooSlow(s *send, waiting time.Duration, began time.Time) {
 	patience := lagMax
 	switch {
 	case p.late.isSlowForUploads(s.to):
@@ -254,28 +279,20 @@ func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, b
 	case !s.begun.Load():
 		patience = beginTimeout
 	}
-	waited := time.Now()
-	lag := time.NewTicker(patience)
-	defer lag.Stop()
-	for !s.isDropped() {
-		select {
-		case s.pieces <- piece:
-			return true
-		case other := <-p.done:
-			p.recordResult(other)
-		case <-lag.C:
-			// If the node started to accept data during this wait, give it the longer timeout, lagMax.
-			hasTime := patience == beginTimeout && s.begun.Load() && time.Since(waited) < lagMax
-			if !hasTime && p.isQuorumPossibleWithout(s.to) || s.progress.Idle(began) >= decideTimeout {
-				s.abort(errDropped)
-				p.failed[s.to] = errDropped
-				p.late.add(s.to, true)
-			}
-		case <-ctx.Done():
-			return false
-		}
+
+	hangs := waiting >= patience && p.isQuorumPossibleWithout(s.to) || s.progress.Idle(began) >= decideTimeout
+	if !hangs && !p.isOutpaced(s, waiting) {
+		return
 	}
-	return false
+
+	s.abort(errDropped)
+	p.failed[s.to] = errDropped
+	if hangs {
+		p.late.add(s.to, true)
+	}
+	if s.begun.Load() { // otherwise it is probably down
+		p.late.addDrop(s.to)
+	}
 }
 
 // collectResults records all results that have arrived. It does not wait.
@@ -449,6 +466,7 @@ type send struct {
 	// progress is what the owner reports. Accepted pieces prove none, because queues and socket buffers can hold
 	// minutes of a slow link. Small blobs share the clock of their owner's queue.
 	progress *progress.Clock
+	pace     pace
 }
 
 // nextPiece waits for the next piece, which the caller must release. It returns io.EOF only after the whole
@@ -474,7 +492,11 @@ func (s *send) nextPiece() (*storage.Piece, error) {
 // plainReader returns the content without framing, for the owner on this node.
 func (s *send) plainReader() *storage.Pieces {
 	b := &sendBody{s: s, view: func(p *storage.Piece) ([]byte, error) { return p.Bytes(), p.VerifyCRC() }}
-	return storage.NewPieces(b.next)
+	return storage.NewPieces(func() ([]byte, error) {
+		began := time.Now()
+		defer func() { s.pace.addIdle(time.Since(began)) }()
+		return b.next()
+	})
 }
 
 // framedReader returns the content as a framed stream, for an owner on another node.
