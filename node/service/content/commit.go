@@ -14,6 +14,8 @@ import (
 
 // Body is content that [Commit] can store: a [*Received], [Bytes] or [Known].
 type Body interface {
+	size() int64
+
 	// store reserves quota for the content and sends it to its owners. On success, the caller calls release
 	// after the commit.
 	store(ctx context.Context, s *Service, c Claim) (stored *storedContent, release func(), err error)
@@ -33,7 +35,7 @@ func Commit[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, body Body, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {
 	var none T
-	releaseSlot, err := s.acquireUploadSlot(ctx)
+	releaseSlot, err := s.acquireUploadSlot(ctx, body.size())
 	if err != nil {
 		return none, err
 	}
@@ -46,6 +48,8 @@ func Commit[T any](
 	result, _, err := proposeForStoredContent[T](ctx, s, c, stored, nil, func(r []storage.Receipt) meta.Command { return with(stored.CID, r) })
 	return result, err
 }
+
+func (r *Received) size() int64 { return r.CID.Size() }
 
 // store sends a spooled body. A repeated commit with the same claim, such as after an id collision, neither sends
 // the body again nor counts it twice against the daily allowance.
@@ -61,6 +65,8 @@ func (r *Received) store(ctx context.Context, s *Service, c Claim) (_ *storedCon
 // Bytes is content in memory.
 type Bytes []byte
 
+func (b Bytes) size() int64 { return int64(len(b)) }
+
 func (b Bytes) store(ctx context.Context, s *Service, c Claim) (*storedContent, func(), error) {
 	return s.storeWithinQuota(ctx, c, int64(len(b)), func() (*storedContent, error) { return s.storeRecord(ctx, b) })
 }
@@ -71,6 +77,8 @@ type Known struct {
 	CID  storage.CID
 	Open func(context.Context) (io.ReadCloser, error)
 }
+
+func (k Known) size() int64 { return k.CID.Size() }
 
 func (k Known) store(ctx context.Context, s *Service, c Claim) (*storedContent, func(), error) {
 	return s.storeWithinQuota(ctx, c, k.CID.Size(), func() (stored *storedContent, err error) {

@@ -28,7 +28,7 @@ func (s *Service) Refill(ctx context.Context, c accounts.Caller, cid storage.CID
 	if !b.Alive || cid.Inline() {
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.ContentNotFound, Text: "Nothing refers to a stored blob with this CID"}
 	}
-	release, err := s.acquireUploadSlot(ctx)
+	release, err := s.acquireUploadSlot(ctx, cid.Size())
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func (r Retention) Revive(ctx context.Context, c accounts.Caller, cid storage.CI
 	}
 	defer r.s.inUse.add(cid)() // so that making room for another write does not erase it now
 
-	release, err := r.s.acquireUploadSlot(ctx)
+	release, err := r.s.acquireUploadSlot(ctx, cid.Size())
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ package content
 
 import (
 	"context"
-	"time"
 
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
@@ -32,7 +31,7 @@ type Service struct {
 	findLost  func(context.Context, []storage.CID) (map[storage.CID][]storage.NodeID, error) // only tests change it
 	inUse     blobsInUse
 	spool     *spool.Spool
-	uploads   *fairshare.Pool // slots for uploads whose bytes are being sent to their owners
+	uploads   uploadSlots
 	pending   pendingBytes
 	records   *fairshare.Pool // bytes of memory for requests and responses
 }
@@ -41,8 +40,8 @@ type Service struct {
 // upload slots and of the memory for records.
 type Resources struct {
 	Spool *spool.Spool
-	// UploadSlots is the number of concurrent uploads through this node. If the CID is not known in advance, an
-	// upload takes its slot only after its body has been read, so slow clients do not block slots.
+	// UploadSlots is the number of concurrent large uploads through this node; small ones take a part of a slot. If the
+	// CID is not known in advance, an upload takes its slot only after its body has been read, so slow clients block none.
 	UploadSlots int64
 	// RecordBytes is the memory for all requests that hold a whole JSON document, schema, note, listing or page.
 	RecordBytes int64
@@ -53,8 +52,6 @@ type Resources struct {
 // BlobOpener opens a range of stored content.
 type BlobOpener func(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error)
 
-const uploadsWait = 5 * time.Second // longest wait for an upload slot
-
 // New returns a Service.
 func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *replica.Replicator, confirm Confirm, r Resources) *Service {
 	if r.OpenBlob == nil {
@@ -62,7 +59,7 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 	}
 	return &Service{
 		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: r.Spool, pending: pendingBytes{bytes: map[string]int64{}},
-		uploads: fairshare.New(r.UploadSlots, r.UploadSlots/2), records: fairshare.New(r.RecordBytes, r.RecordBytes/2), openBlob: r.OpenBlob,
+		uploads: newUploadSlots(r.UploadSlots), records: fairshare.New(r.RecordBytes, r.RecordBytes/2), openBlob: r.OpenBlob,
 		findLost: replicas.FindLost,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringbin/node/errcode"
@@ -91,12 +92,12 @@ func (in *Incoming) runPrechecks(ctx context.Context) error {
 	if err := in.checkDeclaredLength(ctx, *in.u.CID, in.u.ContentLength, in.u.Days); err != nil || in.earlier != nil {
 		return err
 	}
-	return in.acquireSlot(ctx)
+	return in.acquireSlot(ctx, in.u.CID.Size())
 }
 
 // acquireSlot takes one of the node's upload slots until Close.
-func (in *Incoming) acquireSlot(ctx context.Context) error {
-	release, err := in.s.acquireUploadSlot(ctx)
+func (in *Incoming) acquireSlot(ctx context.Context, size int64) error {
+	release, err := in.s.acquireUploadSlot(ctx, size)
 	if err != nil {
 		return err
 	}
@@ -209,7 +210,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		if in.earlier != nil {
 			return *in.earlier, true, nil
 		}
-		if err := in.acquireSlot(ctx); err != nil {
+		if err := in.acquireSlot(ctx, in.kept.CID.Size()); err != nil {
 			return r, false, err
 		}
 		if in.stored, err = s.sendToOwners(ctx, in.kept); err != nil {
@@ -291,15 +292,6 @@ func (s *Service) CheckLeader() error {
 		return state.NoLeaderError("content.CheckLeader", nil)
 	}
 	return nil
-}
-
-// acquireUploadSlot takes one of this node's upload slots (see [Resources]). It returns KindUnavailable if no slot
-// became free within 5 s (overloaded), or there is no leader (no_leader).
-func (s *Service) acquireUploadSlot(ctx context.Context) (release func(), err error) {
-	if err := s.CheckLeader(); err != nil {
-		return nil, err
-	}
-	return s.uploads.Acquire(ctx, "content.acquireUploadSlot", 1, uploadsWait)
 }
 
 // Received is a request body that was saved to a temporary file, with its CID and its first bytes.
@@ -415,27 +407,62 @@ func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again body
 	return receipts, errors.Join(err, body.Close())
 }
 
+// spareReceiptWait is the least time for which the owners beyond a write quorum may still confirm their copies.
+const spareReceiptWait = 100 * time.Millisecond
+
 // CollectReceipts asks each node that should store the content whether it has a copy, and returns the confirmations.
-// While content is being rebalanced, it asks the nodes of both the current and the next hash ring.
-func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) []storage.Receipt {
-	asked := map[storage.NodeID]bool{}
-	var receipts []storage.Receipt
+// While content is being rebalanced, it asks the nodes of both the current and the next hash ring. Once it has a write
+// quorum, it waits for the others only for as long again, so that a slow owner delays no copy.
+func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) (receipts []storage.Receipt) {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	owners := s.ownersOf(cid)
+	replies := make(chan *storage.Receipt, len(owners)) // nil: no receipt
+	for _, id := range owners {
+		asking.Go(func() {
+			if r, held, err := s.confirmAt(ctx, id, cid); err == nil && held {
+				replies <- &r
+				return
+			}
+			replies <- nil
+		})
+	}
+
+	began := time.Now()
+	var enough <-chan time.Time
+	for range owners {
+		select {
+		case r := <-replies:
+			if r != nil {
+				receipts = append(receipts, *r)
+			}
+		case <-enough:
+			return receipts
+		}
+		if enough == nil && s.hasWriteQuorum(cid, receipts) {
+			enough = time.After(max(time.Since(began), spareReceiptWait))
+		}
+	}
+	return receipts
+}
+
+// ownersOf returns the owners of some content in both rings.
+func (s *Service) ownersOf(cid storage.CID) (ids []storage.NodeID) {
 	cur, next := s.state.Applied.Ring()
 	for _, ring := range []*storage.Ring{cur, next} {
 		if ring == nil {
 			continue
 		}
 		for _, o := range ring.OwnersOf(cid) {
-			if asked[o.ID] {
-				continue
-			}
-			asked[o.ID] = true
-			if r, held, err := s.confirmAt(ctx, o.ID, cid); err == nil && held {
-				receipts = append(receipts, r)
+			if !slices.Contains(ids, o.ID) {
+				ids = append(ids, o.ID)
 			}
 		}
 	}
-	return receipts
+	return ids
 }
 
 // ProtectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.
