@@ -74,6 +74,7 @@ func (m *driveManager) attachNewDrives(ctx context.Context) {
 		m.view.Logger.Error("cannot enable the blob index", "err", err)
 		return
 	}
+	m.store.MoveMediumBlobs(m.view.FSM.Settings().MediumBlobsOnDrives)
 	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.view.ClusterID(), Node: m.view.SelfID(), WasRemoved: m.view.WasRemoved})
 }
 

@@ -188,7 +188,8 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 		out.Nodes = append(out.Nodes, row)
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
-	out.Zones, out.Capacity = summarizeZones(out.Nodes), usableCapacity(out.Nodes, coding, n.store.FloorBytes())
+	out.Zones = summarizeZones(out.Nodes)
+	out.Capacity = usableCapacity(out.Nodes, coding, n.store.FloorBytes(), n.fsm.Settings().MediumBlobsOnDrives)
 	out.Coding = summarizeCoding(coding, n.fsm.Settings().ErasureCoding.Scheme())
 	out.Stored = n.service.stored.total(ctx)
 	return out, nil

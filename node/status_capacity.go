@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
 )
@@ -14,6 +15,8 @@ type CapacityStatus struct {
 	UsableBytes int64  `json:"usable_bytes"` // stored content plus FreeBytes
 	FreeBytes   int64  `json:"free_bytes"`   // content that can be added before LimitedBy reaches its minimum free space
 	LimitedBy   string `json:"limited_by"`   // name of the member that fills up first
+	// DataDirFirst is set if that member has drives, but its data directory fills up before them.
+	DataDirFirst bool `json:"data_dir_first,omitempty"`
 }
 
 // ZoneStatus counts the members of one zone.
@@ -27,7 +30,7 @@ type ZoneStatus struct {
 // usableCapacity returns the capacity of the members, or nil if one that stores content does not report its free
 // space. It assumes that future content is coded in the same proportion as the present one.
 // assumedFloor is the minimum free space of members that do not report theirs.
-func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor int64) *CapacityStatus {
+func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor int64, movesMedium bool) *CapacityStatus {
 	var least *CapacityStatus
 	replicated := estimateReplicatedBytes(members)
 	for _, m := range members {
@@ -44,13 +47,49 @@ func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor i
 			return nil
 		}
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
-		space := st.ContentSpace(st.FloorOr(assumedFloor))
-		room := space.Free - space.Floor
+		room, dataDirFirst := roomForContent(st, movesMedium, st.FloorOr(assumedFloor))
 		if usable := scale(max(st.BlobBytes+room, 0)); least == nil || usable < least.UsableBytes {
-			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name}
+			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst}
 		}
 	}
 	return least
+}
+
+// Figures for the estimate of a data directory's growth on a node with drives.
+const (
+	metadataBytesPerBlob = 1 << 10
+	// The content so far predicts the future once it has used this share of the data directory's room, 1/10.
+	sampleParts = 10
+)
+
+// roomForContent returns how many more bytes of blobs a member takes, and whether its data directory fills before its
+// drives. It assumes that future content has the same sizes as the present one.
+func roomForContent(st peer.Status, movesMedium bool, floor int64) (room int64, dataDirFirst bool) {
+	space := st.ContentSpace(floor)
+	room = space.Free - space.Floor
+	if st.BallastOut {
+		return 0, st.UsesDrives()
+	}
+	if !st.UsesDrives() {
+		return room, false
+	}
+
+	dataRoom := st.FreeBytes - floor
+	if dataRoom <= 0 {
+		return 0, true
+	}
+	stays := st.SmallBytes + st.Blobs*metadataBytesPerBlob
+	if movesMedium && room >= st.MediumBytes {
+		stays -= st.MediumBytes
+		dataRoom += st.MediumBytes
+		room -= st.MediumBytes
+	}
+	if stays < (stays+dataRoom)/sampleParts {
+		return room, false
+	}
+
+	fits := int64(float64(dataRoom) * float64(st.BlobBytes) / float64(max(stays, 1)))
+	return min(room, fits), fits < room
 }
 
 // estimateReplicatedBytes returns the size of the content that the members store as whole replicas.

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/testcluster"
 )
 
 // diskAdviceCases are the cases about disks that are full, slow or damaged.
@@ -48,6 +49,18 @@ var diskAdviceCases = []adviceCase{
 		follow: func(o *operator) {
 			o.told("add drives")
 			o.addDrive()
+		},
+	},
+	{
+		code: health.CodeNoRoom, name: "in the data directory, beside an empty drive", options: withDrives(1),
+		provoke: func(o *operator) { o.Sim().FullDisk(0, true) },
+		follow: func(o *operator) {
+			o.told("it is the data directory")
+			o.notTold("add drives")
+			if status := o.cli("cluster", "status"); !strings.Contains(status, ", 0 B free, limited by n0\n  its data directory fills") {
+				o.t.Errorf("the status shows free space:\n%s", status)
+			}
+			o.freeVolume(0)
 		},
 	},
 	{
@@ -118,6 +131,24 @@ var diskAdviceCases = []adviceCase{
 			o.named("n2")
 			o.told("Check what else is using the disk")
 			o.Sim().SlowDisk(2, 0)
+		},
+	},
+	{
+		code: health.CodeMemberSlow, nodes: 3,
+		provoke: func(o *operator) {
+			o.SetLinkFaults(0, 2, testcluster.LinkFaults{BytesPerSecond: 1 << 20})
+			for range 3 {
+				b := randomContent(12 << 20)
+				_, _, err := o.Client(0, o.key).Put(b, 30)
+				o.must(err)
+				o.contents = append(o.contents, b)
+			}
+		},
+		follow: func(o *operator) {
+			o.named("n2")
+			o.told("its link")
+			o.SetLinkFaults(0, 2, testcluster.LinkFaults{})
+			time.Sleep(10 * time.Minute)
 		},
 	},
 	{

@@ -172,6 +172,23 @@ var driveAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeMediumBlobs, options: withDrives(1), realTime: true, volumeBytes: 256 << 20,
+		provoke: func(o *operator) {
+			o.cli("settings", "set", "medium_blobs_on_drives=false")
+			o.cli("drive", "list") // the node applies the setting
+			for range 10 {
+				b := randomContent(400_000)
+				_, _, err := o.Client(0, o.key).Put(b, 30)
+				o.must(err)
+				o.contents = append(o.contents, b)
+			}
+		},
+		follow: func(o *operator) {
+			o.run("settings set")
+			o.WaitFor("the move", func() bool { return o.DriveStatus(0, 0).Blobs >= 10 })
+		},
+	},
+	{
 		code:       health.CodeDriveAdvised,
 		unprovoked: "it takes 80,000 large blobs, which are 39 GiB",
 	},

@@ -149,6 +149,12 @@ func printCapacity(w io.Writer, s node.ClusterStatus) {
 	if c := s.Capacity; c != nil {
 		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
 	}
+	for _, n := range s.Nodes {
+		if c := s.Capacity; c != nil && c.DataDirFirst && n.Name == c.LimitedBy { // on its own line, because scripts read the previous one
+			const form = "  its data directory fills before its drives: %s of %s are free on that volume\n"
+			_, _ = fmt.Fprintf(w, form, humanize.IBytes(uint64(n.DataFreeBytes)), humanize.IBytes(uint64(n.DataTotalBytes)))
+		}
+	}
 }
 
 // printStored prints the cluster's total. The time matters because a large cluster is counted less often than it is asked.

@@ -59,6 +59,7 @@ func (c *contentRestore) attachDrives(ctx context.Context) error {
 	if err := c.store.EnableIndex(); err != nil {
 		return err
 	}
+	c.store.MoveMediumBlobs(c.fsm.Settings().MediumBlobsOnDrives)
 	c.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: c.report.Cluster, Node: c.report.Node, WasRemoved: func(storage.NodeID) bool { return false }})
 	if err := requireDrivesOK(c.store); err != nil {
 		return err
@@ -89,7 +90,7 @@ func (c *contentRestore) findLacking(ctx context.Context) (lacking lackingConten
 			c.report.Reused++
 			c.report.ReusedBytes += cid.Size()
 		case !notInBackup:
-			lacking.add(cid, c.store.IsLarge(cid))
+			lacking.add(cid, c.store.BelongsOnDrive(cid))
 		}
 		return nil
 	})

@@ -56,9 +56,14 @@ func AdviceFor(code string) Advice {
 const AdviceQuorumLost = "Only if the quorum is permanently lost, stop a survivor and run \"ringbin cluster recover --data-dir DIR\" on it, which shows what a recovery would lose."
 
 // adviceFreeSpace is the advice for all reasons that mean too little disk space.
-const adviceFreeSpace = "Free space on the volume, enlarge it, or add drives; more nodes help only once there are more nodes than replicas. Do not delete ringbin's files. " +
-	"Deleted content keeps its space for deletion_grace_seconds (24 hours by default). To erase it now, run \"ringbin settings set deletion_grace_seconds=60\", " +
-	"and restore the old value when the space is free. Earlier takedowns can then no longer be undone."
+const adviceFreeSpace = adviceMoreSpace + " " + adviceDeletedContent
+
+const (
+	adviceMoreSpace      = "Free space on the volume, enlarge it, or add drives; more nodes help only once there are more nodes than replicas."
+	adviceDeletedContent = "Do not delete ringbin's files. " +
+		"Deleted content keeps its space for deletion_grace_seconds (24 hours by default). To erase it now, run \"ringbin settings set deletion_grace_seconds=60\", " +
+		"and restore the old value when the space is free. Earlier deletions and takedowns can then no longer be undone."
+)
 
 // clusterAdvice has the reasons that are not about drives. Within a severity, causes come before their consequences.
 var clusterAdvice = []reasonInfo{
@@ -322,6 +327,11 @@ var clusterAdvice = []reasonInfo{
 		code: CodeSingleCopy, severity: SeverityWarning,
 		meaning: "Content has only one replica, so losing a disk loses content.",
 		do:      "Add another node, or preferably two. If several nodes already store content, run \"ringbin settings set copies=3\". Until then, create backups with \"ringbin backup create DIR\". If a single node is intended, run \"ringbin settings set single_node_ok=true\".",
+	},
+	{
+		code: CodeMemberSlow, severity: SeverityInfo,
+		meaning: "A member stores content much more slowly than the others. Uploads do not wait for it, so new content lacks its replica until repair has fetched that.",
+		do:      "Check that member's disks (smartctl, the kernel log) and its link, and what else is using them. If it is slow by design, watch that \"ringbin cluster status\" shows no lasting missing replicas. The reason clears 10 minutes after the last such upload.",
 	},
 	{
 		code: CodeClockJump, severity: SeverityInfo,

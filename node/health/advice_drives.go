@@ -60,6 +60,12 @@ var driveAdvice = []reasonInfo{
 			"To stop using the drive, run \"ringbin drive remove PATH\" before you unmount it.",
 	},
 	{
+		code: CodeMediumBlobs, severity: SeverityInfo,
+		meaning: "Files of 64 to 512 KiB, such as photos, fill the data directory although the node has drives. Clusters that began before 1.4.0 move them only on request.",
+		do: "Run \"ringbin settings set medium_blobs_on_drives=true\", and they move in the background. " +
+			"On a single node, a failed drive then loses these files too, so first make sure that you have a backup.",
+	},
+	{
 		code: CodeDriveAdvised, severity: SeverityInfo,
 		meaning: "A node without drives is approaching 100,000 large blobs. Beyond that, it needs much more memory and starts slowly.",
 		do:      "Run \"ringbin drive add PATH\" and restart the node with --drive PATH. A directory on the same disk is enough (--same-volume). See docs/operate/hardware.md.",

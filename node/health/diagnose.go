@@ -50,6 +50,7 @@ func Diagnose(reasons []Reason) []Finding {
 			findings[i].Since = &r.Since
 		}
 		adaptAdvice(&findings[i], reasons)
+		adviseDataDirs(&findings[i], r.Volumes, reasons)
 		adviseSuccessors(&findings[i], reasons)
 		adviseTakeOver(&findings[i], reasons)
 		adviseStandby(&findings[i], r.Standbys)

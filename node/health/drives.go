@@ -69,6 +69,26 @@ func DriveReasons(statuses map[storage.NodeID]peer.Status) []Reason {
 	return reasons
 }
 
+// mediumAdvisedParts is the share of a data directory's volume, 1/100, from which health recommends moving its medium blobs.
+const mediumAdvisedParts = 100
+
+// MediumBlobReasons returns the health reason for a cluster whose setting medium_blobs_on_drives is off.
+func MediumBlobReasons(statuses map[storage.NodeID]peer.Status) []Reason {
+	var named []string
+	for _, st := range statuses {
+		if st.UsesDrives() && st.MediumBytes > st.TotalBytes/mediumAdvisedParts {
+			named = append(named, fmt.Sprintf("%s (%s)", cmp.Or(st.Name, string(st.ID)), formatBytes(st.MediumBytes)))
+		}
+	}
+	if named == nil {
+		return nil
+	}
+
+	slices.Sort(named)
+	text := AppendMemberNames("nodes with drives keep blobs of 64 to 512 KiB in their data directories", named)
+	return []Reason{{Code: CodeMediumBlobs, Count: int64(len(named)), Text: text}}
+}
+
 // describeDrive names a drive and its node, and adds what is unusual about the drive.
 func describeDrive(d storage.DriveStatus, node string) string {
 	if notes := d.Notes(); len(notes) > 0 {

@@ -33,6 +33,8 @@ type Reason struct {
 	Members []DownMember `json:"members,omitempty"`
 	// Standbys describes the standbys that have a copy, for the codes whose last resort gives up data.
 	Standbys []string `json:"standbys,omitempty"`
+	// Volumes are those with too little free space, for the codes about space.
+	Volumes []Volume `json:"volumes,omitempty"`
 }
 
 // Codes of reasons. Codes are only added, never changed.
@@ -93,6 +95,7 @@ const (
 	CodeDriveUnlisted = "drive_unlisted" // a node uses a drive that is not among its options
 	CodeDriveStuck    = "drive_removal_stuck"
 	CodeDriveAdvised  = "drive_recommended" // a node without drives stores many large blobs
+	CodeMediumBlobs   = "medium_blobs_kept" // nodes with drives keep blobs below 512 KiB in their data directories
 	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
 
 	CodeSecretFileLost    = "secret_file_lost"    // a member's secret file lacks a secret that the member needs
@@ -116,6 +119,7 @@ const (
 
 	CodeMemberBehind  = "member_behind"  // a member is installing a snapshot, or replaying the log
 	CodeMemberStalled = "member_stalled" // it is not catching up
+	CodeMemberSlow    = "member_slow"    // uploads keep continuing without it
 
 	CodeStandbyBehind  = "standby_behind"
 	CodeStandbyProblem = "standby_problem"

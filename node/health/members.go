@@ -127,7 +127,7 @@ func HasSpaceForContent(st peer.Status, floor int64) bool {
 // IsDiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full
 // drives.
 func IsDiskLow(st peer.Status, floor int64) bool {
-	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor || drivesFull(st)
+	return isDataDirLow(st, floor) || drivesFull(st)
 }
 
 // IsDiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.

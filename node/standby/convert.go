@@ -109,6 +109,7 @@ func (s *site) measurePrimary(ctx context.Context, from Source, b feed.Batch, fo
 	}
 	s.downloaded = st.StandbyState
 
+	st.configure(s.store)
 	needed, err := st.measureAbsent(ctx, s.store, storage.CID{})
 	return needed, errors.Join(err, st.close())
 }

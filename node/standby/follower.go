@@ -71,6 +71,10 @@ func (f *follower) target() *state {
 
 // step is one round. It reports whether the current state has all writes from before the call.
 func (f *follower) step(ctx context.Context) (caughtUp bool, err error) {
+	if st := f.target(); st != nil {
+		st.configure(f.store)
+	}
+
 	switch f.phase.get() {
 	case phaseCopying:
 		return false, f.copyContent(ctx)

@@ -90,7 +90,7 @@ const (
 
 func formatBytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
 
-// demand is the size of content that is still to be stored. Only large blobs go to drives.
+// demand is the size of content that is still to be stored. The large part goes to drives.
 type demand struct{ small, large int64 }
 
 // addAbsent adds those of the blobs that a store does not have.
@@ -99,7 +99,7 @@ func (d *demand) addAbsent(store *blob.Store, cids []storage.CID) {
 		info, found, err := store.Stat(cid)
 		switch {
 		case err == nil && found && !info.Corrupt:
-		case store.IsLarge(cid):
+		case store.BelongsOnDrive(cid):
 			d.large += cid.Size()
 		default:
 			d.small += cid.Size()

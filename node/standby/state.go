@@ -298,3 +298,8 @@ func (st *state) forEachPage(ctx context.Context, cursor *storage.CID, each func
 	}
 	return context.Cause(ctx)
 }
+
+// configure makes a store follow the settings of the state.
+func (st *state) configure(store *blob.Store) {
+	store.MoveMediumBlobs(st.fsm.Settings().MediumBlobsOnDrives)
+}

@@ -57,12 +57,16 @@ func (mon *Monitor) collectHealthReasons(
 	coding := mon.view.Coding(statuses)
 	coding.Untested = untested
 	reasons = append(reasons, health.DriveReasons(statuses)...)
+	if mon.view.FSM.Level() >= meta.Level7 && !mon.view.FSM.Settings().MediumBlobsOnDrives {
+		reasons = append(reasons, health.MediumBlobReasons(statuses)...)
+	}
 	reasons = append(reasons, coding.Reasons()...)
 	grace := time.Duration(mon.view.FSM.Settings().DeletionGraceSeconds) * time.Second
 	reasons = append(reasons, coding.StalledReasons(grace)...)
 
 	reasons = append(reasons, mon.selfReportedReasons(statuses, size)...)
 	reasons = append(reasons, mon.lags.Reasons(statuses, time.Now())...)
+	reasons = append(reasons, health.SlowMemberReasons(statuses)...)
 	reasons = append(reasons, health.RebuildReasons(statuses)...)
 	reasons = append(reasons, health.ZoneReasons(mon.view.RaftMembersWithZones())...)
 	clockProof := time.Duration(mon.view.FSM.Settings().ClockProofMillis()) * time.Millisecond
@@ -109,6 +113,8 @@ func (mon *Monitor) collectHealthReasons(
 		add(health.CodeRingChange, max(left, 1),
 			fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
 	}
+
+	health.NameVolumes(reasons, statuses, mon.store.FloorBytes())
 	return reasons
 }
 

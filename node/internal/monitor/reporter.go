@@ -121,7 +121,10 @@ func (sr *Reporter) Status() peer.Status {
 	}
 
 	st.Drives = sr.Drives()
-	st.LargeBlobs = sr.store.IndexStatus().LargeBlobs
+	inDataDir := sr.store.IndexStatus()
+	st.LargeBlobs = inDataDir.LargeBlobs
+	st.SmallBytes = inDataDir.SmallBytes
+	st.MediumBytes = inDataDir.MediumBytes
 	if index, hash, err := sr.view.FSM.StateHash(); err == nil {
 		st.StateIndex = index
 		st.StateHash = hash
@@ -159,6 +162,7 @@ func (sr *Reporter) Status() peer.Status {
 	}
 
 	rs := sr.replicas.Status()
+	st.Dropped = sr.replicas.DroppedOwners()
 	st.Missing = rs.Missing
 	st.Corrupt = rs.Corrupt
 	st.SyncedRing = sr.replicas.SyncedRingVersion()

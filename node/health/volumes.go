@@ -1,0 +1,108 @@
+package health
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringbin/cluster/peer"
+	"ringbin/storage"
+)
+
+// Volume is a volume that has too little free space, or the sum of a node's drives.
+type Volume struct {
+	Node string     `json:"node"`
+	Kind VolumeKind `json:"kind"`
+}
+
+// VolumeKind decides what helps a volume.
+type VolumeKind string
+
+// The values of VolumeKind.
+const (
+	VolumeOnly    VolumeKind = "only"     // the data directory of a node without drives
+	VolumeDataDir VolumeKind = "data_dir" // that of a node with drives
+	VolumeDrives  VolumeKind = "drives"
+)
+
+// String names the node, and the volume if it has several.
+func (v Volume) String() string {
+	return v.Node + map[VolumeKind]string{VolumeDataDir: " (data directory)", VolumeDrives: " (drives)"}[v.Kind]
+}
+
+// lackOfSpace says which volumes of a member a reason is about.
+type lackOfSpace struct{ dataDir, drives bool }
+
+// spaceChecks have the reasons about space. floor is the minimum free space of the member's data directory.
+var spaceChecks = map[string]func(st peer.Status, floor int64) lackOfSpace{
+	CodeDisk: func(st peer.Status, floor int64) lackOfSpace {
+		return lackOfSpace{isDataDirLow(st, floor), drivesFull(st)}
+	},
+	CodeDiskSoon: func(st peer.Status, floor int64) lackOfSpace {
+		if IsDiskLow(st, floor) {
+			return lackOfSpace{}
+		}
+		return lackOfSpace{isDataDirLow(st, 2*floor), areDrivesNearlyFull(st)}
+	},
+	CodeBallast: func(st peer.Status, _ int64) lackOfSpace { return lackOfSpace{dataDir: st.BallastOut} },
+	CodeNoRoom: func(st peer.Status, floor int64) lackOfSpace {
+		return lackOfSpace{st.BallastOut || isDataDirLow(st, floor), drivesFull(st)}
+	},
+}
+
+func isDataDirLow(st peer.Status, floor int64) bool {
+	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
+}
+
+// NameVolumes adds the affected volumes to the reasons about space. assumedFloor is the minimum free space of members
+// that do not report theirs.
+func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assumedFloor int64) {
+	name := func(st peer.Status) string { return cmp.Or(st.Name, string(st.ID)) }
+	members := slices.SortedFunc(maps.Values(statuses), func(a, b peer.Status) int { return cmp.Compare(name(a), name(b)) })
+
+	for i := range reasons {
+		r := &reasons[i]
+		check := spaceChecks[r.Code]
+		if check == nil {
+			continue
+		}
+		for _, st := range members {
+			lack := check(st, st.FloorOr(assumedFloor))
+			switch {
+			case lack.dataDir && st.UsesDrives():
+				r.Volumes = append(r.Volumes, Volume{name(st), VolumeDataDir})
+			case lack.dataDir:
+				r.Volumes = append(r.Volumes, Volume{name(st), VolumeOnly})
+			}
+			if lack.drives {
+				r.Volumes = append(r.Volumes, Volume{name(st), VolumeDrives})
+			}
+		}
+	}
+}
+
+// adviseDataDirs replaces the advice to add drives where only the data directory lacks space.
+func adviseDataDirs(f *Finding, volumes []Volume, s situation) {
+	var dataDirs, others []string
+	for _, v := range volumes {
+		if v.Kind == VolumeDataDir {
+			dataDirs = append(dataDirs, v.Node)
+		} else {
+			others = append(others, v.String())
+		}
+	}
+	if dataDirs == nil {
+		return
+	}
+
+	advice := "On " + strings.Join(dataDirs, ", ") + ", it is the data directory that lacks space, so more drives do not help. "
+	if s.has(CodeMediumBlobs) {
+		advice += "Move files from there to the drives, see " + CodeMediumBlobs + ". "
+	}
+	advice += "Free space on the volume of the data directory, or enlarge it. "
+	if others != nil {
+		advice += "For " + strings.Join(others, ", ") + ": " + adviceMoreSpace + " "
+	}
+	f.Do = strings.TrimSuffix(f.Do, adviceFreeSpace) + advice + adviceDeletedContent
+}
