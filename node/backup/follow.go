@@ -18,7 +18,7 @@ import (
 const (
 	segmentEvery      = 10 * time.Second
 	segmentsPerPeriod = 10 // at least, between two snapshots
-	idleRounds        = 6  // a cluster without changes gets a segment in every so many rounds
+	idleRounds        = 6  // a cluster without changes gets a report in every so many rounds
 	shipFailuresMax   = 6  // in a row; then the caller starts again, which reads the credentials again
 	attemptsPerPeriod = 4  // at least, while snapshots fail
 )
@@ -129,6 +129,7 @@ func (tg *target) followOneLog(ctx context.Context, o FollowOptions) error {
 		onStored = sync.OnceFunc(o.OnResumed)
 	}
 
+	defer s.leaveQuietTail(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.runShipping(ctx, onStored) })
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
@@ -153,7 +154,7 @@ func (s *shipper) runShipping(ctx context.Context, onStored func()) error {
 		caughtUp, began := true, time.Now()
 		err := s.inTurn(ctx, func() (err error) {
 			if s.checked.Load() {
-				caughtUp, err = s.shipBatch(ctx, time.Since(s.written) >= idleRounds*s.o.Interval())
+				caughtUp, err = s.shipBatch(ctx, s.routineUrgency())
 			}
 			if err == nil && !s.written.IsZero() {
 				onStored()
@@ -175,6 +176,13 @@ func (s *shipper) runShipping(ctx context.Context, onStored func()) error {
 			}
 		}
 	}
+}
+
+func (s *shipper) routineUrgency() urgency {
+	if time.Since(s.written) >= idleRounds*s.o.Interval() {
+		return proveSilence
+	}
+	return leaveUnchanging
 }
 
 func (s *shipper) needsSnapshot(last Manifest) bool {

@@ -239,7 +239,7 @@ func (r *followRig) Blob(_ context.Context, cid storage.CID) (io.ReadCloser, err
 
 func (r *followRig) Log(_ context.Context, after feed.Position) (feed.Batch, error) {
 	last, hash, err := r.fsm.StateHash()
-	b := feed.Batch{Cluster: "c", StateHash: hash[:], Changes: true, HandedTo: r.fsm.Handover().Log, Head: r.entries[last].Position()}
+	b := feed.Batch{Cluster: "c", StateHash: hash[:], HandedTo: r.fsm.Handover().Log, Head: r.entries[last].Position()}
 	switch {
 	case after.Index == 0:
 		b.Break = feed.Start
@@ -249,6 +249,10 @@ func (r *followRig) Log(_ context.Context, after feed.Position) (feed.Batch, err
 		b.Break = feed.Fork
 	default:
 		b.Entries = slices.Clone(r.entries[after.Index+1:])
+		b.Changes = slices.ContainsFunc(b.Entries, func(e feed.Entry) bool {
+			summary, _ := meta.SummarizeEntry(e.Data)
+			return summary.Changes
+		})
 	}
 	return b, err
 }
@@ -264,14 +268,14 @@ func (r *followRig) restart() {
 	ctx := r.t.Context()
 	c, err := r.tg.readCatalog(ctx)
 	r.must(err)
-	r.s, err = r.tg.newShipper(ctx, FollowOptions{CreateOptions: CreateOptions{Source: r, Prune: true, Keep: testKeep}, Feed: r, Name: "test"}, c)
+	r.s, err = r.tg.newShipper(ctx, FollowOptions{CreateOptions: CreateOptions{Source: r, Prune: true, Keep: testKeep}, Feed: r, Name: "test", Every: 24 * time.Hour}, c)
 	r.must(err)
 	r.must(r.s.report(ctx))
 }
 
 func (r *followRig) ship() {
 	r.t.Helper()
-	if _, err := r.s.shipBatch(r.t.Context(), true); err != nil {
+	if _, err := r.s.shipBatch(r.t.Context(), storeAll); err != nil {
 		r.t.Fatalf("following has stopped: %v", err)
 	}
 }

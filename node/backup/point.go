@@ -76,6 +76,9 @@ func (tg *target) openPoint(ctx context.Context, at string) (*pastState, error) 
 			return nil, errors.Join(err, p.close())
 		}
 	}
+	if text := p.timeline.quietTailWarning(m.time); text != "" {
+		p.warn("%s", text)
+	}
 	if p.at.base.Log == "" && m.time.Sub(p.point.Time) >= time.Second {
 		p.warn("the backup was not continuous at %s, so this is the last snapshot before that time", formatDate(m.time.UnixMilli()))
 	}

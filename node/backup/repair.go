@@ -127,7 +127,7 @@ func (s *shipper) shipThrough(ctx context.Context, index uint64) (err error) {
 		if caughtUp {
 			return errLogBroken
 		}
-		if caughtUp, err = s.shipBatch(ctx, true); err != nil {
+		if caughtUp, err = s.shipBatch(ctx, storeAll); err != nil {
 			return err
 		}
 	}
@@ -169,9 +169,10 @@ func (s *shipper) runLogChecks(ctx context.Context) error {
 func (s *shipper) checkRecentSegments(ctx context.Context) (count int, err error) {
 	var recent segmentList
 	err = s.inTurn(ctx, func() error {
-		if s.restorable {
+		if s.restorable && !s.quiet.checked { // another check could wake the disk
 			recent = slices.Clone(s.segments)
 		}
+		s.quiet.checked = s.quiet.isOpen()
 		return nil
 	})
 	if err != nil {

@@ -48,6 +48,8 @@ type segment struct {
 	Cluster   string        `cbor:"8,keyasint"`
 
 	HandedOver bool `cbor:"9,keyasint,omitempty"` // as in a [Manifest], when the entries were read
+	// QuietUntil is not 0 if the follower writes no further segment before this date, unless something changes or it stops.
+	QuietUntil int64 `cbor:"10,keyasint,omitempty"`
 }
 
 func (s *segment) end() feed.Position { return s.Entries[len(s.Entries)-1].Position() }

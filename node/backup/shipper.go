@@ -44,11 +44,12 @@ type shipper struct {
 	turn       chan struct{} // has an element during a round; protects the fields below
 	tail       feed.Position
 	segments   segmentList // since the last snapshot was taken
-	written    time.Time
-	restorable bool       // a snapshot leads to tail
-	problem    string     // for the next report
-	spared     *inventory // see startSparing
+	written    time.Time   // of the last segment, or of the last proof of silence
+	restorable bool        // a snapshot leads to tail
+	problem    string      // for the next report
+	spared     *inventory  // see startSparing
 	lastBlobs  []storage.CID
+	quiet      quietTail
 }
 
 // newShipper continues the target's newest log if the cluster confirms its end, and otherwise begins another.
@@ -95,7 +96,7 @@ func (tg *target) newShipper(ctx context.Context, o FollowOptions, c catalog) (*
 }
 
 func (s *shipper) readFeed(ctx context.Context) (feed.Batch, error) {
-	batch, err := s.o.Feed.Log(ctx, s.tail)
+	batch, err := s.o.Feed.Log(ctx, s.readPosition())
 	if err == nil && s.cluster != "" && batch.Cluster != s.cluster {
 		err = clusterChangedError(s.cluster, batch.Cluster)
 	}
@@ -151,7 +152,7 @@ func (s *shipper) inTurn(ctx context.Context, work func() error) error {
 func (s *shipper) report(ctx context.Context) error {
 	p := feed.Progress{Name: s.o.Name, Log: s.log, Index: s.tail.Index, Problem: s.problem}
 	if s.restorable {
-		p.Reaches = s.tail.Date
+		p.Reaches = s.readPosition().Date
 	}
 	switch err := s.o.Feed.Report(ctx, p); {
 	case err == nil:
@@ -164,36 +165,68 @@ func (s *shipper) report(ctx context.Context) error {
 	return nil
 }
 
-// shipBatch is one round. Unless it is forced, it leaves entries that change nothing for a later one.
-func (s *shipper) shipBatch(ctx context.Context, forced bool) (caughtUp bool, err error) {
-	if forced { // the report's own entry proves that nothing else has happened until now
+// urgency says what a round does with entries that change nothing.
+type urgency int
+
+const (
+	leaveUnchanging urgency = iota // for a later round
+	proveSilence                   // the cluster learns that the backup is current; see [quietTail]
+	storeAll
+)
+
+// shipBatch is one round.
+func (s *shipper) shipBatch(ctx context.Context, u urgency) (caughtUp bool, err error) {
+	if u != leaveUnchanging { // the report's own entry proves that nothing else has happened until now
 		if err := s.report(ctx); err != nil {
 			return false, err
 		}
 	}
 	batch, err := s.readFeed(ctx)
-	caughtUp = batch.StateHash != nil
-	switch {
-	case err != nil:
+	if err != nil {
 		return false, err
-	case batch.Break != "":
+	}
+	if batch.Break != "" {
 		return false, errLogBroken
-	case len(batch.Entries) == 0, caughtUp && !batch.Changes && !forced:
+	}
+
+	caughtUp = batch.StateHash != nil
+	isSilent := caughtUp && !batch.Changes
+	if isSilent && u != storeAll && s.quiet.isOpen() {
+		return true, s.holdEntries(ctx, batch.Entries, u)
+	}
+	if err := s.endQuietTail(ctx); err != nil {
+		return false, err
+	}
+	if len(batch.Entries) == 0 || isSilent && u == leaveUnchanging {
 		return true, nil
 	}
-	if err := s.checkTailExists(ctx); err != nil {
+
+	last := segment{HandedOver: batch.HandedTo != "", StateHash: batch.StateHash}
+	if isSilent && u == proveSilence && s.restorable {
+		last.QuietUntil = s.nextSnapshotDate(batch.Entries)
+	}
+	if err := s.storeEntries(ctx, batch.Entries, last); err != nil {
 		return false, err
 	}
-	for rest := batch.Entries; len(rest) > 0; {
-		next := segment{Cluster: s.cluster, After: s.tail, HandedOver: batch.HandedTo != ""}
-		if next.Entries, rest = cutAtJump(s.tail.Date, rest); len(rest) == 0 {
-			next.StateHash = batch.StateHash
+	return caughtUp && last.QuietUntil == 0, s.report(ctx) // a quiet tail needs an entry with which to end
+}
+
+// storeEntries stores entries in one segment, or in several if the clocks jump. `last` has the fields of the final one.
+func (s *shipper) storeEntries(ctx context.Context, entries []feed.Entry, last segment) error {
+	if err := s.checkTailExists(ctx); err != nil {
+		return err
+	}
+	for rest := entries; len(rest) > 0; {
+		next := segment{Cluster: s.cluster, After: s.tail, HandedOver: last.HandedOver}
+		next.Entries, rest = cutAtJump(s.tail.Date, rest)
+		if len(rest) == 0 {
+			next.StateHash, next.QuietUntil = last.StateHash, last.QuietUntil
 		}
 		if err := s.store(ctx, next); err != nil {
-			return false, err
+			return err
 		}
 	}
-	return caughtUp, s.report(ctx)
+	return nil
 }
 
 // checkTailExists notices a target that was emptied or replaced.
@@ -248,6 +281,7 @@ func (s *shipper) store(ctx context.Context, next segment) error {
 	}
 	s.segments = append(s.segments, f)
 	s.tail, s.written = end, time.Now()
+	s.quiet = quietTail{until: next.QuietUntil}
 	if f.missing > 0 {
 		s.recordProblem(fmt.Sprintf("%d blobs that were written after %s were already erased or could not be read", f.missing, formatDate(f.from)))
 	}
@@ -343,7 +377,7 @@ func (s *shipper) attach(ctx context.Context, fsm *meta.FSM, m *Manifest) error 
 	s.checked.Store(true)
 	return s.inTurn(ctx, func() (err error) {
 		for caughtUp := false; !caughtUp && s.tail.Index <= m.Index; {
-			if caughtUp, err = s.shipBatch(ctx, true); err != nil {
+			if caughtUp, err = s.shipBatch(ctx, storeAll); err != nil {
 				return err
 			}
 		}

@@ -26,6 +26,8 @@ type Range struct {
 	To    time.Time `json:"to"`
 	First string    `json:"first_point"`
 	Last  string    `json:"last_point"`
+	// IdleSince is set if the end of the range rests only on the follower's announcement that it stores nothing while idle.
+	IdleSince time.Time `json:"idle_since,omitzero"`
 	// Problems describe the parts for which a restore may fail, or need AllowLost.
 	Problems []string `json:"problems,omitempty"`
 
@@ -51,7 +53,7 @@ func (p place) String() string { return fmt.Sprintf("%s@%d", p.base.Name, p.inde
 
 func toTime(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
-// ReadTimeline returns the timeline of the target at an address. It reads only manifests and the names of files.
+// ReadTimeline returns the timeline of the target at an address. It reads only manifests, the names of files, and the last segment.
 func ReadTimeline(ctx context.Context, address string, access Access) (*Timeline, error) {
 	tg, err := openTarget(address, access, nil)
 	if err != nil {
@@ -67,7 +69,9 @@ func (tg *target) readTimeline(ctx context.Context) (*Timeline, error) {
 		return nil, err
 	}
 	all, err := tg.listLogs(ctx)
-	return newTimeline(c, all), err
+	t := newTimeline(c, all)
+	tg.addQuietTail(ctx, t)
+	return t, err
 }
 
 func newTimeline(c catalog, all logs) *Timeline {
