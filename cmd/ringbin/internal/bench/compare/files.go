@@ -21,10 +21,39 @@ const (
 	smallFolders       = 30
 )
 
+// The files of the jobs with simulated disks, which would take too long with all small files.
+const (
+	fewDir, photosDir       = "few", "photos"
+	videoDir, otherVideoDir = "video", "other-video"
+	fewFiles, photoFiles    = 500, 200
+	photoBytes, videoBytes  = 200_000, 80 << 20
+)
+
+// fileSizes returns the sizes of the files in one of the directories.
+func fileSizes(s sizes, dir string) (all []int64) {
+	growing := func(count int) []int64 {
+		for i := range count {
+			all = append(all, int64(smallMin+i*(smallMax-smallMin)/count))
+		}
+		return all
+	}
+	switch dir {
+	case smallDir:
+		return growing(s.SmallFiles)
+	case fewDir:
+		return growing(fewFiles)
+	case photosDir:
+		return slices.Repeat([]int64{photoBytes}, photoFiles)
+	case largeDir:
+		return []int64{s.LargeBytes}
+	}
+	return []int64{videoBytes}
+}
+
 // files are the local files of the rclone jobs.
 type files struct {
 	dir   string
-	bytes map[string]float64 // in smallDir and in largeDir
+	bytes map[string]float64 // by directory
 }
 
 func (f *files) downloads() string { return filepath.Join(f.dir, "downloads") }
@@ -46,15 +75,16 @@ func (f *files) create(s sizes, jobs []job) error {
 		_, err = io.CopyN(file, random, size)
 		return errors.Join(err, file.Close())
 	}
-	has := func(name string) bool { return slices.ContainsFunc(jobs, func(j job) bool { return j.name == name }) }
-	for i := 0; has(jobUploadSmall) && i < s.SmallFiles; i++ {
-		name := filepath.Join(strconv.Itoa(i%smallFolders), strconv.Itoa(i))
-		if err := write(smallDir, name, int64(smallMin+i*(smallMax-smallMin)/s.SmallFiles)); err != nil {
-			return err
+
+	for _, j := range jobs {
+		if j.uploads == "" || f.bytes[j.uploads] > 0 {
+			continue
 		}
-	}
-	if has(jobUploadLarge) {
-		return write(largeDir, "file", s.LargeBytes)
+		for i, size := range fileSizes(s, j.uploads) {
+			if err := write(j.uploads, filepath.Join(strconv.Itoa(i%smallFolders), strconv.Itoa(i)), size); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

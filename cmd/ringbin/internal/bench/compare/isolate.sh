@@ -4,7 +4,10 @@
 #
 # "quickack" turns off delayed ACKs, for all servers and clients alike. Garage leaves Nagle's algorithm on, so the second
 # write of a message would wait 40 ms for the ACK of the first.
-exec unshare --map-root-user --net --pid --fork --kill-child --mount-proc sh -ec '
+#
+# Root needs no user namespace, in which it could not mount the simulated disks.
+[ "$(id -u)" = 0 ] && user= || user=--map-root-user
+exec unshare $user --net --pid --fork --kill-child --mount-proc sh -ec '
 	PATH=$PATH:/usr/sbin:/sbin
 	ip link set lo up
 	ip route replace local 127.0.0.1 dev lo table local quickack 1

@@ -28,13 +28,25 @@ type job struct {
 	name, group, title string
 	needs              string // the job that uploads what this one reads
 	onlyRingbin        bool
+	uploads            string // the directory of local files that it needs
+	// prepare, if not nil, is called first. It is not timed.
+	prepare func(*trial) error
 	// run does the work, and adds what only it knows to the measurement.
 	run func(context.Context, *trial, *measurement) error
 	// verify, if not nil, checks the outcome. It is not timed.
 	verify func(context.Context, *trial) error
 }
 
-func (j job) runsOn(s system) bool { return !j.onlyRingbin || s.isRingbin() }
+func (j job) runsOn(s system) bool {
+	isMinIO := s.name == minIO || s.name == minIO3
+	switch j.group {
+	case groupSlowDisk:
+		return s.isRingbin() || s.name == minIO
+	case groupSlowMember:
+		return s.replicas > 1 && (s.isRingbin() || isMinIO)
+	}
+	return s.isRingbin() || !j.onlyRingbin && s.name != minIO3
+}
 
 // allJobs returns the jobs in the order in which they run.
 func allJobs(s sizes) []job {
@@ -50,12 +62,13 @@ func allJobs(s sizes) []job {
 			downloadJob("download-large", "Download "+large, largeDir, jobUploadLarge),
 		},
 		requestJobs("s3", 1<<10, 1), requestJobs("s3", 1<<10, 64), requestJobs("hashbin", 1<<10, 64),
-		requestJobs("s3", 1<<20, 8), requestJobs("hashbin", 1<<20, 8),
+		requestJobs("s3", 200<<10, 8), requestJobs("s3", 1<<20, 8), requestJobs("hashbin", 1<<20, 8),
+		slowDiskJobs(), slowMemberJobs(),
 	)
 }
 
 func jobNames() []string {
-	names := []string{groupRclone, groupRequests}
+	names := []string{groupRclone, groupRequests, groupSlowDisk, groupSlowMember}
 	for _, j := range allJobs(sizes{}) {
 		names = append(names, j.name)
 	}
@@ -99,7 +112,7 @@ func requestJobs(api string, size int64, clients int) []job {
 }
 
 func uploadJob(name, title, dir string) job {
-	return job{name: name, group: groupRclone, title: title, run: func(ctx context.Context, t *trial, m *measurement) error {
+	return job{name: name, group: groupRclone, title: title, uploads: dir, run: func(ctx context.Context, t *trial, m *measurement) error {
 		m.UploadedBytes = t.files.bytes[dir]
 		_, err := t.rclone(ctx, "copy", filepath.Join(t.files.dir, dir), t.remote(dir))
 		return err

@@ -78,8 +78,8 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
 	case o.runs < 1 || o.sizes.SmallFiles < 1 || o.sizes.LargeBytes < 1 || o.sizes.Duration <= 0 || o.idle <= 0:
 		return nil, errors.New("-runs, -files, -large, -duration and -idle must be greater than 0")
-	case o.page != "" && o.jobs != nil:
-		return nil, errors.New("-page needs all jobs; remove -jobs")
+	case o.page != "" && slices.ContainsFunc(o.jobs, func(name string) bool { return !isSimulated(name) }):
+		return nil, errors.New("-page needs all jobs, or only " + groupSlowDisk + " and " + groupSlowMember + "; remove the others from -jobs")
 	}
 	if err := errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames())); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (o *options) checkJobs() error {
 	jobs := selectJobs(o)
 	for _, j := range jobs {
 		if slices.Contains(o.jobs, j.name) && !o.mayMeasure(j.runsOn) {
-			return fmt.Errorf("-jobs: %s runs only on ringbin; add ringbin-1 or ringbin-3 to -systems", j.name)
+			return fmt.Errorf("-jobs: %s runs only on ringbin, and with simulated disks also on MinIO; add ringbin-3 to -systems", j.name)
 		}
 	}
 	for _, name := range o.systems {
@@ -160,7 +160,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err := writePage(o.page, r); err != nil {
 		return err
 	}
-	if omitted := r.omittedSystems(); omitted != nil {
+	if omitted := r.omittedSystems(); omitted != nil && len(r.onRealDisks().Systems) > 0 {
 		_, _ = fmt.Fprintf(stderr, "Note: the tables and the chart of %s now omit %s, but its text may still discuss them. Measure all systems before you commit the page.\n",
 			o.page, strings.Join(omitted, ", "))
 	}

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/ringbin/internal/bench/slowdisk"
 )
 
 // Servers are quiet when they use less than quietCPUs during quietWindow. Some never are, so the wait is limited.
@@ -30,7 +32,10 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 	if err := checkOutputs(o); err != nil {
 		return nil, err
 	}
-	jobs := selectJobs(o)
+	jobs, err := withoutImpossibleJobs(o, selectJobs(o), progress)
+	if err != nil {
+		return nil, err
+	}
 	r, err := describeSetup(ctx, o, systems, jobs)
 	if err != nil {
 		return nil, err
@@ -45,8 +50,8 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 	}
 	for run := range o.runs {
 		for _, i := range order(len(systems), run) {
-			t := &trial{o: o, system: systems[i], run: run + 1, files: local, progress: progress}
-			measured, err := t.measure(ctx, jobs)
+			t := trial{o: o, system: systems[i], run: run + 1, files: local, progress: progress}
+			measured, err := t.measureOnAllHardware(ctx, jobs)
 			if err != nil {
 				return nil, fmt.Errorf("%s, run %d: %w", t.system.name, t.run, err)
 			}
@@ -111,7 +116,7 @@ func describeSetup(ctx context.Context, o *options, systems []system, jobs []job
 	if r.Machine.Machine, err = bench.MeasureMachine(o.dir); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(jobs, func(j job) bool { return j.group == groupRclone }) {
+	if slices.ContainsFunc(jobs, func(j job) bool { return j.uploads != "" }) {
 		if r.Rclone, err = version(ctx, "rclone", "version"); err != nil {
 			return nil, fmt.Errorf("install rclone, or use make bench, which does not need it: %w", err)
 		}
@@ -133,17 +138,42 @@ type trial struct {
 	run      int
 	files    *files
 	progress io.Writer
+	hardware string // see [job.hardware]
 
+	disks     disks
+	device    slowdisk.Counts // after the previous job
 	servers   *bench.Servers
 	target    bench.Options
 	generator *bench.Generator
 	last      bench.Usage // after the previous job
 }
 
+// measureOnAllHardware runs a copy of the trial for each kind of disk that the jobs need.
+func (t *trial) measureOnAllHardware(ctx context.Context, jobs []job) (runResults, error) {
+	all := runResults{}
+	for _, hardware := range []string{"", groupSlowDisk, groupSlowMember} {
+		own := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.hardware() != hardware || !j.runsOn(t.system) })
+		if len(own) == 0 {
+			continue
+		}
+		one := *t
+		one.hardware = hardware
+		measured, err := one.measure(ctx, own)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, measured)
+	}
+	return all, nil
+}
+
 func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 	measured := runResults{}
 	return measured, bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
-		defer func() { err = errors.Join(err, s.Kill()) }()
+		defer func() {
+			t.disks.speedUp()
+			err = errors.Join(err, s.Kill(), t.disks.close())
+		}()
 		t.servers, t.target = s, bench.DefaultOptions()
 		t.target.Program, t.target.Nodes, t.target.NodeArgs = t.system.program, t.system.replicas, t.system.nodeArgs
 		t.generator = bench.NewGenerator(&t.target)
@@ -169,6 +199,9 @@ func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 // start starts the servers and creates the bucket. A few uploads of a size that no job reads absorb the work that servers
 // do only once, such as creating SeaweedFS's volumes.
 func (t *trial) start(ctx context.Context) (err error) {
+	if err := t.mountDisks(ctx); err != nil {
+		return err
+	}
 	if err := t.system.start(ctx, t.servers, &t.target); err != nil {
 		return err
 	}
@@ -187,10 +220,17 @@ func (t *trial) start(ctx context.Context) (err error) {
 		return err
 	}
 	t.target.Duration = t.o.sizes.Duration
-	return t.settle(ctx)
+	err = t.settle(ctx)
+	t.disks.slowDown(t.hardware)
+	return err
 }
 
 func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error) {
+	if j.prepare != nil {
+		if err := j.prepare(t); err != nil {
+			return m, err
+		}
+	}
 	stopProfiles := func() error { return nil }
 	if t.o.profiles != "" {
 		stem := filepath.Join(t.o.profiles, fmt.Sprintf("%s-%s-run%d", t.system.name, j.name, t.run))
@@ -198,7 +238,7 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 			return m, err
 		}
 	}
-	pids, before := t.servers.PIDs(), t.last
+	pids, before, deviceBefore := t.servers.PIDs(), t.last, t.device
 	began, cpuBefore := time.Now(), bench.CPUSeconds(pids)
 	err = j.run(ctx, t, &m)
 	m.Seconds = time.Since(began).Seconds()
@@ -211,7 +251,8 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 	}
 	m.CPUSeconds, m.CPUAfterSeconds = cpuAfter-cpuBefore, bench.CPUSeconds(pids)-cpuAfter
 	m.MemoryBytes, m.PeakMemoryBytes = t.last.Resident, t.last.Peak
-	m.WrittenBytes, m.DiskBytes = t.last.Written-before.Written, t.last.Disk-before.Disk
+	m.DiskBytes = t.last.Disk - before.Disk
+	m.WrittenBytes, m.Flushes = float64(t.device.Written-deviceBefore.Written), float64(t.device.Flushes-deviceBefore.Flushes)
 	return m, err
 }
 
@@ -226,6 +267,11 @@ func (t *trial) settle(ctx context.Context) error {
 		if bench.CPUSeconds(pids)-before < quietCPUs*quietWindow.Seconds() {
 			break
 		}
+	}
+	if t.hardware != "" {
+		var err error
+		t.device, err = t.countDeviceWork()
+		return err
 	}
 	err := bench.SyncDisk(t.servers.Dir)
 	t.last = bench.ReadUsage(pids, t.servers.Dir)

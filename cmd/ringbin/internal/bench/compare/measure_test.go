@@ -104,7 +104,7 @@ func TestErrorOfSilentCommand(t *testing.T) {
 
 func TestChangedDownloadsAreNoticed(t *testing.T) {
 	t.Parallel()
-	o := &options{sizes: sizes{SmallFiles: 40, LargeBytes: 100}}
+	o := &options{sizes: sizes{SmallFiles: 40, LargeBytes: 100}, jobs: []string{groupRclone}}
 	for name, change := range map[string]func(file string) error{
 		"":        func(string) error { return nil },
 		"missing": os.Remove,
@@ -146,7 +146,7 @@ func TestTrialMeasuresJobs(t *testing.T) {
 	tr.o.profiles = t.TempDir()
 	write := job{name: "write", run: func(_ context.Context, tr *trial, _ *measurement) error {
 		data := &files{dir: tr.servers.Dir}
-		return data.create(sizes{LargeBytes: mib}, []job{{name: jobUploadLarge}})
+		return data.create(sizes{LargeBytes: mib}, []job{{uploads: largeDir}})
 	}}
 	got, err := tr.measure(t.Context(), []job{write, requestJobs("s3", 1024, 1)[0], requestJobs("hashbin", 1024, 1)[0]})
 	if err != nil {

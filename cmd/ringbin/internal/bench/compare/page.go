@@ -24,7 +24,7 @@ func checkPage(file string) error {
 	}
 	page := string(text)
 	// In the order of the page, a part without an end swallows the next one, which is then missed.
-	for _, part := range []string{"setup", "jobs", "requests", "resources"} {
+	for _, part := range []string{"setup", "jobs", "requests", "resources", groupSlowDisk, groupSlowMember} {
 		if page, err = replacePart(page, part, ""); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
@@ -36,7 +36,7 @@ func checkPage(file string) error {
 func (r *results) omittedSystems() []string {
 	var names []string
 	for _, s := range allSystems(&options{}) {
-		if !s.isBaseline() && !slices.ContainsFunc(r.Systems, func(have systemResults) bool { return have.Name == s.name }) {
+		if !s.isBaseline() && s.name != minIO3 && !slices.ContainsFunc(r.Systems, func(have systemResults) bool { return have.Name == s.name }) {
 			names = append(names, s.name)
 		}
 	}
@@ -48,7 +48,8 @@ func (r *results) omittedSystems() []string {
 func writePage(file string, all *results) error {
 	r := *all
 	r.Systems = slices.DeleteFunc(slices.Clone(r.Systems), func(s systemResults) bool { return systemNamed(s.Name).isBaseline() })
-	if err := r.checkComplete(); err != nil {
+	parts, err := r.pageParts()
+	if err != nil {
 		return err
 	}
 	text, err := os.ReadFile(file)
@@ -56,17 +57,10 @@ func writePage(file string, all *results) error {
 		return err
 	}
 	page := string(text)
-	for part, tables := range map[string][]table{"jobs": {r.secondsTable()}, "requests": r.requestTables(), "resources": {r.resourceTable()}} {
-		var body strings.Builder
-		for _, t := range tables {
-			body.WriteString("\n" + t.markdown())
-		}
-		if page, err = replacePart(page, part, body.String()); err != nil {
+	for part, body := range parts {
+		if page, err = replacePart(page, part, body); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
-	}
-	if page, err = replacePart(page, "setup", "\n"+r.describe()); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
 	}
 	chart, err := drawChart(page)
 	if err != nil {
@@ -75,11 +69,41 @@ func writePage(file string, all *results) error {
 	return errors.Join(os.WriteFile(file, []byte(page), 0o644), os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), []byte(chart), 0o644))
 }
 
-// checkComplete fails unless every system has a result for each of its jobs.
-func (r *results) checkComplete() error {
+// pageParts returns the parts of the page for each kind of hardware that was measured. The others stay as they are.
+func (r *results) pageParts() (map[string]string, error) {
+	parts := map[string]string{}
+	for _, hardware := range []string{"", groupSlowDisk, groupSlowMember} {
+		some := r.only(func(j job) bool { return j.hardware() == hardware })
+		if err := some.checkComplete(hardware); err != nil {
+			return nil, err
+		}
+		switch {
+		case len(some.Systems) == 0:
+		case hardware == "":
+			parts["setup"] = "\n" + some.describe()
+			parts["jobs"] = formatTables(some.secondsTable())
+			parts["requests"] = formatTables(some.requestTables()...)
+			parts["resources"] = formatTables(some.resourceTable())
+		default:
+			parts[hardware] = formatTables(some.simulatedTables(hardware)...)
+		}
+	}
+	return parts, nil
+}
+
+func formatTables(tables ...table) string {
+	var body strings.Builder
+	for _, t := range tables {
+		body.WriteString("\n" + t.markdown())
+	}
+	return body.String()
+}
+
+// checkComplete fails unless every system has a result for each of its jobs on some hardware.
+func (r *results) checkComplete(hardware string) error {
 	for _, s := range r.Systems {
 		for _, j := range allJobs(r.Sizes) {
-			if j.runsOn(systemNamed(s.Name)) && s.values(j.name, timeOf) == nil {
+			if j.hardware() == hardware && j.runsOn(systemNamed(s.Name)) && s.values(j.name, timeOf) == nil {
 				return fmt.Errorf("-page needs all jobs, but the results of %s lack %s", s.Name, j.name)
 			}
 		}

@@ -31,8 +31,9 @@ func randomHex(bytes int) string {
 	return hex.EncodeToString(b)
 }
 
+// startMinIO starts one server, or a cluster with one drive for each.
 func startMinIO(ctx context.Context, s *bench.Servers, o *bench.Options) error {
-	addrs, err := bench.FreeAddresses(ctx, 1)
+	addrs, err := bench.FreeAddresses(ctx, o.Nodes)
 	if err != nil {
 		return err
 	}
@@ -41,8 +42,19 @@ func startMinIO(ctx context.Context, s *bench.Servers, o *bench.Options) error {
 		"MINIO_ROOT_USER=" + o.S3.AccessKey, "MINIO_ROOT_PASSWORD=" + o.S3.Secret,
 		"MINIO_UPDATE=off", "MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off",
 	}
-	if err := s.Start(ctx, "minio", env, o.Program, "server", "--address", addrs[0], filepath.Join(s.Dir, "data")); err != nil {
-		return err
+
+	drives := []string{nodeDir(s, 0)}
+	if o.Nodes > 1 {
+		drives = nil
+		for i, url := range o.S3.URLs {
+			drives = append(drives, url+nodeDir(s, i))
+		}
+	}
+	for i, addr := range addrs {
+		args := append([]string{o.Program, "server", "--address", addr}, drives...)
+		if err := s.Start(ctx, "minio "+strconv.Itoa(i+1), env, args...); err != nil {
+			return err
+		}
 	}
 	return s.WaitFor(ctx, "MinIO", bench.Responds(o.S3.URLs[0]+"/minio/health/cluster"))
 }

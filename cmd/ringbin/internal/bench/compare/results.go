@@ -50,7 +50,8 @@ type measurement struct {
 	CPUAfterSeconds float64    `json:"cpu_after_seconds"` // after the job, until the servers were quiet
 	MemoryBytes     float64    `json:"memory_bytes"`      // resident at that time
 	PeakMemoryBytes float64    `json:"peak_memory_bytes"` // since the servers started
-	WrittenBytes    float64    `json:"written_bytes"`
+	WrittenBytes    float64    `json:"written_bytes"`     // at the simulated disks, like Flushes
+	Flushes         float64    `json:"flushes,omitempty"`
 	DiskBytes       float64    `json:"disk_bytes"` // growth of the space that their files occupy
 	UploadedBytes   float64    `json:"uploaded_bytes,omitempty"`
 	Requests        *bench.Row `json:"requests,omitempty"`

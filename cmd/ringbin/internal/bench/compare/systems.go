@@ -20,7 +20,7 @@ import (
 const (
 	ringbin1, ringbin3   = "ringbin-1", "ringbin-3"
 	baseline1, baseline3 = "baseline-1", "baseline-3"
-	minIO                = "minio"
+	minIO, minIO3        = "minio", "minio-3"
 	seaweedFS            = "seaweedfs"
 	garage               = "garage"
 )
@@ -44,6 +44,7 @@ func allSystems(o *options) []system {
 		{minIO, "MinIO", 1, "minio", nil, "--version", startMinIO},
 		{baseline3, "baseline", 3, o.baseline, nil, "version", bench.StartCluster},
 		{ringbin3, "ringbin", 3, o.ringbin, o.nodeArgs, "version", bench.StartCluster},
+		{minIO3, "MinIO", 3, "minio", nil, "--version", startMinIO},
 		{seaweedFS, "SeaweedFS", 3, "weed", nil, "version", startSeaweedFS},
 		{garage, "Garage", 3, "garage", nil, "--version", startGarage},
 	}

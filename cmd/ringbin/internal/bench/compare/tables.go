@@ -91,11 +91,8 @@ func (r *results) resourceTable() table {
 	}))
 	add("Idle CPU (ms per second)", jobIdle, func(m measurement) float64 { return 1000 * m.CPUSeconds / m.Seconds })
 	occupied := func(m measurement) float64 { return m.DiskBytes / m.UploadedBytes }
-	written := func(m measurement) float64 { return m.WrittenBytes / m.UploadedBytes }
 	add("Bytes on disk per byte stored, small files", jobUploadSmall, occupied)
 	add("Bytes on disk per byte stored, large file", jobUploadLarge, occupied)
-	add("Bytes written per byte stored, small files", jobUploadSmall, written)
-	add("Bytes written per byte stored, large file", jobUploadLarge, written)
 	return t
 }
 
@@ -108,7 +105,7 @@ func (r *results) ratioTable(heading string, cost func(measurement) float64) tab
 		}
 		return systemResults{}
 	}
-	pairs := slices.DeleteFunc([][2]string{{ringbin1, minIO}, {ringbin3, seaweedFS}, {ringbin1, baseline1}, {ringbin3, baseline3}},
+	pairs := slices.DeleteFunc([][2]string{{ringbin1, minIO}, {ringbin3, minIO3}, {ringbin3, seaweedFS}, {ringbin1, baseline1}, {ringbin3, baseline3}},
 		func(p [2]string) bool { return named(p[0]).Runs == nil || named(p[1]).Runs == nil })
 	t := table{{heading}}
 	for _, p := range pairs {
@@ -122,7 +119,7 @@ func (r *results) ratioTable(heading string, cost func(measurement) float64) tab
 		for i, p := range pairs {
 			cells[i] = formatRatios(named(p[0]).values(j.name, cost), named(p[1]).values(j.name, cost))
 		}
-		t.add(j.title, cells)
+		t.add(strings.TrimPrefix(j.hardware()+": "+j.title, ": "), cells)
 	}
 	return t
 }
@@ -130,10 +127,13 @@ func (r *results) ratioTable(heading string, cost func(measurement) float64) tab
 // printResults prints all tables that have rows.
 func printResults(w io.Writer, r *results) {
 	_, _ = fmt.Fprint(w, "\n", r.describe())
+	plain := r.onRealDisks()
 	for _, t := range slices.Concat(
-		[]table{r.secondsTable(), r.jobTable("Server CPU seconds", groupRclone, withSpread(cpuOf))},
-		r.requestTables(),
-		[]table{r.resourceTable(), r.ratioTable("Ratio of times (range)", timeOf), r.ratioTable("Ratio of server CPU (range)", cpuOf)},
+		[]table{plain.secondsTable(), plain.jobTable("Server CPU seconds", groupRclone, withSpread(cpuOf))},
+		plain.requestTables(),
+		[]table{plain.resourceTable()},
+		r.simulatedTables(groupSlowDisk), r.simulatedTables(groupSlowMember),
+		[]table{r.ratioTable("Ratio of times (range)", timeOf), r.ratioTable("Ratio of server CPU (range)", cpuOf)},
 	) {
 		if len(t) == 1 {
 			continue

@@ -83,6 +83,8 @@ func TestPageHasMediansWithoutBaseline(t *testing.T) {
 		"| S3 download, 1 MiB × 8 | 1.00 | 2.00 |",
 		"| Peak memory (MiB) | 90.0 | 90.0 |",
 		"| Bytes on disk per byte stored, large file | 3.00 | 3.00 |",
+		"| Seconds with slow flushes | ringbin, 1 node | MinIO, 1 node |",
+		"| Bytes written per byte stored, 200 KB | 7.00 | 7.00 |",
 		"## Fault injection",
 	)
 }
