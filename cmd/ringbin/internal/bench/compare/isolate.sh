@@ -10,5 +10,6 @@
 exec unshare $user --net --pid --fork --kill-child --mount-proc sh -ec '
 	PATH=$PATH:/usr/sbin:/sbin
 	ip link set lo up
-	ip route replace local 127.0.0.1 dev lo table local quickack 1
+	ip address add 192.0.2.1 dev lo
+	for host in 127.0.0.1 192.0.2.1; do ip route replace local $host dev lo table local quickack 1; done
 	exec "$@"' sh "$@"

@@ -31,11 +31,17 @@ func randomHex(bytes int) string {
 	return hex.EncodeToString(b)
 }
 
+// isolatedHost is a second address of the loopback device in isolate.sh. In a container, MinIO refuses peers at 127.0.0.1.
+const isolatedHost = "192.0.2.1"
+
 // startMinIO starts one server, or a cluster with one drive for each.
 func startMinIO(ctx context.Context, s *bench.Servers, o *bench.Options) error {
 	addrs, err := bench.FreeAddresses(ctx, o.Nodes)
 	if err != nil {
 		return err
+	}
+	for i := 0; o.Nodes > 1 && i < len(addrs); i++ {
+		addrs[i] = strings.Replace(addrs[i], "127.0.0.1", isolatedHost, 1)
 	}
 	o.S3 = newS3(addrs...)
 	env := []string{

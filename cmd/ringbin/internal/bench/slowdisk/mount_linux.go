@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -86,7 +88,8 @@ func run(ctx context.Context, program string, args ...string) error {
 func serve(dir string, dev *device) (*fuse.Server, error) {
 	root := &fs.Inode{}
 	return fs.Mount(dir, root, &fs.Options{
-		MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20},
+		// The server would log its own unmounting as an error.
+		MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20, Logger: log.New(io.Discard, "", 0)},
 		OnAdd: func(ctx context.Context) {
 			root.AddChild(deviceName, root.NewPersistentInode(ctx, dev, fs.StableAttr{Mode: syscall.S_IFREG}), false)
 		},
