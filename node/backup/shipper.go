@@ -165,7 +165,7 @@ func (s *shipper) report(ctx context.Context) error {
 	return nil
 }
 
-// urgency says what a round does with entries that change nothing.
+// urgency decides what a round does with entries that change nothing.
 type urgency int
 
 const (

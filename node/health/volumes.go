@@ -31,7 +31,7 @@ func (v Volume) String() string {
 	return v.Node + map[VolumeKind]string{VolumeDataDir: " (data directory)", VolumeDrives: " (drives)"}[v.Kind]
 }
 
-// lackOfSpace says which volumes of a member a reason is about.
+// lackOfSpace marks the volumes of a member that a reason is about.
 type lackOfSpace struct{ dataDir, drives bool }
 
 // spaceChecks have the reasons about space. floor is the minimum free space of the member's data directory.
