@@ -91,7 +91,9 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	bar := o.progress()
 	var restoring *task // nil until the plan is confirmed
 	in.Restored = func(bytes int64) { restoring.addProgress(bytes, 0) }
-	in.Differs = func(name, how string) { warn(o.cmd, "%s was restored %s", sanitizeForTerminal(describePlace(q, name)), how) }
+	in.Differs = func(name, how string) {
+		warn(o.cmd, "%s was restored %s", sanitizeForTerminal(describePlace(q, name)), how)
+	}
 	in.Confirm = func(plan undo.Step) (bool, error) {
 		if o.dryRun || plan.Restored == 0 {
 			return false, nil

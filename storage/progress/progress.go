@@ -87,7 +87,7 @@ func WithIdleObserver(ctx context.Context, observe func(time.Duration)) context.
 	return context.WithValue(ctx, idleObserverKey{}, observe)
 }
 
-// ReportIdle says that the receiver of a transfer has just waited for its sender. A sender cannot see that, because
+// ReportIdle records that the receiver of a transfer has just waited for its sender. A sender cannot see that, because
 // socket buffers make a receiver that barely keeps up look like one that has nothing to do.
 func ReportIdle(ctx context.Context, waited time.Duration) {
 	if observe, ok := ctx.Value(idleObserverKey{}).(func(time.Duration)); ok {

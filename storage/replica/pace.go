@@ -12,7 +12,7 @@ import (
 
 // An upload feeds its owners in step, so it runs at the pace of the slowest. It drops that one if this would at least
 // double its speed: the owner has held up the upload for most of the time, while a quorum of the others were idle. Owners
-// that are equally slow are never idle, and a slow client makes nobody hold up the upload.
+// that are equally slow are never idle, and with a slow client no owner holds up the upload.
 
 // Limits of the time for which one owner may hold up an upload.
 const (

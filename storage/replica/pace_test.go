@@ -62,11 +62,11 @@ func (p pacedPeers) OpenBlob(ctx context.Context, from storage.NodeID, cid stora
 	}{pacedReader{r, p.links[from]}, r}, err
 }
 
-func transferTime(bytes int, rate int64) time.Duration {
+func transferTime(size int, rate int64) time.Duration {
 	if rate == 0 {
 		return 0
 	}
-	return time.Duration(bytes) * time.Second / time.Duration(rate)
+	return time.Duration(size) * time.Second / time.Duration(rate)
 }
 
 type pacedReader struct {
@@ -152,6 +152,7 @@ func TestReadLeavesASlowNode(t *testing.T) {
 func TestCodedReadLeavesASlowNode(t *testing.T) {
 	t.Parallel()
 	inCodedCluster(t, []int{0, 1, 2, 3, 4, 5}, func(t *testing.T, c *codedCluster) {
+		t.Helper()
 		c.r.o.Peers = pacedPeers{testCluster: c.testCluster, links: rates{"n2": storage.PieceBytes}}
 		for _, within := range []time.Duration{1100 * time.Millisecond, 0} { // the whole shard takes 2 s
 			began := time.Now()

@@ -450,19 +450,19 @@ func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) (receipt
 }
 
 // ownersOf returns the owners of some content in both rings.
-func (s *Service) ownersOf(cid storage.CID) (ids []storage.NodeID) {
+func (s *Service) ownersOf(cid storage.CID) (owners []storage.NodeID) {
 	cur, next := s.state.Applied.Ring()
 	for _, ring := range []*storage.Ring{cur, next} {
 		if ring == nil {
 			continue
 		}
 		for _, o := range ring.OwnersOf(cid) {
-			if !slices.Contains(ids, o.ID) {
-				ids = append(ids, o.ID)
+			if !slices.Contains(owners, o.ID) {
+				owners = append(owners, o.ID)
 			}
 		}
 	}
-	return ids
+	return owners
 }
 
 // ProtectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.

@@ -57,7 +57,7 @@ func Mount(ctx context.Context, at, work string) (*Disk, error) {
 	}
 	d.unmount = func() error { return errors.Join(syscall.Unmount(at, 0), stopServing()) }
 
-	if err := errors.Join(os.Remove(filepath.Join(at, "lost+found")), os.Chmod(at, 0o700)); err != nil { //nolint:gosec // a directory
+	if err := errors.Join(os.Remove(filepath.Join(at, "lost+found")), os.Chmod(at, 0o700)); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
