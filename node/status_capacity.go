@@ -7,6 +7,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // CapacityStatus is how much content fits into the cluster with all its replicas or shards. Sizes count each
@@ -58,8 +59,8 @@ func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor i
 // Figures for the estimate of a data directory's growth on a node with drives.
 const (
 	metadataBytesPerBlob = 1 << 10
-	// The content so far predicts the future once it has used this share of the data directory's room, 1/10.
-	sampleParts = 10
+	// The content so far predicts the future once the data directory keeps this much of it.
+	sampleBytes = 16 << 20
 )
 
 // roomForContent returns how many more bytes of blobs a member takes, and whether its data directory fills before its
@@ -75,16 +76,17 @@ func roomForContent(st peer.Status, movesMedium bool, floor int64) (room int64, 
 	}
 
 	dataRoom := st.FreeBytes - floor
-	if dataRoom <= 0 {
-		return 0, true
+	if dataRoom < blob.MediumBacklogBytes { // uploads pass through the data directory
+		return min(room, max(dataRoom, 0)), dataRoom < room
 	}
+
 	stays := st.SmallBytes + st.Blobs*metadataBytesPerBlob
 	if movesMedium && room >= st.MediumBytes {
 		stays -= st.MediumBytes
 		dataRoom += st.MediumBytes
 		room -= st.MediumBytes
 	}
-	if stays < (stays+dataRoom)/sampleParts {
+	if stays < sampleBytes {
 		return room, false
 	}
 

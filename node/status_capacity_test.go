@@ -19,6 +19,8 @@ func TestRoomForContent(t *testing.T) {
 	}{
 		"no drives":           {st: peer.Status{FreeBytes: 12 * gib}, want: 10 * gib},
 		"a few small blobs":   {st: peer.Status{Drives: drive, FreeBytes: 12 * gib, BlobBytes: 1000, SmallBytes: 1000}, want: 1000 * gib},
+		"the first photos":    {st: peer.Status{Drives: drive, FreeBytes: 3 * gib, BlobBytes: 80 << 20, SmallBytes: 80 << 20}, want: gib, dataDirFirst: true},
+		"no room for uploads": {st: peer.Status{Drives: drive, FreeBytes: floor + 1000}, movesMedium: true, want: 1000, dataDirFirst: true},
 		"a full data volume":  {st: peer.Status{Drives: drive, FreeBytes: gib}, dataDirFirst: true},
 		"a released ballast":  {st: peer.Status{Drives: drive, FreeBytes: 12 * gib, BallastOut: true}, dataDirFirst: true},
 		"a quarter is small":  {st: peer.Status{Drives: drive, FreeBytes: 12 * gib, BlobBytes: 20 * gib, SmallBytes: 5 * gib}, want: 40 * gib, dataDirFirst: true},

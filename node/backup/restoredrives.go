@@ -90,7 +90,11 @@ func (c *contentRestore) findLacking(ctx context.Context) (lacking lackingConten
 			c.report.Reused++
 			c.report.ReusedBytes += cid.Size()
 		case !notInBackup:
-			lacking.add(cid, c.store.BelongsOnDrive(cid))
+			onDrive := c.store.BelongsOnDrive(cid)
+			lacking.add(cid, onDrive)
+			if onDrive && !c.store.IsLarge(cid) {
+				lacking.mediumBytes += cid.Size()
+			}
 		}
 		return nil
 	})

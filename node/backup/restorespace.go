@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/internal/disk"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // Figures for the space that a restore needs in the data directory.
@@ -42,6 +43,7 @@ func (r *restore) memTableBytes() int64 {
 type lackingContent struct {
 	largeBlobs, largeBytes int64
 	smallBlobs, smallBytes int64
+	mediumBytes            int64         // the part of largeBytes that passes through the data directory
 	sample                 []storage.CID // a random choice of the small ones
 }
 
@@ -87,6 +89,7 @@ func (c *contentRestore) checkSpace(ctx context.Context, lacking lackingContent)
 	}
 	needed += (lacking.largeBlobs + lacking.smallBlobs) * bytesPerBlob
 	needed += logMemTables * c.memTable
+	needed += min(lacking.mediumBytes, blob.MediumBacklogBytes)
 	if len(c.o.Drives) == 0 {
 		needed += large
 	} else if err := c.requireDriveSpace(large); err != nil {

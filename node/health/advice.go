@@ -60,7 +60,7 @@ const adviceFreeSpace = adviceMoreSpace + " " + adviceDeletedContent
 
 const (
 	adviceMoreSpace      = "Free space on the volume, enlarge it, or add drives; more nodes help only once there are more nodes than replicas."
-	adviceDeletedContent = "Do not delete ringbin's files. " +
+	adviceDeletedContent = "A node keeps 5% of its data directory's volume free, and at least 2 GiB, unless you set --free-floor-bytes. Do not delete ringbin's files. " +
 		"Deleted content keeps its space for deletion_grace_seconds (24 hours by default). To erase it now, run \"ringbin settings set deletion_grace_seconds=60\", " +
 		"and restore the old value when the space is free. Earlier deletions and takedowns can then no longer be undone."
 )
@@ -331,7 +331,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeMemberSlow, severity: SeverityInfo,
 		meaning: "A member stores content much more slowly than the others. Uploads do not wait for it, so new content lacks its replica until repair has fetched that.",
-		do:      "Check that member's disks (smartctl, the kernel log) and its link, and what else is using them. If it is slow by design, watch that \"ringbin cluster status\" shows no lasting missing replicas. The reason clears 10 minutes after the last such upload.",
+		do:      "Check that member's disks (smartctl, the kernel log) and its link, and what else is using them. If it is slow by design, watch in \"ringbin cluster status\" that its number of blobs catches up afterwards. The reason clears 10 minutes after the last such upload.",
 	},
 	{
 		code: CodeClockJump, severity: SeverityInfo,

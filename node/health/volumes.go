@@ -47,9 +47,13 @@ var spaceChecks = map[string]func(st peer.Status, floor int64) lackOfSpace{
 	},
 	CodeBallast: func(st peer.Status, _ int64) lackOfSpace { return lackOfSpace{dataDir: st.BallastOut} },
 	CodeNoRoom: func(st peer.Status, floor int64) lackOfSpace {
-		return lackOfSpace{st.BallastOut || isDataDirLow(st, floor), drivesFull(st)}
+		return lackOfSpace{st.BallastOut || isDataDirLow(st, FloorAfterFull(floor)), drivesFull(st)}
 	},
 }
+
+// FloorAfterFull returns the free space from which a full disk counts as having room again. It is a tenth above the minimum,
+// because compactions make the free space go up and down.
+func FloorAfterFull(floor int64) int64 { return floor + floor/10 }
 
 func isDataDirLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor

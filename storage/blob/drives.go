@@ -54,7 +54,7 @@ func (s *Store) indexLacksFile(cid storage.CID, on drive.ID) bool {
 
 // AttachAndRefreshDrives looks at each path whose drive is out of service. It claims new drives, and takes back
 // those that have returned. It measures and stamps the others only if a blob was written since the
-// last call, so idle drives get no I/O. The index must be enabled.
+// last call, or if they are full, so idle drives get no I/O. The index must be enabled.
 func (s *Store) AttachAndRefreshDrives(ctx context.Context, m Membership) {
 	if !s.index.enabled.Load() {
 		return

@@ -19,6 +19,9 @@ const (
 	backlogOverrun   = 8           // beyond so many times the limit, blobs are left to a sweep
 )
 
+// MediumBacklogBytes is about how much room medium blobs take in the data directory on their way to the drives.
+const MediumBacklogBytes = 2 * mediumBacklogMax // the database keeps them for a while after their move
+
 // mediumQueue has the work of the [mediumMover].
 type mediumQueue struct {
 	wake     signal

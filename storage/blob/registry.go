@@ -179,7 +179,7 @@ func (r *driveRegistry) refreshDrives(m Membership) {
 	var wg sync.WaitGroup
 	for _, d := range r.activeDrivesMatching(isWritable) {
 		wg.Go(func() {
-			if written {
+			if written || d.AvailableBytes() < defaultLayout.smallMax { // nothing is written to a full drive, which may have grown
 				d.RefreshUsage()
 			}
 

@@ -121,7 +121,7 @@ func (mon *Monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 		st, known := statuses[m.ID]
 		floor := st.FloorOr(mon.store.FloorBytes())
 		if mon.noFreeSpace.Load() {
-			floor += floor / freeSpaceMarginParts
+			floor = health.FloorAfterFull(floor)
 		}
 		if cur.CountPartitions(m.ID) > 0 && (!known || health.HasSpaceForContent(st, floor)) {
 			able++
@@ -129,10 +129,6 @@ func (mon *Monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	}
 	mon.noFreeSpace.Store(able < cur.W)
 }
-
-// freeSpaceMarginParts sets the hysteresis for a full disk: it has room again once free space exceeds the required
-// minimum by 1/freeSpaceMarginParts. The margin is needed because compactions make the free space go up and down.
-const freeSpaceMarginParts = 10
 
 // updateOwnerAvailability records whether every partition has enough responding owners for downloads and for uploads.
 func (mon *Monitor) updateOwnerAvailability(statuses map[storage.NodeID]peer.Status) {
