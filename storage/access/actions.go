@@ -100,4 +100,32 @@ const (
 		GetPolicyStatus | GetExtension
 	Configure = PutBucketACL | PutLifecycle | PutCORS | PutVersioning | PutLock | PutBucketTags | PutEncryption | PutEvents | PutPublicBlock |
 		PutOwnership | PutPolicy | DeletePolicy | PutExtension
+
+	// preliminary is what a right to some names in a bucket can allow on the bucket itself.
+	preliminary = Locate | GetVersioning
+	// onNames is what a statement allows only on the objects that it names.
+	onNames = OnObjects | OverwriteNull
 )
+
+// WithImplied adds what comes with the actions that a bucket allows a client, for requests without and with a version id.
+// `named` is false if the bucket allows them to everybody: public access opens an object's content, but not its tags, its
+// ACL or its lock.
+func WithImplied(actions, versions Actions, named bool) (allActions, allVersions Actions) {
+	always := Enter | Locate
+	reading := GetAttributes | GetTagging
+	if named {
+		always |= GetVersioning
+		reading = Read
+	}
+	if named && (actions|versions)&GetObject != 0 {
+		always |= SeeTags
+	}
+
+	if actions&GetObject != 0 {
+		actions |= reading
+	}
+	if versions&GetObject != 0 {
+		versions |= reading
+	}
+	return actions | always, versions | always
+}

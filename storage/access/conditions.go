@@ -47,6 +47,9 @@ const (
 
 func (k Key) isFact() bool { return k == SourceAddress || k == SecureTransport || k == Referrer }
 
+// isAboutClient reports whether the key has the same value in all requests of a client.
+func (k Key) isAboutClient() bool { return k.isFact() || k == PrincipalAccount }
+
 // Condition is a test of one key. A key that the request lacks satisfies only negations, IfExists and Absent.
 type Condition struct {
 	Key      Key      `cbor:"1,keyasint"`
@@ -78,7 +81,7 @@ func (c *Condition) holds(p *Principal, q *Request, deny bool) bool {
 	case c.IfExists && value == "":
 		return true
 	}
-	matches := compares && slices.ContainsFunc(c.Values, func(pattern string) bool { return matchPattern(pattern, value) })
+	matches := compares && slices.ContainsFunc(c.Values, func(pattern string) bool { return q.matcher.matches(pattern, value) })
 	return matches != c.Negated
 }
 

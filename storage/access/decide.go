@@ -23,6 +23,8 @@ type Request struct {
 
 	Delimiter  string     // of a listing
 	Encryption Encryption // of an upload
+
+	matcher matcher // set only within a decision
 }
 
 // To returns the request for an action on a name in a bucket.
@@ -55,7 +57,7 @@ type Extent uint8
 const (
 	OneName    Extent = iota
 	Anywhere          // some name in some bucket. Only scopes have a say: it rules out a request early
-	SomeObject        // of the bucket. It asks whether a Deny protects any of them
+	SomeObject        // of the bucket, with Name as its prefix. It asks whether a Deny protects any of them
 )
 
 // LayerKind names a source of statements.

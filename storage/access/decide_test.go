@@ -150,7 +150,7 @@ func TestRefusedByPolicy(t *testing.T) {
 func TestRightMatches(t *testing.T) {
 	t.Parallel()
 	const outside = ListBuckets | PublishNew | PublishExisting | Lock | Backdate
-	const inBucket = outside | CreateBucket | Enter | Locate
+	const inBucket = outside | CreateBucket | Enter | Locate | GetVersioning
 	for name, row := range map[string]struct {
 		names             Names
 		text, within, key string

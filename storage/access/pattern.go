@@ -7,7 +7,7 @@ import (
 
 // A resource in a bucket policy may contain the wildcards * (any text) and ? (one character). Matching never
 // backtracks: each piece between two asterisks takes its leftmost match. A piece without ? is a substring search.
-// A piece with ? is tried at each position of the key, so the total length of such pieces has its own limit.
+// A piece with ? is looked up in the [positions] of the name, and the total length of such pieces has its own limit.
 
 // Escapes in a pattern. No object's key contains NUL.
 const (
@@ -54,70 +54,104 @@ func WildcardBytes(pattern string) int {
 }
 
 // matchPattern reports whether the whole name matches the pattern.
-func matchPattern(pattern, name string) bool {
+func matchPattern(pattern, name string) bool { return new(matcher).matches(pattern, name) }
+
+// matcher shares the work on a name between the patterns of a decision.
+type matcher struct {
+	indexed *positions // a list of the names that have met a piece with ?
+}
+
+// matches reports whether the whole name matches the pattern.
+func (m *matcher) matches(pattern, name string) bool {
 	piece, pattern, open := strings.Cut(pattern, "*")
-	name, ok := cutPatternPrefix(name, piece)
+	rest, ok := cutPatternPrefix(name, piece)
 	if !ok || !open {
-		return ok && name == ""
+		return ok && rest == ""
 	}
+
 	for {
-		if piece, pattern, open = strings.Cut(pattern, "*"); !open {
-			return matchPatternSuffix(name, piece)
+		piece, pattern, open = strings.Cut(strings.TrimLeft(pattern, "*"), "*")
+		if !open {
+			return matchPatternSuffix(rest, piece)
 		}
-		if name, ok = cutAfterFirstMatch(name, piece); !ok {
+
+		if strings.Contains(piece, "?") {
+			rest, ok = m.positionsIn(name).cutAfterFirstMatch(rest, piece)
+		} else {
+			rest, ok = cutAfterText(rest, piece)
+		}
+		if !ok {
 			return false
 		}
 	}
 }
 
-// cutPatternPrefix returns what follows piece in name, if name starts with it.
-func cutPatternPrefix(name, piece string) (rest string, ok bool) {
-	for i := 0; i < len(piece); i++ {
-		switch {
-		case name == "":
-			return "", false
-		case piece[i] == '?':
-			_, size := utf8.DecodeRuneInString(name)
-			name = name[size:]
-		case piece[i] == escape[0]:
-			if !isEscapeOf(piece[i:], name[0]) {
-				return "", false
-			}
-			i, name = i+1, name[1:]
-		case piece[i] == name[0]:
-			name = name[1:]
-		default:
-			return "", false
+func (m *matcher) positionsIn(name string) *positions {
+	for p := m.indexed; p != nil; p = p.next {
+		if p.name == name {
+			return p
 		}
 	}
-	return name, true
+	m.indexed = newPositions(name, m.indexed)
+	return m.indexed
+}
+
+// searches reports whether matching a pattern can take time for each byte of a name.
+func searches(pattern string) bool { return strings.Count(pattern, "*") > 1 }
+
+// mayMatchBelow reports whether a pattern matches any name that begins with the prefix.
+func mayMatchBelow(pattern, prefix string) bool {
+	head, _, open := strings.Cut(pattern, "*")
+	rest, left := cutCommonStart(prefix, head)
+	return rest == "" || left == "" && open
+}
+
+// cutPatternPrefix returns what follows piece in name, if name starts with it.
+func cutPatternPrefix(name, piece string) (rest string, ok bool) {
+	rest, left := cutCommonStart(name, piece)
+	return rest, left == ""
+}
+
+// cutCommonStart returns what is left of a name and of a piece where they first differ, or where one of them ends.
+func cutCommonStart(name, piece string) (rest, left string) {
+	for name != "" && piece != "" {
+		switch {
+		case piece[0] == '?':
+			_, size := utf8.DecodeRuneInString(name)
+			name, piece = name[size:], piece[1:]
+		case isEscapeOf(piece, name[0]):
+			name, piece = name[1:], piece[len(literalAsterisk):]
+		case piece[0] == name[0] && piece[0] != escape[0]:
+			name, piece = name[1:], piece[1:]
+		default:
+			return name, piece
+		}
+	}
+	return name, piece
 }
 
 func isEscapeOf(piece string, c byte) bool {
 	return c == '*' && strings.HasPrefix(piece, literalAsterisk) || c == '?' && strings.HasPrefix(piece, literalQuestion)
 }
 
-// cutAfterFirstMatch returns what follows the first occurrence of piece in name.
-func cutAfterFirstMatch(name, piece string) (rest string, ok bool) {
-	if !strings.Contains(piece, "?") {
-		if strings.Contains(piece, escape) {
-			piece = unquoter.Replace(piece)
-		}
-		_, rest, ok = strings.Cut(name, piece)
-		return rest, ok
+// cutAfterText returns what follows the first occurrence in name of a piece without wildcards.
+func cutAfterText(name, piece string) (rest string, ok bool) {
+	if strings.Contains(piece, escape) {
+		piece = unquoter.Replace(piece)
 	}
-	for i := range name {
-		if rest, ok = cutPatternPrefix(name[i:], piece); ok {
-			return rest, true
-		}
-	}
-	return "", false
+	_, rest, ok = strings.Cut(name, piece)
+	return rest, ok
+}
+
+// charactersIn returns the number of characters that a piece matches.
+func charactersIn(piece string) int {
+	return utf8.RuneCountInString(piece) - strings.Count(piece, escape)
 }
 
 // matchPatternSuffix reports whether name ends with piece.
 func matchPatternSuffix(name, piece string) bool {
 	start := len(name)
-	for range utf8.RuneCountInString(piece) - strings.Count(piece, escape) {
+	for range charactersIn(piece) {
 		_, size := utf8.DecodeLastRuneInString(name[:start])
 		start -= size
 	}

@@ -19,12 +19,35 @@ func TestPatternsMatchLikeRegexps(t *testing.T) {
 		return b.String()
 	}
 	for range 2000 {
-		pattern := draw("a", "é", "/", "*", "*", "?")
-		want := regexp.MustCompile("^" + strings.NewReplacer("*", ".*", "?", ".").Replace(pattern) + "$")
+		pattern := draw("a", "é", "/", "*", "*", "?") + draw("a", "*", "?", "?", literalAsterisk, literalQuestion)
+		want := regexp.MustCompile("^" + strings.NewReplacer("*", ".*", "?", ".", literalAsterisk, `\*`, literalQuestion, `\?`).Replace(pattern) + "$")
+		var shared matcher
 		for range 20 {
-			if key := draw("a", "é", "è", "/"); matchPattern(pattern, key) != want.MatchString(key) {
+			key := strings.Repeat("/", 60*random.IntN(2)) + draw("a", "é", "è", "/", "\xff") + draw("a", "a", "*", "?")
+			if shared.matches(pattern, key) != want.MatchString(key) {
 				t.Fatalf("pattern %q and key %q: want %t", pattern, key, want.MatchString(key))
 			}
+		}
+	}
+}
+
+func TestMayMatchBelow(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		pattern, prefix string
+		want            bool
+	}{
+		{"b/kept/*", "b/tmp/", false},
+		{"b/kept/*", "b/kept/a", true},
+		{"b/kept/*", "b/ke", true},
+		{"b/kept", "b/kept", true},
+		{"b/kept", "b/kept/", false},
+		{"b/k?pt/*", "b/képt/a", true},
+		{"b/*.pdf", "b/tmp/", true},
+		{"b/" + Quote("*") + "/*", "b/a/", false},
+	} {
+		if mayMatchBelow(row.pattern, row.prefix) != row.want {
+			t.Errorf("%+v", row)
 		}
 	}
 }

@@ -19,6 +19,8 @@ type Statement struct { //nolint:recvcheck // decisions do not copy it, and IsPu
 	Versions   Actions     `cbor:"5,keyasint,omitempty"` // in place of Actions, if the request names a version
 	Resources  []string    `cbor:"6,keyasint,omitempty"` // patterns for BUCKET or BUCKET/KEY
 	Conditions []Condition `cbor:"7,keyasint,omitempty"` // all must hold
+	// Implies is set for an Allow of a bucket that includes what [WithImplied] adds, and lets an upload replace the version null.
+	Implies bool `cbor:"8,keyasint,omitempty"`
 }
 
 // IsPublic reports whether s allows anonymous clients something, under any conditions.
@@ -30,21 +32,52 @@ func (s *Statement) match(p *Principal, q *Request, path string, wanted Actions)
 	if !isNamed && !slices.Contains(s.Accounts, Everybody) {
 		return 0
 	}
-	actions := s.Actions & wanted
-	if q.Version {
-		actions = s.Versions & wanted
-	}
+
+	actions := s.actionsFor(q, isNamed) & wanted
 	var covered Actions
 	for i := 0; i < len(s.Resources) && actions&^covered != 0; i++ {
 		covered |= coveredBy(s.Resources[i], q, path, actions&^covered)
-	}
-	actions &= covered
-	for i := 0; i < len(s.Conditions) && actions != 0; i++ {
-		if !s.Conditions[i].holds(p, q, s.Deny) {
-			return actions & Enter
+		if s.Implies && covered != 0 {
+			covered |= preliminary
 		}
 	}
+
+	if actions &= covered; actions == 0 {
+		return 0
+	}
+	return actions & s.leftByConditions(p, q)
+}
+
+func (s *Statement) actionsFor(q *Request, isNamed bool) Actions {
+	actions, versions := s.Actions, s.Versions
+	if s.Implies {
+		actions, versions = WithImplied(actions, versions, isNamed)
+	}
+	if s.Implies && actions&PutObject != 0 {
+		actions |= OverwriteNull
+	}
+
+	if q.Version {
+		return versions
+	}
 	return actions
+}
+
+// leftByConditions returns the actions that the conditions do not rule out. A condition on a listing or an upload does not
+// apply to the preliminary requests that a statement implies.
+func (s *Statement) leftByConditions(p *Principal, q *Request) Actions {
+	left := All
+	for i := range s.Conditions {
+		c := &s.Conditions[i]
+		if c.holds(p, q, s.Deny) {
+			continue
+		}
+		if !s.Implies || c.Key.isAboutClient() {
+			return Enter
+		}
+		left = Enter | preliminary
+	}
+	return left
 }
 
 // coveredBy returns the kinds of actions for which a pattern matches the resource of a request.
@@ -56,10 +89,18 @@ func coveredBy(pattern string, q *Request, path string, wanted Actions) (covered
 	if objects {
 		covered |= Enter
 	}
-	if objects && wanted&OnObjects != 0 && (q.Extent == SomeObject || matchPattern(pattern, path)) {
-		covered |= OnObjects
+	if objects && wanted&onNames != 0 && q.isNamedBy(pattern, path) {
+		covered |= onNames
 	}
 	return covered
+}
+
+// isNamedBy reports whether a pattern for objects of the bucket matches one that the request is about.
+func (q *Request) isNamedBy(pattern, path string) bool {
+	if q.Extent == SomeObject {
+		return q.Name == "" || mayMatchBelow(pattern, path)
+	}
+	return q.matcher.matches(pattern, path)
 }
 
 // Policy is the statements of a bucket, a key or temporary credentials.
@@ -86,6 +127,46 @@ func (p Policy) TestsFacts() bool {
 		}
 	}
 	return false
+}
+
+// Settled returns a policy that decides like p for the principal's requests that differ from q only in their name and their
+// version. q is no listing. The result has no conditions, so that many names do not repeat their cost.
+func (p Policy) Settled(who Principal, q Request) Policy {
+	if !slices.ContainsFunc(p, func(s Statement) bool { return len(s.Conditions) > 0 }) {
+		return p
+	}
+
+	settled := slices.Clone(p)
+	for i := range settled {
+		s := &settled[i]
+		if s.leftByConditions(&who, &q) != All {
+			s.Actions, s.Versions = s.Actions&Enter, s.Versions&Enter
+		}
+		s.Conditions = nil
+	}
+	return settled
+}
+
+// Work estimates the worst cost of a decision about a name of this length, in compared bytes. A referrer counts as such a name.
+func (p Policy) Work(nameBytes int) int {
+	const forEachByte = 8 // of a pattern, whose pieces can be very short
+	const forEachEscape = 200
+	work := forEachByte * p.Size()
+	count := func(patterns []string) {
+		for _, pattern := range patterns {
+			if searches(pattern) {
+				work += nameBytes + forEachEscape*strings.Count(pattern, escape)
+			}
+		}
+	}
+
+	for i := range p {
+		count(p[i].Resources)
+		for _, c := range p[i].Conditions {
+			count(c.Values)
+		}
+	}
+	return work
 }
 
 // Size returns about how many bytes p takes in a record.

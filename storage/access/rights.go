@@ -28,7 +28,7 @@ const (
 // with its main action.
 const (
 	forAnyBucket = ListBuckets | PublishNew | PublishExisting | Lock | Backdate
-	forAnyName   = CreateBucket | Enter | Locate
+	forAnyName   = CreateBucket | Enter | preliminary
 )
 
 // match returns the actions that r allows on the resource of a request.
@@ -45,7 +45,7 @@ func (r *Right) match(q *Request) Actions {
 	}
 	inBucket, within := isWithin(r.Within, q.Bucket, name)
 	switch {
-	case within && r.covers(name):
+	case within && r.covers(&q.matcher, name):
 		return actions
 	case r.Names == WholeBucket:
 		return 0
@@ -70,14 +70,14 @@ func isWithin(places []string, bucket, name string) (inBucket, within bool) {
 	return inBucket, false
 }
 
-func (r *Right) covers(name string) bool {
+func (r *Right) covers(m *matcher, name string) bool {
 	switch r.Names {
 	case WithPrefix, WholeBucket:
 		return strings.HasPrefix(name, r.Text)
 	case Exactly:
 		return name == r.Text
 	case Matching:
-		return !strings.Contains(r.Text, escape) && matchPattern(r.Text, name) // a grant has no escapes
+		return !strings.Contains(r.Text, escape) && m.matches(r.Text, name) // a grant has no escapes
 	case LockFiles:
 		return IsLockFile(name)
 	}

@@ -39,15 +39,15 @@ func testOptions(fs vfs.FS) Options {
 }
 
 // openTest opens metadata and closes it at the end of the test.
-func openTest(t *testing.T, o Options) *FSM {
-	t.Helper()
+func openTest(tb testing.TB, o Options) *FSM {
+	tb.Helper()
 	f, err := Open(testDir, o)
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
-	t.Cleanup(func() {
+	tb.Cleanup(func() {
 		if err := f.Close(); err != nil {
-			t.Error(err)
+			tb.Error(err)
 		}
 	})
 	return f

@@ -435,9 +435,11 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 	if b.Versioning != VersionsNever {
 		versions = map[int64]DeletedVersion{}
 	}
+	deleter := t.client(h).Deleting(b)
+	t.sender = deleter.client
 	for i, d := range c.Objects {
 		o := readObjectVersion(t, b, d.Key, d.Version)
-		err := table.Try(func() { t.checkDeletion(h, b, d, o, c.Bypass) })
+		err := table.Try(func() { t.checkDeletion(h, deleter.settle(b), d, o, c.Bypass) })
 		if code := storage.CodeOf(err); code != "" {
 			if refused == nil {
 				refused = map[int64]string{}

@@ -313,12 +313,16 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Ownership, b.InitialOwnership = *c.Ownership, false
 		b.checkOwnership()
 	}
+	inEffect := b.Rules
 	if c.Rules != nil {
 		t.setLifecycleRules(&b, *c.Rules)
 	}
 	suspends := c.Versioning != nil && *c.Versioning == VersionsSuspended
+	if suspends {
+		inEffect = nil // each rule then erases the version null, instead of hiding it
+	}
 	if b.HasExpiry() && (c.Rules != nil || suspends) {
-		requireNotDenied(t.client(h).DecideErasure(b))
+		t.requireMayExpire(h, b, inEffect)
 	}
 	if c.Versioning != nil {
 		refuseInvalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")

@@ -50,6 +50,21 @@ func (c Client) DecideRead(b *Bucket, o Object, q access.Request) access.Decisio
 }
 
 func (c *Client) decide(b *Bucket, q access.Request, publicACL bool) access.Decision {
+	d := c.decideByLayers(b, q, publicACL)
+
+	// Clients read an object's ACL before they copy it. So a credential's policy that allows reading the object need not name
+	// that request too, unless it came from MinIO, which refused it.
+	lacksAllow := d.RefusedByPolicy() && !d.Denied
+	if q.Actions != access.GetACL || !lacksAllow || c.Imported != nil {
+		return d
+	}
+	if !c.decideByLayers(b, q.For(access.GetObject), publicACL).Allowed {
+		return d
+	}
+	return new(c.WithoutCredentials()).decideByLayers(b, q, publicACL)
+}
+
+func (c *Client) decideByLayers(b *Bucket, q access.Request, publicACL bool) access.Decision {
 	scopes := c.Rights.statements()
 	var few [2]access.Right // so that a request without a policy allocates nothing
 	layers := [...]access.Layer{{}, {}, {}, {Kind: access.ScopeLayer, Rights: scopes[:]}, {}}
@@ -114,8 +129,8 @@ var scopeMeanings = []translation{
 
 // grantMeanings translates the actions of a [Grant].
 var grantMeanings = []translation{
-	{from: ActionGet, actions: access.Read},
-	{from: ActionGetVersions, versions: access.Read},
+	{from: ActionGet, actions: access.GetObject},
+	{from: ActionGetVersions, versions: access.GetObject},
 	{from: ActionList, actions: access.ListObjects},
 	{from: ActionListVersions, actions: access.ListVersions},
 	{from: ActionListUploads, actions: access.ListUploads},
@@ -126,7 +141,10 @@ var grantMeanings = []translation{
 	{from: ActionDeleteVersions, versions: access.DeleteObject | access.Bypass},
 	{from: ActionAbort, actions: access.AbortUpload},
 	{from: ActionLocate, actions: access.Locate},
+	{from: ActionUpdate, actions: updating, versions: updating},
 }
+
+const updating = access.PutTagging | access.DeleteTagging | access.PutACL
 
 func (a Actions) translate(meanings []translation) (actions, versions access.Actions) {
 	for _, m := range meanings {
@@ -183,7 +201,7 @@ func (b *Bucket) appendRights(rights []access.Right, c *Client, publicACL bool) 
 		rights = append(rights, role.right())
 	}
 	if publicACL {
-		rights = append(rights, access.Right{Actions: access.Read})
+		rights = append(rights, access.Right{Actions: access.GetObject | access.GetAttributes | access.GetTagging})
 	}
 	public, named := b.policyInEffect()
 	for _, g := range b.Grants {
@@ -206,14 +224,11 @@ func (b *Bucket) policyInEffect() (public, named bool) {
 	return false, !suspendsAll
 }
 
-// statement returns what g allows. Public access opens only the content, and not the tags.
+// statement returns what g allows.
 func (g Grant) statement() access.Right {
-	always := access.Enter | access.Locate
-	if !g.isPublic() && g.Acts&(ActionGet|ActionGetVersions) != 0 {
-		always |= access.SeeTags
-	}
 	actions, versions := g.Acts.translate(grantMeanings)
-	r := access.Right{Actions: actions | always, Versions: versions | always, Text: g.Prefix}
+	r := access.Right{Text: g.Prefix}
+	r.Actions, r.Versions = access.WithImplied(actions, versions, !g.isPublic())
 	if g.Pattern {
 		r.Names = access.Matching
 	} else if g.Exact {

@@ -173,8 +173,10 @@ func (b Bucket) Expiry(o Object) (at int64, rule string) {
 
 // HasExpiry reports whether an enabled lifecycle rule deletes objects or their old versions.
 func (b Bucket) HasExpiry() bool {
-	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return !r.Disabled && r.Days+r.Date+r.OldDays+r.OldKept > 0 })
+	return slices.ContainsFunc(b.Rules, ExpiryRule.expires)
 }
+
+func (r ExpiryRule) expires() bool { return !r.Disabled && r.Days+r.Date+r.OldDays+r.OldKept > 0 }
 
 func (b Bucket) isObjectExpired(o Object, now int64) bool {
 	at, _ := b.Expiry(o)

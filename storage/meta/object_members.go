@@ -33,13 +33,15 @@ func (r MemberRole) String() string { return [...]string{"", "read", "write"}[r]
 
 // right returns what the role allows. A writer cannot change old versions, not even the tags by which they may expire.
 func (r MemberRole) right() access.Right {
-	const reading = access.Enter | access.Locate | access.Read | access.SeeTags | access.ListObjects | access.ListVersions
+	const reading = access.GetObject | access.ListObjects | access.ListVersions
 	const writing = access.PutObject | access.DeleteObject | access.PutTagging | access.DeleteTagging |
 		access.ListUploads | access.ListParts | access.AbortUpload
+
+	actions, versions := access.WithImplied(reading, reading, true)
 	if r == Writer {
-		return access.Right{Actions: reading | writing, Versions: reading}
+		actions |= writing
 	}
-	return access.Right{Actions: reading, Versions: reading}
+	return access.Right{Actions: actions, Versions: versions}
 }
 
 // MembersMax limits the members of a bucket, whose record is rewritten with every write of an object.

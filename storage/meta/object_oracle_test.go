@@ -96,7 +96,7 @@ func drawOracle(random *rand.Rand) oracle {
 	}
 	for range random.IntN(4) {
 		kind := random.IntN(3)
-		x.b.Grants = append(x.b.Grants, Grant{Account: one("", "bob", "eve"), Acts: Actions(random.Uint32()), Prefix: name(), Exact: kind == 1, Pattern: kind == 2})
+		x.b.Grants = append(x.b.Grants, Grant{Account: one("", "bob", "eve"), Acts: Actions(random.Uint32()) &^ ActionUpdate, Prefix: name(), Exact: kind == 1, Pattern: kind == 2})
 	}
 	return x
 }
@@ -108,14 +108,15 @@ type verdict struct {
 }
 
 func (x oracle) verdicts() []verdict {
+	const content = access.GetObject | access.GetAttributes | access.GetTagging // only the owner got an ACL or a lock
 	object, bucket := access.To(0, "b", x.o.Key), access.To(0, "b", "")
 	version, upload := object.OfVersion(VersionNull), object
 	upload.OwnUpload = true
 	owner, shared := x.account == "ann", x.hasGrant(func(Grant) bool { return true })
 	tags := x.hasGrant(func(g Grant) bool { return g.Account != "" && g.Acts&(ActionGet|ActionGetVersions) != 0 && x.covers(g) })
 	return []verdict{
-		{object.For(access.Read), x.scope(ActionGet) && (x.b.IsPublic(x.o) && !x.b.Block.Has(IgnorePublicACLs) || x.allows(ActionGet))},
-		{version.For(access.Read), x.scope(ActionGet) && x.allows(ActionGetVersions)},
+		{object.For(content), x.scope(ActionGet) && (x.b.IsPublic(x.o) && !x.b.Block.Has(IgnorePublicACLs) || x.allows(ActionGet))},
+		{version.For(content), x.scope(ActionGet) && x.allows(ActionGetVersions)},
 		{object.For(access.SeeTags), x.scope(ActionGet) && tags},
 		{version.For(access.SeeTags), x.scope(ActionGet) && tags},
 		{object.For(access.ListObjects), x.scope(ActionList) && x.allows(ActionList)},
@@ -137,7 +138,7 @@ func (x oracle) verdicts() []verdict {
 		{bucket.For(access.Enter), x.enter() && shared},
 		{bucket.For(access.Locate), x.r.Allow(ActionGet|ActionList) && x.enter() && shared},
 		{bucket.For(access.Own), x.reach("") && owner},
-		{bucket.For(access.Inspect | access.ReadSettings | access.GetPolicy), x.r.Allow(ActionGet|ActionList) && x.reach("") && owner},
+		{bucket.For(access.Inspect | access.ReadSettings&^access.GetVersioning | access.GetPolicy), x.r.Allow(ActionGet|ActionList) && x.reach("") && owner},
 		{bucket.For(access.Configure | access.DeleteBucket), x.r.Allow(ActionManage) && x.reach("") && owner},
 		{bucket.For(access.CreateBucket), x.r.Allow(ActionAdd) && x.enter() && owner},
 		{bucket.For(access.ListBuckets), x.r.Allow(ActionList) && owner},

@@ -49,13 +49,21 @@ func (b Bucket) HasPublicPolicy() bool {
 
 // letsOthers reports whether the policy allows another account than the owner one of the actions.
 func (b Bucket) letsOthers(actions access.Actions) bool {
-	isOther := func(account string) bool { return account != b.Account }
+	return b.lets(func(account string) bool { return account != b.Account }, actions)
+}
+
+// LetsUpload reports whether the policy allows an account to upload under any name, and under any conditions.
+func (b Bucket) LetsUpload(account string) bool {
+	return b.lets(func(named string) bool { return named == account }, access.PutObject)
+}
+
+func (b Bucket) lets(fits func(account string) bool, actions access.Actions) bool {
 	inGrant := func(g Grant) bool {
 		r := g.statement()
-		return isOther(g.Account) && (r.Actions|r.Versions)&actions != 0
+		return fits(g.Account) && (r.Actions|r.Versions)&actions != 0
 	}
 	return slices.ContainsFunc(b.Grants, inGrant) || slices.ContainsFunc(b.Policy, func(s access.Statement) bool {
-		return !s.Deny && slices.ContainsFunc(s.Accounts, isOther) && (s.Actions|s.Versions)&actions != 0
+		return !s.Deny && slices.ContainsFunc(s.Accounts, fits) && (s.Actions|s.Versions)&actions != 0
 	})
 }
 
@@ -86,9 +94,27 @@ func (c Client) DecideProperties(b *Bucket, q access.Request, p ObjectProperties
 
 // DecideErasure has Denied set if a Deny keeps the client from deleting any version in a bucket. It must not have that
 // version deleted by a lifecycle rule or by another account either. The owner in person may, who can remove the Deny anyway.
-func (c Client) DecideErasure(b Bucket) access.Decision {
+func (c Client) DecideErasure(b Bucket) access.Decision { return c.decideErasureBelow(b, "") }
+
+func (c Client) decideErasureBelow(b Bucket, prefix string) access.Decision {
 	if c.InPerson {
 		b.Policy = nil
 	}
-	return c.Decide(&b, access.Request{Actions: access.DeleteObject, Bucket: b.Name, Version: true, Extent: access.SomeObject})
+	return c.Decide(&b, access.Request{Actions: access.DeleteObject, Bucket: b.Name, Name: prefix, Version: true, Extent: access.SomeObject})
+}
+
+// requireMayExpire refuses a command after which the lifecycle rules of b would erase what a Deny protects from its client.
+// The rules in `inEffect` were erasing the same before the command. Below Level7, any Deny in the bucket blocks every rule.
+func (t *tx) requireMayExpire(h Header, b Bucket, inEffect []ExpiryRule) {
+	if t.level() < Level7 {
+		requireNotDenied(t.client(h).DecideErasure(b))
+		return
+	}
+
+	d := t.client(h).Deleting(b)
+	for _, r := range b.Rules {
+		if r.expires() && !slices.ContainsFunc(inEffect, r.Equal) {
+			requireNotDenied(d.client.decideErasureBelow(d.bucket, r.Prefix))
+		}
+	}
 }

@@ -2,7 +2,12 @@ package meta
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
 	"ringbin/storage/access"
@@ -83,6 +88,128 @@ func TestDenyKeepsEveryVersion(t *testing.T) {
 	equal(t, "under the bucket's Deny", w.refusal(w.s3Key("p", []string{S3Write}, nil), expire), codeDenied)
 }
 
+func TestDenyBlocksOnlyRulesForItsObjects(t *testing.T) {
+	t.Parallel()
+	tmp, kept := ExpiryRule{ID: "tmp", Prefix: "tmp/", Days: 1}, ExpiryRule{ID: "kept", Prefix: "kept/old/", Days: 9}
+	rules := func(all ...ExpiryRule) Command { return UpdateBucket{Name: "one", Rules: &all} }
+	protection := denyOf(0, access.DeleteObject)
+	protection[0].Resources = []string{"one/kept/*"}
+
+	for _, layer := range []string{"bucket", "key"} {
+		w := newStore(t)
+		w.must(w.raise(Level6))
+		h := w.s3Key("k", []string{S3Read, S3Write}, nil)
+		if layer == "key" {
+			w.must(SetKeyPolicy{Account: "ann", ID: "k", Policy: &KeyPolicy{Statements: protection}})
+		} else {
+			w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: protection})
+		}
+		expect := func(what string, c Command, code string) { equal(t, layer+": "+what, w.refusal(h, c), code) }
+
+		expect("below level 7", rules(tmp), codeDenied)
+		w.must(w.raise(Level7))
+		expect("another folder", rules(tmp), "")
+		expect("inside the folder", rules(tmp, kept), codeDenied)
+		expect("around the folder", rules(ExpiryRule{ID: "k", Prefix: "k", OldDays: 1}), codeDenied)
+
+		w.must(rules(kept))
+		expect("beside the owner's rule", rules(kept, tmp), "")
+		expect("suspending under the owner's rule", UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)}, codeDenied)
+		kept.Days--
+		expect("shortening the owner's rule", rules(kept), codeDenied)
+	}
+}
+
+// costlyPolicy returns a statement about deletions with the most resources that a policy can have.
+func costlyPolicy(deny bool, resource func(i int) string) access.Policy {
+	p := denyOf(access.DeleteObject, access.DeleteObject)
+	p[0].Deny, p[0].Resources = deny, nil
+	for i := range 200 {
+		p[0].Resources = append(p[0].Resources, resource(i))
+	}
+	return p
+}
+
+// TestDeleterDecidesLikeItsClient draws policies with conditions, and members.
+func TestDeleterDecidesLikeItsClient(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	one := func(all ...string) string { return all[random.IntN(len(all))] }
+	draw := func() (p access.Policy) {
+		for i := range random.IntN(4) {
+			s := denyOf(access.Actions(random.Uint64()), access.Actions(random.Uint64()))[0]
+			s.Number, s.Deny, s.Resources = int64(i+1), random.IntN(3) == 0, []string{one("*", "b/a*", "b/*b")}
+			s.Accounts, s.Implies = []string{one("bob", access.Everybody)}, !s.Deny
+			for range random.IntN(3) {
+				s.Conditions = append(s.Conditions, access.Condition{Key: access.Key(1 + random.IntN(8)), Values: []string{one("*", "bob", "true")}, Negated: random.IntN(2) == 0})
+			}
+			p = append(p, s)
+		}
+		return p
+	}
+
+	for range 2000 {
+		b := Bucket{Name: "b", Account: "ann", Policy: draw(), Members: []Member{{Account: one("bob", "eve"), Role: MemberRole(1 + random.IntN(2))}}}
+		c := Client{Rights: OwnerRights, KeyPolicy: draw(), SessionPolicy: draw(), Imported: &ImportedKey{Inherited: &KeyPolicy{Statements: draw()}}}
+		c.Account, c.Facts = one("ann", "bob"), access.Facts{Known: random.IntN(4) > 0, Secure: random.IntN(2) == 0}
+		d := c.Deleting(b)
+		for _, name := range []string{"a", "ab", "b", "c"} {
+			version := one("", "v")
+			equal(t, "decision", d.Decide(name, version), c.Decide(&b, access.To(access.DeleteObject, "b", name).OfVersion(version)))
+		}
+	}
+}
+
+// BenchmarkCostlyPolicies applies the largest deletion that a node proposes, with the longest names, and with policies at
+// their limits for the bucket, the key and its parent. In a suspended bucket, each deletion needs the most decisions.
+func BenchmarkCostlyPolicies(b *testing.B) {
+	a := func(n int) string { return strings.Repeat("a", n) }
+	for name, resource := range map[string]func(i int) string{
+		"short searches": func(i int) string { return fmt.Sprint("*", a(40), "b", i, "*") },
+		"long searches":  func(i int) string { return fmt.Sprint("*", a(90), i, "*") },
+		"many pieces":    func(i int) string { return fmt.Sprint(strings.Repeat("*a", 46), "*", i, "*") },
+		"many escapes":   func(i int) string { return fmt.Sprint("*", strings.Repeat(access.Quote("*")+"*", 30), i, "*") },
+		"question marks": func(i int) string {
+			if i < 64 {
+				return "*a?b*"
+			}
+			return fmt.Sprint("*", a(90), i, "*")
+		},
+	} {
+		b.Run(name, func(b *testing.B) {
+			w := &world{t: b, f: openTest(b, testOptions(vfs.NewMem())), now: testStart}
+			w.found()
+			w.must(w.raise(LevelNewest))
+			w.must(CreateBucket{Name: "one", Account: "ann"})
+			h := w.s3Key("k", []string{S3Read, S3Write}, nil)
+			h.Facts = &access.Facts{Known: true, Referrer: a(1024)}
+			denies := costlyPolicy(true, resource)
+			w.must(UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)})
+			w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: denies})
+			w.must(SetKeyPolicy{Account: "ann", ID: "k", Policy: &KeyPolicy{Statements: denies}})
+
+			var names int
+			w.poke(func(x *tx) {
+				k := keys.MustGet(x, "k")
+				k.Imported = &ImportedKey{Inherited: &KeyPolicy{Statements: slices.Concat(denies, ScopePolicy(S3Write))}}
+				keys.put(x, k)
+				names = x.client(h).NamesPerCommand(x.requireBucket("one"))
+			})
+			c := DeleteObjects{Bucket: "one"}
+			for i := range names {
+				c.Objects = append(c.Objects, ObjectDeletion{Key: strings.Repeat("*", 30) + a(990) + string(rune('c'+i%20))})
+			}
+
+			for b.Loop() {
+				if done, ok := w.mustAs(h, c).(ObjectsDeleted); !ok || len(done.Refused) > 0 {
+					b.Fatal(done)
+				}
+			}
+			b.ReportMetric(float64(names), "names")
+		})
+	}
+}
+
 func goldenKeyPolicy() *KeyPolicy {
 	condition := access.Condition{Key: access.ClientKeyAlgorithm, Values: []string{access.Quote("a*?")}, Absent: true, Negated: true, IfExists: true}
 	return &KeyPolicy{Text: "{}", Statements: denyOf(access.ListParts|access.PutExtension|access.Enter, access.DeleteObject, condition)}
@@ -101,4 +228,16 @@ func TestGoldenPolicies(t *testing.T) {
 		b = append(b, (access.Actions(1)<<bit).Name(false)+","...)
 	}
 	golden(t, "policies", b)
+}
+
+func TestGoldenImpliedRights(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]SetBucketText{"grant": {Grants: []Grant{{Acts: ActionUpdate}}}, "statement": {Policy: access.Policy{{Implies: true}}}} {
+		b, err := table.Marshal(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		golden(t, "policies-implied-"+name, b)
+		equal(t, "the level of the "+name, RequiredLevel(c), Level7)
+	}
 }

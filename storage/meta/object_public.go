@@ -1,6 +1,10 @@
 package meta
 
-import "slices"
+import (
+	"slices"
+
+	"ringbin/storage/access"
+)
 
 // Before [Level4], anonymous clients could read only through the S3 domain. On a node without a domain, a public
 // ACL or policy had no effect for them, and the dashboard showed the bucket as private. Such a permission must not
@@ -49,6 +53,11 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
+	updates := func(g Grant) bool { return g.Acts&ActionUpdate != 0 }
+	implies := func(s access.Statement) bool { return s.Implies }
+	if slices.ContainsFunc(c.Grants, updates) || slices.ContainsFunc(c.Policy, implies) {
+		return Level7
+	}
 	if len(c.Policy) > 0 || len(c.ImportRecord) > 0 {
 		return Level6
 	}

@@ -39,6 +39,8 @@ const (
 
 	ActionBackdate // give imported versions the Last-Modified and the ETag that they had at their source
 
+	ActionUpdate // change the tags of objects, and make them private; only in bucket policies, from Level7 on
+
 	// ActionsOnObjects are the actions that a bucket policy can allow on a single object. All other actions
 	// of a policy apply to the bucket as a whole.
 	ActionsOnObjects = ActionGet | ActionAdd | ActionReplace | ActionDelete | ActionGetVersions | ActionDeleteVersions | ActionListParts | ActionAbort

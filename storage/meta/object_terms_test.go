@@ -392,7 +392,8 @@ func TestTermsOfSuspendingVersioning(t *testing.T) {
 		{"denied, a web session", both(deny, assign(&k.API, APILoginLink)), true},
 		{"denied, the rule is disabled", both(deny, func() { b.Rules[0].Disabled = true }), true},
 		{"denied, enabling it", both(deny, assign(&c.Versioning, new(VersionsEnabled))), true},
-		{"denied, setting rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &b.Rules})), codeDenied},
+		{"denied, setting rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 2}}})), codeDenied},
+		{"denied, keeping the rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &b.Rules})), true},
 	})
 }
 

@@ -20,17 +20,22 @@ type ForgetDisplaced struct {
 	By     *Author   `cbor:"7,keyasint,omitempty"`
 	Resume []byte    `cbor:"8,keyasint,omitempty"` // of the previous result
 	// Erased selects only the versions that were deleted by their ids, which could return with their bucket.
-	Erased bool `cbor:"9,keyasint,omitempty"`
+	Erased bool   `cbor:"9,keyasint,omitempty"`
+	After  string `cbor:"10,keyasint,omitempty"` // of the previous result
 }
 
 // Forgotten is the result of [ForgetDisplaced].
 type Forgotten struct {
 	Records int64  `cbor:"1,keyasint,omitempty"`
 	Resume  []byte `cbor:"2,keyasint,omitempty"` // empty: no selected record is left
+	After   string `cbor:"3,keyasint,omitempty"` // the last name in the group of Resume that the client may not restore
 }
 
-// forgetWorkMax limits the groups that one command visits, together with the records that it drops.
+// forgetWorkMax limits the groups that one command visits, together with the records that it examines.
 const forgetWorkMax = 1000
+
+// forgetWorkMin lets a command get past the group at which it resumes, if that has nothing left.
+const forgetWorkMin = 3
 
 func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 	refuseInvalidIf(c.Kind == 0, "kind", "one kind of item")
@@ -42,27 +47,43 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 	s, _ := newSelector(t, client, Selection{Kind: c.Kind, Bucket: c.Bucket, Prefix: c.Prefix, Exact: c.Exact, Since: c.Since, Until: c.Until, By: c.By})
 	s.withErased = true
 	b := s.known[s.only]
+	workMax := forgetWorkMax
+	if b != nil {
+		const decisionsEach = 3
+		workMax = min(workMax, forgetWorkMin+client.NamesPerCommand(*b)/decisionsEach)
+	}
 
 	var rows []displacedRow
-	var resume []byte
+	var done Forgotten
 	work := 0
 	s.eachGroup(c.Resume, func(g changeGroup, it *table.Iterator) bool {
 		work++
-		s.eachRow(g, it, "", func(name []byte, o rowOrder) bool {
+		end := table.PrefixEnd(g.prefix())
+		after := ""
+		if bytes.Equal(end, c.Resume) {
+			after = c.After
+		}
+
+		s.eachStoredRow(g, it, after, func(name []byte, o rowOrder) bool {
 			if c.Erased && o.what != wasErased {
 				return true
 			}
+			work++
+			if !s.shows(b, name, o) {
+				after = string(name)
+				return work < workMax
+			}
 			refuseIf(b != nil && !client.mayEraseVersions(b, string(name)), storage.KindForbidden, codeDenied)
 			rows = append(rows, displacedRow{bytes.Clone(it.Key()), bytes.Clone(it.Value())})
-			work++
-			return work < forgetWorkMax
+			return work < workMax
 		})
-		if work >= forgetWorkMax {
-			resume = table.PrefixEnd(g.prefix()) // the group may have more rows
+		if work >= workMax {
+			done.Resume, done.After = end, after // the group may have more rows
 		}
-		return resume == nil
+		return done.Resume == nil
 	})
 
 	t.forget(s.owner, rows...)
-	return Forgotten{Records: int64(len(rows)), Resume: resume}
+	done.Records = int64(len(rows))
+	return done
 }

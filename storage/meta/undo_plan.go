@@ -58,13 +58,17 @@ const planPartsMax = 2 * PartsMax
 // Restorations returns the record to restore for up to limit selected names that sort after `after`. `now` is in Unix
 // milliseconds.
 func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now int64) (page RestorationPage, err error) {
-	isOn := f.Settings().Undo
+	isOn, grace := f.Settings().Undo, f.Settings().deletionGraceMillis()
 	err = f.viewSnapshot("Restorations", func(r table.Reader) {
 		s, found := newSelector(r, c, q)
 		page.Found = found
 		if !found || !isOn || q.Kind == 0 {
 			return
 		}
+
+		// A period that begins before the oldest records may have lost the mistake that an undo has repaired. Its first record
+		// would then be what that undo replaced, so repeating the undo would bring the mistake back.
+		s.withoutUndos = q.By == nil && q.Since < now-grace
 
 		var parts int64
 		for _, h := range s.histories(after, limit+1) {

@@ -189,7 +189,7 @@ func goldenUndoCommands() []Command {
 		RestoreItem{Record: id, Receipts: receipts, Replaces: new(sized(5, 'x'))},
 		RestoreBinVersion{Record: id, Number: 300, Receipts: receipts},
 		ForgetDisplaced{
-			Kind: InBucket, Bucket: "photos", Prefix: "2026/", Exact: true, Since: testStart, Until: testStart + 1, By: &Author{"acc_1", "key_1", true}, Resume: []byte{1},
+			Kind: InBucket, Bucket: "photos", Prefix: "2026/", Exact: true, Since: testStart, Until: testStart + 1, By: &Author{"acc_1", "key_1", true}, Resume: []byte{1}, After: "2026/a",
 			Erased: true,
 		},
 		SetBucketUndo{Name: "photos", Off: true},

@@ -32,8 +32,9 @@ type selector struct {
 	only   place             // zero if Kind is 0
 	known  map[place]*Bucket // the buckets whose rows it selects
 
-	content    *storage.CID // replaces the names
-	withErased bool         // it also selects the erased versions that their bucket does not offer
+	content      *storage.CID // replaces the names
+	withErased   bool         // it also selects the erased versions that their bucket does not offer
+	withoutUndos bool         // it omits what undos have displaced
 }
 
 // newSelector returns false if there is no such bucket.
@@ -102,12 +103,21 @@ func (s *selector) selects(g changeGroup) bool {
 	inPlace := s.Kind == 0 || g.place == s.only
 	isAbandoned := g.place.kind == InBucket && s.known[g.place] == nil
 	byAuthor := s.By == nil || *s.By == g.author
+	if s.withoutUndos && g.author.Undo {
+		return false
+	}
 	return inPlace && !isAbandoned && byAuthor && g.isShownTo(s.client.Account)
 }
 
 // eachRow visits the selected rows of a group whose names sort after `after`, until visit returns false. The name and
 // the iterator's row are valid only during the call.
 func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visit func(name []byte, o rowOrder) bool) {
+	b := s.known[g.place]
+	s.eachStoredRow(g, it, after, func(name []byte, o rowOrder) bool { return !s.shows(b, name, o) || visit(name, o) })
+}
+
+// eachStoredRow is like [selector.eachRow], and also visits the rows that the client does not see.
+func (s *selector) eachStoredRow(g changeGroup, it *table.Iterator, after string, visit func(name []byte, o rowOrder) bool) {
 	group := g.prefix()
 	names := g.prefix().raw([]byte(s.Prefix))
 	switch {
@@ -121,12 +131,11 @@ func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visi
 		start = resume
 	}
 
-	b := s.known[g.place]
 	for ok := it.SeekGE(start); ok && bytes.HasPrefix(it.Key(), names); ok = it.Next() {
 		head, o := splitRowOrder(it.Key())
 		name := head[len(group):]
 		inPeriod := s.Since <= o.time && o.time <= s.Until
-		if inPeriod && s.hasContent(it, name) && s.shows(b, name, o) && !visit(name, o) {
+		if inPeriod && s.hasContent(it, name) && !visit(name, o) {
 			return
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/testcluster/testenv"
 )
 
@@ -557,6 +558,54 @@ func TestGoldenUndo(t *testing.T) {
 	goldenRecord(t, "undo-part-list", partList{300, testStart})
 	goldenRecord(t, "undo-bucket", Bucket{Undo: BucketUndo{true, 300, burst, burst}})
 	goldenRecord(t, "undo-settings", Settings{Undo: true, UndoRecordsMax: 300})
-	goldenRecord(t, "undo-forgotten", Forgotten{300, []byte{1}})
+	goldenRecord(t, "undo-forgotten", Forgotten{300, []byte{1}, "2026/a"})
 	goldenRecord(t, "undo-item-restored", ItemRestored{cid})
+}
+
+func TestRepeatedUndoDoesNotBringTheMistakeBack(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	w.must(w.object("a", 1000))
+	mistake := inOne
+	mistake.Since = w.now
+	w.mustAs(asAnn, w.object("a", 7))
+
+	half := w.f.Settings().deletionGraceMillis() / 2
+	w.wait(half)
+	equal(t, "restored", w.undo(asAnn, mistake), 1)
+
+	w.wait(half + minute)
+	w.sweepAll()
+	equal(t, "the mistake's record is gone", w.changes(asAnn, inOne), "0-1~ by ann-login undo")
+	equal(t, "restored again", w.undo(asAnn, mistake), 0)
+
+	ofTheUndo := inOne
+	ofTheUndo.By = &w.changePage(asAnn, inOne, 1).Changes[0].By
+	equal(t, "the undo itself can be undone", w.onlyRestoration(asAnn, ofTheUndo).Size, int64(7))
+}
+
+func TestForgetPassesNamesThatTheClientCannotRestore(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	var names []string
+	for i := range 40 {
+		names = append(names, fmt.Sprint("kept/", i), fmt.Sprint("own/", i))
+	}
+	w.putEmpty("one", names...)
+	w.deleteAs(asAnn, names...)
+
+	costly := costlyPolicy(true, func(i int) string { return fmt.Sprint("one/*", i, "x*") })
+	costly[0].Actions, costly[0].Resources[0] = access.GetObject, "one/kept/*"
+	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: costly})
+
+	c, commands := ForgetDisplaced{Kind: InBucket, Bucket: "one"}, 0
+	for more := true; more && commands < len(names); more = len(c.Resume) > 0 {
+		done := valueOf[Forgotten](t, w.mustAs(asAnn, c))
+		c.Resume, c.After = done.Resume, done.After
+		commands++
+	}
+	equal(t, "a few commands", commands > 2 && commands < 40, true)
+
+	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy})
+	equal(t, "left", w.changes(asAnn, inOne), "40-0~ by ann-login")
 }

@@ -215,7 +215,7 @@ func (s *Service) forget(ctx context.Context, c accounts.Caller, q Selection, on
 		if err != nil || len(done.Resume) == 0 {
 			return records, err
 		}
-		cmd.Resume = done.Resume
+		cmd.Resume, cmd.After = done.Resume, done.After
 	}
 }
 
