@@ -168,6 +168,7 @@ func appendTarget(line []byte, t audit.Target) []byte {
 		slog.String("bucket", nameForLog(t.Bucket)), slog.String("key", nameForLog(t.Key)), slog.String("version", nameForLog(t.Version)),
 		slog.String("source_bucket", nameForLog(t.Source.Bucket)), slog.String("source_key", nameForLog(t.Source.Key)),
 		slog.String("source_version", nameForLog(t.Source.Version)), slog.String("item_error", t.Error),
+		slog.String("setting", t.Setting), slog.String("principal", nameForLog(t.Principal)), slog.String("access", t.Access),
 	)
 	if t.Marker {
 		line = audit.AppendFields(line, slog.Bool("delete_marker", true))

@@ -37,8 +37,8 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 		return
 	}
 	if target := targetOf(cmd, res); target.Kind != "" && (target.Bucket != "" || target.ID != "") {
-		target.Error = ErrorCode(err)
-		t.Add(target)
+		target.Error, target.Setting = ErrorCode(err), settingOf(cmd)
+		t.addChangesOfAccess(target, changesOfAccess(cmd, res))
 	}
 }
 

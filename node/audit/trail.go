@@ -88,6 +88,10 @@ type Target struct {
 	Source Name   // of a copy
 	Marker bool   // the version is a delete marker
 	Error  string // the code with which the action failed
+
+	Setting   string // which of a bucket's settings, or of an object's, was changed
+	Principal string // whose access was changed: an account, group:NAME, or * for all clients
+	Access    string // what the principal has now: read, write, owner, member, policy or none
 }
 
 // targetsMax limits the targets of one request. The largest one deletes 100,000 objects in the dashboard.
@@ -110,6 +114,7 @@ type Trail struct {
 type subject struct {
 	kind            Kind
 	bucket, key, id string
+	principal       string
 }
 
 type trailKey struct{}
@@ -169,7 +174,7 @@ func (t *Trail) Add(target Target) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	about := subject{target.Kind, target.Bucket, target.Key, target.ID}
+	about := subject{target.Kind, target.Bucket, target.Key, target.ID, target.Principal}
 	if i, seen := t.latest[about]; seen {
 		old := &t.targets[i]
 		switch retried := old.Error != "" && old.Action == target.Action && (old.Version == target.Version || old.Action != Delete); {
