@@ -239,6 +239,45 @@ func TestAuditOfObjects(t *testing.T) {
 	}
 }
 
+func TestAuditNamesWhoseAccessChanged(t *testing.T) {
+	t.Parallel()
+	o, ctx := newAuditedOffice(t), t.Context()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	operate := func(method, path, body string) string {
+		a := request(t, method, o.base+"/api/admin"+path, body, "X-Admin-Token", o.n.AdminToken(), "Content-Type", "application/json")
+		return a.body
+	}
+	id, secret := o.newKey(`{"name":"s3","api":"s3"}`)
+	c, ben := o.s3Client(id, secret), o.operator("/api/admin/accounts", `{"email":"ben@example.org","name":"Ben"}`)["id"]
+	check(c.MakeBucket(ctx, "photos", minio.MakeBucketOptions{}))
+
+	const statement = `{"Statement":{"Effect":"Allow","Principal":{"AWS":%q},"Action":"s3:GetObject","Resource":"arn:aws:s3:::photos/*"}}`
+	check(c.SetBucketPolicy(ctx, "photos", fmt.Sprintf(statement, ben)))
+	o.audits("key_id", id, "bucket", "photos", "setting", "policy", "principal", ben, "access", "policy")
+	check(c.SetBucketPolicy(ctx, "photos", fmt.Sprintf(statement, "*")))
+	o.audits("setting", "policy", "principal", ben, "access", "none")
+	o.audits("setting", "policy", "principal", "*", "access", "policy")
+	check(c.EnableVersioning(ctx, "photos"))
+	o.audits("setting", "versioning", "principal", "")
+	_, err := c.PutObject(ctx, "photos", "open", strings.NewReader("x"), 1, minio.PutObjectOptions{UserMetadata: map[string]string{"X-Amz-Acl": "public-read"}})
+	check(err)
+	o.audits("action", "write", "key", "open", "principal", "*", "access", "read")
+
+	revoked := operate(http.MethodDelete, "/accounts/"+o.account+"/credentials/"+id, "")
+	if want := `"buckets_to_review":[{"name":"photos","settings":["policy","public"]}]`; !strings.Contains(revoked, want) {
+		t.Errorf("the revocation lacks %s: %s", want, revoked)
+	}
+	reader, _ := o.newKey(`{"name":"s3","api":"s3","scopes":["read"]}`)
+	if revoked = operate(http.MethodDelete, "/accounts/"+o.account+"/credentials/"+reader, ""); strings.Contains(revoked, "photos") {
+		t.Errorf("a key that only reads has changed nothing: %s", revoked)
+	}
+}
+
 func TestAuditOfLogins(t *testing.T) {
 	t.Parallel()
 	o := newAuditedOffice(t)

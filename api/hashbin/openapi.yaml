@@ -4359,6 +4359,7 @@ components:
         scopes: {type: array, items: {type: string}, description: "Of a key, which they restrict as well"}
         parent_policy: {type: string, description: It also restricts an imported service account}
         expiring_buckets: {type: array, items: {type: string}, description: Their lifecycle rules may delete what a key's policy protects}
+        warnings: {type: array, items: {type: string}, description: What in the policy can never match a request}
     Explanation:
       type: object
       required: [allowed, reasons]
@@ -4703,6 +4704,16 @@ components:
           type: array
           items: {type: string}
           description: "Access key IDs of an imported MinIO user's service accounts, which are always revoked with it"
+        buckets_to_review:
+          type: array
+          description: "Buckets with settings that the credential could have changed, and that stay in effect"
+          items:
+            type: object
+            required: [name, settings]
+            additionalProperties: false
+            properties:
+              name: {type: string}
+              settings: {type: array, items: {type: string}, description: "Those of members, policy, public, lifecycle and events that the bucket has"}
     Balance:
       type: object
       required: [balance_cents, balance_formatted, total_deposited_cents, total_spent_cents]

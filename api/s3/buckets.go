@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
@@ -55,6 +56,16 @@ func (c *call) listBuckets() error {
 	return c.respond(out)
 }
 
+// acceptExisting replaces the refusal of CreateBucket by BucketAlreadyOwnedByYou if the caller may upload into the existing
+// bucket. Clients such as rclone send that request before an upload, and continue only after this error.
+func (c *call) acceptExisting(refusal error) error {
+	isRefused := storage.KindOf(refusal) == storage.KindForbidden || storage.CodeOf(refusal) == "bucket_exists"
+	if !isRefused || !objects.IsUploadTarget(c.r.Context(), c.s.Objects, c.caller, c.bucket) {
+		return refusal
+	}
+	return &storage.Error{Op: "s3.acceptExisting", Kind: storage.KindConflict, Code: "bucket_owned"}
+}
+
 // createBucket creates a bucket with the tags in the request's body. It accepts any region.
 func (c *call) createBucket() error {
 	var in struct {
@@ -78,7 +89,7 @@ func (c *call) createBucket() error {
 		Name: c.bucket, Public: public != nil && *public, Lock: strings.EqualFold(c.r.Header.Get(bucketHeader), "true"), Tags: tags, Ownership: ownership,
 	})
 	if err != nil {
-		return err
+		return c.acceptExisting(err)
 	}
 	c.w.Header().Set("Location", "/"+c.bucket)
 	return c.respondEmpty(http.StatusOK)

@@ -32,7 +32,7 @@ func (c *call) policyAsRequested(text []byte) ([]byte, error) {
 	if len(text) == 0 || c.r.Header.Get(effectiveHeader) == "" {
 		return text, nil
 	}
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil || !c.omitsDormant(slices.ContainsFunc(b.Grants, meta.Grant.NeedsDomain)) {
 		return text, err
 	}

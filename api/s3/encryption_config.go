@@ -4,8 +4,6 @@ import (
 	"encoding/xml"
 	"net/http"
 
-	"ringbin/node/service/objects"
-	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -38,13 +36,9 @@ const (
 )
 
 func (c *call) getEncryption() error {
-	b, err := c.ownBucket()
-	if err != nil { // clients with access to only part of the bucket see what applies to their uploads
-		shared, err := objects.Locate(c.r.Context(), c.s.Objects, c.caller, access.GetEncryption, c.bucket)
-		if err != nil {
-			return err
-		}
-		b.Encryption = shared.Encryption
+	b, err := c.bucketSettings()
+	if err != nil {
+		return err
 	}
 	rule := encryptionRule{BucketKey: b.Options&meta.OptionBucketKey != 0}
 	if b.Encryption.ByDefault || c.s.Settings().S3.Encryption.Requires(b) || c.onlyDeclaresEncryption() {

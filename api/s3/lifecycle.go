@@ -228,7 +228,7 @@ func parseDays(element, text string) (int64, error) {
 }
 
 func (c *call) getLifecycle() error {
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ type lockRule struct {
 const yearDays = 365
 
 func (c *call) getObjectLockConfig() error {
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil {
 		return err
 	}
@@ -192,11 +192,10 @@ func (c *call) objectLock() (meta.ObjectLock, error) {
 	if err != nil {
 		return meta.ObjectLock{}, err
 	}
-	b, err := c.ownBucket()
-	if err == nil && !b.Lock.On {
-		err = codedError("no_object_lock")
+	if !o.Lockable {
+		return meta.ObjectLock{}, codedError("no_object_lock")
 	}
-	return o.Traits.Lock, err
+	return o.Traits.Lock, nil
 }
 
 func (c *call) getRetention() error {

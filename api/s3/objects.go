@@ -482,13 +482,18 @@ func deletedEntry(named string, d objects.Deleted) deletedObject {
 }
 
 // initialACL is [parseCannedACL] for a new object or bucket. MinIO accepts a public ACL without any effect, and so does
-// ringbin from an imported key that lacks the action to publish.
+// ringbin from an imported key, unless the operator has given it a policy with the action to publish.
 func (c *call) initialACL(publish access.Actions) *bool {
 	public := parseCannedACL(c.r.Header)
 	if public == nil || !*public {
 		return public
 	}
-	if client := c.caller.Client(); client.Imported != nil && !client.Decide(nil, access.To(publish, c.bucket, c.key)).Allowed {
+
+	client := c.caller.Client()
+	if client.Imported == nil {
+		return public
+	}
+	if c.caller.KeepsUploadsPrivate() || !client.Decide(nil, access.To(publish, c.bucket, c.key)).Allowed {
 		return nil
 	}
 	return public

@@ -112,14 +112,14 @@ func operations() []operation {
 		{name: "CopyObject", method: put, level: object, copies: true, needs: may(access.PutObject), body: noBody, do: (*call).copyObject},
 		{name: "DeleteObject", method: del, level: object, needs: may(access.DeleteObject), body: noBody, do: (*call).deleteObject},
 		{name: "GetObjectRetention", method: get, level: object, subresource: "retention", needs: may(access.GetRetention), body: noBody, do: (*call).getRetention},
-		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayChange(access.PutACL), body: settingsBody, do: (*call).putACL},
+		{name: "PutObjectAcl", method: put, level: object, subresource: "acl", needs: mayChange(access.PutACL | access.PutObject), body: settingsBody, do: (*call).putACL},
 		{name: "PutObjectRetention", method: put, level: object, subresource: "retention", needs: mayChange(access.PutRetention), body: settingsBody, do: (*call).putRetention},
 		{name: "GetObjectLegalHold", method: get, level: object, subresource: "legal-hold", needs: may(access.GetLegalHold), body: noBody, do: (*call).getLegalHold},
 		{name: "PutObjectLegalHold", method: put, level: object, subresource: "legal-hold", needs: mayChange(access.PutLegalHold), body: settingsBody, do: (*call).putLegalHold},
 		{name: "GetObjectTagging", method: get, level: object, subresource: "tagging", needs: may(access.GetTagging), body: noBody, do: (*call).getObjectTags},
 		{name: "PutObjectTagging", method: put, level: object, subresource: "tagging", needs: mayChange(access.PutTagging), body: settingsBody, do: (*call).putObjectTags},
 		{name: "DeleteObjectTagging", method: del, level: object, subresource: "tagging", needs: mayChange(access.DeleteTagging), body: noBody, do: (*call).deleteObjectTags},
-		{name: "GetObjectAttributes", method: get, level: object, subresource: "attributes", needs: may(access.GetAttributes), body: noBody, do: (*call).getAttributes},
+		{name: "GetObjectAttributes", method: get, level: object, subresource: attributes, needs: may(access.GetAttributes), body: noBody, do: (*call).getAttributes},
 
 		{name: "CreateMultipartUpload", method: post, level: object, subresource: "uploads", needs: may(access.PutObject), body: noBody, do: (*call).createMultipartUpload},
 		{name: "UploadPart", method: put, level: object, subresource: "uploadId", needs: may(access.PutObject), body: streamedBody, do: (*call).uploadPart},
@@ -139,7 +139,7 @@ func operations() []operation {
 		{name: "GetBucketReplication", method: get, level: bucket, subresource: "replication", needs: may(access.GetUnsupported), body: noBody, do: notConfiguredHandler("ReplicationConfigurationNotFoundError")},
 		{name: "GetBucketRequestPayment", method: get, level: bucket, subresource: "requestPayment", needs: may(access.GetUnsupported), body: noBody, do: (*call).getRequestPayment},
 		{name: "GetBucketWebsite", method: get, level: bucket, subresource: "website", needs: may(access.GetUnsupported), body: noBody, do: notConfiguredHandler("NoSuchWebsiteConfiguration")},
-		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: may(access.GetACL | access.Inspect), body: noBody, do: (*call).getACL},
+		{name: "GetObjectAcl", method: get, level: object, subresource: "acl", needs: may(access.GetACL), body: noBody, do: (*call).getACL},
 	}
 }
 
@@ -254,10 +254,9 @@ func (c *call) requireExists() error {
 	return err
 }
 
-// ownBucket returns the caller's bucket, for an operation that reads one of its settings or only depends on them.
-func (c *call) ownBucket() (meta.Bucket, error) {
-	const settings = access.ReadSettings | access.GetPolicy | access.GetEncryption
-	return objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, cmp.Or(c.op.needs.actions&settings, access.Inspect), c.bucket)
+// bucketSettings returns the bucket of an operation that reads one of its settings.
+func (c *call) bucketSettings() (meta.Bucket, error) {
+	return objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, c.op.needs.actions, c.bucket)
 }
 
 // notConfiguredHandler returns a handler that answers 404 with the given S3 error code, to report a configuration as
@@ -326,20 +325,16 @@ func (c *call) getACL() error {
 		Grantee    grantee
 		Permission string
 	}
-	b, err := c.ownBucket()
-	public := b.Public
-	var o objects.Object
-	if err == nil && c.key != "" {
-		o, err = c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
-		public = o.Public
-	}
+	acl, err := objects.ReadACL(c.r.Context(), c.s.Objects, c.caller, c.objectName())
 	if err != nil {
 		return err
 	}
-	if c.omitsDormant(public && !b.WithoutDomain().IsPublic(meta.Object{Traits: o.Traits.WithoutDomain()})) {
+
+	public := acl.Public
+	if c.omitsDormant(public && acl.NeedsDomain) {
 		public = false
 	}
-	own := c.owner()
+	own := owner{acl.Owner, acl.Owner}
 	grants := []grant{{grantee{Namespace: schemaInstance, Type: "CanonicalUser", ID: own.ID, DisplayName: own.DisplayName}, "FULL_CONTROL"}}
 	if public {
 		grants = append(grants, grant{grantee{Namespace: schemaInstance, Type: "Group", URI: everybody}, "READ"})

@@ -39,7 +39,7 @@ func (c *call) getOwnership() error {
 	if err := c.requireExists(); err != nil {
 		return err
 	}
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if access.DecisionOf(err).RefusedByPolicy() {
 		return err
 	}

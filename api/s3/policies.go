@@ -54,7 +54,7 @@ func (c *call) getPolicy() error {
 
 // getPolicyStatus handles GetBucketPolicyStatus. It reports whether the policy grants any public access.
 func (c *call) getPolicyStatus() error {
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (c *call) setPublicBlock(block meta.PublicBlock, status int) error {
 }
 
 func (c *call) getPublicBlock() error {
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil {
 		return err
 	}

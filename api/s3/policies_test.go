@@ -59,7 +59,7 @@ func TestPolicies(t *testing.T) {
 		},
 		"two accounts do everything": {
 			text: statementOf(map[string]string{"Principal": `{"AWS":["user_ann","user_bob"]}`, "Action": `"s3:*"`}),
-			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionsOnObjects}, {Account: "user_bob", Acts: meta.ActionsOnObjects}},
+			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionsOnObjects | meta.ActionUpdate}, {Account: "user_bob", Acts: meta.ActionsOnObjects | meta.ActionUpdate}},
 		},
 		"an account lists by two conditions": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:List*"`, "Resource": bucketB, "Condition": prefix("StringLike", `["a/*","b"]`)}),

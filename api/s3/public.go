@@ -10,6 +10,7 @@ import (
 	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -20,8 +21,21 @@ func IsS3Request(r *http.Request, domain string) bool {
 	return at || IsSigned(r) || isUnsignedS3Request(r)
 }
 
-// visitBucket lists the bucket operations that a policy can allow without a signature.
-var visitBucket = []string{"ListObjects", "HeadBucket", "GetBucketLocation"}
+// forVisitors lists the operations besides downloads that a bucket can allow without a signature.
+var forVisitors = []string{"ListObjects", "HeadBucket", "GetBucketLocation", "GetObjectAttributes"}
+
+// attributes is the subresource of GetObjectAttributes.
+const attributes = "attributes"
+
+// visitOperation carries out one of [forVisitors], and returns `refusal` for any other operation.
+func (c *call) visitOperation(refusal error) error {
+	op, err := c.findOperation()
+	if err != nil || !slices.Contains(forVisitors, op.name) {
+		return refusal
+	}
+	c.op = op
+	return op.do(c)
+}
 
 // serveAnonymous answers a request without a signature. Such requests can only read.
 func (c *call) serveAnonymous() error {
@@ -33,18 +47,13 @@ func (c *call) serveAnonymous() error {
 	}
 	unsigned := authError(storage.KindForbidden, codeUnsigned, "Without a signature, only objects of public buckets can be read")
 	if c.bucket != "" && c.key == "" && (!c.ownHost || c.query.Has("list-type")) {
-		op, err := c.findOperation()
-		if err != nil || !slices.Contains(visitBucket, op.name) {
-			return unsigned
-		}
-		c.op = op
-		return op.do(c)
+		return c.visitOperation(unsigned)
 	}
 	if c.r.Method != get && c.r.Method != head || c.bucket == "" {
 		return unsigned
 	}
 	for name := range c.query { // unknown parameters pass: a page's scripts may use them
-		if name == partNumber || slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
+		if name != attributes && slices.ContainsFunc(table, func(op operation) bool { return name != "" && op.level == object && op.subresource == name }) {
 			return unsigned
 		}
 		if strings.HasPrefix(name, "response-") { // else a link could have a text file served as HTML
@@ -56,6 +65,9 @@ func (c *call) serveAnonymous() error {
 	}
 	if err := c.parseClientKeys(); err != nil {
 		return err
+	}
+	if c.query.Has(attributes) {
+		return c.visitOperation(unsigned)
 	}
 	c.key = withIndex(c.key)
 	if err := c.getObject(); err != nil {
@@ -129,14 +141,14 @@ func (c *call) checkACL() error {
 // blocksPublicACLs reports whether a partial public access block refuses all ACLs that Amazon counts as public. It only
 // chooses the response: Apply refuses those that make something public here, under a complete block too.
 func (c *call) blocksPublicACLs() bool {
-	b, err := c.ownBucket()
+	b, err := objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, access.Inspect, c.bucket)
 	return err == nil && b.Block.IsPartial() && b.Block.Has(meta.BlockPublicACLs)
 }
 
 // parseCannedACL returns true if x-amz-acl grants public access, false if it denies it, and nil otherwise.
 func parseCannedACL(h http.Header) *bool {
-	if access := cannedACLs[h.Get("X-Amz-Acl")]; access != meta.AccessAsBucket {
-		return new(access == meta.AccessPublic)
+	if acl := cannedACLs[h.Get("X-Amz-Acl")]; acl != meta.AccessAsBucket {
+		return new(acl == meta.AccessPublic)
 	}
 	return nil
 }
@@ -148,16 +160,37 @@ func (c *call) putACL() error {
 		return err
 	}
 	if c.key != "" {
-		access := meta.AccessPrivate
-		if public {
-			access = meta.AccessPublic
-		}
-		return c.updateProperties(objects.Change{Access: &access})
+		return c.putObjectACL(public)
 	}
 	if err := c.s.Objects.SetPublic(c.r.Context(), c.caller, c.bucket, public); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusOK)
+}
+
+// putObjectACL sets the ACL of an object. After a copy, s3cmd sends the document that it has read from the source. If
+// that changes nothing, the right to upload is enough.
+func (c *call) putObjectACL(public bool) error {
+	name := c.objectName()
+	isDocument := parseCannedACL(c.r.Header) == nil
+	if isDocument && objects.OnlyRepeatsACL(c.r.Context(), c.s.Objects, c.caller, name, public) {
+		return c.respondEmpty(http.StatusOK)
+	}
+
+	acl := meta.AccessPrivate
+	if public {
+		acl = meta.AccessPublic
+	}
+	return c.updateProperties(objects.Change{Access: &acl})
+}
+
+// isOwner reports whether an ACL may name an account as the owner: the caller, or the one that GET ?acl names.
+func (c *call) isOwner(account string) bool {
+	if account == c.caller.Account {
+		return true
+	}
+	bucketOwner, err := c.s.Objects.Owner(c.r.Context(), c.caller, c.bucket)
+	return err == nil && account == bucketOwner
 }
 
 // parseACL parses a request to change an ACL, and reports whether it asks for public read access. The ACL may
@@ -184,7 +217,7 @@ func (c *call) parseACL() (public bool, err error) {
 	own := false
 	for _, g := range in.Grants {
 		switch {
-		case g.ID == c.caller.Account && g.Permission == "FULL_CONTROL":
+		case g.Permission == "FULL_CONTROL" && c.isOwner(g.ID):
 			own = true
 		case g.URI == everybody && g.Permission == "READ":
 			public = true

@@ -88,7 +88,7 @@ const (
 )
 
 func (c *call) getVersioning() error {
-	b, err := c.ownBucket()
+	b, err := c.bucketSettings()
 	if err != nil {
 		return err
 	}

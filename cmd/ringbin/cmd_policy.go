@@ -21,9 +21,13 @@ type storedPolicy struct {
 	Scopes    []string `json:"scopes,omitempty"`
 	Inherited string   `json:"parent_policy,omitempty"`
 	Expiring  []string `json:"expiring_buckets,omitempty"`
+	Warnings  []string `json:"warnings,omitempty"`
 }
 
 func (p storedPolicy) warnOfLifecycle(cmd *cobra.Command) {
+	for _, warning := range p.Warnings {
+		warn(cmd, "%s", warning)
+	}
 	if len(p.Expiring) > 0 {
 		warn(cmd, "lifecycle rules can still delete what this policy protects in: %s", strings.Join(p.Expiring, ", "))
 	}

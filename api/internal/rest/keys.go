@@ -141,6 +141,11 @@ type createdKeyJSON struct {
 	Revoked   bool             `json:"revoked"`
 }
 
+type reviewJSON struct {
+	Name     string   `json:"name"`
+	Settings []string `json:"settings"`
+}
+
 // RevokeCredential revokes a key or login of an account. With the query parameter with_created=true,
 // it also revokes the keys that were created with it.
 func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, account, id string) error {
@@ -162,10 +167,14 @@ func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 		Created []createdKeyJSON `json:"created_keys"`
 		More    bool             `json:"more_created_keys"`
 
-		ServiceAccounts []string `json:"revoked_service_accounts,omitempty"`
+		ServiceAccounts []string     `json:"revoked_service_accounts,omitempty"`
+		Review          []reviewJSON `json:"buckets_to_review,omitempty"`
 	}{ID: res.ID, Revoked: true, Created: make([]createdKeyJSON, 0, len(res.Created)), More: res.More, ServiceAccounts: res.ServiceAccounts}
 	for _, k := range res.Created {
 		out.Created = append(out.Created, createdKeyJSON{k.ID, k.Account, k.Kind, k.Name, res.CreatedRevoked})
+	}
+	for _, b := range res.Review {
+		out.Review = append(out.Review, reviewJSON(b))
 	}
 	return RespondJSON(w, http.StatusOK, out)
 }

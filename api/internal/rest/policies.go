@@ -36,15 +36,16 @@ type policyJSON struct {
 	Scopes    []string `json:"scopes,omitempty"`
 	Inherited string   `json:"parent_policy,omitempty"`    // of an imported service account
 	Expiring  []string `json:"expiring_buckets,omitempty"` // whose lifecycle rules may delete what the policy protects
+	Warnings  []string `json:"warnings,omitempty"`
 }
 
-// PolicyMember returns the text of a member that is a policy, or a string that contains one.
+// PolicyMember returns the text of a member that is a policy, or a string that contains one, also as a client has saved it.
 func PolicyMember(in *web.Object, name string) []byte {
 	var text string
 	if raw := in.Members()[name]; !utf8.Valid(raw) || json.Unmarshal(raw, &text) != nil {
-		return raw
+		return policy.FromSaved(raw)
 	}
-	return []byte(text)
+	return policy.FromSaved([]byte(text))
 }
 
 // withPolicy adds the policy in the request for a new key to k.
@@ -92,7 +93,7 @@ func (p policies) serveKey(w http.ResponseWriter, r *http.Request, params httpro
 	}
 	out := policyJSON{Scopes: k.Scopes}
 	if k.Policy != nil {
-		out.Policy = &k.Policy.Text
+		out.Policy, out.Warnings = &k.Policy.Text, policy.Warnings([]byte(k.Policy.Text), "")
 	}
 	if k.Imported.ParentPolicy() != nil {
 		out.Inherited = k.Imported.Inherited.Text
@@ -116,5 +117,5 @@ func (p policies) serveBucket(w http.ResponseWriter, r *http.Request, params htt
 	if err != nil {
 		return ExplainBucketError(name, err)
 	}
-	return RespondJSON(w, http.StatusOK, policyJSON{Policy: web.OrNull(string(text))})
+	return RespondJSON(w, http.StatusOK, policyJSON{Policy: web.OrNull(string(text)), Warnings: policy.Warnings(text, name)})
 }

@@ -293,16 +293,23 @@ type revokedPage struct {
 	Left []keyRow
 }
 
-// revokeKey revokes a key. If other keys were created with that key and still work, it shows a page that lists them.
+// revokeKey revokes a key. If keys that were created with it still work, or it may have changed the settings of buckets, it
+// shows a page that lists them.
 func (d *Dashboard) revokeKey(v *forms.Visit) error {
 	v.Next = "/dashboard/keys"
 	r, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("created") != "")
-	if err != nil || r.CreatedRevoked && !r.More || len(r.Created) == 0 || r.ID == v.Caller.Key {
+	if err != nil || r.ID == v.Caller.Key {
 		return err
 	}
+
 	page := revokedPage{Revocation: r}
-	for _, c := range r.Created {
-		page.Left = append(page.Left, keyRow{Credential: c})
+	if !r.CreatedRevoked || r.More {
+		for _, c := range r.Created {
+			page.Left = append(page.Left, keyRow{Credential: c})
+		}
+	}
+	if len(page.Left)+len(r.Review) == 0 {
+		return nil
 	}
 	return v.Show("revoked", "Key revoked", page)
 }

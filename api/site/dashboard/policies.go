@@ -20,6 +20,9 @@ type policyForm struct {
 	Expiring []string // buckets whose lifecycle rules may delete what a key's policy protects
 }
 
+// Warnings returns what can never match in the stored policy.
+func (p policyForm) Warnings() []string { return policy.Warnings([]byte(p.Text), p.Bucket) }
+
 // Fingerprint lets the form notice that the policy has changed since the page was opened.
 func (p policyForm) Fingerprint() string { return fingerprint(p.Text) }
 
@@ -37,7 +40,7 @@ func typedPolicy(v *forms.Visit) []byte {
 	if strings.TrimSpace(v.Field("policy")) == "" {
 		return nil
 	}
-	return []byte(strings.ReplaceAll(v.Field("policy"), "\r\n", "\n"))
+	return policy.FromSaved([]byte(strings.ReplaceAll(v.Field("policy"), "\r\n", "\n")))
 }
 
 func typedKeyPolicy(v *forms.Visit) (p *meta.KeyPolicy, err error) {

@@ -14,21 +14,31 @@ const arnPrefix = "arn:aws:s3:::"
 // What a bucket policy can allow. Only the owner configures the bucket, and publishes or locks objects.
 const (
 	forPublic = access.GetObject | access.GetAttributes | access.ListObjects | access.HeadBucket | access.GetLocation
-	reading   = forPublic | access.GetTagging | access.SeeTags | access.Locate
-	forGuests = reading | access.List | access.ListParts | access.PutObject | access.AbortUpload | access.DeleteObject | access.PutTagging | access.DeleteTagging
+	reading   = forPublic | access.Read | access.SeeTags | access.Locate | access.GetVersioning
+	forGuests = reading | access.List | access.ListParts | access.PutObject | access.AbortUpload | access.DeleteObject | access.Bypass |
+		access.PutTagging | access.DeleteTagging | access.PutACL
 )
 
-// unimplemented lists Amazon's actions for features that ringbin lacks. They match no request.
+// LackingActions returns the actions of Amazon and of MinIO that match no request, because ringbin lacks their features.
+func LackingActions() (names []string) {
+	for _, name := range unimplemented {
+		names = append(names, "s3:"+name)
+	}
+	return names
+}
+
+// unimplemented lists the actions of Amazon, and then those of MinIO, for features that ringbin lacks.
 var unimplemented = strings.Fields(`
 	CreateSession DeleteBucketWebsite GetAccountPublicAccessBlock GetAnalyticsConfiguration GetIntelligentTieringConfiguration
 	GetInventoryConfiguration GetMetricsConfiguration GetObjectTorrent GetObjectVersionForReplication GetObjectVersionTorrent
 	InitiateReplication ListTagsForResource ObjectOwnerOverrideToBucketOwner PauseReplication PutAccelerateConfiguration
 	PutAccountPublicAccessBlock PutAnalyticsConfiguration PutBucketLogging PutBucketRequestPayment PutBucketWebsite
 	PutIntelligentTieringConfiguration PutInventoryConfiguration PutMetricsConfiguration PutReplicationConfiguration
-	ReplicateDelete ReplicateObject ReplicateTags RestoreObject TagResource UntagResource`)
+	ReplicateDelete ReplicateObject ReplicateTags RestoreObject TagResource UntagResource
+	ForceDeleteBucket ListenBucketNotification ListenNotification PutObjectFanOut ResetBucketReplicationState`)
 
 // operations lists names that guides mistake for actions. In an Allow they do no harm, but a Deny of them would protect nothing.
-var operations = strings.Fields("CompleteMultipartUpload CopyObject CreateMultipartUpload HeadBucket HeadObject ListObjects ListObjectsV2 UploadPart")
+var operations = strings.Fields("CompleteMultipartUpload CopyObject CreateMultipartUpload DeleteBucketCors HeadBucket HeadObject ListObjects ListObjectsV2 UploadPart")
 
 var (
 	unimplementedFamily = regexp.MustCompile(`(?i)^s3:[a-z*]*(AccessPoint|AccessGrant|StorageLens|Job|MetadataTable)[a-z*]*$`)
@@ -60,6 +70,7 @@ func (s statement) compile() (out access.Statement, err error) {
 	}
 	if !s.deny {
 		out.Actions, out.Versions = out.Actions|access.Enter, out.Versions|access.Enter
+		out.Implies = s.bucket != ""
 	}
 	for _, c := range s.conditions {
 		compiled, err := c.compile(s)
@@ -113,7 +124,9 @@ func (s statement) checkUnknownAction(name string) error {
 	case s.deny && access.MatchesName(name, "sts:AssumeRole"):
 		return unsupportedError("a Deny of " + name + ". Temporary credentials never have more rights than their key")
 	case slices.ContainsFunc(unimplemented, matches), unimplementedFamily.MatchString(name):
-	case !s.deny && slices.ContainsFunc(operations, matches), s.bucket == "" && serviceAction.MatchString(name):
+	case s.deny && slices.ContainsFunc(operations, matches):
+		return malformedError("Action", name+" is not an action in ringbin, so a Deny of it would protect nothing: deny the action that this request needs")
+	case slices.ContainsFunc(operations, matches), s.bucket == "" && serviceAction.MatchString(name):
 	default:
 		return malformedError("Action", name+" is not an action of S3: check its spelling")
 	}

@@ -76,8 +76,8 @@ func checkAccepted(t *testing.T, d document, bucket, key string) {
 		}
 	}
 	b := meta.Bucket{Name: "b", Account: "owner", Grants: d.grants, Policy: d.compiled}
-	const ownersOnly = access.Configure | access.ReadSettings | access.DeleteBucket | access.PutACL | access.PutRetention | access.PutLegalHold | access.Own
-	for account, never := range map[string]access.Actions{"bob": ownersOnly, "": ownersOnly | access.PutObject | access.DeleteObject | access.Update | access.SeeTags} {
+	const ownersOnly = access.Configure | access.ReadSettings&^access.GetVersioning | access.DeleteBucket | access.PutRetention | access.PutLegalHold | access.Own
+	for account, never := range map[string]access.Actions{"bob": ownersOnly, "": ownersOnly | access.PutObject | access.DeleteObject | access.Update | access.SeeTags | access.GetACL | access.GetVersioning} {
 		c, q := meta.Client{Principal: access.Principal{Account: account, Facts: access.Facts{Any: true}}}.WithoutCredentials(), access.To(never, "b", key)
 		if (c.Decide(&b, q).Allowed || c.Decide(&b, q.OfVersion("1")).Allowed) && bucket != "" {
 			t.Errorf("%q may do too much with %q: %s", account, key, d.text)

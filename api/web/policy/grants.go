@@ -9,8 +9,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A statement that release 1.2.0 accepted still becomes the same grants. So it keeps exactly its meaning, and can be set
-// while nodes of that release are members.
+// Grants are the stored form of the statements that release 1.2.0 accepted, so that these can be set while nodes of that
+// release are members. They decide exactly like the compiled statement: [access.WithImplied] serves both.
+
+// onObjects is what a grant allows on objects, and not on their bucket.
+const onObjects = meta.ActionsOnObjects | meta.ActionUpdate
 
 // grantActions maps each action of a policy to the rights that it grants. Keys are in lower case, as actions
 // ignore case. Wildcards such as s3:* never grant access to the bucket's settings, which only the owner has.
@@ -29,7 +32,7 @@ var grantActions = map[string]meta.Actions{
 	"s3:putobject":            meta.ActionAdd | meta.ActionReplace,
 	"s3:deleteobject":         meta.ActionDelete,
 	"s3:abortmultipartupload": meta.ActionAbort,
-	"s3:*":                    meta.ActionsOnObjects | meta.ActionList | meta.ActionListVersions | meta.ActionListUploads | meta.ActionLocate,
+	"s3:*":                    onObjects | meta.ActionList | meta.ActionListVersions | meta.ActionListUploads | meta.ActionLocate,
 }
 
 // publicGrantActions are the actions that a grant can allow everybody.
@@ -54,8 +57,8 @@ func (s statement) asGrants() (grants []meta.Grant, err error) {
 		}
 	}
 	for _, account := range s.accounts {
-		add(account, actions&meta.ActionsOnObjects, keys)
-		add(account, actions&^meta.ActionsOnObjects, lists)
+		add(account, actions&onObjects, keys)
+		add(account, actions&^onObjects, lists)
 	}
 	return grants, err
 }
@@ -70,11 +73,11 @@ func (s statement) grantedKeys() (keys []meta.Grant, covered meta.Actions) {
 		case bucket != arnPrefix+s.bucket || ofObjects && key == "" || strings.Contains(key, "${"):
 			return nil, 0
 		case !ofObjects:
-			covered |= ^meta.ActionsOnObjects
+			covered |= ^onObjects
 		case hasWildcard(prefix):
-			keys, covered = append(keys, meta.Grant{Prefix: key, Pattern: true}), covered|meta.ActionsOnObjects
+			keys, covered = append(keys, meta.Grant{Prefix: key, Pattern: true}), covered|onObjects
 		default:
-			keys, covered = append(keys, meta.Grant{Prefix: prefix, Exact: !open}), covered|meta.ActionsOnObjects
+			keys, covered = append(keys, meta.Grant{Prefix: prefix, Exact: !open}), covered|onObjects
 		}
 	}
 	return deduplicate(keys), covered
@@ -100,7 +103,7 @@ func (s statement) grantedPrefixes(actions meta.Actions) (lists []meta.Grant) {
 	c := s.conditions[0]
 	like := c.operator == "StringLike"
 	onPrefix := (like || c.operator == "StringEquals") && strings.EqualFold(c.key, "s3:prefix")
-	if len(s.conditions) > 1 || !onPrefix || actions&(meta.ActionsOnObjects|meta.ActionLocate) != 0 {
+	if len(s.conditions) > 1 || !onPrefix || actions&(onObjects|meta.ActionLocate) != 0 {
 		return nil
 	}
 	values, _ := c.values.texts(c.key) // none if they are not strings

@@ -82,6 +82,9 @@ func parse(text []byte, bucket string) (document, error) {
 		return document{}, err
 	}
 	d.id = top["Id"]
+	if d.id == nil {
+		d.id = top["ID"] // as MinIO writes it
+	}
 	for i, v := range top["Statement"].items() {
 		if err := d.add(v, bucket); err != nil {
 			return document{}, atStatement(err, d.text, i+1)
@@ -101,7 +104,10 @@ func parseTop(text []byte) (map[string]value, error) {
 	if !ok {
 		return nil, malformedError("Policy", "is not a valid JSON object: "+rawjson.Explain(text))
 	}
-	top, err := value(compact).elements("Policy", "Version", "Id", "Statement")
+	if unwrap(compact) != nil {
+		return nil, malformedError("Policy", "is inside the output of a client: send only the object that has the element Statement")
+	}
+	top, err := value(compact).elements("Policy", "Version", "Id", "ID", "Statement")
 	if err != nil || top["Version"] == nil {
 		return top, err
 	}
@@ -144,10 +150,10 @@ func parseStatement(v value, bucket string) (s statement, err error) {
 	if s.accounts, err = parsePrincipals(m["Principal"], bucket != ""); err != nil {
 		return s, err
 	}
-	if s.resources, err = m["Resource"].texts("Resource"); err != nil {
+	if s.actions, err = m["Action"].texts("Action"); err != nil {
 		return s, err
 	}
-	if s.actions, err = m["Action"].texts("Action"); err != nil {
+	if s.resources, err = m["Resource"].texts("Resource"); err != nil && !s.needsNoResource(m["Resource"]) {
 		return s, err
 	}
 	if s.conditions, err = parseConditions(m["Condition"]); err != nil {
@@ -155,6 +161,13 @@ func parseStatement(v value, bucket string) (s statement, err error) {
 	}
 	s.grants, err = s.asGrants()
 	return s, err
+}
+
+// needsNoResource reports whether a statement omits that element because it is only about other services, as MinIO's
+// statements for its administration do.
+func (s statement) needsNoResource(element value) bool {
+	isOfS3 := func(action string) bool { return !serviceAction.MatchString(action) }
+	return element == nil && s.bucket == "" && !slices.ContainsFunc(s.actions, isOfS3)
 }
 
 // parsePrincipals returns the ids of the accounts that a Principal element names.

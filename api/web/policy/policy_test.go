@@ -85,7 +85,18 @@ func meanings() map[string]meaning {
 		},
 		"encryption":   {of(rule("Deny", "PutObject", "b/*", anyone, when("Null", sse, `"true"`))), "PutObject b/x encrypted, GetObject b/x", "PutObject b/x"},
 		"if it exists": {of(rule("Deny", "PutObject", "b/*", anyone, when("StringEqualsIfExists", sse, `"other"`))), "PutObject b/x encrypted", "PutObject b/x"},
-		"a guest":      {of(rule("Allow", "*", "*", bob)), "PutObjectTagging b/x bob, DeleteObjectVersion b/x bob", "PutObjectAcl b/x bob, PutBucketPolicy b bob, GetObject b/x anonymous"},
+		"the ACL comes with its object": {
+			of(rule("Allow", "GetObject", "b/*"), rule("Deny", "GetObject", "b/s/*"), rule("Deny", "GetObjectAcl", "b/t/*")),
+			"GetObjectAcl b/x, GetObject b/t/x", "GetObjectAcl b/s/x, GetObjectAcl b/t/x, GetObjectAcl c/x, GetObjectVersionAcl b/x, GetObjectTagging b/x",
+		},
+		"MinIO's actions": {
+			of(all, rule("Deny", "ForceDeleteBucket DeleteBucket", "b"), `{"Effect":"Allow","Action":["admin:*"]}`), "ListBucket b", "DeleteBucket b",
+		},
+		"a guest with TLS": {
+			of(rule("Allow", "GetObject", "b/in/*", bob, when("Bool", "aws:SecureTransport", "true"))),
+			"GetBucketLocation b bob tls, GetBucketVersioning b bob tls, GetObjectAcl b/in/x bob tls", "GetBucketLocation b bob, GetObjectAcl b/x bob tls, ListBucket b bob tls",
+		},
+		"a guest": {of(rule("Allow", "*", "*", bob)), "PutObjectTagging b/x bob, DeleteObjectVersion b/x bob", "PutObjectRetention b/x bob, PutBucketPolicy b bob, GetObject b/x anonymous"},
 	}
 }
 
@@ -211,7 +222,7 @@ func refused() map[string]string {
 		rule("Deny", "GetObject", `b/\u0000`):                        "NUL",
 		rule("Allow", "GetObject", "b/${aws:userid}"):                "aws:userid",
 		rule("Allow", "*Object", "b/*", anyone):                      "Anonymous clients can only read",
-		rule("Allow", "PutObjectAcl", "b/*", bob):                    "s3:PutObjectAcl",
+		rule("Allow", "PutObjectRetention", "b/*", bob):              "s3:PutObjectRetention",
 	}
 }
 

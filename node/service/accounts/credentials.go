@@ -91,6 +91,8 @@ type Revocation struct {
 	More bool
 	// ServiceAccounts has the ids of an imported user's service accounts, which are always revoked with its key.
 	ServiceAccounts []string
+	// Review lists the buckets whose members, policies and rules the credential may have changed. These stay in effect.
+	Review []BucketToReview
 }
 
 // RevokeCredential revokes a key of any API, or ends a login. Revoking it again
@@ -119,6 +121,10 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	if err != nil {
 		return Revocation{}, err
 	}
+	if res.Review, err = s.bucketsToReview(key); err != nil {
+		return Revocation{}, err
+	}
+
 	within := account
 	if c.Operator {
 		within = "" // an administrator's token can create tokens for all accounts

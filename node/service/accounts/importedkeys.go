@@ -3,6 +3,7 @@ package accounts
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -18,6 +19,19 @@ type KeyImport struct {
 	Expires                         int64
 	Suspend, DryRun                 bool
 }
+
+// ImportedPolicyID is the Id of the policies that an import writes. While the policy of an imported key has it, a public ACL
+// in the key's uploads has no effect, as at MinIO. Nodes before 1.4.0 do not know that.
+const ImportedPolicyID = "minio-uploads-stay-private"
+
+// KeepsUploadsPrivate reports whether the caller's policy, or that of its MinIO user, has [ImportedPolicyID].
+func (c Caller) KeepsUploadsPrivate() bool {
+	hasID := func(p *meta.KeyPolicy) bool { return p != nil && strings.Contains(p.Text, `"`+ImportedPolicyID+`"`) }
+	return c.imported != nil && (hasID(c.policy) || hasID(c.imported.Inherited))
+}
+
+// UnnamedServiceAccount begins the name of a service account that has none of its own.
+const UnnamedServiceAccount = "MinIO service account of "
 
 // ImportOutcome reports what an import has done to a key.
 type ImportOutcome string
@@ -54,7 +68,19 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 	} else if !in.DryRun && (outcome != KeyUnchanged || hasNewParent) {
 		err = s.state.RunCommandFor(ctx, c, cmd)
 	}
-	return outcome, state.Explain(explainKeyPolicyError(err), importTexts)
+	if err != nil || !gainsName(old, cmd) {
+		return outcome, state.Explain(explainKeyPolicyError(err), importTexts)
+	}
+
+	if !in.DryRun {
+		err = s.state.RunCommandFor(ctx, c, meta.RenameKey{Account: account, ID: old.ID, Name: cmd.Key.Name})
+	}
+	return KeyUpdated, err
+}
+
+// gainsName reports whether an earlier import has dropped the name of a key. A name that its owner has chosen since then stays.
+func gainsName(old meta.Key, cmd meta.ImportS3Key) bool {
+	return !cmd.Suspend && old.IsImportOf(cmd.Key.Account) && strings.HasPrefix(old.Name, UnnamedServiceAccount) && old.Name != cmd.Key.Name
 }
 
 func (s *Service) importCommand(c Caller, account string, in KeyImport) (cmd meta.ImportS3Key, err error) {

@@ -60,7 +60,7 @@ func (a *authorizer) admit(ctx context.Context, c accounts.Caller, on Resource, 
 		return nil
 	}
 
-	if q.Actions == access.PutObject {
+	if q.Actions&access.PutObject != 0 {
 		q.Encryption = access.NotChosen
 	}
 	if on == OnSomeObjects {
@@ -192,9 +192,15 @@ func (a *authorizer) authorizeListing(op string, c accounts.Caller, q access.Req
 	return a.checkAccess(op, c, b, q)
 }
 
+// onlySigned is what public access allows only to clients with a key.
+const onlySigned = access.GetUnsupported | access.GetEncryption
+
 // decide decides a request with the permissions that apply on this node. `acl` is that of the object to read, if any.
 func (a *authorizer) decide(c meta.Client, b meta.Bucket, acl meta.ObjectProperties, q access.Request) access.Decision {
 	if c.Account == "" {
+		if q.Actions&^onlySigned == 0 {
+			return access.Decision{Actions: q.Actions, Version: q.Version, Layer: access.BucketLayer}
+		}
 		c = c.WithoutCredentials()
 		b = a.effective(b)
 		if !a.hasDomain {

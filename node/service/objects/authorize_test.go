@@ -221,14 +221,14 @@ func TestWhoSeesABucket(t *testing.T) {
 		settings, enter string
 	}{
 		"the owner":             {owner, access.PutObject, "", ""},
-		"a Deny of the setting": {owner, access.GetEncryption, denied, ""},
+		"a Deny of the setting": {owner, access.GetLifecycle, denied, ""},
 		"a key for a prefix":    {withKey(t, s, "read", "one/in/"), access.PutObject, denied, denied},
 		"a member":              {reader, access.PutObject, denied, ""},
 		"a member with a Deny":  {reader, access.Locate, denied, denied},
 		"a stranger":            {newAccount(t, s, "b"), access.PutObject, denied, denied},
 	} {
 		setPolicy(t, s, denying(row.deny))
-		statetest.ExpectCode(t, name+" reads a setting", statetest.ErrorOf(BucketFor(t.Context(), s, row.c, access.GetEncryption, "one")), row.settings)
+		statetest.ExpectCode(t, name+" reads a setting", statetest.ErrorOf(BucketFor(t.Context(), s, row.c, access.GetLifecycle, "one")), row.settings)
 		statetest.ExpectCode(t, name+" enters", statetest.ErrorOf(Enter(t.Context(), s, row.c, "one")), row.enter)
 	}
 }

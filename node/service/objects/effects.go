@@ -84,9 +84,59 @@ func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Calle
 	if err := s.authorizer.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL); err != nil {
 		return err
 	}
+	return s.checkMarker(ctx, c, n)
+}
 
+func (s *Service) checkMarker(ctx context.Context, c accounts.Caller, n Name) error {
 	if n.Version != "" {
 		return nil // it writes no marker
 	}
 	return s.checkMayOverwrite(ctx, c, n.Bucket, n.Key, true)
+}
+
+// deletionChecks is [Service.checkDeletion] for the many names of one request, with one decision for each.
+type deletionChecks struct {
+	s        *Service
+	op       string
+	caller   accounts.Caller
+	deleter  meta.Deleter
+	isLatest bool // the deleter has the bucket as it was after the request began
+}
+
+func (k *deletionChecks) check(ctx context.Context, n Name) error {
+	d := k.deleter.Decide(n.Key, n.Version)
+	if d.RefusedByPolicy() && !k.isLatest {
+		if err := k.readLatest(ctx, n.Bucket); err != nil {
+			return err
+		}
+		d = k.deleter.Decide(n.Key, n.Version)
+	}
+
+	isLeftToApply := d.Layer == access.BucketLayer && !d.Denied // the lack of a grant
+	if !d.Allowed && !isLeftToApply {
+		return refusalError(k.op, k.caller, d)
+	}
+	if err := checkObjectKey(k.op, n.Key); err != nil {
+		return err
+	}
+	return k.s.checkMarker(ctx, k.caller, n)
+}
+
+func (k *deletionChecks) readLatest(ctx context.Context, bucket string) error {
+	if err := k.s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	b, _, err := k.s.state.Applied.Bucket(bucket)
+	if err != nil {
+		return err
+	}
+
+	k.deleter, k.isLatest = k.caller.Client().Deleting(named(b, bucket)), true
+	return nil
+}
+
+// named returns b with its name also if it does not exist, because the credentials are decided by that name.
+func named(b meta.Bucket, name string) meta.Bucket {
+	b.Name = name
+	return b
 }

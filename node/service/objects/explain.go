@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"slices"
 
 	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
@@ -32,26 +33,40 @@ func Explain(ctx context.Context, s *Service, subject accounts.Caller, q access.
 	}
 	c := subject.Client()
 	d := s.authorizer.decide(c, found.Bucket, found.Object.Traits, q)
-	change := changeOf(q.Actions)
-	changesExisting := found.Found && change != 0
-	if d.Allowed && changesExisting && !c.Decide(nil, q.For(change)).Allowed {
+	if d.Allowed && q.Actions == access.GetTagging {
+		d = s.authorizer.decide(c, found.Bucket, noACL, q.For(access.SeeTags))
+	}
+	lacksScope := func(a access.Actions) bool { return !c.Decide(nil, q.For(a)).Allowed }
+	if d.Allowed && slices.ContainsFunc(effectsOf(q, found), lacksScope) {
 		d = access.Decision{Actions: q.Actions, Version: q.Version, Layer: access.ScopeLayer}
 	}
 	if !d.Allowed || c.KeyPolicy == nil || c.KeyPolicy.OnlyDenies() {
 		return []access.Decision{d}, nil
 	}
-	return []access.Decision{access.Decide(c.Principal, q, []access.Layer{{Kind: access.KeyLayer, Policy: c.KeyPolicy}}), d}, nil
+
+	keyPolicy := []access.Layer{{Kind: access.KeyLayer, Policy: c.KeyPolicy}}
+	byKey := access.Decide(c.Principal, q, keyPolicy)
+	if !byKey.Allowed { // reading an ACL comes with reading its object
+		byKey = access.Decide(c.Principal, q.For(access.GetObject), keyPolicy)
+	}
+	return []access.Decision{byKey, d}, nil
 }
 
-// changeOf returns what else the scopes must allow if the object of an action exists, or 0.
-func changeOf(actions access.Actions) access.Actions {
-	switch {
-	case actions&(access.PutObject|access.Update) != 0:
-		return access.Replace
-	case actions == access.DeleteObject:
-		return access.Remove
+// effectsOf returns what the scopes must allow besides the action of a request.
+func effectsOf(q access.Request, found meta.ObjectState) (each []access.Actions) {
+	if found.Found && q.Actions&(access.PutObject|access.Update) != 0 {
+		each = append(each, access.Replace)
 	}
-	return 0
+
+	addsMarker := found.Bucket.Versioning != meta.VersionsNever && !q.Version
+	if q.Actions == access.DeleteObject && (found.Found || addsMarker) {
+		each = append(each, access.Remove)
+	}
+
+	if q.Actions&(access.PutRetention|access.PutLegalHold) != 0 {
+		each = append(each, access.Lock)
+	}
+	return each
 }
 
 // ExpiringDespite returns the buckets of a key's account whose lifecycle rules may delete what the key's policy protects.

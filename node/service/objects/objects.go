@@ -33,6 +33,7 @@ func objectFromRecord(b meta.Bucket, o meta.Object) Object {
 func objectFromState(s meta.ObjectState) Object {
 	o := objectFromRecord(s.Bucket, s.Object)
 	o.Public, o.Conditional = s.Bucket.IsPublic(s.Object), s.Bucket.Policy.TestsFacts()
+	o.Lockable = s.Bucket.Lock.On
 	return o
 }
 
@@ -120,11 +121,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 	case found.Blocked, hidden:
 		err = accessDeniedError(op)
 	case len(found.Object.Traits.Tags) > 0:
-		if d := s.decideTags(c, found.Bucket, n); d.RefusedByPolicy() && n.copiesTags {
-			err = refusalError(op, c, d)
-		} else if !d.Allowed {
-			found.Object.Traits.Tags = nil
-		}
+		found.Object.Traits.Tags, err = s.readableTags(op, c, found, n)
 	}
 	// A name that an anonymous client got wrong may be a mangled link, with its signature or delete key.
 	if trail := audit.From(ctx); trail.WantsTargets() && (found.Found || c.Account != "") {
@@ -134,6 +131,21 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		trail.Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
 	}
 	return found, err
+}
+
+// readableTags returns the tags of an object, or none if the caller may not see them. A copy that would lose them by a
+// policy fails instead. At MinIO, a copy keeps them without a permission of its own, and so it does for an imported key.
+func (s *Service) readableTags(op string, c accounts.Caller, found meta.ObjectState, n Name) ([]meta.Tag, error) {
+	d := s.decideTags(c, found.Bucket, n)
+	client := c.Client()
+	copiesAsAtMinIO := n.copiesTags && client.Imported != nil && client.WithoutCredentials().Decide(&found.Bucket, n.request(access.SeeTags)).Allowed
+	switch {
+	case d.Allowed, copiesAsAtMinIO:
+		return found.Object.Traits.Tags, nil
+	case n.copiesTags && d.RefusedByPolicy():
+		return nil, refusalError(op, c, d)
+	}
+	return nil, nil
 }
 
 func (s *Service) decideTags(c accounts.Caller, b meta.Bucket, n Name) access.Decision {
@@ -467,6 +479,8 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 	if err != nil {
 		return nil, err
 	}
+	checks := deletionChecks{s: s, op: op, caller: c, deleter: c.Client().Deleting(named(b, bucket))}
+	namesMax := min(deletionsMax, c.Client().NamesPerCommand(b))
 	cmd, size := meta.DeleteObjects{Bucket: bucket, Bypass: cond.Bypass}, 0
 	var at []int // for each object in cmd, its index in `all`
 	submit := func() error {
@@ -486,9 +500,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		results[i].Key = d.Key
 		d.Version = s.versionForCommand(b, d.Version)
 		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
-		if results[i].Err = checkCredentials(op, c, name.request(access.DeleteObject)); results[i].Err == nil {
-			results[i].Err = s.checkDeletion(checking, op, c, name)
-		}
+		results[i].Err = checks.check(checking, name)
 		if results[i].Err == nil {
 			d, results[i].Err = s.deletionForLevel(ctx, c, bucket, d)
 		}
@@ -496,7 +508,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 			audit.From(ctx).Add(audit.Target{Action: audit.Delete, Kind: audit.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
 			continue
 		}
-		if size+deletionSize(d) > deletionBytes || len(at) == deletionsMax {
+		if size+deletionSize(d) > deletionBytes || len(at) == namesMax {
 			if err := submit(); err != nil {
 				return nil, err
 			}

@@ -41,6 +41,8 @@ type Object struct {
 	Withheld bool
 	// Conditional reports whether access depends on where a request comes from, so that no shared cache may serve it.
 	Conditional bool
+	// Lockable reports whether its bucket has object lock.
+	Lockable bool
 	// Version is the id of the version. It is "" if the bucket never had versions.
 	Version string
 	// SourceVersion is the id of the version that was copied. Only [Service.Copy] sets it.

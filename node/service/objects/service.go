@@ -154,28 +154,13 @@ func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string)
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
-	return BucketFor(ctx, s, c, access.ReadSettings, name)
+	return BucketFor(ctx, s, c, access.ReadSettings&^access.GetVersioning, name) // others than the owner can read that one
 }
 
-// BucketFor is [Service.Bucket] for a caller that needs only the setting which `actions` reads.
+// BucketFor returns a bucket for a caller that needs only the setting which `actions` reads.
 func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
-	const op = "objects.Bucket"
-	q := access.To(access.Inspect, name, "")
-	if err := s.authorizer.authorizeRead(ctx, op, c, q); err != nil {
-		return meta.Bucket{}, err
-	}
-	if err := checkCredentials(op, c, q.For(actions)); err != nil {
-		return meta.Bucket{}, err
-	}
-
-	b, _, err := s.state.Applied.Bucket(name)
+	b, err := Locate(ctx, s, c, actions, name)
 	if err != nil {
-		return meta.Bucket{}, err
-	}
-	if err := s.authorizer.checkAccess(op, c, b, q); err != nil {
-		return meta.Bucket{}, err
-	}
-	if err := s.authorizer.checkAccess(op, c, b, q.For(actions)); err != nil {
 		return meta.Bucket{}, err
 	}
 	return b, nil
@@ -209,6 +194,21 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 		cmd.Ownership = b.Ownership
 	}
 	return state.Submit[meta.Bucket](ctx, s.state, c, cmd)
+}
+
+// IsUploadTarget reports whether a bucket exists, and is one of those into which the caller is meant to upload. The name of an
+// object can still be refused. A key from MinIO has only what its policy names, so for such a key the result is false.
+func IsUploadTarget(ctx context.Context, s *Service, c accounts.Caller, bucket string) bool {
+	client := c.Client()
+	b, err := Locate(ctx, s, c, access.Enter, bucket)
+	if err != nil || client.Imported != nil {
+		return false
+	}
+
+	isWriter := b.Account == c.Account || client.RoleIn(&b) == meta.Writer || b.LetsUpload(c.Account)
+	d := client.Decide(nil, access.Request{Actions: access.PutObject, Bucket: bucket, Extent: access.SomeObject, Encryption: access.NotChosen})
+	lacksAllow := d.RefusedByPolicy() && !d.Denied
+	return isWriter && c.Objects().Allow(meta.ActionAdd) && !lacksAllow
 }
 
 // DeleteBucket removes a bucket without objects, for its owner or the operator. It aborts incomplete uploads.

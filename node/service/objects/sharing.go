@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
@@ -56,9 +57,24 @@ type Policy struct {
 	Statements access.Policy // those that grants cannot express
 }
 
+// beforeLevel7 returns p with the meaning that the nodes of 1.3.0 give its text.
+func (p Policy) beforeLevel7() Policy {
+	p.Grants, p.Statements = slices.Clone(p.Grants), slices.Clone(p.Statements)
+	for i := range p.Grants {
+		p.Grants[i].Acts &^= meta.ActionUpdate
+	}
+	for i := range p.Statements {
+		p.Statements[i].Implies = false
+	}
+	return p
+}
+
 // ReplacePolicy replaces the policy of a bucket, for its owner or the operator. Unless `old` is nil, the bucket must still
 // have that text, as in [Service.ReplaceText]. It returns KindInvalid (invalid_grants) for accounts that do not exist.
 func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
+	if s.state.Applied.Level() < meta.Level7 {
+		p = p.beforeLevel7()
+	}
 	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: slices.Clone(p.Grants), Policy: p.Statements}
 	for i, g := range cmd.Grants {
 		cmd.Grants[i].AnyHost = g.AnyHost && s.authorizer.anyHostFlag()
@@ -66,10 +82,32 @@ func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket st
 	if old != nil {
 		cmd.IfText = condition(s, *old)
 	}
-	if c.Operator {
-		return s.state.RunCommandFor(ctx, c, cmd)
+
+	before, err := s.bucketForAudit(ctx, bucket)
+	if err != nil {
+		return err
 	}
-	return s.writeText(ctx, c, cmd)
+	if c.Operator {
+		err = s.state.RunCommandFor(ctx, c, cmd)
+	} else {
+		err = s.writeText(ctx, c, cmd)
+	}
+	if err == nil {
+		audit.From(ctx).AddFormerPrincipals(before, cmd)
+	}
+	return err
+}
+
+// bucketForAudit returns the latest state of a bucket if the request has an audit log, and otherwise the zero value.
+func (s *Service) bucketForAudit(ctx context.Context, name string) (meta.Bucket, error) {
+	if !audit.From(ctx).WantsTargets() {
+		return meta.Bucket{}, nil
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return meta.Bucket{}, err
+	}
+	b, _, err := s.state.Applied.Bucket(name)
+	return b, err
 }
 
 // PolicyOf returns a bucket and the text of its policy, for its owner or the operator.

@@ -307,9 +307,7 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 			}
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
-		audit.From(ctx).Add(audit.Target{ // the command names only the upload
-			Action: audit.Write, Kind: audit.Object, Name: audit.Name{Bucket: bucket, Key: key, Version: written.Version}, Error: audit.ErrorCode(err),
-		})
+		audit.From(ctx).AddCompletion(audit.Name{Bucket: bucket, Key: key, Version: written.Version}, u.Upload.Traits, err)
 		if err == nil {
 			return s.writtenObject(bucket, key, u.Upload.Header, written, data), nil
 		}

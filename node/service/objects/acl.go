@@ -1,0 +1,53 @@
+package objects
+
+import (
+	"context"
+
+	"ringbin/node/service/accounts"
+	"ringbin/storage/access"
+	"ringbin/storage/meta"
+)
+
+// ACL is the access control list of a bucket or an object.
+type ACL struct {
+	Owner       string // of the bucket, which owns all of its objects
+	Public      bool
+	NeedsDomain bool // it is public only at the S3 domain; see [meta.Bucket.WithoutDomain]
+}
+
+// ReadACL returns the ACL of an object, or that of its bucket if n has no key.
+func ReadACL(ctx context.Context, s *Service, c accounts.Caller, n Name) (ACL, error) {
+	if n.Key == "" {
+		b, err := BucketFor(ctx, s, c, access.GetBucketACL, n.Bucket)
+		return ACL{Owner: b.Account, Public: b.Public, NeedsDomain: !b.WithoutDomain().IsPublic(meta.Object{})}, err
+	}
+
+	n.For = access.GetACL
+	found, err := s.findMetadata(ctx, "objects.ReadACL", c, n)
+	if err != nil {
+		return ACL{}, err
+	}
+	b, o := found.Bucket, found.Object
+	anyHost := b.WithoutDomain().IsPublic(meta.Object{Traits: o.Traits.WithoutDomain()})
+	return ACL{Owner: b.Account, Public: b.IsPublic(o), NeedsDomain: !anyHost}, nil
+}
+
+// OnlyRepeatsACL reports whether a caller that may upload an object, but not change its ACL, asks for the ACL that the
+// object has. It is false under a Deny, and for a key from MinIO, which refused such a request.
+func OnlyRepeatsACL(ctx context.Context, s *Service, c accounts.Caller, n Name, public bool) bool {
+	client := c.Client()
+	b, err := Locate(ctx, s, c, access.Enter, n.Bucket)
+	if err != nil || client.Imported != nil {
+		return false
+	}
+
+	change := client.Decide(&b, n.request(access.PutACL))
+	mayChange := change.Allowed && client.Decide(nil, n.request(access.Replace)).Allowed
+	mayUpload := client.Decide(&b, toUpload(access.PutObject, n.Bucket, n.Key)).Allowed
+	if mayChange || change.Denied || !mayUpload {
+		return false
+	}
+
+	has, err := ReadACL(ctx, s, c, n)
+	return err == nil && has.Public == public
+}
