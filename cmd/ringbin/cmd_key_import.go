@@ -18,6 +18,7 @@ import (
 	"ringbin/cmd/ringbin/internal/minioiam"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/storage/meta"
 )
 
 // keyImport is one run of "ringbin key import".
@@ -36,6 +37,7 @@ type keyImportReport struct {
 
 type importedKey struct {
 	AccessKey string          `json:"access_key"`
+	Name      string          `json:"name"`
 	Parent    string          `json:"parent,omitempty"`
 	Outcome   string          `json:"outcome"`
 	Reason    string          `json:"reason,omitempty"`
@@ -53,7 +55,7 @@ func keyImportCommand() *cobra.Command {
 		Use: "import FILE", Short: "Import MinIO's users and service accounts as S3 keys", Args: cobra.ExactArgs(1),
 		Long: `Import the ZIP file that "mc admin cluster iam export" writes, or its unpacked directory. Each user and service account becomes an S3 key of one account, ` +
 			"with its secret and its policies, including those of its groups. This requires the admin token.\n\n" +
-			"No key can do more than it did at MinIO, and the report lists what each can no longer do. Another run updates the keys, " +
+			"No key can do more than it did at MinIO, and the report begins with the credentials that lose something. Another run updates the keys, " +
 			"and suspends those that are disabled at the source. The exit status is 1 if a credential was left out.",
 	}
 	var run keyImport
@@ -77,7 +79,11 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	if err != nil {
 		return exitcode.Usagef(`cannot read the export: %v. Create it with "mc admin cluster iam export ALIAS"`, err)
 	}
-	keys := export.Keys(r.rootUser, time.Now())
+	var cluster struct{ Level meta.Level }
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &cluster); err != nil {
+		return err
+	}
+	keys := export.Keys(minioiam.Options{RootUser: r.rootUser, Now: time.Now(), KnowsID: cluster.Level >= meta.Level7})
 	if err := r.confirmOtherBuckets(cmd, c, keys); err != nil {
 		return err
 	}
@@ -130,7 +136,7 @@ func findImportedKeys(ctx context.Context, c *client.Client, account string, exc
 
 // importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.
 func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.Key) (done importedKey, err error) {
-	done = importedKey{AccessKey: k.AccessKey, Parent: k.Parent, Reason: cmp.Or(k.Inactive, k.LeftOut), Losses: k.Losses}
+	done = importedKey{AccessKey: k.AccessKey, Name: k.Name, Parent: k.User, Reason: cmp.Or(k.Inactive, k.LeftOut), Losses: k.Losses}
 	if done.Reason == "" {
 		if done.Outcome, err = r.send(ctx, c, k, false); !hasStatus(err, http.StatusBadRequest) && !hasStatus(err, http.StatusConflict) {
 			return done, err
@@ -163,27 +169,36 @@ func (r keyImportReport) print(w io.Writer) {
 	if r.DryRun {
 		_, _ = fmt.Fprint(w, "This is a dry run, which changes nothing. A real run would report:\n\n")
 	}
+	r.printLosses(w)
 	printTable(w, "ACCESS KEY\tOF USER\tRESULT", r.Keys, func(k importedKey) []any {
 		return []any{k.AccessKey, k.Parent, strings.TrimSuffix(k.Outcome+": "+k.Reason, ": ")}
 	})
-	var order []string
-	holders := map[string][]string{}
-	for _, k := range r.Keys {
-		for _, l := range k.Losses {
-			text := fmt.Sprintf("  %s\n  (%s)", strings.Join(l.Actions, ", "), sanitizeForTerminal(l.Reason))
-			if holders[text] = append(holders[text], k.AccessKey); len(holders[text]) == 1 {
-				order = append(order, text)
-			}
-		}
-	}
+
 	list := func(names []string) string { return sanitizeForTerminal(strings.Join(names, ", ")) }
-	for _, text := range order {
-		_, _ = fmt.Fprintf(w, "\nNot carried over for %s:\n%s\n", list(holders[text]), text)
-	}
 	if len(r.External) > 0 {
 		_, _ = fmt.Fprintf(w, "\nThese users and groups from LDAP or OpenID Connect have no secret to import: %s\n", list(r.External))
 	}
 	if len(r.Absent) > 0 {
 		_, _ = fmt.Fprintf(w, "\nThese keys from an earlier import are not in this export, and still work. If MinIO has deleted them, use \"ringbin key revoke ACCOUNT ID\": %s\n", list(r.Absent))
+	}
+}
+
+// printLosses prints a paragraph for each credential that can do less than its policies name.
+func (r keyImportReport) printLosses(w io.Writer) {
+	for _, k := range r.Keys {
+		who := sanitizeForTerminal(k.AccessKey + ", " + k.Name)
+		if k.Outcome == keyLeftOut {
+			_, _ = fmt.Fprintf(w, "Left out: %s\n  %s\n\n", who, sanitizeForTerminal(k.Reason))
+			continue
+		}
+		if len(k.Losses) == 0 {
+			continue
+		}
+
+		_, _ = fmt.Fprintf(w, "Not carried over for %s:\n", who)
+		for _, l := range k.Losses {
+			_, _ = fmt.Fprintf(w, "  %s\n    (%s)\n", strings.Join(l.Actions, ", "), sanitizeForTerminal(l.Reason))
+		}
+		_, _ = fmt.Fprintln(w)
 	}
 }

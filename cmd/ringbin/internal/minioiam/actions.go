@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"ringbin/api/web/policy"
 )
 
 // level says to what an action applies. MinIO matches all against BUCKET/KEY, with empty parts where there are none.
@@ -12,8 +14,8 @@ type level uint8
 const (
 	onObjects level = iota
 	onListings
-	readsBucket
-	changesBucket
+	onBucket
+	onACLs // of objects, which MinIO decides by their bucket
 	onService
 	levels
 )
@@ -37,6 +39,8 @@ const (
 	getLocation   = "s3:GetBucketLocation"
 	getPolicy     = "s3:GetBucketPolicy"
 	putPolicy     = "s3:PutBucketPolicy"
+	getReplicas   = "s3:GetReplicationConfiguration"
+	allActions    = "s3:*"
 )
 
 // common has the actions that both servers know by the same name.
@@ -46,16 +50,38 @@ var common = [levels][]string{
 		"s3:ListMultipartUploadParts", "s3:GetObjectRetention", "s3:PutObjectRetention", "s3:GetObjectLegalHold", putLegalHold, bypass,
 	},
 	onListings: {listBucket, listVersions, "s3:ListBucketMultipartUploads"},
-	readsBucket: {
+	onBucket: {
 		getLocation, getPolicy, "s3:GetBucketPolicyStatus", "s3:GetBucketNotification", "s3:GetLifecycleConfiguration", "s3:GetBucketTagging",
 		"s3:GetBucketVersioning", "s3:GetBucketObjectLockConfiguration", "s3:GetEncryptionConfiguration", "s3:GetBucketCors",
-	},
-	changesBucket: {
 		"s3:CreateBucket", "s3:DeleteBucket", putPolicy, "s3:DeleteBucketPolicy", "s3:PutBucketNotification", "s3:PutLifecycleConfiguration",
-		"s3:PutBucketTagging", "s3:PutBucketVersioning", "s3:PutBucketObjectLockConfiguration", "s3:PutEncryptionConfiguration",
+		"s3:PutBucketTagging", "s3:PutBucketVersioning", "s3:PutBucketObjectLockConfiguration", "s3:PutEncryptionConfiguration", "s3:PutBucketCors",
 	},
+	onACLs:    {getPolicy, putPolicy},
 	onService: {listBuckets},
 }
+
+// borrowed has the actions for which MinIO asks about the bucket's policy instead.
+var borrowed = [levels]map[string][]string{
+	onBucket: {
+		getPolicy: {"s3:GetBucketAcl"},
+		putPolicy: {putBucketACL},
+	},
+	onACLs: {
+		getPolicy: {"s3:GetObjectAcl", "s3:GetObjectVersionAcl"},
+		putPolicy: {putObjectACL, putVersionACL},
+	},
+}
+
+// The actions with which an upload or a new bucket can be public.
+const (
+	putBucketACL  = "s3:PutBucketAcl"
+	putObjectACL  = "s3:PutObjectAcl"
+	putVersionACL = "s3:PutObjectVersionAcl"
+)
+
+// getUnsupported stands for all requests about configurations that ringbin lacks. It is one action in ringbin, whereas MinIO
+// asks about getReplicas for some of them, and about getPolicy for the others.
+const getUnsupported = "s3:GetBucketLogging"
 
 // versioned has the actions that also cover old versions at MinIO, each with the action that ringbin needs for those.
 var versioned = map[string]string{
@@ -63,11 +89,8 @@ var versioned = map[string]string{
 	getTagging: "s3:GetObjectVersionTagging", putTagging: "s3:PutObjectVersionTagging", "s3:DeleteObjectTagging": "s3:DeleteObjectVersionTagging",
 }
 
-// lacking has MinIO's actions for features that ringbin does not have. The first two stand for their families.
-var lacking = []string{
-	"admin:*", "kms:*", "s3:ForceDeleteBucket", "s3:ListenBucketNotification", "s3:ListenNotification", "s3:GetReplicationConfiguration",
-	"s3:PutReplicationConfiguration", "s3:ReplicateObject", "s3:RestoreObject", "s3:PutObjectFanOut",
-}
+// lacking has the actions for features that ringbin does not have. The first two stand for their families.
+var lacking = append([]string{"admin:*", "kms:*", getReplicas}, policy.LackingActions()...)
 
 // implying has, for an action, the others that imply it at MinIO. Not every release agrees about the first.
 var implying = map[string][]string{getObject: {getVersion}, listBucket: {"s3:HeadBucket"}}
@@ -88,6 +111,17 @@ func (s *statement) names(action string) bool {
 	}
 	namesAllOthers := len(s.Action) == 0 && len(s.NotAction) > 0
 	return namesAllOthers || matches(s.Action, action)
+}
+
+// namesAll reports whether the statement applies to every action of S3.
+func (s *statement) namesAll() bool {
+	return len(s.NotAction) == 0 && (slices.Contains(s.Action, allActions) || slices.Contains(s.Action, "*"))
+}
+
+// spellsOut reports whether the statement names an action without a wildcard, or one of the family that it stands for.
+func (s *statement) spellsOut(action string) bool {
+	family, isFamily := strings.CutSuffix(action, "*")
+	return slices.ContainsFunc(s.Action, func(name string) bool { return name == action || isFamily && strings.HasPrefix(name, family) })
 }
 
 // mayApplyTo reports whether the statement applies to any use of an action, in any release of MinIO.

@@ -44,6 +44,7 @@ type mapping struct{ Policy string } // names, separated by commas
 
 type serviceAccount struct {
 	Parent, SecretKey, Status string
+	Name, Description         string
 	Groups                    []string
 	SessionPolicy             *document
 	Expiration                time.Time // in 1970 or before: never
@@ -61,23 +62,57 @@ func Read(name string) (*Export, error) {
 	if err != nil {
 		return nil, err
 	}
-	zipped, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	files, err := openZIP(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a complete ZIP file", name)
 	}
+
+	// An export that was compressed once more is the only ZIP file in its archive.
+	if inner := findFiles(files, "[^.]*.zip"); len(inner) == 1 && len(findFiles(files, usersFile)) == 0 {
+		if data, err = readFile(files, inner[0]); err != nil {
+			return nil, err
+		}
+		if files, err = openZIP(data); err != nil {
+			return nil, fmt.Errorf("%s in %s is not a complete ZIP file", inner[0], name)
+		}
+	}
+	return readFiles(files)
+}
+
+// openZIP returns the files of an archive under their clean names, however the program that packed it has written those.
+func openZIP(data []byte) (fs.FS, error) {
+	zipped, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	if err != nil && !errors.Is(err, zip.ErrInsecurePath) { // nothing is unpacked
+		return nil, err
+	}
+
 	for _, f := range zipped.File {
 		f.Name = strings.ReplaceAll(f.Name, `\`, "/") // as PowerShell writes them
 	}
-	return readFiles(zipped)
+	zipped.File = slices.DeleteFunc(zipped.File, func(f *zip.File) bool { return f.FileInfo().IsDir() })
+	for _, f := range zipped.File {
+		f.Name = strings.TrimPrefix(path.Clean("/"+f.Name), "/")
+	}
+	return zipped, nil
+}
+
+const usersFile = "users.json"
+
+// depthMax limits the folders above the files of an export. An archive can have their whole path.
+const depthMax = 8
+
+// findFiles returns the files whose base name matches a pattern.
+func findFiles(files fs.FS, pattern string) (found []string) {
+	for depth := range depthMax {
+		names, _ := fs.Glob(files, strings.Repeat("*/", depth)+pattern) // the patterns are valid
+		found = append(found, names...)
+	}
+	return found
 }
 
 // readFiles requires every file that can hold a Deny, or lead to one.
 func readFiles(files fs.FS) (*Export, error) {
-	var found []string
-	for _, pattern := range []string{"users.json", "*/users.json", "*/*/users.json"} {
-		names, _ := fs.Glob(files, pattern) // the patterns are valid
-		found = append(found, names...)
-	}
+	found := findFiles(files, usersFile)
 	if len(found) != 1 {
 		return nil, fmt.Errorf("it has %d files named users.json instead of one", len(found))
 	}
@@ -92,7 +127,7 @@ func readFiles(files fs.FS) (*Export, error) {
 	if err := readJSON(files, "policies.json", &e.policies); err != nil {
 		return nil, err
 	}
-	if err := readJSON(files, "users.json", &e.users); err != nil {
+	if err := readJSON(files, usersFile, &e.users); err != nil {
 		return nil, err
 	}
 	if err := readJSON(files, "groups.json", &e.groups); err != nil {
@@ -110,13 +145,20 @@ func readFiles(files fs.FS) (*Export, error) {
 	return &e, nil
 }
 
-func readJSON[T any](files fs.FS, name string, into *map[string]T) error {
+func readFile(files fs.FS, name string) ([]byte, error) {
 	f, err := files.Open(name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { _ = f.Close() }() // only read
-	data, err := io.ReadAll(io.LimitReader(f, fileBytesMax))
+	return io.ReadAll(io.LimitReader(f, fileBytesMax))
+}
+
+func readJSON[T any](files fs.FS, name string, into *map[string]T) error {
+	data, err := readFile(files, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	var text string
 	if err == nil {
 		text, err = optionfile.Decode(data)
@@ -133,6 +175,7 @@ func readJSON[T any](files fs.FS, name string, into *map[string]T) error {
 // document is a policy of MinIO or of ringbin.
 type document struct {
 	Version   string
+	ID        string `json:"Id,omitempty"`
 	Statement []statement
 }
 

@@ -1,14 +1,17 @@
 package minioiam
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"ringbin/api/web/policy"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/access"
 )
 
@@ -23,6 +26,7 @@ type Key struct {
 	Expires      time.Time       `json:"expires_at,omitzero"`
 	NoTemporary  bool            `json:"no_temporary_credentials,omitempty"`
 
+	User     string `json:"-"` // of a service account; unlike Parent, it can be the root user
 	Inactive string `json:"-"` // why the credential can do nothing at the source
 	LeftOut  string `json:"-"` // why it cannot be imported
 	Losses   []Loss `json:"-"`
@@ -60,16 +64,23 @@ const (
 
 var everything = document{Statement: []statement{{Effect: allow, Action: texts{"*"}, Resource: texts{"*"}}}}
 
-// Keys returns the users, and then the service accounts. rootUser is the name of MinIO's root user, or "".
-func (e *Export) Keys(rootUser string, now time.Time) (all []Key) {
+// Options describe both ends of an import.
+type Options struct {
+	RootUser string // the name of MinIO's root user, or ""
+	Now      time.Time
+	KnowsID  bool // all nodes know [accounts.ImportedPolicyID]
+}
+
+// Keys returns the users, and then the service accounts.
+func (e *Export) Keys(o Options) (all []Key) {
 	for _, name := range slices.Sorted(maps.Keys(e.users)) {
 		t, inactive := e.rightsOf(name, nil)
 		k := Key{AccessKey: name, Secret: e.users[name].SecretKey, Name: "MinIO user", Inactive: inactive, NoTemporary: t.deniesTemporary}
-		k.Policy = k.finish(t, t)
+		k.Policy = k.finish(t, t, o)
 		all = append(all, k)
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.services)) {
-		all = append(all, e.serviceKey(id, rootUser, now))
+		all = append(all, e.serviceKey(id, o))
 	}
 	return all
 }
@@ -108,46 +119,77 @@ func (e *Export) rightsOf(name string, moreGroups []string) (t *translation, ina
 	return t, inactive
 }
 
-func (e *Export) serviceKey(id, rootUser string, now time.Time) Key {
+// keyName returns the name under which an operator recognizes the service account, whose ID is often random.
+func (s serviceAccount) keyName() string {
+	isSeparator := func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
+	own := strings.Join(strings.FieldsFunc(cmp.Or(s.Name, s.Description), isSeparator), " ")
+	if own == "" {
+		return fmt.Sprintf("%s%.70s", accounts.UnnamedServiceAccount, s.Parent)
+	}
+	return fmt.Sprintf("%.50s (%s%.22s)", own, accounts.UnnamedServiceAccount, s.Parent)
+}
+
+// whyInactive returns why the service account itself can do nothing, or "".
+func (s serviceAccount) whyInactive(now time.Time) string {
+	switch {
+	case s.Status != "on" && s.Status != enabled:
+		return "it is disabled"
+	case s.Expiration.Unix() > 0 && !s.Expiration.After(now):
+		return "it has expired"
+	}
+	return ""
+}
+
+// inherits reports whether the service account has no policy of its own.
+func (s serviceAccount) inherits() bool {
+	p := s.SessionPolicy
+	return p == nil || len(p.Statement) == 0 && (p.Version == "" || s.Claims.Kind == "inherited-policy")
+}
+
+func (e *Export) serviceKey(id string, o Options) Key {
 	s := e.services[id]
-	k := Key{AccessKey: id, Secret: s.SecretKey, Name: fmt.Sprintf("MinIO service account of %.70s", s.Parent), Parent: s.Parent, NoTemporary: true}
+	k := Key{AccessKey: id, Secret: s.SecretKey, Name: s.keyName(), User: s.Parent, NoTemporary: true}
+	if s.Expiration.Unix() > 0 {
+		k.Expires = s.Expiration
+	}
+
 	parent, own := newTranslation(s.Parent), newTranslation(s.Parent)
-	switch _, isUser := e.users[s.Parent]; {
+	_, isUser := e.users[s.Parent]
+	switch {
 	case isUser:
+		k.Parent = s.Parent
 		parent, k.Inactive = e.rightsOf(s.Parent, s.Groups)
-	case s.Parent == rootUser && rootUser != "":
+	case s.Parent == o.RootUser && o.RootUser != "":
 		parent.add("the root user", everything)
 	default:
 		k.LeftOut = fmt.Sprintf("its user %s is not in the export. If that is MinIO's root user, add --root-user %[1]s", s.Parent)
 	}
-	if s.Expiration.Unix() > 0 {
-		if k.Expires = s.Expiration; !k.Expires.After(now) {
-			k.Inactive = "it has expired"
-		}
+	k.Inactive = cmp.Or(s.whyInactive(o.Now), k.Inactive)
+	if !s.inherits() {
+		own.add("its own policy", *s.SessionPolicy)
 	}
-	if s.Status != "on" && s.Status != enabled {
-		k.Inactive = "it is disabled"
-	}
-	inherits := true
-	if p := s.SessionPolicy; p != nil {
-		inherits = len(p.Statement) == 0 && (p.Version == "" || s.Claims.Kind == "inherited-policy")
-	}
-	if inherits {
+
+	// The root user has no limits and no key, so its service accounts get no parent policy.
+	switch {
+	case s.inherits() && isUser:
 		k.Policy = json.RawMessage(`{"Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`)
-		k.ParentPolicy = k.finish(parent, parent)
-		return k
+		k.ParentPolicy = k.finish(parent, parent, o)
+	case s.inherits():
+		k.Policy = k.finish(parent, parent, o)
+	case isUser:
+		k.Policy, k.ParentPolicy = k.finish(own, parent, o), k.finish(parent, own, o)
+	default:
+		k.Policy = k.finish(own, parent, o)
 	}
-	own.add("its own policy", *s.SessionPolicy)
-	k.Policy, k.ParentPolicy = k.finish(own, parent), k.finish(parent, own)
 	return k
 }
 
 // finish returns the policy of t, and records what k loses by it. Only what `other` allows too can be a loss.
-func (k *Key) finish(t, other *translation) json.RawMessage {
+func (k *Key) finish(t, other *translation, o Options) json.RawMessage {
 	if k.Inactive+k.LeftOut != "" {
 		return nil
 	}
-	text, err := t.finish()
+	text, err := t.finish(o.KnowsID)
 	for _, l := range t.losses {
 		l.Actions = slices.DeleteFunc(slices.Clone(l.Actions), func(action string) bool { return !t.allowed[action] || !other.allowed[action] })
 		isKnown := slices.ContainsFunc(k.Losses, func(has Loss) bool { return has.Reason == l.Reason && slices.Equal(has.Actions, l.Actions) })

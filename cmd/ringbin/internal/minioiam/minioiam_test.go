@@ -1,14 +1,19 @@
 package minioiam
 
 import (
+	"archive/zip"
+	"bytes"
 	"fmt"
+	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"time"
 
 	"ringbin/api/web/policy"
+	"ringbin/node/service/accounts"
 	"ringbin/storage/access"
 )
 
@@ -41,21 +46,27 @@ func TestTranslation(t *testing.T) {
 	for _, c := range []struct{ statements, allowed, refused, reported string }{
 		{`{"Effect":"Allow","Action":"s3:DeleteObject","Resource":"/data/${aws:username}/*"}`, "DeleteObjectVersion data/ada/a", "DeleteObject data/app/a", ""},
 		{`{"Effect":"Allow","Action":["s3:ListBucket","s3:DeleteObjectVersion"],"Resource":"/data/*"}`, "ListBucketVersions data", "DeleteObjectVersion data/a", ""},
-		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data/*"}`, "GetBucketLocation data", "DeleteBucket data", "changing their bucket"},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data/*"}`, "CreateBucket data", "CreateBucket data2", ""},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data/*"}`, "PutBucketCORS data", "GetObjectAcl logs/a", ""},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data/in/*"}`, "GetObject data/in/a", "GetObjectAcl data/in/a", ""},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/*-a/*"}`, "ListBucket team-a", "GetObject logs/x-a", "ACLs of objects"},
+		{`{"Effect":"Allow","Action":"s3:GetBucketPolicy","Resource":"/data"}`, "GetObjectAcl data/a", "GetObject data/a", "logging"},
+		{all + `{"Effect":"Deny","Action":"s3:PutBucketPolicy","Resource":"/data"}`, "PutObjectAcl logs/a", "PutObjectAcl data/a", ""},
+		{`{"Effect":"Allow","Action":["s3:GetObject","s3:PutObject","s3:ForceDeleteBucket"],"Resource":"/*"}`, "PutObject data/a", "PutObjectAcl data/a", "ForceDeleteBucket"},
 		{`{"Effect":"Allow","Action":"s3:PutBucketTagging","Resource":["/data","/data/*"]}`, "PutBucketTagging data", "DeleteBucket data", ""},
-		{`{"Effect":"Allow","Action":"s3:*","Resource":"/*-logs"}`, "GetObject data/a-logs", "ListBucket web-logs", "no such feature"},
-		{`{"Effect":"Allow","NotAction":"s3:Delete*","Resource":"/*"}`, "PutObject data/a", "DeleteObjectVersion data/a", "admin:*"},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/*-logs"}`, "GetObject data/a-logs", "ListBucket web-logs", ""},
+		{`{"Effect":"Allow","NotAction":"s3:Delete*","Resource":"/*"}`, "PutObject data/a", "DeleteObjectVersion data/a", ""},
 		{all + `{"Effect":"Deny","Action":"s3:*","Resource":"/data/*"}`, "ListBucket logs", "ListBucket data", "could erase"},
 		{all + `{"Effect":"Deny","Action":"s3:GetObjectVersion","Resource":"/data/*"}`, "PutObject data/a", "GetObject data/a", "may ignore"},
 		{all + `{"Effect":"Deny","Action":"s3:PutObject","NotResource":"/data/*"}`, "GetObject data/a", "PutObject data/a", "NotResource"},
 		{all + `{"Effect":"Deny","Action":"s3:PutObject","Resource":"/*","Condition":{"NumericLessThan":{"aws:EpochTime":5}}}`, "GetObject data/a", "PutObject data/a", "is widened"},
-		{all + `{"Effect":"Allow","Action":"admin:ServerInfo"}`, "PutObject data/a", "PutObjectAcl data/a", "admin:*"},
+		{`{"Effect":"Allow","Action":"s3:*","Resource":"/data*"},{"Effect":"Allow","Action":"admin:ServerInfo"}`, "PutObjectAcl data/a", "GetObject logs/a", "admin:*"},
 	} {
 		e, err := readFiles(exportWith(c.statements))
 		if err != nil {
 			t.Fatal(err)
 		}
-		keys := e.Keys("", time.Now())
+		keys := e.Keys(Options{Now: time.Now(), KnowsID: true})
 		for i, text := range [][]byte{keys[0].Policy, keys[1].ParentPolicy} {
 			losses := fmt.Sprint(keys[i].Losses)
 			if !allows(text, c.allowed) || allows(text, c.refused) || !strings.Contains(losses, c.reported) || c.reported == "" && losses != "[]" {
@@ -76,5 +87,94 @@ func TestIncompleteExportIsRefused(t *testing.T) {
 	}
 	if _, err := readFiles(exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*","Unless":"x"}`)); err == nil {
 		t.Error("an unknown element was ignored")
+	}
+}
+
+func keysOf(t *testing.T, files fstest.MapFS, o Options) []Key {
+	t.Helper()
+	e, err := readFiles(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return e.Keys(o)
+}
+
+func TestPoliciesWithManyBucketsFit(t *testing.T) {
+	t.Parallel()
+	var resources []string
+	for i := range 95 {
+		resources = append(resources, fmt.Sprintf(`"/team-%d","/team-%[1]d/*"`, i))
+	}
+	for _, actions := range []string{`"s3:*"`, `["s3:GetObject","s3:ListBucket","s3:GetBucketLocation","s3:CreateBucket","s3:GetBucketPolicy"]`} {
+		k := keysOf(t, exportWith(`{"Effect":"Allow","Action":`+actions+`,"Resource":[`+strings.Join(resources, ",")+`]}`), Options{KnowsID: true})[0]
+		if k.LeftOut != "" || !allows(k.Policy, "GetObject team-94/a") {
+			t.Errorf("%s: %s", actions, k.LeftOut)
+		}
+	}
+}
+
+func TestOlderClusterCannotPublish(t *testing.T) {
+	t.Parallel()
+	for _, knowsID := range []bool{false, true} {
+		k := keysOf(t, exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`), Options{KnowsID: knowsID})[0]
+		hasID := strings.Contains(string(k.Policy), accounts.ImportedPolicyID)
+		if hasID != knowsID || allows(k.Policy, "PutObjectAcl data/a") != knowsID || (len(k.Losses) == 0) != knowsID {
+			t.Errorf("knowsID %t: %s with the losses %v", knowsID, k.Policy, k.Losses)
+		}
+	}
+}
+
+func TestServiceAccountOfRoot(t *testing.T) {
+	t.Parallel()
+	files := exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`)
+	files["iam-assets/svcaccts.json"].Data = []byte(`{"K7":{"parent":"root","name":"photo\ngallery","secretKey":"not-a-secret","status":"on"}}`)
+	k := keysOf(t, files, Options{RootUser: "root", KnowsID: true})[1]
+	if k.Name != "photo gallery (MinIO service account of root)" || k.Parent != "" || k.ParentPolicy != nil || !allows(k.Policy, "PutBucketCORS data") {
+		t.Errorf("%+v", k)
+	}
+}
+
+func zipOf(t *testing.T, prefix string, files fstest.MapFS, folders ...string) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	add := func(name string, data []byte) {
+		f, err := w.Create(name)
+		if err == nil {
+			_, err = f.Write(data)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range folders {
+		add(name, nil)
+	}
+	for name, f := range files {
+		add(prefix+name, f.Data)
+	}
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
+func TestExportThatWasZippedAgain(t *testing.T) {
+	t.Parallel()
+	files := exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`)
+	for how, data := range map[string][]byte{
+		"bsdtar":         zipOf(t, "./", files, "./", "./iam-assets/"),
+		"a whole path":   zipOf(t, "/home/ada/Downloads/old/", files),
+		"from a sibling": zipOf(t, "../old/", files),
+		"PowerShell":     zipOf(t, `old\`, files, `old\`),
+		"the ZIP itself": zipOf(t, "", fstest.MapFS{"old.zip": {Data: zipOf(t, "", files)}, "__MACOSX/._old.zip": {}}),
+	} {
+		name := filepath.Join(t.TempDir(), "iam.zip")
+		if err := os.WriteFile(name, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if e, err := Read(name); err != nil || len(e.users) != 1 {
+			t.Errorf("%s: %v", how, err)
+		}
 	}
 }

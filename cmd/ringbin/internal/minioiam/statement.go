@@ -32,22 +32,28 @@ func (p *part) cannotExpress(what string) {
 	p.t.lose(fmt.Sprintf("%s: ringbin cannot express %s with the same meaning, so %s", p.from, what, outcome), withDependents(p.affected)...)
 }
 
-func (p *part) translate() {
-	out := statement{Effect: p.source.Effect, Action: p.actions()}
+// translate returns the part in ringbin's terms, and whether it can apply to any request.
+func (p *part) translate() (out statement, applies bool) {
+	out = statement{Effect: p.source.Effect, Action: p.actions()}
 	if len(out.Action) == 0 {
-		return
+		return out, false
 	}
 	if out.Resource = p.resources(); len(out.Resource) == 0 {
-		return
+		return out, false
 	}
+	applies = p.addConditions(&out)
+	return out, applies
+}
+
+func (p *part) addConditions(out *statement) (applies bool) {
 	for _, operator := range slices.Sorted(maps.Keys(p.source.Condition)) {
 		for _, key := range slices.Sorted(maps.Keys(p.source.Condition[operator])) {
-			if !p.addCondition(&out, operator, key) {
-				return
+			if !p.addCondition(out, operator, key) {
+				return false
 			}
 		}
 	}
-	p.t.emit(out)
+	return true
 }
 
 // actions returns ringbin's actions for the part, and sets p.affected.
@@ -57,7 +63,7 @@ func (p *part) actions() (all texts) {
 		old := versioned[action]
 		switch {
 		case s.appliesTo(action):
-			all, p.affected = append(all, action, cmp.Or(old, action)), append(p.affected, action)
+			all, p.affected = append(all, p.equivalents(action)...), append(p.affected, action)
 		case p.denies() && old != "" && s.names(old):
 			all, p.affected = append(all, old), append(p.affected, action)
 		case !p.denies() && s.mayApplyTo(action):
@@ -67,8 +73,28 @@ func (p *part) actions() (all texts) {
 			p.t.lose(fmt.Sprintf("%s: ringbin enforces a Deny of %s or %s that MinIO may ignore", p.from, action, old), lostByStricterDeny(action))
 		}
 	}
+	if p.level == onBucket && p.coversUnsupported() {
+		all = append(all, getUnsupported)
+	}
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// equivalents returns the actions that ringbin needs at the part's level for all that one of MinIO's actions covers.
+func (p *part) equivalents(action string) []string {
+	if p.level == onACLs {
+		return borrowed[onACLs][action]
+	}
+	return append([]string{action, cmp.Or(versioned[action], action)}, borrowed[p.level][action]...)
+}
+
+// coversUnsupported reports whether the part applies to [getUnsupported].
+func (p *part) coversUnsupported() bool {
+	ofPolicy, ofReplicas := p.source.names(getPolicy), p.source.names(getReplicas)
+	if p.denies() {
+		return ofPolicy || ofReplicas
+	}
+	return ofPolicy && ofReplicas
 }
 
 // isStricterDeny reports whether MinIO may ignore a Deny that names only one of an action and its form for old versions.
@@ -120,13 +146,18 @@ func (p *part) resources() (all texts) {
 			pattern = inexact.ReplaceAllString(pattern, "*")
 		}
 		for _, pattern := range p.patterns(pattern) {
-			// The parser refuses only what no name of a bucket can match.
-			if _, err := encode(statement{Effect: allow, Action: texts{getObject}, Resource: texts{arnPrefix + pattern}}); err == nil {
+			if isValidResource(pattern) {
 				all = append(all, arnPrefix+pattern)
 			}
 		}
 	}
 	return all
+}
+
+// isValidResource reports whether the parser accepts a pattern. It refuses only what no name of a bucket can match.
+func isValidResource(pattern string) bool {
+	_, err := encode("", statement{Effect: allow, Action: texts{getObject}, Resource: texts{arnPrefix + pattern}})
+	return err == nil
 }
 
 // patterns returns what one of MinIO's patterns matches at the part's level.
@@ -148,14 +179,26 @@ func (p *part) patterns(pattern string) []string {
 	case p.level == onObjects && (key != "" || !isLiteral):
 		return []string{pattern}
 	case p.level == onObjects, !matchesBuckets, p.level == onService && strings.Trim(bucket, "*") != "":
-	case p.level == changesBucket && hasKey && !p.denies():
-		if !slices.Contains(p.source.Resource, arnPrefix+bucket) {
-			p.t.lose(p.from+": a resource that names objects does not allow changing their bucket in ringbin, unless another one names the bucket", p.affected...)
-		}
+	case p.level == onACLs && (isPlain(bucket) || p.denies()):
+		return []string{allObjectsOf(bucket)}
+	case p.level == onACLs:
+		p.cannotExpress("the resource " + pattern + " for the ACLs of objects")
 	default:
 		return []string{bucket}
 	}
 	return nil
+}
+
+// isPlain reports whether a pattern for buckets has no wildcard before its end. Any other could also match into the name of
+// an object.
+func isPlain(bucket string) bool { return !strings.Contains(strings.TrimRight(bucket, "*"), "*") }
+
+// allObjectsOf returns a pattern for all objects in the buckets that another one matches.
+func allObjectsOf(bucket string) string {
+	if strings.HasSuffix(bucket, "*") {
+		return bucket
+	}
+	return bucket + "/*"
 }
 
 // addCondition adds one of the source's conditions to `out`, and reports whether that can still apply to any request.
@@ -184,7 +227,7 @@ func (p *part) addCondition(out *statement, operator, key string) (applies bool)
 // meansTheSame reports whether both servers support a condition, and agree on it. They differ on whether an empty value
 // is an absent one.
 func (p *part) meansTheSame(operator, key string, values texts) bool {
-	_, err := encode(statement{Effect: allow, Action: texts{listBucket}, Resource: texts{"*"}, Condition: conditions{operator: {key: values}}})
+	_, err := encode("", statement{Effect: allow, Action: texts{listBucket}, Resource: texts{"*"}, Condition: conditions{operator: {key: values}}})
 	if err != nil || slices.ContainsFunc(values, inexact.MatchString) || strings.HasSuffix(operator, "IfExists") {
 		return false
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringbin/api/web/policy"
+	"ringbin/node/service/accounts"
 	"ringbin/storage"
 )
 
@@ -32,7 +33,7 @@ func (t *translation) lose(reason string, actions ...string) {
 	if i < 0 {
 		i, t.losses = len(t.losses), append(t.losses, Loss{Reason: reason})
 	}
-	t.losses[i].Actions = slices.Compact(slices.Sorted(slices.Values(append(t.losses[i].Actions, actions...))))
+	t.losses[i].Actions = sortedSet(t.losses[i].Actions, actions)
 }
 
 // add translates a policy. `from` names it in losses.
@@ -49,14 +50,42 @@ func (t *translation) add(from string, d document) {
 				seen[action] = true
 			}
 		}
-		for at := range levels {
-			(&part{t: t, from: from, source: &s, level: at}).translate()
-		}
+		t.addParts(from, t.takeWhole(from, s))
 	}
 	t.allowed[listVersions] = t.allowed[listVersions] || t.allowed[listBucket]
 	t.allowed[listBuckets] = t.allowed[listBuckets] || t.allowed[listBucket] || t.allowed[getLocation]
 	t.allowed[getAttributes] = t.allowed[getAttributes] || t.allowed[oldAttributes]
 	maps.DeleteFunc(t.allowed, func(_ string, is bool) bool { return !is })
+}
+
+// addParts translates a statement level by level. Levels with the same resources share a statement, so that no resource counts
+// twice toward ringbin's limit.
+func (t *translation) addParts(from string, source statement) {
+	var parts []statement
+	for at := range levels {
+		s, applies := (&part{t: t, from: from, source: &source, level: at}).translate()
+		if !applies {
+			continue
+		}
+
+		s.Resource = sortedSet(s.Resource)
+		i := slices.IndexFunc(parts, func(has statement) bool {
+			return slices.Equal(has.Resource, s.Resource) && reflect.DeepEqual(has.Condition, s.Condition)
+		})
+		if i < 0 {
+			parts = append(parts, s)
+		} else {
+			parts[i].Action = sortedSet(parts[i].Action, s.Action)
+		}
+	}
+
+	for _, s := range parts {
+		t.emit(s)
+	}
+}
+
+func sortedSet(lists ...[]string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
 // emit adds a statement, or its resources to an equal one, which keeps many similar policies within ringbin's limits.
@@ -67,7 +96,7 @@ func (t *translation) emit(s statement) {
 	if i < 0 {
 		i, t.out = len(t.out), append(t.out, statement{Effect: s.Effect, Action: s.Action, Condition: s.Condition})
 	}
-	t.out[i].Resource = slices.Compact(slices.Sorted(slices.Values(append(t.out[i].Resource, s.Resource...))))
+	t.out[i].Resource = sortedSet(t.out[i].Resource, s.Resource)
 }
 
 // comesWith reports whether every statement that allows an action also allows the others, and none denies those.
@@ -77,16 +106,34 @@ func (t *translation) comesWith(action string, others ...string) bool {
 	})
 }
 
+// spelledOut returns those of the actions that an Allow names without a wildcard.
+func (t *translation) spelledOut(actions ...string) []string {
+	return slices.DeleteFunc(slices.Clone(actions), func(action string) bool {
+		return !slices.ContainsFunc(t.allows, func(s statement) bool { return s.spellsOut(action) })
+	})
+}
+
+// restrictPublishing keeps the key's uploads private, and returns the Id for its policy. A cluster that does not know that
+// Id needs a Deny, which also refuses private ACLs.
+func (t *translation) restrictPublishing(knowsID bool) (id string) {
+	if t.allowed[putPolicy] && !knowsID {
+		t.emit(statement{Effect: deny, Action: texts{putBucketACL, putObjectACL, putVersionACL}, Resource: texts{"*"}})
+		t.lose("only setting ACLs, until you upgrade all nodes and import again", putPolicy)
+		return ""
+	}
+	return accounts.ImportedPolicyID
+}
+
 // finish accounts for the rules that differ between the servers, and returns the policy.
-func (t *translation) finish() ([]byte, error) {
-	t.lose("ringbin has no such feature", lacking...)
-	t.lose("policies still work; only requests for ACLs, logging and websites are lost, which MinIO answers without having them", getPolicy, putPolicy)
+func (t *translation) finish(knowsID bool) ([]byte, error) {
+	id := t.restrictPublishing(knowsID)
+	t.lose("ringbin has no such feature", t.spelledOut(lacking...)...)
+	if !t.comesWith(getPolicy, getReplicas) {
+		t.lose("only requests for logging and websites, which neither server has", getPolicy)
+	}
 	if t.allowed[getObject] && !t.comesWith(getObject, getAttributes, oldAttributes, getVersion) { // which ringbin implies
 		t.emit(statement{Effect: deny, Action: texts{getAttributes}, Resource: texts{"*"}})
 		t.lose("ringbin cannot allow it for only some of the readable objects or versions", getAttributes)
-	}
-	if t.allowed[getObject] && !t.comesWith(getObject, getTagging) {
-		t.lose("only copies that keep tags, which need "+getTagging+" in ringbin", putObject)
 	}
 	if t.denied[putTagging] {
 		t.lose("only uploads and copies with tags, where "+putTagging+" is denied", putObject)
@@ -101,14 +148,14 @@ func (t *translation) finish() ([]byte, error) {
 	if !slices.ContainsFunc(t.out, func(s statement) bool { return s.Effect == allow }) {
 		return nil, errors.New("none of its permissions can be carried over")
 	}
-	return encode(t.out...)
+	return encode(id, t.out...)
 }
 
 func (t *translation) deniesErasure() bool { return t.denied[deleteObject] || t.denied[deleteVersion] }
 
 // encode returns a policy, or the reason why the server would refuse it.
-func encode(statements ...statement) ([]byte, error) {
-	text, err := json.Marshal(document{"2012-10-17", statements})
+func encode(id string, statements ...statement) ([]byte, error) {
+	text, err := json.Marshal(document{"2012-10-17", id, statements})
 	if err == nil {
 		_, err = policy.ForKey(text)
 	}
