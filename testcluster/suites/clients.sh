@@ -39,6 +39,16 @@ find_encryption_clients() {
 	add_encryption_client opentofu "install conda-forge's opentofu" command -v tofu
 }
 
+# find_permission_clients sets SUITES_PERMISSIONS if permissions.py can run. That also uses s3cmd, mc and aws, if installed.
+find_permission_clients() {
+	export SUITES_PERMISSIONS=''
+	if command -v rclone >/dev/null && command -v python3 >/dev/null; then
+		SUITES_PERMISSIONS=1
+	else
+		echo "Skipping the policies and roles: install python3 and conda-forge's rclone."
+	fi
+}
+
 # add_encryption_client NAME HINT COMMAND... adds the client if the command succeeds.
 add_encryption_client() {
 	name=$1 hint=$2

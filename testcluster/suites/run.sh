@@ -10,7 +10,7 @@
 # Without SUBJECT, it also runs those of the real clients in clients.sh that are installed, and imports buckets from
 # those of the real servers in imports.sh that are installed. With the SUBJECT "import", it runs only the imports, and
 # with "import-speed" it times imports from MinIO beside rclone. With "encryption-clients", it runs only the clients
-# that test server-side encryption.
+# that test server-side encryption, and with "permissions" only those that try the manual's policies and roles.
 #
 # Everything runs in an isolated network namespace, so that neither the suites nor MinIO can reach another host.
 set -eu
@@ -33,7 +33,12 @@ if [ -z "${SUITES_WORK:-}" ]; then
 		[ -n "$SUITES_ENCRYPTION_CLIENTS" ] || exit 2
 		dir=
 	fi
-	if [ -z "$minio$dir${SUITES_CLIENTS:-}${SUITES_ENCRYPTION_CLIENTS:-}${SUITES_SOURCES:-}" ]; then
+	case $subject in '' | permissions) find_permission_clients ;; esac
+	if [ "$subject" = permissions ]; then
+		[ -n "$SUITES_PERMISSIONS" ] || exit 2
+		dir=
+	fi
+	if [ -z "$minio$dir${SUITES_PERMISSIONS:-}${SUITES_CLIENTS:-}${SUITES_ENCRYPTION_CLIENTS:-}${SUITES_SOURCES:-}" ]; then
 		echo "Nothing to run: install one of these clients, install minio or set MINIO to its path, or set S3_TESTS to a clone of ceph/s3-tests." >&2
 		exit 2
 	fi
@@ -108,6 +113,10 @@ for client in ${SUITES_CLIENTS:-}; do
 	create_user "$client" read,write
 	run_client "$client" "${key% *}" "${key#* }" 127.0.0.1:8084 127.0.0.1:8094 127.0.0.1:8104 || status=1
 done
+if [ -n "${SUITES_PERMISSIONS:-}" ]; then
+	mkdir permissions
+	(cd permissions && PATH=$SUITES_WORK:$PATH python3 -B "$here/clients/permissions.py" 127.0.0.1:8094) || status=1
+fi
 for source in ${SUITES_SOURCES:-}; do
 	create_user "from $source" read,write
 	run_import "$source" "$account" "${key% *}" "${key#* }" || status=1

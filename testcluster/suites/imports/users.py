@@ -1,7 +1,8 @@
 """users.py SOURCE DESTINATION ACCOUNT compares the rights of generated credentials at MinIO and after "ringbin key import".
 
 SOURCE and DESTINATION are "URL REGION ID SECRET", of MinIO's root user and of a key of the account. It fails if ringbin
-allows what MinIO denies, or denies what MinIO allows without the import having reported it. SEED and USERS vary the run.
+allows what MinIO denies, or denies what MinIO allows without the import having reported it. The credentials in
+UNRESTRICTED must lose nothing. SEED and USERS vary the run.
 """
 import base64
 import collections
@@ -26,6 +27,7 @@ SEED, USERS = int(os.environ.get("SEED") or 1), int(os.environ.get("USERS") or 1
 rng = random.Random(SEED)
 BUCKETS = ["team-a", "team-b", "logs"]
 ARN = "arn:aws:s3:::"
+UNRESTRICTED = ["readwrite-user", "root-service"]
 
 
 class Server:
@@ -107,10 +109,14 @@ def create_credentials(minio):
         name = "service%d" % i
         services[name] = {"parent": rng.choice(sorted(users)) if i else minio.owner[0], "accessKey": name, "secretKey": os.urandom(12).hex(),
                           "status": "on", "claims": {}, "sessionPolicy": new_policy(minio, name) if i % 3 != 1 else None}
+    mappings = {u: {"version": 1, "policy": ",".join(rng.sample(names, rng.randint(1, 2)))} for u in users}
+    users["readwrite-user"] = {"secretKey": os.urandom(12).hex(), "status": "enabled"}
+    mappings["readwrite-user"] = {"version": 1, "policy": "readwrite"}
+    services["root-service"] = {**services["service0"], "accessKey": "root-service", "sessionPolicy": None}
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, "w") as z:
         for name, content in {"users": users, "groups": groups, "svcaccts": services,
-                              "user_mappings": {u: {"version": 1, "policy": ",".join(rng.sample(names, rng.randint(1, 2)))} for u in users},
+                              "user_mappings": mappings,
                               "group_mappings": {g: {"version": 1, "policy": rng.choice(names)} for g in groups}}.items():
             z.writestr("iam-assets/%s.json" % name, json.dumps(content))
     minio.must("PUT", "/minio/admin/v3/import-iam", archive.getvalue())
@@ -170,14 +176,18 @@ class Prober:
         for subresource, (action, document) in SETTINGS.items():
             self.probe("Get" + action, "GET", "%s?%s=" % (path, subresource))
             self.probe("Put" + action, "PUT", "%s?%s=" % (path, subresource), document.replace("BUCKET", path[1:]), remark="could erase")
-        for subresource in "acl", "logging":
-            self.probe("GetBucketPolicy", "GET", "%s?%s=" % (path, subresource), remark="ACLs")
-        self.probe("PutBucketPolicy", "PUT", path + "?acl=", "", {"x-amz-acl": "private"}, "ACLs")
+        self.probe("GetBucketPolicy", "GET", path + "?acl=")
+        self.probe("GetBucketPolicy", "GET", path + "?logging=", remark="logging")
+        self.probe("PutBucketPolicy", "PUT", path + "?acl=", "", {"x-amz-acl": "private"})
         self.probe("DeleteBucketPolicy", "DELETE", path + "?policy=")
         self.probe("PutLifecycleConfiguration", "DELETE", path + "?lifecycle=")
         self.probe("CreateBucket", "PUT", path)
         self.probe("CreateBucket PutBucketVersioning PutBucketObjectLockConfiguration", "PUT", path, "", {"x-amz-bucket-object-lock-enabled": "true"})
         self.probe("DeleteBucket", "DELETE", path)
+        if self.probe("CreateBucket", "PUT", path + "-new").status != 200:
+            self.server.must("PUT", path + "-new")
+        if self.probe("DeleteBucket", "DELETE", path + "-new").status != 204:
+            self.server.must("DELETE", path + "-new")
 
     def reads(self, path, version):
         for query in "x-id=Read", version:
@@ -188,7 +198,8 @@ class Prober:
             self.probe("GetObjectTagging", "GET", "%s?tagging=&%s" % (path, query))
         self.probe("GetObjectRetention", "GET", path + "?retention=")
         self.probe("GetObjectLegalHold", "GET", path + "?legal-hold=")
-        self.probe("GetBucketPolicy", "GET", path + "?acl=", remark="ACLs")
+        self.probe("GetBucketPolicy", "GET", path + "?acl=")
+        self.probe("PutBucketPolicy", "PUT", path + "?acl=", "", {"x-amz-acl": "private"})
 
     def object(self, bucket, key):
         path, must = "/%s/%s" % (bucket, key), self.server.must
@@ -196,7 +207,7 @@ class Prober:
         old, older, held, locked = ("versionId=" + must("PUT", path, "text", h).headers["x-amz-version-id"] for h in (
             {}, {}, {"x-amz-object-lock-legal-hold": "ON"}, {**lock, "x-amz-tagging": "k=v", "x-amz-object-lock-legal-hold": "OFF"}))
         self.reads(path, locked)
-        self.probe("PutObject GetObject GetObjectTagging", "PUT", path + ".copy", "", {"x-amz-copy-source": path}, "tags")
+        self.probe("PutObject GetObject", "PUT", path + ".copy", "", {"x-amz-copy-source": path}, "tags")
         for query in "x-id=Tag", old:
             self.probe("PutObjectTagging", "PUT", "%s?tagging=&%s" % (path, query), TAGS)
             self.probe("DeleteObjectTagging", "DELETE", "%s?tagging=&%s" % (path, query))
@@ -258,7 +269,7 @@ def main():
         for probe, (allowed, actions, remark) in before.items():
             if allowed == after[probe][0]:
                 verdict = "allowed by both" if allowed else "denied by both"
-            elif allowed and is_reported(report[name], actions, remark):
+            elif allowed and name not in UNRESTRICTED and is_reported(report[name], actions, remark):
                 verdict = "lost and reported"
             else:
                 verdict = "lost silently" if allowed else "gained"
