@@ -49,6 +49,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/buckets", web.NoBody, d.requireOperator(d.listBuckets))
 	rt.Handle(http.MethodGet, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.getBucket))
 	rt.Handle(http.MethodPatch, "/api/admin/buckets/:name", web.SmallBody, d.requireOperator(d.setBucketQuota))
+	rt.Handle(http.MethodPut, "/api/admin/buckets/:name/versioning", web.SmallBody, d.requireOperator(d.setBucketVersioning))
 	rt.Handle(http.MethodDelete, "/api/admin/buckets/:name", web.NoBody, d.requireOperator(d.deleteBucket))
 	d.addTeamRoutes(rt)
 	rest.HandlePolicies(rt, d.s, "/api/admin", "/api/admin/buckets", d.requireOperator)

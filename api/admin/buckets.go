@@ -50,6 +50,10 @@ func (d *dialect) setBucketQuota(w http.ResponseWriter, r *http.Request, p httpr
 	return rest.SetBucketQuota(d.s, w, r, c, p.ByName("name"))
 }
 
+func (d *dialect) setBucketVersioning(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	return rest.SetBucketVersioning(d.s, w, r, c, p.ByName("name"))
+}
+
 func (d *dialect) deleteBucket(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	return rest.DeleteBucket(d.s, w, r, c, p.ByName("name"))
 }

@@ -61,6 +61,7 @@ func (d *dialect) addAccountRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPost, "/api/buckets", web.SmallBody, d.requireKey(d.createBucket))
 	rt.Handle(http.MethodGet, "/api/buckets/:name", web.NoBody, d.requireKey(d.getBucket))
 	rt.Handle(http.MethodPatch, "/api/buckets/:name", web.SmallBody, d.requireKey(d.setBucketQuota))
+	rt.Handle(http.MethodPut, "/api/buckets/:name/versioning", web.SmallBody, d.requireKey(d.setBucketVersioning))
 	rt.Handle(http.MethodDelete, "/api/buckets/:name", web.NoBody, d.requireKey(d.deleteBucket))
 	rt.Handle(http.MethodDelete, "/api/buckets/:name/membership", web.NoBody, d.requireKey(d.leaveBucket))
 	rest.HandleMembers(rt, d.s, "/api/buckets", d.requireKey)

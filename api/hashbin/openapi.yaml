@@ -713,6 +713,41 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/buckets/{name}/versioning:
+    put:
+      operationId: setBucketVersioning
+      tags: [buckets]
+      summary: Enable or suspend the versioning of a bucket (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BucketVersioning'}
+      responses:
+        "200":
+          description: The new state
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketVersioning'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/buckets/{name}/undo:
     put:
       operationId: setBucketUndo
@@ -2625,6 +2660,41 @@ paths:
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/admin/buckets/{name}/versioning:
+    put:
+      operationId: setAnyBucketVersioning
+      tags: [operator]
+      summary: Enable or suspend the versioning of a bucket
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/bucket'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/BucketVersioning'}
+      responses:
+        "200":
+          description: The new state
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/BucketVersioning'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -5292,6 +5362,12 @@ components:
       properties:
         per_second: {type: integer, format: int64, minimum: 0}
         burst: {type: integer, format: int64, minimum: 0}
+    BucketVersioning:
+      type: object
+      required: [enabled]
+      additionalProperties: false
+      properties:
+        enabled: {type: boolean, description: "false suspends versioning, which keeps the existing versions"}
     BucketUndo:
       type: object
       required: [enabled]

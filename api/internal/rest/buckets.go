@@ -116,6 +116,27 @@ func SetBucketQuota(s *node.Service, w http.ResponseWriter, r *http.Request, c a
 	return RespondJSON(w, http.StatusOK, RenderBucketDetails(s, b))
 }
 
+// SetBucketVersioning enables or suspends a bucket's versioning as the request's body says, and responds with the new state.
+func SetBucketVersioning(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, name string) error {
+	const op, field = "rest.SetBucketVersioning", "enabled"
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	enabled := in.BoolMember(field)
+	if err := OnlyMembers(op, in, field); err != nil {
+		return err
+	}
+	if enabled == nil {
+		return storage.Invalid(op, web.CodeInvalidParameter, field, "required: true or false")
+	}
+
+	if err := s.Objects.SetVersioning(r.Context(), c, name, *enabled); err != nil {
+		return ExplainBucketError(name, err)
+	}
+	return RespondJSON(w, http.StatusOK, map[string]bool{field: *enabled})
+}
+
 // DeleteBucket removes an empty bucket.
 func DeleteBucket(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, name string) error {
 	if err := s.Objects.DeleteBucket(r.Context(), c, name); err != nil {
@@ -138,6 +159,7 @@ var bucketErrors = map[string]struct {
 	meta.CodeForeignWriters: {storage.KindConflict, "The object ownership of %.63q lets no other account upload. Remove its ownership controls first"},
 	"bucket_exists":         {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
 	"bucket_owned":          {storage.KindConflict, "You already have a bucket named %.63q"},
+	"bucket_state":          {storage.KindConflict, "The bucket %.63q has object lock, so its versioning cannot be suspended"},
 	"too_many_buckets":      {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
 	"bucket_not_empty":      {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
 }

@@ -69,13 +69,18 @@ func (s *Service) Versions(ctx context.Context, c accounts.Caller, l VersionList
 
 // SetVersioning enables or suspends versioning for a bucket. While it is suspended, existing
 // versions stay and new writes replace each other. SetVersioning returns KindConflict
-// (bucket_state) on an attempt to suspend it in a bucket with object lock.
+// (bucket_state) on an attempt to suspend it in a bucket with object lock. The operator can change any bucket.
 func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket string, enabled bool) error {
 	to := meta.VersionsSuspended
 	if enabled {
 		to = meta.VersionsEnabled
 	}
-	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Versioning: &to})
+
+	cmd := meta.UpdateBucket{Name: bucket, Versioning: &to}
+	if c.Operator {
+		return s.state.RunCommandFor(ctx, c, cmd)
+	}
+	return s.Configure(ctx, c, cmd)
 }
 
 // SetLock enables object lock for a bucket, and sets the default lock for new versions. It
