@@ -3,8 +3,10 @@ package pastewizard
 import (
 	"cmp"
 	"encoding/json"
+	"math"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -194,11 +196,26 @@ func (in *input) parseExpiry(absent string) notes.NoteExpiry {
 	if !in.hasValue("expiry") {
 		word = absent
 	}
-	e, ok := expiries[word]
+	if e, ok := expiries[word]; ok {
+		return e
+	}
+
+	span, ok := parseSeconds(word)
 	if !ok {
 		in.addFault("expiry")
 	}
-	return e
+	return notes.NoteExpiry{Span: span}
+}
+
+// parseSeconds parses a positive number of seconds, such as 7200s. This extension of the field expiry has no other
+// units, because m already means a minute in 10m and a month in 1m.
+func parseSeconds(word string) (time.Duration, bool) {
+	digits, hasUnit := strings.CutSuffix(word, "s")
+	seconds, err := strconv.ParseInt(digits, 10, 64)
+	if !hasUnit || err != nil || seconds < 1 || seconds > int64(math.MaxInt64/time.Second) {
+		return 0, false
+	}
+	return time.Duration(seconds) * time.Second, true
 }
 
 // parsePassword reads the password of a note; "" for none.

@@ -523,7 +523,7 @@ components:
         content: {type: string, minLength: 1}
         language: {type: string, pattern: "^[A-Za-z0-9+#._-]{1,32}$"}
         privacy: {type: string, enum: [public, unlisted, private]}
-        expiry: {type: string, enum: [never, 10m, 1h, 1d, 1w, 1m]}
+        expiry: {type: string, pattern: '^(never|10m|1h|1d|1w|1m|[0-9]+s)$', description: "never, 10m, 1h, 1d, 1w, 1m (a month), or seconds such as 7200s (extension)"}
         password: {type: string, maxLength: 1024}
         highlight: {type: integer, enum: [0, 1]}
         burn_after_read: {type: integer, enum: [0, 1]}
@@ -537,7 +537,7 @@ components:
         content: {type: string, minLength: 1}
         language: {type: string, pattern: "^[A-Za-z0-9+#._-]{1,32}$"}
         privacy: {type: string, enum: [public, unlisted, private]}
-        expiry: {type: string, enum: [keep, never, 10m, 1h, 1d, 1w, 1m]}
+        expiry: {type: string, pattern: '^(keep|never|10m|1h|1d|1w|1m|[0-9]+s)$', description: "keep, or a value as for a new paste"}
         password: {type: string, maxLength: 1024}
         clear_password: {type: integer, enum: [0, 1]}
     PasteDeleteWish:
