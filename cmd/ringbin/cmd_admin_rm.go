@@ -43,9 +43,9 @@ func (s itemDetails) String() string {
 	case "content":
 		return s.CID
 	case "link":
-		return s.Link + ", which leads to " + sanitizeForTerminal(s.Target)
+		return sanitizeForTerminal(s.Link + ", which leads to " + s.Target)
 	}
-	return s.Link + ", with content " + s.CID
+	return sanitizeForTerminal(s.Link) + ", with content " + s.CID
 }
 
 // adminRemoveCommand returns the command that takes down the item behind a link. No node serves or

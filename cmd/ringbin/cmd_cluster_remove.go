@@ -7,11 +7,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
@@ -140,12 +138,7 @@ func removeMember(cmd *cobra.Command, c *client.Client, id string, force bool) e
 // isInteractive reports whether a person uses the command: input and output are
 // terminals.
 func isInteractive(cmd *cobra.Command) bool {
-	for _, stream := range []any{cmd.InOrStdin(), cmd.OutOrStdout()} {
-		if f, ok := stream.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
-			return false
-		}
-	}
-	return true
+	return isTerminal(cmd.InOrStdin()) && isTerminal(cmd.OutOrStdout())
 }
 
 // readConfirmation reads one line and reports whether it is y or yes.

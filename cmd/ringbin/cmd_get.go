@@ -33,7 +33,8 @@ func getCommand() *cobra.Command {
 A URL is fetched from the host that it names. Files and Paste69 pastes are verified
 against their CIDs, and -o never leaves a corrupt or incomplete file behind. An encrypted
 paste is decrypted with the key after the # in its URL; content that does not decrypt is
-an error.
+an error. On a terminal, control characters are shown as escapes; a pipe or a file gets
+the exact bytes.
 
 For a password-protected paste, the command prompts for the password unless you pass
 --password-file or set RINGBIN_PASTE_PASSWORD. Reading a burn-after-read paste deletes
@@ -65,7 +66,7 @@ resumes an interrupted download.`,
 		case t.folder:
 			return downloadFolder(o, t, to, *parallel)
 		case to == "":
-			err = downloadVerified(cmd.Context(), t.client, t.download, cmd.OutOrStdout())
+			err = downloadToOutput(cmd, t)
 			return t.explainExpiredCID(cmd.Context(), err)
 		}
 		p := o.progress()
@@ -74,6 +75,18 @@ resumes an interrupted download.`,
 		return t.explainExpiredCID(cmd.Context(), err)
 	}
 	return cmd
+}
+
+// downloadToOutput downloads to standard output.
+func downloadToOutput(cmd *cobra.Command, t operand) error {
+	out := cmd.OutOrStdout()
+	if !isTerminal(out) {
+		return downloadVerified(cmd.Context(), t.client, t.download, out)
+	}
+
+	whole := &characterWriter{terminal: out}
+	err := downloadVerified(cmd.Context(), t.client, t.download, whole)
+	return errors.Join(err, whole.flush())
 }
 
 // baseName returns the local file name for downloading t into a folder. It is the last path element of

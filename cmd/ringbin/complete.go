@@ -92,11 +92,25 @@ func (o *clientOptions) remoteCompletion(connect func() (*client.Client, error),
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
-		return slices.DeleteFunc(found, func(s string) bool {
-			value, _, _ := strings.Cut(s, "\t")
-			return slices.Contains(args, value)
-		}), cobra.ShellCompDirectiveNoFileComp
+		return usableCompletions(found, args), cobra.ShellCompDirectiveNoFileComp
 	}
+}
+
+// usableCompletions omits the values that are already typed. The shell reads completions from a pipe and shows them on
+// the terminal, so it also omits values with control characters, and escapes those in descriptions.
+func usableCompletions(found []cobra.Completion, typed []string) []cobra.Completion {
+	var usable []cobra.Completion
+	for _, completion := range found {
+		value, description, isDescribed := strings.Cut(completion, "\t")
+		switch {
+		case slices.Contains(typed, value), value != sanitizeForTerminal(value):
+		case isDescribed:
+			usable = append(usable, cobra.CompletionWithDesc(value, sanitizeForTerminal(description)))
+		default:
+			usable = append(usable, value)
+		}
+	}
+	return usable
 }
 
 // commandContext returns the command's context, or context.Background during shell completion, when it has none.
@@ -128,7 +142,7 @@ func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Comple
 	all := make([]cobra.Completion, 0, len(found))
 	for _, a := range found {
 		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))
-		if a.Email != "" && a.Email == sanitizeForTerminal(a.Email) {
+		if a.Email != "" {
 			all = append(all, cobra.CompletionWithDesc(a.Email, a.ID))
 		}
 	}

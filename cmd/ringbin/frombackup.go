@@ -164,7 +164,7 @@ func (s *pastSource) announce(past *backup.Past) {
 	}
 
 	for _, text := range past.Warnings {
-		warn(cmd, "%s", text)
+		warn(cmd, "%s", sanitizeForTerminal(text))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -130,8 +129,8 @@ func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
 // terminalWidth returns the width of a terminal in characters. It returns 0, which means no line breaks, for
 // any other stream.
 func terminalWidth(stream any) int {
-	f, ok := stream.(*os.File)
-	if !ok {
+	f := fileOf(stream)
+	if f == nil {
 		return 0
 	}
 	width, _, err := term.GetSize(int(f.Fd()))

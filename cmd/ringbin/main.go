@@ -29,7 +29,7 @@ var version string
 const lastLineWait = 500 * time.Millisecond
 
 func main() {
-	if code, called := runIfCalledAsMinIO(os.Stdout, os.Stderr, os.Args); called {
+	if code, called := runIfCalledAsMinIO(os.Stdout, escapeIfTerminal(os.Stderr), os.Args); called {
 		os.Exit(code)
 	}
 
@@ -46,12 +46,13 @@ func forceExit(cause error) {
 	}
 	code := exitcode.ForError(cause)
 	time.AfterFunc(lastLineWait, func() { os.Exit(code) })
-	printErrorLine(os.Stderr, cause)
+	printErrorLine(escapeIfTerminal(os.Stderr), cause)
 	os.Exit(code)
 }
 
 // execute runs the command that args name, and returns the exit code. It writes an error as one line.
 func execute(ctx context.Context, s streams, args []string) int {
+	s.out, s.err = escapeIfTerminal(s.out), escapeIfTerminal(s.err)
 	root := newRootCommand(s)
 	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}

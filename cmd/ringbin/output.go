@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -14,7 +13,6 @@ import (
 	"unicode"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 )
@@ -95,8 +93,8 @@ func (w *resultWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// sanitizeForTerminal makes a text that a person entered safe for a terminal. It escapes control
-// characters and other invisible ones.
+// sanitizeForTerminal keeps a text that a person entered on one line, also in a pipe. It escapes control characters,
+// including the line breaks and tabs that [terminalWriter] keeps, and other invisible ones.
 func sanitizeForTerminal(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -146,13 +144,4 @@ func formatMoment(t time.Time) string { return t.UTC().Format(time.DateTime) + "
 // printList prints a list as a table, or as JSON with --output json.
 func printList[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
 	return printResult(cmd, all, func(w io.Writer) { printTable(w, head, all, row) })
-}
-
-// isTerminal reports whether a stream is a terminal.
-func isTerminal(stream any) bool {
-	if w, ok := stream.(*resultWriter); ok {
-		stream = w.Writer
-	}
-	f, ok := stream.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -34,7 +34,7 @@ type progress struct {
 // newProgress returns the progress of a command. The caller must call hide at the end.
 func newProgress(cmd *cobra.Command) *progress {
 	if w := cmd.ErrOrStderr(); isTerminal(w) && !isFlagTrue(cmd, "quiet") && !isFlagTrue(cmd, "verbose") {
-		return &progress{terminal: w}
+		return &progress{terminal: fileOf(w)} // the bar moves the cursor, and newTask escapes its label
 	}
 	return &progress{}
 }
