@@ -286,8 +286,6 @@ var contentAdviceCases = []adviceCase{
 	},
 }
 
-const day = 24 * time.Hour
-
 // slowRepair makes a rebalance outlast a health check.
 func slowRepair(_ *operator, _ int, c *node.Config) { c.RebalanceRate = replica.RateMin }
 

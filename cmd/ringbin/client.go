@@ -64,6 +64,7 @@ func addConnectionFlags(cmd *cobra.Command) *clientOptions {
 	f.StringSliceVar(&o.urls, "url", []string{"http://" + defaultHTTP}, "node URLs; if one is unreachable, the next is tried")
 	f.StringVar(&o.caFile, "ca-file", "", caFileUsage)
 	option.DurationVar(f, &o.timeout, "timeout", time.Minute, "how long to keep retrying")
+	setFlagGroup(f, groupConnection, "url", "ca-file", "timeout")
 	cmd.Annotations = map[string]string{annotationLogin: "yes"}
 	return o
 }
@@ -83,6 +84,7 @@ func (o *clientOptions) addKeyFlags() {
 	f := o.cmd.Flags()
 	f.StringVar(&o.key, "key", "", "full-access API key; other users of this machine can see command lines, so prefer a file, RINGBIN_KEY or \"ringbin login\"")
 	f.StringVar(&o.keyFile, "key-file", "", "file with the full-access API key")
+	setFlagGroup(f, groupConnection, "key", "key-file")
 }
 
 // addPasteKeyFlags adds the options for a key of Paste69's API.
@@ -90,6 +92,7 @@ func (o *clientOptions) addPasteKeyFlags() {
 	f := o.cmd.Flags()
 	addSecretOption(f, &o.pasteKey, "paste-key", "paste-key-file", "API key for pastes")
 	f.StringVar(&o.pasteKeyFile, "paste-key-file", "", "file with a Paste69 key to use instead of the full-access key; RINGBIN_PASTE_KEY can hold the key itself")
+	setFlagGroup(f, groupConnection, "paste-key-file")
 }
 
 // addClientFlags adds the options of commands that use an API key.
@@ -105,6 +108,7 @@ func addOperatorFlags(cmd *cobra.Command) *clientOptions {
 	f := cmd.Flags()
 	f.StringVar(&o.adminToken, "admin-token", "", "the admin token")
 	f.StringVar(&o.adminTokenFile, "admin-token-file", "", "file with the admin token")
+	setFlagGroup(f, groupConnection, "admin-token", "admin-token-file")
 	o.addSecretFlags("from which the admin token is derived")
 	return o
 }
@@ -113,6 +117,7 @@ func (o *clientOptions) addSecretFlags(purpose string) {
 	f := o.cmd.Flags()
 	addSecretOption(f, &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	f.StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret, "+purpose+"; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	setFlagGroup(f, groupConnection, "cluster-secret-file")
 }
 
 // setRunWithClient sets the command's RunE to a function that calls connect to get a client, and then calls action

@@ -58,7 +58,7 @@ func (d deletion) String() string {
 
 func accountDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete ACCOUNT", Aliases: []string{"remove", "rm"}, Short: "Delete an account and all of its data", Args: cobra.ExactArgs(1),
+		Use: "delete ACCOUNT", Short: "Delete an account and all of its data", Args: cobra.ExactArgs(1),
 		Long: `Delete an account with its buckets, files, pastes, links, bins and keys. The command shows what will be deleted and asks for confirmation.
 
 The account is disabled immediately, but its data is removed only after the grace period (the setting deletion_grace_seconds). Until then, --undo restores the account completely.

@@ -186,6 +186,7 @@ func accountFetchCommand() *cobra.Command {
 	f.StringVar(&idsFile, "ids", "", "file with a link or id on each line: the pastes of pastewizard (required), the XL bins of jsonbin, or pastes of paste69 that its API does not list")
 	f.StringVar(&o.caFile, "ca-file", "", "additional certificate (PEM) to trust")
 	option.DurationVar(f, &o.timeout, "timeout", fetchTimeout, "how long to keep retrying each request")
+	setFlagGroup(f, groupConnection, "ca-file", "timeout")
 	ignoreEnvironment(f, "from")
 	ignoreEnvironment(f, "ids")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

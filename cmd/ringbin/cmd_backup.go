@@ -34,6 +34,7 @@ func addBackupAccessFlags(f *pflag.FlagSet, a *backup.Access) {
 	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key ID and secret for the backup's bucket, separated by a space; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: detected automatically")
 	f.StringVar(&a.CAFile, "backup-ca-file", "", "additional certificate (PEM) to trust for the backup's S3 endpoint")
+	setFlagGroup(f, groupBackupAccess, "backup-key-file", "backup-credentials-file", "backup-region", "backup-ca-file")
 }
 
 // addBackupScheduleFlags adds the options for a node's scheduled backups.

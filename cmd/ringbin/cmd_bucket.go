@@ -87,7 +87,7 @@ func (b bucket) state() string {
 
 func bucketCommand() *cobra.Command {
 	cmd := groupCommand("bucket", "Create, import, share and remove S3 buckets",
-		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketPolicyCommand(),
+		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketVersioningCommand(), bucketPolicyCommand(),
 		bucketShareCommand(), bucketLeaveCommand(), bucketTransferCommand(), bucketRemoveCommand())
 	cmd.Long = "Create, import, share and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
 		"or the dashboard. \"ringbin key create --api s3\" creates an access key for such a client."
@@ -132,7 +132,7 @@ func addLongFlag(cmd *cobra.Command, columns string) func() bool {
 
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List buckets and their sizes", Args: cobra.NoArgs,
+		Use: "list", Short: "List buckets and their sizes", Args: cobra.NoArgs,
 		Long: "List your buckets, and those of which you are a member, with their sizes. The STATE column shows whether a bucket is public or shared, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
@@ -219,7 +219,7 @@ func setRunOnBucket(cmd *cobra.Command, action func(c *client.Client, path strin
 }
 
 func bucketShowCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "show BUCKET", Aliases: []string{"info"}, Short: "Show a bucket's size, quota and settings"}
+	cmd := &cobra.Command{Use: "show BUCKET", Short: "Show a bucket's size, quota and settings"}
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		return printResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, b bucket) {
 			warnOfDeletedOwners(cmd, b)
@@ -233,7 +233,7 @@ func bucketShowCommand() *cobra.Command {
 				{"old versions", fmt.Sprintf("%s (%s)", humanize.Comma(b.OldVersions), formatBytes(b.OldBytes))},
 				{"incomplete uploads", fmt.Sprintf("%s (%s)", humanize.Comma(b.Uploads), formatBytes(b.UsedBytes-b.Bytes-b.OldBytes))},
 				{"quota", b.describeQuota()},
-				{"versioning", strings.Replace(b.Versioning, "never", "never enabled", 1)},
+				{"versioning", b.describeVersioning()},
 				{"state", b.state()},
 				{"public access block", strings.Join(b.Block, ", ")},
 				{"object ownership", b.Ownership},
@@ -292,7 +292,7 @@ func warnOfTinyQuota(cmd *cobra.Command, bytes int64) {
 
 func bucketRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove BUCKET", Aliases: []string{"rm", "delete"}, Short: "Remove an empty bucket",
+		Use: "remove BUCKET", Short: "Remove an empty bucket",
 		Long: "Remove a bucket that has no objects, old versions or delete markers, and abort its incomplete uploads. " +
 			"To empty a bucket first, use an S3 client or the dashboard.",
 	}

@@ -96,7 +96,7 @@ func warnOfBucketSettings(cmd *cobra.Command, c *client.Client, path string) {
 		printNotice(cmd, `%s is public: anonymous clients also have access, through its ACL or the policy that "ringbin bucket policy %[1]s" shows`, b.Name)
 	}
 	if cmd.Flags().Changed("write") && b.Versioning != "enabled" {
-		printHint(cmd, "writers can overwrite and delete files permanently, unless you enable versioning in the bucket's settings")
+		printHint(cmd, `writers can overwrite and delete files permanently, unless you run "ringbin bucket versioning %s --set on"`, b.Name)
 	}
 }
 

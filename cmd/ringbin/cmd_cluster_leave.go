@@ -25,7 +25,7 @@ const (
 func clusterLeaveCommand() *cobra.Command {
 	var force, wait bool
 	cmd := &cobra.Command{
-		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster", Args: cobra.MaximumNArgs(1),
+		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster",
 		Long: `Decommission a running member. Its content is moved to the other nodes, its vote
 and leadership are transferred, and then it exits. If you do not specify a
 member, the node that receives the request leaves.
@@ -38,9 +38,18 @@ and coded content must still survive the loss of any one node or zone.`,
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
+	undo := addHiddenUndoFlag(cmd)
 	o := addOperatorFlags(cmd)
+	cmd.Args = o.withTypedFlags(cobra.MaximumNArgs(1))
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
+		switch {
+		case *undo && (o.onCommandLine["force"] || o.onCommandLine["wait"]):
+			return exitcode.Usagef("undo: keeps the member in the cluster, so it cannot be combined with --force or --wait")
+		case *undo:
+			return abortLeave(cmd, c, args)
+		}
+
 		id, err := resolveMemberID(cmd, c, args)
 		if err != nil {
 			return err
@@ -156,14 +165,16 @@ func clusterAbortLeaveCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Stop draining a member and keep it in the cluster", Args: cobra.ExactArgs(1)}
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
-	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		id, err := resolveMemberID(cmd, c, args)
-		if err != nil {
-			return err
-		}
-		return printResponse(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
-	})
+	o.setRunWithClient(o.operatorClient, abortLeave)
 	return cmd
+}
+
+func abortLeave(cmd *cobra.Command, c *client.Client, args []string) error {
+	id, err := resolveMemberID(cmd, c, args)
+	if err != nil {
+		return err
+	}
+	return printResponse(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
 }
 
 func clusterHoldCommand(hold bool) *cobra.Command {
@@ -175,10 +186,12 @@ cluster resume-move" or the membership changes.
 Partitions that have already moved stay on their new nodes, and no replicas are
 lost.`,
 	}
-	said := "ring changes are held"
 	var force bool
-	if !hold {
-		cmd.Use, cmd.Short, said = "resume-move", "Resume rebalancing after abort-move", "ring changes go on"
+	undo := new(false)
+	if hold {
+		undo = addHiddenUndoFlag(cmd)
+	} else {
+		cmd.Use, cmd.Short = "resume-move", "Resume rebalancing after abort-move"
 		cmd.Long = `Resume rebalancing after "ringbin cluster abort-move".
 
 The cluster also holds a rebalance whose result would not fit, or in which coded
@@ -192,7 +205,12 @@ figures, and --force starts that rebalance anyway.`
 			Held     bool    `json:"held"`
 			Accepted *string `json:"accepted,omitempty"`
 		}
-		request := map[string]bool{"hold": hold}
+		pause, said := hold && !*undo, "ring changes go on"
+		if pause {
+			said = "ring changes are held"
+		}
+
+		request := map[string]bool{"hold": pause}
 		if force {
 			request["force"] = true
 		}

@@ -66,6 +66,7 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cached := addCachedFlag(cmd)
+	setFlagGroup(cmd.Flags(), groupConnection, "admin-url", "ca-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.Flags().Changed("admin-url") && dir == "" {
 			if urls := savedAdminURLs(); urls != nil {

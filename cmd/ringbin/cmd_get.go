@@ -50,6 +50,8 @@ resumes an interrupted download.`,
 	parallel, password := addParallelFlag(cmd), addPastePasswordFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
+	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always downloaded recursively")
+	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := rejectS3Destination(to); err != nil {
 			return err

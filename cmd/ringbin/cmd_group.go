@@ -50,7 +50,7 @@ func groupPath(name string) string {
 }
 
 func accountGroupsCommand() *cobra.Command {
-	list := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the groups", Args: cobra.NoArgs}
+	list := &cobra.Command{Use: "list", Short: "List the groups", Args: cobra.NoArgs}
 	setRunAsOperator(list, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct{ Groups []accountGroup }
 		if err := c.Call(cmd.Context(), http.MethodGet, groupsPath, nil, &all); err != nil {

@@ -100,7 +100,11 @@ port, user commands use the latest login at a public port, or that node's public
 	cmd.Annotations = nil // do not take options from the stored login
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
-			o.urls = strings.Split(strings.Join(args, ","), ",")
+			operands := strings.Split(strings.Join(args, ","), ",")
+			if o.onCommandLine["url"] && !slices.Equal(operands, o.urls) {
+				return exitcode.Usagef("url: the flag and the operands name different URLs, so remove one of them")
+			}
+			o.urls = operands
 		}
 		if _, err := o.client(); err != nil { // a login without a new key sends no request, which would check the URLs
 			return err

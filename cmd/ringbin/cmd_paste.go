@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,7 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/quantity"
 )
 
 // pastedMax is the maximum size, in bytes, of the response to a request that creates a paste.
@@ -96,6 +98,8 @@ type newPaste struct {
 
 	name, expires, password             string
 	private, encrypt, burn, askPassword bool
+
+	noteExpiry string // --expires in the form of PasteWizard
 }
 
 func pasteCommand() *cobra.Command {
@@ -110,7 +114,7 @@ With --key-file or a Paste69 key, the paste always belongs to you.
 
 --burn deletes the paste when it is first read. To set a password, pass --ask-password
 or --password-file, or set RINGBIN_PASTE_PASSWORD. Both kinds of paste must be text
-(or use --encrypt), and --expires must be 10m, 1h, 1d, 7d, 30d or never, the default.
+(or use --encrypt), and they never expire unless you pass --expires.
 
 With --encrypt, the paste can be read only with the key after the # in its link, which
 is never sent to a node. "ringbin get" and browsers can read all of these pastes.`,
@@ -172,11 +176,34 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 	if err != nil {
 		return err
 	}
-	if !p.isNote() {
-		hintAtMinutes(p.cmd, "expires", p.expires)
+	hintAtMinutes(p.cmd, "expires", p.expires)
+	if c.Key == "" {
+		p.noteAnonymous()
 	}
 	link.URL += fragment
 	return link.print(p.cmd)
+}
+
+// noteAnonymous says that a paste belongs to no account. That surprises a user who has a key, so even a log gets the
+// notice, unless a script captures it together with the link.
+func (p *newPaste) noteAnonymous() {
+	if p.key+p.keyFile == "" {
+		printHint(p.cmd, "the paste is anonymous, so only its delete link can remove it")
+		return
+	}
+
+	say := printNotice
+	if isSameFile(p.cmd.OutOrStdout(), p.cmd.ErrOrStderr()) {
+		say = printHint
+	}
+	say(p.cmd, `the paste is anonymous, so "ringbin ls --pastes" omits it and only its delete link can remove it. To paste as your account, pass --key-file or --private`)
+}
+
+// isSameFile reports whether two streams lead to the same file, pipe or terminal, as after 2>&1.
+func isSameFile(a, b io.Writer) bool {
+	first, _ := fileOf(a).Stat() // nil after an error, which differs from any file
+	second, _ := fileOf(b).Stat()
+	return os.SameFile(first, second)
 }
 
 // connect checks the options, and returns a client with the key that the paste may need.
@@ -185,8 +212,9 @@ func (p *newPaste) connect() (*client.Client, error) {
 		// An unreadable key file must not prevent an anonymous paste, so send reads the key only when it is needed.
 		return p.clientWithKey(p.urls, "")
 	}
-	if _, ok := noteExpiries[p.expires]; !ok {
-		return nil, exitcode.Usagef("expires: with a password or --burn, it must be 10m, 1h, 1d, 7d, 30d or never, not %q", p.expires)
+	var err error
+	if p.noteExpiry, err = parseNoteExpiry(p.expires); err != nil {
+		return nil, exitcode.Usagef("expires: %w", err)
 	}
 	c, err := p.accountClient()
 	if err == nil && accounts.KindOfSecret(c.Key) != accounts.KindToken {
@@ -235,9 +263,28 @@ func isRefusedAsAnonymous(err error) bool {
 	return code == exitcode.Denied || code == exitcode.Refused || code == exitcode.Usage
 }
 
-// noteExpiries maps the values of --expires to those of PasteWizard, which offers no others.
-var noteExpiries = map[string]string{
-	"": "never", "never": "never", "10m": "10m", "1h": "1h", "24h": "1d", "1d": "1d", "7d": "1w", "1w": "1w", "30d": "1m", "1mo": "1m",
+const day = 24 * time.Hour
+
+// noteExpiries are the periods for which PasteWizard has a word. Older nodes accept no others.
+var noteExpiries = map[time.Duration]string{10 * time.Minute: "10m", time.Hour: "1h", day: "1d", 7 * day: "1w", 30 * day: "1m"}
+
+// parseNoteExpiry translates the value of --expires for PasteWizard.
+func parseNoteExpiry(text string) (string, error) {
+	if text == "" || isNever(text) {
+		return "never", nil
+	}
+	period, err := quantity.ParseDuration(text)
+	if err != nil {
+		return "", err
+	}
+	if period < time.Second {
+		return "", fmt.Errorf("%q is less than a second: give a period such as 1h or 7d, or never", text)
+	}
+
+	if word, ok := noteExpiries[period]; ok {
+		return word, nil
+	}
+	return fmt.Sprintf("%ds", period/time.Second), nil
 }
 
 // noteMax limits the size of a note that the command holds in memory. Nodes accept 10 MiB by default.
@@ -271,7 +318,7 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 		Expiry   string `json:"expiry"`
 		Password string `json:"password,omitempty"`
 		Burn     bool   `json:"burn_after_read"`
-	}{p.name, string(text), "unlisted", noteExpiries[p.expires], p.password, p.burn}
+	}{p.name, string(text), "unlisted", p.noteExpiry, p.password, p.burn}
 	if p.private {
 		body.Privacy = "private"
 	}
@@ -279,6 +326,9 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 	err = c.CallOnce(p.cmd.Context(), http.MethodPost, "/api/v1/paste_create.php", body, &link)
 	if client.Unclear(err) {
 		return link, fmt.Errorf("%w. The paste may have been created: check the dashboard", err)
+	}
+	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "Invalid expiry") { // the response has no code
+		return link, fmt.Errorf("%w. The node may run an older version, which accepts only 10m, 1h, 1d, 7d, 30d or never with a password or --burn", err)
 	}
 	return link, explainPasteError(err, c)
 }

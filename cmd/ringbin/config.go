@@ -54,7 +54,11 @@ const annotationGiven = "given"
 // ignoreEnvironment makes an option ignore environment variables and files. Use it when another command has an option
 // of the same name with another meaning. For example, RINGBIN_NAME names a node, and must not name a paste.
 func ignoreEnvironment(f *pflag.FlagSet, option string) {
-	f.Lookup(option).Annotations = map[string][]string{annotationGiven: {"yes"}}
+	flag := f.Lookup(option)
+	if flag.Annotations == nil {
+		flag.Annotations = map[string][]string{}
+	}
+	flag.Annotations[annotationGiven] = []string{"yes"}
 }
 
 // annotationSecret marks options that hold a secret and can't be given on the command line, where other users of the

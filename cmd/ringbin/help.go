@@ -112,18 +112,29 @@ Numbers are decimal, without thousands separators. Sizes accept a unit: 64MiB is
 // annotationGroup names the heading that a flag has in the help.
 const annotationGroup = "ringbin_group"
 
+// Headings of the flags that many commands share.
+const (
+	groupBackupAccess = "Access to the backup"
+	groupConnection   = "Connection and credentials"
+)
+
+// sharedGroups follow a command's own flags in the help, in this order.
+var sharedGroups = []string{groupBackupAccess, groupConnection}
+
 // addFlagGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
 func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
 	group := pflag.NewFlagSet("", pflag.ContinueOnError)
 	group.SortFlags = false
 	add(group)
-	group.VisitAll(func(flag *pflag.Flag) {
-		if flag.Annotations == nil {
-			flag.Annotations = map[string][]string{}
-		}
-		flag.Annotations[annotationGroup] = []string{title}
-	})
+	group.VisitAll(func(flag *pflag.Flag) { setFlagGroup(group, title, flag.Name) })
 	f.AddFlagSet(group)
+}
+
+// setFlagGroup lists existing flags under a heading in the help.
+func setFlagGroup(f *pflag.FlagSet, title string, names ...string) {
+	for _, name := range names {
+		_ = f.SetAnnotation(name, annotationGroup, []string{title}) // fails only for an unknown flag
+	}
 }
 
 // terminalWidth returns the width of a terminal in characters. It returns 0, which means no line breaks, for
@@ -222,7 +233,8 @@ func formatCommandList(cmd *cobra.Command) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// flagUsages returns the help text for a set of flags, under group headings if there are several groups.
+// flagUsages returns the help text for a set of flags. The command's own come first, under group headings if there are
+// several groups.
 func flagUsages(all *pflag.FlagSet, width int) string {
 	var titles []string
 	groups := map[string]*pflag.FlagSet{}
@@ -238,12 +250,19 @@ func flagUsages(all *pflag.FlagSet, width int) string {
 		}
 		groups[title].AddFlag(f)
 	})
-	if len(titles) < 2 {
-		return all.FlagUsagesWrapped(width)
-	}
+
+	own := slices.DeleteFunc(titles, func(title string) bool { return slices.Contains(sharedGroups, title) })
 	var b strings.Builder
-	for _, title := range titles {
-		b.WriteString(" " + title + "\n" + groups[title].FlagUsagesWrapped(width))
+	for _, title := range own {
+		if len(own) > 1 {
+			b.WriteString(" " + title + "\n")
+		}
+		b.WriteString(groups[title].FlagUsagesWrapped(width))
+	}
+	for _, title := range sharedGroups {
+		if groups[title] != nil && groups[title].HasAvailableFlags() {
+			b.WriteString("\n " + title + "\n" + groups[title].FlagUsagesWrapped(width))
+		}
 	}
 	return b.String()
 }

@@ -100,7 +100,7 @@ func TestHelpGroups(t *testing.T) {
 	}{
 		{"--help", []string{"\nExamples:\n  ringbin dev", "\nAvailable Commands:\n Content\n  cid ", "\n For operators\n", "\nFlags:\n", "\nAdditional help topics:\n  ringbin configuration"}},
 		{"serve --help", []string{"\nFlags:\n This node\n      --data-dir string ", "\n Addresses\n      --http string ", "\nGlobal Flags:\n"}},
-		{"put --help", []string{"\nExamples:\n  ringbin put notes.txt photo.jpg --days 90\n", "\nFlags:\n      --ca-file string "}},
+		{"put --help", []string{"\nExamples:\n  ringbin put notes.txt photo.jpg --days 90\n", "\nFlags:\n      --days days ", "\n\n Connection and credentials\n      --ca-file string "}},
 	} {
 		var out bytes.Buffer
 		if code := run(streams{in: strings.NewReader(""), out: &out, err: &out}, strings.Fields(c.args)); code != 0 {

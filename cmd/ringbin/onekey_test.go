@@ -49,7 +49,19 @@ func TestOneKeyIsEnough(t *testing.T) {
 	for _, step := range []struct { //nolint:paralleltest // the steps share one login, and change the environment
 		name string
 		run  func(userRig)
-	}{{"pastes", usePastes}, {"notes", useNotes}, {"keys", createKeys}, {"policies", usePolicies}, {"team", workAsTeam}, {"wrong kinds", sendWrongKinds}, {"full quota", exceedQuota}, {"login", logInAgain}} {
+	}{
+		{"anonymous", noticeAnonymousPastes},
+		{"pastes", usePastes},
+		{"notes", useNotes},
+		{"keys", createKeys},
+		{"policies", usePolicies},
+		{"team", workAsTeam},
+		{"spellings", useOtherSpellings},
+		{"versioning", setBucketVersioning},
+		{"wrong kinds", sendWrongKinds},
+		{"full quota", exceedQuota},
+		{"login", logInAgain},
+	} {
 		t.Run(step.name, func(t *testing.T) {
 			r.t = t
 			step.run(r)
@@ -113,7 +125,7 @@ func useNotes(r userRig) {
 	r.fails(exitcode.NotFound, "already been burned", "get", link, "--password-file=password")
 
 	r.fails(exitcode.Usage, "--encrypt", "paste", "--burn", "binary")
-	r.fails(exitcode.Usage, "expires", "paste", "--burn", "--expires=2h", "wrong")
+	r.fails(exitcode.Usage, "expires", "paste", "--burn", "--expires=soon", "wrong")
 	link = r.ok("", "paste", "--burn", "--encrypt", "binary")
 	bare, _, _ := strings.Cut(link, "#")
 	r.fails(exitcode.Denied, "lacks its key", "get", bare)

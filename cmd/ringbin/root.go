@@ -57,6 +57,7 @@ func newRootCommand(s streams) *cobra.Command {
 	adaptToLocalNode(root)
 	finishCommandTree(root)
 	addUsageHints(root)
+	addSpellings(root, "")
 	return root
 }
 

@@ -83,7 +83,7 @@ func optionForArgument(cmd *cobra.Command, arg string) string {
 		names = []string{"data-dir"}
 	}
 	for _, name := range names {
-		if cmd.Flags().Lookup(name) != nil {
+		if f := cmd.Flags().Lookup(name); f != nil && !f.Hidden {
 			return "--" + name + " " + health.ShellQuote(arg)
 		}
 	}
