@@ -251,7 +251,7 @@ func TestCORSForms(t *testing.T) {
 	b.fill(http.StatusConflict, links[1], "do", "delete")
 	b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", "https://typed.example"), "“Allowed methods” must", "https://typed.example")
 	b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", "**", "methods", "GET"), "“Allowed origins” must")
-	for _, typo := range []string{"https://a.example/", "a.example", "https://a.example/app"} {
+	for _, typo := range []string{"a.example", "https://a.example/app"} {
 		b.wantText(b.fill(http.StatusBadRequest, links[0], "do", "save", "origins", typo, "methods", "GET"), "which no browser sends")
 	}
 	want(edited)
@@ -267,7 +267,7 @@ func TestCORSFormStoresWhatBrowsersSend(t *testing.T) {
 	t.Parallel()
 	b := newSettingsDesk(t)
 	b.fill(http.StatusSeeOther, b.page+"/cors", "do", "save", "methods", "GET", "headers", `["content-type"]`,
-		"origins", "[\r\n\"https://App.Example:443\",\r\nhttp://[::1]:80 https://bücher.example:8443 app://Host\r\n]")
+		"origins", "[\r\n\"https://App.Example:443/\",\r\nhttp://[::1]:80 https://bücher.example:8443 app://Host\r\n]")
 	const want = "<AllowedOrigin>https://app.example</AllowedOrigin><AllowedOrigin>http://[::1]</AllowedOrigin>" +
 		"<AllowedOrigin>https://xn--bcher-kva.example:8443</AllowedOrigin><AllowedOrigin>app://Host</AllowedOrigin>" +
 		"<AllowedMethod>GET</AllowedMethod><AllowedHeader>content-type</AllowedHeader>"

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/s3"
 	"ringbin/api/web"
+	"ringbin/node/origin"
 	"ringbin/node"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
@@ -91,7 +92,7 @@ func (l linkReader) readURL(ctx context.Context, link string) abuse.Names {
 		rest, ok := cutPathPrefix(u, strings.TrimRight(base.EscapedPath(), "/"))
 		switch {
 		case !ok:
-		case strings.EqualFold(base.Host, u.Host):
+		case isSameHost(base, u):
 			ownHost, atOwnHost = true, atOwnHost.With(l.route(ctx, rest, 0))
 		case rest.Path != u.Path:
 			knownPrefix, atOtherHost = true, atOtherHost.With(l.route(ctx, rest, 0))
@@ -109,6 +110,11 @@ func (l linkReader) readURL(ctx context.Context, link string) abuse.Names {
 		return l.route(ctx, u, 0).With(atOtherHost)
 	}
 	return l.route(ctx, u, prefixSegmentsMax).With(atOtherHost)
+}
+
+// isSameHost reports whether a link has the host and port of a base URL, in any spelling and with either scheme.
+func isSameHost(base, link *url.URL) bool {
+	return origin.Normalize(base.Scheme+"://"+base.Host) == origin.Normalize(base.Scheme+"://"+link.Host)
 }
 
 // readObjectURL returns the object that s3://BUCKET/KEY names. A key that ends with a slash stands for no index page.

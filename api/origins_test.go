@@ -14,6 +14,7 @@ func TestOtherOriginsInEveryDialect(t *testing.T) {
 	const page = "https://a.example"
 	for _, tt := range []struct{ origins, want string }{
 		{`[]`, ""}, {`["https://b.example"]`, ""}, {`["https://b.example","` + page + `"]`, page}, {`["*"]`, "*"}, {`["https://b.example","*"]`, "*"},
+		{`["https://a.example/"]`, page}, {`["HTTPS://A.example:443"]`, page}, {`["a.example"]`, page}, {`["http://a.example/","no origin"]`, ""},
 	} {
 		settings := request(t, http.MethodPatch, public+"/api/admin/settings", `{"cors_origins":`+tt.origins+`,"paste69":{"cors_origins":`+tt.origins+`}}`,
 			"Authorization", "Bearer "+n.AdminToken())

@@ -53,7 +53,7 @@ func (p publicSetup) missingSteps() (steps []SetupStep) {
 
 	providerOnly := p.config.OIDC.UserRole != ""
 	providerSignsUp := p.config.OIDC.Issuer != "" && p.config.OIDC.FirstLogin == openid.FirstCreate
-	addIf(!strings.HasPrefix(p.config.PasteBaseURL, "https://"), "public_url",
+	addIf(!strings.HasPrefix(strings.ToLower(p.config.PasteBaseURL), "https://"), "public_url",
 		"A public HTTPS URL for login links. Set the option paste-base-url on every node.", "")
 	addIf(p.config.SMTP.Host == "", "mail_server",
 		"A mail server for sign-up and warnings. Set the options smtp-host and smtp-from on every node.", "")

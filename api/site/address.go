@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
+	"ringbin/node/origin"
 	"ringbin/node"
 	"ringbin/storage"
 )
@@ -98,8 +99,8 @@ func (a Address) CheckForm(r *http.Request) error {
 		return nil
 	}
 
-	origin := r.Header.Get("Origin")
-	mayBeOwn := origin == "" || origin == "null" || strings.EqualFold(origin, "http://"+r.Host)
+	sent := r.Header.Get("Origin")
+	mayBeOwn := sent == "" || sent == "null" || strings.EqualFold(sent, "http://"+r.Host)
 
 	text := CrossSite
 	switch {
@@ -126,13 +127,13 @@ func (a Address) IsSameOrigin(r *http.Request) bool {
 		return from == "same-origin" || from == "none"
 	}
 
-	switch origin := r.Header.Get("Origin"); origin {
+	switch sent := r.Header.Get("Origin"); sent {
 	case "null":
 		return a.Untrusted
 	case "":
 		return !a.plain || a.isSafeWithoutOrigin(r)
 	default:
-		return a.isOwn(origin)
+		return a.isOwn(sent)
 	}
 }
 
@@ -147,6 +148,6 @@ func (a Address) isSafeWithoutOrigin(r *http.Request) bool {
 	return err == nil && a.isOwn(page.Scheme+"://"+page.Host)
 }
 
-func (a Address) isOwn(origin string) bool {
-	return slices.ContainsFunc(a.own, func(own string) bool { return strings.EqualFold(origin, own) })
+func (a Address) isOwn(sent string) bool {
+	return slices.ContainsFunc(a.own, func(own string) bool { return origin.Normalize(own) == origin.Normalize(sent) })
 }

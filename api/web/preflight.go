@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"ringbin/api/internal/syntax"
+	"ringbin/node/origin"
 )
 
 // requestHeadersMax is the maximum length in bytes of the list of header names that AllowRequestedHeaders accepts.
 const requestHeadersMax = 4 << 10
 
 // AllowOrigin sets the CORS headers that let a web page read the response, if the page's origin is
-// listed in origins. "*" matches every origin. It reports whether the origin is allowed. It never
+// listed in origins, in any spelling. "*" matches every origin. It reports whether the origin is allowed. It never
 // allows credentials that browsers add themselves, such as cookies.
 func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 	if slices.Contains(origins, "*") {
@@ -23,11 +24,11 @@ func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 		return false
 	}
 	h.Add("Vary", "Origin")
-	origin := r.Header.Get("Origin")
-	if origin == "" || !slices.Contains(origins, origin) {
+	sent := r.Header.Get("Origin")
+	if sent == "" || !slices.ContainsFunc(origins, func(entry string) bool { return origin.Matches(entry, sent) }) {
 		return false
 	}
-	h.Set("Access-Control-Allow-Origin", origin)
+	h.Set("Access-Control-Allow-Origin", sent)
 	return true
 }
 

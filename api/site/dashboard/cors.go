@@ -7,10 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"golang.org/x/net/idna"
-
 	"ringbin/api/s3"
 	"ringbin/api/site/forms"
+	"ringbin/node/origin"
 	"ringbin/storage/meta"
 )
 
@@ -86,9 +85,9 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 		return err
 	}
 	rule := editedCORSRule(v, old)
-	for _, origin := range rule.Origins {
-		if !slices.Contains(old.Origins, origin) && !originForm.MatchString(origin) {
-			return invalidFormError(fmt.Sprintf("“Allowed origins” contains %.100q, which no browser sends. Enter only the scheme and host, such as https://app.example", origin), nil)
+	for _, entry := range rule.Origins {
+		if !slices.Contains(old.Origins, entry) && !origin.IsWellFormed(entry) {
+			return invalidFormError(fmt.Sprintf("“Allowed origins” contains %.100q, which no browser sends. Enter only the scheme and host, such as https://app.example", entry), nil)
 		}
 	}
 	switch {
@@ -98,30 +97,6 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 		return invalidFormError("“Allowed methods” must include at least one method", nil)
 	}
 	return d.writeCORSRules(v, stored, withRule(rules, at, rule))
-}
-
-// originForm matches what can equal a request's Origin header. S3 accepts any text, but a typo would fail silently.
-var originForm = regexp.MustCompile(`^(?:null|\*[\w.:*-]*|[a-z\d*+.-]+://[\w.:*\[\]-]+)$`)
-
-// normalizeOrigin writes an origin as browsers do (RFC 6454): in lower case and ASCII, and without the default port.
-func normalizeOrigin(origin string) string {
-	scheme, address, found := strings.Cut(strings.ToLower(origin), "://")
-	if !found {
-		return scheme
-	}
-	if scheme != "http" && scheme != "https" { // the host of an extension or an app may have capitals
-		_, typed, _ := strings.Cut(origin, "://")
-		return scheme + "://" + typed
-	}
-	address = strings.TrimSuffix(address, map[string]string{"http": ":80", "https": ":443"}[scheme])
-	host, port, hasPort := strings.Cut(address, ":")
-	if ascii, err := idna.Punycode.ToASCII(host); err == nil {
-		host = ascii
-	}
-	if hasPort {
-		host += ":" + port
-	}
-	return scheme + "://" + host
 }
 
 // jsonPunctuation matches what surrounds an entry that was copied from a JSON list. An IPv6 address keeps its bracket.
@@ -146,8 +121,8 @@ func editedCORSRule(v *forms.Visit, old s3.CORSRule) s3.CORSRule {
 		Headers: editedList(v, "headers", old.Headers), Exposed: editedList(v, "exposed", old.Exposed), MaxAge: strings.TrimSpace(v.Field("max_age")),
 	}
 	if !slices.Equal(r.Origins, old.Origins) {
-		for i, origin := range r.Origins {
-			r.Origins[i] = normalizeOrigin(origin)
+		for i, entry := range r.Origins {
+			r.Origins[i] = origin.Normalize(entry)
 		}
 	}
 	set := func(methods []string) []string { return slices.Compact(slices.Sorted(slices.Values(methods))) }
