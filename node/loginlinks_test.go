@@ -120,11 +120,11 @@ func TestSignUpByLoginLink(t *testing.T) {
 	s.expect("GET /login/signup", "", http.StatusOK, `accept the <a href="https://files.example/terms">`)
 	s.expect("GET /", "", http.StatusOK, "/login/signup")
 	s.expect("GET /login", "", http.StatusOK, "/login/signup")
-	for _, bad := range []string{"", "x<kate@example.org>", "\u212Aate@example.org", "\xff@example.org", accounts.FirstEmail, "dev@localhost"} {
+	for _, bad := range []string{"", "boss@example.org<kate@example.org>", "Kate <\u212Aate@example.org>", "\u212Aate@example.org", "\xff@example.org", accounts.FirstEmail, "dev@localhost"} {
 		s.expect("POST /login/signup", "email="+url.QueryEscape(bad), http.StatusBadRequest, "email must be")
 	}
 
-	s.expect("POST /login/signup", "email=kate@example.org", http.StatusOK, "Check your email")
+	s.expect("POST /login/signup", "email="+url.QueryEscape("Kate Lee <kate@example.org>"), http.StatusOK, "Check your email")
 	token := s.tokenIn(<-s.smtp.Mails)
 	s.expect("HEAD /login/link?token="+token, "", http.StatusOK, "")
 	s.expect("GET /login/link?token="+token, "", http.StatusOK, "creates an account for <b>kate@example.org")
@@ -293,9 +293,11 @@ func TestKeyRequestsCanBeOffWithAMailServer(t *testing.T) {
 func TestInvitationChecksANewAddress(t *testing.T) {
 	t.Parallel()
 	s := openLinkSite(t, smtptest.Mode{})
-	for _, bad := range []string{"ann@example.com.", "ann@example.com;", "<ann@example.com>", "mailto:ann@example.com", "ann@example,com"} {
+	for _, bad := range []string{"ann@example.com.", "ann@example.com;", "bob@example.com <ann@example.com>", "ann@example,com"} {
 		s.operate("POST /api/admin/accounts/"+url.PathEscape(bad)+"/invitations", `{}`, http.StatusBadRequest)
 	}
 	s.operate("POST /api/admin/accounts/%20Ann@Example.COM%20/invitations", `{}`, http.StatusCreated)
 	s.operate("GET /api/admin/accounts/ann@example.com", "", http.StatusOK)
+	s.operate("POST /api/admin/accounts/"+url.PathEscape("Bob <bob@example.com>")+"/invitations", `{}`, http.StatusCreated)
+	s.operate("GET /api/admin/accounts/bob@example.com", "", http.StatusOK)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/mailbox"
+	"ringbin/node/origin"
 	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/printable"
@@ -24,6 +26,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if err := accounts.RequireOperator("node.SetSettings", c); err != nil {
 		return meta.Settings{}, err
 	}
+	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.Settings(), p, name)
 	}
@@ -42,7 +45,41 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 			err = meta.InvalidSettingError(s.Settings(), p, e.Field)
 		}
 	}
+	if err == nil {
+		s.warnOfUnusableOrigins(p)
+	}
 	return all, err
+}
+
+// withBareContact returns a patch whose contact has no display name, because pages make a mailto link of it.
+func withBareContact(p meta.SettingsPatch) meta.SettingsPatch {
+	if p.Contact == nil {
+		return p
+	}
+	if address := mailbox.Address(*p.Contact); isEmailAddress(address) {
+		p.Contact = &address
+	}
+	return p
+}
+
+// warnOfUnusableOrigins logs the entries that match no origin. They are not refused, because scripts may set them.
+func (s *Service) warnOfUnusableOrigins(p meta.SettingsPatch) {
+	lists := map[string]*[]string{"cors_origins": p.CORSOrigins}
+	if p.Paste69 != nil {
+		lists["paste69.cors_origins"] = p.Paste69.CORSOrigins
+	}
+
+	for name, entries := range lists {
+		if entries == nil {
+			continue
+		}
+		for _, entry := range *entries {
+			if !origin.CanMatch(entry) {
+				s.n.logger.Warn("a setting has an entry that is not an origin", "setting", name, "entry", entry,
+					"do", "give each origin as its own entry, such as https://app.example, with at most one *")
+			}
+		}
+	}
 }
 
 // needsPlan reports whether a patch names a setting whose change depends on more than its value.
@@ -83,6 +120,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 	if err := accounts.RequireOperator("node.PlanSettings", c); err != nil {
 		return plan, err
 	}
+	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
 		return plan, meta.InvalidSettingError(s.Settings(), p, name)
 	}

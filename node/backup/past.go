@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/mailbox"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -80,7 +81,7 @@ func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 	}
 	find := fsm.Account
 	if strings.Contains(o.Account, "@") {
-		find = fsm.AccountByEmail
+		find = func(typed string) (meta.Account, bool, error) { return mailbox.Find(typed, fsm.AccountByEmail) }
 	}
 	a, found, err := find(o.Account)
 	if err != nil {

@@ -1,13 +1,12 @@
 package dashboard
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
@@ -70,14 +69,11 @@ func checkNotShared(b meta.Bucket, folders []string) error {
 	return nil
 }
 
-// namedAddress matches an address as mail programs copy it: Ada Smith <ada@example.com>.
-var namedAddress = regexp.MustCompile(`(?:^|[,;])\s*(?:"[^"]*"\s*|[^,;@:<>]*)<([^<>]+)>`)
-
 // addMembers gives a role to the people in the field "who", which may be a list.
 func (d *Dashboard) addMembers(v *forms.Visit) error {
 	role := map[string]meta.MemberRole{"read": meta.Reader, "write": meta.Writer}[v.Field("role")]
 	var changes []objects.MemberChange
-	for who := range strings.FieldsFuncSeq(namedAddress.ReplaceAllString(v.Field("who"), " $1 "), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) }) {
+	for _, who := range mailbox.Split(v.Field("who")) {
 		changes = append(changes, objects.MemberChange{Who: who, Role: role})
 	}
 	if role == meta.NoRole || len(changes) == 0 {

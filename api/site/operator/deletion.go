@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -76,7 +77,8 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if want := confirmationFor(a); !strings.EqualFold(strings.TrimSpace(v.Field("typed")), want) {
+	want, typed := confirmationFor(a), strings.TrimSpace(v.Field("typed"))
+	if !strings.EqualFold(typed, want) && !strings.EqualFold(mailbox.Address(typed), want) {
 		return &storage.Error{Op: "operator.deleteAccount", Kind: storage.KindInvalid, Text: "Nothing was deleted. Type " + want + " to confirm"}
 	}
 	v.Next = accountPath(a)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringbin/cluster"
+	"ringbin/node/mailbox"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -61,7 +62,7 @@ func (a FirstAccount) Validate() error {
 			return invalid("buckets", fmt.Sprintf("%.70q is not a bucket name: use 3 to 63 lowercase letters, digits, dots and hyphens, with a letter or digit at each end", name))
 		}
 	}
-	if err := checkEmail(op, cmp.Or(a.Email, FirstEmail)); err != nil {
+	if err := checkEmail(op, a.Normalized().Email); err != nil {
 		return err
 	}
 	return a.s3Key().checkS3Fields(op)
@@ -71,9 +72,10 @@ func (a FirstAccount) s3Key() NewKey {
 	return NewKey{API: meta.APIS3, Name: firstKeyName, AccessKey: a.AccessKey, Secret: a.Secret}
 }
 
-// Normalized returns a copy of a with its email address, and with its buckets sorted and listed once.
+// Normalized returns a copy of a with its bare email address, and with its buckets sorted and listed once.
 func (a FirstAccount) Normalized() FirstAccount {
-	a.Email, a.Buckets = cmp.Or(a.Email, FirstEmail), slices.Compact(slices.Sorted(slices.Values(a.Buckets)))
+	a.Email = mailbox.Address(cmp.Or(a.Email, FirstEmail))
+	a.Buckets = slices.Compact(slices.Sorted(slices.Values(a.Buckets)))
 	return a
 }
 

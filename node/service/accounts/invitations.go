@@ -51,8 +51,11 @@ func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invit
 		return Invitation{}, err
 	}
 
+	if in.Account, err = s.readEmail(in.Account); err != nil {
+		return Invitation{}, err
+	}
+
 	var made Invitation
-	in.Account = strings.TrimSpace(in.Account)
 	made.Account, err = s.Find(ctx, c, in.Account)
 	email := made.Account.Email
 	if strings.Contains(in.Account, "@") {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/mailbox"
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
@@ -44,6 +45,7 @@ type KeyRequested struct {
 // the mail could not be sent (mail_failed).
 func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
 	const op = "accounts.RequestKey"
+	email = mailbox.Address(email)
 	if err := checkEmail(op, email); err != nil {
 		return KeyRequested{}, err
 	}
@@ -72,7 +74,7 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	if err != nil {
 		return KeyRequested{}, err
 	}
-	link := strings.TrimSuffix(s.pasteBaseURL, "/") + verifyPath + token
+	link := strings.TrimRight(s.pasteBaseURL, "/") + verifyPath + token
 	if !byMail {
 		// The link contains a secret token. Only this log line may show one, because the operator chose
 		// keys_mode "log". It is logged as a warning, so that it appears at the usual log levels.

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strings"
 
+	"ringbin/node/mailbox"
 	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
@@ -121,6 +122,8 @@ func (s *Service) RequestLoginLinkTo(ctx context.Context, email, page string) er
 	if err != nil {
 		return err
 	}
+
+	email = mailbox.Address(email)
 	if err := checkMailbox(op, email); err != nil {
 		return err
 	}

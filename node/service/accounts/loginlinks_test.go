@@ -36,7 +36,8 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		"HTTP to an address": {func(in *input) { in.site = "http://192.0.2.1" }, codeNoSiteURL},
 		"HTTP to loopback":   {func(in *input) { in.site = "http://127.0.0.1" }, passed},
 		"HTTP to localhost":  {func(in *input) { in.site = "http://localhost" }, passed},
-		"a display name":     {func(in *input) { in.email = "x<k@x.test>" }, "invalid_parameter"},
+		"a display name":     {func(in *input) { in.email = "x<k@x.test>" }, passed},
+		"a misleading name":  {func(in *input) { in.email = "j@x.test<k@x.test>" }, "invalid_parameter"},
 		"the Kelvin sign":    {func(in *input) { in.email = "\u212a@x.test" }, "invalid_parameter"},
 		"a placeholder":      {func(in *input) { in.email = "admin@LocalHost" }, "invalid_parameter"},
 	} {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/mailbox"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -46,7 +47,11 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Account{}, false, err
 	}
-	if err := checkEmail(op, a.Email); err != nil {
+	email, err := s.readEmail(a.Email)
+	if err != nil {
+		return meta.Account{}, false, err
+	}
+	if err := checkEmail(op, email); err != nil {
 		return meta.Account{}, false, err
 	}
 	name, err := ValidateText(op, "name", a.Name, accountNameMax)
@@ -57,8 +62,23 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 		return meta.Account{}, false, storage.Invalid(op, "invalid_parameter", "balance_cents", "integer from 0 to 2^53-1")
 	}
 	return state.SubmitExclusive[meta.Account](ctx, s.state, c, meta.CreateAccount{
-		ID: ids.New("user"), Email: a.Email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.NewLedgerEntryID(s.state.Now()), Numbered: true,
+		ID: ids.New("user"), Email: email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.NewLedgerEntryID(s.state.Now()), Numbered: true,
 	}, idem)
+}
+
+// accountByEmail returns the account with an address as a person has typed it.
+func (s *Service) accountByEmail(typed string) (meta.Account, bool, error) {
+	return mailbox.Find(typed, s.state.Applied.AccountByEmail)
+}
+
+// readEmail returns the address that a typed text stands for: the text itself if an account has it, as in [mailbox.Find].
+func (s *Service) readEmail(typed string) (string, error) {
+	literal := strings.TrimSpace(typed)
+	_, found, err := s.state.Applied.AccountByEmail(literal)
+	if found {
+		return literal, nil
+	}
+	return mailbox.Address(typed), err
 }
 
 func checkEmail(op, email string) error {
@@ -80,7 +100,7 @@ func (s *Service) Accounts(ctx context.Context, c Caller, email string, limit in
 		if email == "" {
 			return s.state.Applied.Accounts(cursor, limit)
 		}
-		a, found, err := s.state.Applied.AccountByEmail(email)
+		a, found, err := s.accountByEmail(email)
 		if err != nil || !found {
 			return nil, "", err
 		}
@@ -101,7 +121,7 @@ func (s *Service) Find(ctx context.Context, c Caller, idOrEmail string) (meta.Ac
 func (s *Service) find(ctx context.Context, op, idOrEmail string) (meta.Account, error) {
 	lookUp, what := s.state.Applied.Account, "id"
 	if strings.Contains(idOrEmail, "@") {
-		lookUp, what = s.state.Applied.AccountByEmail, "email address"
+		lookUp, what = s.accountByEmail, "email address"
 	}
 	missing := &storage.Error{
 		Op: op, Kind: storage.KindNotFound, Code: "not_found",
@@ -118,9 +138,14 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 		return meta.Account{}, err
 	}
 	if p.Email != nil {
-		if err := checkEmail(op, *p.Email); err != nil {
+		email, err := s.readEmail(*p.Email)
+		if err != nil {
 			return meta.Account{}, err
 		}
+		if err := checkEmail(op, email); err != nil {
+			return meta.Account{}, err
+		}
+		p.Email = &email
 	}
 	if p.Name != nil {
 		name, err := ValidateText(op, "name", *p.Name, accountNameMax)

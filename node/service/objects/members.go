@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/node/mailbox"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -69,7 +70,7 @@ func (s *Service) findMember(c accounts.Caller, b meta.Bucket, who string) (meta
 		return meta.Member{Group: name}, err
 	}
 	if strings.Contains(who, "@") {
-		a, found, err := s.state.Applied.AccountByEmail(who)
+		a, found, err := mailbox.Find(who, s.state.Applied.AccountByEmail)
 		if err == nil && !found {
 			err = memberError(storage.KindInvalid, "No account has the verified email address %.254q. Check its spelling, or ask the operator to create the account", who)
 		}
