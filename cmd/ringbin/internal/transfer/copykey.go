@@ -213,6 +213,9 @@ func (k *keyImport) updateKept(ctx context.Context) error {
 		if p.source.Marker {
 			continue
 		}
+		if p.source.ETag == "" && p.source.isNull() {
+			k.note(k.key, noteNoETag)
+		}
 		if !k.comparesProperties(p.ringbin) {
 			if p.ringbin.isDirect() {
 				k.note(k.key, "copied by another tool, perhaps without their metadata and tags. --verify compares them")

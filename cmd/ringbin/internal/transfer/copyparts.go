@@ -357,7 +357,7 @@ func (b *bucketImport) complete(ctx context.Context, v version, d *description, 
 	if d.checksum.Value != "" {
 		request.Header[checksumPrefix+d.checksum.Algorithm] = d.checksum.Value
 	}
-	differs := v.ETag != etagOfParts(parts)
+	differs := v.ETag != "" && v.ETag != etagOfParts(parts)
 	keepable := b.backdates() && partCount(v.ETag) > 0 && strings.Trim(v.ETag, "0123456789abcdef-") == ""
 	if differs && keepable {
 		request.Header[s3api.ETagHeader] = v.ETag

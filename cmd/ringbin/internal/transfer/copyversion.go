@@ -138,7 +138,7 @@ func (b *bucketImport) predictCopy(ctx context.Context, v version) ([]string, er
 			_ = part.body.Close() // it is not needed
 		}
 	}
-	if inRanges {
+	if inRanges && v.ETag != "" {
 		d.losses = append(d.losses, lossETag)
 	}
 	err = b.adaptObject(v, &d)
@@ -204,7 +204,7 @@ func (b *bucketImport) copyWhole(ctx context.Context, v version, after string) (
 		d.losses = append(d.losses, lossUnverified)
 	}
 	h, err := content.upload(ctx, request, nil)
-	if err == nil && !v.hasETagOf(h) {
+	if err == nil && v.ETag != "" && !v.hasETagOf(h) {
 		d.losses = append(d.losses, lossETag)
 	}
 	return d.losses, err

@@ -21,7 +21,7 @@ import (
 // version is an entry of a bucket's listing: an object, one of its versions, or a delete marker.
 type version struct {
 	Key, ID  string // ID is "null" in a bucket without versioning
-	ETag     string // without quotes
+	ETag     string // without quotes; "" if the source has none
 	Size     int64
 	Modified int64 // in Unix milliseconds
 	Marker   bool
@@ -153,10 +153,13 @@ func (r *remote) listAll(ctx context.Context, visit func(version) error) error {
 	}
 	for next := (url.Values{}); next != nil; {
 		page, err := r.listPage(ctx, url.Values{"prefix": {r.prefix}}, next)
-		if err == nil {
-			err = visitEach(page.versions, visit)
-		}
 		if err != nil {
+			return err
+		}
+		if err := r.addMissingETags(ctx, page.versions); err != nil {
+			return err
+		}
+		if err := visitEach(page.versions, visit); err != nil {
 			return err
 		}
 		next = page.next
@@ -185,7 +188,10 @@ func (r *remote) listKey(ctx context.Context, key string) ([]version, error) {
 	case !complete && len(all) == 0:
 		all, _, err = r.listKeyByPrefix(ctx, key, key+seaweedVersionsSuffix)
 	}
-	return all, err
+	if err != nil {
+		return all, err
+	}
+	return all, r.addMissingETags(ctx, all)
 }
 
 // listKeyByPrefix returns the versions of a key from the listing of a prefix, and whether it read all of that listing.

@@ -48,11 +48,11 @@ func (v version) hasETagOf(h http.Header) bool {
 
 // wasOverwritten reports whether a response has other content than the listed version. Only the version null can change.
 func (v version) wasOverwritten(h http.Header) bool {
-	if h.Get("Etag") != "" {
+	if h.Get("Etag") != "" && v.ETag != "" {
 		return v.isNull() && !v.hasETagOf(h)
 	}
 	modified, err := http.ParseTime(h.Get("Last-Modified")) // a CDN may remove the ETag
-	return v.isNull() && err == nil && modified.Unix() != v.Modified/1000
+	return v.isNull() && err == nil && v.Modified > 0 && modified.Unix() != v.Modified/1000
 }
 
 // readRequest returns the request for a version's content and headers.

@@ -83,7 +83,7 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 	if source.encrypted && !ringbin.encrypted {
 		b.note(p.source.Key, lossEncryption)
 	}
-	if p.source.ETag != p.ringbin.ETag {
+	if p.source.ETag != "" && p.source.ETag != p.ringbin.ETag {
 		b.note(p.source.Key, lossETag)
 	}
 	if p.source.Modified/1000 != p.ringbin.Modified/1000 {
