@@ -71,6 +71,8 @@ type dialect struct {
 	keys bool
 	// preflights is like anonymous, but only for OPTIONS, which a router answers before any handler can apply a limit.
 	preflights string
+	// indexable is true if search engines may list the responses; see setIndexing.
+	indexable bool
 }
 
 // needsAddressRateLimit reports whether root.ServeHTTP must count a request against the rate limit of its client's
@@ -126,9 +128,9 @@ func newPublicHandler(s *node.Service) *root {
 	content := namesItems(func(u *url.URL) ([]meta.Item, bool) { return hashbin.ItemsAt(rt, u) })
 	return &root{count: count, tenants: open, namesObject: object, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
-		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isAmazonForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object}, // early, because buckets may have any name
-		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                           // files may have any name, too
-		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError},
+		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isAmazonForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object, indexable: true}, // early, because buckets may have any name
+		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                                            // files may have any name, too
+		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError, indexable: true},
 		{has: matchByPath(operator.IsPage), serve: identifyOperator(s, operators.ServeHTTP), fail: operators.WriteError, anonymous: "operator"},
 		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
 		{has: matchByPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
@@ -136,7 +138,7 @@ func newPublicHandler(s *node.Service) *root {
 		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, names: namesItems(bins.ItemsAt), anonymous: accounts.APIJSONBin, keys: true},
 		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, names: note, anonymous: accounts.APIPasteWizard, keys: true},
 		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: identifyOperator(s, wizard.ServePage), fail: wizard.WritePageError, names: note, anonymous: accounts.APIPasteWizard},
-		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: shared.names},
+		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: shared.names, indexable: true},
 		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, names: namesItems(pastes.ItemsAt), preflights: accounts.APIPaste69},
 		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, names: content, preflights: accounts.APIHashBin},
 	}}
@@ -162,6 +164,7 @@ func (rt *root) dialectFor(r *http.Request) *dialect {
 func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	r = rt.withoutPunctuation(r)
 	d := rt.dialectFor(r)
+	setIndexing(w.Header(), r, d)
 	if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
 		if err := rt.count(r); err != nil {
 			rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err

@@ -302,7 +302,6 @@ func (c *call) sendPasteContent(p meta.Paste) error {
 	h.Set("Content-Type", c.pasteContentType(p))
 	web.SetContentPolicy(h, web.InPaste)
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("X-Robots-Tag", "noindex")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("ETag", `"`+p.CID.String()+`"`)
 	h.Set("Cache-Control", "public, no-cache")

@@ -120,7 +120,6 @@ func (c *call) setPrivateHeaders() {
 	h := c.w.Header()
 	h.Set("Cache-Control", "private, no-store")
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("X-Robots-Tag", "noindex")
 }
 
 // formatTime formats a time in UTC, in whole seconds.
