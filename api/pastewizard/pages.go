@@ -178,6 +178,9 @@ func (p *pages) showNote(w http.ResponseWriter, r *http.Request, f site.Page, pa
 	if page.Markdown && rendered {
 		page.Prose, _ = p.prose.Render(r.Context(), highlight.NormalizeText(content))
 	}
+	if plain { // too long to look for right-to-left text, and the style does no harm to other prose
+		page.RightToLeft = page.Language == plainText || page.Language == "markdown"
+	}
 	if !plain && page.Prose == "" {
 		page.Listing = p.code.RenderListing(r.Context(), highlight.NormalizeText(content), highlight.Hint{Language: page.Language})
 	}

@@ -149,20 +149,32 @@ func ParseTemplates(own fs.FS, shared string, more template.FuncMap) (*Pages, er
 			return nil, fmt.Errorf("site: %s: %w", shared, err)
 		}
 	}
-	p := &Pages{sheets: map[string]func() (*template.Template, error){"problem": sync.OnceValues(layout.Clone)}}
+	p := &Pages{sheets: map[string]func() (*template.Template, error){"problem": parseOnFirstUse(layout, own, "")}}
 	for _, file := range names {
 		if path.Base(file) == shared {
 			continue
 		}
-		p.sheets[strings.TrimSuffix(path.Base(file), ".html")] = sync.OnceValues(func() (*template.Template, error) {
-			sheet, err := layout.Clone()
-			if err != nil {
-				return nil, fmt.Errorf("site: %s: %w", file, err)
-			}
-			return sheet.ParseFS(own, file)
-		})
+		p.sheets[strings.TrimSuffix(path.Base(file), ".html")] = parseOnFirstUse(layout, own, file)
 	}
 	return p, nil
+}
+
+// parseOnFirstUse returns a function that combines a copy of the layout with a page's file, unless that is "".
+func parseOnFirstUse(layout *template.Template, own fs.FS, file string) func() (*template.Template, error) {
+	return sync.OnceValues(func() (*template.Template, error) {
+		sheet, err := layout.Clone()
+		if err != nil {
+			return nil, fmt.Errorf("site: %s: %w", file, err)
+		}
+		if file != "" {
+			if sheet, err = sheet.ParseFS(own, file); err != nil {
+				return nil, err
+			}
+		}
+
+		isolateValues(sheet)
+		return sheet, nil
+	})
 }
 
 // Show renders a page and sends it. It sets all headers except cookies, which the caller sets. It executes the

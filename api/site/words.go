@@ -33,6 +33,8 @@ func templateFuncs() template.FuncMap {
 		"qr":      qrCode,
 		"mark":    func() template.HTML { return Mark },
 		"current": isCurrentTab,
+
+		isolateName: isolate,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"html/template"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/alecthomas/chroma/v2"
 	"github.com/alecthomas/chroma/v2/lexers"
+
+	"ringbin/api/site/internal/direction"
 )
 
 // Limits of highlighting. A text that exceeds them is still shown, but without colours or line numbers.
@@ -62,7 +65,12 @@ type Listing struct {
 	Language string        // the language of the colours; "" for plain text
 	Lines    int64
 	Numbered bool // each line is a row with its number
+	// RightToLeft is true for prose, but not code, that may have a right-to-left script. Each line then has its own direction.
+	RightToLeft bool
 }
+
+// proseLanguages are the values of [Listing].Language whose lines are sentences.
+var proseLanguages = []string{"", "plaintext", "markdown", "reStructuredText", "Org Mode"}
 
 // LineNumberDigits returns how many digits the largest line number has.
 func (l Listing) LineNumberDigits() int { return len(strconv.FormatInt(l.Lines, 10)) }
@@ -84,6 +92,7 @@ func (h *Highlighter) RenderListing(ctx context.Context, text string, hint Hint)
 		}
 	}
 	l.Code = renderRows(tokens, l.Numbered)
+	l.RightToLeft = slices.Contains(proseLanguages, l.Language) && direction.HasRightToLeft(text)
 	return l
 }
 

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/alecthomas/chroma/v2"
+
+	"ringbin/api/site/internal/direction"
 )
 
 // uncoloured are the token types that get no colour of their own. Errors are among them: if a
@@ -87,7 +89,7 @@ func revealBidiControls(rows string) string {
 		r, size := utf8.DecodeRuneInString(rows[at:])
 		b.WriteString(rows[:at])
 		switch {
-		case (r < '\u202a' || r > '\u202e') && (r < '\u2066' || r > '\u2069'):
+		case !direction.IsControl(r):
 			b.WriteString(rows[at : at+size])
 		case marked == directionsMax:
 			b.WriteRune(utf8.RuneError)

@@ -29,6 +29,7 @@ import (
 	"github.com/yuin/goldmark/util"
 
 	"ringbin/api/site/highlight"
+	"ringbin/api/site/internal/direction"
 )
 
 // headingPrefix starts the ids of a document's headings, so that they never equal
@@ -65,6 +66,7 @@ func prosePolicy() *bluemonday.Policy {
 		"b", "i", "u", "s", "del", "ins", "sub", "sup", "kbd", "samp", "var", "mark", "small", "abbr", "q", "cite",
 		"ul", "ol", "li", "dl", "dt", "dd", "details", "summary", "div", "span",
 		"table", "thead", "tbody", "tfoot", "tr", "th", "td", "caption")
+	p.AllowAttrs("dir").Matching(regexp.MustCompile(`^(auto|ltr|rtl)$`)).Globally()
 	p.AllowAttrs("start").Matching(bluemonday.Integer).OnElements("ol")
 	p.AllowAttrs("align").Matching(regexp.MustCompile(`^(left|center|right)$`)).OnElements("p", "div", "h1", "h2", "h3", "th", "td")
 	p.AllowAttrs("id").Matching(regexp.MustCompile(`^`+headingPrefix+`[\pL\pN_-]{1,100}$`)).OnElements("h1", "h2", "h3", "h4", "h5", "h6")
@@ -186,7 +188,7 @@ func newConverter(ctx context.Context) goldmark.Markdown {
 		goldmark.WithExtensions(extension.Linkify, extension.Strikethrough, extension.TaskList,
 			extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
 		goldmark.WithParserOptions(parser.WithAutoHeadingID(),
-			parser.WithASTTransformers(util.Prioritized(fragments{}, 100))),
+			parser.WithASTTransformers(util.Prioritized(fragments{}, 100), util.Prioritized(directions{}, 200))),
 		goldmark.WithRendererOptions(html.WithUnsafe(), // the sanitiser runs afterwards
 			renderer.WithNodeRenderers(util.Prioritized(&blocks{ctx, colouredMax}, 100))),
 	)
@@ -238,6 +240,20 @@ func (fragments) Transform(document *ast.Document, _ mdtext.Reader, _ parser.Con
 		}
 		return ast.WalkContinue, nil
 	})
+}
+
+// directions lets the text of each top-level block decide its direction, which also moves bullets, columns and the bar
+// of a quote to the right side.
+type directions struct{}
+
+// Transform marks the blocks of a document that has right-to-left text.
+func (directions) Transform(document *ast.Document, source mdtext.Reader, _ parser.Context) {
+	if !direction.HasRightToLeft(string(source.Source())) {
+		return
+	}
+	for block := document.FirstChild(); block != nil; block = block.NextSibling() {
+		block.SetAttributeString("dir", []byte("auto"))
+	}
 }
 
 func linkDestination(link *ast.Link, isLink bool) []byte {
