@@ -111,7 +111,7 @@ func (f *formBody) readField(part *fields.Field) error {
 
 // uploadFromForm stores the content of a form. It commits the upload after the last field,
 // since fields after the content may set its retention.
-func (d *dialect) uploadFromForm(r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
+func (d *dialect) uploadFromForm(h http.Header, r *http.Request, c accounts.Caller, u content.Upload, keep *retentionChoice) (got meta.UploadResult, again bool, err error) {
 	form, err := newFormReader(r, keep)
 	if err != nil {
 		return got, false, err
@@ -128,6 +128,8 @@ func (d *dialect) uploadFromForm(r *http.Request, c accounts.Caller, u content.U
 	if err := form.readTrailingFields(); err != nil {
 		return got, false, err
 	}
+	form.parts.ReportIgnoredFiles(h, form.content)
+
 	contentType := web.UploadType(form.content.ContentType)
 	if u.Idem != nil {
 		mediaType, _, _ := strings.Cut(contentType, ";") // a retry may reach a node of a version that drops the charset

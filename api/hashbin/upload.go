@@ -239,7 +239,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	var again bool
 	var err error
 	if mediaType == formType {
-		got, again, err = d.uploadFromForm(r, c, u, &keep)
+		got, again, err = d.uploadFromForm(w.Header(), r, c, u, &keep)
 	} else if u.Days, err = keep.days(); err == nil {
 		got, again, err = d.s.Content.Put(r.Context(), c, u, r.Body, web.UploadType(r.Header.Get("Content-Type")))
 	}

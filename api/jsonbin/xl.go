@@ -76,7 +76,11 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 	if err != nil {
 		return badRequestError(fields.WithHeaderAdvice(invalidForm, err))
 	}
-	hasFile, result := false, badRequestError(blankBin)
+
+	var record *fields.Field
+	defer func() { form.ReportIgnoredFiles(c.w.Header(), record) }()
+
+	result := badRequestError(blankBin)
 	for {
 		f, err := form.Next()
 		switch {
@@ -87,12 +91,14 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 		case err != nil:
 			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: fields.WithHeaderAdvice(invalidForm, err), Err: err}
 		case f.Name == xlField:
+			record = f
 			if err := c.readXLRecord(in, f); err != nil {
 				return err
 			}
 			return fields.RejectFieldProtections(form)
-		case f.IsFile && !hasFile:
-			hasFile, result = true, c.readXLRecord(in, f)
+		case f.IsFile && record == nil:
+			record = f
+			result = c.readXLRecord(in, f)
 		default:
 			if err := f.RejectProtection(); err != nil {
 				return err

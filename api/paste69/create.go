@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -44,6 +45,9 @@ var (
 // They count only in multipart forms. A body in any other format that uses them is stored verbatim as the paste.
 var contentAliases = []string{"sprunge", "f:1", "clbin", "text"}
 
+// numberedFile matches the fields in which scripts for ix.io send further files, also without a file name.
+var numberedFile = regexp.MustCompile(`^f:\d+$`)
+
 const (
 	fileField    = "file"
 	contentField = "content"
@@ -78,6 +82,8 @@ type upload struct {
 	fetch     io.Closer // closes the fetched content
 	partName  string    // file name from the part or from the fetched URL
 	charset   string    // that the content's own Content-Type declares
+
+	hasOtherFile bool // the form has a file in a field that is not the content
 
 	read int64
 	utf8 naming.UTF8
@@ -326,6 +332,8 @@ func (c *upload) readField(f *fields.Field) error {
 		return c.readURL(f)
 	case slices.Contains(createFields, f.Name), f.Name == fields.CharsetField:
 		return c.options.addField(f)
+	case f.HoldsFile(), c.isMultipart() && numberedFile.MatchString(f.Name):
+		return c.skipOtherFile(f)
 	case c.o.Anonymous:
 		if err := rejectKeyInField(f); err != nil {
 			return err
@@ -333,6 +341,17 @@ func (c *upload) readField(f *fields.Field) error {
 	}
 	return f.RejectProtection() // other unknown fields are ignored
 }
+
+// skipOtherFile leaves the refusal to the end of the form, because a form without any content gets another message.
+func (c *upload) skipOtherFile(f *fields.Field) error {
+	_, some, err := fields.PeekNonEmpty(f.Value)
+	if some || f.HoldsFile() {
+		c.hasOtherFile = true
+	}
+	return err
+}
+
+func tooManyFilesError() error { return badRequestError("too_many_files", textOneFile, nil) }
 
 func (c *upload) isMultipart() bool {
 	_, parts := c.src.(*fields.Parts)
@@ -349,7 +368,7 @@ func (c *upload) readFile(f *fields.Field) error {
 	case !some && f.IsFile && f.Filename == "":
 		return nil
 	case c.source == fileField:
-		return badRequestError("too_many_files", textOneFile, nil)
+		return tooManyFilesError()
 	case c.source != "" || c.sourceURL != "" || c.query != "":
 		return tooManySourcesError()
 	case !some:
@@ -367,6 +386,8 @@ func (c *upload) readContent(f *fields.Field) error {
 	switch {
 	case err != nil:
 		return err
+	case some && c.source == contentField && (f.HoldsFile() || numberedFile.MatchString(f.Name)):
+		return tooManyFilesError()
 	case !some || c.source == contentField: // of several content fields, the first one counts
 		return nil
 	case c.source != "" || c.sourceURL != "":
@@ -463,6 +484,9 @@ func (c *upload) readTrailingFields(head []byte) (pastes.NewPaste, error) {
 		if err := c.nextField(); err != nil {
 			return pastes.NewPaste{}, err
 		}
+	}
+	if c.hasOtherFile {
+		return pastes.NewPaste{}, tooManyFilesError()
 	}
 	if c.read == 0 {
 		return pastes.NewPaste{}, badRequestError("empty_file", textEmptyFile, nil)

@@ -14,6 +14,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 	"ringbin/api/web/weburl"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
 )
@@ -129,7 +130,7 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 	if name, err = w.text("name"); err != nil {
 		return "", "", err
 	}
-	email = strings.Trim(email, " ")
+	email = mailbox.Address(email)
 	if email == "" {
 		return "", "", badRequestError("email_missing", textNoEmail, nil)
 	}
@@ -200,6 +201,8 @@ func (w *options) addBodyFields(src fields.Reader, names []string) error {
 			return badRequestError("invalid_api_key_place", textAPIKey, nil)
 		case slices.Contains(names, f.Name), f.Name == fields.CharsetField:
 			err = w.addField(f)
+		case f.HoldsFile():
+			return badRequestError("invalid_body", textUnwantedFile, nil)
 		case f.Name == "created_at":
 			isResponse = true
 		case f.Name == "private", f.Name == "expires_at":

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
@@ -141,6 +142,30 @@ func parseMultipart(contentType string, body []byte) (fields, error) {
 		}
 		all.add(part.Name, func() string { return formfields.DecodeCharset(string(content), formfields.Charset(part.ContentType)) })
 	}
+}
+
+// reportIgnoredFiles names the files of a multipart body that are in an unknown or a repeated field.
+func reportIgnoredFiles(h http.Header, contentType string, body []byte) {
+	if mediaType, _ := web.MediaType(contentType); mediaType != typeParts {
+		return
+	}
+	parts, err := formfields.NewMultipartReader(bytes.NewReader(body), contentType)
+	if err != nil {
+		return // parseBody reports it
+	}
+
+	var used []*formfields.Field
+	for {
+		part, err := parts.Next()
+		if err != nil {
+			break
+		}
+		isRepeated := slices.ContainsFunc(used, func(f *formfields.Field) bool { return f.Name == part.Name })
+		if slices.Contains(fieldNames, part.Name) && !isRepeated {
+			used = append(used, part)
+		}
+	}
+	parts.ReportIgnoredFiles(h, used...)
 }
 
 // decode converts the values that are not UTF-8 from the form's charset, and returns f.

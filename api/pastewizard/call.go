@@ -43,6 +43,7 @@ func (c *call) bodyFields() (fields, error) {
 	c.read = true
 	if c.raw, c.release, c.bodyErr = readBody(c.r, c.service().Notes.NoteBodyLimit(), c.settings.ContentMaxBytes); c.bodyErr == nil {
 		c.parsed, c.bodyErr = parseBody(c.r.Header.Get("Content-Type"), c.raw)
+		reportIgnoredFiles(c.w.Header(), c.r.Header.Get("Content-Type"), c.raw)
 	}
 	return c.parsed, c.bodyErr
 }

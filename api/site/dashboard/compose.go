@@ -127,12 +127,13 @@ func (d *Dashboard) readNoteForm(body io.Reader, contentType string, content boo
 		if err != nil {
 			return n, false, fields.ClientError(err)
 		}
-		if f.Name == "content" || f.Name == "file" {
-			if content {
-				err = d.readNoteText(f, &n)
-			}
-		} else {
+		switch isText := f.Name == "content" || f.Name == "file"; {
+		case !isText && !f.HoldsFile():
 			err = d.readNoteOption(f, &n)
+		case content && isText:
+			err = d.readNoteText(f, &n)
+		case content:
+			err = secondTextError()
 		}
 		if err != nil {
 			return n, false, err
@@ -184,6 +185,8 @@ func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 		return fields.ClientError(err)
 	case len(text) == 0:
 		return nil
+	case n.Content != nil:
+		return secondTextError()
 	case int64(len(text)) > limit:
 		return tooLargeError(limit)
 	case !utf8.Valid(text):
@@ -195,6 +198,10 @@ func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 	}
 	n.Content = text
 	return nil
+}
+
+func secondTextError() error {
+	return invalidFormError("A paste holds either text or one file. Send each of them separately", nil)
 }
 
 func tooLargeError(limit int64) error {

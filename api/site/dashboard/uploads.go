@@ -73,10 +73,35 @@ func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err erro
 		case f.Filename != "" && u.Days == 0:
 			return u, nil, storage.Invalid(op, "invalid_parameter", "days", "sent before the file")
 		case f.Filename != "":
+			f.Value = io.MultiReader(f.Value, uploadFormEnd{parts})
 			return u, f, nil
 		}
 		if err := readUploadOption(f, &u); err != nil {
 			return u, nil, err
+		}
+	}
+}
+
+// uploadFormEnd is an empty reader that follows the file of an upload form. It fails the upload before the account is
+// charged if the rest of the form has a file or an option, which would be lost.
+type uploadFormEnd struct{ parts *fields.Parts }
+
+// Read implements io.Reader.
+func (e uploadFormEnd) Read([]byte) (int, error) {
+	for {
+		f, err := e.parts.Next()
+		switch {
+		case err == io.EOF: //nolint:errorlint // never wrapped
+			return 0, io.EOF
+		case err != nil:
+			return 0, fields.ClientError(err)
+		case f.HoldsFile():
+			return 0, invalidFormError("The form has more than one file. Upload each of them separately", nil)
+		case slices.Contains([]string{"days", "cents", "call"}, f.Name):
+			return 0, storage.Invalid("dashboard.uploadFormEnd", "invalid_parameter", f.Name, "sent before the file")
+		}
+		if err := f.RejectProtection(); err != nil {
+			return 0, err
 		}
 	}
 }

@@ -21,6 +21,7 @@ type Parts struct {
 	body  *meteredReader
 	part  *multipart.Part
 	seen  int
+	files []*Field // the first filesNamedMax parts that hold a file
 	// delimiter is the line that starts a part.
 	delimiter string
 	charset   string // that the form's Content-Type declares
@@ -70,10 +71,14 @@ func (f *Parts) Next() (*Field, error) {
 		return nil, invalidHeaderError("Content-Disposition", `of the form: form-data; name="NAME"; filename="FILE"`)
 	}
 	filename, isFile := DispositionFilename(disposition)
-	return &Field{
+	field := &Field{
 		Name: fieldName(disposition, params), Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
 		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
-	}, nil
+	}
+	if field.HoldsFile() && len(f.files) < filesNamedMax {
+		f.files = append(f.files, field)
+	}
+	return field, nil
 }
 
 // hasOtherBoundary reports whether the body ends like a form, although the search for its first boundary failed with

@@ -28,7 +28,7 @@ func RequestsProtection(name, value string) bool { return fieldMeaning(name).req
 // RejectProtection returns an error if a field that the caller is about to ignore requests a protection.
 func (f *Field) RejectProtection() error {
 	m := fieldMeaning(f.Name)
-	if !m.isProtection() || f.IsFile {
+	if !m.isProtection() || f.HoldsFile() {
 		return nil
 	}
 	text, err := f.Text()
