@@ -15,6 +15,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node/mailbox"
 )
 
 func adminCommand() *cobra.Command {
@@ -124,7 +125,7 @@ func accountCreateCommand() *cobra.Command {
 			return exitcode.Usagef("email: required. It identifies the account. For one without a mailbox, use an address such as --email backup@localhost")
 		}
 		if in.Name == "" {
-			in.Name, _, _ = strings.Cut(in.Email, "@")
+			in.Name, _, _ = strings.Cut(mailbox.Address(in.Email), "@")
 		}
 		return printResponse(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
 	})

@@ -12,6 +12,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/mailbox"
 )
 
 // person is an account or a group with access to a bucket, as the API returns it.
@@ -53,9 +54,9 @@ func bucketShareCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	flags := map[string]*[]string{
-		"read":   f.StringSlice("read", nil, "let these `members` list and read"),
-		"write":  f.StringSlice("write", nil, "let these `members` also upload and delete"),
-		"remove": f.StringSlice("remove", nil, "remove these `members`"),
+		"read":   f.StringArray("read", nil, "let these `members` list and read"),
+		"write":  f.StringArray("write", nil, "let these `members` also upload and delete"),
+		"remove": f.StringArray("remove", nil, "remove these `members`"),
 	}
 	for name := range flags {
 		ignoreEnvironment(f, name)
@@ -63,11 +64,12 @@ func bucketShareCommand() *cobra.Command {
 	setRunOnBucket(cmd, func(c *client.Client, path string) (err error) {
 		changes := map[string][]string{}
 		for name, members := range flags {
-			if f.Changed(name) && len(*members) == 0 {
-				return exitcode.Usagef("%s: expected an email address or group:NAME", name)
+			if !f.Changed(name) {
+				continue
 			}
-			if f.Changed(name) {
-				changes[name] = *members
+			changes[name] = mailbox.Split(strings.Join(*members, ","))
+			if len(changes[name]) == 0 {
+				return exitcode.Usagef("%s: expected an email address or group:NAME", name)
 			}
 		}
 		var out struct{ People []person }

@@ -47,7 +47,11 @@ func workAsTeam(r userRig) {
 	r.says("explain --access-key runner PutObject team/a"+ben, "The parent policy does not allow")
 	r.says("bucket create own")
 	fails("bucket transfer own ben@team.example"+operator, "2 keys from MinIO")
-	r.says("bucket share own --read ben@team.example")
+	if out := r.ok("", "bucket", "share", "own", "--read", `"Team, Ben" <ben@team.example>`); !strings.Contains(out, "ben@team.example") {
+		r.t.Errorf("an address with a display name: %s", out)
+	}
+	r.says("key create --api s3 --name leaked --access-key leaked")
+	r.remarks("key revoke leaked", "stay in effect in: own (members)")
 	r.says("key create --api s3 --name ben --access-key ben" + ben)
 	r.says("explain --access-key ben PutObject own/a"+ben, "has read access (member), which does not include this")
 	export["users.json"], export["svcaccts.json"] = `{"viewer":{"status":"disabled"}}`, "{}"
@@ -58,5 +62,5 @@ func workAsTeam(r userRig) {
 	export["svcaccts.json"] = `{"cron":{"parent":"viewer","secretKey":"not-a-secret","status":"on"}}`
 	r.says(importKeys + export.write(r.t) + " --yes")
 	r.remarks("key revoke ben@team.example viewer"+operator, "also revoked the service accounts of viewer: cron\n")
-	r.remarks("key revoke runner"+ben, "")
+	r.remarks("key revoke runner"+ben, "stay in effect in: team (members)")
 }

@@ -78,6 +78,33 @@ func (o *clientOptions) credentialsEndpoint(account string) (c *client.Client, p
 	return c, "/api/admin/accounts/" + url.PathEscape(account) + "/credentials", err
 }
 
+// withOperatorForAccount checks the operands [ACCOUNT] ID of a command with --as-operator, which an ACCOUNT implies.
+func withOperatorForAccount(cmd *cobra.Command, args []string) error {
+	if len(args) != 2 {
+		return cobra.RangeArgs(1, 2)(cmd, args)
+	}
+	if cmd.Flags().Changed("as-operator") && !isFlagTrue(cmd, "as-operator") {
+		return errors.New("as-operator: cannot be false with an ACCOUNT, which requires the admin token")
+	}
+	return cmd.Flags().Set("as-operator", "true")
+}
+
+// checkKeyOwner returns an error if the operands [ACCOUNT] ID name an account that does not have the key.
+func checkKeyOwner(cmd *cobra.Command, c *client.Client, args []string) error {
+	if len(args) < 2 {
+		return nil
+	}
+	owner, id := args[0], args[1]
+	keys, err := fetchAllPages[credential](cmd.Context(), c, accountPath(owner)+"/credentials", "credentials")
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(keys, func(k credential) bool { return k.ID == id }) {
+		return exitcode.Attach(exitcode.NotFound, fmt.Errorf(`%s has no key %q: "ringbin key list %[1]s" shows its keys`, owner, id))
+	}
+	return nil
+}
+
 func keyListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
@@ -187,6 +214,24 @@ type revocation struct {
 	More bool `json:"more_created_keys"`
 
 	ServiceAccounts []string `json:"revoked_service_accounts,omitempty"`
+	Review          []struct {
+		Name     string   `json:"name"`
+		Settings []string `json:"settings"`
+	} `json:"buckets_to_review,omitempty"`
+}
+
+// adviseReview names the settings that the key could have changed, and that its revocation leaves in effect.
+func (r revocation) adviseReview(cmd *cobra.Command) {
+	if len(r.Review) == 0 {
+		return
+	}
+
+	var buckets []string
+	for _, b := range r.Review {
+		buckets = append(buckets, b.Name+" ("+strings.Join(b.Settings, ", ")+")")
+	}
+	printNotice(cmd, "members, policies and rules that the key may have set stay in effect in: %s", strings.Join(buckets, ", "))
+	printNotice(cmd, `if it was leaked, review them with "ringbin bucket show BUCKET", "ringbin bucket share BUCKET" and "ringbin bucket policy BUCKET"`)
 }
 
 func keyRevokeCommand() *cobra.Command {
@@ -223,6 +268,7 @@ func keyRevokeCommand() *cobra.Command {
 		if len(r.ServiceAccounts) > 0 {
 			printNotice(cmd, "also revoked the service accounts of %s: %s", r.ID, strings.Join(r.ServiceAccounts, ", "))
 		}
+		r.adviseReview(cmd)
 		return err
 	}
 	return cmd

@@ -177,7 +177,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	}
 	var p storedPolicy
 	if in.Policy != "" && c.Call(o.cmd.Context(), http.MethodGet, keysPath(account != "")+"/s3keys/"+url.PathEscape(k.ID)+"/policy", nil, &p) == nil {
-		p.warnOfLifecycle(o.cmd)
+		p.printWarnings(o.cmd)
 	}
 	return printNewKey(o.cmd, in.API, k)
 }

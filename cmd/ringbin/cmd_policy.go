@@ -24,7 +24,7 @@ type storedPolicy struct {
 	Warnings  []string `json:"warnings,omitempty"`
 }
 
-func (p storedPolicy) warnOfLifecycle(cmd *cobra.Command) {
+func (p storedPolicy) printWarnings(cmd *cobra.Command) {
 	for _, warning := range p.Warnings {
 		warn(cmd, "%s", warning)
 	}
@@ -83,7 +83,7 @@ func addPolicyFlags(cmd *cobra.Command) func(c *client.Client, path string) erro
 		if err != nil {
 			return err
 		}
-		if p.warnOfLifecycle(cmd); len(p.Scopes) > 0 {
+		if p.printWarnings(cmd); len(p.Scopes) > 0 {
 			printHint(cmd, "the key is also limited to the scopes %s", strings.Join(p.Scopes, ","))
 		}
 		if p.Inherited != "" {
@@ -126,12 +126,15 @@ func setRunAsOwnerOrOperator(cmd *cobra.Command, action func(c *client.Client, b
 
 func keyPolicyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "policy ID", Short: "Show, set or remove an S3 key's policy", Args: cobra.ExactArgs(1),
+		Use: "policy [ACCOUNT] ID", Short: "Show, set or remove an S3 key's policy", Args: withOperatorForAccount,
 		Long: "Show the policy of the S3 key with this access key ID, or change it with --set or --remove. The key keeps its secret and its scopes.",
 	}
 	run := addPolicyFlags(cmd)
 	setRunAsOwnerOrOperator(cmd, func(c *client.Client, base string, args []string) error {
-		return run(c, base+"/s3keys/"+url.PathEscape(args[0]))
+		if err := checkKeyOwner(cmd, c, args); err != nil {
+			return err
+		}
+		return run(c, base+"/s3keys/"+url.PathEscape(args[len(args)-1]))
 	})
 	return cmd
 }

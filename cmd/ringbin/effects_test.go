@@ -146,6 +146,7 @@ var badLastOperand = []struct {
 	{"rm $SITE/photos/$CID.jpg?X-Amz-Signature=0", exitcode.Usage, "S3 client"},
 	{"login $SITE nonsense", exitcode.Usage, "nonsense"},
 	{"key grant $ACCOUNT missing --scopes lock", exitcode.NotFound, "not_found"},
+	{"key policy $ACCOUNT missing --remove", exitcode.NotFound, "has no key"},
 	{"key revoke $ACCOUNT missing", exitcode.NotFound, "not_found"},
 	{"account role $ACCOUNT king", exitcode.Usage, "role"},
 	{"account export s3://photos/", exitcode.Usage, "S3 client"},

@@ -113,6 +113,7 @@ var spellings = map[string]spelling{
 	"key grant":  {operands: []string{"account", ""}},
 	"key import": {leading: &leadingOperand{flag: "account", before: 1, matches: looksLikeAccount}},
 	"key list":   {operands: accountOperand},
+	"key policy": {operands: []string{"account", ""}},
 	"key revoke": {operands: []string{"account", ""}},
 
 	"s3 target add": {flags: []flagAlias{{name: "all", target: "all-accounts"}}},

@@ -149,6 +149,8 @@ func useOtherSpellings(r userRig) {
 	r.says("key list --account cleo@example.com"+operator, "spelled")
 	r.says("account disable --account cleo@example.com"+operator, "disabled: true")
 	r.says("account disable --account cleo@example.com --cancel"+operator, "disabled: false")
+	r.says("key create cleo@example.com --api s3 --name s3 --access-key cleo" + operator)
+	r.says("key policy --account cleo@example.com cleo"+operator, "no policy")
 	r.says("cluster abort-move"+operator, "are held")
 	r.says("cluster abort-move --undo"+operator, "go on")
 	r.says("cluster drain --cancel"+operator, "stays")
