@@ -24,7 +24,7 @@ func (f *Field) HoldsFile() bool {
 // APIs whose contract is to skip other parts, instead of refusing them.
 func (f *Parts) ReportIgnoredFiles(h http.Header, used ...*Field) {
 	for _, file := range f.files {
-		if !slices.Contains(used, file) {
+		if file != nil && !slices.Contains(used, file) {
 			h.Add("X-Ignored-Files", url.PathEscape(fmt.Sprintf("%.*s", filenameShownMax, file.Filename)))
 		}
 	}

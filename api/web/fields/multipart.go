@@ -21,7 +21,7 @@ type Parts struct {
 	body  *meteredReader
 	part  *multipart.Part
 	seen  int
-	files []*Field // the first filesNamedMax parts that hold a file
+	files [filesNamedMax]*Field // the first parts that hold a file; an array keeps the type comparable
 	// delimiter is the line that starts a part.
 	delimiter string
 	charset   string // that the form's Content-Type declares
@@ -75,8 +75,8 @@ func (f *Parts) Next() (*Field, error) {
 		Name: fieldName(disposition, params), Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
 		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
 	}
-	if field.HoldsFile() && len(f.files) < filesNamedMax {
-		f.files = append(f.files, field)
+	if free := slices.Index(f.files[:], nil); free >= 0 && field.HoldsFile() {
+		f.files[free] = field
 	}
 	return field, nil
 }
