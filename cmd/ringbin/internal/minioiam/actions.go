@@ -39,6 +39,7 @@ const (
 	getLocation   = "s3:GetBucketLocation"
 	getPolicy     = "s3:GetBucketPolicy"
 	putPolicy     = "s3:PutBucketPolicy"
+	deletePolicy  = "s3:DeleteBucketPolicy"
 	getReplicas   = "s3:GetReplicationConfiguration"
 	allActions    = "s3:*"
 )
@@ -53,7 +54,7 @@ var common = [levels][]string{
 	onBucket: {
 		getLocation, getPolicy, "s3:GetBucketPolicyStatus", "s3:GetBucketNotification", "s3:GetLifecycleConfiguration", "s3:GetBucketTagging",
 		"s3:GetBucketVersioning", "s3:GetBucketObjectLockConfiguration", "s3:GetEncryptionConfiguration", "s3:GetBucketCors",
-		"s3:CreateBucket", "s3:DeleteBucket", putPolicy, "s3:DeleteBucketPolicy", "s3:PutBucketNotification", "s3:PutLifecycleConfiguration",
+		"s3:CreateBucket", "s3:DeleteBucket", putPolicy, deletePolicy, "s3:PutBucketNotification", "s3:PutLifecycleConfiguration",
 		"s3:PutBucketTagging", "s3:PutBucketVersioning", "s3:PutBucketObjectLockConfiguration", "s3:PutEncryptionConfiguration", "s3:PutBucketCors",
 	},
 	onACLs:    {getPolicy, putPolicy},
@@ -70,6 +71,14 @@ var borrowed = [levels]map[string][]string{
 		getPolicy: {"s3:GetObjectAcl", "s3:GetObjectVersionAcl"},
 		putPolicy: {putObjectACL, putVersionACL},
 	},
+}
+
+// ringbinOnly has the actions on buckets that MinIO lacks, and that s3:* allows. They decide about access, as a policy does, so
+// each is denied together with these actions of MinIO.
+var ringbinOnly = map[string][]string{
+	"s3:GetBucketPublicAccessBlock": {getPolicy}, "s3:PutBucketPublicAccessBlock": {putPolicy, deletePolicy},
+	"s3:GetBucketOwnershipControls": {getPolicy}, "s3:PutBucketOwnershipControls": {putPolicy, deletePolicy},
+	"s3:GetBucketExtension": {getPolicy}, "s3:PutBucketExtension": {putPolicy, deletePolicy},
 }
 
 // The actions with which an upload or a new bucket can be public.

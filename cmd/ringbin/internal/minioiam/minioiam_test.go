@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -175,6 +176,24 @@ func TestExportThatWasZippedAgain(t *testing.T) {
 		}
 		if e, err := Read(name); err != nil || len(e.users) != 1 {
 			t.Errorf("%s: %v", how, err)
+		}
+	}
+}
+
+// An Allow keeps s3:*, so a Deny must also cover the actions that only ringbin has.
+func TestDenyCoversEveryActionOfRingbin(t *testing.T) {
+	t.Parallel()
+	for denied, prefixes := range map[string][]string{`"s3:*"`: {""}, `["s3:Put*","s3:Delete*"]`: {"Put", "Delete"}, `"s3:Get*"`: {"Get"}} {
+		files := exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"},{"Effect":"Deny","Action":` + denied + `,"Resource":["/data","/data/*"]}`)
+		text := keysOf(t, files, Options{KnowsID: true})[0].Policy
+		for action := access.Actions(1); action != 0; action <<= 1 {
+			for _, version := range []bool{false, true} {
+				name := strings.TrimPrefix(action.Name(version), "s3:")
+				isDenied := slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+				if name != "" && action != access.ListBuckets && isDenied && allows(text, name+" data/a") {
+					t.Errorf("a Deny of %s leaves %s", denied, name)
+				}
+			}
 		}
 	}
 }

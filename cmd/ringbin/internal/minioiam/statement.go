@@ -73,8 +73,8 @@ func (p *part) actions() (all texts) {
 			p.t.lose(fmt.Sprintf("%s: ringbin enforces a Deny of %s or %s that MinIO may ignore", p.from, action, old), lostByStricterDeny(action))
 		}
 	}
-	if p.level == onBucket && p.coversUnsupported() {
-		all = append(all, getUnsupported)
+	if p.level == onBucket {
+		all = append(all, p.ownActions()...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)
@@ -88,13 +88,28 @@ func (p *part) equivalents(action string) []string {
 	return append([]string{action, cmp.Or(versioned[action], action)}, borrowed[p.level][action]...)
 }
 
-// coversUnsupported reports whether the part applies to [getUnsupported].
-func (p *part) coversUnsupported() bool {
-	ofPolicy, ofReplicas := p.source.names(getPolicy), p.source.names(getReplicas)
-	if p.denies() {
-		return ofPolicy || ofReplicas
+// ownActions returns the actions on buckets to which the part applies, although MinIO has none like them.
+func (p *part) ownActions() (all []string) {
+	s := p.source
+	if !p.denies() {
+		if s.names(getPolicy) && s.names(getReplicas) {
+			return []string{getUnsupported}
+		}
+		return nil
 	}
-	return ofPolicy && ofReplicas
+
+	if s.names(getPolicy) || s.names(getReplicas) {
+		all = append(all, getUnsupported)
+	}
+	if s.names("s3:DeleteBucketCors") { // which needs the action for setting them in ringbin
+		all = append(all, "s3:PutBucketCors")
+	}
+	for action, relatives := range ringbinOnly {
+		if s.names(action) || slices.ContainsFunc(relatives, s.names) {
+			all = append(all, action)
+		}
+	}
+	return all
 }
 
 // isStricterDeny reports whether MinIO may ignore a Deny that names only one of an action and its form for old versions.
