@@ -254,10 +254,37 @@ func TestPreliminaryRequests(t *testing.T) {
 		}
 	}
 
+	for name, want := range map[string]int{"in": http.StatusNotFound, "out": http.StatusForbidden} {
+		if w := m.send("prefix", head, "/of-prefix/"+name, ""); w.Code != want {
+			t.Errorf("whether %s is a file: %d", name, w.Code)
+		}
+	}
 	if w := m.send("stranger", put, "/of-writer", ""); !strings.Contains(w.Body.String(), "BucketAlreadyExists") {
 		t.Errorf("CreateBucket by a stranger: %d %s", w.Code, w.Body)
 	}
 	if got := m.must("", get, "/of-writer/in/a?partNumber=1", ""); got != "text" {
 		t.Errorf("a part of a public object: %q", got)
+	}
+}
+
+func TestImportedKeyPublishesOnlyWithoutTheID(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t)
+	m.must("KEY", put, "/photos", "")
+	for id, publishes := range map[string]bool{accounts.ImportedPolicyID: false, "by-hand": true} {
+		p, err := policy.ForKey([]byte(`{"Id":"` + id + `","Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`))
+		check(t, err)
+		_, err = accounts.ImportKey(t.Context(), m.Accounts, theOperator, m.owner.Account, accounts.KeyImport{AccessKey: id, Secret: testSecret, Name: id, Policy: p})
+		check(t, err)
+
+		m.must(id, put, "/photos/uploaded", "text", "X-Amz-Acl: public-read")
+		m.must(id, put, "/photos/changed", "text")
+		m.must(id, put, "/photos/changed?acl", "", "X-Amz-Acl: private")
+		m.send(id, put, "/photos/changed?acl", "", "X-Amz-Acl: public-read")
+		for _, path := range []string{"/photos/uploaded", "/photos/changed"} {
+			if w := m.send("", get, path, ""); (w.Code == http.StatusOK) != publishes {
+				t.Errorf("%s with the Id %s: %d", path, id, w.Code)
+			}
+		}
 	}
 }

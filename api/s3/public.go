@@ -159,6 +159,9 @@ func (c *call) putACL() error {
 	if err != nil {
 		return err
 	}
+	if public && c.caller.KeepsUploadsPrivate() { // MinIO gives the same response, which s3cmd ignores
+		return notImplementedError("public ACLs with a key from MinIO", "Use a bucket policy, or remove the Id from the key's policy")
+	}
 	if c.key != "" {
 		return c.putObjectACL(public)
 	}

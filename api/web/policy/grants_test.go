@@ -131,16 +131,18 @@ func TestWarnings(t *testing.T) {
 	of := func(rules ...string) string { return string(doc(rules...)) }
 	for text, want := range map[string]string{
 		of(rule("Allow", "s3:*", "b/*")): "",
-		of(rule("Allow", "GetObject ListBucket", "b"), rule("Allow", "GetObject ListBucket", "b/*")):     "",
-		of(rule("Deny", "PutObject", "b/*", anyone, when("StringNotEquals", sse, `"AES256"`))):           "",
-		of(rule("Allow", "GetObject ListBucket", "b/*")):                                                 "Statement 1: s3:ListBucket never matches: it applies to the bucket",
-		of(rule("Allow", "ListBucket", "b"), rule("Allow", "GetObject", "b")):                            "Statement 2: s3:GetObject never matches: it applies to objects",
-		of(rule("Allow", "ListAllMyBuckets ListBucket", "b")):                                            "it needs the Resource arn:aws:s3:::*",
-		of(rule("Allow", "GetObject ListBucket", "b b/*", bob, when("StringLike", "s3:prefix", `"a*"`))): "s3:GetObject never matches: its requests lack the key",
-		of(rule("Allow", "PutObject", "b/*", when("StringEquals", sse, `"aws:kms"`))):                    "only value in ringbin is AES256",
-		of(rule("Deny", "GetObject", "b/private/", anyone)):                                              "add * at its end",
-		of(rule("Deny", "GetObject", `b/private/*\u0020`, anyone)):                                       "remove the space",
-		of(rule("Deny", "ForceDeleteBucket", "b")):                                                       "it has no effect",
+		of(rule("Allow", "GetObject ListBucket", "b"), rule("Allow", "GetObject ListBucket", "b/*")):         "",
+		of(rule("Deny", "PutObject", "b/*", anyone, when("StringNotEquals", sse, `"AES256"`))):               "",
+		of(rule("Allow", "GetObject ListBucket", "b/*")):                                                     "Statement 1: s3:ListBucket never matches: it applies to the bucket",
+		of(rule("Allow", "ListBucket", "b"), rule("Allow", "GetObject", "b")):                                "Statement 2: s3:GetObject never matches: it applies to objects",
+		of(rule("Allow", "ListAllMyBuckets ListBucket", "b")):                                                "it needs the Resource arn:aws:s3:::*",
+		of(rule("Allow", "GetObject ListBucket", "b b/*", bob, when("StringLike", "s3:prefix", `"a*"`))):     "s3:GetObject never matches: its requests lack the key",
+		of(rule("Allow", "PutObject", "b/*", when("StringEquals", sse, `"aws:kms"`))):                        "only value in ringbin is AES256",
+		of(rule("Deny", "GetObject", "b/private/", anyone)):                                                  "add * at its end",
+		of(rule("Deny", "GetObject", `b/private/*\u0020`, anyone)):                                           "remove the space",
+		of(rule("Allow", "ListBucket GetBucketLocation", "b", bob, when("StringLike", "s3:prefix", `"a*"`))): "",
+		of(rule("Allow", "PutObject", "b/*", when("StringEquals", sse, `"aes256"`))):                         "only value in ringbin is AES256",
+		of(rule("Deny", "ForceDeleteBucket", "b")):                                                           "it has no effect",
 	} {
 		got := Warnings([]byte(text), bucketOf(text))
 		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0], want) {

@@ -77,6 +77,10 @@ func (s statement) actionWarnings(effective access.Actions) (all []string) {
 	}
 
 	own := s.effectiveActions()
+	if s.bucket != "" && !s.deny {
+		implied, _ := access.WithImplied(0, 0, true)
+		own |= implied &^ access.HeadBucket // which shares its name with the listing
+	}
 	if s.deny {
 		effective = own
 	}
@@ -120,9 +124,15 @@ func (s statement) conditionWarnings() (all []string) {
 			continue
 		}
 		values, _ := c.values.texts(c.key) // the policy is valid
-		if !slices.ContainsFunc(values, func(v string) bool { return access.MatchesName(v, "AES256") }) {
+		if !slices.ContainsFunc(values, c.acceptsAES256) {
 			all = append(all, "the Condition on "+c.key+" never holds, because its only value in ringbin is AES256")
 		}
 	}
 	return all
+}
+
+func (c condition) acceptsAES256(value string) bool {
+	const algorithm = "AES256"
+	isPattern := c.operator == "StringLike" && value == strings.ToUpper(value)
+	return value == algorithm || isPattern && access.MatchesName(value, algorithm)
 }

@@ -31,23 +31,3 @@ func ReadACL(ctx context.Context, s *Service, c accounts.Caller, n Name) (ACL, e
 	anyHost := b.WithoutDomain().IsPublic(meta.Object{Traits: o.Traits.WithoutDomain()})
 	return ACL{Owner: b.Account, Public: b.IsPublic(o), NeedsDomain: !anyHost}, nil
 }
-
-// OnlyRepeatsACL reports whether a caller that may upload an object, but not change its ACL, asks for the ACL that the
-// object has. It is false under a Deny, and for a key from MinIO, which refused such a request.
-func OnlyRepeatsACL(ctx context.Context, s *Service, c accounts.Caller, n Name, public bool) bool {
-	client := c.Client()
-	b, err := Locate(ctx, s, c, access.Enter, n.Bucket)
-	if err != nil || client.Imported != nil {
-		return false
-	}
-
-	change := client.Decide(&b, n.request(access.PutACL))
-	mayChange := change.Allowed && client.Decide(nil, n.request(access.Replace)).Allowed
-	mayUpload := client.Decide(&b, toUpload(access.PutObject, n.Bucket, n.Key)).Allowed
-	if mayChange || change.Denied || !mayUpload {
-		return false
-	}
-
-	has, err := ReadACL(ctx, s, c, n)
-	return err == nil && has.Public == public
-}

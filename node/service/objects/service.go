@@ -196,21 +196,6 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	return state.Submit[meta.Bucket](ctx, s.state, c, cmd)
 }
 
-// IsUploadTarget reports whether a bucket exists, and is one of those into which the caller is meant to upload. The name of an
-// object can still be refused. A key from MinIO has only what its policy names, so for such a key the result is false.
-func IsUploadTarget(ctx context.Context, s *Service, c accounts.Caller, bucket string) bool {
-	client := c.Client()
-	b, err := Locate(ctx, s, c, access.Enter, bucket)
-	if err != nil || client.Imported != nil {
-		return false
-	}
-
-	isWriter := b.Account == c.Account || client.RoleIn(&b) == meta.Writer || b.LetsUpload(c.Account)
-	d := client.Decide(nil, access.Request{Actions: access.PutObject, Bucket: bucket, Extent: access.SomeObject, Encryption: access.NotChosen})
-	lacksAllow := d.RefusedByPolicy() && !d.Denied
-	return isWriter && c.Objects().Allow(meta.ActionAdd) && !lacksAllow
-}
-
 // DeleteBucket removes a bucket without objects, for its owner or the operator. It aborts incomplete uploads.
 func (s *Service) DeleteBucket(ctx context.Context, c accounts.Caller, name string) error {
 	if err := s.authorizer.requireManagerOrOperator("objects.DeleteBucket", c, access.DeleteBucket, name); err != nil {
