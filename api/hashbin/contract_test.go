@@ -35,7 +35,7 @@ func TestDocument(t *testing.T) {
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 		"Drive.conflict", "Drive.displaced", "Drive.protected_for", "Drive.unreadable", "Drive.unreadable_cause",
-		"Revocation.revoked_service_accounts", "Revocation.buckets_to_review", "Policy.warnings", "Capacity.data_dir_first",
+		"Revocation.revoked_service_accounts", "Revocation.buckets_to_review", "Revocation.keys_to_review", "Policy.warnings", "Capacity.data_dir_first",
 		"EventsResumed.digest_resumed", "Account.unverified_email",
 		"UndoSelection.bucket", "UndoSelection.prefix", "UndoSelection.name", "UndoSelection.since", "UndoSelection.until", "UndoSelection.by",
 		"UndoRequest.bucket", "UndoRequest.prefix", "UndoRequest.name", "UndoRequest.until", "UndoRequest.by",

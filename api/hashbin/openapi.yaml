@@ -4783,7 +4783,8 @@ components:
             additionalProperties: false
             properties:
               name: {type: string}
-              settings: {type: array, items: {type: string}, description: "Those of members, policy, public, lifecycle and events that the bucket has"}
+              settings: {type: array, items: {type: string}, description: "Those of members, policy, public, cors, suspended versioning, lifecycle and events that the bucket has"}
+        keys_to_review: {type: array, items: {type: string}, description: "Access key IDs of the S3 keys whose policies the credential could have changed"}
     Balance:
       type: object
       required: [balance_cents, balance_formatted, total_deposited_cents, total_spent_cents]

@@ -218,10 +218,14 @@ type revocation struct {
 		Name     string   `json:"name"`
 		Settings []string `json:"settings"`
 	} `json:"buckets_to_review,omitempty"`
+	KeysToReview []string `json:"keys_to_review,omitempty"`
 }
 
 // adviseReview names the settings that the key could have changed, and that its revocation leaves in effect.
 func (r revocation) adviseReview(cmd *cobra.Command) {
+	if len(r.KeysToReview) > 0 {
+		printNotice(cmd, `the key could change the policies of other keys. If it was leaked, run "ringbin key policy ID" for: %s`, strings.Join(r.KeysToReview, ", "))
+	}
 	if len(r.Review) == 0 {
 		return
 	}
@@ -231,7 +235,8 @@ func (r revocation) adviseReview(cmd *cobra.Command) {
 		buckets = append(buckets, b.Name+" ("+strings.Join(b.Settings, ", ")+")")
 	}
 	printNotice(cmd, "members, policies and rules that the key may have set stay in effect in: %s", strings.Join(buckets, ", "))
-	printNotice(cmd, `if it was leaked, review them with "ringbin bucket show BUCKET", "ringbin bucket share BUCKET" and "ringbin bucket policy BUCKET"`)
+	printNotice(cmd, `if it was leaked, review them with "ringbin bucket show BUCKET", "ringbin bucket share BUCKET" and "ringbin bucket policy BUCKET". `+
+		"The audit log also shows the single objects that it made public")
 }
 
 func keyRevokeCommand() *cobra.Command {

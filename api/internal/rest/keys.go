@@ -169,10 +169,12 @@ func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 
 		ServiceAccounts []string     `json:"revoked_service_accounts,omitempty"`
 		Review          []reviewJSON `json:"buckets_to_review,omitempty"`
+		KeysToReview    []string     `json:"keys_to_review,omitempty"`
 	}{ID: res.ID, Revoked: true, Created: make([]createdKeyJSON, 0, len(res.Created)), More: res.More, ServiceAccounts: res.ServiceAccounts}
 	for _, k := range res.Created {
 		out.Created = append(out.Created, createdKeyJSON{k.ID, k.Account, k.Kind, k.Name, res.CreatedRevoked})
 	}
+	out.KeysToReview = res.KeysToReview
 	for _, b := range res.Review {
 		out.Review = append(out.Review, reviewJSON(b))
 	}

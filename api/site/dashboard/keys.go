@@ -308,7 +308,7 @@ func (d *Dashboard) revokeKey(v *forms.Visit) error {
 			page.Left = append(page.Left, keyRow{Credential: c})
 		}
 	}
-	if len(page.Left)+len(r.Review) == 0 {
+	if len(page.Left)+len(r.Review)+len(r.KeysToReview) == 0 {
 		return nil
 	}
 	return v.Show("revoked", "Key revoked", page)

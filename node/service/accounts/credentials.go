@@ -93,6 +93,8 @@ type Revocation struct {
 	ServiceAccounts []string
 	// Review lists the buckets whose members, policies and rules the credential may have changed. These stay in effect.
 	Review []BucketToReview
+	// KeysToReview has the ids of the S3 keys with a policy, if the credential could change those.
+	KeysToReview []string
 }
 
 // RevokeCredential revokes a key of any API, or ends a login. Revoking it again
@@ -121,7 +123,7 @@ func (s *Service) RevokeCredential(ctx context.Context, c Caller, account, id st
 	if err != nil {
 		return Revocation{}, err
 	}
-	if res.Review, err = s.bucketsToReview(key); err != nil {
+	if err := s.addReview(&res, key); err != nil {
 		return Revocation{}, err
 	}
 

@@ -7,7 +7,7 @@ import (
 // BucketToReview is a bucket with settings that outlive a revoked credential, and that the credential could have changed.
 type BucketToReview struct {
 	Name     string
-	Settings []string // of members, policy, public, lifecycle and events, those that it has
+	Settings []string // those that it has; see [lastingSettings]
 }
 
 // mayManageBuckets reports whether a key, or a login with it, could change the settings of buckets. Revoking an S3 key drops
@@ -20,13 +20,28 @@ func mayManageBuckets(k meta.Key) bool {
 	return allowed.request.buckets || allowed.login.buckets
 }
 
-// bucketsToReview returns the buckets in which the holder of a key could have left access for others, or rules that delete
-// or send data.
-func (s *Service) bucketsToReview(id string) (all []BucketToReview, err error) {
+// addReview lists what the holder of a key could have changed, and what stays in effect without it.
+func (s *Service) addReview(res *Revocation, id string) error {
 	k, found, err := s.state.Applied.Key(id)
 	if err != nil || !found || !mayManageBuckets(k) {
-		return nil, err
+		return err
 	}
+	if res.Review, err = s.bucketsToReview(k); err != nil || k.API == meta.APIS3 {
+		return err
+	}
+
+	others, err := s.state.Applied.Keys(k.Account, meta.APIS3)
+	for _, other := range others {
+		if other.Policy != nil { // revoking a key drops it
+			res.KeysToReview = append(res.KeysToReview, other.ID)
+		}
+	}
+	return err
+}
+
+// bucketsToReview returns the buckets in which the holder of a key could have left access for others, or rules that delete
+// or send data.
+func (s *Service) bucketsToReview(k meta.Key) (all []BucketToReview, err error) {
 	own, err := s.state.Applied.BucketSummaries(k.Account, func(int) bool { return true }) // at most [meta.BucketsMax] short records
 	if err != nil {
 		return nil, err
@@ -40,14 +55,18 @@ func (s *Service) bucketsToReview(id string) (all []BucketToReview, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if settings := lastingSettings(b); len(settings) > 0 {
+		cors, err := s.state.Applied.BucketText(b, meta.TextCORS)
+		if err != nil {
+			return nil, err
+		}
+		if settings := lastingSettings(b, len(cors) > 0); len(settings) > 0 {
 			all = append(all, BucketToReview{b.Name, settings})
 		}
 	}
 	return all, nil
 }
 
-func lastingSettings(b meta.Bucket) (names []string) {
+func lastingSettings(b meta.Bucket, hasCORS bool) (names []string) {
 	add := func(name string, has bool) {
 		if has {
 			names = append(names, name)
@@ -56,6 +75,8 @@ func lastingSettings(b meta.Bucket) (names []string) {
 	add("members", len(b.Members) > 0)
 	add("policy", b.HasPolicy())
 	add("public", b.HasPublicAccess())
+	add("cors", hasCORS)
+	add("suspended versioning", b.Versioning == meta.VersionsSuspended)
 	add("lifecycle", b.HasExpiry())
 	add("events", len(b.Events) > 0)
 	return names
