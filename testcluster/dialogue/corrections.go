@@ -495,6 +495,14 @@ var PermissionCorrections = []PermissionCorrection{
 		Cells: `((Put|Delete)BucketEncryption|DeleteBucketOwnershipControls) in scratch by write`, Allowed: true,
 		Reason: "a key with the scope write could not change these settings without the scope read, although the manual allowed it",
 	},
+	{
+		Cells: `GetObject(Acl|Retention|LegalHold) in \w+ by (read,write|append) (for a prefix|of a guest)`, Allowed: true,
+		Reason: "a key that could read an object was denied its ACL and lock, although explain allowed them, so s3cmd could not copy it",
+	},
+	{
+		Cells: `GetBucketVersioning in \w+ by (read,write|append) (for a prefix|of a guest)`, Allowed: true,
+		Reason: "clients ask for the versioning status before they delete, and failed or logged an error",
+	},
 }
 
 // IsPermissionCorrected reports whether [PermissionCorrections] explains that a cell is now allowed, or now denied.
