@@ -10,8 +10,8 @@ import (
 
 	"ringbin/api/s3"
 	"ringbin/api/web"
-	"ringbin/node/origin"
 	"ringbin/node"
+	"ringbin/node/origin"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"

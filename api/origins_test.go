@@ -13,8 +13,15 @@ func TestOtherOriginsInEveryDialect(t *testing.T) {
 	public := "http://" + n.Addresses().HTTP
 	const page = "https://a.example"
 	for _, tt := range []struct{ origins, want string }{
-		{`[]`, ""}, {`["https://b.example"]`, ""}, {`["https://b.example","` + page + `"]`, page}, {`["*"]`, "*"}, {`["https://b.example","*"]`, "*"},
-		{`["https://a.example/"]`, page}, {`["HTTPS://A.example:443"]`, page}, {`["a.example"]`, page}, {`["http://a.example/","no origin"]`, ""},
+		{`[]`, ""},
+		{`["https://b.example"]`, ""},
+		{`["https://b.example","` + page + `"]`, page},
+		{`["*"]`, "*"},
+		{`["https://b.example","*"]`, "*"},
+		{`["https://a.example/"]`, page},
+		{`["HTTPS://A.example:443"]`, page},
+		{`["a.example"]`, page},
+		{`["http://a.example/","no origin"]`, ""},
 	} {
 		settings := request(t, http.MethodPatch, public+"/api/admin/settings", `{"cors_origins":`+tt.origins+`,"paste69":{"cors_origins":`+tt.origins+`}}`,
 			"Authorization", "Bearer "+n.AdminToken())

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/mailbox"
-	"ringbin/node/origin"
 	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/printable"
+	"ringbin/node/mailbox"
+	"ringbin/node/origin"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"

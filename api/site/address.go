@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/origin"
 	"ringbin/node"
+	"ringbin/node/origin"
 	"ringbin/storage"
 )
 

@@ -63,6 +63,7 @@ func (r *effectsRig) plant(line string) string {
 	return ""
 }
 
+//nolint:paralleltest // its rig changes the working directory
 func TestUsersTextStaysText(t *testing.T) {
 	r := newEffectsRig(t)
 	content := "text " + hostileTexts[0] + "\xff\n"

@@ -89,14 +89,14 @@ func coveredBy(pattern string, q *Request, path string, wanted Actions) (covered
 	if objects {
 		covered |= Enter
 	}
-	if objects && wanted&onNames != 0 && q.isNamedBy(pattern, path) {
+	if objects && wanted&onNames != 0 && namesObject(pattern, q, path) {
 		covered |= onNames
 	}
 	return covered
 }
 
-// isNamedBy reports whether a pattern for objects of the bucket matches one that the request is about.
-func (q *Request) isNamedBy(pattern, path string) bool {
+// namesObject reports whether a pattern for objects of the bucket matches one that the request is about.
+func namesObject(pattern string, q *Request, path string) bool {
 	if q.Extent == SomeObject {
 		return q.Name == "" || mayMatchBelow(pattern, path)
 	}

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"ringbin/cluster"
-	"ringbin/node/mailbox"
 	"ringbin/node/internal/ids"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/mailbox"
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"

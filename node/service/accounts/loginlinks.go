@@ -10,9 +10,9 @@ import (
 	"net/url"
 	"strings"
 
-	"ringbin/node/mailbox"
 	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"

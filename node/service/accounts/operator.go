@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/mailbox"
 	"ringbin/node/internal/ids"
+	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
