@@ -98,7 +98,7 @@ func (e uploadFormEnd) Read([]byte) (int, error) {
 		case f.HoldsFile():
 			return 0, invalidFormError("The form has more than one file. Upload each of them separately", nil)
 		case slices.Contains([]string{"days", "cents", "call"}, f.Name):
-			return 0, storage.Invalid("dashboard.uploadFormEnd", "invalid_parameter", f.Name, "sent before the file")
+			return 0, storage.Invalid("dashboard.Read", "invalid_parameter", f.Name, "sent before the file")
 		}
 		if err := f.RejectProtection(); err != nil {
 			return 0, err
