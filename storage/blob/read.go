@@ -256,12 +256,7 @@ func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) 
 	}
 	place, d := r.s.findPlace(r.cid)
 	for range readAttempts {
-		if place == inDatabase {
-			chunks, err = r.readChunkFromDatabase(i, end, buf)
-		} else {
-			chunks, err = r.readChunkFromDrive(d, i, end, buf)
-		}
-		if err == nil || !errors.Is(err, pebble.ErrNotFound) && storage.KindOf(err) != storage.KindCorrupt {
+		if chunks, err = r.readChunkAt(place, d, i, end, buf); !isMissingOrCorrupt(err) {
 			return chunks, err
 		}
 		before := place
@@ -269,7 +264,42 @@ func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) 
 			break
 		}
 	}
-	return nil, r.missingChunkError(err)
+
+	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held { // it was erased during the read
+		return nil, storage.E("blob.readChunk", storage.KindNotFound, err)
+	}
+	if place == inDatabase && !errors.Is(err, pebble.ErrNotFound) {
+		return nil, r.s.quarantineCorrupt(r.cid, err)
+	}
+	return r.readChunkOrQuarantine(i, end, buf)
+}
+
+// readChunkOrQuarantine repeats a read that has missed its chunk, while nothing can change the blob. The copy may have been
+// erased and stored again meanwhile, which is no damage.
+func (r *Reader) readChunkOrQuarantine(i, end int64, buf []byte) ([]byte, error) {
+	const op = "blob.readChunkOrQuarantine"
+	defer r.s.locks.lock(r.cid)()
+
+	place, d := r.s.findPlace(r.cid)
+	chunks, err := r.readChunkAt(place, d, i, end, buf)
+	if !isMissingOrCorrupt(err) {
+		return chunks, err
+	}
+	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
+		return nil, storage.E(op, storage.KindNotFound, err)
+	}
+	return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.s.quarantineLocked(r.cid, err)))
+}
+
+func isMissingOrCorrupt(err error) bool {
+	return err != nil && (errors.Is(err, pebble.ErrNotFound) || storage.KindOf(err) == storage.KindCorrupt)
+}
+
+func (r *Reader) readChunkAt(place drive.ID, d *drive.Drive, i, end int64, buf []byte) ([]byte, error) {
+	if place == inDatabase {
+		return r.readChunkFromDatabase(i, end, buf)
+	}
+	return r.readChunkFromDrive(d, i, end, buf)
 }
 
 // findPlace returns a blob's place, and the drive there if it is in service.
@@ -327,15 +357,6 @@ func (r *Reader) readChunkFromDatabase(i, end int64, buf []byte) ([]byte, error)
 		return err
 	})
 	return chunk, err
-}
-
-// missingChunkError returns the error for a missing or corrupt chunk: KindNotFound if the blob was erased during
-// the read, otherwise KindCorrupt.
-func (r *Reader) missingChunkError(err error) error {
-	if _, held, statErr := r.s.Stat(r.cid); statErr == nil && !held {
-		return storage.E("blob.missingChunkError", storage.KindNotFound, err)
-	}
-	return r.s.quarantineCorrupt(r.cid, err)
 }
 
 // quarantineCorrupt quarantines a copy and returns a KindCorrupt error. A quarantined copy stays on disk, but
