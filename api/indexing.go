@@ -8,7 +8,7 @@ import (
 // noIndex is shared by all responses, which saves an allocation for each of them, so it must not be modified.
 var noIndex = []string{"noindex"}
 
-// setIndexing keeps search engines from listing a response, because whoever shares a link has not published it. The
+// setIndexing keeps search engines from listing a response, because a user who shares a link has not published it. The
 // exceptions are the site's own documents, and S3, where the owner of a public bucket may want a website to be found.
 func setIndexing(h http.Header, r *http.Request, d *dialect) {
 	if !d.indexable && !isPublicDocument(r) {

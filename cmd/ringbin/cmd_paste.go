@@ -184,7 +184,7 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 	return link.print(p.cmd)
 }
 
-// noteAnonymous says that a paste belongs to no account. That surprises a user who has a key, so even a log gets the
+// noteAnonymous reports that a paste belongs to no account. That surprises a user who has a key, so even a log gets the
 // notice, unless a script captures it together with the link.
 func (p *newPaste) noteAnonymous() {
 	if p.key+p.keyFile == "" {

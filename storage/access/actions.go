@@ -108,7 +108,7 @@ const (
 )
 
 // WithImplied adds what comes with the actions that a bucket allows a client, for requests without and with a version id.
-// `named` is false if the bucket allows them to everybody: public access opens an object's content, but not its tags, its
+// `named` is false if the bucket allows them to all clients: public access opens an object's content, but not its tags, its
 // ACL or its lock.
 func WithImplied(actions, versions Actions, named bool) (allActions, allVersions Actions) {
 	always := Enter | Locate
