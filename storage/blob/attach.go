@@ -110,7 +110,7 @@ func (r *driveRegistry) beginAttempts(ctx context.Context, m *Membership) []*att
 		d := drive.New(slot.path, r.driveOptions(r.opts.ReadOnly))
 		slot.handle = d
 		slot.checking = true
-		stop := context.AfterFunc(ctx, d.Close)
+		stop := context.AfterFunc(ctx, d.Abort)
 		attempts = append(attempts, &attempt{slot: slot, drive: d, stop: stop})
 	}
 	return attempts
