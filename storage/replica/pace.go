@@ -12,23 +12,32 @@ import (
 
 // An upload feeds its owners in step, so it runs at the pace of the slowest. It drops that one if this would at least
 // double its speed: the owner has held up the upload for most of the time, while a quorum of the others were idle. Owners
-// that are equally slow are never idle, and with a slow client no owner holds up the upload.
+// that are equally slow are never idle, and with a slow client no owner holds up the upload. A single pause says nothing
+// about an owner's pace, so only lagMax limits that.
 
 // Limits of the time for which one owner may hold up an upload.
 const (
 	heldUpMax      = time.Second
 	heldUpAgainMax = 200 * time.Millisecond // for an owner that was dropped recently
+	besidePauseMin = 100 * time.Millisecond // the part of either limit that must lie outside the longest pause
 	paceCheckEvery = 100 * time.Millisecond
 	paceMemory     = 8 * time.Second // then the past counts half, so an owner may also become slow late in an upload
 )
 
 // pace is what an upload knows about the speed of one owner, since the time [put].paceSince.
 type pace struct {
-	heldUp time.Duration // the upload waited for room in its queue; only the upload's goroutine uses it
+	// Only the upload's goroutine uses these two.
+	heldUp  time.Duration // the upload waited for room in its queue
+	longest time.Duration // the longest of those waits
 
 	mu     sync.Mutex    // protects the fields below
 	idle   time.Duration // the owner waited for the upload
 	idleAt time.Time     // when it last reported that
+}
+
+func (p *pace) addHeldUp(waited time.Duration) {
+	p.heldUp += waited
+	p.longest = max(p.longest, waited)
 }
 
 func (p *pace) addIdle(waited time.Duration) {
@@ -42,6 +51,7 @@ func (p *pace) halve() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.heldUp /= 2
+	p.longest /= 2
 	p.idle /= 2
 }
 
@@ -77,7 +87,8 @@ func (p *put) isOutpaced(s *send, waiting time.Duration) bool {
 	}
 	heldUp := s.pace.heldUp + waiting
 	share := float64(heldUp) / float64(time.Since(p.paceSince))
-	if heldUp < limit || share < 0.5 {
+	besidePause := heldUp - max(s.pace.longest, waiting)
+	if heldUp < limit || besidePause < besidePauseMin || share < 0.5 {
 		return false
 	}
 

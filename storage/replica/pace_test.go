@@ -118,6 +118,26 @@ func TestPutJudgesOwnersAgainstEachOther(t *testing.T) {
 	}
 }
 
+// An owner that continues after a pause has a full queue at first, which must not count as being slow.
+func TestPutKeepsOwnerAfterOnePause(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := content(1, pacedBytes)
+		cid := storage.SumCID(b)
+		c := newCluster(t, 3)
+		gate := make(chan struct{})
+		c.set("n3", fault{takes: 100 << 10, gate: gate})
+		time.AfterFunc(lagMax-paceCheckEvery, func() { close(gate) })
+
+		o := <-c.start(t.Context(), cid, pacedReader{bytes.NewReader(b), 100 << 20})
+		if drops := c.r.DroppedOwners(); o.err != nil || len(drops) > 0 {
+			t.Errorf("dropped %v after %v: %v", drops, o.took, o.err)
+		}
+		time.Sleep(time.Minute)
+		c.mustHold(cid, "n1", "n2", "n3")
+	})
+}
+
 func TestReadLeavesASlowNode(t *testing.T) {
 	t.Parallel()
 	b := content(1, 8<<20)

@@ -251,7 +251,7 @@ func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, b
 	}
 
 	waited := time.Now()
-	defer func() { s.pace.heldUp += time.Since(waited) }()
+	defer func() { s.pace.addHeldUp(time.Since(waited)) }()
 	check := time.NewTicker(paceCheckEvery)
 	defer check.Stop()
 	for p.dropIfTooSlow(s, 0, began); !s.isDropped(); {
