@@ -10,7 +10,6 @@ import (
 	"hash"
 	"io"
 	"net/http"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -48,9 +47,6 @@ const (
 // checksumHeader is the start of the names of the headers and trailers with a checksum.
 const checksumHeader = "X-Amz-Checksum-"
 
-// unsignedChunks is the value of X-Amz-Content-Sha256 for chunks without signatures.
-const unsignedChunks = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
-
 // sha256Algorithm is the key of SHA-256 in [objects.Hashes].
 const sha256Algorithm = "sha256"
 
@@ -63,7 +59,7 @@ type body struct {
 	ended   bool
 	failed  error // of a Read
 
-	md5        summer
+	md5        hash.Hash
 	contentMD5 []byte // expected; nil: not given
 	sha        hash.Hash
 	sha256     string // expected, in hex; "": not signed
@@ -76,16 +72,11 @@ type body struct {
 	hashes    io.Writer   // all hashes above
 }
 
-// summer is the part of a [hash.Hash] that a body needs.
-type summer interface {
-	io.Writer
-	Sum(b []byte) []byte
-}
-
 // newBody prepares a request's body for reading, and makes all checks that need only the headers. If ofBody is false, it
 // ignores the X-Amz-Checksum-* headers: in CompleteMultipartUpload they describe the object, not the body.
 func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
-	b := &body{content: r.Body, size: r.ContentLength}
+	b := &body{content: r.Body, size: r.ContentLength, md5: md5.New()} //nolint:gosec // see the import
+	b.hashes = b.md5
 	if r.Body == nil {
 		b.content = http.NoBody
 	}
@@ -96,7 +87,6 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 		}
 		b.size = size
 	}
-	b.startMD5(sign)
 	if err := b.setUpDecoding(sign); err != nil {
 		return nil, err
 	}
@@ -113,17 +103,6 @@ func newBody(r *http.Request, sign *signature, ofBody bool) (*body, error) {
 		}
 	}
 	return b, nil
-}
-
-// startMD5 gives the ETag of a large body its own core, if the reader is busy with the SHA-256 of a signature.
-func (b *body) startMD5(sign *signature) {
-	h := md5.New() //nolint:gosec // see the import
-	b.md5 = h
-	isSigned := sign.payload != unsignedPayload && sign.payload != unsignedChunks
-	if isSigned && b.size >= backgroundMin && runtime.GOMAXPROCS(0) > 1 {
-		b.md5 = &backgroundHash{hash: h}
-	}
-	b.hashes = b.md5
 }
 
 // enableChecksum makes the server calculate a checksum with the given algorithm, which b.verify then returns. It does
@@ -157,7 +136,7 @@ func (b *body) setUpDecoding(sign *signature) error {
 		chunks(sign, false)
 	case "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER":
 		chunks(sign, true)
-	case unsignedChunks:
+	case "STREAMING-UNSIGNED-PAYLOAD-TRAILER":
 		chunks(nil, true)
 	default:
 		if strings.HasPrefix(sign.payload, "STREAMING-") {
