@@ -90,7 +90,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: ringbin
-          image: ringbin:1.3.0
+          image: ringbin:1.4.0
           command: # a pod in maintenance has its volumes but runs no node, for a restore or a recovery
             - sh
             - -c
