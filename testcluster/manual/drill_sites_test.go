@@ -87,7 +87,7 @@ func (d *drill) startNodeWithBackup() (machine, disk) {
 func (d *drill) startCluster() {
 	d.t.Helper()
 	d.startMachines(3)
-	for _, b := range blocks(d.t, minimalClusterPage) {
+	for _, b := range minimalCluster(d.t) {
 		if machineComment.MatchString(b.text) && !strings.Contains(b.text, "ringbin init") {
 			d.prepare(b)
 		}

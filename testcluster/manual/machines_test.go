@@ -38,13 +38,22 @@ var hosts = []machine{
 // machinePages are the pages with commands for several machines, in the order in which they are
 // tried.
 var machinePages = []string{
-	"docs/start/cluster.md", "docs/operate/upgrading.md", "docs/operate/security.md", "docs/operate/backup.md", "docs/operate/membership.md", "docs/operate/troubleshooting.md",
+	clusterPage, "docs/operate/upgrading.md", "docs/operate/security.md", "docs/operate/backup.md", "docs/operate/membership.md", "docs/operate/troubleshooting.md",
 }
 
-const minimalClusterPage = "docs/start/minimal-cluster.md"
+const (
+	clusterPage    = "docs/start/cluster.md"
+	minimalHeading = "Minimal cluster" // an alternative to the page's numbered steps
+)
+
+// minimalCluster returns the blocks that set up the minimal cluster on machines that know each other's names.
+func minimalCluster(t *testing.T) []block {
+	t.Helper()
+	return slices.Concat(section(t, clusterPage, "2. Copy the cluster secret"), section(t, clusterPage, minimalHeading))
+}
 
 // ownMachines are the pages whose commands for machines have a test of their own.
-var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage, minimalClusterPage}
+var ownMachines = []string{singleNodePage, proxyPage, monitoringPage, kubernetesPage, standbyPage}
 
 // founds reports whether a machine belongs to the cluster from the beginning.
 func founds(m machine) bool { return m.name < "d" }
@@ -64,7 +73,14 @@ func TestThreeMachines(t *testing.T) {
 			m.learnNames(all)
 		}
 	}
-	typePagesWithCopies(t, all, machinePages...)
+
+	var typed []block
+	for _, page := range machinePages {
+		typed = append(typed, blocks(t, page)...)
+	}
+	alternative := section(t, clusterPage, minimalHeading)
+	typed = slices.DeleteFunc(typed, func(b block) bool { return slices.Contains(alternative, b) })
+	typeWithCopies(t, all, typed)
 
 	user := all[len(all)-1]
 	user.must("</dev/tcp/a.example/443")
@@ -233,23 +249,21 @@ func raftVariable(machines int) string {
 	return fmt.Sprint("RINGBIN_RAFT_MULTIPLIER=", testenv.RaftMultiplierFor(nodes))
 }
 
-// typePagesWithCopies runs the pages' commands for machines, and carries the files of scp between them.
-func typePagesWithCopies(t *testing.T, all []machine, pages ...string) {
+// typeWithCopies runs those blocks that are for machines, and carries the files of scp between them.
+func typeWithCopies(t *testing.T, all []machine, typed []block) {
 	t.Helper()
 	var steps []step
 	on := map[step][]*shell{}
-	for _, page := range pages {
-		for _, b := range blocks(t, page) {
-			m := machineComment.FindStringSubmatch(b.text)
-			if m == nil {
-				continue
-			}
-			for _, s := range b.steps() {
-				steps = append(steps, s)
-				for _, h := range all {
-					if h.name == m[1] || m[1] == "each machine" && founds(h) {
-						on[s] = append(on[s], h.shell)
-					}
+	for _, b := range typed {
+		m := machineComment.FindStringSubmatch(b.text)
+		if m == nil {
+			continue
+		}
+		for _, s := range b.steps() {
+			steps = append(steps, s)
+			for _, h := range all {
+				if h.name == m[1] || m[1] == "each machine" && founds(h) {
+					on[s] = append(on[s], h.shell)
 				}
 			}
 		}
@@ -309,6 +323,6 @@ func TestMinimalClusterOnMachines(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
 	all := startInstalledMachines(t, hosts[:3])
-	typePagesWithCopies(t, all, minimalClusterPage)
+	typeWithCopies(t, all, minimalCluster(t))
 	all[2].eventually("[ $(ringbin cluster status | grep -c ' up ') = 3 ]")
 }

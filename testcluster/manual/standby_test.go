@@ -88,6 +88,6 @@ func TestReleasedStandbyGuideOnMachines(t *testing.T) {
 	t.Parallel()
 	all := startTwoSites(t)
 	all[0].must("systemctl start ringbin; ringbin init")
-	typePagesWithCopies(t, all, "testcluster/manual/testdata/standby-1.3.0.txt")
+	typeWithCopies(t, all, blocks(t, "testcluster/manual/testdata/standby-1.3.0.txt"))
 	all[1].eventually("ringbin cluster status | grep 'standby a reaches'")
 }
