@@ -87,11 +87,12 @@ test: ## the quick tests, with 20 instead of 100 cases for each property test
 	@echo "The quick tests passed. make changed checks a change, and .ci/run runs everything that it must pass."
 
 # The slowest packages start first, so that the others run beside them.
-PACKAGES := ./testcluster/... ./...
+# PACKAGES itself must keep its value, because make dist reads its formats there.
+CHECKED := $(or $(PACKAGES),./testcluster/... ./...)
 
 check: ## all tests, quick and long, or those of PACKAGES
 	@sh testcluster/needs.sh
-	@$(ALL_TESTS) $(ONE_LINKER) $(PACKAGES)
+	@$(ALL_TESTS) $(ONE_LINKER) $(CHECKED)
 
 changed: ## lint, and all tests of the packages that differ from the upstream branch, or from the commit BASE
 	@.ci/changed $(BASE)
