@@ -267,6 +267,30 @@ func TestPreliminaryRequests(t *testing.T) {
 	}
 }
 
+func TestRepeatedACLChecksItsCondition(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t)
+	path := "/" + m.newBucket("writer") + "/in/a"
+	stored := m.send("writer", head, path, "").Header()
+	acl := m.must("writer", get, path+"?acl", "")
+
+	for header, want := range map[string]int{
+		"If-Match: " + stored.Get("ETag"): http.StatusOK,
+		`If-Match: "other"`:               http.StatusPreconditionFailed,
+		`If-Match: ""`:                    http.StatusBadRequest,
+		IfOriginHeader + ": source":       http.StatusForbidden,
+		"X-Amz-Acl: private":              http.StatusForbidden,
+	} {
+		w := m.send("writer", put, path+"?acl", acl, header)
+		if w.Code != want {
+			t.Errorf("%s: %d %s", header, w.Code, w.Body)
+		}
+		if got := w.Header().Get(versionHeader); w.Code == http.StatusOK && got != stored.Get(versionHeader) {
+			t.Errorf("%s: version %q", header, got)
+		}
+	}
+}
+
 func TestImportedKeyPublishesOnlyWithoutTheID(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t)

@@ -174,10 +174,20 @@ func (c *call) putACL() error {
 // putObjectACL sets the ACL of an object. After a copy, s3cmd sends the document that it has read from the source. If
 // that changes nothing, the right to upload is enough.
 func (c *call) putObjectACL(public bool) error {
-	name := c.objectName()
-	isDocument := parseCannedACL(c.r.Header) == nil
-	if isDocument && objects.OnlyRepeatsACL(c.r.Context(), c.s.Objects, c.caller, name, public) {
-		return c.respondEmpty(http.StatusOK)
+	condition, err := parsePrecondition(c.r.Header)
+	if err != nil {
+		return err
+	}
+
+	if isDocument := parseCannedACL(c.r.Header) == nil; isDocument {
+		version, isRepeat, err := objects.RepeatACL(c.r.Context(), c.s.Objects, c.caller, c.objectName(), public, condition)
+		if err != nil {
+			return err
+		}
+		if isRepeat {
+			c.setVersionHeader(version)
+			return c.respondEmpty(http.StatusOK)
+		}
 	}
 
 	acl := meta.AccessPrivate

@@ -27,9 +27,27 @@ func IsUploadTarget(ctx context.Context, s *Service, c accounts.Caller, bucket s
 	return isWriter && c.Objects().Allow(meta.ActionAdd) && !lacksAllow
 }
 
-// OnlyRepeatsACL reports whether a caller that may upload an object, but not change its ACL, asks for the ACL that the
-// object has. It is false under a Deny, and for a key from MinIO, which refused such a request.
-func OnlyRepeatsACL(ctx context.Context, s *Service, c accounts.Caller, n Name, public bool) bool {
+// RepeatACL handles a request for the ACL that an object already has, from a caller that may upload the object but not
+// change its ACL. It stores nothing, and returns the object's version or the failure of the condition. For any other
+// request, `isRepeat` is false and [Service.Update] must decide.
+func RepeatACL(
+	ctx context.Context, s *Service, c accounts.Caller, n Name, public bool, cond Condition,
+) (version string, isRepeat bool, err error) {
+	if cond.Import != nil || !mayOnlyRepeatACL(ctx, s, c, n) {
+		return "", false, nil
+	}
+
+	n.For = access.GetACL
+	found, err := s.findMetadata(ctx, "objects.RepeatACL", c, n)
+	if err != nil || found.Bucket.IsPublic(found.Object) != public {
+		return "", false, nil //nolint:nilerr // Update refuses the request
+	}
+	return found.Bucket.VersionID(found.Object), true, cond.Match().Check(found.ObjectState)
+}
+
+// mayOnlyRepeatACL reports whether a caller may upload an object, but not change its ACL. It is false under a Deny, and
+// for a key from MinIO, which refused such a request.
+func mayOnlyRepeatACL(ctx context.Context, s *Service, c accounts.Caller, n Name) bool {
 	client := c.Client()
 	b, err := Locate(ctx, s, c, access.Enter, n.Bucket)
 	if err != nil || client.Imported != nil {
@@ -39,12 +57,7 @@ func OnlyRepeatsACL(ctx context.Context, s *Service, c accounts.Caller, n Name, 
 	change := client.Decide(&b, n.request(access.PutACL))
 	mayChange := change.Allowed && client.Decide(nil, n.request(access.Replace)).Allowed
 	mayUpload := client.Decide(&b, toUpload(access.PutObject, n.Bucket, n.Key)).Allowed
-	if mayChange || change.Denied || !mayUpload {
-		return false
-	}
-
-	has, err := ReadACL(ctx, s, c, n)
-	return err == nil && has.Public == public
+	return mayUpload && !mayChange && !change.Denied
 }
 
 // NotFoundIfFolder replaces the refusal to read a name by no_such_key if that is the name of the caller's topmost folder,
