@@ -10,11 +10,11 @@ type Offer struct {
 
 // OfferOf returns the price and the terms that the settings declare.
 func OfferOf(settings meta.Settings) Offer {
-	return Offer{Price: DescribePrice(settings.PriceCentsPerGiB), Terms: settings.TermsURL}
+	return Offer{Price: describePrice(settings.PriceCentsPerGiB), Terms: settings.TermsURL}
 }
 
-// DescribePrice returns a sentence about the price of uploads, or "" if billing is off.
-func DescribePrice(centsPerGiB int64) string {
+// describePrice returns a sentence about the price of uploads, or "" if billing is off.
+func describePrice(centsPerGiB int64) string {
 	if centsPerGiB == 0 {
 		return ""
 	}

@@ -13,8 +13,8 @@ import (
 //   - A charge cannot be undone, so a renewal is due by the settled date. It never pays for time that has passed.
 //   - Until a renewal has failed for lack of money, its reference is not in tableExpiry, so no sweep can remove it.
 
-// RenewalLeadMillis is how long before an upload's expiry its renewal is due.
-const RenewalLeadMillis = dayMillis
+// renewalLeadMillis is how long before an upload's expiry its renewal is due.
+const renewalLeadMillis = dayMillis
 
 const (
 	monthDays   = 30
@@ -131,7 +131,7 @@ func (t *tx) renewDue(h Header, c RenewDue) int {
 }
 
 func dueRenewalKeys(r table.Reader, settled int64, limit int) [][]byte {
-	end := renewalsPrefix(renewalScheduled).time(settled + RenewalLeadMillis + 1)
+	end := renewalsPrefix(renewalScheduled).time(settled + renewalLeadMillis + 1)
 	return table.Keys(r, renewalsPrefix(renewalScheduled), end, limit)
 }
 

@@ -264,7 +264,7 @@ func TestTermsOfRenewing(t *testing.T) {
 	var c RenewDue
 
 	x.check(func(vary func()) any {
-		x.addUpload(refRecord{Expires: atSettled + RenewalLeadMillis, Renewal: scheduledRenewal(30)})
+		x.addUpload(refRecord{Expires: atSettled + renewalLeadMillis, Renewal: scheduledRenewal(30)})
 		h = Header{}
 		c = RenewDue{EntryIDs: []string{"e"}}
 		vary()

@@ -220,7 +220,7 @@ func (p *digestPass) deliver(ctx context.Context, due *dueDigest) error {
 	}
 
 	letter := composeDigest(due.to, due.warnings, p.s.pasteBaseURL, p.s.state.Settings().Contact)
-	err = p.s.SendMail(ctx, letter)
+	err = p.s.sendMail(ctx, letter)
 	retryAfter, refused := classifyRefusal(due.to, err)
 	p.noteOutage(err != nil && !refused)
 

@@ -19,7 +19,7 @@ type digestText struct {
 	dashboard string // its URL
 }
 
-func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
+func composeDigest(to string, w *Warnings, baseURL, contact string) message {
 	host := hostOf(baseURL)
 	text := digestText{dashboard: strings.TrimRight(baseURL, "/") + "/dashboard"}
 	text.linef("In your account at %s, the following has expired or expires within %d days.", host, WarningDays)
@@ -49,7 +49,7 @@ func composeDigest(to string, w *Warnings, baseURL, contact string) Mail {
 	if contact != "" {
 		text.linef("\nContact: %s", contact)
 	}
-	return Mail{To: to, Subject: "Action needed at " + host + ": " + strings.Join(topics, ", "), Body: text.String()}
+	return message{To: to, Subject: "Action needed at " + host + ": " + strings.Join(topics, ", "), Body: text.String()}
 }
 
 func (t *digestText) linef(format string, args ...any) {

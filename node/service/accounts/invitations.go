@@ -134,7 +134,7 @@ Open this link to continue. It works once and expires in %d days:
 Do not forward the link, because it gives full access to your account.
 `, hostOf(link), invitationDays, link)
 
-	if err := s.SendMail(ctx, Mail{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
+	if err := s.sendMail(ctx, message{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
 		return &storage.Error{
 			Op: "accounts.mailInvitation", Kind: storage.KindConflict, Code: errcode.MailFailed, Err: err,
 			Text: "The account exists, but the mail server did not accept its invitation. The node's log has the cause. Try again, or create the link without mailing it",

@@ -108,12 +108,8 @@ func invalidMailboxError(op string) error {
 
 // RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
 // address, so neither its result nor its duration reveals an account. Only the link's page says what it opens.
-func (s *Service) RequestLoginLink(ctx context.Context, email string) error {
-	return s.RequestLoginLinkTo(ctx, email, "")
-}
-
-// RequestLoginLinkTo is [Service.RequestLoginLink] for a link that names the page to open after the login.
-func (s *Service) RequestLoginLinkTo(ctx context.Context, email, page string) error {
+// `page` is the page to open after the login, or "".
+func (s *Service) RequestLoginLink(ctx context.Context, email, page string) error {
 	const op = "accounts.RequestLoginLink"
 	if err := s.CheckEmailLogin(); err != nil {
 		return err
@@ -152,7 +148,7 @@ Open this link to continue. It works once and expires in 24 hours:
 Do not forward the link, because it gives full access to your account.
 If you did not request it, you can ignore this email.
 `, hostOf(prefix), link)
-	return s.mails.sendForRequest(ctx, Mail{To: email, Subject: "Your login link", Body: body})
+	return s.mails.sendForRequest(ctx, message{To: email, Subject: "Your login link", Body: body})
 }
 
 // PendingLogin returns the account that a token would open, or the refusal of [meta.RedeemLogin]. For a sign-up, the

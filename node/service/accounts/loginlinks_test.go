@@ -48,7 +48,7 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		r.s.mails.cfg.Host = in.smtp
 		r.s.siteURL = func() string { return in.site }
 
-		statetest.ExpectCode(t, name, r.s.RequestLoginLink(t.Context(), in.email), row.want)
+		statetest.ExpectCode(t, name, r.s.RequestLoginLink(t.Context(), in.email, ""), row.want)
 	}
 
 	statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: new(meta.EmailLoginOnly)}})

@@ -91,21 +91,21 @@ func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr stri
 
 func (m *mailer) isConfigured() bool { return m.cfg.Host != "" }
 
-// Mail is a message in plain text to one address.
-type Mail struct{ To, Subject, Body string }
+// message is a mail in plain text to one address.
+type message struct{ To, Subject, Body string }
 
 // CanMail reports whether this node has a mail server.
 func (s *Service) CanMail() bool { return s.mails.isConfigured() }
 
-// SendMail returns nil once the mail server has accepted the mail, which may take minutes. It aborts the mail when
+// sendMail returns nil once the mail server has accepted the mail, which may take minutes. It aborts the mail when
 // ctx ends. Its error is KindUnavailable (mail_failed), and contains neither the body nor the SMTP password.
-func (s *Service) SendMail(ctx context.Context, letter Mail) error {
+func (s *Service) sendMail(ctx context.Context, letter message) error {
 	return <-s.mails.start(ctx, letter)
 }
 
 // start sends a mail in the background until ctx ends, and returns a channel that receives the result. The caller
 // need not read it, because a failure of the mail server is also logged.
-func (m *mailer) start(ctx context.Context, letter Mail) <-chan error {
+func (m *mailer) start(ctx context.Context, letter message) <-chan error {
 	result := make(chan error, 1)
 	select {
 	case m.queue <- struct{}{}:
@@ -127,12 +127,12 @@ func (m *mailer) start(ctx context.Context, letter Mail) <-chan error {
 }
 
 func mailError(cause error) error {
-	return &storage.Error{Op: "accounts.SendMail", Kind: storage.KindUnavailable, Code: errcode.MailFailed, Err: cause}
+	return &storage.Error{Op: "accounts.sendMail", Kind: storage.KindUnavailable, Code: errcode.MailFailed, Err: cause}
 }
 
 // sendForRequest sends a mail for which a client waits. If the mail server has not decided within mailReported, it
 // returns nil, and sending continues in the background.
-func (m *mailer) sendForRequest(ctx context.Context, letter Mail) error {
+func (m *mailer) sendForRequest(ctx context.Context, letter message) error {
 	result := m.start(context.WithoutCancel(ctx), letter)
 	if len(result) > 0 { // a refusal counts even if the client's time is up
 		return <-result
@@ -157,7 +157,7 @@ Open this link to get it. The link works once and expires in 24 hours:
 
 If you did not request a key, you can ignore this email.
 `, hostOf(link), link)
-	return m.sendForRequest(ctx, Mail{To: to, Subject: "Your API key", Body: body})
+	return m.sendForRequest(ctx, message{To: to, Subject: "Your API key", Body: body})
 }
 
 // hostOf returns the host and port of a URL, or "" if it is invalid.
@@ -170,7 +170,7 @@ func hostOf(link string) string {
 }
 
 // send returns once the mail server has accepted a mail.
-func (m *mailer) send(ctx context.Context, letter Mail) error {
+func (m *mailer) send(ctx context.Context, letter message) error {
 	if !m.isConfigured() {
 		return errors.New("this node has no mail server: set smtp-host")
 	}
@@ -259,7 +259,7 @@ func (m *mailer) dialer(life context.Context) mail.DialContextFunc {
 }
 
 // newMessage returns the mail in plain text, which every mail program can show.
-func (m *mailer) newMessage(letter Mail) (*mail.Msg, error) {
+func (m *mailer) newMessage(letter message) (*mail.Msg, error) {
 	msg := mail.NewMsg()
 	if err := msg.From(m.cfg.From); err != nil {
 		return nil, err

@@ -118,7 +118,7 @@ func TestSendMail(t *testing.T) {
 		s.mails.reported = 0
 		ctx, giveUp := context.WithCancel(t.Context())
 		result := make(chan error)
-		go func() { result <- s.SendMail(ctx, Mail{To: "you@example.com", Subject: "News", Body: "Some text"}) }()
+		go func() { result <- s.sendMail(ctx, message{To: "you@example.com", Subject: "News", Body: "Some text"}) }()
 
 		if got := <-server.Mails; !strings.Contains(got, "Subject: News") || !strings.Contains(got, "Some text") {
 			t.Errorf("the mail: %s", got)

@@ -55,7 +55,7 @@ func (c Change) Subject() string {
 type Changes struct {
 	Changes     []Change `json:"changes"`
 	More        bool     `json:"more"`          // there are older ones
-	Off         string   `json:"off,omitempty"` // [CodeOffInCluster] or [CodeOffInBucket]
+	Off         string   `json:"off,omitempty"` // a code for [ExplainOff]
 	KeptSeconds int64    `json:"kept_seconds"`
 	// OlderUntil is the Until of the next page, with More. That page can repeat the beginnings of listed changes.
 	OlderUntil time.Time `json:"older_until,omitzero"`
@@ -81,11 +81,11 @@ func (s *Service) Changes(ctx context.Context, c accounts.Caller, q Selection) (
 			return Changes{}, err
 		}
 		if b.Undo.Off {
-			list.Off = CodeOffInBucket
+			list.Off = codeOffInBucket
 		}
 	}
 	if !settings.Undo {
-		list.Off = CodeOffInCluster
+		list.Off = codeOffInCluster
 	}
 
 	page, err := s.state.Applied.Changes(c.Client(), selected, changesMax)

@@ -155,7 +155,7 @@ func (r Request) check(op string) (after string, err error) {
 func (s *Service) requireOn(ctx context.Context, c accounts.Caller, q Selection) error {
 	const op = "undo.requireOn"
 	if !s.state.Settings().Undo {
-		return offError(op, CodeOffInCluster, "")
+		return offError(op, codeOffInCluster, "")
 	}
 	if q.Place != Objects {
 		return nil
@@ -163,7 +163,7 @@ func (s *Service) requireOn(ctx context.Context, c accounts.Caller, q Selection)
 
 	b, err := s.enter(ctx, c, q.Bucket)
 	if err == nil && b.Undo.Off {
-		return offError(op, CodeOffInBucket, b.Name)
+		return offError(op, codeOffInBucket, b.Name)
 	}
 	return err
 }

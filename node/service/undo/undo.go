@@ -152,13 +152,13 @@ func (s *Service) enter(ctx context.Context, c accounts.Caller, bucket string) (
 
 // Codes of the errors, and of [Changes].Off, for a place in which changes are final.
 const (
-	CodeOffInCluster = "undo_off"
-	CodeOffInBucket  = "undo_off_in_bucket"
+	codeOffInCluster = "undo_off"
+	codeOffInBucket  = "undo_off_in_bucket"
 )
 
 // ExplainOff returns the message for one of these codes.
 func ExplainOff(code, bucket string) string {
-	if code == CodeOffInBucket {
+	if code == codeOffInBucket {
 		return fmt.Sprintf("Undo is off for the bucket %s. Its owner can turn it on in the bucket's settings, for later changes", bucket)
 	}
 	return `Undo is off on this server. The operator can turn it on for later changes with "ringbin settings set undo=true"`
