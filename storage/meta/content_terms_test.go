@@ -556,3 +556,16 @@ func TestTermsOfForgettingANote(t *testing.T) {
 		{"the setting was raised", func() { x.cache.settings.PasteWizard.ExpiredKeepDays++ }, false},
 	})
 }
+
+func TestIsKeptByRenewal(t *testing.T) {
+	t.Parallel()
+	for ref, want := range map[Reference]bool{
+		{RenewDays: 30}:                      true,
+		{RenewDays: 0}:                       false,
+		{RenewDays: 30, RenewalUnpaid: true}: false,
+	} {
+		if ref.IsKeptByRenewal() != want {
+			t.Errorf("%+v: want %t", ref, want)
+		}
+	}
+}

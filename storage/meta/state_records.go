@@ -121,6 +121,9 @@ type Reference struct {
 	Expired bool
 }
 
+// IsKeptByRenewal reports whether the upload outlasts its expiry without an extension.
+func (r Reference) IsKeptByRenewal() bool { return r.RenewDays > 0 && !r.RenewalUnpaid }
+
 // HistoryEntry is a ledger entry in the form that the account's owner sees.
 type HistoryEntry struct {
 	ID                string

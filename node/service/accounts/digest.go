@@ -191,8 +191,7 @@ func (d *DigestSender) findDue(ctx context.Context, a meta.Account) (*dueDigest,
 // markExpired marks the uploads that are no longer served at a date, which is ahead of the settled date after an outage.
 func markExpired(uploads []meta.Reference, date int64) {
 	for i, upload := range uploads {
-		awaitsRenewal := upload.RenewDays > 0 && !upload.RenewalUnpaid
-		if upload.Expires <= date && !awaitsRenewal {
+		if upload.Expires <= date && !upload.IsKeptByRenewal() {
 			uploads[i].Expired = true
 		}
 	}

@@ -76,8 +76,7 @@ func (t *digestText) listUploads(uploads Expiring[meta.Reference]) {
 		if upload.Filename != "" {
 			name = quoteName(upload.Filename)
 		}
-		isKept := upload.RenewDays > 0 && !upload.RenewalUnpaid
-		if upload.Expired && isKept {
+		if upload.Expired && upload.IsKeptByRenewal() {
 			name += " (expired)"
 		} else if upload.Expired {
 			name += " (expired; it will soon be erased)"

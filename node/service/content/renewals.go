@@ -76,7 +76,7 @@ func (r Retention) RetryRenewal(ctx context.Context, account string, cid storage
 // they would be erased when their drive returns.
 func (r Retention) checkNotLost(ctx context.Context, cmd meta.Extend, idem *meta.Idempotency) error {
 	ref, _, err := r.s.state.Applied.ExtendableUpload(cmd.Account, cmd.CID, r.s.state.Now())
-	if err != nil || !isKeptByRenewal(ref) {
+	if err != nil || !ref.IsKeptByRenewal() {
 		return err
 	}
 	if replayed, err := r.s.hasIdempotentResult(idem); err != nil || replayed {
@@ -89,9 +89,6 @@ func (r Retention) checkNotLost(ctx context.Context, cmd meta.Extend, idem *meta
 	}
 	return lostContentError()
 }
-
-// isKeptByRenewal reports whether an upload outlasts its expiry without an extension.
-func isKeptByRenewal(ref meta.Reference) bool { return ref.RenewDays > 0 && !ref.RenewalUnpaid }
 
 // lostContentError has a reason, which tells clients that a retry will not help.
 func lostContentError() error {

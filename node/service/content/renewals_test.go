@@ -67,16 +67,3 @@ func TestRenewalChargesOnlyWhatItHasChecked(t *testing.T) {
 		}
 	}
 }
-
-func TestIsKeptByRenewal(t *testing.T) {
-	t.Parallel()
-	for ref, want := range map[meta.Reference]bool{
-		{RenewDays: 30}:                      true,
-		{RenewDays: 0}:                       false,
-		{RenewDays: 30, RenewalUnpaid: true}: false,
-	} {
-		if isKeptByRenewal(ref) != want {
-			t.Errorf("%+v: want %t", ref, want)
-		}
-	}
-}
