@@ -1,33 +1,30 @@
 package admin
 
 import (
-	"maps"
 	"net/http"
-	"slices"
-	"strings"
 
+	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/storage"
 )
 
 // readStrictObject reads a JSON body that has only the known fields, and no null. Ignoring either would apply a
 // default that the sender did not mean, such as the whole of a deposit.
 func readStrictObject(r *http.Request, known ...string) (*web.Object, error) {
+	const op = "admin.readStrictObject"
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return nil, err
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(in.Members())) {
-		fault := web.Fault{Field: name}
-		switch {
-		case !slices.Contains(known, name):
-			fault.Want = "must be omitted: this request takes only " + strings.Join(known, ", ")
-		case !in.Has(name):
-			fault.Want = "must not be null"
-		default:
-			continue
+	if err := rest.OnlyMembers(op, in, known...); err != nil {
+		return nil, err
+	}
+
+	for _, name := range known {
+		if _, isSent := in.Members()[name]; isSent && !in.Has(name) {
+			return nil, storage.Invalid(op, web.CodeInvalidParameter, name, "must not be null")
 		}
-		return nil, web.InvalidFieldsError("admin.readStrictObject", web.CodeInvalidParameter, fault)
 	}
 	return in, nil
 }

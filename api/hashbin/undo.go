@@ -123,21 +123,8 @@ func (d *dialect) forgetChanges(w http.ResponseWriter, r *http.Request, _ httpro
 }
 
 func (d *dialect) setBucketUndo(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	const op = "hashbin.setBucketUndo"
-	in, err := web.ReadJSONObject(r)
-	if err != nil {
-		return err
-	}
-	enabled := in.BoolMember("enabled")
-	if err := rest.OnlyMembers(op, in, "enabled"); err != nil {
-		return err
-	}
-	if enabled == nil {
-		return storage.Invalid(op, web.CodeInvalidParameter, "enabled", "required: true or false")
-	}
-
-	if err := d.s.Undo.SetForBucket(r.Context(), c, p.ByName("name"), *enabled); err != nil {
-		return rest.ExplainBucketError(p.ByName("name"), err)
-	}
-	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"enabled": *enabled})
+	bucket := p.ByName("name")
+	return rest.SwitchBucketSetting(w, r, bucket, func(enabled bool) error {
+		return d.s.Undo.SetForBucket(r.Context(), c, bucket, enabled)
+	})
 }

@@ -118,7 +118,14 @@ func SetBucketQuota(s *node.Service, w http.ResponseWriter, r *http.Request, c a
 
 // SetBucketVersioning enables or suspends a bucket's versioning as the request's body says, and responds with the new state.
 func SetBucketVersioning(s *node.Service, w http.ResponseWriter, r *http.Request, c accounts.Caller, name string) error {
-	const op, field = "rest.SetBucketVersioning", "enabled"
+	return SwitchBucketSetting(w, r, name, func(enabled bool) error {
+		return s.Objects.SetVersioning(r.Context(), c, name, enabled)
+	})
+}
+
+// SwitchBucketSetting calls `set` with the member "enabled" of the request's body, and responds with the new state.
+func SwitchBucketSetting(w http.ResponseWriter, r *http.Request, bucket string, set func(enabled bool) error) error {
+	const op, field = "rest.SwitchBucketSetting", "enabled"
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
@@ -131,8 +138,8 @@ func SetBucketVersioning(s *node.Service, w http.ResponseWriter, r *http.Request
 		return storage.Invalid(op, web.CodeInvalidParameter, field, "required: true or false")
 	}
 
-	if err := s.Objects.SetVersioning(r.Context(), c, name, *enabled); err != nil {
-		return ExplainBucketError(name, err)
+	if err := set(*enabled); err != nil {
+		return ExplainBucketError(bucket, err)
 	}
 	return RespondJSON(w, http.StatusOK, map[string]bool{field: *enabled})
 }
