@@ -141,10 +141,7 @@ func (s *Store) OpenRemnant(ctx context.Context, cid storage.CID, offset, length
 	if err == nil || storage.KindOf(err) == storage.KindRange || !s.lay.mayBeOnDrive(cid) {
 		return r, err
 	}
-	places := []*drive.Drive{nil}
-	if s.lay.mayBeOnDrive(cid) {
-		places = slices.Concat(places, s.drives.activeDrivesMatching(anySlot), s.drives.spareDrives())
-	}
+	places := slices.Concat([]*drive.Drive{nil}, s.drives.activeDrivesMatching(anySlot), s.drives.spareDrives())
 	for _, d := range places {
 		if r, err := s.openSuspect(ctx, d, cid, offset, length); err == nil {
 			return r, nil
