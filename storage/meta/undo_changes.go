@@ -22,7 +22,6 @@ type Change struct {
 
 // ChangePage is the newest part of a list of changes.
 type ChangePage struct {
-	Found   bool // false: there is no such bucket
 	Changes []Change
 	More    bool // there are older changes
 	// OlderUntil is the end of the newest change that is left out.
@@ -36,7 +35,6 @@ func (f *FSM) Changes(c Client, q Selection, limit int) (page ChangePage, err er
 	settings, now := f.Settings(), f.Now()
 	err = f.viewSnapshot("Changes", func(r table.Reader) {
 		s, found := newSelector(r, c, q)
-		page.Found = found
 		if !found || !settings.Undo {
 			return
 		}

@@ -28,8 +28,6 @@ const (
 type Restoration struct {
 	Record   RecordID
 	Name     string
-	Title    string // what the owner called a paste or a bin; may be empty
-	Time     int64  // of the displacement
 	Size     int64
 	Prospect Prospect
 
@@ -47,7 +45,6 @@ type Restoration struct {
 
 // RestorationPage is a page of restorations, sorted by name.
 type RestorationPage struct {
-	Found        bool // false: there is no such bucket
 	Restorations []Restoration
 	More         bool
 }
@@ -61,7 +58,6 @@ func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now i
 	isOn, grace := f.Settings().Undo, f.Settings().deletionGraceMillis()
 	err = f.viewSnapshot("Restorations", func(r table.Reader) {
 		s, found := newSelector(r, c, q)
-		page.Found = found
 		if !found || !isOn || q.Kind == 0 {
 			return
 		}
@@ -149,7 +145,7 @@ func (s *selector) plan(h history, now int64) Restoration {
 		h.first = h.last
 	}
 	record := s.read(h.first)
-	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name, Title: record.title(), Time: h.first.time}
+	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name}
 
 	switch {
 	case record.Object != nil:
