@@ -156,6 +156,5 @@ func withDependents(actions []string) []string {
 	for _, action := range actions {
 		all = append(all, dependents[action]...)
 	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	return sortedSet(all)
 }

@@ -191,7 +191,7 @@ func (k *Key) finish(t, other *translation, o Options) json.RawMessage {
 	}
 	text, err := t.finish(o.KnowsID)
 	for _, l := range t.losses {
-		l.Actions = slices.DeleteFunc(slices.Clone(l.Actions), func(action string) bool { return !t.allowed[action] || !other.allowed[action] })
+		l.Actions = slices.DeleteFunc(slices.Clone(l.Actions), func(action string) bool { return !t.permits(action) || !other.permits(action) })
 		isKnown := slices.ContainsFunc(k.Losses, func(has Loss) bool { return has.Reason == l.Reason && slices.Equal(has.Actions, l.Actions) })
 		if len(l.Actions) > 0 && !isKnown {
 			k.Losses = append(k.Losses, l)

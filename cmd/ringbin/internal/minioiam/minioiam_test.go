@@ -100,6 +100,35 @@ func keysOf(t *testing.T, files fstest.MapFS, o Options) []Key {
 	return e.Keys(o)
 }
 
+func TestDeniedActionIsNoLoss(t *testing.T) {
+	t.Parallel()
+	const allowData = `{"Effect":"Allow","Action":"s3:*","Resource":["/data","/data/*"]},`
+	const keepObjects = `{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/*"}`
+	for _, c := range []struct {
+		denies, action string
+		isLost         bool
+	}{
+		{keepObjects, deleteObject, false},
+		{keepObjects, putObject, true},
+		{keepObjects, putPolicy, true},
+		{keepObjects + `,{"Effect":"Deny","Action":"s3:PutBucket*","Resource":"/data"}`, putPolicy, false},
+		{keepObjects + `,{"Effect":"Deny","Action":"s3:PutBucket*","Resource":"/logs"}`, putPolicy, true},
+		{`{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/data/*"}`, deleteObject, false},
+		{`{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/data/old/*"}`, deleteObject, true},
+		{`{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/data/?"}`, deleteObject, true},
+		{`{"Effect":"Deny","Action":"s3:DeleteObject","NotResource":"/data/tmp/*"}`, deleteObject, true},
+		{`{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/*","Condition":{"Bool":{"aws:SecureTransport":"false"}}}`, deleteObject, true},
+		{`{"Effect":"Deny","Action":"s3:ListBucketVersions","Resource":"/*"}`, listVersions, true},
+	} {
+		for _, k := range keysOf(t, exportWith(allowData+c.denies), Options{KnowsID: true}) {
+			isReported := slices.ContainsFunc(k.Losses, func(l Loss) bool { return slices.Contains(l.Actions, c.action) })
+			if isReported != c.isLost {
+				t.Errorf("with %s, %s has the losses %v, want %s among them: %t", c.denies, k.AccessKey, k.Losses, c.action, c.isLost)
+			}
+		}
+	}
+}
+
 func TestPoliciesWithManyBucketsFit(t *testing.T) {
 	t.Parallel()
 	var resources []string

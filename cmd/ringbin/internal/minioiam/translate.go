@@ -19,7 +19,7 @@ type translation struct {
 	losses []Loss
 
 	allowed, denied map[string]bool // MinIO's actions to which any statement may apply
-	allows          []statement     // as at the source
+	allows, denies  []statement     // as at the source
 	deniesTemporary bool
 }
 
@@ -44,6 +44,7 @@ func (t *translation) add(from string, d document) {
 			t.allows = append(t.allows, s)
 		} else {
 			s.Effect, seen, t.deniesTemporary = deny, t.denied, t.deniesTemporary || s.names("sts:AssumeRole")
+			t.denies = append(t.denies, s)
 		}
 		for _, action := range slices.Concat(slices.Concat(common[:]...), lacking, []string{getAttributes, oldAttributes, deleteVersion}) {
 			if s.mayApplyTo(action) {
