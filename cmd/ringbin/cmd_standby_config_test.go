@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -53,6 +54,42 @@ func TestConfigCheckOfStandbys(t *testing.T) { //nolint:paralleltest // a node's
 	}
 }
 
+func configOfPromotion(t *testing.T, path string) configCheck {
+	t.Helper()
+	cmd, err := parseLine("standby promote --config " + path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.SetContext(t.Context())
+	if err := mergeOptions(cmd); err != nil {
+		t.Fatal(err)
+	}
+	return servingConfig(cmd)
+}
+
+func TestPromotionReadsPipeOnce(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	read, write, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = read.Close() }()
+	_, err = fmt.Fprintf(write, "data-dir=%q\nother-site=['https://a.example']\n", dir)
+	if err := errors.Join(err, write.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	config := configOfPromotion(t, fmt.Sprintf("/dev/fd/%d", read.Fd()))
+	if config.file["other-site"] == nil {
+		t.Error("the promotion does not see other-site, so it would not be cautious")
+	}
+	warnings, err := checkServingConfig(config, standby.PromoteOptions{Options: standby.Options{DataDir: dir}, DryRun: true})
+	if err != nil || !strings.Contains(fmt.Sprint(warnings), "was not checked") {
+		t.Errorf("%q, %v", warnings, err)
+	}
+}
+
 func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest // as above
 	const noCertificate = "tls-cert='DIR/cert.pem'; tls-key='DIR/key.pem'"
 	occupant := httptest.NewServer(nil)
@@ -70,15 +107,8 @@ func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest /
 		{fmt.Sprintf("s3=%q", occupant.Listener.Addr()), "s3: the node could not start", standby.PromoteOptions{}, false},
 	} {
 		path := writeSiteConfig(t, "ringbin.toml", "http='127.0.0.1:0'; rpc='127.0.0.1:0'; gossip='127.0.0.1:0'; "+c.options)
-		cmd := standbyPromoteCommand()
-		cmd.Flags().String("config", path, "")
-		cmd.SetContext(t.Context())
 		c.o.DataDir = filepath.Dir(path)
-		config, err := readServingConfig(cmd)
-		if err != nil {
-			t.Fatal(err)
-		}
-		warnings, err := checkServingConfig(config, c.o)
+		warnings, err := checkServingConfig(configOfPromotion(t, path), c.o)
 		if (err != nil) != c.refused || !strings.Contains(fmt.Sprint(warnings, err), c.text) {
 			t.Errorf("%s: %q, %v", c.options, warnings, err)
 		}

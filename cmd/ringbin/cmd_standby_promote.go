@@ -44,10 +44,7 @@ a planned promotion. Otherwise it is a warning.`,
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
-		config, err := readServingConfig(cmd)
-		if err != nil {
-			return err
-		}
+		config := servingConfig(cmd)
 		// Scripts that are older than this option may rely on a promotion that only warns.
 		hasOtherSite := config.file["other-site"] != nil
 		o.Cautious = hasOtherSite

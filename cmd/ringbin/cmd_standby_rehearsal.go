@@ -16,22 +16,17 @@ import (
 	"ringbin/node/standby"
 )
 
-// readServingConfig reads the file that a promotion was given, if any.
-func readServingConfig(cmd *cobra.Command) (check configCheck, err error) {
-	check = configCheck{cmd: cmd, path: cmd.Flag("config").Value.String(), forPromotion: true}
-	if check.path == "" {
-		check.path = os.Getenv(envName("config"))
-	}
-	if check.path != "" {
-		check.file, err = readConfigFile(check.path)
-	}
-	return check, err
+// servingConfig returns the check of the file that a promotion was given, if any.
+func servingConfig(cmd *cobra.Command) configCheck {
+	given, _ := givenConfig(cmd)
+	return configCheck{cmd: cmd, path: given.path, file: given.options, forPromotion: true}
 }
 
 // checkServingConfig checks the configuration with which the promoted node will start. A fault that would prevent that
 // start fails a dry run and a cautious planned promotion, because the primary cannot resume afterwards.
 func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings []string, err error) {
-	if !isSameDirectory(check.dataDir(), o.DataDir) || check.isOfStandby() {
+	willServe := isSameDirectory(check.dataDir(), o.DataDir) && !check.isOfStandby()
+	if !willServe || !isRegularFile(check.path) { // the check reads the file again
 		if o.DryRun {
 			warnings = append(warnings, "the node's configuration was not checked: give the file that will serve this data directory as --config")
 		}
@@ -54,6 +49,11 @@ func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings [
 		return nil
 	})
 	return warnings, nil
+}
+
+func isRegularFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }
 
 func isSameDirectory(a, b string) bool {

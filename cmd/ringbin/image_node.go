@@ -107,7 +107,7 @@ func (n *containerNode) mergeOptions(environment []string) (err error) {
 	var file map[string]any
 	inEnvironment, _ := lookup(envName("config"))
 	if path := n.absolute(cmp.Or(n.option("config"), inEnvironment)); path != "" {
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		if !isRegularFile(path) {
 			return fmt.Errorf("%s cannot be read again", path)
 		}
 		if file, err = readConfigFile(path); err != nil {

@@ -31,9 +31,15 @@ func packagedConfigFor(cmd *cobra.Command) string {
 	return cmp.Or(path, packagedConfig)
 }
 
+// givenConfig returns the file of --config, as [mergeOptions] has read it.
+func givenConfig(cmd *cobra.Command) (given nodeConfig, ok bool) {
+	given, ok = cmd.Context().Value(givenConfigKey{}).(nodeConfig)
+	return given, ok
+}
+
 // readNodeConfig returns a configuration without options if this machine has no node.
 func readNodeConfig(cmd *cobra.Command) (nodeConfig, error) {
-	if given, ok := cmd.Context().Value(givenConfigKey{}).(nodeConfig); ok {
+	if given, ok := givenConfig(cmd); ok {
 		return given, nil
 	}
 	path := packagedConfigFor(cmd)
