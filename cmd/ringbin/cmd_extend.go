@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"ringbin/api/web/fields"
@@ -169,10 +170,7 @@ func (p *extensionPlan) printPrice(w io.Writer) {
 
 func (p *extensionPlan) printOutcome(w io.Writer) {
 	done := p.count(func(u *plannedUpload) bool { return u.Outcome == outcomeDone })
-	uploads := fmt.Sprintf("%d uploads", len(p.Uploads))
-	if len(p.Uploads) == 1 {
-		uploads = "1 upload"
-	}
+	uploads := english.Plural(len(p.Uploads), "upload", "")
 	if done < len(p.Uploads) {
 		uploads = fmt.Sprintf("%d of %s", done, uploads)
 	}

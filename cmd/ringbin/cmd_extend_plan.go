@@ -105,8 +105,7 @@ func (o *extendOptions) findOwnUploads(c *client.Client, arg string) ([]metadata
 	if err := t.checkLinkNamesContent(o.cmd.Context()); err != nil {
 		return nil, err
 	}
-	var own metadata
-	err = c.Call(o.cmd.Context(), http.MethodGet, "/api/content/"+t.cid.String()+"/renewal", nil, &own)
+	own, err := fetchOwnUpload(o.cmd.Context(), c, t.cid.String())
 	if hasStatus(err, http.StatusNotFound) {
 		return nil, exitcode.Attach(exitcode.NotFound,
 			fmt.Errorf(`your account has no upload %s that can be extended: "ringbin ls --by-expiry" lists those that can`, t.cid))

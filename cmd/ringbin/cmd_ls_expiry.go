@@ -77,10 +77,15 @@ func explainNoExpiryList(err error, feature, alternative string) error {
 		fmt.Errorf("%s needs version 1.4.0, but %s runs an older one: ask the operator to upgrade it, or %s", feature, e.Node, alternative))
 }
 
+// fetchOwnUpload returns the account's upload of a CID, also if it has just expired.
+func fetchOwnUpload(ctx context.Context, c *client.Client, cid string) (own metadata, err error) {
+	err = c.Call(ctx, http.MethodGet, "/api/content/"+cid+"/renewal", nil, &own)
+	return own, err
+}
+
 // fetchRenewalDays returns the period of an upload's renewal, or 0 if the node knows of no such upload or renewal.
 func fetchRenewalDays(ctx context.Context, c *client.Client, cid string) (int, error) {
-	var own metadata
-	err := c.Call(ctx, http.MethodGet, "/api/content/"+cid+"/renewal", nil, &own)
+	own, err := fetchOwnUpload(ctx, c, cid)
 	if hasStatus(err, http.StatusNotFound) {
 		return 0, nil
 	}

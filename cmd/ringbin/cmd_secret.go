@@ -45,14 +45,9 @@ encrypted objects.` + aboutFileOwner,
 	return cmd
 }
 
-// writeSecretFile writes a secret to a file that only this user can read. With force it
-// replaces an existing file, which stays as it is until the new one is complete.
-func writeSecretFile(path, secret string, force bool) error {
-	return writeSecretFileFor(datadir.Owner{}, path, secret, force)
-}
-
-// writeSecretFileFor is writeSecretFile, but gives the file to an owner other than root.
-func writeSecretFileFor(owner datadir.Owner, path, secret string, force bool) (err error) {
+// writeSecretFile writes a secret to a file that only its owner can read. The zero owner stands for this user. With force
+// it replaces an existing file, which stays as it is until the new one is complete.
+func writeSecretFile(owner datadir.Owner, path, secret string, force bool) (err error) {
 	name := path
 	if force {
 		if path, err = resolveSymlinkTarget(path); err != nil {

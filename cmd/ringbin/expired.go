@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/node/health"
 )
 
 // explainExpiredName replaces the error for a name that was not found, if its files can still be extended.
@@ -26,23 +26,17 @@ func (t operand) explainExpiredCID(ctx context.Context, failure error) error {
 	if !hasStatus(failure, http.StatusNotFound) || !t.named || t.client.Key == "" {
 		return failure
 	}
-	var own metadata
-	err := t.client.Call(ctx, http.MethodGet, "/api/content/"+t.cid.String()+"/renewal", nil, &own)
+	own, err := fetchOwnUpload(ctx, t.client, t.cid.String())
 	if err != nil || !own.isExpired() {
 		return failure
 	}
 	return fmt.Errorf("%w. Your upload has expired. To bring it back, run: ringbin extend %s", failure, t.cid)
 }
 
-var plainShellPath = regexp.MustCompile(`^[\w./-]+$`)
-
 // quotePathForShell returns a path as an operand of a suggested command.
 func quotePathForShell(name string) string {
 	if strings.HasPrefix(name, "-") {
 		name = "./" + name
 	}
-	if plainShellPath.MatchString(name) {
-		return name
-	}
-	return "'" + strings.ReplaceAll(sanitizeForTerminal(name), "'", `'\''`) + "'"
+	return health.ShellQuote(sanitizeForTerminal(name))
 }

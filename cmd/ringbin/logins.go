@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/BurntSushi/toml"
+
+	"ringbin/node/datadir"
 )
 
 // storedLogin holds the options that "ringbin login" saved for one cluster, keyed by option name.
@@ -98,7 +100,7 @@ func (all logins) write(path string) error {
 	if err := toml.NewEncoder(&b).Encode(file); err != nil {
 		return err
 	}
-	return writeSecretFile(path, strings.TrimRight(b.String(), "\n"), true)
+	return writeSecretFile(datadir.Owner{}, path, strings.TrimRight(b.String(), "\n"), true)
 }
 
 // findByURL returns the most recent login that has one of the given URLs, or nil, and all the other logins.

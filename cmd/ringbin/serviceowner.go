@@ -107,10 +107,10 @@ func secretOwner(cmd *cobra.Command, path string) datadir.Owner {
 // writeServiceSecret is writeSecretFile for a file that a service may have to read.
 func writeServiceSecret(cmd *cobra.Command, path, secret string, force bool) error {
 	if os.Geteuid() != 0 {
-		return writeSecretFile(path, secret, force)
+		return writeSecretFile(datadir.Owner{}, path, secret, force)
 	}
 	if err := datadir.CheckLink(path); err != nil {
 		return err
 	}
-	return writeSecretFileFor(secretOwner(cmd, path), path, secret, force)
+	return writeSecretFile(secretOwner(cmd, path), path, secret, force)
 }
