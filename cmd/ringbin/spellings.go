@@ -96,7 +96,7 @@ var spellings = map[string]spelling{
 	"bucket transfer":   {operands: []string{"bucket", "account"}},
 	"bucket versioning": {operands: bucketOperand},
 
-	"cluster abort-leave": {operands: nodeOperand, names: []string{"abort-drain"}},
+	"cluster abort-leave": {operands: nodeOperand},
 	"cluster abort-move":  {flags: []flagAlias{cancelAsUndo}, names: []string{"pause-move"}},
 	"cluster handover":    {flags: []flagAlias{{name: "undo", target: "cancel"}}},
 	"cluster leave":       {operands: nodeOperand, flags: []flagAlias{cancelAsUndo}, names: []string{"drain"}},
