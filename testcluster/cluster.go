@@ -90,7 +90,6 @@ type member struct {
 	id     storage.NodeID // set when the node is first opened
 	gone   bool           // removed from the cluster, or not in it yet; Restart skips it
 	disk   *simdisk.Disk  // nil: the machine's own disk
-	delays syncDelays     // of disk, in a simulation
 	mounts *simdisk.Mounts
 	second *SecondProcess // nil unless one is running on the node's machine
 
@@ -239,8 +238,8 @@ func (c *Cluster) prepareMachine(i int) node.Config {
 	cfg := c.nodes[i].cfg
 	if disk := c.nodes[i].disk; disk != nil {
 		cfg.FS = disk.FS()
-		if c.Sim() != nil {
-			cfg.FS = c.nodes[i].delays.wrap(cfg.FS)
+		if sim := c.Sim(); sim != nil {
+			cfg.FS = sim.machine(i).wrap(cfg.FS)
 		}
 	}
 	cfg.FS = c.fsWithDrives(i, cfg.FS)
@@ -336,7 +335,6 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 	}
 	if sim := c.Sim(); sim != nil {
 		sim.machine(i).stall.Store(false) // a node cannot close during a sync
-		c.nodes[i].delays.stall.Store(false)
 	}
 	defer c.nodes[i].mounts.EndProcess()
 	if c.Sim() != nil && ctx.Err() == nil && !gone {

@@ -211,8 +211,8 @@ func (f *faultSite) restart() { f.c.Restart(f.i) }
 // slowDisk delays syncs. A [Trouble] also delays those during which Pebble holds a mutex, which would stop virtual
 // time, so a simulation uses syncDelays.
 func (f *faultSite) slowDisk(mean time.Duration) {
-	if f.c.Sim() != nil {
-		f.c.nodes[f.i].delays.slow.Store(int64(2 * mean))
+	if sim := f.c.Sim(); sim != nil {
+		sim.machine(f.i).slow.Store(int64(2 * mean))
 		return
 	}
 	f.c.Disk(f.i).Set(Trouble{Sync: mean})
@@ -220,8 +220,8 @@ func (f *faultSite) slowDisk(mean time.Duration) {
 
 // stallDisk blocks writes, or in a simulation the syncs that slowDisk delays.
 func (f *faultSite) stallDisk() {
-	if f.c.Sim() != nil {
-		f.c.nodes[f.i].delays.stall.Store(true)
+	if sim := f.c.Sim(); sim != nil {
+		sim.machine(f.i).stall.Store(true)
 		return
 	}
 	f.c.Disk(f.i).Set(Trouble{Stalled: true})
@@ -229,8 +229,10 @@ func (f *faultSite) stallDisk() {
 
 func (f *faultSite) healDisk() {
 	f.c.Disk(f.i).Set(Trouble{})
-	f.c.nodes[f.i].delays.slow.Store(0)
-	f.c.nodes[f.i].delays.stall.Store(false)
+	if sim := f.c.Sim(); sim != nil {
+		sim.machine(f.i).slow.Store(0)
+		sim.machine(f.i).stall.Store(false)
+	}
 }
 
 func (f *faultSite) skewClock(ahead time.Duration) (mend func()) {

@@ -47,7 +47,7 @@ func TestSimHasEveryFault(t *testing.T) {
 	}
 }
 
-// TestSimDiskFaultsDelayWrites checks that both faults take effect, and that virtual time passes during them.
+// TestSimDiskFaultsDelayWrites checks that the faults take effect with Options.Disks, and that virtual time passes during them.
 func TestSimDiskFaultsDelayWrites(t *testing.T) {
 	testenv.Long(t)
 	const lasts = 3 * time.Second
@@ -69,6 +69,11 @@ func TestSimDiskFaultsDelayWrites(t *testing.T) {
 				t.Errorf("writes took %v with a %s, and %v without", took, name, healthy)
 			}
 			time.Sleep(lasts)
+		}
+
+		time.AfterFunc(lasts, c.Sim().StallDisks(0))
+		if took := timeWrites(); took < lasts {
+			t.Errorf("writes took %v during StallDisks, which has lasted %v", took, lasts)
 		}
 	})
 }
