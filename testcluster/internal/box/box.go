@@ -200,9 +200,6 @@ func (b *Box) Close() error {
 	return nil
 }
 
-// PID returns the host's number for the first process of the box.
-func (b *Box) PID() int { return b.pid }
-
 // Command returns a command that runs in the box, as root and in "/". It inherits no environment variables, but
 // arguments of the form NAME=VALUE before the program set some.
 func (b *Box) Command(args ...string) *exec.Cmd {
