@@ -15,7 +15,9 @@ import (
 // This file deals with nodes of earlier releases. They refuse a route that they lack, but ignore an unknown field.
 
 // levelReleases names the first release that supports each cluster level.
-var levelReleases = map[meta.Level]string{meta.Level3: "1.0.0", meta.Level4: "1.1.0", meta.Level5: "1.2.0", meta.Level6: "1.3.0"}
+var levelReleases = map[meta.Level]string{
+	meta.Level3: "1.0.0", meta.Level4: "1.1.0", meta.Level5: "1.2.0", meta.Level6: "1.3.0", meta.Level7: "1.4.0",
+}
 
 // requireLevel returns an error unless every member supports the level, and therefore the named options. It asks about
 // all members because a retry or a load balancer can send the change itself to any of them. c needs the admin token.
