@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -191,7 +190,7 @@ func (p *pastState) openLater(ctx context.Context, base Listed) (*replay, error)
 	if err != nil {
 		return nil, err
 	}
-	fsm, err := stores.OpenMeta(tg.work, tg.logger)
+	fsm, err := tg.openWorkDatabase(tg.work)
 	if err != nil {
 		return nil, err
 	}

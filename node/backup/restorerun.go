@@ -95,6 +95,11 @@ func (r *restore) explainFailure(err error) error {
 }
 
 func (r *restore) fill(ctx context.Context) error {
+	if r.dir.IsResumed() { // first, because the temporary files of a run that has exited may fill the volume
+		if err := r.dir.Empty(datadir.RestoreWork); err != nil {
+			return err
+		}
+	}
 	at, err := r.writeMarker()
 	if err != nil {
 		return err
@@ -107,6 +112,7 @@ func (r *restore) fill(ctx context.Context) error {
 	}
 
 	r.work = r.dir.Path(datadir.RestoreWork)
+	r.workFS = r.watchFull(r.fs)
 	if err := r.fs.MkdirAll(r.work, 0o700); err != nil {
 		return err
 	}

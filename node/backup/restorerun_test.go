@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -265,6 +267,48 @@ func TestRestoreChecksSpaceBeforeCopying(t *testing.T) {
 			if !fits {
 				compressed := &restore{target: tg, o: r.o, fs: attempt.fs, meter: restoreMeter{o: &r.o}, mayCompress: true}
 				r.must(compressed.run(r.t.Context()))
+			}
+		})
+	}
+}
+
+// fullForFlushes has no room for the tables that the databases in one folder flush, until it is enlarged.
+type fullForFlushes struct {
+	vfs.FS
+
+	folder   string
+	enlarged atomic.Bool
+}
+
+func (v *fullForFlushes) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == "pebble-memtable-flush" && strings.HasPrefix(name, v.folder) && !v.enlarged.Load() {
+		return nil, syscall.ENOSPC
+	}
+	return v.FS.Create(name, category)
+}
+
+func TestRestoreReportsDatabaseThatWaitsForSpace(t *testing.T) {
+	t.Parallel()
+	for _, folder := range []string{datadir.RestoreWork, datadir.Blobs} {
+		withRestoreRig(t, func(r *restoreRig) {
+			for i := range 8 { // more than a memtable
+				r.put(fmt.Sprint(i), strings.Repeat(fmt.Sprint(i), 5000))
+			}
+			r.backUp()
+			tg, err := openTarget(r.o.Dir, Access{}, nil)
+			r.must(err)
+
+			volume := &fullForFlushes{FS: smallVolume{vfs.Default, 64 << 20}, folder: filepath.Join(r.o.DataDir, folder)}
+			r.o.OnFatal = func(err error) {
+				if storage.KindOf(err) != storage.KindFull || !strings.Contains(ErrorMessage(err), r.o.DataDir) {
+					r.t.Errorf("%s: got %v", folder, err)
+				}
+				volume.enlarged.Store(true)
+			}
+			attempt := &restore{target: tg, o: r.o, fs: volume, meter: restoreMeter{o: &r.o}}
+			r.must(attempt.run(r.t.Context()))
+			if !volume.enlarged.Load() {
+				r.t.Errorf("%s: the full volume was not reported", folder)
 			}
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
 	"ringbin/node/internal/disk"
@@ -30,6 +31,19 @@ const (
 	logMemTables     = 6
 	ballastMemTables = 4
 )
+
+// watchFull returns a file system for databases that reports a full volume to [RestoreOptions].OnFatal.
+func (r *restore) watchFull(fs vfs.FS) vfs.FS {
+	if r.o.OnFatal == nil {
+		return fs
+	}
+	full := &storage.Error{
+		Op: "backup.Restore", Kind: storage.KindFull,
+		Text: "there is no space left in " + r.o.DataDir + ": free some space on its volume or enlarge it, " +
+			"and run the same command again, which continues the restore",
+	}
+	return disk.WatchFull(fs, func() { r.o.OnFatal(full) })
+}
 
 func (r *restore) memTableBytes() int64 {
 	usage, _ := r.fs.GetDiskUsage(r.o.DataDir) // not every file system reports it

@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/node/datadir"
 	"ringbin/node/internal/stores"
 	"ringbin/node/pathcheck"
@@ -122,6 +124,7 @@ type target struct {
 	key     *backupKey // nil: the backup is not encrypted
 	logger  *slog.Logger
 	work    string // directory on this machine for copies of the metadata; set by hold
+	workFS  vfs.FS // for the databases in that directory; nil: the default
 }
 
 // openTarget opens the backup at an address, with the key and credential files that `access`
@@ -307,12 +310,20 @@ func (tg *target) openLocalSnapshot() (*meta.FSM, error) {
 			return nil, errors.Join(err, os.Remove(tg.localSnapshotPath()))
 		}
 	}
-	return openSnapshot(dir, tg.localSnapshotPath(), tg.logger)
+	return tg.openSnapshot(dir, tg.localSnapshotPath())
+}
+
+// openWorkDatabase opens a metadata database in the work directory.
+func (tg *target) openWorkDatabase(dir string) (*meta.FSM, error) {
+	if tg.workFS == nil {
+		return stores.OpenMeta(dir, tg.logger)
+	}
+	return stores.OpenMetaOn(tg.workFS, dir, tg.logger)
 }
 
 // openSnapshot opens metadata from a snapshot file, and checks the file's trailer.
-func openSnapshot(dir, file string, logger *slog.Logger) (*meta.FSM, error) {
-	fsm, err := stores.OpenMeta(dir, logger)
+func (tg *target) openSnapshot(dir, file string) (*meta.FSM, error) {
+	fsm, err := tg.openWorkDatabase(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -61,13 +61,16 @@ type reserveFS struct {
 	ballast *Ballast
 }
 
-// ballastToKeep returns how many bytes of the ballast the writes to a file must leave. A file is essential if
-// Pebble can't open or commit without it. Compactions and uploads are large and may fail.
-func (fs reserveFS) ballastToKeep(name string, category vfs.DiskWriteCategory) int64 {
-	base := fs.PathBase(name)
-	essential := category == "pebble-wal" || category == "pebble-memtable-flush" || category == "pebble-manifest" ||
+// isEssential reports whether Pebble can't open or commit without the file with this base name.
+func isEssential(base string, category vfs.DiskWriteCategory) bool {
+	return category == "pebble-wal" || category == "pebble-memtable-flush" || category == "pebble-manifest" ||
 		strings.HasPrefix(base, "marker.") || strings.HasSuffix(base, ".dbtmp") // the new OPTIONS file
-	if essential {
+}
+
+// ballastToKeep returns how many bytes of the ballast the writes to a file must leave. Compactions and uploads are large
+// and may fail.
+func (fs reserveFS) ballastToKeep(name string, category vfs.DiskWriteCategory) int64 {
+	if isEssential(fs.PathBase(name), category) {
 		return 0
 	}
 	return fs.ballast.bytes / 2

@@ -21,8 +21,13 @@ const metaCacheBytes = 16 << 20
 // OpenMeta opens the metadata database in a directory. Fatal errors, which would halt a running node, are only logged
 // here and returned by the database call that hit them.
 func OpenMeta(dir string, logger *slog.Logger) (*meta.FSM, error) {
+	return OpenMetaOn(datadir.InheritingFS(vfs.Default), dir, logger)
+}
+
+// OpenMetaOn is like [OpenMeta] for another file system.
+func OpenMetaOn(fs vfs.FS, dir string, logger *slog.Logger) (*meta.FSM, error) {
 	return meta.Open(dir, meta.Options{
-		FS: datadir.InheritingFS(vfs.Default), Logger: logger, CacheBytes: metaCacheBytes, MemTableBytes: metaCacheBytes / 4,
+		FS: fs, Logger: logger, CacheBytes: metaCacheBytes, MemTableBytes: metaCacheBytes / 4,
 		OnHalt: func(err error) { logger.Error("metadata can't be applied", "err", err) },
 	})
 }
