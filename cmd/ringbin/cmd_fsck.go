@@ -46,7 +46,11 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 	}
 	line("node      %s of cluster %s, incarnation %d, epoch %d", r.Node, r.Cluster, r.Incarnation, r.Epoch)
 	line("raft log  entries %d to %d, term %d, newest snapshot at %d", r.Log.First, r.Log.Last, r.Log.Term, r.Log.Snapshot)
-	line("metadata  index %d: %d accounts, %d keys, %d references, %d ledger entries", r.Applied, r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
+	if r.NotStarted {
+		line("metadata  only its checksum was verified, because this restored node has not started yet. For a full check, start it once and run fsck again")
+	} else {
+		line("metadata  index %d: %d accounts, %d keys, %d references, %d ledger entries", r.Applied, r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
+	}
 	if blobs {
 		line("content   %d copies, %d hashed (%d bytes), %d orphans, %d owned and not held", r.Blobs, r.Hashed, r.HashedBytes, r.Orphans, r.Unheld)
 	}

@@ -52,6 +52,9 @@ type FsckReport struct {
 	// could not be checked, and do not count as Unheld.
 	Drives   []storage.DriveStatus `json:"drives,omitempty"`
 	Problems []string              `json:"problems"`
+	// NotStarted is set for a restored node before its first start. Its metadata exists only as a Raft snapshot, of which
+	// the checksum was verified. Epoch, Applied, Counts, Orphans and Unheld are then 0.
+	NotStarted bool `json:"not_started,omitempty"`
 }
 
 // Fsck checks a node's data directory while no node runs on it, and changes nothing. Damage is
@@ -102,6 +105,8 @@ func (f *fsck) addOpenFailure(store string, err error) {
 func (f *fsck) run(ctx context.Context) error {
 	f.checkIdentity()
 	f.report.Log = cluster.CheckLog(f.d.Path(datadir.Raft), meta.CheckEntry, func(p string) { f.addProblem("%s", p) })
+	f.report.NotStarted = f.isRestoredAndNotStarted()
+	f.checkFolders()
 	fsm, err := f.checkMetadata(ctx)
 	if err != nil {
 		return err
@@ -124,8 +129,21 @@ func (f *fsck) checkIdentity() {
 	if id.Cluster == "" {
 		f.addProblem("%s: this node is not a member of a cluster yet", datadir.IdentityFile)
 	}
+}
+
+// isRestoredAndNotStarted reports whether the directory is as a restore leaves it: the founder of a cluster with a snapshot,
+// from which its first start loads the metadata. That start also appends to the Raft log.
+func (f *fsck) isRestoredAndNotStarted() bool {
+	r := f.report
+	isFounder := r.Cluster == cluster.DeriveID([]storage.NodeID{r.Node})
+	hasOnlySnapshot := r.Log.Snapshot > 0 && r.Log.Last == 0
+	return isFounder && hasOnlySnapshot && !f.d.Exists(datadir.Meta)
+}
+
+func (f *fsck) checkFolders() {
 	for _, name := range []string{datadir.Raft, datadir.Meta, datadir.Blobs} {
-		if !f.d.Exists(name) {
+		isDue := name != datadir.Meta || !f.report.NotStarted
+		if isDue && !f.d.Exists(name) {
 			f.addProblem("%s/ is missing", name)
 		}
 	}
@@ -134,7 +152,7 @@ func (f *fsck) checkIdentity() {
 // checkMetadata checks the metadata and returns it, or nil if it can't be opened.
 func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	if !f.d.Exists(datadir.Meta) {
-		return nil, nil // reported already
+		return nil, nil // see checkFolders
 	}
 	fsm, err := meta.Open(f.d.Path(datadir.Meta), meta.Options{
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true,
