@@ -50,6 +50,12 @@ a missing or damaged one. Only "ringbin backup verify" checks everything.` + abo
 				warn(cmd, "warning: %s", text)
 			}
 			// Not on standard output, where scripts take every line for a backup or a range.
+			for _, r := range survey.Ranges {
+				if !r.IdleSince.IsZero() {
+					printNotice(cmd, "the cluster has been idle since %s, and its backup writes nothing until the next change or snapshot. "+
+						`"ringbin cluster status" shows whether it is still running`, r.IdleSince.Format(time.RFC3339))
+				}
+			}
 			printNotice(cmd, `not checked: %s. "ringbin backup verify" reads them`, strings.Join(survey.Unchecked, ", "))
 		})
 	}

@@ -53,6 +53,9 @@ func TestIdleBackupWritesNothing(t *testing.T) {
 		silent := time.Now().Add(-time.Minute)
 		r.wantStateAt(silent, `1 blobs ["the cluster has been idle since`)
 		r.wantStateAt(time.Now(), "does not reach")
+		if listed := r.surveyed().Ranges[0]; listed.To.Before(silent) || listed.IdleSince.IsZero() {
+			r.t.Errorf("the list shows %+v", listed)
+		}
 
 		second := r.put("b", "b")
 		r.idle(time.Second)

@@ -62,6 +62,7 @@ func (tg *target) survey(ctx context.Context) (*Survey, error) {
 	found := tg.probeSegments(ctx, segmentsToProbe(c, all))
 	s.dropDamaged(all, found)
 	s.Timeline = newTimeline(c, all)
+	tg.addQuietTail(ctx, s.Timeline)
 	return s, context.Cause(ctx)
 }
 
