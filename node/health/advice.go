@@ -120,7 +120,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeNoRoom, severity: SeverityOutage,
-		meaning: "So many disks are below their minimum free space that no upload can reach a write quorum. Each node still serves reads that are sent to it directly.",
+		meaning: "So many disks are below their minimum free space that uploads cannot reach a write quorum. On a node with drives, uploads of some sizes may still succeed, because small and large content is stored on different volumes. Each node still serves reads that are sent to it directly.",
 		do:      adviceFreeSpace,
 	},
 	{

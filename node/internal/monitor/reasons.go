@@ -100,7 +100,7 @@ func (mon *Monitor) collectHealthReasons(
 			"new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
 	}
 
-	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads are rejected")
+	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads that need the full volumes are rejected")
 	if mon.view.FSM.Level() >= meta.Level2 {
 		missing, text := health.CountMissingLimits(mon.view.FSM.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
