@@ -178,14 +178,8 @@ func (r *restore) beginEpoch(fsm *meta.FSM) error {
 	}
 	r.report.Epoch = epoch.Number
 
-	webhooks, err := fsm.Webhooks()
-	if err != nil {
+	if r.report.PausedWebhooks, err = stores.PausedWebhooks(fsm); err != nil {
 		return err
-	}
-	for _, t := range webhooks {
-		if t.Paused {
-			r.report.PausedWebhooks = append(r.report.PausedWebhooks, t.Name)
-		}
 	}
 	if r.report.DigestPaused, err = fsm.IsDigestPaused(); err != nil {
 		return err

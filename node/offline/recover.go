@@ -20,6 +20,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/disk"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -186,7 +187,7 @@ func (r *recovery) replayLogOnCopy() error {
 	if err := r.d.RemoveFolder(datadir.RecoverWork); err != nil {
 		return err
 	}
-	if err := probeSpace(r.d.Path(datadir.RecoverWork)); err != nil {
+	if err := disk.ProbeSpace(vfs.Default, r.d.Path(datadir.RecoverWork), probeBytes); err != nil {
 		return err
 	}
 	own, err := stores.OpenMeta(r.d.Path(datadir.Meta), r.o.Logger)

@@ -1,10 +1,7 @@
 package offline
 
 import (
-	"errors"
 	"fmt"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
 	"ringbin/storage"
@@ -13,16 +10,6 @@ import (
 
 // probeBytes is the room in which a node's databases can be opened. Pebble panics if it cannot write its first files.
 const probeBytes = 16 << 20
-
-// probeSpace writes and removes a file. Unlike the volume's free space, that considers quotas and root's reserve.
-func probeSpace(path string) error {
-	f, err := vfs.Default.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(make([]byte, probeBytes))
-	return errors.Join(err, f.Close(), vfs.Default.Remove(path))
-}
 
 // explainFullDisk adds advice to an error that is due to a full disk, and returns other errors unchanged.
 func explainFullDisk(d *datadir.Dir, err error) error {

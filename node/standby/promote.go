@@ -409,12 +409,7 @@ func (p *promotion) beginEpoch(fsm *meta.FSM) error {
 	}
 	p.report.DigestPaused = digestPaused
 
-	webhooks, err := fsm.Webhooks()
-	for _, w := range webhooks {
-		if w.Paused {
-			p.report.PausedWebhooks = append(p.report.PausedWebhooks, w.Name)
-		}
-	}
+	p.report.PausedWebhooks, err = stores.PausedWebhooks(fsm)
 	return err
 }
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"ringbin/node/internal/periodic"
 )
 
 // The pause between attempts doubles from firstPause to pauseMax.
@@ -61,12 +63,7 @@ func (p Policy) pauseAfter(ctx context.Context, s *streak, cause error) error {
 		p.OnRetry(cause)
 	}
 	s.pause = min(max(2*s.pause, firstPause), pauseMax)
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(s.pause):
-		return nil
-	}
+	return periodic.Sleep(ctx, s.pause)
 }
 
 // Source opens content from an offset to its end. The content must be the same in each call. A body that breaks off

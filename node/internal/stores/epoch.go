@@ -48,6 +48,22 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 	return entry, e, nil
 }
 
+// PausedWebhooks returns the names of the event targets that wait for the operator, as they may after a new epoch.
+func PausedWebhooks(fsm *meta.FSM) ([]string, error) {
+	webhooks, err := fsm.Webhooks()
+	if err != nil {
+		return nil, err
+	}
+
+	names := []string{}
+	for _, w := range webhooks {
+		if w.Paused {
+			names = append(names, w.Name)
+		}
+	}
+	return names, nil
+}
+
 // singleNodeRing returns a ring that assigns every partition to one node.
 func singleNodeRing(fsm *meta.FSM, self meta.Node) (storage.Ring, error) {
 	member := storage.RingNode{ID: self.ID, Incarnation: self.Incarnation, Zone: self.Zone, Capacity: max(self.Capacity, 1)}
