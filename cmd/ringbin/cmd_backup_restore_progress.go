@@ -56,7 +56,7 @@ func (d *restoreDisplay) update(p backup.RestoreProgress) {
 	defer d.mu.Unlock()
 	if p.Stage != d.now.Stage {
 		d.bar.hide()
-		d.task = d.bar.newTask(string(p.Stage), p.Total)
+		d.task = d.bar.newTask(p.Stage, p.Total)
 		d.now.Done = 0
 	}
 	if p.Total > 0 {
@@ -73,7 +73,7 @@ func (d *restoreDisplay) printLine() {
 	switch {
 	case p.Stage == "":
 	case p.Total == 0:
-		d.notify(string(p.Stage))
+		d.notify(p.Stage)
 	case d.bar.terminal == nil:
 		d.notify(fmt.Sprintf("%s: %s of %s (%d%%)", p.Stage, humanize.IBytes(uint64(p.Done)), humanize.IBytes(uint64(p.Total)), 100*p.Done/p.Total))
 	}

@@ -64,7 +64,7 @@ type contentRestore struct {
 }
 
 func (c *contentRestore) copyLacking(ctx context.Context) error {
-	c.meter.begin(StageCopyContent, c.report.ReusedBytes, c.manifest.BlobBytes)
+	c.meter.begin(stageCopyContent, c.report.ReusedBytes, c.manifest.BlobBytes)
 	err := forEachLiveBlobParallel(ctx, c.fsm, c.restoreBlob)
 	slices.SortFunc(c.report.Lost, storage.CID.Compare)
 	if err != nil {

@@ -74,7 +74,7 @@ func (c *contentRestore) findLacking(ctx context.Context) (lacking lackingConten
 		hadOwner[d.ID] = d.ProtectedFor != ""
 	}
 
-	c.meter.begin(StageCheckContent, 0, c.manifest.BlobBytes)
+	c.meter.begin(stageCheckContent, 0, c.manifest.BlobBytes)
 	err := forEachLiveBlobParallel(ctx, c.fsm, func(ctx context.Context, cid storage.CID) error {
 		intact, err := c.hasIntact(ctx, cid, hadOwner)
 		if err != nil && storage.KindOf(err) != storage.KindCorrupt {

@@ -6,20 +6,17 @@ import (
 	"time"
 )
 
-// RestoreStage names a part of a restore for the operator.
-type RestoreStage string
-
-// The stages of a restore, in order.
+// The stages of a restore, in order and as the operator reads them.
 const (
-	StageReadMetadata  RestoreStage = "reading metadata"
-	StageCheckContent  RestoreStage = "checking local content"
-	StageCopyContent   RestoreStage = "restoring content"
-	StageWriteMetadata RestoreStage = "writing metadata"
+	stageReadMetadata  = "reading metadata"
+	stageCheckContent  = "checking local content"
+	stageCopyContent   = "restoring content"
+	stageWriteMetadata = "writing metadata"
 )
 
 // RestoreProgress is how far a restore is within a stage, in bytes. Total is 0 for the stages of metadata.
 type RestoreProgress struct {
-	Stage       RestoreStage
+	Stage       string
 	Done, Total int64
 }
 
@@ -34,7 +31,7 @@ type restoreMeter struct {
 	lastOutage time.Time // when one was last announced
 }
 
-func (m *restoreMeter) begin(stage RestoreStage, done, total int64) {
+func (m *restoreMeter) begin(stage string, done, total int64) {
 	m.mu.Lock()
 	m.now = RestoreProgress{Stage: stage, Total: total}
 	m.mu.Unlock()

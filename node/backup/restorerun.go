@@ -155,7 +155,7 @@ func (r *restore) writeMarker() (at string, _ error) {
 
 // restoreState writes all files of the new node except node.json, whose final content it returns.
 func (r *restore) restoreState(ctx context.Context, at string) (finished datadir.Identity, err error) {
-	r.meter.begin(StageReadMetadata, 0, 0)
+	r.meter.begin(stageReadMetadata, 0, 0)
 	var v VerifyReport
 	fsm, past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, at, &v)
 	if err != nil {
@@ -189,7 +189,7 @@ func (r *restore) restoreState(ctx context.Context, at string) (finished datadir
 		return finished, err
 	}
 
-	r.meter.begin(StageWriteMetadata, 0, 0)
+	r.meter.begin(stageWriteMetadata, 0, 0)
 	return r.writeRaftLog(fsm)
 }
 

@@ -53,7 +53,7 @@ func (r *restoreRig) interrupt(bytes int64) {
 	defer cancel()
 	o := r.o
 	o.Progress = func(p RestoreProgress) {
-		if p.Stage == StageCopyContent && p.Done >= bytes {
+		if p.Stage == stageCopyContent && p.Done >= bytes {
 			cancel()
 		}
 	}
@@ -194,7 +194,7 @@ func TestUnmountedBackupLosesNoContent(t *testing.T) {
 				time.AfterFunc(outage, func() { _ = os.Rename(away, r.o.Dir) })
 			})
 			return func(p RestoreProgress) {
-				if p.Stage == StageCopyContent {
+				if p.Stage == stageCopyContent {
 					unmount()
 				}
 			}
@@ -221,12 +221,12 @@ func TestRestoreNamesSecretBeforeCopying(t *testing.T) {
 		r.backUp()
 
 		for secret, want := range map[string]SecretNumbers{right: nil, cluster.NewSecret(): {1}, "": {1}} {
-			var stage, warnedIn RestoreStage
+			var stage, warnedIn string
 			r.o.Progress = func(p RestoreProgress) { stage = p.Stage }
 			r.o.Notice = func(string) { warnedIn = stage }
 			r.o.DataDir, r.o.Secret = r.t.TempDir(), []byte(secret)
 			got := r.finish().NeededSecrets
-			if !slices.Equal(got, want) || (warnedIn == StageReadMetadata) != (want != nil) {
+			if !slices.Equal(got, want) || (warnedIn == stageReadMetadata) != (want != nil) {
 				r.t.Errorf("got %v and a warning in the stage %q, want %v", got, warnedIn, want)
 			}
 		}

@@ -12,23 +12,20 @@ import (
 
 // Volume is a volume that has too little free space, or the sum of a node's drives.
 type Volume struct {
-	Node string     `json:"node"`
-	Kind VolumeKind `json:"kind"`
+	Node string `json:"node"`
+	Kind string `json:"kind"`
 }
 
-// VolumeKind decides what helps a volume.
-type VolumeKind string
-
-// The values of VolumeKind.
+// The kinds of a Volume, which decide what helps it.
 const (
-	VolumeOnly    VolumeKind = "only"     // the data directory of a node without drives
-	VolumeDataDir VolumeKind = "data_dir" // that of a node with drives
-	VolumeDrives  VolumeKind = "drives"
+	volumeOnly    = "only"     // the data directory of a node without drives
+	volumeDataDir = "data_dir" // that of a node with drives
+	volumeDrives  = "drives"
 )
 
 // String names the node, and the volume if it has several.
 func (v Volume) String() string {
-	return v.Node + map[VolumeKind]string{VolumeDataDir: " (data directory)", VolumeDrives: " (drives)"}[v.Kind]
+	return v.Node + map[string]string{volumeDataDir: " (data directory)", volumeDrives: " (drives)"}[v.Kind]
 }
 
 // lackOfSpace marks the volumes of a member that a reason is about.
@@ -75,12 +72,12 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assu
 			lack := check(st, st.FloorOr(assumedFloor))
 			switch {
 			case lack.dataDir && st.UsesDrives():
-				r.Volumes = append(r.Volumes, Volume{name(st), VolumeDataDir})
+				r.Volumes = append(r.Volumes, Volume{name(st), volumeDataDir})
 			case lack.dataDir:
-				r.Volumes = append(r.Volumes, Volume{name(st), VolumeOnly})
+				r.Volumes = append(r.Volumes, Volume{name(st), volumeOnly})
 			}
 			if lack.drives {
-				r.Volumes = append(r.Volumes, Volume{name(st), VolumeDrives})
+				r.Volumes = append(r.Volumes, Volume{name(st), volumeDrives})
 			}
 		}
 	}
@@ -90,7 +87,7 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assu
 func adviseDataDirs(f *Finding, volumes []Volume, s situation) {
 	var dataDirs, others []string
 	for _, v := range volumes {
-		if v.Kind == VolumeDataDir {
+		if v.Kind == volumeDataDir {
 			dataDirs = append(dataDirs, v.Node)
 		} else {
 			others = append(others, v.String())
