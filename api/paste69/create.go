@@ -165,11 +165,10 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 		}
 		return c.splitFormFromRaw(body, func(r io.Reader) (bool, error) { return c.isJSONForm(r, contentType) }, open)
 	case mediaType == "application/x-www-form-urlencoded":
-		src, raw, err := c.detectFormOrRaw(body, formDetectionRules(createFields), func(r io.Reader) fields.Reader { return fields.NewFormReader(r) })
-		if raw != nil {
-			raw, err = rejectProtectedForm(raw)
-		}
-		return src, raw, err
+		return c.detectURLEncoded(body)
+	case mediaType == "text/plain":
+		raw, _, err := c.rejectUndeclaredJSON(body)
+		return nil, raw, err
 	case mediaType == "application/xml", mediaType == "text/xml":
 		return c.detectFormOrRaw(body, createXMLTest, func(r io.Reader) fields.Reader { return fields.NewXMLReader(r) })
 	case strings.TrimSpace(contentType) == "" && !specifiesFilename(r):
@@ -178,6 +177,18 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 		})
 	}
 	return nil, body, nil
+}
+
+// detectURLEncoded is detectFormat for the type that curl declares for every body.
+func (c *upload) detectURLEncoded(body io.Reader) (src fields.Reader, raw io.Reader, err error) {
+	raw, isJSON, err := c.rejectUndeclaredJSON(body)
+	if err == nil && !isJSON {
+		src, raw, err = c.detectFormOrRaw(raw, formDetectionRules(createFields), func(r io.Reader) fields.Reader { return fields.NewFormReader(r) })
+	}
+	if raw != nil {
+		raw, err = rejectProtectedForm(raw)
+	}
+	return src, raw, err
 }
 
 var (
@@ -201,7 +212,9 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 		return nil, fields.ClientError(err)
 	}
 	form := "&" + string(head)
-	if strings.ContainsAny(form, "\r\n") || !strings.Contains(form, "&"+contentField+"=") {
+	hasField := func(name string) bool { return strings.Contains(form, "&"+name+"=") }
+	hasContent := hasField(contentField) || slices.ContainsFunc(contentAliases, hasField)
+	if strings.ContainsAny(form, "\r\n") || !hasContent {
 		return buffered, nil
 	}
 	if err := fields.RejectQueryProtections(form, appliedOptions...); err != nil {

@@ -351,6 +351,14 @@ var createTests = []struct {
 	{"form, no =", sent{contentType: urlencoded, body: "content=x&private"}, text("content=x&private")},
 	{"form, bad escape", sent{contentType: urlencoded, body: "content=100%&private=0"}, text("content=100%&private=0")},
 	{"form, bad escape and a protection", sent{contentType: urlencoded, body: "content=100%&private=1"}, fault(textUnknownField)},
+	{"form, an alias and a protection", sent{contentType: urlencoded, body: "text=x&private=true"}, fault(textUnknownField)},
+	{"form, an alias alone", sent{contentType: urlencoded, body: "text=x"}, text("text=x")},
+	{"private JSON from curl -d", sent{contentType: urlencoded, body: `{"content":"x","private":true}`}, fault(textUndeclaredJSON)},
+	{"expiring JSON from fetch", sent{contentType: "text/plain;charset=UTF-8", body: ` {"expires_in":"1h","content":"x"}`}, fault(textUndeclaredJSON)},
+	{"named JSON with a password", sent{query: "filename=a.txt", contentType: urlencoded, body: `{"content":"x","title":"t","password":"p"}`}, fault(textUndeclaredJSON)},
+	{"a long private JSON", sent{contentType: "text/plain", body: `{"content":"` + strings.Repeat("x", smallMax) + `","private":true}`}, fault(textUndeclaredJSON)},
+	{"undeclared JSON without a protection", sent{contentType: urlencoded, body: `{"content":"x","private":false}`}, storedJSON(`{"content":"x","private":false}`)},
+	{"undeclared JSON without content", sent{contentType: "text/plain", body: `{"url":"x","private":true}`}, storedJSON(`{"url":"x","private":true}`)},
 	{"form, bad escape at the end", sent{contentType: urlencoded, body: "content=%f"}, text("content=%f")},
 	{"form, escaped name", sent{contentType: urlencoded, body: "%63ontent=x"}, text("x")},
 	{"form, api_key", sent{contentType: urlencoded, body: "content=x&api_key=k"}, fault("api_key must be a header or query parameter")},
@@ -409,6 +417,10 @@ func namedJSON(body string) sent {
 }
 
 func rawJSON(content string) parsedPaste {
+	return parsedPaste{Content: content, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}
+}
+
+func storedJSON(content string) parsedPaste {
 	return parsedPaste{Content: content, Name: "paste.json", Extension: "json", Type: "application/json", UTF8: true}
 }
 

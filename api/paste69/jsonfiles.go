@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -19,6 +20,48 @@ const textUnknownMember = "The JSON has members that are not fields of an upload
 
 const textMalformedJSON = "Invalid request body: the JSON cannot be read as one object, and may have been meant as the fields of an upload. " +
 	"Correct it, or send a file as application/octet-stream"
+
+const textUndeclaredJSON = "The body looks like the JSON fields of an upload, but would be stored as a file, without its privacy or expiry. " +
+	"Send fields with Content-Type: application/json, or a file as application/octet-stream"
+
+// rejectUndeclaredJSON checks a body with the type that curl or fetch declare by default. It is about to be stored as a
+// file, which would publish content that asks for a protection. The returned reader yields the whole body.
+func (c *upload) rejectUndeclaredJSON(body io.Reader) (raw io.Reader, beginsLikeJSON bool, err error) {
+	buffered := bufio.NewReader(body)
+	head, err := buffered.Peek(jsonHeadBytes)
+	if err != nil && err != io.EOF {
+		return failingReader{err}, false, nil // it fails where any other broken body does
+	}
+	if !bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff \t\r\n"), []byte("{")) {
+		return buffered, false, nil
+	}
+
+	_, raw, err = c.splitFormFromRaw(buffered, func(r io.Reader) (bool, error) { return false, rejectProtectedContent(r) }, nil)
+	return raw, true, err
+}
+
+type failingReader struct{ err error }
+
+// Read implements io.Reader.
+func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
+
+// jsonHeadBytes is how far into a body its opening brace may be.
+const jsonHeadBytes = 16
+
+// rejectProtectedContent returns an error if a JSON object has content, and a key or a protection.
+func rejectProtectedContent(body io.Reader) error {
+	members := fields.NewJSONReader(body, "")
+	hasContent, isProtected := false, false
+	for !hasContent || !isProtected {
+		f, err := members.Next()
+		if err != nil {
+			return nil //nolint:nilerr // the end of the object, or a file that only begins like one
+		}
+		hasContent = hasContent || f.Name == contentField && f.Kind == fields.Text
+		isProtected = isProtected || rejectPublishing(f) != nil
+	}
+	return badRequestError("invalid_body", textUndeclaredJSON, nil)
+}
 
 // namesJSONFile reports whether the query or the headers give the body a file name, or a JSON extension. Another
 // extension can only describe the member "content".
