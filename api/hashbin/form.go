@@ -100,7 +100,11 @@ func (f *formBody) readField(part *fields.Field) error {
 	case len(b) > fields.ValueMax:
 		details := map[string]any{part.Name: "at most 64 KiB"} // the next line wins if the part is named max_bytes
 		details["max_bytes"] = fields.ValueMax
-		return &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
+		tooLarge := &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
+		if part.HoldsFile() && f.content == nil {
+			tooLarge.Text = "The file must be in the form's part named content; other parts may have at most 64 KiB"
+		}
+		return tooLarge
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
 	case fields.RequestsProtection(part.Name, string(b)):

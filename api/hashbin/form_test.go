@@ -30,3 +30,19 @@ func TestFormParts(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeFileInAnotherPartNamesTheRightOne(t *testing.T) {
+	t.Parallel()
+	body := "--x\r\nContent-Disposition: form-data; name=file; filename=a.bin\r\n\r\n" + strings.Repeat("a", 100<<10) + "\r\n--x--\r\n"
+	r := httptest.NewRequest(http.MethodPost, "/api/content", strings.NewReader(body))
+	r.Header.Set("Content-Type", formType+"; boundary=x")
+	form, err := newFormReader(r, &retentionChoice{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = io.ReadAll(form)
+	if storage.CodeOf(err) != "payload_too_large" || !strings.Contains(err.Error(), "part named content") {
+		t.Errorf("got %v", err)
+	}
+}
