@@ -147,5 +147,8 @@ func describeKey(k meta.Key) string {
 	if k.API == meta.APIIdentity || k.API == meta.APILoginLink {
 		return "your login"
 	}
+	if k.Imported != nil { // its name can be that of many others, and its users know it by its id
+		return `key "` + k.ID + `"`
+	}
 	return `key "` + cmp.Or(k.Name, k.ID) + `"`
 }
