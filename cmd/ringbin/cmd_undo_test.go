@@ -228,3 +228,15 @@ func TestUndoFromBackupPublishesNothing(t *testing.T) { //nolint:paralleltest //
 		same(t, path, h.ask("", "GET "+path, "").Status, want)
 	}
 }
+
+func TestUndoFailsForVersionThatWasDeletedByID(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, 100)
+	h.must("s3", "PUT /docs", "")
+	h.must("s3", "PUT /docs?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+	version := h.ask("s3", "PUT /docs/a", "text").Header.Get("X-Amz-Version-Id")
+
+	since := sinceNow()
+	h.must("s3", "DELETE /docs/a?versionId="+version, "")
+	h.undo(exitcode.Failed, since+" --yes", "skipped s3://docs/a: its version was deleted permanently")
+}

@@ -26,10 +26,14 @@ type displacedObject struct {
 // remembersChangesIn reports whether the objects that the current command displaces in a bucket are kept.
 func (t *tx) remembersChangesIn(b *Bucket) bool { return t.cache.settings.Undo && !b.Undo.Off }
 
+// copiesHistory reports whether a write replays the versions of another server. Undoing that would bring back what was
+// overwritten or deleted there long ago.
+func (b *Bucket) copiesHistory(isImport bool) bool { return isImport && b.Versioning != VersionsNever }
+
 // rememberOverwritten keeps `old`, which may be nil. `replaced` is the version that the write discards. What the
 // operator removes stays gone, here and in all other places.
 func (t *tx) rememberOverwritten(b *Bucket, old, replaced *Object, next Object) {
-	if old == nil || t.actor.Account == "" {
+	if old == nil || t.actor.Account == "" || b.copiesHistory(next.Origin.ID != "") {
 		return
 	}
 	d := displacedObject{Was: *old, IsVersion: old != replaced, NextETag: next.ETag, NextModified: next.Modified}
@@ -49,7 +53,7 @@ func (t *tx) rememberDeleted(b *Bucket, old *Object) {
 // rememberDeletion keeps the version o that a client deletes. o may be nil. The caller must store b.
 func (t *tx) rememberDeletion(b *Bucket, d ObjectDeletion, o *Object) {
 	switch {
-	case o == nil || o.Marker || t.actor.Account == "":
+	case o == nil || o.Marker || t.actor.Account == "" || b.copiesHistory(d.Import != nil):
 	case d.Version == "" || b.Versioning == VersionsNever:
 		t.rememberDeleted(b, o)
 	default:
@@ -83,6 +87,24 @@ func (d displacedObject) version(r table.Reader, b Bucket, name string) *Object 
 	}
 	o.Key = name
 	return &o
+}
+
+// wasCurrentAt reports whether a version that was deleted by its id had been current at an earlier time, as far as the
+// remaining versions show.
+func (d displacedObject) wasCurrentAt(r table.Reader, b Bucket, name string, at int64) bool {
+	if d.Was.Modified >= at {
+		return false
+	}
+	if o := currentVersion(r, b, name); o != nil && o.Sequence > d.Was.Sequence && o.Modified < at {
+		return false
+	}
+
+	isSuperseded := false
+	table.ScanRange(r, noncurrentVersionsPrefix(b.Number).str(name), versionKey(b.Number, name, d.Was.Sequence), func(k, v []byte) bool {
+		isSuperseded = decodeNoncurrentVersion(k, v).Modified < at
+		return !isSuperseded
+	})
+	return !isSuperseded
 }
 
 // wrote reports whether o is the object that overwrote the record.

@@ -183,6 +183,8 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	}
 
 	switch {
+	case !b.Undo.offers(record.id.rowOrder):
+		p.Prospect = VersionDeleted
 	case old.Taken:
 		p.Prospect = ContentTakenDown
 	case record.Object.IsVersion:

@@ -113,7 +113,19 @@ func (s *selector) selects(g changeGroup) bool {
 // the iterator's row are valid only during the call.
 func (s *selector) eachRow(g changeGroup, it *table.Iterator, after string, visit func(name []byte, o rowOrder) bool) {
 	b := s.known[g.place]
-	s.eachStoredRow(g, it, after, func(name []byte, o rowOrder) bool { return !s.shows(b, name, o) || visit(name, o) })
+	s.eachStoredRow(g, it, after, func(name []byte, o rowOrder) bool {
+		isSelected := s.shows(b, name, o) || s.showsAsLost(b, it, name, o)
+		return !isSelected || visit(name, o)
+	})
+}
+
+// showsAsLost reports whether the iterator's row has what a name had at the beginning of the period, and a client has
+// deleted by its id. That is final, but an undo of the period must not claim to be complete.
+func (s *selector) showsAsLost(b *Bucket, it *table.Iterator, name []byte, o rowOrder) bool {
+	if o.what != wasErased || s.Since <= 0 || b.Undo.Off || !s.client.mayRestore(b, name) {
+		return false
+	}
+	return table.Decode[displaced](it.Key(), it.Value()).Object.wasCurrentAt(s.r, *b, string(name), s.Since)
 }
 
 // eachStoredRow is like [selector.eachRow], and also visits the rows that the client does not see.

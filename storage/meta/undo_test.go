@@ -217,6 +217,53 @@ func TestUndoWithVersioning(t *testing.T) {
 	w.sound(t)
 }
 
+func TestUndoOfPeriodNamesWhatWasDeletedByID(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	ids, writes := map[string]string{}, map[string]PutObject{}
+	write := func(name string, size int64) {
+		writes[name] = w.object(name, size)
+		w.mustAs(asAnn, writes[name])
+		ids[name] = w.bucketOne().VersionID(w.current(name))
+	}
+	w.must(w.object("rolled back", 800))
+	for _, name := range []string{"purged", "rolled back", "old version", "hidden", "written again"} {
+		write(name, 900)
+	}
+	w.must(w.object("old version", 1000))
+	w.deleteAs(asAnn, "hidden")
+
+	w.wait(minute)
+	period := Selection{Kind: InBucket, Bucket: "one", Since: w.now}
+	write("temporary", 900)
+	for name, id := range ids {
+		w.mustAs(asAnn, DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: name, Version: id}}})
+	}
+	w.mustAs(asAnn, writes["written again"])
+
+	equal(t, "changes", w.changes(asAnn, period), "3-0~ by ann-login")
+	equal(t, "plan", w.prospects(asAnn, period), "purged version_deleted, rolled back version_deleted, written again unchanged")
+	equal(t, "restored", w.undo(asAnn, period), 0)
+	equal(t, "what others see", w.changes(asBob, period), "")
+}
+
+func TestImportedHistoryIsNoChange(t *testing.T) {
+	t.Parallel()
+	for versioning, want := range map[Versioning]string{VersionsEnabled: "", VersionsNever: "1-1~ by ann-login"} {
+		w := newUndoWorld(t)
+		deletion := Import{IfOrigin: "2"}
+		if versioning != VersionsNever {
+			w.must(UpdateBucket{Name: "one", Versioning: &versioning})
+			deletion.Origin = "3"
+		}
+		equal(t, "first version", w.code(asAnn, w.imported(Import{Origin: "1"})), "")
+		equal(t, "second version", w.code(asAnn, w.imported(Import{Origin: "2", IfOrigin: "1"})), "")
+		equal(t, "deletion", w.code(asAnn, importedDeletion("", deletion)), "")
+		equal(t, "changes", w.changes(asAnn, inOne), want)
+	}
+}
+
 func TestRestoredObjectOutlivesItsLifecycleRule(t *testing.T) {
 	t.Parallel()
 	for _, versioned := range []bool{false, true} {
