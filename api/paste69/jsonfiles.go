@@ -29,7 +29,7 @@ const textUndeclaredJSON = "The body looks like the JSON fields of an upload, bu
 func (c *upload) rejectUndeclaredJSON(body io.Reader) (raw io.Reader, beginsLikeJSON bool, err error) {
 	buffered := bufio.NewReader(body)
 	head, err := buffered.Peek(jsonHeadBytes)
-	if err != nil && err != io.EOF {
+	if err != nil && !errors.Is(err, io.EOF) {
 		return failingReader{err}, false, nil // it fails where any other broken body does
 	}
 	if !bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff \t\r\n"), []byte("{")) {

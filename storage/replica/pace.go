@@ -17,11 +17,11 @@ import (
 
 // Limits of the time for which one owner may hold up an upload.
 const (
-	heldUpMax      = time.Second
-	heldUpAgainMax = 200 * time.Millisecond // for an owner that was dropped recently
-	besidePauseMin = 100 * time.Millisecond // the part of either limit that must lie outside the longest pause
-	paceCheckEvery = 100 * time.Millisecond
-	paceMemory     = 8 * time.Second // then the past counts half, so an owner may also become slow late in an upload
+	heldUpMax        = time.Second
+	heldUpAgainMax   = 200 * time.Millisecond // for an owner that was dropped recently
+	besidePauseFloor = 100 * time.Millisecond // the part of either limit that must lie outside the longest pause
+	paceCheckEvery   = 100 * time.Millisecond
+	paceMemory       = 8 * time.Second // then the past counts half, so an owner may also become slow late in an upload
 )
 
 // pace is what an upload knows about the speed of one owner, since the time [put].paceSince.
@@ -88,7 +88,7 @@ func (p *put) isOutpaced(s *send, waiting time.Duration) bool {
 	heldUp := s.pace.heldUp + waiting
 	share := float64(heldUp) / float64(time.Since(p.paceSince))
 	besidePause := heldUp - max(s.pace.longest, waiting)
-	if heldUp < limit || besidePause < besidePauseMin || share < 0.5 {
+	if heldUp < limit || besidePause < besidePauseFloor || share < 0.5 {
 		return false
 	}
 
