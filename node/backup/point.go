@@ -121,11 +121,7 @@ func (p *pastState) warn(format string, args ...any) {
 }
 
 func (p *pastState) addCorrections(found []meta.Correction, err error) error {
-	for _, c := range found {
-		if c.Changed || !slices.Contains(p.point.Corrections, c) { // each later state repeats the warnings
-			p.point.Corrections = append(p.point.Corrections, c)
-		}
-	}
+	p.point.Corrections = meta.MergeCorrections(p.point.Corrections, found)
 	return err
 }
 

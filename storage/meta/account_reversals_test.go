@@ -141,7 +141,7 @@ func TestRevokedPaymentTokenStaysRevoked(t *testing.T) {
 	corrections, err := past.f.KeepProtections(w.f)
 	equal(t, "error", err, nil)
 	equal(t, "corrections", corrections, []Correction{
-		{Kind: "account", ID: "bob", Text: "later reversals of 300 cents are undone"},
+		{Kind: "account", ID: "bob", Text: `later reversals of 300 cents are undone: 300 with reference "r1"`, tally: corrections[0].tally},
 		{Kind: "token", ID: "3", Text: "payment token revoked", Changed: true},
 	})
 	if _, found, err := past.f.PaymentTokenByHash(old); found || err != nil {

@@ -24,6 +24,8 @@ type Correction struct {
 	// DisablesRule is true if the lifecycle rule RuleID of the bucket ID was disabled. A rule's id may be empty.
 	DisablesRule bool   `json:"-"`
 	RuleID       string `json:"-"`
+
+	tally *tally // nil unless Text is a sum
 }
 
 // amendment is a change of a past state.
@@ -76,6 +78,7 @@ func (f *FSM) KeepProtections(later *FSM) ([]Correction, error) {
 	return f.amend(op, func(a *amendment) {
 		table.AbortOnError(later.viewSnapshot(op, func(r table.Reader) {
 			a.later = r
+			a.warnOfLostPayments()
 			for _, keep := range []func(){a.keepAccounts, a.keepKeys, a.keepPaymentTokens, a.keepLogouts, a.keepNotes, a.keepBins, a.keepTakedowns, a.keepBuckets, a.keepGroups} {
 				keep()
 			}
@@ -101,12 +104,6 @@ func (a *amendment) keepAccounts() {
 		}
 		if known {
 			a.warnOfLoginLinks(was, later)
-		}
-		if cents := later.DepositedCents - was.DepositedCents; cents > 0 && a.level() >= Level2 {
-			a.warn("account", was.ID, fmt.Sprintf("its balance lacks %d cents that were deposited later", cents))
-		}
-		if cents := later.ReversedCents - was.ReversedCents; cents > 0 {
-			a.warn("account", was.ID, fmt.Sprintf("later reversals of %d cents are undone", cents))
 		}
 	}
 }

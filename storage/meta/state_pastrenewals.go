@@ -1,20 +1,15 @@
 package meta
 
-import (
-	"fmt"
-	"maps"
-	"slices"
-
-	"ringbin/storage/table"
-)
+import "ringbin/storage/table"
 
 // warnOfRevivedRenewals reports the accounts whose renewals have ended in the later state. It does not revoke them,
 // because that would let the uploads expire that the restore is meant to bring back.
 func (a *amendment) warnOfRevivedRenewals() {
-	revived := map[string]int{}
+	const form = `renewal is on again for %d of its uploads, although it ended later: ask the owner to check "ringbin ls --by-expiry"`
+	revived := accountTallies{}
 	count := func(id refID) {
 		if later, _ := findOwnUpload(a.later, id.holder, id.cid); later.ref.Renewal.Days == 0 {
-			revived[id.holder]++
+			revived.add(id.holder, form, id.cid.String(), tallyPart{amount: 1})
 		}
 	}
 	table.Scan(a, renewalsPrefix(renewalScheduled), func(k, _ []byte) bool {
@@ -27,10 +22,7 @@ func (a *amendment) warnOfRevivedRenewals() {
 		return true
 	})
 
-	for _, account := range slices.Sorted(maps.Keys(revived)) {
-		a.warn("account", account, fmt.Sprintf("renewal is on again for %d of its uploads, although it ended later: "+
-			`ask the owner to check "ringbin ls --by-expiry"`, revived[account]))
-	}
+	a.warnOfTallies(revived)
 }
 
 // servePausedUploads makes the uploads of an account readable that have expired while their renewal was paused.

@@ -1,0 +1,70 @@
+package meta
+
+import (
+	"fmt"
+	"strings"
+
+	"ringbin/storage/table"
+)
+
+// forEachPayment calls `each` with every deposit or every reversal of a state, and with the id of its account.
+func forEachPayment(r table.Reader, kind string, each func(account string, e Entry)) {
+	table.Scan(r, key(tableDeposits).str(kind), func(_, id []byte) bool {
+		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
+		abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
+		customer := e.Credit
+		if kind == EntryReversal {
+			customer = e.Debit
+		}
+		each(strings.TrimPrefix(customer, customerLedgerAccount("")), e)
+		return true
+	})
+}
+
+func (e Entry) toTallyPart() tallyPart {
+	return tallyPart{amount: e.AmountCents, label: fmt.Sprintf("%d with reference %q", e.AmountCents, e.Reference)}
+}
+
+// warnOfLostPayments reports the deposits and reversals that only the later state has. It compares their references and
+// not the accounts' totals, because the later state may be of another history, in which the operator has repeated them.
+func (a *amendment) warnOfLostPayments() {
+	deposits := accountTallies{}
+	forEachPayment(a.later, kindDeposit, func(account string, e Entry) {
+		own, _ := findPayment(a, kindDeposit, e.Reference)
+		if own.Credit == e.Credit && own.AmountCents == e.AmountCents {
+			return
+		}
+
+		form := "its balance lacks %d cents that were deposited later"
+		if _, exists := a.getAccount(account); !exists {
+			form = "it was created later, and is missing with its deposits of %d cents"
+		}
+		id := fmt.Sprint(e.Reference, "\x00", e.AmountCents) // with another amount, it is another payment
+		deposits.add(account, form, id, e.toTallyPart())
+	})
+	a.warnOfTallies(deposits)
+
+	reversals := accountTallies{}
+	forEachPayment(a.later, EntryReversal, func(account string, e Entry) {
+		// The amount does not identify a reversal, because it can depend on the balance.
+		if own, _ := findPayment(a, EntryReversal, e.Reference); own.Debit != e.Debit {
+			reversals.add(account, "later reversals of %d cents are undone", e.Reference, e.toTallyPart())
+		}
+	})
+	a.warnOfTallies(reversals)
+}
+
+// PaymentReferences returns the references of an account's deposits and reversals, by the id of their ledger entry.
+func (f *FSM) PaymentReferences(account string) (map[string]string, error) {
+	references := map[string]string{}
+	err := f.viewSnapshot("PaymentReferences", func(r table.Reader) {
+		for _, kind := range []string{kindDeposit, EntryReversal} {
+			forEachPayment(r, kind, func(owner string, e Entry) {
+				if owner == account {
+					references[e.ID] = e.Reference
+				}
+			})
+		}
+	})
+	return references, err
+}
