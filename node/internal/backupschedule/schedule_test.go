@@ -2,6 +2,7 @@ package backupschedule
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringbin/node/internal/statetest"
@@ -73,4 +74,21 @@ func TestOnlyThePrimaryLeaderMakesBackups(t *testing.T) {
 	if s.isInCharge(raft) {
 		t.Error("the leader is in charge after a handover")
 	}
+}
+
+func TestBackupOfAnUnnamedMemberWaitsForTheName(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		v, st := viewtest.New(t)
+		viewtest.PutMember(t, st, meta.Node{ID: v.SelfID(), Capacity: 1}) // as after a promotion or a restore
+		recorded := make(chan error, 1)
+		go func() { recorded <- New(v, Config{}, st, nil).RecordBackup(t.Context(), "b", false) }()
+		synctest.Wait()
+
+		viewtest.PutMember(t, st, meta.Node{ID: v.SelfID(), Name: "a", Capacity: 1})
+		viewtest.Must(t, <-recorded)
+		if _, last, err := v.FSM.LastObservation(); err != nil || last.Node != "a" {
+			t.Errorf("the last backup: %+v, %v", last, err)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/backup"
 	"ringbin/node/health"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/internal/printable"
 	"ringbin/node/pathcheck"
 	"ringbin/storage"
@@ -100,6 +101,7 @@ func (s *Scheduler) RecordBackup(ctx context.Context, target string, foundEmpty 
 			"target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
 	}
 
+	s.awaitOwnName(ctx)
 	if s.view.FSM.Level() < meta.Level6 {
 		target = ""
 	}
@@ -109,4 +111,20 @@ func (s *Scheduler) RecordBackup(ctx context.Context, target string, foundEmpty 
 		record.Empty = s.emptyTargetAfter(record.Target, foundEmpty)
 	}
 	return s.state.RunCommand(ctx, record)
+}
+
+// nameWaitMax is how long the record of a backup waits for the node's name. It is worth having without one.
+const nameWaitMax = 5 * time.Second
+
+// awaitOwnName waits until the member list has this node's name. After a promotion or a restore, the node adds its name
+// once it runs, and a small backup can finish before that.
+func (s *Scheduler) awaitOwnName(ctx context.Context) {
+	ctx, stop := context.WithTimeout(ctx, nameWaitMax)
+	defer stop()
+
+	periodic.Repeat(ctx, nameWaitMax, s.view.FSM.Watch, func(context.Context) {
+		if self, listed := s.view.FSM.Node(s.view.SelfID()); !listed || self.Name != "" {
+			stop()
+		}
+	})
 }
