@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"os"
@@ -111,9 +112,18 @@ func (c configCheck) runAsService() (checked bool, err error) {
 		if exited, ok := errors.AsType[*exec.ExitError](err); ok && exited.ExitCode() == exitcode.Usage {
 			return true, errors.New(strings.ReplaceAll(out.String(), "ringbin: "+path+": ", ""))
 		}
-		warn(c.cmd, "the paths were not tested as the service sees them: %v %s", err, strings.TrimSpace(out.String()))
+		cause := fmt.Sprintf("%v %s", err, strings.TrimSpace(out.String()))
+		if isExecDenied(inner, err) {
+			cause = fmt.Sprintf(`the service's user cannot execute %s. Copy it with "install -m 755" to a directory such as /opt, and run that copy`, program)
+		}
+		warn(c.cmd, "the paths were not tested as the service sees them: %s", cause)
 	}
 	return false, nil
+}
+
+// isExecDenied reports whether the process `inner`, which may be nil, has failed to execute its program.
+func isExecDenied(inner *exec.Cmd, err error) bool {
+	return inner != nil && errors.Is(err, os.ErrPermission) || systemd.IsExecFailure(err)
 }
 
 // commandInUnit returns a process in a transient unit that is like the service's, or nil if no unit reads the file.

@@ -172,6 +172,7 @@ func TestNodeUnderSystemd(t *testing.T) {
 	} {
 		m.must("echo '" + line + "' | cat good.toml - >ringbin.toml")
 		m.wantFailure("sudo ringbin config check", cause)
+		m.wantFailure("install -D /usr/bin/ringbin /tmp/new/ringbin; sudo /tmp/new/ringbin config check", cause)
 		m.wantRefusedStart(nodeUnit, cause)
 	}
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -50,12 +51,13 @@ var viewSettings = strings.Fields(`User Group SupplementaryGroups WorkingDirecto
 	ProtectSystem ProtectHome PrivateTmp ReadWritePaths ReadOnlyPaths InaccessiblePaths BindPaths BindReadOnlyPaths`)
 
 // CommandAs returns a command that runs with the user and the view of the files of a unit, including its drop-ins.
+// The command's program takes the place of the unit's, because the unit may not see it where it is, as in /tmp or /root.
 func CommandAs(ctx context.Context, unit string, command ...string) (*exec.Cmd, error) {
 	text, err := exec.CommandContext(ctx, "systemctl", "cat", unit).Output() //nolint:gosec // the unit is a constant
 	if err != nil {
 		return nil, fmt.Errorf("systemctl cat %s: %w", unit, err)
 	}
-	args := slices.Concat([]string{"--quiet", "--pipe", "--wait", "--collect"}, viewProperties(string(text)), command)
+	args := slices.Concat([]string{"--quiet", "--pipe", "--wait", "--collect"}, viewProperties(string(text)), inPlaceOfProgram(string(text), command))
 	return exec.CommandContext(ctx, "systemd-run", args...), nil //nolint:gosec // only root can change a unit
 }
 
@@ -66,4 +68,29 @@ func viewProperties(unit string) (args []string) {
 		}
 	}
 	return args
+}
+
+// inPlaceOfProgram returns the arguments of systemd-run that mount a command's program over the unit's, and run it there.
+// Only that process sees the mount.
+func inPlaceOfProgram(unit string, command []string) []string {
+	installed := ""
+	for line := range strings.Lines(unit) {
+		name, value, _ := strings.Cut(line, "=")
+		if words := strings.Fields(value); strings.TrimSpace(name) == "ExecStart" && len(words) > 0 {
+			installed = words[0]
+		}
+	}
+	if !filepath.IsAbs(installed) || installed == command[0] {
+		return command
+	}
+
+	mount := fmt.Sprintf("--property=BindReadOnlyPaths=%q:%q", command[0], installed)
+	return slices.Concat([]string{mount, installed}, command[1:])
+}
+
+// IsExecFailure reports whether a command from [CommandAs] has failed because systemd could not execute its program.
+func IsExecFailure(err error) bool {
+	const exitExec = 203 // see systemd.exec(5)
+	exited, ok := errors.AsType[*exec.ExitError](err)
+	return ok && exited.ExitCode() == exitExec
 }

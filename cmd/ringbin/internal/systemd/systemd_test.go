@@ -12,3 +12,16 @@ func TestViewProperties(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestInPlaceOfProgram(t *testing.T) {
+	t.Parallel()
+	const unit = "ExecStart=/usr/bin/ringbin serve\n# ExecStart=/no\nExecStart=\nExecStart=/opt/ringbin serve\nExecStartPre=/bin/a\n"
+	for program, want := range map[string][]string{
+		"/opt/ringbin":     {"/opt/ringbin", "config"},
+		"/tmp/a b/ringbin": {`--property=BindReadOnlyPaths="/tmp/a b/ringbin":"/opt/ringbin"`, "/opt/ringbin", "config"},
+	} {
+		if got := inPlaceOfProgram(unit, []string{program, "config"}); !slices.Equal(got, want) {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
