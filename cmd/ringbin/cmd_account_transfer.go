@@ -112,11 +112,12 @@ func accountExportCommand() *cobra.Command {
 		Use: "export DIR", Short: "Export your account to a directory", Args: cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
 			"A second run downloads only what is new. The exit status is 1 if any item was skipped.\n\n" +
-			"With --from-backup, write an account as it was at a past moment, without its buckets. That needs neither a key nor a running cluster.",
+			"With --from-backup, write an account as it was at a past moment, without its buckets. That needs neither a key nor a running cluster. " +
+			"The account \"anonymous\" stands for the pastes that have no account.",
 	}
 	o, options := addClientFlags(cmd), addTransferFlags(cmd, 0)
 	past := addPastFlags(o)
-	past.addFlag(&past.Account, "account", "id or email address of the account (required)")
+	past.addFlag(&past.Account, "account", `id or email address of the account, or "anonymous" for the pastes without one (required)`)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if fromBackup, err := past.isChosen(); err != nil {
 			return err

@@ -142,6 +142,8 @@ func TestAccountFromBackup(t *testing.T) { //nolint:paralleltest // a whole clus
 	h.addPastes(2)
 	h.addBins()
 	h.addNote("content=" + url.QueryEscape(long("note")))
+	h.operate("settings", "set", "paste69.anonymous_uploads=true")
+	h.must("", "POST /p?filename=a.txt", long("anonymous"), "Content-Type", "application/octet-stream")
 	live, past := t.TempDir(), t.TempDir()
 	h.expect(0, "", append([]string{"account", "export", live}, h.user...)...)
 	args := append([]string{"account", "export", "--from-backup=" + h.target, momentNow(), "--account=ada@example.com"}, h.access[1:]...)
@@ -150,11 +152,20 @@ func TestAccountFromBackup(t *testing.T) { //nolint:paralleltest // a whole clus
 	h.expect(0, "", append(args, past)...)
 	h.expect(exitcode.Usage, "another moment", append(args, live)...)
 	files, _ := fs.Glob(os.DirFS(live), "*/*")
-	for _, name := range append(files, "ledger.json") {
+	references := regexp.MustCompile(`,\s*"reference": ".*"`)
+	ledger := tree(t, past)["ledger.json"]
+	contains(t, ledger, `"reference": "opening balance of `)
+	same(t, "the ledger", references.ReplaceAllString(ledger, ""), tree(t, live)["ledger.json"])
+	for _, name := range files {
 		want, _ := os.ReadFile(filepath.Join(live, name))
 		if got, err := os.ReadFile(filepath.Join(past, name)); err != nil || !bytes.Equal(got, want) || len(files) < 20 {
 			t.Errorf("%s, one of %d files, differs: %v", name, len(files), err)
 		}
+	}
+	anonymous := t.TempDir()
+	h.expect(0, "", append(args, anonymous, "--account=anonymous")...)
+	if pastes, _ := fs.Glob(os.DirFS(anonymous), "*/*"); len(pastes) != 1 || tree(t, anonymous)[pastes[0]] != long("anonymous") {
+		t.Errorf("the anonymous pastes: %q", pastes)
 	}
 	h.expect(0, "restorable  ", append([]string{"backup", "list", h.target}, h.access[1:]...)...)
 	h.expect(0, "log       replayed", append([]string{"backup", "verify", h.target}, h.access[1:]...)...)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/standby"
+	"ringbin/storage/meta"
 )
 
 func standbyCommand() *cobra.Command {
@@ -178,7 +180,7 @@ This command lists the items whose content only that state has, and gives them
 up if you confirm. Stop the standby first.
 
 To retrieve them, pass the data directory as --from-backup to "ringbin bucket
-import" or "ringbin account export".`,
+import" or "ringbin account export". The list ends with these commands.`,
 	}
 	var o standby.Options
 	var yes, swap bool
@@ -196,7 +198,7 @@ import" or "ringbin account export".`,
 			})
 		}
 		err := standby.Reclaim(cmd.Context(), o, func(f standby.Former) error {
-			if err := printResult(cmd, f, func(w io.Writer) { printFormer(w, f) }); err != nil {
+			if err := printResult(cmd, f, func(w io.Writer) { printFormer(w, f, o.DataDir) }); err != nil {
 				return err
 			}
 			return confirm(cmd, yes, "Give up this state permanently?", "the state is kept")
@@ -209,7 +211,7 @@ import" or "ringbin account export".`,
 	return cmd
 }
 
-func printFormer(w io.Writer, f standby.Former) {
+func printFormer(w io.Writer, f standby.Former, dataDir string) {
 	line := func(format string, args ...any) {
 		_, _ = fmt.Fprintln(w, sanitizeForTerminal(fmt.Sprintf(format, args...)))
 	}
@@ -225,4 +227,22 @@ func printFormer(w io.Writer, f standby.Former) {
 	}
 	line("only here %d items or parts (%d bytes) that the primary has not got or has deleted since", f.Items, f.Bytes)
 	line("unlisted  content of up to 64 bytes, copies, links, deposits, keys and settings may differ too")
+	for _, command := range retrievalCommands(f.Listed, dataDir) {
+		line("retrieve  %s", command)
+	}
+}
+
+// retrievalCommands returns a command for each bucket and each account that has one of the items.
+func retrievalCommands(items []meta.ContentUser, dataDir string) []string {
+	source := "--from-backup " + quotePathForShell(dataDir)
+	var commands []string
+	for _, item := range items {
+		command := fmt.Sprintf("ringbin account export DIR %s --account %s", source, cmp.Or(item.Account, meta.AnonymousOwner))
+		if item.Bucket != "" {
+			command = fmt.Sprintf("ringbin bucket import %s %s --as NEW-BUCKET", item.Bucket, source)
+		}
+		commands = append(commands, command)
+	}
+	slices.Sort(commands)
+	return slices.Compact(commands)
 }

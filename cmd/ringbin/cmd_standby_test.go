@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -98,6 +99,29 @@ func (s *twoSites) serve(site string) {
 	}
 }
 
+func (s *twoSites) pasteAnonymously(word string) journalItem {
+	s.t.Helper()
+	paste := s.must("", "POST /p?filename=a.txt", long(word), "Content-Type", "application/octet-stream", "Accept", "application/json")
+	return journalItem{read: "GET " + paste("raw_url"), text: long(word)}
+}
+
+// retrieveAnonymousPaste follows the advice of "standby reclaim", and imports the one paste that only site b has.
+func (s *twoSites) retrieveAnonymousPaste() {
+	s.t.Helper()
+	_, listing, _ := failing("standby", "reclaim", s.dataDir("b"))
+	advice := regexp.MustCompile(`ringbin (account export DIR .* anonymous)\n`).FindStringSubmatch(listing)
+	if advice == nil {
+		s.t.Fatalf("no advice for the anonymous paste:\n%s", listing)
+	}
+
+	dir := s.t.TempDir()
+	s.expect(0, "", strings.Fields(strings.Replace(advice[1], "DIR", dir, 1))...)
+	if files, _ := filepath.Glob(filepath.Join(dir, "pastes", "*")); len(files) != 1 {
+		s.t.Errorf("exported pastes: %q", files)
+	}
+	s.expect(0, "", append([]string{"account", "import", dir, s.secret}, s.user...)...)
+}
+
 // TestStandbySwitchesAndReturns has a planned switch, a disaster, and the way back after each.
 func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
 	testenv.Long(t)
@@ -136,9 +160,14 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.expect(0, "fetched   0", "backup", "create", saved, url, s.secret)
 
 	s.write()
+	s.operate("settings", "set", "paste69.anonymous_uploads=true")
+	s.pasteAnonymously("at both sites")
 	s.follow("a", "--reuse")()
 	s.must("s3", "PUT /journal/last", long("last"), clusterKeyHeader...)
 	s.must("s3", "PUT /journal/banned", long("banned"))
+	lost := s.pasteAnonymously("lost")
+	s.pasteAnonymously("banned")
+	s.operate("account", "deposit", s.account, "--amount-cents=500", "--reference=inv-late")
 	s.c.Kill(0)
 	s.expect(0, "the writes before", "standby", "promote", s.dataDir("a"), s.secret, "--force")
 	s.serve("a")
@@ -154,7 +183,11 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.target, s.access = filepath.Join(s.dir, "b"), []string{s.secret}
 	s.importsBucket(0, "", "journal", "--as=found", "--prefix=last")
 	s.expect(0, banned+" was taken down later", "account", "export", t.TempDir(), "--from-backup="+s.target, "--account="+s.account)
-	s.items = append(s.items, journalItem{api: "s3", read: "GET /found/last", text: long("last")})
+	s.items = append(s.items, journalItem{api: "s3", read: "GET /found/last", text: long("last")}, lost)
+	s.retrieveAnonymousPaste()
+	ledger := t.TempDir()
+	s.expect(0, "", "account", "export", ledger, "--from-backup="+s.target, "--account="+s.account)
+	contains(t, tree(t, ledger)["ledger.json"], `"reference": "inv-late"`)
 	s.expect(0, "done", "standby", "reclaim", s.dataDir("b"), "--yes")
 	s.operate("cluster", "handover", "--to=b", "--force")
 	s.expect(0, "every write", "standby", "promote", s.dataDir("b"), s.secret)

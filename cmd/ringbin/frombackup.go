@@ -75,6 +75,7 @@ type pastNode struct {
 	client        *client.Client // without a key
 	account       string
 	keyID, secret string
+	references    map[string]string // of the account's payments, by ledger entry
 }
 
 func (n pastNode) source() transfer.Source {
@@ -144,7 +145,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 			return err
 		}
 		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
-		return use(ctx, pastNode{past.Point, n.Service(), c, past.Account, made.ID, secret})
+		return use(ctx, pastNode{past.Point, n.Service(), c, past.Account, made.ID, secret, past.PaymentReferences})
 	})
 }
 
@@ -237,14 +238,17 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 
 func (s *pastSource) exportAccount(o transfer.Options) error {
 	if s.Account == "" {
-		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account")
+		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account, or %q", meta.AnonymousOwner)
 	}
 	return s.withNode(accounts.NewKey{API: accounts.APIHashBin}, func(ctx context.Context, n pastNode) error {
 		o.Client, n.client.Key = n.client, n.secret
-		report, err := transfer.ExportFromBackup(ctx, o, n.Name)
+		report, err := transfer.ExportFromBackup(ctx, o, n.Name, n.references)
 		for _, c := range n.Corrections {
 			if c.Changed && slices.Contains([]string{"note", "content", "destination"}, c.Kind) {
 				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported, if the account had it: %s %s was %s later", c.Kind, c.ID, c.Text))
+			}
+			if c.Kind == "paste" {
+				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported: paste %s is %s", c.ID, c.Text))
 			}
 		}
 		return printTransferResult(s.o.cmd, report, err)

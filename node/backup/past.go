@@ -20,7 +20,8 @@ import (
 type PastOptions struct {
 	RestoreOptions // without Name, Index, DataDir, Drives and AllowLost
 
-	// Either a bucket is read, or an account's other items. The account is an id or an email address.
+	// Either a bucket is read, or an account's other items. The account is an id, an email address or
+	// [meta.AnonymousOwner].
 	Bucket, Account string
 
 	// ExcludesNextWrite is set if At is meant to be just before a write, so that needs no warning.
@@ -34,6 +35,8 @@ type Past struct {
 	DataDir string
 	Clock   time.Time // what the cluster's clocks showed
 	Account string    // the one that was asked for, or the bucket's owner; a new key can read all its data
+
+	PaymentReferences map[string]string // of that account, by ledger entry
 
 	OpenBlob func(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error)
 }
@@ -79,6 +82,9 @@ func (o PastOptions) FindAccount(fsm *meta.FSM, at time.Time) (string, error) {
 		}
 		return b.Account, o.checkMasterKeysOf(fsm, o.Bucket)
 	}
+	if o.Account == meta.AnonymousOwner {
+		return o.Account, nil
+	}
 	find := fsm.Account
 	if strings.Contains(o.Account, "@") {
 		find = func(typed string) (meta.Account, bool, error) { return mailbox.Find(typed, fsm.AccountByEmail) }
@@ -97,7 +103,13 @@ func (p *pastState) protectFor(ctx context.Context, account string) error {
 	if a, _, _ := p.fsm.Account(account); a.Deletion.Started { // the next read reports an error
 		p.warn("the account's data was already being removed: an earlier moment may have more of it")
 	}
-	return p.protect(ctx)
+	if err := p.protect(ctx); err != nil {
+		return err
+	}
+	if account != meta.AnonymousOwner {
+		return nil
+	}
+	return p.addCorrections(p.fsm.AdoptAnonymousPastes(nil))
 }
 
 // WriteDataDir fills p.DataDir from a state of the cluster with the id `from`, which it changes.
@@ -106,6 +118,11 @@ func (p *Past) WriteDataDir(fsm *meta.FSM, from string, logger *slog.Logger) err
 	if err := fsm.UnlockAccount(p.Account); err != nil {
 		return err
 	}
+	references, err := fsm.PaymentReferences(p.Account)
+	if err != nil {
+		return err
+	}
+	p.PaymentReferences = references
 	return writeTemporaryNode(p.DataDir, fsm, RestoreReport{From: from, Index: p.Index}, logger)
 }
 

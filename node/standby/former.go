@@ -217,7 +217,23 @@ func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
 	}
 	p.Corrections = append(p.Corrections, disabled...)
 
+	if p.Account == meta.AnonymousOwner {
+		withheld, err := s.adoptLostPastes(st)
+		if err != nil {
+			return nil, err
+		}
+		p.Corrections = append(p.Corrections, withheld...)
+	}
+
 	return p, p.WriteDataDir(st.fsm, known.Cluster, s.Logger)
+}
+
+// adoptLostPastes leaves out the anonymous pastes that the primary has, which on a public server are nearly all.
+func (s *site) adoptLostPastes(former *state) ([]meta.Correction, error) {
+	if s.current == nil {
+		return former.fsm.AdoptAnonymousPastes(nil)
+	}
+	return former.fsm.AdoptAnonymousPastes(s.current.fsm)
 }
 
 func (s *site) openRange(ctx context.Context, cid storage.CID, offset, length int64) (storage.PieceReader, error) {

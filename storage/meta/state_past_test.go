@@ -81,3 +81,49 @@ func TestDeletedPublicBucketReportsItsMembers(t *testing.T) {
 		t.Errorf("got %s, %v", text, err)
 	}
 }
+
+func TestRevivedRenewalsOfTwoHistories(t *testing.T) {
+	t.Parallel()
+	past := withAllRenewalStates(t)
+	both, second := SetRenewal{Account: "ann", CID: sized(1, 1)}, DeleteReference{Account: "ann", CID: sized(gib/2, 1)}
+	var merged []Correction
+	for _, history := range [][]Command{{both}, {both, second}, {second}} {
+		later := withAllRenewalStates(t)
+		for _, c := range history {
+			later.must(c)
+		}
+		found, err := past.f.KeepProtections(later.f)
+		equal(t, "error", err, nil)
+		merged = MergeCorrections(merged, found)
+	}
+	if len(merged) != 1 || !strings.Contains(merged[0].Text, "on again for 2 of") {
+		t.Errorf("corrections: %v", merged)
+	}
+}
+
+func TestAdoptAnonymousPastes(t *testing.T) {
+	t.Parallel()
+	w, primary := newLimits(t), newWorld(t)
+	w.must(SetSettings{Patch: SettingsPatch{HideAfterReports: new(int64(2))}})
+	w.mustPaste(w.paste("both", anonymous, sized(100, 1)))
+	equal(t, "restore", restore(primary.f, snapshotOf(t, w.f)), nil)
+	for i, id := range []string{"lost", "reported", "hidden", "banned"} {
+		w.mustPaste(w.paste(id, anonymous, sized(100, byte(2+i))))
+	}
+	w.mustPaste(w.paste("short", anonymous, sized(5, 1)))
+	w.mustPaste(w.paste("owned", "ann", sized(100, 2)))
+	w.must(report(Item{ItemPaste, "reported"}, 1))
+	w.must(report(Item{ItemPaste, "hidden"}, 1))
+	w.must(report(Item{ItemPaste, "hidden"}, 2))
+	w.must(BlockContent{CID: sized(100, 5), Block: true})
+
+	withheld, err := w.f.AdoptAnonymousPastes(primary.f)
+	if err != nil || len(withheld) != 1 || withheld[0].ID != "hidden" {
+		t.Errorf("withheld: %v, %v", withheld, err)
+	}
+	var ids []string
+	equal(t, "list", w.f.ListPastes(AnonymousOwner, w.now, func(l Listed) { ids = append(ids, string(l.ID)) }), nil)
+	slices.Sort(ids)
+	equal(t, "adopted", ids, []string{"lost", "reported", "short"})
+	w.sound(t)
+}

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -20,11 +21,11 @@ import (
 // directory already has. The report is valid even if Export returns an error.
 func Export(ctx context.Context, o Options) (Report, error) {
 	r := newRun(o)
-	return r.export(ctx, "", r.exportBuckets)
+	return r.export(ctx, "", nil, r.exportBuckets)
 }
 
 // export records `source` in place of the cluster's URL, unless it is "".
-func (r *run) export(ctx context.Context, source string, buckets func(context.Context, *client.Client) error) (Report, error) {
+func (r *run) export(ctx context.Context, source string, references map[string]string, buckets func(context.Context, *client.Client) error) (Report, error) {
 	c := r.rateLimitedClient(r.Client, nil)
 	session, err := getJSON[struct {
 		User struct{ ID, Email, Name string }
@@ -37,7 +38,10 @@ func (r *run) export(ctx context.Context, source string, buckets func(context.Co
 		return r.finalReport(), err
 	}
 	return r.exportIntoDir(h, true, func() error {
-		for _, part := range []func(context.Context, *client.Client) error{r.exportLedger, r.exportFiles, r.exportItems, buckets} {
+		if err := r.exportLedger(ctx, c, references); err != nil {
+			return err
+		}
+		for _, part := range []func(context.Context, *client.Client) error{r.exportFiles, r.exportItems, buckets} {
 			if err := part(ctx, c); err != nil {
 				return err
 			}
@@ -63,12 +67,37 @@ func fetchBalance(ctx context.Context, c *client.Client) (int64, error) {
 	return b.Cents, err
 }
 
-func (r *run) exportLedger(ctx context.Context, c *client.Client) error {
+func (r *run) exportLedger(ctx context.Context, c *client.Client, references map[string]string) error {
 	entries, err := listAllPages[json.RawMessage](ctx, c, "/api/balance/history")
 	if err != nil {
 		return err
 	}
+	for i := range entries {
+		if entries[i], err = addReference(entries[i], references); err != nil {
+			return err
+		}
+	}
 	return r.dir.writeJSON(ledgerFile, entries)
+}
+
+// addReference appends the member "reference" to a ledger entry that has one, and leaves its other members as they are.
+func addReference(object json.RawMessage, references map[string]string) (json.RawMessage, error) {
+	var e struct {
+		ID string `json:"id"`
+	}
+	if err := json.Unmarshal(object, &e); err != nil {
+		return nil, err
+	}
+	reference, isPayment := references[e.ID]
+	if !isPayment {
+		return object, nil
+	}
+
+	quoted, err := json.Marshal(reference)
+	if err != nil {
+		return nil, err
+	}
+	return fmt.Appendf(nil, `%s,"reference":%s}`, bytes.TrimSuffix(object, []byte("}")), quoted), nil
 }
 
 // listFiles returns an account's uploads. An upload with several names appears once for each name.

@@ -100,10 +100,11 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 }
 
 // ExportFromBackup is [Export] from a node that serves a past moment. It leaves the buckets to [ImportFromServer], which
-// keeps more of them, and does not store them decrypted.
-func ExportFromBackup(ctx context.Context, o Options, point string) (Report, error) {
+// keeps more of them, and does not store them decrypted. It adds the payment references, given by ledger entry, which the
+// API does not show.
+func ExportFromBackup(ctx context.Context, o Options, point string, references map[string]string) (Report, error) {
 	r := newRun(o)
-	return r.export(ctx, backupURL(point), func(ctx context.Context, c *client.Client) error {
+	return r.export(ctx, backupURL(point), references, func(ctx context.Context, c *client.Client) error {
 		buckets, err := listBuckets(ctx, c)
 		for _, b := range buckets {
 			r.addRemark(`bucket %s is not exported: get it back with "ringbin bucket import %[1]s --from-backup"`, b.ID)
