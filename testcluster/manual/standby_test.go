@@ -1,9 +1,14 @@
 package manual
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/BurntSushi/toml"
 )
 
 const standbyPage = "docs/operate/standby.md"
@@ -35,6 +40,31 @@ func TestCommandsOfASwitch(t *testing.T) {
 	}
 	if len(commands) == 0 || len(commands) > commandsMax {
 		t.Errorf("a switch and back takes %d commands: %q", len(commands), commands)
+	}
+}
+
+// TestSetUpKeepsAName edits files with and without a name. The guide of 1.3.0 and the cluster guide leave one there.
+func TestSetUpKeepsAName(t *testing.T) {
+	t.Parallel()
+	const stubs = "set -e; cd() { :; }; scp() { :; }; systemctl() { :; }; curl() { :; }\n"
+	for _, b := range section(t, standbyPage, "Set up") {
+		for before, want := range map[string]string{"": `^[ab]$`, "name = \"old\"\n": `^old$`} {
+			dir := t.TempDir()
+			path := filepath.Join(dir, "ringbin.toml")
+			if err := os.WriteFile(path, []byte(before), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			shell := exec.CommandContext(t.Context(), "bash", "-c", stubs+b.text)
+			shell.Dir = dir
+			if out, err := shell.CombinedOutput(); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+
+			var file struct{ Name string }
+			if _, err := toml.DecodeFile(path, &file); err != nil || !regexp.MustCompile(want).MatchString(file.Name) {
+				t.Errorf("a file with %q has the name %q afterwards: %v", before, file.Name, err)
+			}
+		}
 	}
 }
 
