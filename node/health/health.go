@@ -96,7 +96,7 @@ const (
 	CodeDriveStuck    = "drive_removal_stuck"
 	CodeDriveAdvised  = "drive_recommended" // a node without drives stores many large blobs
 	CodeMediumBlobs   = "medium_blobs_kept" // nodes with drives keep blobs below 512 KiB in their data directories
-	CodeDiskSoon      = "disk_filling"      // a disk will soon reach its minimum of free space
+	CodeDiskSoon      = "disk_filling"      // a disk has less than twice its minimum free space
 
 	CodeSecretFileLost    = "secret_file_lost"    // a member's secret file lacks a secret that the member needs
 	CodeSecretFileDiffers = "secret_file_differs" // a restart or a rotation would isolate a member

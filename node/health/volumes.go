@@ -2,9 +2,12 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 
 	"ringbin/cluster/peer"
 	"ringbin/storage"
@@ -56,8 +59,8 @@ func isDataDirLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
 }
 
-// NameVolumes adds the affected volumes to the reasons about space. assumedFloor is the minimum free space of members
-// that do not report theirs.
+// NameVolumes adds the affected volumes to the reasons about space, and their figures to the texts. assumedFloor is the
+// minimum free space of members that do not report theirs.
 func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assumedFloor int64) {
 	name := func(st peer.Status) string { return cmp.Or(st.Name, string(st.ID)) }
 	members := slices.SortedFunc(maps.Values(statuses), func(a, b peer.Status) int { return cmp.Compare(name(a), name(b)) })
@@ -69,18 +72,37 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assu
 			continue
 		}
 		for _, st := range members {
-			lack := check(st, st.FloorOr(assumedFloor))
+			floor := st.FloorOr(assumedFloor)
+			lack := check(st, floor)
 			switch {
 			case lack.dataDir && st.UsesDrives():
-				r.Volumes = append(r.Volumes, Volume{name(st), volumeDataDir})
+				r.addVolume(Volume{name(st), volumeDataDir}, st.FreeBytes, floor)
 			case lack.dataDir:
-				r.Volumes = append(r.Volumes, Volume{name(st), volumeOnly})
+				r.addVolume(Volume{name(st), volumeOnly}, st.FreeBytes, floor)
 			}
 			if lack.drives {
-				r.Volumes = append(r.Volumes, Volume{name(st), volumeDrives})
+				free, floor := sumDriveSpace(st)
+				r.addVolume(Volume{name(st), volumeDrives}, free, floor)
 			}
 		}
 	}
+}
+
+func (r *Reason) addVolume(v Volume, free, floor int64) {
+	r.Volumes = append(r.Volumes, v)
+	if len(r.Volumes) <= namedMax {
+		r.Text += fmt.Sprintf("; %s has %s free, and its minimum is %s", v, humanize.IBytes(uint64(max(free, 0))), humanize.IBytes(uint64(max(floor, 0))))
+	}
+}
+
+// sumDriveSpace counts each minimum in full, unlike [peer.Status.ContentSpace], which would make it equal to the free space of a full drive.
+func sumDriveSpace(st peer.Status) (free, floor int64) {
+	writable := slices.DeleteFunc(slices.Clone(st.Drives), func(d storage.DriveStatus) bool { return !d.Writable() })
+	for _, d := range storage.OnePerVolume(writable) {
+		free += d.FreeBytes
+		floor += d.FloorBytes
+	}
+	return free, floor
 }
 
 // adviseDataDirs replaces the advice to add drives where only the data directory lacks space.

@@ -172,7 +172,7 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		{
 			health.CodeDiskSoon,
 			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorOr(floor))) },
-			"nodes that will soon reach their minimum free space",
+			"nodes with less than twice their minimum free space",
 		},
 		{
 			health.CodeBallast,
