@@ -193,6 +193,9 @@ func (c configCheck) checkNode(cfg node.Config) error {
 	if cfg.Backup.KeepProblem != "" {
 		warn(c.cmd, "%s", cfg.Backup.KeepProblem)
 	}
+	if warning := cfg.SMTP.Warning(); warning != "" {
+		warn(c.cmd, "%s", warning)
+	}
 	if c.testsPaths() {
 		if err := testOtherPaths(cfg); err != nil {
 			return err

@@ -295,8 +295,8 @@ func isTrialRun(cmd *cobra.Command, dataDir string) bool {
 
 // addMailFlags adds the options of the mail server.
 func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
-	f.StringVar(&c.Host, "smtp-host", "", "SMTP server for emailing one-time links and warnings; leave empty to send no email")
-	f.IntVar(&c.Port, "smtp-port", 0, "SMTP port; 0: 587, 465 or 25, depending on smtp-tls")
+	f.StringVar(&c.Host, "smtp-host", "", "SMTP server for emailing one-time links and warnings, as HOST or HOST:PORT; leave empty to send no email")
+	f.IntVar(&c.Port, "smtp-port", 0, "SMTP port; 0: the one in smtp-host, or else 587, 465 or 25, depending on smtp-tls")
 	f.StringVar(&c.User, "smtp-user", "", "SMTP username; leave empty to skip authentication")
 	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the SMTP password; RINGBIN_SMTP_PASSWORD can hold the password itself")
 	addSecretOption(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")

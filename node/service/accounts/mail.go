@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	netmail "net/mail"
 	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/wneessen/go-mail"
@@ -41,8 +44,8 @@ const (
 // SMTPConfig is the mail server through which users get one-time links and warnings. If Host is
 // empty, the node sends no mail.
 type SMTPConfig struct {
-	Host           string
-	Port           int // 0: the default for the TLS mode: 587 (starttls), 465 (tls) or 25 (none)
+	Host           string // it may end in ":PORT"
+	Port           int    // 0: the default for the TLS mode: 587 (starttls), 465 (tls) or 25 (none)
 	User, Password string
 	PasswordFile   string // the file that Password came from; the node checks who can read it
 	From           string // sender address
@@ -66,6 +69,33 @@ func (c SMTPConfig) Fault() (field, want string) {
 	return "", ""
 }
 
+// splitHost returns Host without its port, and that port or 0. An IPv6 address keeps its brackets.
+func (c SMTPConfig) splitHost() (host string, port int) {
+	_, digits, err := net.SplitHostPort(c.Host)
+	if err != nil {
+		return c.Host, 0
+	}
+	number, err := strconv.ParseUint(digits, 10, 16)
+	if err != nil {
+		return c.Host, 0
+	}
+	return strings.TrimSuffix(c.Host, ":"+digits), int(number)
+}
+
+// Warning describes a mistake in the server's address, or returns "". It is no [SMTPConfig.Fault], because released
+// versions start with such options.
+func (c SMTPConfig) Warning() string {
+	host, port := c.splitHost()
+	_, _, err := net.SplitHostPort(host + ":25")
+	switch {
+	case err != nil || strings.Contains(host, "/"):
+		return "smtp-host: expected HOST, HOST:PORT or [IPV6]:PORT, so no mail can be sent"
+	case port != 0 && c.Port != 0 && port != c.Port:
+		return fmt.Sprintf("smtp-host has the port %d, but smtp-port is %d and takes precedence: remove one of them", port, c.Port)
+	}
+	return ""
+}
+
 // mailer sends all of a node's mail.
 type mailer struct {
 	cfg    SMTPConfig
@@ -81,6 +111,12 @@ type mailer struct {
 }
 
 func newMailer(cfg SMTPConfig, dial func(ctx context.Context, network, addr string) (net.Conn, error), logger *slog.Logger) *mailer {
+	if warning := cfg.Warning(); warning != "" {
+		logger.Warn("check the mail server's address", "why", warning)
+	}
+	host, port := cfg.splitHost()
+	cfg.Host, cfg.Port = host, cmp.Or(cfg.Port, port)
+
 	m := &mailer{
 		cfg: cfg, dial: dial, logger: logger, reported: mailReported, queue: make(chan struct{}, mailsMax), sending: make(chan struct{}, mailsSending),
 		tls: &tls.Config{ServerName: cfg.Host, MinVersion: tls.VersionTLS12},
@@ -196,9 +232,21 @@ func (m *mailer) send(ctx context.Context, letter message) error {
 		return err
 	}
 	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() { // a failed QUIT is no error
-		return err
+		return explainTLSMismatch(err)
 	}
 	return nil
+}
+
+// explainTLSMismatch names the option to change if the server protects its connections in another way.
+func explainTLSMismatch(err error) error {
+	_, isPlain := errors.AsType[tls.RecordHeaderError](err)
+	switch {
+	case strings.Contains(err.Error(), "does not support STARTTLS"): // the library has no type for this error
+		return errors.New(`the mail server does not offer STARTTLS: choose another smtp-port, or set smtp-tls to "none" to send mail unencrypted`)
+	case isPlain:
+		return fmt.Errorf(`the mail server does not begin with TLS: choose another smtp-port, or set smtp-tls to "starttls": %w`, err)
+	}
+	return err
 }
 
 // close waits until all mails are sent. When ctx ends, it aborts the remaining ones. Afterwards no

@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 	"encoding/base64"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -134,5 +135,27 @@ func TestSendMail(t *testing.T) {
 		giveUp()
 		server.ReleaseHeldMail()
 		s.Close(t.Context())
+	}
+}
+
+func TestMailServerAddress(t *testing.T) {
+	t.Parallel()
+	server := smtptest.Serve(t, smtptest.Mode{})
+	for mode, want := range map[string]string{tlsNone: "<nil>", tlsStart: `smtp-tls to "none"`, tlsImplicit: `smtp-tls to "starttls"`} {
+		cfg := SMTPConfig{Host: server.Addr.String(), From: "ringbin@p.example", TLS: mode}
+		m := newMailer(cfg, (&net.Dialer{}).DialContext, slog.New(slog.DiscardHandler))
+		if err := m.send(t.Context(), message{To: "you@example.com"}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", mode, err, want)
+		}
+		m.close(t.Context())
+	}
+
+	for host, warns := range map[string]bool{
+		"": false, "mail.example": false, "mail.example:25": false, "[::1]": false, "[::1]:25": false,
+		"mail.example:1025": true, "mail.example:smtp": true, "mail.example:70000": true, "smtp://mail.example": true, "::1": true,
+	} {
+		if got := (SMTPConfig{Host: host, Port: 25}).Warning(); (got != "") != warns {
+			t.Errorf("%q with the port 25: got the warning %q", host, got)
+		}
 	}
 }
