@@ -119,8 +119,8 @@ func roundUpToMonths(cmd *cobra.Command, days int) int {
 	if rounded != days {
 		printNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, rounded, monthDays)
 	}
-	if years := days / yearDays; years > 0 && days%yearDays%monthDays == 0 { // as from 1y or 1y6mo
-		months := 12*years + days%yearDays/monthDays
+	if typed := option.TypedSpan(cmd.Flags().Lookup("days")); typed.Years > 0 && typed.Seconds == 0 {
+		months := 12*typed.Years + typed.Months
 		printNotice(cmd, "warning: this pays for %d months, because a year has 365 days (360 in ringbin 1.0.0); to pay for %d, pass --days %dmo",
 			rounded/monthDays, months, months)
 	}

@@ -55,7 +55,30 @@ func DurationVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time
 // DaysVar adds a flag for a number of days.
 func DaysVar(f *pflag.FlagSet, p *int, name string, byDefault int, usage string) {
 	*p = byDefault
-	f.Var(&value[int]{p, "days", quantity.ParseDays, strconv.Itoa}, name, usage)
+	f.Var(&days{value: value[int]{p, "days", quantity.ParseDays, strconv.Itoa}}, name, usage)
+}
+
+// days is a flag of [DaysVar].
+type days struct {
+	value[int]
+
+	typed string
+}
+
+// Set implements pflag.Value.
+func (d *days) Set(text string) error {
+	d.typed = text
+	return d.value.Set(text)
+}
+
+// TypedSpan returns the value of a flag of [DaysVar] in the units that the user gave. It is zero for a plain number.
+func TypedSpan(f *pflag.Flag) quantity.Span {
+	d, ok := f.Value.(*days)
+	if !ok {
+		return quantity.Span{}
+	}
+	span, _ := quantity.ParseSpan(d.typed) // a plain number is no span
+	return span
 }
 
 // checked is a flag of package pflag whose text passes through a function first.
