@@ -59,6 +59,7 @@ works in place of the admin token.`,
 			}
 			_, _ = fmt.Fprintf(w, "%s %s %s of %s; balance %s\n", r.ID, verb, formatDollars(r.AmountCents), formatDollars(r.DepositCents), formatDollars(r.BalanceAfter))
 		})
+		err = explainUsedReference(err, "This deposit was already reversed with another amount, and a deposit can be reversed only once")
 		return adviseUpToBalance(err)
 	})
 	return cmd

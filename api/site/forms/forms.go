@@ -445,7 +445,7 @@ var messages = web.Messages{Codes: map[string]string{
 	"email_taken":          "Another account already uses this email address",
 	"key_limit_reached":    "The account has reached its limit of keys. Revoke one first",
 	"owned_limit_reached":  "The account has reached its limit of pastes or links. Delete some first",
-	"idempotency_conflict": "This reference was already used for a different amount or account",
+	"idempotency_conflict": "This reference was already used for a different amount or account. A reference is used only once, even after a reversal",
 	"max_cost_exceeded":    "The price has increased, so nothing was charged. Reload the page to see the new price",
 	"content_blocked":      "This content was taken down",
 	"bucket_exists":        "This bucket name is taken by another account. Choose a different name",
