@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -361,6 +362,9 @@ func explainSecretMismatch(cmd *cobra.Command, err error) error {
 		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
 }
 
+// sitePath matches the APIs of accounts, operators and pastes, which an S3 port takes for buckets.
+var sitePath = regexp.MustCompile(`^/(api/|[pu]($|[/?]))`)
+
 // addAdviceToError adds the cause and the next step to an error about TLS, the wrong port, an old node or
 // the balance. It returns other errors unchanged.
 func addAdviceToError(err error) error {
@@ -376,6 +380,8 @@ func addAdviceToError(err error) error {
 		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
 	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
+	case responded && e.FromS3() && sitePath.MatchString(e.Path):
+		return fmt.Errorf(`%w. %s is an S3 port: give the port of the node's site, such as 8080, or 9001 in the MinIO image`, err, e.Node)
 	case responded && adviceForOldNode(e) != "":
 		return fmt.Errorf("%w. %s", err, adviceForOldNode(e))
 	case responded && e.Code() == "insufficient_balance" && e.Detail("payment_url") != nil: // the message includes the details
