@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,12 +16,13 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/optionfile"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 )
 
 // imageVolumeVariable is set by the Dockerfile, to the path of the volume. The image cannot use the variables of the
 // options for its defaults, because they would override a mounted configuration file.
-const imageVolumeVariable = "RINGBIN_IMAGE_VOLUME"
+const imageVolumeVariable = pathcheck.ImageVolumeVariable
 
 // imageHTTP is the address that a published port can reach.
 const imageHTTP = "0.0.0.0:8080"
@@ -125,6 +127,27 @@ func adviseForContainer(cmd *cobra.Command, err error) error {
 		text += fmt.Sprintf(`. To keep the present owner instead, start the container with "--user %d:%d"`, owner.UID, owner.GID)
 	}
 	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
+}
+
+// adviceForRoot matches the remedies that only root can apply.
+var adviceForRoot = regexp.MustCompile(`\bas root\b|"chown -R"`)
+
+// explainRootInContainer says how to become root if an error advises that, because the image has no sudo.
+func explainRootInContainer(cmd *cobra.Command, args []string, err error) error {
+	line := errorLine(err)
+	if !inImage() || !adviceForRoot.MatchString(line) {
+		return err
+	}
+
+	advice := `To be root in the container, add "-u 0" after "docker exec" or "docker run"`
+	if cmd.CommandPath() == "ringbin drive add" && findContainerNode() != nil { // the arguments of other commands can be secret
+		words := []string{"docker exec -u 0 CONTAINER ringbin"}
+		for _, arg := range args {
+			words = append(words, health.ShellQuote(arg))
+		}
+		advice = `On the host, run "` + strings.Join(words, " ") + `"`
+	}
+	return exitcode.Attach(exitcode.ForError(err), errors.New(line+". "+advice))
 }
 
 // nameContainerUser adds the user's id if an option names a file that is closed to it. The operator seldom knows that id.

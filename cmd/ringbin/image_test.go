@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/storage"
 )
 
 // processTable is a /proc with one other process, whose root file system has the given mount id.
@@ -128,5 +131,20 @@ func TestBannerAdmitsAnOpenVolume(t *testing.T) {
 			t.Fatal(err)
 		}
 		contains(t, describeAccess(dir), want)
+	}
+}
+
+func TestImageExplainsHowToBeRoot(t *testing.T) {
+	t.Setenv(imageVolumeVariable, t.TempDir())
+	for text, needsRoot := range map[string]bool{
+		"this user cannot write to /drive: run the command as root": true,
+		nextStepForFile(os.ErrPermission):                           true,
+		"/drive does not exist":                                     false,
+	} {
+		cause := &storage.Error{Kind: storage.KindForbidden, Text: text}
+		got := explainRootInContainer(driveAddCommand(), nil, cause)
+		if strings.Contains(errorLine(got), `"-u 0"`) != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
+			t.Errorf("%q became %q, with the exit code %d", text, errorLine(got), exitcode.ForError(got))
+		}
 	}
 }

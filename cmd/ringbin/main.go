@@ -71,6 +71,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	err = addAdviceToError(explainSecretMismatch(cmd, err))
 	err = adviseForContainer(cmd, err)
 	err = explainFileError(err)
+	err = explainRootInContainer(cmd, args, err)
 	err = nameContainerUser(cmd, err)
 	if isService(cmd) { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()

@@ -15,6 +15,9 @@ import (
 	"syscall"
 )
 
+// ImageVolumeVariable is set in ringbin's container image, to the path of its volume.
+const ImageVolumeVariable = "RINGBIN_IMAGE_VOLUME"
+
 // Modes of access(2).
 const (
 	mayRead  = 4
@@ -94,13 +97,18 @@ func explain(path, at string, err error) error {
 	}
 	at, own := nearestExisting(at), userName(os.Geteuid())
 	cause := fmt.Sprintf("the node's user %s may not use %s, which belongs to %s", own, at, ownerOf(at))
+
+	asRoot, owner := "", own+":"
+	if os.Getenv(ImageVolumeVariable) != "" { // the host has other paths and users, and a container's user may have no name
+		asRoot, owner = "docker exec -u 0 CONTAINER ", fmt.Sprintf("%d:%d", os.Geteuid(), os.Getegid())
+	}
 	switch _, err := os.Stat(path); {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf(`%s: create %s, and run "chown %s: %[2]s"`, cause, path, own)
+		return fmt.Errorf(`%s: create %s, and run "%schown %s %[2]s"`, cause, path, asRoot, owner)
 	case err != nil:
-		return fmt.Errorf(`%s: let it enter that directory with "chmod o+x %s", or move %s`, cause, at, path)
+		return fmt.Errorf(`%s: let it enter that directory with "%schmod o+x %s", or move %s`, cause, asRoot, at, path)
 	}
-	return fmt.Errorf(`%s: unless other programs use it, run "chown -R %s: %s"`, cause, own, BehindLink(path))
+	return fmt.Errorf(`%s: unless other programs use it, run "%schown -R %s %s"`, cause, asRoot, owner, BehindLink(path))
 }
 
 // BehindLink returns where a symbolic link leads, or any other path unchanged. "chown -R" would change only the link.

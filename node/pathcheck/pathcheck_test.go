@@ -3,6 +3,7 @@ package pathcheck
 import (
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -72,5 +73,14 @@ func TestDisposableMountsOfAContainer(t *testing.T) {
 		if got := findMount(mounts, path).disposablePlace(); got != want {
 			t.Errorf("%s: %q, want %q", path, got, want)
 		}
+	}
+}
+
+func TestAdviceInContainerIsForTheHost(t *testing.T) {
+	t.Setenv(ImageVolumeVariable, "/data")
+	dir := t.TempDir()
+	want := fmt.Sprintf(`run "docker exec -u 0 CONTAINER chown -R %d:%d %s"`, os.Geteuid(), os.Getegid(), dir)
+	if got := explain(dir, dir, fs.ErrPermission); !strings.Contains(got.Error(), want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
