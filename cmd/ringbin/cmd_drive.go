@@ -85,6 +85,10 @@ given by --owner. The default is the owner of --data-dir, or otherwise the user
 			warn(cmd, "%s is not a mount point, but a directory on the volume at %s. If a drive should be mounted there, mount it and repeat this command",
 				sanitizeForTerminal(added.Path), sanitizeForTerminal(added.MountPoint))
 		}
+		if o.TakeOver {
+			printNotice(cmd, "if you will restore a backup to this drive, keep the node stopped until the restore has finished. "+
+				"A single node that starts with an empty data directory now creates an empty cluster")
+		}
 		return printResult(cmd, added, func(w io.Writer) { printAddedDrive(w, added, slices.Contains(listed, o.Path)) })
 	}
 	return cmd

@@ -33,6 +33,7 @@ func CheckMayFoundCluster(cfg Config) error {
 				"but the drive %s belongs to %s. Is the data directory mounted? "+
 				"If it is lost, replace the node by naming a running member in --join, "+
 				"or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
+				"Before a restore, stop the service or remove the container, so that this node is not restarted. "+
 				"To create an empty cluster anyway, first run \"ringbin drive add %s --take-over\"",
 				cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), health.ShellQuote(cfg.Drives[i])),
 		}
