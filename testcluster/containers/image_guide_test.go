@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
+
 	"ringbin/testcluster/wait"
 )
 
@@ -22,13 +24,15 @@ type guideReader struct {
 	pending []string // the blocks that have not run yet
 }
 
+var indentedBlock = regexp.MustCompile(`(?m)(^    .*\n)+`)
+
 func indentedBlocks(t *testing.T, page string) []string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(sourceRoot, page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(string(text), -1)
+	return indentedBlock.FindAllString(string(text), -1)
 }
 
 // take returns the first pending block that contains a text.
@@ -50,6 +54,7 @@ func (r *guideReader) enter(commands string) string {
 	names := strings.NewReplacer(
 		"build -t ringbin .", "tag "+r.image("")+" "+r.server, // the same build, which all tests share
 		"exec ringbin ringbin", "exec "+r.server+" ringbin",
+		" ringbin ringbin undo", " "+r.server+" ringbin undo",
 		"ringbin", r.server,
 	)
 
@@ -147,10 +152,12 @@ func TestContainerGuide(t *testing.T) {
 	e := newEngine(t)
 	laptop := startLaptop(t, e.needBox())
 	r := &guideReader{engine: e, server: e.name("server"), home: e.dir(), pending: indentedBlocks(t, "docs/start/container.md")}
+	r.pending = slices.DeleteFunc(r.pending, usesDrive) // TestContainerGuideWithDrive runs them
 	content := strings.Repeat("A text that is too long to be stored in its CID.\n", 50)
 
 	keys := r.startFromREADME()
 	r.enter(r.take("admin token"))
+	r.enter("RINGBIN_KEY=" + keys["RINGBIN_KEY"] + "\n" + r.take("undo"))
 	laptop.logIn(keys["RINGBIN_KEY"])
 	laptop.upload("notes.txt", content)
 	link := laptop.share("notes.txt")
@@ -196,4 +203,64 @@ func TestContainerGuide(t *testing.T) {
 	if len(r.pending) > 0 {
 		t.Errorf("these blocks of the guide were not run: %q", r.pending)
 	}
+}
+
+func usesDrive(block string) bool { return strings.Contains(block, ":/drive") }
+
+// TestContainerGuideWithDrive adds a drive that belongs to root, and restores the server with it.
+func TestContainerGuideWithDrive(t *testing.T) {
+	e := newEngine(t)
+	e.needBox() // the drive is below /mnt
+	r := &guideReader{engine: e, server: e.name("server"), home: e.dir(), pending: indentedBlocks(t, "docs/start/container.md")}
+	content := strings.Repeat("A text that is long enough to be stored on a drive.\n", 20_000)
+
+	keys := r.startFromREADME()
+	key, secret := keys["AWS_ACCESS_KEY_ID"], keys["AWS_SECRET_ACCESS_KEY"]
+	upload := func(name string) {
+		client := e.s3(e.address(r.server, 8080), key, secret)
+		if _, err := client.PutObject(t.Context(), "files", name, strings.NewReader(name+content), int64(len(name+content)), minio.PutObjectOptions{}); err != nil {
+			t.Fatalf("upload of %s: %v", name, err)
+		}
+	}
+	upload("before")
+	r.enter(r.take(">cluster.secret"))
+
+	r.enter("mkdir -p /mnt/ringbin-drive")
+	r.enter(r.take("drive add"))
+	r.awaitPrivate(r.server)
+	r.awaitOutput("restorable", "exec", r.server, "ringbin", "backup", "list")
+
+	if out := r.enter(r.take("--take-over")); !strings.Contains(out, "keep the node stopped") {
+		t.Errorf("the takeover does not warn of a restart:\n%s", out)
+	}
+	r.awaitPrivate(r.server)
+	r.enter(r.take("--adopt"))
+	upload("after")
+	for _, name := range []string{"before", "after"} {
+		r.wantObject(r.server, key, secret, name, name+content)
+	}
+
+	if slices.ContainsFunc(r.pending, usesDrive) {
+		t.Errorf("a block with a drive was not run: %q", r.pending)
+	}
+}
+
+// TestAdviceForDisksOfRoot runs the commands that the messages name.
+func TestAdviceForDisksOfRoot(t *testing.T) {
+	e := newEngine(t)
+	server := e.start("server", "-v", e.name("data")+":/data", "-v", e.dir()+":/backup", "-v", e.dir()+":/drive", e.image(""), "--plain-http", "--backup-to", "/backup")
+	follow := func(message string) {
+		command := regexp.MustCompile(`docker exec -u 0 CONTAINER [^"\\]+`).FindString(message)
+		if command == "" {
+			t.Fatalf("no command for the host in: %s", message)
+		}
+		e.sh(strings.Replace(command, "CONTAINER", server, 1))
+	}
+
+	follow(e.awaitOutput("chown", "logs", server))
+	e.docker("exec", server, "touch", "/backup/probe")
+
+	refusal, _ := e.try("exec", server, "ringbin", "drive", "add", "/drive", "--same-volume") // follow checks the message
+	follow(refusal)
+	e.docker("exec", server, "touch", "/drive/probe")
 }

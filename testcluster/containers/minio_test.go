@@ -212,6 +212,20 @@ func TestMinIOCredentialsChange(t *testing.T) {
 	s.expectRead(minioUser, "second-password", "")
 }
 
+// TestAuditLogOutlivesContainer uses the paths that the audit log's guide recommends.
+func TestAuditLogOutlivesContainer(t *testing.T) {
+	e := newEngine(t)
+	options := minioRoot + "-v " + e.name("data") + ":/data -e MINIO_DEFAULT_BUCKETS=logs -e RINGBIN_AUDIT_LOG=/data/.ringbin/audit.log"
+	s := startAsMinIO(e, options, "server /data")
+	s.upload("logs")
+	e.docker("stop", "-t", "40", s.container)
+	startAsMinIO(e, options, "server /data").sh("grep PutObject /data/.ringbin/audit.log")
+
+	server := e.start("main", "-v", e.name("main-data")+":/data", "-e", "RINGBIN_AUDIT_LOG=/data/audit.log", "-p", "127.0.0.1::8080", e.image(""), "--plain-http")
+	e.awaitPrivate(server)
+	e.awaitOutput("POST", "exec", server, "cat", "/data/audit.log")
+}
+
 // TestImportFromMinIOWithCompose follows the migration guide. MINIO can name MinIO's program.
 func TestImportFromMinIOWithCompose(t *testing.T) {
 	program, err := exec.LookPath(cmp.Or(os.Getenv("MINIO"), "minio"))
@@ -242,6 +256,7 @@ func TestImportFromMinIOWithCompose(t *testing.T) {
 	p.run("run", "--detach", "--name", e.name("before"), "-p", "127.0.0.1::9000", "old")
 	before := awaitMinIO(e, e.name("before"))
 	before.sh("mc ready local; mc alias set local http://localhost:9000 $MINIO_ROOT_USER $MINIO_ROOT_PASSWORD; mc mb --with-versioning local/logs")
+	before.sh("mc admin user add local gallery gallery-password; mc admin policy attach local readwrite --user gallery")
 	before.upload("logs")
 	e.docker("stop", before.container)
 
@@ -253,7 +268,9 @@ func TestImportFromMinIOWithCompose(t *testing.T) {
 	}
 
 	p.run("stop", "old")
-	awaitMinIO(e, p.container("minio")).expectRead(minioUser, minioPassword, "")
+	after := awaitMinIO(e, p.container("minio"))
+	after.expectRead(minioUser, minioPassword, "")
+	after.expectRead("gallery", "gallery-password", "")
 }
 
 // importInGuide returns the Compose file of the migration guide, and the commands after it.
@@ -266,9 +283,8 @@ func importInGuide(t *testing.T) (file, commands string) {
 
 	_, rest, _ := strings.Cut(string(page), "```yaml\n")
 	file, rest, _ = strings.Cut(rest, "```")
-	_, rest, _ = strings.Cut(rest, "\n\n    ")
-	commands, _, _ = strings.Cut(rest, "\n\n")
-	return file, commands
+	section, _, _ := strings.Cut(rest, "\n## ")
+	return file, strings.Join(indentedBlock.FindAllString(section, -1), "")
 }
 
 // expectMinIOVolumeRefused starts both images on the volume of a stopped MinIO.

@@ -274,8 +274,9 @@ func (d *dev) writeFiles(t *testing.T, contents map[string]string) {
 	}
 }
 
-// translate replaces the ports of the manual by those of this cluster.
+// translate replaces the ports of the manual, and the API of its public service, by those of this cluster.
 func (d *dev) translate(text string) string {
+	text = strings.ReplaceAll(text, "https://bin.example/api/admin/", "http://127.0.0.1:8080/api/admin/")
 	return manualPort.ReplaceAllStringFunc(text, func(addr string) string {
 		host, port, _ := strings.Cut(addr, ":")
 		n, _ := strconv.Atoi(port) // digits
