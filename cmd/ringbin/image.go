@@ -132,7 +132,7 @@ func adviseForContainer(cmd *cobra.Command, err error) error {
 // adviceForRoot matches the remedies that only root can apply.
 var adviceForRoot = regexp.MustCompile(`\bas root\b|"chown -R"`)
 
-// explainRootInContainer says how to become root if an error advises that, because the image has no sudo.
+// explainRootInContainer adds the way to become root if an error advises that, because the image has no sudo.
 func explainRootInContainer(cmd *cobra.Command, args []string, err error) error {
 	line := errorLine(err)
 	if !inImage() || !adviceForRoot.MatchString(line) {
