@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"syscall"
@@ -46,20 +45,8 @@ func (l Log) Fatalf(format string, args ...any) {
 	l.Logger.Error("the database failed", "err", err)
 	if l.Fatal != nil {
 		l.Fatal(err)
-		awaitExitIfRotatingWAL()
 	}
 	panic(err)
-}
-
-// exitWait is longer than a node takes to exit after a fault.
-const exitWait = 30 * time.Second
-
-// awaitExitIfRotatingWAL lets the process exit with its own message. While Pebble replaces its WAL, it has released a mutex
-// that its callers unlock in deferred calls, so a panic there cannot be recovered, and ends in a dump of all goroutines.
-func awaitExitIfRotatingWAL() {
-	if bytes.Contains(debug.Stack(), []byte("(*DB).rotateWAL")) {
-		time.Sleep(exitWait)
-	}
 }
 
 // BackgroundError logs a failed flush or compaction, which Pebble retries.

@@ -1,12 +1,8 @@
 package pebbledb
 
 import (
-	"log/slog"
-	"os"
-	"os/exec"
 	"runtime/debug"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -43,29 +39,4 @@ func TestPanickedInDatabase(t *testing.T) {
 			tt.panics()
 		})
 	}
-}
-
-// TestWipedDirectoryLetsProcessExit runs in a process of its own, because the failure that it looks for cannot be recovered.
-func TestWipedDirectoryLetsProcessExit(t *testing.T) {
-	t.Parallel()
-	const dirVariable, exitCode = "RINGBIN_TEST_WIPED_DIR", 7
-	dir := os.Getenv(dirVariable)
-	if dir == "" {
-		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		child.Env = append(os.Environ(), dirVariable+"="+t.TempDir())
-		if out, err := child.CombinedOutput(); child.ProcessState.ExitCode() != exitCode {
-			t.Fatalf("%v:\n%.500s", err, out)
-		}
-		return
-	}
-
-	exitSoon := func(error) { time.AfterFunc(100*time.Millisecond, func() { os.Exit(exitCode) }) }
-	db, err := pebble.Open(dir, &pebble.Options{Logger: Log{Logger: slog.New(slog.DiscardHandler), Fatal: exitSoon}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		t.Fatal(err)
-	}
-	t.Fatalf("the flush has returned: %v", db.Flush())
 }
