@@ -185,20 +185,18 @@ func accountDepositCommand() *cobra.Command {
 			}
 			_, _ = fmt.Fprintf(w, "%s %s %s; balance %s\n", d.ID, credited, formatDollars(d.AmountCents), formatDollars(d.BalanceAfter))
 		})
-		return explainUsedReference(err, "This reference was already used for another account or amount. "+
-			"A reference is credited only once, even after a reversal, so choose another one")
+		return explainUsedReference(err, "A reference is credited only once, even after a reversal, so choose another one")
 	})
 	return cmd
 }
 
-// explainUsedReference replaces the server's message, which also has to cover the header Idempotency-Key.
+// explainUsedReference adds to the server's message, which also has to cover the header Idempotency-Key.
 func explainUsedReference(err error, text string) error {
 	e, responded := errors.AsType[*client.Error](err)
 	if !responded || e.Code() != "idempotency_conflict" {
 		return err
 	}
-	_, codeAndDetails, _ := strings.Cut(e.Error(), " ("+e.Code())
-	return exitcode.Attach(exitcode.ForError(err), errors.New(text+" ("+e.Code()+codeAndDetails))
+	return fmt.Errorf("%w. %s", err, text)
 }
 
 // noteEarlierBalance explains the result of a repeated payment, whose line scripts parse.

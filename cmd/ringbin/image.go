@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -129,25 +128,22 @@ func adviseForContainer(cmd *cobra.Command, err error) error {
 	return exitcode.Attach(exitcode.ForError(err), errors.New(text))
 }
 
-// adviceForRoot matches the remedies that only root can apply.
-var adviceForRoot = regexp.MustCompile(`\bas root\b|"chown -R"`)
-
-// explainRootInContainer adds the way to become root if an error advises that, because the image has no sudo.
+// explainRootInContainer adds the way to run "drive add" as root, because the image has no sudo. It repeats the arguments,
+// which only for that command are never secret.
 func explainRootInContainer(cmd *cobra.Command, args []string, err error) error {
-	line := errorLine(err)
-	if !inImage() || !adviceForRoot.MatchString(line) {
+	if !inImage() || cmd.CommandPath() != "ringbin drive add" || storage.KindOf(err) != storage.KindForbidden {
 		return err
 	}
 
-	advice := `To be root in the container, add "-u 0" after "docker exec" or "docker run"`
-	if cmd.CommandPath() == "ringbin drive add" && findContainerNode() != nil { // the arguments of other commands can be secret
+	advice := `To be root in the container, add "-u 0" after "docker run"`
+	if findContainerNode() != nil {
 		words := []string{"docker exec -u 0 CONTAINER ringbin"}
 		for _, arg := range args {
 			words = append(words, health.ShellQuote(arg))
 		}
 		advice = `On the host, run "` + strings.Join(words, " ") + `"`
 	}
-	return exitcode.Attach(exitcode.ForError(err), errors.New(line+". "+advice))
+	return exitcode.Attach(exitcode.ForError(err), errors.New(errorLine(err)+". "+advice))
 }
 
 // nameContainerUser adds the user's id if an option names a file that is closed to it. The operator seldom knows that id.

@@ -11,6 +11,8 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
+
+	"github.com/spf13/cobra"
 )
 
 // processTable is a /proc with one other process, whose root file system has the given mount id.
@@ -136,15 +138,15 @@ func TestBannerAdmitsAnOpenVolume(t *testing.T) {
 
 func TestImageExplainsHowToBeRoot(t *testing.T) {
 	t.Setenv(imageVolumeVariable, t.TempDir())
-	for text, needsRoot := range map[string]bool{
-		"this user cannot write to /drive: run the command as root": true,
-		nextStepForFile(os.ErrPermission):                           true,
-		"/drive does not exist":                                     false,
-	} {
-		cause := &storage.Error{Kind: storage.KindForbidden, Text: text}
-		got := explainRootInContainer(driveAddCommand(), nil, cause)
+	root, drive, add := &cobra.Command{Use: "ringbin"}, &cobra.Command{Use: "drive"}, driveAddCommand()
+	root.AddCommand(drive)
+	drive.AddCommand(add)
+
+	for kind, needsRoot := range map[storage.Kind]bool{storage.KindForbidden: true, storage.KindInvalid: false} {
+		cause := &storage.Error{Kind: kind, Text: "refused"}
+		got := explainRootInContainer(add, nil, cause)
 		if strings.Contains(errorLine(got), `"-u 0"`) != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
-			t.Errorf("%q became %q, with the exit code %d", text, errorLine(got), exitcode.ForError(got))
+			t.Errorf("%v became %q, with the exit code %d", kind, errorLine(got), exitcode.ForError(got))
 		}
 	}
 }

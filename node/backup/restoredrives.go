@@ -36,7 +36,7 @@ func readUsableMarkers(o RestoreOptions, self storage.NodeID) (markers []drive.M
 		case marker.Removal == drive.RemovalFinished:
 			return nil, refuse(storage.KindConflict, `drive %s was removed from its node: run "ringbin drive add %[1]s" to use it again`, path)
 		case marker.Node != "" && marker.Node != self:
-			return nil, refuse(storage.KindConflict, `drive %s belongs to node %s of cluster %s. If that node is gone, run "ringbin drive add --take-over %[1]s"; `+
+			return nil, refuse(storage.KindConflict, `drive %s belongs to node %s of cluster %s. If that node is gone and will not be restarted, run "ringbin drive add --take-over %[1]s"; `+
 				"the restore then reuses the intact files on it", path, marker.Node, marker.Cluster)
 		}
 		markers = append(markers, marker)
