@@ -87,6 +87,7 @@ type upload struct {
 
 	read int64
 	utf8 naming.UTF8
+	tail *tail // nil unless the body is raw, and has a type that clients declare by default
 }
 
 // openUpload finds out the format of a body, and reads the body up to the content.
@@ -167,6 +168,7 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 	case mediaType == "application/x-www-form-urlencoded":
 		return c.detectURLEncoded(body)
 	case mediaType == "text/plain":
+		c.tail = new(tail)
 		raw, _, err := c.rejectUndeclaredJSON(body)
 		return nil, raw, err
 	case mediaType == "application/xml", mediaType == "text/xml":
@@ -186,6 +188,7 @@ func (c *upload) detectURLEncoded(body io.Reader) (src fields.Reader, raw io.Rea
 		src, raw, err = c.detectFormOrRaw(raw, formDetectionRules(createFields), func(r io.Reader) fields.Reader { return fields.NewFormReader(r) })
 	}
 	if raw != nil {
+		c.tail = new(tail)
 		raw, err = rejectProtectedForm(raw)
 	}
 	return src, raw, err
@@ -470,6 +473,9 @@ func (c *upload) Read(p []byte) (int, error) {
 	n, err := c.value.Read(p)
 	c.read += int64(n)
 	c.utf8.Write(p[:n])
+	if c.tail != nil {
+		c.tail.add(p[:n])
+	}
 	switch {
 	case c.read > c.o.Limit:
 		return n, tooLargeError(c.o.Limit)
@@ -503,6 +509,11 @@ func (c *upload) readTrailingFields(head []byte) (pastes.NewPaste, error) {
 	}
 	if c.read == 0 {
 		return pastes.NewPaste{}, badRequestError("empty_file", textEmptyFile, nil)
+	}
+	if c.tail != nil && c.source == "" {
+		if err := rejectStrayOptions(head, *c.tail); err != nil {
+			return pastes.NewPaste{}, err
+		}
 	}
 	return c.validateOptions(head)
 }

@@ -57,7 +57,8 @@ func rejectProtectedContent(body io.Reader) error {
 		if err != nil {
 			return nil //nolint:nilerr // the end of the object, or a file that only begins like one
 		}
-		hasContent = hasContent || f.Name == contentField && f.Kind == fields.Text
+		isContent := f.Name == contentField || slices.Contains(contentAliases, f.Name)
+		hasContent = hasContent || isContent && f.Kind == fields.Text
 		isProtected = isProtected || rejectPublishing(f) != nil
 	}
 	return badRequestError("invalid_body", textUndeclaredJSON, nil)

@@ -1,0 +1,61 @@
+package paste69
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"ringbin/api/web/fields"
+)
+
+// curl joins all its -d arguments with "&", so options that accompany a file end up before or after its text.
+
+const textStrayOptions = "The body would be stored as a file, including the options at its beginning or end, and without their privacy or expiry. " +
+	"Put them in the query, or send a file as application/octet-stream"
+
+// strayProtections has only exact names, because files contain similar ones. Signed URLs often end with "expires".
+var strayProtections = []string{"private", "expires_in", "expires_at", "password"}
+
+// tailMax is far more than all options of an upload need.
+const tailMax = 1 << 10
+
+// tail keeps the last bytes of a body.
+type tail []byte
+
+func (t *tail) add(p []byte) {
+	*t = append(*t, p[max(0, len(p)-tailMax):]...)
+	*t = slices.Delete(*t, 0, max(0, len(*t)-tailMax))
+}
+
+// rejectStrayOptions returns an error if a body that is about to be stored as a file is a form that asks for a
+// protection, or has such options joined to it.
+func rejectStrayOptions(head, end []byte) error {
+	if _, err := rejectProtectedForm(bytes.NewReader(head)); err != nil {
+		return err
+	}
+
+	leading := strings.Split(string(head), "&")
+	trailing := strings.Split(string(end), "&")
+	slices.Reverse(trailing)
+	if beginsWithProtection(leading) || beginsWithProtection(trailing) {
+		return badRequestError("invalid_body", textStrayOptions, nil)
+	}
+	return nil
+}
+
+// beginsWithProtection reports whether the first parts are options, of which one asks for a protection. The last part
+// is the file. A URL has other parameters too, so it does not count.
+func beginsWithProtection(parts []string) bool {
+	for _, part := range parts[:len(parts)-1] {
+		name, value, isPair := strings.Cut(part, "=")
+		switch {
+		case !isPair || strings.ContainsAny(part, "\r\n"):
+			return false
+		case slices.Contains(strayProtections, name) && fields.RequestsProtection(name, value):
+			return true
+		case !slices.Contains(createFields, name):
+			return false
+		}
+	}
+	return false
+}
