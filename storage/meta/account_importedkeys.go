@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"slices"
 )
 
 // ImportedKey marks an S3 key that came from MinIO, from Level6 on. Such a key has only what its policy names, and none
@@ -49,15 +50,30 @@ func (k Key) isRevokedImportOf(account string) bool {
 	return k.Imported != nil && k.Account == account && k.Revoked != 0
 }
 
+// revokedImportsMax is the length of [Key].RevokedImports.
+const revokedImportsMax = 16
+
+// revokedImportsOf returns the hashes of the secrets that an import into the account must not give this id again.
+func (k Key) revokedImportsOf(account string) [][32]byte {
+	if k.Account != account {
+		return nil
+	}
+	if !k.isRevokedImportOf(account) {
+		return k.RevokedImports
+	}
+	all := append(slices.Clone(k.RevokedImports), k.Hash)
+	return all[max(0, len(all)-revokedImportsMax):]
+}
+
 // Conflict returns the code with which the command is refused, or "". The keys with its id and with that of its parent
 // are zero if there are none. An import never undoes a revocation, whose reason may be a leak of the same secret.
 func (c ImportS3Key) Conflict(old, parent Key) string {
 	switch {
 	case c.Suspend:
+	case slices.Contains(old.revokedImportsOf(c.Key.Account), c.Key.Hash):
+		return CodeKeyRevoked
 	case old.ID != "" && old.Revoked == 0 && !old.IsImportOf(c.Key.Account):
 		return CodeKeyNotImported
-	case old.isRevokedImportOf(c.Key.Account) && old.Hash == c.Key.Hash:
-		return CodeKeyRevoked
 	case parent.isRevokedImportOf(c.Key.Account):
 		return CodeParentRevoked
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage/access"
+	"ringbin/storage/table"
 )
 
 func TestServiceAccountFollowsItsUser(t *testing.T) {
@@ -39,6 +40,33 @@ func TestServiceAccountFollowsItsUser(t *testing.T) {
 		equal(t, fmt.Sprint("step ", i), got, []string{step.refusal, step.upload})
 		w.sound(t)
 	}
+}
+
+func TestRevocationOutlivesTheReuseOfItsID(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	key := func(n byte) CreateS3Key {
+		return CreateS3Key{ID: "app", Account: "ann", Hash: secret(n), Sealed: []byte{1}, Reassign: true, Policy: &KeyPolicy{Statements: ScopePolicy(S3Read)}}
+	}
+	leaked, revoke := ImportS3Key{Key: key(50)}, RevokeKey{"ann", "app"}
+	w.must(leaked)
+	w.must(revoke)
+
+	for i, c := range []Command{key(51), revoke, key(50), revoke, ImportS3Key{Key: key(52)}, revoke} {
+		w.must(c)
+		equal(t, fmt.Sprint("the import after step ", i), w.code(Header{}, leaked), CodeKeyRevoked)
+		w.sound(t)
+	}
+}
+
+func TestGoldenRevokedImports(t *testing.T) {
+	t.Parallel()
+	k := Key{ID: "app", Account: "ann", API: APIS3, Hash: secret(2), RevokedImports: [][32]byte{secret(1)}}
+	b, err := table.Marshal(k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, "key", table.Decode[Key](nil, golden(t, "value-Key-RevokedImports", b)), k)
 }
 
 func TestKeyLimitIsASetting(t *testing.T) {

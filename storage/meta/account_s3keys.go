@@ -110,6 +110,9 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	}
 	if old, _ := keys.Get(t, c.ID); c.Reassign && old.API == APIS3 && old.Revoked != 0 {
 		t.removeKeyRecord(old.ID)
+		if t.level() >= Level7 {
+			k.RevokedImports = old.revokedImportsOf(c.Account)
+		}
 	}
 	t.requireKeyUniqueAndWithinLimit(k)
 	t.addKey(k)

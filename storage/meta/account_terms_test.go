@@ -193,6 +193,8 @@ func TestTermsOfImportingAKey(t *testing.T) {
 		{"revoked, with another secret", both(revoke, assign(&old.Hash, [32]byte{2})), true},
 		{"revoked, of another account", both(revoke, assign(&old.Account, "bob")), true},
 		{"revoked, not imported", both(revoke, assign(&old.Imported, nil)), true},
+		{"its id had this secret when it was revoked", func() { old.Hash, old.RevokedImports = [32]byte{2}, [][32]byte{{}} }, CodeKeyRevoked},
+		{"its id had another secret when it was revoked", func() { old.RevokedImports = [][32]byte{{2}} }, true},
 		{"its parent is revoked", func() { parent.Revoked = 1 }, CodeParentRevoked},
 		{"a new key", func() { old = Key{ID: "other", Hash: [32]byte{2}} }, true},
 	})

@@ -406,6 +406,7 @@ var laterFields = map[string]Command{
 // another value.
 var laterInValues = map[string]bool{
 	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
+	"Key.RevokedImports": true, "Redeemed.Key.RevokedImports": true, // in TestGoldenRevokedImports
 	"SetKeyPolicy.Policy.Statements[0].Implies": true, "ImportS3Key.Imported.Inherited.Statements[0].Implies": true, // in TestGoldenImpliedRights
 	"ImportS3Key.Key": true, "Settings.KeysMax": true, "Settings.SingleNodeOK": true,
 	"InitCluster.S3Key.Policy": true, "Header.Temporary": true, "Header.Facts": true, "Key.Policy": true, "Redeemed.Key.Policy": true, "Bucket.Policy": true, // in TestGoldenPolicies

@@ -86,6 +86,9 @@ type Key struct {
 	Buckets  []string     `cbor:"16,keyasint,omitempty"`
 	Policy   *KeyPolicy   `cbor:"17,keyasint,omitempty"`
 	Imported *ImportedKey `cbor:"18,keyasint,omitempty"`
+
+	// RevokedImports has the hashes of the revoked imported keys that had this id before, the newest last, from Level7 on.
+	RevokedImports [][32]byte `cbor:"19,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache; see [table.Plain].
