@@ -219,6 +219,13 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 	for _, item := range f.Listed {
 		line("%-9s %s", item.Kind, (&lostItem{ContentUser: item}).name())
 	}
+	for _, p := range f.Payments {
+		if p.Cents > 0 {
+			line("deposit   %d cents for %s, with reference %q", p.Cents, p.Account, p.Reference)
+		} else {
+			line("reversal  %d cents from %s, with reference %q", -p.Cents, p.Account, p.Reference)
+		}
+	}
 	if f.Problem != "" {
 		line("warning   the states cannot be compared: %s", f.Problem)
 	}
@@ -226,7 +233,7 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 		line("warning   that cluster had %d nodes, and the others may have later writes", f.Members)
 	}
 	line("only here %d items or parts (%d bytes) that the primary has not got or has deleted since", f.Items, f.Bytes)
-	line("unlisted  content of up to 64 bytes, copies, links, deposits, keys and settings may differ too")
+	line("unlisted  content of up to 64 bytes, copies, links, charges, keys and settings may differ too")
 	for _, command := range retrievalCommands(f.Listed, dataDir) {
 		line("retrieve  %s", command)
 	}

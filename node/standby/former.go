@@ -57,6 +57,8 @@ type Former struct {
 	Bytes   int64              `json:"bytes"`
 	Listed  []meta.ContentUser `json:"listed"`            // the first of them
 	Problem string             `json:"problem,omitempty"` // why they are unknown
+
+	Payments []meta.Payment `json:"payments,omitempty"` // that the primary's state does not have
 }
 
 const listedMax = 1000
@@ -107,6 +109,11 @@ func (s *site) inspectFormer(ctx context.Context, f *Former) (err error) {
 		return errOnlyFormerOpens
 	}
 	f.Members = len(st.fsm.Nodes())
+	if s.current != nil {
+		if f.Payments, err = st.fsm.PaymentsMissingFrom(s.current.fsm); err != nil {
+			return err
+		}
+	}
 	return f.compare(ctx, st, s.current)
 }
 

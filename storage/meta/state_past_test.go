@@ -127,3 +127,22 @@ func TestAdoptAnonymousPastes(t *testing.T) {
 	equal(t, "adopted", ids, []string{"lost", "reported", "short"})
 	w.sound(t)
 }
+
+func TestPaymentsMissingFrom(t *testing.T) {
+	t.Parallel()
+	former, primary := newUndoWorld(t), newUndoWorld(t)
+	deposit := func(w *world, reference string, cents int64) {
+		w.must(Deposit{EntryID: "d-" + reference, Account: "bob", AmountCents: cents, Reference: reference})
+	}
+	deposit(former, "both", 100)
+	deposit(former, "lost", 200)
+	former.must(ReverseDeposit{EntryID: "r", Account: "bob", Reference: "both"})
+	deposit(primary, "both", 100)
+	deposit(primary, "later", 200)
+
+	missing, err := former.f.PaymentsMissingFrom(primary.f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, "payments", missing, []Payment{{"bob", 200, "lost"}, {"bob", -100, "both"}})
+}

@@ -21,6 +21,41 @@ func forEachPayment(r table.Reader, kind string, each func(account string, e Ent
 	})
 }
 
+// hasPayment reports whether a state has a deposit or reversal of another history.
+func hasPayment(r table.Reader, kind string, e Entry) bool {
+	own, _ := findPayment(r, kind, e.Reference)
+	if kind == EntryReversal {
+		return own.Debit == e.Debit // its amount can depend on the balance
+	}
+	return own.Credit == e.Credit && own.AmountCents == e.AmountCents
+}
+
+// Payment is a deposit, or a reversal if Cents is negative.
+type Payment struct {
+	Account   string `json:"account"`
+	Cents     int64  `json:"amount_cents"`
+	Reference string `json:"reference"`
+}
+
+// PaymentsMissingFrom returns the deposits, and then the reversals, that another state lacks.
+func (f *FSM) PaymentsMissingFrom(other *FSM) (missing []Payment, err error) {
+	const op = "PaymentsMissingFrom"
+	err = f.viewSnapshot(op, func(own table.Reader) {
+		table.AbortOnError(other.viewSnapshot(op, func(r table.Reader) {
+			collect := func(kind string, sign int64) {
+				forEachPayment(own, kind, func(account string, e Entry) {
+					if !hasPayment(r, kind, e) {
+						missing = append(missing, Payment{account, sign * e.AmountCents, e.Reference})
+					}
+				})
+			}
+			collect(kindDeposit, 1)
+			collect(EntryReversal, -1)
+		}))
+	})
+	return missing, err
+}
+
 func (e Entry) toTallyPart() tallyPart {
 	return tallyPart{amount: e.AmountCents, label: fmt.Sprintf("%d with reference %q", e.AmountCents, e.Reference)}
 }
@@ -30,8 +65,7 @@ func (e Entry) toTallyPart() tallyPart {
 func (a *amendment) warnOfLostPayments() {
 	deposits := accountTallies{}
 	forEachPayment(a.later, kindDeposit, func(account string, e Entry) {
-		own, _ := findPayment(a, kindDeposit, e.Reference)
-		if own.Credit == e.Credit && own.AmountCents == e.AmountCents {
+		if hasPayment(a, kindDeposit, e) {
 			return
 		}
 
@@ -46,8 +80,7 @@ func (a *amendment) warnOfLostPayments() {
 
 	reversals := accountTallies{}
 	forEachPayment(a.later, EntryReversal, func(account string, e Entry) {
-		// The amount does not identify a reversal, because it can depend on the balance.
-		if own, _ := findPayment(a, EntryReversal, e.Reference); own.Debit != e.Debit {
+		if !hasPayment(a, EntryReversal, e) {
 			reversals.add(account, "later reversals of %d cents are undone", e.Reference, e.toTallyPart())
 		}
 	})
