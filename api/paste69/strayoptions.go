@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,6 +35,10 @@ func rejectStrayOptions(head, end []byte) error {
 		return err
 	}
 
+	if isMislabeledForm(head, end) {
+		return badRequestError("invalid_body", textMislabeled, nil)
+	}
+
 	leading := strings.Split(string(head), "&")
 	trailing := strings.Split(string(end), "&")
 	slices.Reverse(trailing)
@@ -41,6 +46,24 @@ func rejectStrayOptions(head, end []byte) error {
 		return badRequestError("invalid_body", textStrayOptions, nil)
 	}
 	return nil
+}
+
+const textMislabeled = "The body looks like a multipart form or misquoted JSON, but would be stored as a file, without its privacy or expiry. " +
+	"Correct its Content-Type or quotes, or send a file as application/octet-stream"
+
+var (
+	multipartStart = regexp.MustCompile(`(?i)^--\S+\r\nContent-Disposition: form-data;`)
+	protectionPart = regexp.MustCompile(`form-data; name="(` + strings.Join(strayProtections, "|") + `)"`)
+
+	// A shell removes the inner quotes of "{"content":"$X"}".
+	misquotedStart  = regexp.MustCompile(`^\{\s*'?(` + strings.Join(createFields, "|") + `)'?\s*:`)
+	misquotedOption = regexp.MustCompile(`[{,]\s*'?(` + strings.Join(strayProtections, "|") + `)'?\s*:`)
+)
+
+// isMislabeledForm reports whether a body has a protection in a format that its type does not name.
+func isMislabeledForm(head, end []byte) bool {
+	has := func(option *regexp.Regexp) bool { return option.Match(head) || option.Match(end) }
+	return multipartStart.Match(head) && has(protectionPart) || misquotedStart.Match(head) && has(misquotedOption)
 }
 
 // beginsWithProtection reports whether the first parts are options, of which one asks for a protection. The last part
