@@ -63,4 +63,12 @@ func workAsTeam(r userRig) {
 	r.says(importKeys + export.write(r.t) + " --yes")
 	r.remarks("key revoke ben@team.example viewer"+operator, "also revoked the service accounts of viewer: cron\n")
 	r.remarks("key revoke runner"+ben, "stay in effect in: team (members)")
+
+	// The export from before a leak neither brings the secret back nor stops its replacement.
+	export["svcaccts.json"] = "{}"
+	beforeLeak := export.write(r.t)
+	export["users.json"] = `{"viewer":{"secretKey":"another-non-secret","status":"enabled"}}`
+	r.says(importKeys + export.write(r.t) + " --yes")
+	fails(importKeys+beforeLeak+" --yes", "revoked after an earlier import")
+	r.says("explain --access-key viewer GetObject team/a"+ben, "allowed")
 }

@@ -134,6 +134,11 @@ func findImportedKeys(ctx context.Context, c *client.Client, account string, exc
 	return ids, err
 }
 
+func isRevokedSecret(err error) bool {
+	e, responded := errors.AsType[*client.Error](err)
+	return responded && e.Detail("reason") == meta.CodeKeyRevoked
+}
+
 // importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.
 func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.Key) (done importedKey, err error) {
 	done = importedKey{AccessKey: k.AccessKey, Name: k.Name, Parent: k.User, Reason: cmp.Or(k.Inactive, k.LeftOut), Losses: k.Losses}
@@ -142,6 +147,10 @@ func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.
 			return done, err
 		}
 		done.Reason, done.Losses = errorLine(err), nil
+		if isRevokedSecret(err) { // any key with this ID has another secret, from a later export
+			done.Outcome = keyLeftOut
+			return done, nil
+		}
 	}
 	outcome, err := r.send(ctx, c, minioiam.Key{AccessKey: k.AccessKey}, true)
 	if outcome == string(accounts.KeySuspended) {
