@@ -33,6 +33,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/start/cluster.md", "ringbin secret -o /etc/ringbin.secret", "TestProcessFaults runs them on machines with names"},
 	{"docs/start/install.md", "", "make try-install runs them, and fails if it leaves one out"},
 	{standbyPage, "ringbin bucket import", "it needs lost writes, which TestStandbySwitchesAndReturns has"},
+	{standbyPage, "ringbin account export", "it needs a former state; TestDrill runs it"},
 	{"docs/start/quickstart.md", "make dev", "startDev stands for it"},
 	{"docs/use/s3-clients.md", "rclone", "the client may not be installed"},
 	{"docs/use/s3-clients.md", "restic", "the client may not be installed"},
