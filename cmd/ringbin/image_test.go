@@ -9,10 +9,10 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/spf13/cobra"
+
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
-
-	"github.com/spf13/cobra"
 )
 
 // processTable is a /proc with one other process, whose root file system has the given mount id.
@@ -145,7 +145,7 @@ func TestImageExplainsHowToBeRoot(t *testing.T) {
 	for kind, needsRoot := range map[storage.Kind]bool{storage.KindForbidden: true, storage.KindInvalid: false} {
 		cause := &storage.Error{Kind: kind, Text: "refused"}
 		got := explainRootInContainer(add, nil, cause)
-		if strings.Contains(errorLine(got), `"-u 0"`) != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
+		if strings.Contains(errorLine(got), "-u 0") != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
 			t.Errorf("%v became %q, with the exit code %d", kind, errorLine(got), exitcode.ForError(got))
 		}
 	}
