@@ -76,19 +76,19 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assu
 			lack := check(st, floor)
 			switch {
 			case lack.dataDir && st.UsesDrives():
-				r.addVolume(Volume{name(st), volumeDataDir}, st.FreeBytes, floor)
+				addVolume(r, Volume{name(st), volumeDataDir}, st.FreeBytes, floor)
 			case lack.dataDir:
-				r.addVolume(Volume{name(st), volumeOnly}, st.FreeBytes, floor)
+				addVolume(r, Volume{name(st), volumeOnly}, st.FreeBytes, floor)
 			}
 			if lack.drives {
 				free, floor := sumDriveSpace(st)
-				r.addVolume(Volume{name(st), volumeDrives}, free, floor)
+				addVolume(r, Volume{name(st), volumeDrives}, free, floor)
 			}
 		}
 	}
 }
 
-func (r *Reason) addVolume(v Volume, free, floor int64) {
+func addVolume(r *Reason, v Volume, free, floor int64) {
 	r.Volumes = append(r.Volumes, v)
 	if len(r.Volumes) <= namedMax {
 		r.Text += fmt.Sprintf("; %s has %s free, and its minimum is %s", v, humanize.IBytes(uint64(max(free, 0))), humanize.IBytes(uint64(max(floor, 0))))

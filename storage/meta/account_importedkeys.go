@@ -1,9 +1,10 @@
 package meta
 
 import (
+	"slices"
+
 	"ringbin/storage"
 	"ringbin/storage/access"
-	"slices"
 )
 
 // ImportedKey marks an S3 key that came from MinIO, from Level6 on. Such a key has only what its policy names, and none
