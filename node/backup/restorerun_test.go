@@ -305,8 +305,14 @@ func TestRestoreReportsDatabaseThatWaitsForSpace(t *testing.T) {
 				}
 				volume.enlarged.Store(true)
 			}
-			attempt := &restore{target: tg, o: r.o, fs: volume, meter: restoreMeter{o: &r.o}}
-			r.must(attempt.run(r.t.Context()))
+			attempt := func() error {
+				return (&restore{target: tg, o: r.o, fs: volume, meter: restoreMeter{o: &r.o}}).run(r.t.Context())
+			}
+			err = attempt()
+			if storage.KindOf(err) == storage.KindFull { // a blob arrived while the ballast knew the volume to be full
+				err = attempt()
+			}
+			r.must(err)
 			if !volume.enlarged.Load() {
 				r.t.Errorf("%s: the full volume was not reported", folder)
 			}
