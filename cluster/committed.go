@@ -23,10 +23,13 @@ func (r *Raft) CommittedEntry(index uint64) (Entry, error) {
 		return Entry{}, storage.E(op, storage.KindUnavailable, errClosing)
 	}
 	defer r.releaseLog()
+
 	// The FSM's index is no proof: during the installation of a snapshot it passes the obsolete entries before they are deleted.
-	if index > r.raft.AppliedIndex() {
-		return Entry{}, storage.E(op, storage.KindUnavailable, fmt.Errorf("entry %d is not applied yet", index))
+	// Raft's applied index can trail the FSM's for a moment, and its commit index does not cover a snapshot.
+	if index > max(r.raft.AppliedIndex(), r.raft.CommitIndex()) {
+		return Entry{}, storage.E(op, storage.KindUnavailable, fmt.Errorf("entry %d is not known to be committed", index))
 	}
+
 	var e raft.Log
 	err := r.log.entries.GetLog(index, &e)
 	switch {

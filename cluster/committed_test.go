@@ -6,6 +6,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
 )
 
 func TestUncommittedTailIsNotServed(t *testing.T) {
@@ -28,4 +29,31 @@ func TestUncommittedTailIsNotServed(t *testing.T) {
 			t.Errorf("a follower would get %q: %v", e.Data, err)
 		}
 	})
+}
+
+// Raft advances its applied index only after it has handed the entries to the FSM, so a reader can learn of an entry
+// before that. An FSM that accepts no more entries keeps Raft at this point.
+func TestCommittedEntryIsServedBeforeRaftCountsItApplied(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	rt := newRaftTest(t, 1)
+	rt.bootstrap()
+	rt.apply("first")
+	leader := rt.leader()
+	library := leader.raft.raft
+
+	leader.fsm.mu.Lock()
+	defer leader.fsm.mu.Unlock()
+
+	// In each round, Raft queues one batch for the FSM, until that queue is full.
+	for library.AppliedIndex() >= library.CommitIndex() {
+		next := library.LastIndex() + 1
+		library.Apply([]byte("waiting"), 0)
+		wait.For(t, 10*time.Second, "commit", func() bool { return library.CommitIndex() >= next })
+	}
+
+	committed := library.CommitIndex()
+	if e, err := leader.raft.CommittedEntry(committed); err != nil || e.Index != committed {
+		t.Errorf("%+v: %v", e, err)
+	}
 }
