@@ -89,7 +89,10 @@ func (c *Condition) holds(p *Principal, q *Request, deny bool) bool {
 // still be compared, because some clients send them and others omit them.
 func (k Key) value(p *Principal, q *Request) (value string, compares bool) {
 	const algorithm = "AES256"
-	switch lists := q.Actions&List != 0; {
+
+	// A request to list or locate a bucket keeps the listing's parameters after a Deny or a layer has removed the listing.
+	lists := q.Actions&List != 0 || q.Actions == GetLocation && q.Delimiter != ""
+	switch {
 	case k == Prefix && lists:
 		return q.Name, true
 	case k == Delimiter && lists:

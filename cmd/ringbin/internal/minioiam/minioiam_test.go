@@ -77,6 +77,42 @@ func TestTranslation(t *testing.T) {
 	}
 }
 
+// Without ListAllMyBuckets, MinIO shows the buckets that a key can list or locate, and asks both with an empty prefix and "/".
+func TestConditionsOnListingsDecideWhichBucketsAreShown(t *testing.T) {
+	t.Parallel()
+	const (
+		slash     = `"\u002f"` // exportWith would take "/" for a resource
+		onData    = `"Resource":["/data","/data/*"]`
+		allowAll  = `{"Effect":"Allow","Action":"s3:*",` + onData
+		denyAll   = `{"Effect":"Deny","Action":"s3:*",` + onData
+		denyLists = `{"Effect":"Deny","Action":"s3:ListBucket",` + onData + `},`
+	)
+	for _, c := range []struct {
+		statements     string
+		shown, located bool
+	}{
+		{allowAll + `},` + denyAll + `,"Condition":{"StringEquals":{"s3:prefix":""}}}`, false, true},
+		{allowAll + `},` + denyAll + `,"Condition":{"StringEquals":{"s3:prefix":"in/"}}}`, true, true},
+		{allowAll + `,"Condition":{"StringNotEquals":{"s3:delimiter":` + slash + `}}}`, false, true},
+		{denyLists + allowAll + `,"Condition":{"StringEquals":{"s3:delimiter":` + slash + `}}}`, true, false},
+		{denyLists + allowAll + `}`, true, true},
+		{allowAll + `},{"Effect":"Deny","Action":"s3:Get*",` + onData + `,"Condition":{"StringNotLike":{"s3:prefix":"in/*"}}}`, true, false},
+	} {
+		text := keysOf(t, exportWith(c.statements), Options{Now: time.Now(), KnowsID: true})[0].Policy
+		p, err := policy.ForKey(text)
+		if err != nil {
+			t.Fatalf("%s: %v", c.statements, err)
+		}
+
+		q := access.Request{Actions: access.ListObjects | access.GetLocation, Bucket: "data", Delimiter: "/"}
+		shown := access.Decide(access.Principal{}, q, []access.Layer{{Kind: access.KeyLayer, Policy: p.Statements}}).Allowed
+		located := allows(text, "GetBucketLocation data")
+		if shown != c.shown || located != c.located {
+			t.Errorf("%s\nbecame %s\nshown: %t, located: %t", c.statements, text, shown, located)
+		}
+	}
+}
+
 func TestIncompleteExportIsRefused(t *testing.T) {
 	t.Parallel()
 	for name := range exportWith("") {

@@ -59,7 +59,7 @@ func (p *part) addConditions(out *statement) (applies bool) {
 // actions returns ringbin's actions for the part, and sets p.affected.
 func (p *part) actions() (all texts) {
 	s := p.source
-	for _, action := range common[p.level] {
+	for _, action := range p.candidates() {
 		old := versioned[action]
 		switch {
 		case s.appliesTo(action):
@@ -79,6 +79,34 @@ func (p *part) actions() (all texts) {
 	slices.Sort(all)
 	return slices.Compact(all)
 }
+
+// candidates returns MinIO's actions at the part's level. To decide whether a key sees a bucket, both servers ask about its
+// location with the prefix and delimiter of a listing. So that action must keep the conditions on listings.
+func (p *part) candidates() []string {
+	all := slices.Clone(common[p.level])
+	if !p.source.restrictsListings() {
+		return all
+	}
+
+	if p.level == onListings {
+		return append(all, getLocation)
+	}
+	return slices.DeleteFunc(all, func(action string) bool { return action == getLocation })
+}
+
+// restrictsListings reports whether the statement applies to listings, and has a condition on their parameters.
+func (s *statement) restrictsListings() bool {
+	for _, keys := range s.Condition {
+		for key := range keys {
+			if isListingKey(key) {
+				return slices.ContainsFunc(common[onListings], s.names)
+			}
+		}
+	}
+	return false
+}
+
+func isListingKey(key string) bool { return key == "s3:prefix" || key == "s3:delimiter" }
 
 // equivalents returns the actions that ringbin needs at the part's level for all that one of MinIO's actions covers.
 func (p *part) equivalents(action string) []string {
@@ -226,7 +254,7 @@ func (p *part) addCondition(out *statement, operator, key string) (applies bool)
 		p.cannotExpress("the condition " + operator + " of " + key)
 		return p.denies()
 	}
-	if ofListings := key == "s3:prefix" || key == "s3:delimiter"; ofListings && p.level != onListings {
+	if isListingKey(key) && p.level != onListings {
 		return strings.Contains(operator, "Not") // the request lacks the key
 	}
 	if out.Condition == nil {
