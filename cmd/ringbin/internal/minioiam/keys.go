@@ -177,6 +177,8 @@ func (e *Export) serviceKey(id string, o Options) Key {
 	case s.inherits():
 		k.Policy = k.finish(parent, parent, o)
 	case isUser:
+		own.listVersionsOnlyTogetherWith(parent)
+		parent.listVersionsOnlyTogetherWith(own)
 		k.Policy, k.ParentPolicy = k.finish(own, parent, o), k.finish(parent, own, o)
 	default:
 		k.Policy = k.finish(own, parent, o)

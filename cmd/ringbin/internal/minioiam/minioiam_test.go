@@ -200,6 +200,36 @@ func TestServiceAccountOfRoot(t *testing.T) {
 	}
 }
 
+func TestServiceAccountListsVersionsOnlyByACommonAction(t *testing.T) {
+	t.Parallel()
+	allowing := func(action string) string {
+		return `{"Effect":"Allow","Action":["s3:GetObject","s3:` + action + `"],"Resource":"` + arnPrefix + `*"}`
+	}
+	for _, c := range []struct {
+		user, own string
+		want      bool
+	}{
+		{"ListBucket", "ListBucket", true},
+		{"ListBucketVersions", "ListBucketVersions", true},
+		{"*", "ListBucket", true},
+		{"*", "ListBucketVersions", true},
+		{"ListBucketVersions", "ListBucket", false},
+		{"ListBucket", "ListBucketVersions", false},
+	} {
+		files := exportWith(allowing(c.user))
+		own := `{"Version":"2012-10-17","Statement":[` + allowing(c.own) + `]}`
+		files["iam-assets/svcaccts.json"].Data = []byte(`{"app":{"parent":"ada","secretKey":"not-a-secret","status":"on","sessionPolicy":` + own + `}}`)
+		k := keysOf(t, files, Options{KnowsID: true})[1]
+
+		const request = "ListBucketVersions data"
+		lists := allows(k.Policy, request) && allows(k.ParentPolicy, request)
+		isReported := strings.Contains(fmt.Sprint(k.Losses), listVersions)
+		if lists != c.want || isReported == c.want {
+			t.Errorf("%+v: lists %t, with the losses %v", c, lists, k.Losses)
+		}
+	}
+}
+
 func zipOf(t *testing.T, prefix string, files fstest.MapFS, folders ...string) []byte {
 	t.Helper()
 	var b bytes.Buffer

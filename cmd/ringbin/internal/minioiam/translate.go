@@ -107,6 +107,24 @@ func (t *translation) comesWith(action string, others ...string) bool {
 	})
 }
 
+// listVersionsOnlyTogetherWith prepares t to be combined with another policy. MinIO lists versions if both allow listVersions,
+// or both listBucket. The translation of listBucket includes versions, so one action from each policy would be enough.
+func (t *translation) listVersionsOnlyTogetherWith(other *translation) {
+	onlyObjects := func(s statement) bool { return s.names(listBucket) && !s.names(listVersions) }
+	if !slices.ContainsFunc(other.allows, onlyObjects) {
+		return
+	}
+
+	for i, s := range t.out {
+		onlyVersions := slices.Contains(s.Action, listVersions) && !slices.Contains(s.Action, listBucket)
+		if s.Effect == allow && onlyVersions {
+			t.out[i].Action = slices.DeleteFunc(s.Action, func(action string) bool { return action == listVersions })
+			t.lose("it now needs "+listBucket+" in both its own policy and its user's", listVersions)
+		}
+	}
+	t.out = slices.DeleteFunc(t.out, func(s statement) bool { return len(s.Action) == 0 })
+}
+
 // spelledOut returns those of the actions that an Allow names without a wildcard.
 func (t *translation) spelledOut(actions ...string) []string {
 	return slices.DeleteFunc(slices.Clone(actions), func(action string) bool {
