@@ -153,6 +153,26 @@ func newPhotoReader(t *testing.T) (r *reader, b bucketDesk, folder string) {
 	return r, b, b.page + "?folder=project/summer+trip/"
 }
 
+// The bar for selected files floats over a long list, and so must the forms that it opens.
+func TestFormsForSelectedFilesOpenOnScreen(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r, _, folder := newPhotoReader(t)
+	for _, screen := range []browser.Screen{browser.Screens[0], browser.Screens[2]} {
+		for _, action := range []string{"move", "drop"} {
+			r.do("open the folder", browser.Emulate(screen), chromedp.Navigate(r.base+folder))
+			button := `document.querySelector(".picked [value=` + action + `]")`
+			r.eval(`document.querySelector("[name=pick]").checked = true`)
+			r.eval(button + `.closest("details").open = true`)
+
+			if r.eval(button+`.getBoundingClientRect().bottom <= innerHeight`) != "true" {
+				t.Errorf("%s: the button for %q is below the screen", screen.Name, action)
+			}
+			r.step("selected-" + action + "-" + screen.Name)
+		}
+	}
+}
+
 func TestFilesComeFirst(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
