@@ -136,6 +136,9 @@ func TestConditions(t *testing.T) {
 		"delimiter: same":       {is(Delimiter, "/"), ann, list, holds},
 		"delimiter: other":      {is(Delimiter, ""), ann, list, fails},
 		"delimiter: no listing": {is(Delimiter, "*"), ann, put, fails},
+		"delimiter: locating":   {is(Delimiter, "/"), ann, list.For(GetLocation), holds},
+		"delimiter: no use":     {is(Delimiter, "/"), ann, list.For(GetLifecycle), fails},
+		"prefix: only locating": {is(Prefix, ""), ann, To(GetLocation, "photos", ""), fails},
 
 		"SSE-S3: used":        {clusterKey, ann, put.With(ClusterKey), holds},
 		"SSE-S3: SSE-C":       {clusterKey, ann, put.With(ClientKey), fails},

@@ -44,8 +44,11 @@ func parseQuestion(query url.Values) (q access.Request, facts access.Facts, err 
 	name := "s3:" + strings.TrimPrefix(strings.ToLower(query.Get("action")), "s3:")
 	actions, versions := access.Named(name)
 	all := actions | versions
-	q = access.Request{Actions: all &^ implied, Version: actions == 0, Delimiter: query.Get("delimiter")}
+	q = access.Request{Actions: all &^ implied, Version: actions == 0}
 	q.Actions = cmp.Or(q.Actions, all)
+	if q.Actions&access.List != 0 { // no other request of a client has one
+		q.Delimiter = query.Get("delimiter")
+	}
 	q.Bucket, q.Name, _ = strings.Cut(query.Get("resource"), "/")
 	addr, addrErr := netip.ParseAddr(query.Get("from"))
 	switch {
