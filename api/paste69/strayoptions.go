@@ -39,13 +39,25 @@ func rejectStrayOptions(head, end []byte) error {
 		return badRequestError("invalid_body", textMislabeled, nil)
 	}
 
-	leading := strings.Split(string(head), "&")
-	trailing := strings.Split(string(end), "&")
-	slices.Reverse(trailing)
-	if beginsWithProtection(leading) || beginsWithProtection(trailing) {
+	if beginsWithProtection(strings.Split(string(head), "&"), strayProtections) || endsWithProtection(end) {
 		return badRequestError("invalid_body", textStrayOptions, nil)
 	}
 	return nil
+}
+
+var endsInURL = regexp.MustCompile(`://\S*[?#]\S*$`)
+
+// endsWithProtection reports whether options follow a file, of which one asks for a protection. Connection strings and
+// OAuth redirects have their own passwords and expiries, so after a URL only "private" counts.
+func endsWithProtection(end []byte) bool {
+	protections := strayProtections
+	if endsInURL.Match(end) {
+		protections = []string{"private"}
+	}
+
+	parts := strings.Split(string(end), "&")
+	slices.Reverse(parts)
+	return beginsWithProtection(parts, protections)
 }
 
 const textMislabeled = "The body looks like a multipart form or misquoted JSON, but would be stored as a file, without its privacy or expiry. " +
@@ -68,15 +80,15 @@ func isMislabeledForm(head, end []byte) bool {
 
 // beginsWithProtection reports whether the first parts are options, of which one asks for a protection. The last part
 // is the file. A URL has other parameters too, so it does not count.
-func beginsWithProtection(parts []string) bool {
+func beginsWithProtection(parts, protections []string) bool {
 	for _, part := range parts[:len(parts)-1] {
 		name, value, isPair := strings.Cut(part, "=")
 		switch {
 		case !isPair || strings.ContainsAny(part, "\r\n"):
 			return false
-		case slices.Contains(strayProtections, name) && fields.RequestsProtection(name, value):
+		case slices.Contains(protections, name) && fields.RequestsProtection(name, value):
 			return true
-		case !slices.Contains(createFields, name):
+		case !slices.Contains(createFields, name) && !slices.Contains(strayProtections, name):
 			return false
 		}
 	}
