@@ -70,6 +70,11 @@ func (s *twoSites) follow(site string, more ...string) (stop func()) {
 		}
 		return status.Reaches.After(began) && s.c.Status(0).Followers[0].Reaches != nil
 	})
+
+	_, _, refusal := failing("cluster", "status", "--url=http://"+admin, "--admin-token-file="+s.tokenFile)
+	if !strings.Contains(refusal, "This is a standby") {
+		s.t.Errorf("cluster status at the standby: %s", refusal)
+	}
 	return stop
 }
 

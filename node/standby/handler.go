@@ -31,7 +31,19 @@ func Handler(status func() Status) http.Handler {
 			panic(http.ErrAbortHandler)
 		}
 	})
+	mux.HandleFunc("/api/admin/", refuseAdminRequest)
 	return mux
+}
+
+// refuseAdminRequest answers an operator who runs a node's command on the standby's machine.
+func refuseAdminRequest(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusNotFound)
+
+	const text = "This is a standby, which has no admin API. Run the command at the primary, or read the standby's state from /healthz on this port"
+	if err := json.NewEncoder(w).Encode(map[string]string{"error": text}); err != nil {
+		panic(http.ErrAbortHandler)
+	}
 }
 
 func newRegistry(status func() Status) *prometheus.Registry {
