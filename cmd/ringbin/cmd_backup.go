@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
 	"ringbin/node/backup"
 )
@@ -25,6 +27,18 @@ machine needs neither the cluster secret nor the admin token.`
 		withDefaultTarget(backupCreateCommand()), withDefaultTarget(backupListCommand()), withDefaultTarget(backupVerifyCommand()),
 		withDefaultTarget(backupRestoreCommand()), withDefaultTarget(backupRefillCommand()),
 		backupUnfollowCommand(), backupKeyCommand(), token)
+}
+
+// exitIfFull returns a context for the package backup that makes the process exit if a database finds its volume full,
+// because that would wait indefinitely. The functions in `before` run first.
+func exitIfFull(ctx context.Context, before ...func()) context.Context {
+	return backup.WithOnFatal(ctx, func(err error) {
+		for _, f := range before {
+			f()
+		}
+		watchdog.Arm(ctx, 0, err)
+		<-ctx.Done() // the database must not go on before the process has exited
+	})
 }
 
 // addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The

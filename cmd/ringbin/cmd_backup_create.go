@@ -56,7 +56,7 @@ it was deleted again.` + aboutLocations,
 		if follow {
 			return followCluster(cmd, source, b)
 		}
-		r, err := backup.Create(cmd.Context(), b.CreateOptions)
+		r, err := backup.Create(exitIfFull(cmd.Context()), b.CreateOptions)
 		if err != nil {
 			return err
 		}

@@ -68,7 +68,7 @@ func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOpt
 		}
 	}
 	for {
-		err := backup.Follow(ctx, o)
+		err := backup.Follow(exitIfFull(ctx), o)
 		if ctx.Err() == nil {
 			if !started || storage.KindOf(err) == storage.KindInvalid {
 				return err

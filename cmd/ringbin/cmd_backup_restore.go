@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/option"
-	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
 )
@@ -59,12 +58,7 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), offlineLogger(cmd)
 		display := startRestoreDisplay(cmd)
 		o.OutageWait, o.Progress, o.Notice = restoreOutageWait, display.update, display.notify
-		o.OnFatal = func(err error) {
-			display.bar.hide()
-			watchdog.Arm(cmd.Context(), 0, err)
-			<-cmd.Context().Done() // the database must not go on before the process has exited
-		}
-		r, err := backup.Restore(cmd.Context(), o)
+		r, err := backup.Restore(exitIfFull(cmd.Context(), display.bar.hide), o)
 		display.stop()
 		if err != nil {
 			return err

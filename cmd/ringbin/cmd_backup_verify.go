@@ -83,7 +83,7 @@ content of one snapshot, by default the newest. The output says what was covered
 			return err
 		}
 		o.Dir, o.Logger = args[0], offlineLogger(cmd)
-		r, err := backup.Verify(cmd.Context(), o)
+		r, err := backup.Verify(exitIfFull(cmd.Context()), o)
 		if err != nil {
 			return err
 		}

@@ -120,7 +120,7 @@ func (s *pastSource) withNode(key accounts.NewKey, use func(context.Context, pas
 	if datadir.PeekIdentity(s.Dir).Format == datadir.FormatStandby {
 		withPast = standby.WithFormer
 	}
-	return withPast(cmd.Context(), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
+	return withPast(exitIfFull(cmd.Context()), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
 		s.announce(past)
 		pass := privatePass(rand.Text())
 		n, err := node.OpenPast(ctx, cfg, past, func(s *node.Service) node.Handlers { return node.Handlers{Public: pass.guard(api.New(s).Public)} })

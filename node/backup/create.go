@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/node/internal/blobfetch"
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
@@ -166,7 +168,7 @@ func (b *backup) run(ctx context.Context) error {
 	}
 	return withWorkDir(parent, func(dir string) error {
 		moved := *b.target
-		moved.work = dir
+		moved.useWorkDir(ctx, vfs.Default, dir)
 		b.target = &moved
 		return b.runSteps(ctx)
 	})

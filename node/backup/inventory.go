@@ -40,7 +40,7 @@ func (tg *target) newInventory() (inventory, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return inventory{}, blob.DiskError(op, err)
 	}
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: pebbledb.Log{Logger: tg.logger}})
+	db, err := pebble.Open(dir, &pebble.Options{FS: tg.workFS, DisableWAL: true, Logger: pebbledb.Log{Logger: tg.logger}})
 	if err != nil {
 		return inventory{}, blob.DiskError(op, err)
 	}

@@ -48,10 +48,6 @@ type RestoreOptions struct {
 	// no calls overlap.
 	Progress func(RestoreProgress)
 	Notice   func(text string)
-	// OnFatal is called if a database of the restore finds the data directory's volume full. If it returns, or is nil,
-	// the database waits for free space whatever the context says, or panics. So a program should exit in it, which is
-	// as safe as a crash. Calls may overlap.
-	OnFatal func(error)
 
 	secretOnce func() (*cluster.Trust, error) // see withSecretReadOnce
 }

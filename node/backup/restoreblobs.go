@@ -26,7 +26,7 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 		return err
 	}
 	store, err := blob.Open(r.dir.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
-		FS: r.watchFull(ballast.WrapFS()), DriveFS: r.fs, Logger: r.logger, MemTableBytes: uint64(memTable), FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
+		FS: watchFull(ctx, ballast.WrapFS(), r.fullError), DriveFS: r.fs, Logger: r.logger, MemTableBytes: uint64(memTable), FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
 		Node: r.report.Node, Drives: r.o.Drives, DataDir: datadir.PathForMarkers(r.fs, r.o.DataDir),
 	})
 	if err != nil {

@@ -112,7 +112,7 @@ func (r *restore) fill(ctx context.Context) error {
 	}
 
 	r.work = r.dir.Path(datadir.RestoreWork)
-	r.workFS = r.watchFull(r.fs)
+	r.workFS = watchFull(ctx, r.fs, r.fullError)
 	if err := r.fs.MkdirAll(r.work, 0o700); err != nil {
 		return err
 	}

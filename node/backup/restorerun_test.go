@@ -299,14 +299,14 @@ func TestRestoreReportsDatabaseThatWaitsForSpace(t *testing.T) {
 			r.must(err)
 
 			volume := &fullForFlushes{FS: smallVolume{vfs.Default, 64 << 20}, folder: filepath.Join(r.o.DataDir, folder)}
-			r.o.OnFatal = func(err error) {
+			ctx := WithOnFatal(r.t.Context(), func(err error) {
 				if storage.KindOf(err) != storage.KindFull || !strings.Contains(ErrorMessage(err), r.o.DataDir) {
 					r.t.Errorf("%s: got %v", folder, err)
 				}
 				volume.enlarged.Store(true)
-			}
+			})
 			attempt := func() error {
-				return (&restore{target: tg, o: r.o, fs: volume, meter: restoreMeter{o: &r.o}}).run(r.t.Context())
+				return (&restore{target: tg, o: r.o, fs: volume, meter: restoreMeter{o: &r.o}}).run(ctx)
 			}
 			err = attempt()
 			if storage.KindOf(err) == storage.KindFull { // a blob arrived while the ballast knew the volume to be full

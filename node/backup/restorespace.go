@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/dustin/go-humanize"
 
 	"ringbin/node/internal/disk"
@@ -32,17 +31,13 @@ const (
 	ballastMemTables = 4
 )
 
-// watchFull returns a file system for databases that reports a full volume to [RestoreOptions].OnFatal.
-func (r *restore) watchFull(fs vfs.FS) vfs.FS {
-	if r.o.OnFatal == nil {
-		return fs
-	}
-	full := &storage.Error{
+// fullError is for a database that has found the data directory's volume full.
+func (r *restore) fullError() error {
+	return &storage.Error{
 		Op: "backup.Restore", Kind: storage.KindFull,
 		Text: "there is no space left in " + r.o.DataDir + ": free some space on its volume or enlarge it, " +
 			"and run the same command again, which continues the restore",
 	}
-	return disk.WatchFull(fs, func() { r.o.OnFatal(full) })
 }
 
 func (r *restore) memTableBytes() int64 {

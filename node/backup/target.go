@@ -151,7 +151,7 @@ func (tg *target) withLockAndWorkDir(ctx context.Context, u use, parent string, 
 	}
 	return tg.files.withLock(ctx, u, func(ctx context.Context) error {
 		return withWorkDir(parent, func(dir string) error {
-			tg.work = dir
+			tg.useWorkDir(ctx, vfs.Default, dir)
 			return work(ctx)
 		})
 	})

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
 
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 )
@@ -81,6 +83,15 @@ func withWorkDir(parent string, work func(dir string) error) error {
 		_ = os.Rename(lock.Path(), filepath.Join(dir, ownerFile)) // otherwise no other process removes the directory
 	}
 	return errors.Join(work(dir), lock.Close(), os.RemoveAll(dir))
+}
+
+// useWorkDir makes the target keep its temporary databases in a directory of [withWorkDir] on the file system `volume`.
+func (tg *target) useWorkDir(ctx context.Context, volume vfs.FS, dir string) {
+	tg.work = dir
+	tg.workFS = watchFull(ctx, datadir.InheritingFS(volume), func() error {
+		_ = os.RemoveAll(dir) // the program exits without cleanup, and others may need the space
+		return workDirError(dir, syscall.ENOSPC)
+	})
 }
 
 func removeAbandonedWorkDirs(parent string) {
