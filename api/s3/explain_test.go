@@ -291,6 +291,22 @@ func TestRepeatedACLChecksItsCondition(t *testing.T) {
 	}
 }
 
+func TestCopyOfImportedPolicyKeepsUploadsPrivate(t *testing.T) {
+	t.Parallel()
+	m := newTeam(t)
+	m.must("KEY", put, "/photos", "")
+	p, err := policy.ForKey([]byte(`{"Id":"` + accounts.ImportedPolicyID + `","Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`))
+	check(t, err)
+	_, _, err = m.Accounts.CreateKey(t.Context(), theOperator, m.owner.Account, accounts.NewKey{API: meta.APIS3, Name: "copy", AccessKey: "copy", Secret: testSecret, Policy: p})
+	check(t, err)
+
+	m.must("copy", put, "/photos/a", "text", "X-Amz-Acl: public-read")
+	m.send("copy", put, "/photos/a?acl", "", "X-Amz-Acl: public-read")
+	if w := m.send("", get, "/photos/a", ""); w.Code != http.StatusForbidden {
+		t.Errorf("an anonymous read: %d", w.Code)
+	}
+}
+
 func TestImportedKeyPublishesOnlyWithoutTheID(t *testing.T) {
 	t.Parallel()
 	m := newTeam(t)

@@ -489,11 +489,11 @@ func (c *call) initialACL(publish access.Actions) *bool {
 		return public
 	}
 
-	client := c.caller.Client()
-	if client.Imported == nil {
-		return public
+	if c.caller.KeepsUploadsPrivate() {
+		return nil
 	}
-	if c.caller.KeepsUploadsPrivate() || !client.Decide(nil, access.To(publish, c.bucket, c.key)).Allowed {
+	client := c.caller.Client()
+	if client.Imported != nil && !client.Decide(nil, access.To(publish, c.bucket, c.key)).Allowed {
 		return nil
 	}
 	return public

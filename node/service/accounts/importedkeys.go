@@ -20,14 +20,14 @@ type KeyImport struct {
 	Suspend, DryRun                 bool
 }
 
-// ImportedPolicyID is the Id of the policies that an import writes. While the policy of an imported key has it, a public ACL
+// ImportedPolicyID is the Id of the policies that an import writes. While the policy of a key has it, a public ACL
 // in the key's uploads has no effect, and a request to set one fails, as at MinIO. Nodes before 1.4.0 do not know that.
 const ImportedPolicyID = "minio-uploads-stay-private"
 
 // KeepsUploadsPrivate reports whether the caller's policy, or that of its MinIO user, has [ImportedPolicyID].
 func (c Caller) KeepsUploadsPrivate() bool {
 	hasID := func(p *meta.KeyPolicy) bool { return p != nil && strings.Contains(p.Text, `"`+ImportedPolicyID+`"`) }
-	return c.imported != nil && (hasID(c.policy) || hasID(c.imported.Inherited))
+	return hasID(c.policy) || c.imported != nil && hasID(c.imported.Inherited)
 }
 
 // UnnamedServiceAccount begins the name of a service account that has none of its own.
