@@ -327,6 +327,25 @@ func TestGuestOfOneFolder(t *testing.T) {
 	}
 }
 
+func TestRotatedKeyWorksOnlyWithItsNewSecret(t *testing.T) {
+	t.Parallel()
+	d := newAccessDesk(t)
+	imported := "/api/admin/accounts/" + d.account + "/imported-keys"
+	d.operator(imported, `{"access_key":"old","secret":"not-a-secret","name":"k","policy":`+
+		policyOf(`"Effect":"Allow","Action":"s3:PutObject","Resource":"arn:aws:s3:::photos/in/*"`)+"}")
+	leaked := credentials.Value{AccessKeyID: "old", SecretAccessKey: "not-a-secret"}
+	temporary := d.assume(leaked, "")
+	d.expect(http.StatusOK, leaked, "PUT /photos/in/a", "text")
+	d.expect(http.StatusOK, temporary, "PUT /photos/in/a", "text")
+
+	d.operator(imported+"/old/secret", `{"secret":"another-non-secret"}`)
+	rotated := credentials.Value{AccessKeyID: "old", SecretAccessKey: "another-non-secret"}
+	d.expect(http.StatusForbidden, leaked, "PUT /photos/in/a", "text")
+	d.expect(http.StatusForbidden, temporary, "PUT /photos/in/a", "text")
+	d.expect(http.StatusOK, rotated, "PUT /photos/in/a", "text")
+	d.expect(http.StatusForbidden, rotated, "PUT /photos/out", "text")
+}
+
 // TestImportedKeyHasNoImpliedRights checks the rules in which an imported key follows MinIO.
 func TestImportedKeyHasNoImpliedRights(t *testing.T) {
 	t.Parallel()

@@ -41,6 +41,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	d.addPaymentRoutes(rt)
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/apikeys", web.SmallBody, d.forAccount(d.createKeyFor))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/imported-keys", web.SmallBody, d.forAccount(d.importKey))
+	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/imported-keys/:key/secret", web.SmallBody, d.forAccount(d.rotateImportedKey))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/invitations", web.SmallBody, d.requireOperator(d.invite))
 	rt.Handle(http.MethodPost, "/api/admin/accounts/:id/items", d.importBodyLimit(), d.forAccount(d.importItem))
 	rt.Handle(http.MethodGet, "/api/admin/accounts/:id/credentials", web.NoBody, d.forAccount(d.listCredentialsOf))

@@ -26,6 +26,22 @@ func (d *dialect) importKey(w http.ResponseWriter, r *http.Request, p httprouter
 	return rest.RespondJSON(w, http.StatusOK, map[string]accounts.ImportOutcome{"outcome": outcome})
 }
 
+func (d *dialect) rotateImportedKey(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	secret := rest.ValueOr(in.StringMember("secret"), "")
+	if err := rest.OnlyMembers("admin.rotateImportedKey", in, "secret"); err != nil {
+		return err
+	}
+
+	if err := accounts.RotateImportedKey(r.Context(), d.s.Accounts, c, p.ByName("id"), p.ByName("key"), secret); err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, map[string]accounts.ImportOutcome{"outcome": accounts.KeyUpdated})
+}
+
 func readKeyImport(r *http.Request) (k accounts.KeyImport, err error) {
 	const op = "admin.readKeyImport"
 	in, err := web.ReadJSONObject(r)

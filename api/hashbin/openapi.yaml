@@ -2414,6 +2414,42 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/accounts/{id}/imported-keys/{key}/secret:
+    post:
+      operationId: rotateImportedKey
+      tags: [operator]
+      summary: Give an S3 key from MinIO another secret, and keep its rights
+      security: [{operator: []}, {operatorHeader: []}]
+      parameters:
+        - $ref: '#/components/parameters/account'
+        - {name: key, in: path, required: true, schema: {type: string}, description: The access key id}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SecretWish'}
+      responses:
+        "200":
+          description: The old secret no longer works, and no import brings it back
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ImportOutcome'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/groups:
     get:
       operationId: listGroups
@@ -4668,6 +4704,12 @@ components:
         no_temporary_credentials: {type: boolean}
         suspend: {type: boolean, description: Only make the imported key with this id expire}
         dry_run: {type: boolean}
+    SecretWish:
+      type: object
+      required: [secret]
+      additionalProperties: false
+      properties:
+        secret: {type: string, minLength: 8, maxLength: 128}
     ImportOutcome:
       type: object
       required: [outcome]

@@ -244,7 +244,8 @@ func keyRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
 		Long: "Revoke a key, token or session. The command lists the keys that were created with it, which stay valid unless " +
-			"you pass --with-created. The service accounts of an imported MinIO user are always revoked with it. With the admin token, also specify the ACCOUNT by ID or email address.",
+			"you pass --with-created. The service accounts of an imported MinIO user are always revoked with it; \"ringbin key rotate\" replaces only a leaked secret. " +
+			"With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")

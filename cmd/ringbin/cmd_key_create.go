@@ -31,7 +31,7 @@ type apiKey struct {
 }
 
 func keyCommand() *cobra.Command {
-	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyImportCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand())
+	return groupCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyImportCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand(), keyRotateCommand())
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
@@ -111,7 +111,7 @@ admin.`,
 	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all buckets that the account can access")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
-	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`; the key then gets no default scopes")
+	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`, or - for standard input; the key then gets no default scopes")
 	ignoreEnvironment(f, "policy")
 	ignoreEnvironment(f, "name")
 	ignoreEnvironment(f, "replace")

@@ -148,6 +148,7 @@ var badLastOperand = []struct {
 	{"key grant $ACCOUNT missing --scopes lock", exitcode.NotFound, "not_found"},
 	{"key policy $ACCOUNT missing --remove", exitcode.NotFound, "has no key"},
 	{"key revoke $ACCOUNT missing", exitcode.NotFound, "not_found"},
+	{"key rotate $ACCOUNT missing", exitcode.NotFound, "key list"},
 	{"account role $ACCOUNT king", exitcode.Usage, "role"},
 	{"account export s3://photos/", exitcode.Usage, "S3 client"},
 	{"account fetch --from $SITE jsonbin s3://photos/", exitcode.Usage, "S3 client"},

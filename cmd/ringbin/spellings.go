@@ -115,6 +115,7 @@ var spellings = map[string]spelling{
 	"key list":   {operands: accountOperand},
 	"key policy": {operands: []string{"account", ""}},
 	"key revoke": {operands: []string{"account", ""}},
+	"key rotate": {operands: []string{"account", ""}},
 
 	"s3 target add": {flags: []flagAlias{{name: "all", target: "all-accounts"}}},
 }

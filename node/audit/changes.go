@@ -75,6 +75,8 @@ func (c command) describe() string {
 		return text + listField("add", body.Add) + listField("remove", body.Remove)
 	case meta.ImportS3Key:
 		return "import key " + target.ID + field("account", &body.Key.Account) + field("suspended", &body.Suspend)
+	case meta.RotateImportedKey:
+		return "rotate key " + target.ID + field("account", &body.Account)
 	case meta.DrainNode:
 		return text + field("leaving", &body.Drain)
 	case meta.HoldRing:

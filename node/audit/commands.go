@@ -79,6 +79,8 @@ func teamTarget(cmd meta.Command) Target {
 		return Target{Action: Delete, Kind: Group, ID: c.Name}
 	case meta.ImportS3Key:
 		return Target{Action: Update, Kind: Key, ID: c.Key.ID}
+	case meta.RotateImportedKey:
+		return Target{Action: Update, Kind: Key, ID: c.ID}
 	}
 	return Target{}
 }

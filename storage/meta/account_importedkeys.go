@@ -35,7 +35,16 @@ type ImportS3Key struct {
 	Suspend bool `cbor:"5,keyasint,omitempty"`
 }
 
-// Error codes of [ImportS3Key].
+// RotateImportedKey gives an imported key another secret, and keeps its rights. No import brings the old secret back.
+// Only the operator may send it. Applying it returns nothing.
+type RotateImportedKey struct {
+	Account string   `cbor:"1,keyasint"`
+	ID      string   `cbor:"2,keyasint"`
+	Hash    [32]byte `cbor:"3,keyasint"`
+	Sealed  []byte   `cbor:"4,keyasint"`
+}
+
+// Error codes of [ImportS3Key] and [RotateImportedKey].
 const (
 	CodeKeyNotImported = "key_not_imported" // another key has the id
 	CodeKeyRevoked     = "key_revoked"
@@ -62,6 +71,10 @@ func (k Key) revokedImportsOf(account string) [][32]byte {
 	if !k.isRevokedImportOf(account) {
 		return k.RevokedImports
 	}
+	return k.revokedImportsWithOwn()
+}
+
+func (k Key) revokedImportsWithOwn() [][32]byte {
 	all := append(slices.Clone(k.RevokedImports), k.Hash)
 	return all[max(0, len(all)-revokedImportsMax):]
 }
@@ -95,9 +108,7 @@ func (t *tx) importS3Key(h Header, c ImportS3Key) none {
 	if !k.IsImportOf(c.Key.Account) {
 		k = t.createS3Key(h, c.Key)
 	} else if k.Hash != c.Key.Hash {
-		t.requireRowAbsent(key(tableKeyHashes).raw(c.Key.Hash[:]))
-		k.Hash, k.Sealed = c.Key.Hash, c.Key.Sealed
-		k.Index = t.newKeyIndex() // which ends its temporary credentials
+		k = t.withSecret(k, c.Key.Hash, c.Key.Sealed)
 	}
 	k.Policy, k.Imported, k.Expires, k.CreatedWith = c.Key.Policy, &c.Imported, c.Expires, ""
 	k.checkPolicy()
@@ -109,6 +120,33 @@ func (t *tx) importS3Key(h Header, c ImportS3Key) none {
 	}
 	keys.put(t, k)
 	t.passOnPolicy(k)
+	return none{}
+}
+
+// withSecret returns a key with another secret, and without its temporary credentials.
+func (t *tx) withSecret(k Key, hash [32]byte, sealed []byte) Key {
+	t.requireRowAbsent(key(tableKeyHashes).raw(hash[:]))
+	k.Hash, k.Sealed = hash, sealed
+	k.Index = t.newKeyIndex()
+	return k
+}
+
+func (t *tx) rotateImportedKey(h Header, c RotateImportedKey) none {
+	requireOperator(h)
+	refuseInvalidIf(len(c.Sealed) == 0, "sealed", "not empty")
+	k, found := keys.Get(t, c.ID)
+	refuseMissingIf(!found || k.Account != c.Account)
+	switch {
+	case k.Imported == nil:
+		refuse(storage.KindConflict, CodeKeyNotImported, nil)
+	case k.Revoked != 0, slices.Contains(k.RevokedImports, c.Hash):
+		refuse(storage.KindConflict, CodeKeyRevoked, nil)
+	case k.Hash == c.Hash: // a repeated request
+		return none{}
+	}
+
+	k.RevokedImports = k.revokedImportsWithOwn()
+	keys.put(t, t.withSecret(k, c.Hash, c.Sealed))
 	return none{}
 }
 

@@ -59,6 +59,47 @@ func TestRevocationOutlivesTheReuseOfItsID(t *testing.T) {
 	}
 }
 
+func TestRotationChangesOnlyTheSecret(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	reads := &KeyPolicy{Statements: ScopePolicy(S3Read)}
+	key := func(id string, n byte) CreateS3Key {
+		return CreateS3Key{ID: id, Account: "ann", Hash: secret(n), Sealed: []byte{n}, Reassign: true, Policy: reads}
+	}
+	rotate := func(id string, n byte) RotateImportedKey { return RotateImportedKey{"ann", id, secret(n), []byte{n}} }
+	leaked := ImportS3Key{Key: key("service", 51), Parent: "user", Imported: ImportedKey{Inherited: reads, NoTemporary: true}}
+	for _, c := range []Command{ImportS3Key{Key: key("user", 50)}, leaked, key("own", 52)} {
+		w.must(c)
+	}
+	want, _, _ := w.f.Key("service")
+
+	for i, step := range []struct {
+		command Command
+		refusal string
+	}{
+		{rotate("service", 53), ""},
+		{rotate("service", 53), ""},
+		{rotate("user", 54), ""},
+		{leaked, CodeKeyRevoked},
+		{rotate("service", 51), CodeKeyRevoked},
+		{rotate("own", 55), CodeKeyNotImported},
+		{rotate("nobody", 55), "not_found"},
+		{RotateImportedKey{"bob", "service", secret(55), []byte{1}}, "not_found"},
+	} {
+		equal(t, fmt.Sprint("step ", i), w.code(Header{}, step.command), step.refusal)
+		w.sound(t)
+	}
+	equal(t, "the owner may rotate", w.code(by("ann"), rotate("service", 55)) == "", false)
+
+	got, _, _ := w.f.Key("service")
+	equal(t, "temporary credentials are void", got.Index != want.Index, true)
+	want.Hash, want.Sealed, want.Index, want.RevokedImports = secret(53), []byte{53}, got.Index, [][32]byte{secret(51)}
+	equal(t, "the key", got, want)
+
+	w.must(RevokeKey{"ann", "user"})
+	equal(t, "after its user's revocation", w.code(Header{}, rotate("service", 56)), CodeKeyRevoked)
+}
+
 func TestGoldenRevokedImports(t *testing.T) {
 	t.Parallel()
 	k := Key{ID: "app", Account: "ann", API: APIS3, Hash: secret(2), RevokedImports: [][32]byte{secret(1)}}

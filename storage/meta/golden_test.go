@@ -99,6 +99,7 @@ func goldenCommands() []Command {
 		},
 		RevokeKey{Account: "acc_1", ID: "key_1"},
 		RenameKey{Account: "acc_1", ID: "key_1", Name: "desk"},
+		RotateImportedKey{Account: "acc_1", ID: "app", Hash: hash, Sealed: []byte{1}},
 		TouchKeys{Used: []KeyUse{{ID: "key_1", Time: testStart}, {ID: "key_2", Time: testStart + 1}}},
 		CommitUpload{
 			Account: "acc_1", CID: cid, Days: 30, ContentType: "text/plain; charset=utf-8", EntryID: "txn_3",

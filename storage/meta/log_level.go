@@ -84,7 +84,7 @@ const (
 	// payment tokens, [ReverseDeposit], late and conditional extensions, [SetRenewal], and the [Digest]. Key links
 	// end with [KeysModeOff], and for an account that gets an [Identity]. Displaced records are kept for undo. All
 	// statements of a bucket policy imply the same rights, and a Deny blocks only the lifecycle rules for its own objects.
-	// A key keeps the [Key].RevokedImports of its id.
+	// A key keeps the [Key].RevokedImports of its id, to which [RotateImportedKey] adds.
 	Level7 Level = 7
 
 	// LevelNewest is the highest feature level that this program supports.

@@ -38,6 +38,7 @@ func TestStoredCommandNames(t *testing.T) {
 		225: "ForgetDisplaced", 226: "SetBucketUndo",
 		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota", 130: "SetKeyPolicy",
 		180: "CreateGroup", 181: "ChangeGroup", 182: "DeleteGroup", 183: "SetMembers", 184: "TransferBucket", 185: "ImportS3Key",
+		186: "RotateImportedKey",
 		190: "ReportFollower", 191: "RemoveFollower", 192: "BeginHandover", 193: "CancelHandover", 194: "CompleteHandover",
 		200: "ReverseDeposit", 201: "CreatePaymentToken", 202: "RevokePaymentToken",
 	}

@@ -132,6 +132,7 @@ var specs = indexSpecsByType(
 	defineCommand(183, "SetMembers", (*tx).setMembers).withMinLevel(Level6),
 	defineCommand(184, "TransferBucket", (*tx).transferBucket).withMinLevel(Level6),
 	defineCommand(185, "ImportS3Key", (*tx).importS3Key).withMinLevel(Level6),
+	defineCommand(186, "RotateImportedKey", (*tx).rotateImportedKey).withMinLevel(Level7),
 
 	defineCommand(190, "ReportFollower", (*tx).reportFollower).withMinLevel(Level6),
 	defineCommand(191, "RemoveFollower", (*tx).removeFollower).withMinLevel(Level6),

@@ -87,7 +87,7 @@ type Key struct {
 	Policy   *KeyPolicy   `cbor:"17,keyasint,omitempty"`
 	Imported *ImportedKey `cbor:"18,keyasint,omitempty"`
 
-	// RevokedImports has the hashes of the revoked imported keys that had this id before, the newest last, from Level7 on.
+	// RevokedImports has the hashes of the imported secrets of this id that were revoked or rotated, the newest last, from Level7 on.
 	RevokedImports [][32]byte `cbor:"19,keyasint,omitempty"`
 }
 

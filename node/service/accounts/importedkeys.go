@@ -46,7 +46,7 @@ const (
 
 var importTexts = map[string]string{
 	meta.CodeKeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it and import again",
-	meta.CodeKeyRevoked:     "This key was revoked after an earlier import. To import it again, first change its secret at the source",
+	meta.CodeKeyRevoked:     "This secret was revoked or rotated after an earlier import. To import it again, first change its secret at the source",
 	meta.CodeParentRevoked:  "The key of its user was revoked after an earlier import",
 }
 
@@ -76,6 +76,29 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 		err = s.state.RunCommandFor(ctx, c, meta.RenameKey{Account: account, ID: old.ID, Name: cmd.Key.Name})
 	}
 	return KeyUpdated, err
+}
+
+var rotationTexts = map[string]string{
+	meta.CodeKeyNotImported: "This key is not from MinIO. Create another key with the same options, and revoke this one",
+	meta.CodeKeyRevoked: "This key or the new secret was revoked. A revoked key has lost its policy, so create another key, " +
+		"or change its secret in MinIO and import it again",
+}
+
+// RotateImportedKey gives an imported key another secret, for the operator; see [meta.RotateImportedKey].
+func RotateImportedKey(ctx context.Context, s *Service, c Caller, account, id, secret string) error {
+	if _, err := s.Find(ctx, c, account); err != nil {
+		return err
+	}
+	if secret == "" {
+		return storage.Invalid("accounts.RotateImportedKey", "invalid_parameter", "secret", "required")
+	}
+	key, _, err := s.newS3Key(c, account, NewKey{Name: "unused", AccessKey: id, Secret: secret})
+	if err != nil {
+		return err
+	}
+
+	err = s.state.RunCommandFor(ctx, c, meta.RotateImportedKey{Account: account, ID: id, Hash: key.Hash, Sealed: key.Sealed})
+	return state.Explain(err, rotationTexts)
 }
 
 // gainsName reports whether an earlier import has dropped the name of a key. A name that its owner has chosen since then stays.
