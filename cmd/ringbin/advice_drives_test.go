@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -172,10 +174,16 @@ var driveAdviceCases = []adviceCase{
 		},
 	},
 	{
-		code: health.CodeMediumBlobs, options: withDrives(1), realTime: true, volumeBytes: 256 << 20,
+		// The drive is real too, because a simulated one would come with a simulated volume of 64 GiB.
+		code: health.CodeMediumBlobs, realTime: true, volumeBytes: 256 << 20,
+		configure: func(o *operator, _ int, c *node.Config) {
+			c.Drives = []string{filepath.Join(c.DataDir, "..", "drive")}
+			o.must(os.Mkdir(c.Drives[0], 0o700))
+			ringbin(o.t, "", "drive", "add", c.Drives[0], "--same-volume")
+		},
 		provoke: func(o *operator) {
 			o.cli("settings", "set", "medium_blobs_on_drives=false")
-			o.cli("drive", "list") // the node applies the setting
+			o.Node(0).ProbeDrives(o.t.Context()) // otherwise the node applies the setting only at its next check of the drives
 			for range 10 {
 				b := randomContent(400_000)
 				_, _, err := o.Client(0, o.key).Put(b, 30)
@@ -185,7 +193,7 @@ var driveAdviceCases = []adviceCase{
 		},
 		follow: func(o *operator) {
 			o.run("settings set")
-			o.WaitFor("the move", func() bool { return o.DriveStatus(0, 0).Blobs >= 10 })
+			o.WaitFor("the move", func() bool { return o.Node(0).Drives()[0].Blobs >= 10 })
 		},
 	},
 	{
