@@ -48,6 +48,9 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 	if err := local.create(o.sizes, jobs); err != nil {
 		return nil, err
 	}
+	if err := copyPrograms(systems, local.dir); err != nil {
+		return nil, err
+	}
 	for run := range o.runs {
 		for _, i := range order(len(systems), run) {
 			t := trial{o: o, system: systems[i], run: run + 1, files: local, progress: progress}

@@ -86,6 +86,26 @@ func TestCheckOfOutputChangesNothing(t *testing.T) {
 	}
 }
 
+func TestOnlyBuildsOfRingbinAreCopied(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	systems := []system{{name: baseline1, program: "false"}, {name: ringbin1, program: "true"}, {name: minIO, program: "minio"}}
+	if err := copyPrograms(systems, dir); err != nil {
+		t.Fatal(err)
+	}
+
+	for i, isCopy := range []bool{true, true, false} {
+		if program := systems[i].program; (filepath.Dir(program) == dir) != isCopy {
+			t.Errorf("%s runs %s", systems[i].name, program)
+		}
+	}
+	for i, fails := range []bool{true, false} {
+		if _, err := version(t.Context(), systems[i].program, "version"); (err != nil) != fails {
+			t.Errorf("the copy for %s: %v", systems[i].name, err)
+		}
+	}
+}
+
 func TestExitIsReportedOnce(t *testing.T) {
 	t.Parallel()
 	tr := newTrial(t)

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -101,6 +102,33 @@ func selectSystems(o *options, notes io.Writer) ([]system, error) {
 		}
 	}
 	return selected, nil
+}
+
+// copyPrograms makes the builds of ringbin run from copies in dir. Linux maps a program in pages of 2 MiB or of 4 KiB,
+// depending on how its file was written and last read, which changes its resident memory and its speed.
+func copyPrograms(systems []system, dir string) error {
+	for i, s := range systems {
+		if !s.isRingbin() {
+			continue
+		}
+		systems[i].program = filepath.Join(dir, s.name)
+		if err := copyProgram(s.program, systems[i].program); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+func copyProgram(name, to string) error {
+	from, err := exec.LookPath(name)
+	if err != nil {
+		return err
+	}
+	content, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, content, 0o700) //nolint:gosec // it must be executable
 }
 
 func hasOnlyLoopback() bool {
