@@ -149,7 +149,7 @@ func (d *dialect) extendRetention(w http.ResponseWriter, r *http.Request, p http
 	if err != nil {
 		return err
 	}
-	extension, err := requestedExtension(cid, in)
+	extension, err := requestedExtension(cid, in, r.URL.Query())
 	if err != nil {
 		return err
 	}

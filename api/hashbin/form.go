@@ -21,6 +21,7 @@ const formType = "multipart/form-data"
 type formBody struct {
 	parts   *fields.Parts
 	keep    *retentionChoice // the retention that the fields ask for
+	costMax *int64           // the lowest limit in the fields; nil: none
 	content *fields.Field    // nil until it is found
 	ended   bool             // the content was read to its end
 }
@@ -90,7 +91,7 @@ func (f *formBody) nextPart() (*fields.Field, error) {
 	return part, nil
 }
 
-// readField reads a form part other than the content. It records retention_months, rejects protections,
+// readField reads a form part other than the content. It records the retention and the cost limit, rejects protections,
 // and ignores all other fields.
 func (f *formBody) readField(part *fields.Field) error {
 	b, err := io.ReadAll(io.LimitReader(part.Value, fields.ValueMax+1))
@@ -107,6 +108,10 @@ func (f *formBody) readField(part *fields.Field) error {
 		return tooLarge
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
+	case part.Name == costMaxName && len(b) > 0:
+		var faults headerFaults
+		f.costMax = content.LowerLimit(f.costMax, parseCostMax([]string{string(b)}, &faults))
+		return faults.err()
 	case fields.RequestsProtection(part.Name, string(b)):
 		return fields.UnsupportedProtectionError(part.Name)
 	}
@@ -133,6 +138,7 @@ func (d *dialect) uploadFromForm(h http.Header, r *http.Request, c accounts.Call
 		return got, false, err
 	}
 	form.parts.ReportIgnoredFiles(h, form.content)
+	in.LimitCost(form.costMax)
 
 	contentType := web.UploadType(form.content.ContentType)
 	if u.Idem != nil {

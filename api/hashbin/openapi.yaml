@@ -1003,6 +1003,7 @@ paths:
               properties:
                 content: {type: string, format: binary}
                 retention_months: {type: string}
+                max_cost_cents: {type: string}
           "*/*":
             schema: {type: string, format: binary}
       responses:
@@ -1318,6 +1319,7 @@ paths:
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
+        - $ref: '#/components/parameters/costMaxQuery'
         - $ref: '#/components/parameters/idempotencyKey'
         - $ref: '#/components/parameters/ifMatch'
         - $ref: '#/components/parameters/ifNoneMatch'
@@ -4132,7 +4134,7 @@ components:
     retention_months: {name: retention_months, in: query, schema: {type: integer, minimum: 1, maximum: 1216}}
     retention_days: {name: retention_days, in: query, description: Instead of retention_months, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     includeExpired: {name: include_expired, in: query, description: "Also list the expired uploads that can still be extended", schema: {type: boolean}}
-    costMaxQuery: {name: max_cost_cents, in: query, description: "The maximum cost of the upload in cents. A more expensive upload fails with 409 max_cost_exceeded", schema: {type: integer, format: int64, minimum: 0}}
+    costMaxQuery: {name: max_cost_cents, in: query, description: "The maximum cost in cents. A more expensive request fails with 409 max_cost_exceeded", schema: {type: integer, format: int64, minimum: 0}}
     filename: {name: filename, in: query, description: "A relative path of at most 1024 bytes, which only the account sees (extension)", schema: {type: string}}
     filenameRemoved: {name: filename, in: query, description: "Removes only this filename. The reference is removed with its last filename, unless it was also uploaded without one", schema: {type: string}}
     filenamePrefix: {name: prefix, in: query, description: "Return only filenames with this prefix", schema: {type: string}}

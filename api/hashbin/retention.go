@@ -1,7 +1,9 @@
 package hashbin
 
 import (
+	"cmp"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -44,12 +46,17 @@ func (d *dialect) listExpiring(w http.ResponseWriter, r *http.Request, _ httprou
 // name makes them refuse the request instead.
 const conditionalDays = "conditional_days"
 
-// requestedExtension returns the extension that the body of a request describes.
-func requestedExtension(cid storage.CID, in *web.Object) (content.Extension, error) {
-	costMax := in.IntMember("max_cost_cents")
+// requestedExtension returns the extension that a request describes. Its conditions can be in the query too, as those
+// of an upload are.
+func requestedExtension(cid storage.CID, in *web.Object, query url.Values) (content.Extension, error) {
+	var faults headerFaults
+	costMax := content.LowerLimit(in.IntMember(costMaxName), parseCostMax(query[costMaxName], &faults))
 	ifExpires := in.StringMember("if_expires")
+	if ifExpires == nil && query.Has("if_expires") {
+		ifExpires = new(query.Get("if_expires"))
+	}
 	days, err := requestedExtraDays(in)
-	if err != nil {
+	if err := cmp.Or(err, faults.err()); err != nil {
 		return content.Extension{}, err
 	}
 
@@ -85,6 +92,9 @@ func (d *dialect) chooseRenewal(w http.ResponseWriter, r *http.Request, p httpro
 	days := in.IntMember("days")
 	if err := in.Err(); err != nil {
 		return err
+	}
+	if in.Has(costMaxName) || r.URL.Query().Has(costMaxName) {
+		return storage.Invalid("hashbin.chooseRenewal", web.CodeInvalidParameter, costMaxName, "absent, because each renewal is charged at that day's price")
 	}
 	if days == nil || *days < 1 || *days > retentionMax {
 		return storage.Invalid("hashbin.chooseRenewal", web.CodeInvalidParameter, "days", "a positive multiple of 30, at most 36480")

@@ -123,7 +123,7 @@ func parseUploadHeaders(r *http.Request) (content.Upload, error) {
 	u.Days = parseRetentionDays(r.Header, true, &f)
 	rejectCompressed(r.Header, &f)
 	u.Idem = parseIdempotencyKey(r, "raw", &f)
-	u.CostMax = parseCostMax(r, &f)
+	u.CostMax = parseCostMax(r.URL.Query()[costMaxName], &f)
 	u.Filename = parseFilename(r, &f)
 	return u, f.err()
 }
@@ -164,16 +164,16 @@ func parseRetentionDays(h http.Header, required bool, f *headerFaults) int {
 	return int(days)
 }
 
-// parseCostMax reads max_cost_cents from the query. It returns nil if the parameter is missing or invalid.
-func parseCostMax(r *http.Request, f *headerFaults) *int64 {
-	const name = "max_cost_cents"
-	query := r.URL.Query()
-	if !query.Has(name) {
+const costMaxName = "max_cost_cents"
+
+// parseCostMax reads the values that a query or a form has for max_cost_cents. It returns nil if there is none, or a fault.
+func parseCostMax(values []string, f *headerFaults) *int64 {
+	if len(values) == 0 {
 		return nil
 	}
-	cents, ok := web.ParseUint(query.Get(name), math.MaxInt64)
-	if !ok || len(query[name]) > 1 {
-		f.add(web.CodeInvalidParameter, name, "a non-negative integer: the maximum cost of this upload")
+	cents, ok := web.ParseUint(values[0], math.MaxInt64)
+	if !ok || len(values) > 1 {
+		f.add(web.CodeInvalidParameter, costMaxName, "a non-negative integer: the maximum cost in cents")
 		return nil
 	}
 	return &cents
@@ -225,7 +225,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 		form = "second" // a retry has another multipart boundary; uploadFromForm adds the content's type
 	}
 	u.Idem = parseIdempotencyKey(r, form, &f)
-	u.CostMax = parseCostMax(r, &f)
+	u.CostMax = parseCostMax(r.URL.Query()[costMaxName], &f)
 	u.Filename = parseFilename(r, &f)
 	if err := f.err(); err != nil {
 		return err

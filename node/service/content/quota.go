@@ -183,6 +183,17 @@ func (s *Service) predictBalanceOrQuotaError(o order) (refusal, err error) {
 	return refusal, nil
 }
 
+// LowerLimit returns the stricter of two limits of a cost, where nil is no limit.
+func LowerLimit(a, b *int64) *int64 {
+	if a == nil || b != nil && *b < *a {
+		return b
+	}
+	return a
+}
+
+// LimitCost lowers [Upload].CostMax before Commit, for an upload whose retention was not known at Begin either.
+func (in *Incoming) LimitCost(cents *int64) { in.u.CostMax = LowerLimit(in.u.CostMax, cents) }
+
 // checkCost returns KindConflict (max_cost_exceeded) if the upload would cost more than its client
 // allows. It uses the present price, which the operator may change before the upload is committed.
 // A retry of a finished request (same Idempotency-Key) costs nothing.
