@@ -217,7 +217,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	var f headerFaults
 	u := content.Upload{ContentLength: r.ContentLength}
 	u.CID = parseContentHash(r.Header, false, &f)
-	keep := retentionChoice{}
+	keep := retentionChoice{inDays: r.URL.Query().Get("retention_days")}
 	keep.add(parseRetentionDays(r.Header, false, &f))
 	rejectCompressed(r.Header, &f)
 	form := "second " + mediaType
@@ -286,6 +286,9 @@ func (d *dialect) contentURL(r *http.Request, cid storage.CID) string {
 type retentionChoice struct {
 	chosen  int // days; 0: none yet
 	differs bool
+	// inDays is the value of retention_days, as a price query has it. Releases ignored it, so it never conflicts with
+	// another value, and is rounded up rather than refused.
+	inDays string
 }
 
 // add records a retention that the client sent, in days, and notes if it differs from an earlier
@@ -314,8 +317,16 @@ func (k *retentionChoice) days() (int, error) {
 	switch {
 	case k.differs:
 		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_months", "repeated with different values")
-	case k.chosen == 0:
+	case k.chosen != 0:
+		return k.chosen, nil
+	case k.inDays == "":
 		return daysOfMonth, nil
 	}
-	return k.chosen, nil
+
+	days, ok := web.ParseUint(k.inDays, monthsMax*daysOfMonth)
+	if !ok || days == 0 {
+		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_days", "integer from 1 to 36480")
+	}
+	months := (int(days) + daysOfMonth - 1) / daysOfMonth
+	return months * daysOfMonth, nil
 }
