@@ -60,6 +60,13 @@ func (k Key) isRevokedImportOf(account string) bool {
 	return k.Imported != nil && k.Account == account && k.Revoked != 0
 }
 
+// isRotationOf reports whether k is the same imported key as `earlier`, after [RotateImportedKey]. A key that was revoked and
+// imported again has another date.
+func (k Key) isRotationOf(earlier Key) bool {
+	isSameKey := k.IsImportOf(earlier.Account) && earlier.Imported != nil && k.Created == earlier.Created
+	return isSameKey && k.Hash != earlier.Hash && slices.Contains(k.RevokedImports, earlier.Hash)
+}
+
 // revokedImportsMax is the length of [Key].RevokedImports.
 const revokedImportsMax = 16
 

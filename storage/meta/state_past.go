@@ -118,6 +118,12 @@ func (a *amendment) keepKeys() {
 		scopes := slices.DeleteFunc(slices.Clone(k.Scopes), func(s string) bool { return !slices.Contains(later.Scopes, s) })
 		narrower, shorter := len(scopes) < len(k.Scopes), later.revokedOrExpiresAt() < k.revokedOrExpiresAt()
 		owner := fmt.Sprintf(" (%q of account %s)", k.Name, k.Account)
+		if later.isRotationOf(k) {
+			k.RevokedImports = later.RevokedImports
+			k = a.withSecret(k, later.Hash, later.Sealed)
+			keys.put(a.tx, k)
+			a.changed("key", k.ID, "given its later secret"+owner)
+		}
 		isSameKey := later.Hash == k.Hash && later.Account == k.Account
 		lostAllScopes := narrower && len(scopes) == 0
 		if !isSameKey || later.Revoked != 0 || lostAllScopes {

@@ -71,6 +71,34 @@ func TestKeepProtections(t *testing.T) {
 	}
 }
 
+func TestPastKeyGetsItsRotatedSecret(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	imported := func(id string, n byte) ImportS3Key {
+		reads := &KeyPolicy{Statements: ScopePolicy(S3Read)}
+		return ImportS3Key{Key: CreateS3Key{ID: id, Account: "ann", Hash: secret(n), Sealed: []byte{n}, Reassign: true, Policy: reads}}
+	}
+	w.must(imported("rotated", 50))
+	w.must(imported("changed", 51))
+	past := newWorld(t)
+	if err := restore(past.f, snapshotOf(t, w.f)); err != nil {
+		t.Fatal(err)
+	}
+	w.must(RotateImportedKey{"ann", "rotated", secret(52), []byte{52}})
+	w.must(imported("changed", 53))
+
+	if _, err := past.f.KeepProtections(w.f); err != nil {
+		t.Fatal(err)
+	}
+	past.sound(t)
+	got, _, _ := past.f.Key("rotated")
+	want, _, _ := w.f.Key("rotated")
+	want.Index = got.Index
+	equal(t, "the rotated key", got, want)
+	changed, _, _ := past.f.Key("changed")
+	equal(t, "a key with another secret from an import is revoked", changed.Revoked != 0, true)
+}
+
 func TestDeletedPublicBucketReportsItsMembers(t *testing.T) {
 	t.Parallel()
 	w, _ := newTeam(t)
