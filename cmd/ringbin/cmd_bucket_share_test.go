@@ -76,7 +76,6 @@ func workAsTeam(r userRig) {
 	r.says("key rotate ben@team.example viewer"+operator, "viewer ")
 	fails(importKeys+export.write(r.t)+" --yes", "revoked or rotated after an earlier import")
 	r.says("explain --access-key viewer GetObject team/a"+ben, "allowed")
-	fails("key rotate ben@team.example ben"+operator, "not from MinIO")
-	fails("key rotate ben@team.example runner"+operator, "has lost its policy")
-	fails("key rotate ben@team.example nobody"+operator, "ringbin key list ben@team.example")
+	fails("key rotate ben@team.example ben"+operator, "No import has created")
+	fails("key rotate ben@team.example runner"+operator, "has no key")
 }

@@ -29,12 +29,13 @@ func rotateKey(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err := requireLevel(cmd.Context(), c, meta.Level7, "key rotate"); err != nil {
 		return err
 	}
+	if err := checkKeyOwner(cmd, c, args); err != nil {
+		return err
+	}
 
 	path := accountPath(account) + "/imported-keys/" + url.PathEscape(id) + "/secret"
 	err := c.Call(cmd.Context(), http.MethodPost, path, map[string]string{"secret": secret}, nil)
 	switch {
-	case hasStatus(err, http.StatusNotFound):
-		return fmt.Errorf(`%w. "ringbin key list %s" shows the keys of that account`, err, account)
 	case client.Unclear(err):
 		return fmt.Errorf("%w. The secret may have changed: run the command again", err)
 	case err != nil:
@@ -46,5 +47,6 @@ func rotateKey(cmd *cobra.Command, c *client.Client, args []string) error {
 		return err
 	}
 	printHint(cmd, "the access key ID is %s, followed by the new secret key, which is shown only once", id)
+	printNotice(cmd, "members, policies and rules that were set with the old secret stay in effect. If it was leaked, find them in the audit log")
 	return nil
 }

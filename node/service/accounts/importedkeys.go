@@ -79,7 +79,8 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 }
 
 var rotationTexts = map[string]string{
-	meta.CodeKeyNotImported: "This key is not from MinIO. Create another key with the same options, and revoke this one",
+	meta.CodeKeyNotImported: "No import has created this key. Create another key with the same options, and revoke this one. " +
+		"For the root user of the MinIO image, change MINIO_ROOT_PASSWORD",
 	meta.CodeKeyRevoked: "This key or the new secret was revoked. A revoked key has lost its policy, so create another key, " +
 		"or change its secret in MinIO and import it again",
 }
