@@ -18,7 +18,7 @@ var ErrUnsupportedProtection = errors.New("unsupported protection")
 func UnsupportedProtectionError(name string) error {
 	return &storage.Error{
 		Op: "fields.UnsupportedProtectionError", Kind: storage.KindInvalid, Code: "invalid_parameter", Err: ErrUnsupportedProtection,
-		Text: "This request cannot apply the protection " + name + ", so nothing was stored. Remove it, or send it to an endpoint that supports it",
+		Text: "This request cannot apply the protection " + name + ", so nothing was stored. Check its name and whether it belongs in the query or the body, or use an endpoint that supports it",
 	}
 }
 
