@@ -108,7 +108,7 @@ func (f *formBody) readField(part *fields.Field) error {
 		return tooLarge
 	case part.Name == "retention_months":
 		return f.keep.addMonths(string(b))
-	case part.Name == "retention_days" && len(b) > 0:
+	case (part.Name == "retention_days" || part.Name == "days") && len(b) > 0:
 		f.keep.inDays = string(b)
 	case part.Name == costMaxName && len(b) > 0:
 		var faults headerFaults

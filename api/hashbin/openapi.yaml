@@ -1003,7 +1003,7 @@ paths:
               properties:
                 content: {type: string, format: binary}
                 retention_months: {type: string}
-                retention_days: {type: string, description: "Rounded up to whole months. It counts only without retention_months and X-Retention-Days, and can also be in the query"}
+                retention_days: {type: string, description: "Rounded up to whole months. It counts only without retention_months and X-Retention-Days, and can also be named days, or be in the query"}
                 max_cost_cents: {type: string}
           "*/*":
             schema: {type: string, format: binary}

@@ -1,6 +1,7 @@
 package hashbin
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math"
@@ -217,7 +218,7 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 	var f headerFaults
 	u := content.Upload{ContentLength: r.ContentLength}
 	u.CID = parseContentHash(r.Header, false, &f)
-	keep := retentionChoice{inDays: r.URL.Query().Get("retention_days")}
+	keep := retentionChoice{inDays: cmp.Or(r.URL.Query().Get("retention_days"), r.URL.Query().Get("days"))}
 	keep.add(parseRetentionDays(r.Header, false, &f))
 	rejectCompressed(r.Header, &f)
 	form := "second " + mediaType
@@ -286,8 +287,8 @@ func (d *dialect) contentURL(r *http.Request, cid storage.CID) string {
 type retentionChoice struct {
 	chosen  int // days; 0: none yet
 	differs bool
-	// inDays is the value of retention_days, as a price query has it. Releases ignored it, so it never conflicts with
-	// another value, and is rounded up rather than refused.
+	// inDays is the value of retention_days or days, the names in a price query and an extension. Releases ignored both, so it
+	// never conflicts with another value, and is rounded up rather than refused.
 	inDays string
 }
 
