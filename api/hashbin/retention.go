@@ -1,7 +1,6 @@
 package hashbin
 
 import (
-	"cmp"
 	"net/http"
 	"net/url"
 	"time"
@@ -51,12 +50,16 @@ const conditionalDays = "conditional_days"
 func requestedExtension(cid storage.CID, in *web.Object, query url.Values) (content.Extension, error) {
 	var faults headerFaults
 	costMax := content.LowerLimit(in.IntMember(costMaxName), parseCostMax(query[costMaxName], &faults))
+	if err := faults.err(); err != nil {
+		return content.Extension{}, err
+	}
+
 	ifExpires := in.StringMember("if_expires")
 	if ifExpires == nil && query.Has("if_expires") {
 		ifExpires = new(query.Get("if_expires"))
 	}
 	days, err := requestedExtraDays(in)
-	if err := cmp.Or(err, faults.err()); err != nil {
+	if err != nil {
 		return content.Extension{}, err
 	}
 
