@@ -128,7 +128,7 @@ func copyProgram(name, to string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(to, content, 0o700) //nolint:gosec // it must be executable
+	return os.WriteFile(to, content, 0o700)
 }
 
 func hasOnlyLoopback() bool {
