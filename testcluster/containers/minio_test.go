@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -262,7 +263,8 @@ func TestImportFromMinIOWithCompose(t *testing.T) {
 
 	expectMinIOVolumeRefused(e, before.container)
 
-	report := e.sh("cd " + dir + "; export COMPOSE_PROJECT_NAME=" + e.name("project") + "\n" + commands)
+	inProject := "cd " + dir + "; export COMPOSE_PROJECT_NAME=" + e.name("project") + "\n"
+	report := e.sh(inProject + commands)
 	if !strings.Contains(report, "EQUAL") || strings.Contains(report, "Last-Modified") {
 		t.Errorf("want verified copies with their original times, got:\n%s", report)
 	}
@@ -271,6 +273,11 @@ func TestImportFromMinIOWithCompose(t *testing.T) {
 	after := awaitMinIO(e, p.container("minio"))
 	after.expectRead(minioUser, minioPassword, "")
 	after.expectRead("gallery", "gallery-password", "")
+
+	rotate := regexp.MustCompile(`docker compose .* key rotate .*`).FindString(e.sourceText("docs/operate/security.md"))
+	id, secret, _ := strings.Cut(e.sh(inProject+rotate), " ")
+	after.expectRead(id, secret, "")
+	after.expectRead("gallery", "gallery-password", "SignatureDoesNotMatch")
 }
 
 // importInGuide returns the Compose file of the migration guide, and the commands after it.

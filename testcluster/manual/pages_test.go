@@ -46,6 +46,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{"docs/use/access.md", "", "it needs files with policies, an identity provider and several people; TestOneKeyIsEnough and TestTeamInBrowser do the same"},
 	{"docs/use/migration.md", "", "TestMigrationPage runs them with a second cluster"},
 	{"docs/operate/audit-log.md", "", "TestAuditLogPage runs them on nodes with audit logs"},
+	{"docs/operate/security.md", "docker compose", "TestImportFromMinIOWithCompose in testcluster/containers runs it"},
 	{"docs/operate/backup.md", "ringbin bucket import", "it needs a past; TestBucketFromBackup runs it"},
 	{"docs/operate/backup.md", "ringbin account export", "it needs a past; TestAccountFromBackup runs it"},
 	{backupPage, "ringbin undo", "TestDrill runs it"},
