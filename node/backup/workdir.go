@@ -88,10 +88,7 @@ func withWorkDir(parent string, work func(dir string) error) error {
 // useWorkDir makes the target keep its temporary databases in a directory of [withWorkDir] on the file system `volume`.
 func (tg *target) useWorkDir(ctx context.Context, volume vfs.FS, dir string) {
 	tg.work = dir
-	tg.workFS = watchFull(ctx, datadir.InheritingFS(volume), func() error {
-		_ = os.RemoveAll(dir) // the program exits without cleanup, and others may need the space
-		return workDirError(dir, syscall.ENOSPC)
-	})
+	tg.workFS = watchFull(ctx, datadir.InheritingFS(volume), func() error { return workDirError(dir, syscall.ENOSPC) })
 }
 
 func removeAbandonedWorkDirs(parent string) {
