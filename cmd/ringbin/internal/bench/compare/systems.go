@@ -105,7 +105,7 @@ func selectSystems(o *options, notes io.Writer) ([]system, error) {
 }
 
 // copyPrograms makes the builds of ringbin run from copies in dir. Linux maps a program in pages of 2 MiB or of 4 KiB,
-// depending on how its file was written and last read, which changes its resident memory and its speed.
+// depending on how its file was written and last read, which changes its resident memory.
 func copyPrograms(systems []system, dir string) error {
 	for i, s := range systems {
 		if !s.isRingbin() {
