@@ -39,6 +39,30 @@ func TestTermsOfAdmittingACommand(t *testing.T) {
 	})
 }
 
+func TestTermsOfARotation(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t)
+	var earlier, later Key
+
+	x.check(func(vary func()) any {
+		earlier = Key{ID: "k", Account: "ann", Created: 5, Hash: secret(1), Imported: &ImportedKey{}}
+		later = earlier
+		later.Hash, later.RevokedImports = secret(2), [][32]byte{secret(1)}
+		vary()
+
+		return later.isRotationOf(earlier)
+	}, []term{
+		{"revoked since", func() { later.Revoked = 1 }, false},
+		{"another account's key now", func() { later.Account = "bob" }, false},
+		{"no longer an imported key", func() { later.Imported = nil }, false},
+		{"not an imported key then", func() { earlier.Imported = nil }, false},
+		{"revoked and imported again", func() { later.Created++ }, false},
+		{"the same secret", func() { later.Hash = earlier.Hash }, false},
+		{"a secret from an import", func() { later.RevokedImports = nil }, false},
+		{"rotated twice", func() { later.RevokedImports = append(later.RevokedImports, secret(3)) }, true},
+	})
+}
+
 func TestTermsOfOpeningASession(t *testing.T) {
 	t.Parallel()
 	x := newTrial(t)

@@ -118,7 +118,7 @@ func (a *amendment) keepKeys() {
 		scopes := slices.DeleteFunc(slices.Clone(k.Scopes), func(s string) bool { return !slices.Contains(later.Scopes, s) })
 		narrower, shorter := len(scopes) < len(k.Scopes), later.revokedOrExpiresAt() < k.revokedOrExpiresAt()
 		owner := fmt.Sprintf(" (%q of account %s)", k.Name, k.Account)
-		if later.isRotationOf(k) {
+		if a.level() >= Level7 && later.isRotationOf(k) { // below that, only a revocation bars the old secret from an import
 			k.RevokedImports = later.RevokedImports
 			k = a.withSecret(k, later.Hash, later.Sealed)
 			keys.put(a.tx, k)

@@ -99,6 +99,30 @@ func TestPastKeyGetsItsRotatedSecret(t *testing.T) {
 	equal(t, "a key with another secret from an import is revoked", changed.Revoked != 0, true)
 }
 
+func TestPastKeyBelowLevel7IsRevokedAfterARotation(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level6))
+	reads := &KeyPolicy{Statements: ScopePolicy(S3Read)}
+	imported := ImportS3Key{Key: CreateS3Key{ID: "rotated", Account: "ann", Hash: secret(50), Sealed: []byte{50}, Reassign: true, Policy: reads}}
+	w.must(imported)
+	past := newWorld(t)
+	if err := restore(past.f, snapshotOf(t, w.f)); err != nil {
+		t.Fatal(err)
+	}
+	w.must(w.raise(Level7))
+	w.must(RotateImportedKey{"ann", "rotated", secret(52), []byte{52}})
+
+	if _, err := past.f.KeepProtections(w.f); err != nil {
+		t.Fatal(err)
+	}
+	past.sound(t)
+	got, _, _ := past.f.Key("rotated")
+	equal(t, "revoked", got.Revoked != 0, true)
+	equal(t, "hashes that version 1.3.0 would drop", len(got.RevokedImports), 0)
+	equal(t, "an import of the old secret", imported.Conflict(got, Key{}), CodeKeyRevoked)
+}
+
 func TestDeletedPublicBucketReportsItsMembers(t *testing.T) {
 	t.Parallel()
 	w, _ := newTeam(t)
