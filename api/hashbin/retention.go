@@ -54,25 +54,34 @@ func requestedExtension(cid storage.CID, in *web.Object, query url.Values) (cont
 		return content.Extension{}, err
 	}
 
-	ifExpires := in.StringMember("if_expires")
-	if ifExpires == nil && query.Has("if_expires") {
-		ifExpires = new(query.Get("if_expires"))
+	expiries := query["if_expires"]
+	if text := in.StringMember("if_expires"); text != nil {
+		expiries = append(expiries, *text)
 	}
 	days, err := requestedExtraDays(in)
 	if err != nil {
 		return content.Extension{}, err
 	}
 
-	e := content.Extension{CID: cid, Days: days, CostMax: costMax}
-	if ifExpires == nil {
-		return e, nil
+	ifExpires, err := parseIfExpires(expiries)
+	return content.Extension{CID: cid, Days: days, CostMax: costMax, IfExpires: ifExpires}, err
+}
+
+// parseIfExpires returns the moment that all values of if_expires name, or 0 if there are none.
+func parseIfExpires(values []string) (int64, error) {
+	const op = "hashbin.parseIfExpires"
+	var millis int64
+	for _, text := range values {
+		expires, err := time.Parse(time.RFC3339, text)
+		if err != nil || expires.Unix() < 1 {
+			return 0, storage.Invalid(op, web.CodeInvalidParameter, "if_expires", "the upload's expiry, such as 2027-11-20T06:34:30Z")
+		}
+		if millis != 0 && millis != expires.UnixMilli() {
+			return 0, storage.Invalid(op, web.CodeInvalidParameter, "if_expires", "one value, in the body or in the query")
+		}
+		millis = expires.UnixMilli()
 	}
-	expires, err := time.Parse(time.RFC3339, *ifExpires)
-	if err != nil || expires.Unix() < 1 {
-		return e, storage.Invalid("hashbin.extendRetention", web.CodeInvalidParameter, "if_expires", "the upload's expiry, such as 2027-11-20T06:34:30Z")
-	}
-	e.IfExpires = expires.UnixMilli()
-	return e, nil
+	return millis, nil
 }
 
 func (d *dialect) getRenewal(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
