@@ -56,8 +56,11 @@ func (p sharedPaths) isInBucket(r *http.Request) bool {
 	if key == "" { // each download of a paste comes here, so this must not wait for the leader
 		return isGetOrHead(r) && p.objects.Knows(bucket) && isPaste69Path(r.URL.Path) && !p.pastes.IsRouteOrPaste(bucket)
 	}
+	if !isPaste69Path(r.URL.Path) {
+		return false
+	}
 	unrouted := !p.pastes.HasPath(r.URL) || site.IsUnusedAssetPath(r.URL.Path)
-	return isPaste69Path(r.URL.Path) && unrouted && p.objects.Exists(r.Context(), bucket)
+	return unrouted && p.objects.Exists(r.Context(), bucket)
 }
 
 // names implements [dialect.names] for the requests that isInBucket accepts. /NAME names no object. It may name a paste
