@@ -356,7 +356,7 @@ func (k *session) parseRequest(t *testing.T, text string) Request {
 		q.Body = strings.ReplaceAll(q.Body, "\n", "\r\n")
 	}
 	if s3Key != nil {
-		q.signS3(s3Key[0], s3Key[1])
+		q.SignS3(s3Key[0], s3Key[1])
 	}
 	return q
 }

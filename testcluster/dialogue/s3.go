@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// signS3 signs a request for the S3 API with AWS Signature Version 4. The body is not signed. It
+// SignS3 signs a request for the S3 API with AWS Signature Version 4. The body is not signed. It
 // uses the real time, because the API checks the date against the machine's clock, not the node's.
-func (q *Request) signS3(id, secret string) {
+func (q *Request) SignS3(id, secret string) {
 	stamp := time.Now().UTC().Format("20060102T150405Z")
 	q.Header = append(q.Header, "X-Amz-Content-Sha256: UNSIGNED-PAYLOAD", "X-Amz-Date: "+stamp)
 	host := q.HeaderValue("Host")

@@ -185,9 +185,14 @@ func (n memberNetwork) Listen(ctx context.Context, network, addr string) (net.Li
 }
 
 // openMembers starts some nodes of a cluster, and returns once they are ready. They run until the test ends.
-func (f *fixture) openMembers(t *testing.T, root string, members []int, configure func(*node.Config)) (nodes []*node.Node) {
+func (f *fixture) openMembers(t *testing.T, root string, members []int, configure func(*node.Config)) []*node.Node {
 	t.Helper()
-	network := simnet.New(testenv.Rand(t))
+	return f.openMembersIn(t, simnet.New(testenv.Rand(t)), root, members, configure)
+}
+
+// openMembersIn is [fixture.openMembers] for a network in which other members may run.
+func (f *fixture) openMembersIn(t *testing.T, network *simnet.Network, root string, members []int, configure func(*node.Config)) (nodes []*node.Node) {
+	t.Helper()
 	for _, i := range members {
 		log := &dialogue.LogBuffer{}
 		cfg := node.Config{

@@ -6,6 +6,7 @@
 // Since 1.2.0, its subfolder cluster has the same for three nodes with coded content.
 // Since 1.3.0, sites has a primary with its standby and continuous backups, and transfer has a node with an
 // archived log and an unfinished transfer of a bucket.
+// The subfolder killed has three nodes that were killed under load.
 // Package dialogue describes their format. "make fixtures RELEASE=..." writes the data.
-// A folder is never changed after the version that wrote it is released.
+// A file is never changed after the version that wrote it is released.
 package release

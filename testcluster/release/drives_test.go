@@ -18,8 +18,11 @@ import (
 	"ringbin/testcluster/wait"
 )
 
-// driveBlobBytes is the size from which a blob is stored on a drive.
-const driveBlobBytes = 512 << 10
+// The sizes from which a blob is stored on a drive, without and with medium_blobs_on_drives.
+const (
+	driveBlobBytes  = 512 << 10
+	mediumBlobBytes = 64<<10 + 1
+)
 
 // newDrive returns the path of an empty drive. It is on the volume of the data directories, so blobs move by hard link.
 func newDrive(t *testing.T) string {
@@ -60,7 +63,8 @@ func TestFixturesMoveToDrives(t *testing.T) {
 // driveStages names the archives of a node with two drives, with the state in which the first drive must end up.
 var driveStages = map[string]storage.DriveState{
 	"moving":   storage.DriveOK,      // killed while it moved blobs from the data directory to both drives
-	"drives":   storage.DriveOK,      // stopped after that move
+	"medium":   storage.DriveOK,      // killed while it moved the medium blobs, too (since 1.4.0)
+	"drives":   storage.DriveOK,      // stopped after those moves
 	"removing": storage.DriveRemoved, // killed while it moved blobs from the first drive to the second
 }
 
@@ -78,6 +82,9 @@ func TestFixtureDrives(t *testing.T) {
 			continue
 		}
 		for stage, first := range driveStages {
+			if stage == "medium" && f.Level < meta.Level7 {
+				continue
+			}
 			t.Run(name+"-"+stage, func(t *testing.T) {
 				if stage != "removing" {
 					testenv.Long(t)
@@ -117,16 +124,23 @@ func (f *fixture) checkDrives(t *testing.T, stage string, first storage.DriveSta
 	fsck(t, dir)
 }
 
-// unmoved describes the large blobs of a node that are not on its drives, or returns "".
+// unmoved describes the blobs of a node that belong on its drives and are not there, or returns "".
 func unmoved(t *testing.T, n *node.Node) string {
 	t.Helper()
 	held, err := n.Held(nil, 10_000)
 	if err != nil {
 		t.Fatal(err)
 	}
+	var settings struct {
+		Medium bool `json:"medium_blobs_on_drives"`
+	}
+	if err := getJSON("http://"+n.Addresses().HTTP+"/api/admin/settings", n.AdminToken(), &settings); err != nil {
+		t.Fatal(err)
+	}
+
 	var large int64
 	for _, b := range held {
-		if b.CID.Size() >= driveBlobBytes {
+		if size := b.CID.Size(); size >= driveBlobBytes || settings.Medium && size >= mediumBlobBytes {
 			large++
 		}
 	}

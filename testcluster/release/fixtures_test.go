@@ -42,9 +42,10 @@ const s3Domain = "s3.example"
 //   - NAME-export, the directory that "account export" writes (since 1.0.0)
 //   - NAME-moving, NAME-drives and NAME-removing, the member's data directory with two drives (since 1.1.0); see [driveStages]
 //   - NAME-source, the data directory of the server from which a bucket was imported (since 1.2.0)
+//   - NAME-medium, a further stage of the drives, and NAME-restoring, the directory of a killed restore (since 1.4.0)
 //
-// A fixture with [fixture.Members] has the archives of [clusterStages] instead. See also [fixture.makeSites] and
-// [fixture.makeTransfer].
+// A fixture with [fixture.Members] has the archives of [clusterStages] instead. See also [fixture.makeKilled],
+// [fixture.makeSites] and [fixture.makeTransfer].
 type fixture struct {
 	Time   time.Time         // time at which its nodes stopped; tests set their clocks to it
 	Secret string            // the cluster's secret
@@ -59,8 +60,29 @@ type fixture struct {
 	Members      []string `json:",omitempty"` // RPC addresses, if the fixture has several nodes
 
 	Moments map[string]time.Time `json:",omitempty"` // that a continuous backup can restore; the dialogue read-NAME checks each
+	Kill    *killRecord          `json:",omitempty"` // if the nodes were killed under load
 
 	path string // common beginning of the archives' paths
+}
+
+// killRecord is what the clients of a cluster had been told when its nodes were killed. Each client may have had one
+// more write under way.
+type killRecord struct {
+	Leader    int
+	Unapplied []uint64 // by node: entries of its log that its metadata lacks
+
+	Contents []acknowledged
+	Balances map[string]int64 // in cents, by API key
+	Bin      struct {
+		Path, MasterKey string
+		N               int // its record is {"n":N}
+	}
+}
+
+// acknowledged is an upload, a paste or an object.
+type acknowledged struct {
+	Path, CID   string
+	S3ID, S3Key string `json:",omitempty"` // for an object
 }
 
 // fixtures returns the fixtures of all releases, by RELEASE/NAME.

@@ -306,13 +306,16 @@ func (l *load) paste(key string) error {
 	return nil
 }
 
+// binRecord is the format of the record that [load.binWriter] writes.
+const binRecord = `{"n":%d}`
+
 // binWriter returns a client that increments a number in a bin and reads each
 // value back.
 func (l *load) binWriter(master string) func() error {
 	path, n := "", 0
 	header := map[string]string{"X-Master-Key": master, "Content-Type": "application/json"}
 	return func() error {
-		q := request{method: http.MethodPut, path: path, header: header, body: fmt.Sprintf(`{"n":%d}`, n+1)}
+		q := request{method: http.MethodPut, path: path, header: header, body: fmt.Sprintf(binRecord, n+1)}
 		if path == "" {
 			q.method, q.path = http.MethodPost, "/v3/b"
 		}

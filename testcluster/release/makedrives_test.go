@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,11 +35,20 @@ func addReleasedDrive(t *testing.T, path string) string {
 // keepDrives gives the stopped node two drives, and writes the archives of [driveStages]. It leaves the node stopped.
 func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine string) {
 	t.Helper()
+	const mediumBlobs = 40 // in the dialogue "fill-large"
+	p.Start(0)
+	moveMediumBlobs(t, p, false) // so that each kind of move can be interrupted alone
+	p.Stop(0)
+
 	_, drives := machinePaths(machine)
 	for _, path := range drives {
 		p.SetFlags(0, "--drive", addReleasedDrive(t, path))
 	}
-	onDrives := func() int { return len(blobFiles(t, drives[0])) + len(blobFiles(t, drives[1])) }
+	onDrives := func() int { // a kill can leave a second copy
+		files := slices.Concat(blobFiles(t, drives[0]), blobFiles(t, drives[1]))
+		slices.Sort(files)
+		return len(slices.Compact(files))
+	}
 	p.Start(0)
 	killDuringMove(t, p, onDrives, 0)
 	moved := onDrives()
@@ -49,8 +59,20 @@ func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine str
 		metrics, err := p.AdminGet(0, "/metrics")
 		return err == nil && p.Ready(0) && strings.Contains(string(metrics), "\nringbin_store_large_blobs 0\n")
 	})
+	large := onDrives()
+	requireInterrupted(t, "to the drives", moved, large)
+
+	moveMediumBlobs(t, p, true)
+	killDuringMove(t, p, onDrives, large)
+	requireInterrupted(t, "of the medium blobs", onDrives()-large, mediumBlobs)
+	writeArchive(t, machine, f.archive("medium"))
+
+	p.Start(0)
+	p.WaitFor("all medium blobs on the drives", func() bool {
+		s, err := p.Status(0)
+		return err == nil && blobsOn(s.Nodes[0].Drives) == int64(large+mediumBlobs)
+	})
 	p.Stop(0)
-	requireInterrupted(t, "to the drives", moved, onDrives())
 	writeArchive(t, machine, f.archive("drives"))
 
 	p.Start(0)
@@ -67,9 +89,23 @@ func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine str
 	writeArchive(t, machine, f.archive("removing"))
 }
 
-// killDuringMove kills the node as soon as `count` has risen a little above `before`. A blob moves in milliseconds, so it
-// polls much more often than package wait does.
+// moveMediumBlobs sets medium_blobs_on_drives, once the node is ready.
+func moveMediumBlobs(t *testing.T, p *testcluster.Processes, on bool) {
+	t.Helper()
+	p.WaitFor("node 0 ready", func() bool { return p.Ready(0) })
+	attach(p).Call(t, http.MethodPatch, "/api/admin/settings", p.OperatorToken(), fmt.Sprintf(`{"medium_blobs_on_drives": %t}`, on))
+}
+
+// killDuringMove kills the node as soon as `count` has risen a little above `before`.
 func killDuringMove(t *testing.T, p *testcluster.Processes, count func() int, before int) {
+	t.Helper()
+	waitForSomeMoved(t, count, before)
+	p.Kill(0)
+}
+
+// waitForSomeMoved waits until `count` has risen a little above `before`. A blob moves in milliseconds, so it polls much
+// more often than package wait does.
+func waitForSomeMoved(t *testing.T, count func() int, before int) {
 	t.Helper()
 	const blobs = 4
 	for deadline := time.Now().Add(testenv.Scale(time.Minute)); count() < before+blobs; time.Sleep(100 * time.Microsecond) {
@@ -77,7 +113,6 @@ func killDuringMove(t *testing.T, p *testcluster.Processes, count func() int, be
 			t.Fatalf("the node has moved only %d blobs", count()-before)
 		}
 	}
-	p.Kill(0)
 }
 
 func requireInterrupted(t *testing.T, move string, moved, all int) {

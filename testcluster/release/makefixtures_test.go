@@ -4,6 +4,8 @@ package release_test
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"os"
@@ -19,6 +21,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/pebbledb"
@@ -39,44 +42,57 @@ func TestMakeFixtures(t *testing.T) {
 		t.Skip("make fixtures RELEASE=... runs it")
 	}
 	folder := filepath.Join("testdata", releasedName)
-	if written, err := filepath.Glob(filepath.Join(folder, "*.json")); err != nil || len(written) > 0 {
-		t.Fatalf("%s is written already, and later versions are held to it: remove its archives first if that release is not out yet", folder)
-	}
-	t.Run("consumer", func(t *testing.T) {
-		writeSurface(t, releasedSource, filepath.Join(folder, "consumer", "surface.go"))
-	})
 	t.Run("logs", keepLogs)
 	for _, kind := range raftLogs {
 		t.Run(kind, func(t *testing.T) {
-			f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, kind)}
-			f.make(t, kind)
+			newFixture(t, folder, kind).make(t, kind)
 		})
 	}
 	t.Run("cluster", func(t *testing.T) {
-		f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "cluster", "nodes")}
-		f.makeCluster(t)
+		newFixture(t, folder, "cluster/nodes").makeCluster(t)
+	})
+	t.Run("killed", func(t *testing.T) {
+		newFixture(t, folder, "killed/nodes").makeKilled(t)
 	})
 	t.Run("sites", func(t *testing.T) {
-		f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "sites", "site")}
-		f.makeSites(t)
+		newFixture(t, folder, "sites/site").makeSites(t)
 	})
 	for _, kind := range raftLogs {
 		t.Run("transfer-"+kind, func(t *testing.T) {
-			f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, "transfer", kind)}
-			f.makeTransfer(t, kind)
+			newFixture(t, folder, "transfer/"+kind).makeTransfer(t, kind)
 		})
+	}
+}
+
+// newFixture returns a fixture that has not been written yet.
+func newFixture(t *testing.T, folder, name string) *fixture {
+	t.Helper()
+	f := &fixture{Vars: map[string]string{}, path: filepath.Join(folder, name)}
+	requireUnwritten(t, f.path+".json")
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func requireUnwritten(t *testing.T, path string) {
+	t.Helper()
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		t.Fatalf("%s is written already, and later versions are held to it: remove it first if that release is not out yet", path)
 	}
 }
 
 // keepLogs runs the release's own tests of the metadata, and keeps their logs for later versions.
 func keepLogs(t *testing.T) {
+	archive := filepath.Join("../../storage/meta/testdata/released", releasedName+".tar.gz")
+	requireUnwritten(t, archive)
 	folder := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-skip", "^TestReleasedLogs$", "./storage/meta")
 	cmd.Dir, cmd.Env = releasedSource, append(os.Environ(), "RINGBIN_LOGS="+folder)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	writeArchive(t, folder, filepath.Join("../../storage/meta/testdata/released", releasedName+".tar.gz"))
+	writeArchive(t, folder, archive)
 }
 
 func (f *fixture) make(t *testing.T, raftLog string) {
@@ -84,7 +100,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.Vars["ISSUER"], f.Vars["RECEIVER"] = startProvider(t, "").URL, startReceiver(t).URL
 	machine := t.TempDir()
 	dir, _ := machinePaths(machine)
-	p := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+	p := testcluster.StartProcessesWith(t, buildWithPastClock(t), 1, testcluster.ProcessOptions{
 		DataDir: func(int) string { return dir },
 		Args: func(int) []string {
 			return []string{
@@ -95,6 +111,9 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	})
 	f.Secret = string(p.Secret())
 	r := attach(p)
+	data.RunFile(t, r, f.script("fill-past"), f.Vars)
+	p.Replace(0, releasedBin)
+	p.WaitReady()
 	data.RunFile(t, r, f.script("fill"), f.Vars)
 	f.pasteEncrypted(t, p)
 	f.export(t, p)
@@ -104,9 +123,15 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.importBucket(t, p)
 	f.keepResponses(t, p)
 	p.Stop(0) // stopping writes its usage counters to the log
+	mailbox := startMailbox(t)
+	p.SetFlags(0, "--smtp-host", mailbox.addr(), "--smtp-tls", "none", "--smtp-from", mailSender, "--paste-base-url", baseURL)
 	f.rotateSecret(t, p)
 	f.assumeRole(t, p)
 	data.RunFile(t, r, f.script("fill-rotated"), f.Vars)
+	data.RunFile(t, r, f.script("fill-mail"), f.Vars)
+	f.Vars["MAXLINK"] = mailbox.waitForToken(t, "max@example.com")
+	f.Vars["SUELINK"] = mailbox.waitForToken(t, "sue@example.com")
+	mailbox.waitForMail(t, warnedAddress)
 	f.Level = meta.Level(level(p, 0))
 
 	work := t.TempDir()
@@ -121,6 +146,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.members(t, p)
 	run(t, releasedBin, "backup", "create", backup, "--url", url, "--cluster-secret-file", secret)
 	run(t, releasedBin, "backup", "restore", backup, "--data-dir", restored, "--cluster-secret-file", secret)
+	f.interruptRestore(t, backup, secret)
 	p.Stop(0)
 	f.countRows(t, dir)
 	writeArchive(t, dir, f.archive("data"))
@@ -130,16 +156,63 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.save(t)
 
 	// The released program itself must pass the recorded requests and answers that
-	// later versions are tested with.
+	// later versions are tested with, which have no mail server.
+	p.SetFlags(0, "--smtp-host", "", "--paste-base-url", "")
 	p.Start(0)
 	p.WaitFor("node 0 ready", func() bool { return p.Ready(0) })
-	f.play(t, r, f.reads(f.script("members"), f.script("write"))...)
+	f.play(t, r, f.reads(f.scripts("members", "finish", "write")...)...)
 	t.Run("import", func(t *testing.T) {
 		empty := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
 			Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 		})
 		f.checkImport(t, releasedBin, attach(empty), empty.Addr(0))
 	})
+}
+
+// pastClock replaces the file with the soak test's hook, so that the program's clock is 59.5 days behind.
+const pastClock = `package main
+
+import (
+	"time"
+
+	"ringbin/node"
+)
+
+func scaleDownForSoak(cfg *node.Config) error {
+	cfg.Clock = func() time.Time { return time.Now().Add(-(59*24 + 12) * time.Hour) }
+	return nil
+}
+`
+
+// buildWithPastClock builds the released program with [pastClock]. No upload expires in less than 30 days, so the
+// released program can only renew those that were made in the past.
+func buildWithPastClock(t *testing.T) string {
+	t.Helper()
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {"cmd/ringbin/scale_off.go": tempFile(t, pastClock)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	bin := filepath.Join(t.TempDir(), "ringbin")
+	command(t, releasedSource, "build", "-overlay", tempFile(t, string(overlay)), "-o", bin, "./cmd/ringbin")
+	return bin
+}
+
+// interruptRestore kills a restore while it copies content, and keeps its directory.
+func (f *fixture) interruptRestore(t *testing.T, backup, secretFile string) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "restoring")
+	cmd := exec.CommandContext(t.Context(), releasedBin, "backup", "restore", backup, "--data-dir", dir, "--cluster-secret-file", secretFile)
+	cmd.Env = cleanEnvironment(t)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+
+	largeBlobs := filepath.Join(dir, datadir.Blobs, "db", "*.sst") // each is a table of its own
+	waitForSomeMoved(t, func() int { return countFiles(t, largeBlobs) }, 0)
+	if err := cmd.Process.Kill(); err != nil || cmd.Wait() == nil {
+		t.Fatalf("the restore was not interrupted: %v", err)
+	}
+	writeArchive(t, dir, f.archive("restoring"))
 }
 
 // assumeRole gets temporary credentials for one folder of Kim's bucket. Dialogues cannot sign requests for STS.
