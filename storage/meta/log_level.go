@@ -87,8 +87,11 @@ const (
 	// A key keeps the [Key].RevokedImports of its id, to which [RotateImportedKey] adds.
 	Level7 Level = 7
 
+	// Level8 is the feature level of version 2.0.0.
+	Level8 Level = 8
+
 	// LevelNewest is the highest feature level that this program supports.
-	LevelNewest = Level7
+	LevelNewest = Level8
 )
 
 // RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;
