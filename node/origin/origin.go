@@ -4,6 +4,7 @@ package origin
 import (
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"golang.org/x/net/idna"
 )
@@ -27,13 +28,26 @@ func Normalize(text string) string {
 
 	address = strings.TrimSuffix(strings.ToLower(address), defaultPort)
 	host, port, hasPort := strings.Cut(address, ":")
-	if ascii, err := idna.Punycode.ToASCII(host); err == nil {
+	if ascii, ok := HostToASCII(idna.Punycode, host); ok {
 		host = ascii
 	}
 	if hasPort {
 		host += ":" + port
 	}
 	return scheme + "://" + host
+}
+
+// hostMax is the length in bytes of the longest host name: DNS allows 253 characters.
+const hostMax = 253 * utf8.UTFMax
+
+// HostToASCII converts an international host name to Punycode, and reports whether the profile accepts it. It refuses an
+// overlong name before the conversion, whose cost grows faster than the length.
+func HostToASCII(profile *idna.Profile, host string) (ascii string, ok bool) {
+	if len(host) > hostMax {
+		return "", false
+	}
+	ascii, err := profile.ToASCII(host)
+	return ascii, err == nil
 }
 
 var form = regexp.MustCompile(`^(?:null|\*[\w.:*-]*|[a-z\d*+.-]+://[\w.:*\[\]-]+)$`)

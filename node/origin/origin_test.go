@@ -1,6 +1,11 @@
 package origin
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"golang.org/x/net/idna"
+)
 
 func TestMatches(t *testing.T) {
 	t.Parallel()
@@ -44,5 +49,19 @@ func TestEntriesThatAreNotUnderstood(t *testing.T) {
 		if CanMatch(entry) {
 			t.Errorf("%q is said to be understood", entry)
 		}
+	}
+}
+
+func TestOverlongHostIsNotConverted(t *testing.T) {
+	t.Parallel()
+	const label = "bücher."
+	longest := strings.Repeat(label, 253/len("xn--bcher-kva."))
+	if ascii, ok := HostToASCII(idna.Punycode, longest); !ok || !strings.HasPrefix(ascii, "xn--bcher-kva.") {
+		t.Errorf("a name that fits into DNS is %q, %t", ascii, ok)
+	}
+
+	overlong := strings.Repeat(label, hostMax/len(label)+1)
+	if ascii, ok := HostToASCII(idna.Punycode, overlong); ok {
+		t.Errorf("%d bytes were converted to %.30q", len(overlong), ascii)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"ringbin/api/internal/syntax"
+	"ringbin/node/origin"
 	"ringbin/storage"
 )
 
@@ -62,9 +63,9 @@ func isHostName(s string) bool {
 	if _, ok := syntax.ParseUint(port, 1<<16-1); hasPort && !ok {
 		return false
 	}
-	ascii, err := idna.Lookup.ToASCII(name)
+	ascii, ok := origin.HostToASCII(idna.Lookup, name)
 	last := ascii[strings.LastIndexByte(ascii, '.')+1:]
-	return err == nil && len(last) < len(ascii)-1 && strings.Trim(last, "0123456789") != ""
+	return ok && len(last) < len(ascii)-1 && strings.Trim(last, "0123456789") != ""
 }
 
 // escapeInvalid percent-encodes two things in the path or query of a URL: white space, and percent signs that begin
@@ -178,7 +179,7 @@ func isShortLink(path, prefix string) bool {
 func ToASCII(target string) string {
 	u, err := url.Parse(target)
 	if err == nil && strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII }) {
-		if host, err := idna.Lookup.ToASCII(u.Hostname()); err == nil {
+		if host, ok := origin.HostToASCII(idna.Lookup, u.Hostname()); ok {
 			target = strings.Replace(target, u.Hostname(), host, 1)
 		}
 	}
