@@ -127,7 +127,7 @@ func TestStrictTransportSecurity(t *testing.T) {
 	}
 }
 
-// Behind a TLS terminator, proxies on private networks name the clients. Health tells of
+// Behind a TLS terminator, a proxy on loopback names the clients. Health tells of
 // a proxy that the node does not trust, with the flag for it.
 func TestForwardedAddresses(t *testing.T) {
 	testenv.Long(t)

@@ -45,7 +45,7 @@ func TestWrongLinks(t *testing.T) {
 		}
 		cfg := node.Config{BehindTLS: c.behindTLS}
 		if c.behindTLS {
-			cfg.TrustedProxies = health.PrivateNetworks
+			cfg.TrustedProxies = health.LoopbackNetworks
 		}
 		if got := checkForwardedURLs(r, cfg); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want a text with %q", c.name, got, c.want)

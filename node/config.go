@@ -80,7 +80,7 @@ type Config struct {
 	S3Domain       string         // domain of the S3 API, apart from the pages: BUCKET.S3Domain/KEY; "": only path-style URLs
 	GeoIPFile      string         // database of the countries of IP addresses; "": none
 	SMTP           SMTPConfig     // mail server for key requests; without a host no mail is sent
-	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For, -Proto and -Host are trusted; none: private networks if BehindTLS is set
+	TrustedProxies []netip.Prefix // proxies whose X-Forwarded-For, -Proto and -Host are trusted; none: loopback if BehindTLS is set
 	proxiesAssumed bool           // TrustedProxies has that default
 
 	OIDC openid.Config // the provider that people log in with; without an issuer there is none
@@ -187,7 +187,7 @@ func (c Config) withDefaults() Config {
 		c.Network = httpserver.System{}
 	}
 	if c.BehindTLS && len(c.TrustedProxies) == 0 {
-		c.TrustedProxies, c.proxiesAssumed = health.PrivateNetworks, true
+		c.TrustedProxies, c.proxiesAssumed = health.LoopbackNetworks, true
 	}
 	c.Join = normalizeJoinAddresses(c.Join)
 	c.HSTSMaxAge = cmp.Or(c.HSTSMaxAge, defaultHSTSMaxAge)

@@ -19,7 +19,7 @@ func TestPlainHTTPOptions(t *testing.T) {
 		{Config{}, "set plain-http"},
 		{Config{PlainHTTP: true, TLSCert: "cert.pem", TLSKey: "key.pem"}, "contradicts tls-cert"},
 		{Config{PlainHTTP: true, BehindTLS: true}, "contradicts behind-tls"},
-		{Config{PlainHTTP: true, TrustedProxies: health.PrivateNetworks}, "contradicts trusted-proxies"},
+		{Config{PlainHTTP: true, TrustedProxies: health.LoopbackNetworks}, "contradicts trusted-proxies"},
 		{Config{PlainHTTP: true, PasteBaseURL: "HTTPS://nas"}, "contradicts an https URL in paste-base-url"},
 	} {
 		tt.cfg.HTTP, tt.cfg.RPC, tt.cfg.Gossip = ":8080", "127.0.0.1:8081", "127.0.0.1:8082"

@@ -15,7 +15,8 @@ const referrerMax = 1024
 // forwardingHeaders show that a request has passed a proxy.
 var forwardingHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
 
-// Proxied knows the peers whose forwarding headers a node believes. If they are `assumed`, they may include clients.
+// Proxied knows the peers whose forwarding headers a node believes. If they are `assumed`, the node is behind a
+// proxy that the operator has not listed, so a peer on loopback or a private network may be that proxy or a client.
 type Proxied interface {
 	Proxies() (trusted []netip.Prefix, assumed bool)
 }
@@ -32,6 +33,9 @@ func Facts(r *http.Request, node Proxied) access.Facts {
 		facts.Secure = (proxied || facts.Secure) && strings.EqualFold(lastHeaderValue(r.Header, "X-Forwarded-Proto"), "https")
 	}
 	sure := !slices.ContainsFunc(forwardingHeaders, func(name string) bool { return r.Header[name] != nil })
+	if assumed && addr.IsPrivate() {
+		sure = false
+	}
 	if proxied {
 		addr = ClientAddr(r, trusted)
 		sure = !assumed && !isTrusted(addr, trusted)

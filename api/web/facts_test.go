@@ -31,6 +31,9 @@ func TestFactsAreSureOrUnknown(t *testing.T) {
 		{peer: proxy, header: "X-Forwarded-For", value: client + ", junk", address: unknown},
 		{peer: proxy, header: "X-Forwarded-For", value: "10.0.0.2", address: unknown},
 		{peer: proxy, header: "X-Forwarded-For", value: client, assumed: true, address: unknown},
+		{peer: "192.168.0.1", header: "Accept", assumed: true, address: unknown},
+		{peer: "192.168.0.1", header: "Accept", address: "192.168.0.1"},
+		{peer: client, header: "Accept", assumed: true, address: client},
 	} {
 		got := Facts(&http.Request{RemoteAddr: tt.peer, Header: http.Header{tt.header: {tt.value}}}, proxyAt10{tt.assumed})
 		if address := netip.AddrFrom16(got.Address).Unmap().String(); address != tt.address || got.Secure != tt.secure {

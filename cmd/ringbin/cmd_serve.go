@@ -195,9 +195,9 @@ func addClusterFlags(f *pflag.FlagSet, c *node.Config, secret *string) {
 
 func addHTTPSFlags(f *pflag.FlagSet, cfg *node.Config, proxies *[]string) {
 	addCertificateFlags(f, cfg)
-	f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust proxies on private networks")
+	f.BoolVar(&cfg.BehindTLS, "behind-tls", false, "run behind a TLS-terminating proxy: serve plain HTTP on any address, and trust a proxy on loopback")
 	f.BoolVar(&cfg.PlainHTTP, "plain-http", false, "serve unencrypted HTTP on any address, including logins; only for a trusted network")
-	f.StringSliceVar(proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback and private networks with behind-tls")
+	f.StringSliceVar(proxies, "trusted-proxies", nil, "networks (CIDR) of proxies whose X-Forwarded-For is trusted; default: none, or loopback with behind-tls")
 }
 
 func addS3PortFlags(f *pflag.FlagSet, cfg *node.Config) {

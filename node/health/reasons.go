@@ -128,14 +128,9 @@ func CountMissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status
 	return missing, "some default limits of new clusters are not set: ringbin settings set" + set.String()
 }
 
-// PrivateNetworks are the loopback and private networks (RFC 1918, RFC 4193). By default, a node
-// behind a TLS terminator trusts proxies in them. Otherwise all visitors would have the address of
-// the proxy, and share one rate limit.
-var PrivateNetworks = []netip.Prefix{
-	netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128"),
-	netip.MustParsePrefix("10.0.0.0/8"), netip.MustParsePrefix("172.16.0.0/12"), netip.MustParsePrefix("192.168.0.0/16"),
-	netip.MustParsePrefix("fc00::/7"),
-}
+// LoopbackNetworks are the proxies that a node with the option behind-tls trusts by default. Any other network may
+// have clients, which could choose their own address.
+var LoopbackNetworks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
 // forwarderKept is how long the health report warns about an untrusted proxy after that proxy's last request.
 const forwarderKept = 10 * time.Minute
@@ -153,7 +148,7 @@ func UntrustedProxyReasons(f *Forwarder, trusts []netip.Prefix, now time.Time) [
 		return nil
 	}
 	var trusted []string
-	if !slices.Equal(trusts, PrivateNetworks) {
+	if !slices.Equal(trusts, LoopbackNetworks) {
 		for _, p := range trusts {
 			trusted = append(trusted, p.String())
 		}

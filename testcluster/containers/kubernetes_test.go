@@ -83,9 +83,10 @@ func (u *kubeUser) upgradeAndRestore() {
 
 func (u *kubeUser) runOneReplica() {
 	u.setReplicas(1)
-	u.addValues("ingress:")
 	u.sh("kubectl create secret tls ringbin-tls --cert /cluster/cert.pem --key /cluster/key.pem")
 	u.configureBackups()
+	u.addValues("ingress:")
+	u.sh(`awk '!/^options:/ || !seen++' values.yaml >merged && mv merged values.yaml`) // both blocks add options
 	u.follow(guideInstall)
 	w := u.startWriter()
 	w.check("one replica")

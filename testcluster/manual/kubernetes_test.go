@@ -84,6 +84,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		{"options: {backup-to: /tmp/backup}", "options.backup-to"},
 		{"ingress: {enabled: true}", "ingress.hosts"},
 		{"ingress: {hosts: ['https://files.example']}", "hosts"},
+		{"ingress: {enabled: true, hosts: [files.example]}", "options.trusted-proxies"},
 		{"plainHTTP: 'false'", "plainHTTP"},
 		{"plainHTTP: true\ningress: {tlsSecret: tls}", "plainHTTP"},
 		{"plainHTTP: true\noptions: {trusted-proxies: [10.0.0.0/8]}", "plainHTTP"},
@@ -121,8 +122,11 @@ func TestChartAppliesValues(t *testing.T) {
 		"nodeSelector: {disk: ssd}":               {"nodeSelector: disk: ssd"},
 		"tolerations: [{key: disk}]":              {"tolerations: - key: disk"},
 
-		"serviceMonitor: {enabled: true, interval: 1m, labels: {team: a}}":            {"kind: ServiceMonitor", "interval: 1m", "team: a"},
-		"ingress: {enabled: true, hosts: ['*.a'], className: b, annotations: {c: d}}": {`tls: - hosts: ["*.a"]`, `ingressClassName: "b"`, "annotations: c: d"},
+		"serviceMonitor: {enabled: true, interval: 1m, labels: {team: a}}": {"kind: ServiceMonitor", "interval: 1m", "team: a"},
+
+		"ingress: {enabled: true, hosts: ['*.a'], className: b, annotations: {c: d}}\noptions: {trusted-proxies: [10.0.0.5/32]}": {
+			`tls: - hosts: ["*.a"]`, `ingressClassName: "b"`, "annotations: c: d",
+		},
 	} {
 		got := strings.Join(strings.Fields(mustRenderChart(t, "b", values)), " ")
 		for _, want := range wanted {

@@ -58,6 +58,9 @@ spec:
   {{- if and .Values.plainHTTP $expectsProxy }}
     {{- fail "plainHTTP: turn it off, or remove ingress.tlsSecret and options.trusted-proxies" }}
   {{- end }}
+  {{- if and .Values.ingress.enabled (not .Values.plainHTTP) (not (get $options "trusted-proxies")) }}
+    {{- fail "options.trusted-proxies: list the network of the ingress controller's pods, because all clients would otherwise share one rate limit" }}
+  {{- end }}
   {{- if and .Values.serviceMonitor.enabled (not .Values.monitoringNamespace) }}
     {{- fail "monitoringNamespace: name the namespace of Prometheus, or turn serviceMonitor.enabled off" }}
   {{- end }}
