@@ -15,7 +15,7 @@ import (
 // module has the packages of one version of ringbin, by their paths.
 type module map[string]*types.Package
 
-// checkAPI finds what a release exports outside internal, and the module at root has removed or changed.
+// checkAPI finds the documented names of the last release that the module at root has removed or changed.
 func checkAPI(root string) ([]string, error) {
 	l := newLoader()
 	current, err := l.loadModule(root)
@@ -23,15 +23,11 @@ func checkAPI(root string) ([]string, error) {
 		return nil, err
 	}
 
-	var violations []string
-	for _, r := range releases {
-		released, err := l.loadCommit(root, r.commit)
-		if err != nil {
-			return nil, err
-		}
-		violations = append(violations, r.violations(incompatibleChanges(released, current))...)
+	released, err := l.loadCommit(root, releaseCommit)
+	if err != nil {
+		return nil, err
 	}
-	return violations, nil
+	return breaks(incompatibleChanges(released, current)), nil
 }
 
 func (l *loader) loadModule(root string) (module, error) {

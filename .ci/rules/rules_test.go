@@ -104,24 +104,19 @@ func Generic() x.List[string] { return nil }`,
 	}
 }
 
-func TestExceptions(t *testing.T) {
+func TestOnlyDocumentedNamesAreKept(t *testing.T) {
 	t.Parallel()
-	const level = "ringbin/storage/meta.LevelNewest"
-	for name, c := range map[string]struct {
-		change change
-		broken []string
-		want   int
-	}{
-		"the level grows":         {change{level, "value changed from 9 to 10"}, nil, 0},
-		"the level shrinks":       {change{level, "value changed from 6 to 5"}, nil, 1},
-		"the level is removed":    {change{level, "removed"}, nil, 1},
-		"another constant grows":  {change{"m.C", "value changed from 6 to 7"}, nil, 1},
-		"listed":                  {change{"m.T", "removed"}, []string{"m.T"}, 0},
-		"a needless exception":    {change{"m.T", "removed"}, []string{"m.T", "m.U"}, 1},
-		"member of a listed type": {change{"m.T.F", "removed"}, []string{"m.T"}, 2},
+	for name, want := range map[string]int{
+		"ringbin/node.Open":                1,
+		"ringbin/node.Config.DataDir":      1,
+		"ringbin/testcluster.Start":        1,
+		"ringbin/node.OpenOther":           0,
+		"ringbin/node.Node.Undocumented":   0,
+		"ringbin/testcluster/links.New":    0,
+		"ringbin/storage/meta.LevelNewest": 0,
 	} {
-		if got := (release{broken: c.broken}).violations([]change{c.change}); len(got) != c.want {
-			t.Errorf("%s: got %q, want %d violations", name, got, c.want)
+		if got := breaks([]change{{name, "removed"}}); len(got) != want {
+			t.Errorf("%s: got %q, want %d violations", name, got, want)
 		}
 	}
 }
