@@ -108,7 +108,7 @@ admin.`,
 		"for pastewizard: read, write, admin; for jsonbin-access: create, read, update, delete; default: read, and write or update")
 	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
 	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
-	f.StringSliceVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all buckets that the account can access")
+	f.StringArrayVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all buckets that the account can access")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
 	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`, or - for standard input; the key then gets no default scopes")

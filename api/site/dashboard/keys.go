@@ -176,7 +176,10 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		made, err = d.s.Accounts.CreateAccessKey(ctx, v.Caller, name, []string{meta.ScopeRead, meta.ScopeUpdate})
 		secret = made.Key
 	default:
-		k := accounts.NewKey{API: api, Name: name, Buckets: strings.Fields(v.Field("buckets"))}
+		k := accounts.NewKey{API: api, Name: name}
+		if k.Buckets, err = parsePlaces(v.Field("buckets")); err != nil {
+			return err
+		}
 		if text := v.Field("days"); text != "" {
 			days, wrong := strconv.Atoi(text)
 			if wrong != nil {
@@ -201,6 +204,25 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		redirectWithNewKey(v, v.Field("api"), secret)
 	}
 	return err
+}
+
+// parsePlaces reads the buckets and folders to which a key is limited, one on each line, because a folder's name may have
+// spaces and commas. A folder must end with a slash: "papers/web" would also open "papers/web-private/".
+func parsePlaces(text string) ([]string, error) {
+	var places []string
+	for line := range strings.Lines(text) {
+		place := strings.TrimSpace(line)
+		if place == "" {
+			continue
+		}
+
+		isFolder := strings.Contains(place, "/")
+		if isFolder && !strings.HasSuffix(place, "/") {
+			return nil, invalidFormError("“"+place+"” is neither a bucket nor a folder: write one on each line, and end a folder with a slash", nil)
+		}
+		places = append(places, place)
+	}
+	return places, nil
 }
 
 // checkKeyOptions rejects restrictions that the chosen kind of key does not support, so that none is dropped silently.
