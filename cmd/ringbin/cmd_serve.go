@@ -83,6 +83,9 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if cfg.DataDir == "" {
 			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
 		}
+		if cfg.Capacity == 0 && !cfg.NoContent { // the node would take it for the default, and store content
+			return exitcode.Usagef("capacity: must be at least 1. Remove it for the default, or use no-content for a node that only votes and serves")
+		}
 		if err := checkAutoInit(cmd, cfg.Init); err != nil {
 			return err
 		}
@@ -105,7 +108,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		}
 		cfg.AuditLog = audit.New(auditPath, cmd.OutOrStdout(), cfg.Logger)
 		defer cfg.AuditLog.Close()
-		warnOfLikelyMistakes(&cfg)
+		warnOfQuotedSecrets(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
 		}
@@ -158,11 +161,6 @@ func addNodeFlags(f *pflag.FlagSet, c *node.Config) {
 	f.BoolVar(&c.NoContent, "no-content", false, "vote and serve requests, but store no replicas of content")
 }
 
-func warnOfLikelyMistakes(c *node.Config) {
-	warnOfZeroCapacity(c)
-	warnOfQuotedSecrets(c)
-}
-
 // warnOfQuotedSecrets warns of secrets between quotes, which Docker's env files keep. They may be meant, so they stay.
 func warnOfQuotedSecrets(c *node.Config) {
 	secrets := map[string]string{"init-secret": c.Init.Secret, "smtp-password": c.SMTP.Password}
@@ -173,14 +171,6 @@ func warnOfQuotedSecrets(c *node.Config) {
 		if len(secret) > 1 && strings.ContainsAny(secret[:1], `"'`) && strings.HasSuffix(secret, secret[:1]) {
 			c.Logger.Warn("a secret begins and ends with a quote, and both count as a part of it: remove them unless they are meant", "option", name)
 		}
-	}
-}
-
-// warnOfZeroCapacity warns that --capacity 0 selects the default. It keeps that meaning, because an
-// upgrade would otherwise move all content off the nodes that have this option.
-func warnOfZeroCapacity(c *node.Config) {
-	if c.Capacity == 0 && !c.NoContent {
-		c.Logger.Warn("--capacity 0 means the default, 100, so this node stores content: use --no-content for a node that only votes and serves")
 	}
 }
 
