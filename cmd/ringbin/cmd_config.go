@@ -35,9 +35,6 @@ checks that file under systemd, the command tests every path as the service sees
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := cmp.Or(append(args, cmd.Flag("config").Value.String(), packagedConfig)...)
-			for _, warning := range mistypedEnvWarnings(cmd.Root(), os.Environ()) {
-				warn(cmd, "%s", warning)
-			}
 			file, err := readConfigFile(path)
 			if err != nil {
 				return exitcode.Usagef("config %s: %w", path, err)

@@ -233,6 +233,9 @@ func (c configCheck) runWithFile(server *cobra.Command, args ...string) error {
 	if err := server.ParseFlags(append(args, "--config", c.path)); err != nil {
 		return err
 	}
+	if err := checkEnvNames(server, c.cmd); err != nil {
+		return err
+	}
 	if err := applyEnvAndConfig(server, c.file, os.LookupEnv); err != nil {
 		return err
 	}

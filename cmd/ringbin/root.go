@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -41,8 +40,8 @@ func newRootCommand(s streams) *cobra.Command {
 	root.PersistentFlags().String("output", "text", "output format: text or json")
 	addVerbosityFlags(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		for _, warning := range mistypedEnvWarnings(root, os.Environ()) {
-			warn(cmd, "%s", warning)
+		if err := checkEnvNames(cmd, cmd); err != nil {
+			return err
 		}
 		if err := mergeOptions(cmd); err != nil {
 			return exitcode.Attach(exitcode.Usage, err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -99,17 +100,18 @@ func isAddress(arg string) bool {
 
 var optionSeparators = strings.NewReplacer("-", "", "_", "")
 
+func plainOptionName(name string) string { return optionSeparators.Replace(strings.ToLower(name)) }
+
 // suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
 // underscores do not count.
 func suggestOption(typed string, known map[string]bool) string {
-	plain := func(s string) string { return optionSeparators.Replace(strings.ToLower(s)) }
 	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
 	// distance for short names, which would otherwise all match each other.
-	typed = plain(typed)
+	typed = plainOptionName(typed)
 	names, options := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}, map[string]string{}
 	for _, option := range slices.Sorted(maps.Keys(known)) {
-		options[plain(option)] = option
-		names.AddCommand(&cobra.Command{Use: plain(option), Run: func(*cobra.Command, []string) {}})
+		options[plainOptionName(option)] = option
+		names.AddCommand(&cobra.Command{Use: plainOptionName(option), Run: func(*cobra.Command, []string) {}})
 	}
 	if option, ok := options[typed]; ok || typed == "" {
 		return option
@@ -120,24 +122,39 @@ func suggestOption(typed string, known map[string]bool) string {
 	return ""
 }
 
-// mistypedEnvWarnings returns a warning for each RINGBIN_* environment variable that looks like a misspelled
-// option. It ignores other RINGBIN_* variables, because other software, such as Kubernetes, sets some.
-func mistypedEnvWarnings(root *cobra.Command, environment []string) (warnings []string) {
-	known := allOptionNames(root)
-	for _, variable := range environment {
-		name, _, _ := strings.Cut(variable, "=")
-		if !strings.HasPrefix(name, envPrefix) {
+// checkEnvNames looks for RINGBIN_* environment variables that set no option. It refuses those that are certainly
+// meant for cmd, which would otherwise run without the encryption or the limit that they ask for. It warns `output` of
+// those that only resemble an option, and ignores the rest, because other software, such as Kubernetes, sets some.
+func checkEnvNames(cmd, output *cobra.Command) error {
+	known := allOptionNames(cmd.Root())
+	for _, variable := range os.Environ() {
+		name, value, _ := strings.Cut(variable, "=")
+		typed, isOurs := strings.CutPrefix(name, envPrefix)
+		if !isOurs || value == "" {
 			continue
 		}
-		option := suggestOption(name[len(envPrefix):], known)
+		option := suggestOption(typed, known)
 		if envName(option) == name {
 			continue
 		}
-		if setting := settingForKey(name[len(envPrefix):], nil); setting != "" {
-			warnings = append(warnings, name+" sets no option: "+settingHint(setting))
-		} else if option != "" {
-			warnings = append(warnings, fmt.Sprintf("%s sets no option. Did you mean %s?", name, envName(option)))
+
+		var problem string
+		var isForCommand bool
+		switch setting := settingForKey(typed, nil); {
+		case setting != "":
+			problem = name + " sets no option: " + settingHint(setting)
+			isForCommand = cmd.Name() == "serve"
+		case option != "":
+			problem = fmt.Sprintf("%s sets no option. Did you mean %s?", name, envName(option))
+			isForCommand = plainOptionName(typed) == plainOptionName(option) && cmd.Flags().Lookup(option) != nil
+		default:
+			continue
 		}
+
+		if isForCommand {
+			return exitcode.Usagef("%s", problem)
+		}
+		warn(output, "%s", problem)
 	}
-	return warnings
+	return nil
 }
