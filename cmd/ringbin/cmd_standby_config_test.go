@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -82,7 +83,7 @@ func TestPromotionReadsPipeOnce(t *testing.T) {
 
 	config := configOfPromotion(t, fmt.Sprintf("/dev/fd/%d", read.Fd()))
 	if config.file["other-site"] == nil {
-		t.Error("the promotion does not see other-site, so it would not be cautious")
+		t.Error("the promotion does not see other-site")
 	}
 	warnings, err := checkServingConfig(config, standby.PromoteOptions{Options: standby.Options{DataDir: dir}, DryRun: true})
 	if err != nil || !strings.Contains(fmt.Sprint(warnings), "was not checked") {
@@ -99,10 +100,11 @@ func TestPromotionChecksTheConfiguration(t *testing.T) { //nolint:paralleltest /
 		o             standby.PromoteOptions
 		refused       bool
 	}{
-		{noCertificate, "cert.pem", standby.PromoteOptions{Cautious: true}, true},
-		{noCertificate, "cert.pem", standby.PromoteOptions{}, false},
+		{noCertificate, "cert.pem", standby.PromoteOptions{}, true},
 		{noCertificate, "cert.pem", standby.PromoteOptions{DryRun: true, Force: true}, true},
-		{noCertificate, "cert.pem", standby.PromoteOptions{Force: true, Cautious: true}, false},
+		{noCertificate, "cert.pem", standby.PromoteOptions{Force: true}, false},
+		{"no-content=true", "no-content: remove it", standby.PromoteOptions{}, true},
+		{"no-content=true", "no-content: remove it", standby.PromoteOptions{Force: true}, false},
 		{"backup-to='DIR-backup'; backup-key-file='DIR/absent'", "absent", standby.PromoteOptions{DryRun: true}, false},
 		{fmt.Sprintf("s3=%q", occupant.Listener.Addr()), "s3: the node could not start", standby.PromoteOptions{}, false},
 	} {
@@ -137,16 +139,26 @@ func TestRoleWithAnotherSite(t *testing.T) {
 
 func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
 	t.Parallel()
+	const rejected, unusable, gone = "rejected", "unusable", ""
+	verdicts := map[storage.Kind]string{storage.KindUnauthenticated: rejected, storage.KindInvalid: unusable}
 	for _, c := range []struct {
-		start  func(http.Handler) *httptest.Server
-		status int
-		alive  bool
+		start      func(http.Handler) *httptest.Server
+		status     int
+		body, want string
 	}{
-		{httptest.NewServer, http.StatusUnauthorized, true},
-		{httptest.NewTLSServer, http.StatusOK, true},
-		{httptest.NewServer, http.StatusBadGateway, false},
+		{httptest.NewServer, http.StatusUnauthorized, "", rejected},
+		{httptest.NewTLSServer, http.StatusOK, "", rejected},
+		{httptest.NewServer, http.StatusOK, "<html>Log in</html>", unusable},
+		{httptest.NewServer, http.StatusNotFound, "", unusable},
+		{httptest.NewServer, http.StatusInternalServerError, "", unusable},
+		{httptest.NewServer, http.StatusServiceUnavailable, `{"error":"no_leader","message":"No leader"}`, unusable},
+		{httptest.NewServer, http.StatusServiceUnavailable, "no healthy upstream", gone},
+		{httptest.NewServer, http.StatusBadGateway, "", gone},
 	} {
-		server := c.start(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(c.status) }))
+		server := c.start(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(c.status)
+			_, _ = io.WriteString(w, c.body)
+		}))
 		t.Cleanup(server.Close)
 		cmd := standbyPromoteCommand()
 		cmd.SetContext(t.Context())
@@ -154,8 +166,8 @@ func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := endpoints[0].Log(t.Context(), feed.Position{}); (storage.KindOf(err) == storage.KindUnauthenticated) != c.alive {
-			t.Errorf("status %d at %s: %v", c.status, server.URL, err)
+		if _, err := endpoints[0].Log(t.Context(), feed.Position{}); verdicts[storage.KindOf(err)] != c.want {
+			t.Errorf("status %d with %q at %s: %v", c.status, c.body, server.URL, err)
 		}
 	}
 }

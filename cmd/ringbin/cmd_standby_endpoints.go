@@ -4,8 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 
 	"ringbin/api/client"
 	"ringbin/node/feed"
@@ -36,14 +39,34 @@ type endpointSource struct{ *client.Source }
 
 // Log implements feed.Source.
 func (s endpointSource) Log(ctx context.Context, after feed.Position) (feed.Batch, error) {
-	batch, err := s.Source.Log(ctx, after)
-	if isRejection(err) {
+	var responded atomic.Bool
+	trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { responded.Store(true) }}
+	batch, err := s.Source.Log(httptrace.WithClientTrace(ctx, trace), after)
+
+	switch {
+	case err == nil, isFromProxyWithoutNodes(err):
+		return batch, err
+	case isRejection(err):
 		return batch, &storage.Error{Op: "main.Log", Kind: storage.KindUnauthenticated, Text: errorLine(err)}
+	case responded.Load(), isTLSAlert(err):
+		return batch, &storage.Error{Op: "main.Log", Kind: storage.KindInvalid, Text: errorLine(err)}
 	}
 	return batch, err
 }
 
-// isRejection is false for the statuses with which a proxy reports that its nodes are gone.
+// isFromProxyWithoutNodes recognizes the statuses of gateways. A node that sends one of them adds an error code.
+func isFromProxyWithoutNodes(err error) bool {
+	e, responded := errors.AsType[*client.Error](err)
+	return responded && e.Status >= http.StatusBadGateway && e.Code() == ""
+}
+
+// isTLSAlert reports whether the server has aborted the handshake, for example because it wants a client certificate.
+func isTLSAlert(err error) bool {
+	e, ok := errors.AsType[*net.OpError](err)
+	return ok && e.Op == "remote error"
+}
+
+// isRejection reports whether a server and this machine do not accept each other's credentials.
 func isRejection(err error) bool {
 	if e, responded := errors.AsType[*client.Error](err); responded {
 		statuses := []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}

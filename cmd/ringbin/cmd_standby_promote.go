@@ -21,11 +21,11 @@ and content. Then start it with "ringbin serve" and the same cluster secret.
 After "ringbin cluster handover", the promotion fetches the last writes, and
 nothing is lost. After a disaster, use --force, and keep the old primary off:
 the writes of two clusters cannot be merged. The command asks all nodes of the
-primary, and refuses if one of them still serves.
+primary, and refuses if one of them still serves, or responds but cannot be asked.
 
 Give the node's file as --config, and the command first checks that the node
-can start with it. A fault fails the dry run and, if the file has other-site,
-a planned promotion. Otherwise it is a warning.`,
+can start with it. A fault fails the dry run and a planned promotion. With
+--force, it is a warning.`,
 	}
 	c := addOperatorFlags(cmd)
 	cmd.Args = c.withTypedFlags(cobra.NoArgs)
@@ -45,9 +45,7 @@ a planned promotion. Otherwise it is a warning.`,
 			return err
 		}
 		config := servingConfig(cmd)
-		// Scripts that are older than this option may rely on a promotion that only warns.
 		hasOtherSite := config.file["other-site"] != nil
-		o.Cautious = hasOtherSite
 		warnings, err := checkServingConfig(config, o)
 		if err != nil {
 			return err

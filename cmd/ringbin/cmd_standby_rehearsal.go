@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,8 +25,8 @@ func servingConfig(cmd *cobra.Command) configCheck {
 	return configCheck{cmd: cmd, path: given.path, file: given.options, forPromotion: true}
 }
 
-// checkServingConfig checks the configuration with which the promoted node will start. A fault that would prevent that
-// start fails a dry run and a cautious planned promotion, because the primary cannot resume afterwards.
+// checkServingConfig checks the configuration with which the promoted node will start. A fault that would keep that
+// node from serving its data fails a dry run and a planned promotion, because the primary cannot resume afterwards.
 func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings []string, err error) {
 	willServe := isSameDirectory(check.dataDir(), o.DataDir) && !check.isOfStandby()
 	if !willServe || !isRegularFile(check.path) { // the check reads the file again
@@ -33,22 +36,30 @@ func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings [
 		return warnings, nil
 	}
 
+	mustServe := o.DryRun || !o.Force
 	if _, fault := check.run(); fault != nil {
 		check.startOnly = true
-		_, fatal := check.run()
-		mustStart := o.DryRun || o.Cautious && !o.Force
-		if fatal != nil && mustStart {
-			return nil, exitcode.Usagef("the promoted node would not start with %s: %s. Correct that, and repeat the command. "+
-				"If the node gets further options, give --data-dir and --cluster-secret-file instead of --config", check.path, errorLine(fatal))
+		if _, fatal := check.run(); fatal != nil && mustServe {
+			return nil, servingConfigError("would not start", check.path, errorLine(fatal))
 		}
 		warnings = append(warnings, fmt.Sprintf("correct %s before you start the node: %s", check.path, errorLine(fault)))
 	}
 
+	var mismatches, addresses []string
 	_ = check.withNodeConfig(func(cfg node.Config) error { // the check above has reported its error
-		warnings = slices.Concat(warnings, describeMismatches(cfg, o), describeUnusableAddresses(check.cmd.Context(), cfg))
+		mismatches = describeMismatches(cfg, o)
+		addresses = describeUnusableAddresses(check.cmd.Context(), cfg)
 		return nil
 	})
-	return warnings, nil
+	if len(mismatches) > 0 && mustServe {
+		return nil, servingConfigError("would not serve its data", check.path, strings.Join(mismatches, "; "))
+	}
+	return slices.Concat(warnings, mismatches, addresses), nil
+}
+
+func servingConfigError(effect, path, fault string) error {
+	return exitcode.Usagef("the promoted node %s with %s: %s. Correct that, and repeat the command. "+
+		"If the node gets further options, give --data-dir and --cluster-secret-file instead of --config", effect, path, fault)
 }
 
 func isRegularFile(path string) bool {
@@ -63,22 +74,23 @@ func isSameDirectory(a, b string) bool {
 }
 
 // describeMismatches finds the options that are valid, but do not suit this standby, as in a copy of the primary's file.
-func describeMismatches(cfg node.Config, o standby.PromoteOptions) (warnings []string) {
+func describeMismatches(cfg node.Config, o standby.PromoteOptions) (faults []string) {
 	for _, drive := range datadir.PeekIdentity(o.DataDir).Standby.Link.Drives {
 		if !slices.Contains(cfg.Drives, drive) {
-			warnings = append(warnings, fmt.Sprintf("drive: add %s to the configuration, or the node will lack its content", drive))
+			faults = append(faults, fmt.Sprintf("drive: add %s to the configuration, or the node will lack its content", drive))
 		}
 	}
 	if len(cfg.Join) > 0 {
-		warnings = append(warnings, "join: remove it and bootstrap-expect, or the node will not be ready while a node of the old cluster runs")
+		faults = append(faults, "join: remove it and bootstrap-expect, or the node will not be ready while a node of the old cluster runs")
 	}
 	if cfg.NoContent {
-		warnings = append(warnings, "no-content: remove it, because the node will be the only one of its cluster")
+		faults = append(faults, "no-content: remove it, because the node will be the only one of its cluster")
 	}
-	if o.Trust != nil && !slices.Equal(fingerprints(string(cfg.Secret), cfg.SecretFile), o.Trust.Fingerprints()) {
-		warnings = append(warnings, "cluster-secret-file: the configuration does not name the secret that was checked here: start the node with that secret")
+	secretFile := cmp.Or(cfg.SecretFile, filepath.Join(cfg.DataDir, datadir.SecretFile))
+	if o.Trust != nil && !slices.Equal(fingerprints(string(cfg.Secret), secretFile), o.Trust.Fingerprints()) {
+		faults = append(faults, "cluster-secret-file: the configuration does not name the secret that was checked here: set it to that file")
 	}
-	return warnings
+	return faults
 }
 
 // describeUnusableAddresses tries the node's addresses. A failure is only a warning, because an address may move with the switch.

@@ -30,8 +30,6 @@ type PromoteOptions struct {
 	DryRun          bool
 	AllowLost       bool
 	AllowLostSecret bool
-	// Cautious refuses Force while a server at one of the URLs cannot be asked. Otherwise that is a warning.
-	Cautious bool
 }
 
 // Primary lists the nodes that a promotion asks. It is a type of its own so that [PromoteOptions] is comparable.
@@ -205,10 +203,9 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 	}
 
 	self := candidate{
-		name:     p.record().Link.Name,
-		log:      string(p.report.Node),
-		primary:  p.report.From,
-		cautious: p.o.Cautious || !p.o.Force,
+		name:    p.record().Link.Name,
+		log:     string(p.report.Node),
+		primary: p.report.From,
 	}
 	var err error
 	p.primary, err = self.findHandover(responses)
@@ -221,11 +218,6 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 		return p.explainSilence(describeFailures(responses))
 	}
 
-	for _, r := range responses {
-		if r.isRejection() {
-			p.warn("%s responds, but cannot be asked: if it is the primary, stop it before you start this node", r.from.URL)
-		}
-	}
 	p.warn("the primary is taken for lost: %s", describeFailures(responses))
 	return nil
 }

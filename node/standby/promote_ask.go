@@ -24,7 +24,8 @@ const (
 )
 
 // Endpoint is one URL of the other site. Its Log returns KindUnauthenticated if a server responds, but it and this
-// machine do not accept each other's credentials.
+// machine do not accept each other's credentials. It returns KindInvalid for any other response that neither has the
+// log, nor comes from a proxy whose nodes are gone.
 type Endpoint struct {
 	Source
 
@@ -45,6 +46,11 @@ func (r response) isFromSuccessorOf(cluster string) bool {
 }
 
 func (r response) isRejection() bool { return storage.KindOf(r.err) == storage.KindUnauthenticated }
+
+// mayHidePrimary reports whether a server has responded without saying which cluster it serves.
+func (r response) mayHidePrimary() bool {
+	return r.isRejection() || storage.KindOf(r.err) == storage.KindInvalid
+}
 
 // askAll asks the endpoints concurrently about a cluster, and returns a response for each, the fastest first.
 func askAll(ctx context.Context, endpoints []Endpoint, cluster string, connectTimeout time.Duration) []response {
@@ -138,8 +144,6 @@ type candidate struct {
 	name    string
 	log     string // identifies it in a handover
 	primary string // id of the cluster that it follows
-	// cautious makes a server that cannot be asked count as the primary.
-	cautious bool
 }
 
 // findHandover returns a node that has confirmed the handover to the candidate, or nil if the primary shows no sign of
@@ -173,10 +177,10 @@ func (c candidate) findHandover(all []response) (confirmed Source, err error) {
 	}
 
 	for _, r := range all {
-		if c.cautious && r.isRejection() {
+		if r.mayHidePrimary() {
 			return nil, refusal("%s responds and may be serving clients, but cannot be asked (%s): "+
-				"correct the secret, the token or the --ca-file. "+
-				"If that server is not the primary, stop it, or give the addresses of the primary's own machines with --url",
+				"correct the secret, the token or the --ca-file, or stop that server. "+
+				"If it is not the primary, give the addresses of the primary's own machines with --url",
 				r.from.URL, describe(r.err))
 		}
 	}

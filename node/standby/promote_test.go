@@ -45,6 +45,7 @@ func TestWhatPermitsAForcedPromotion(t *testing.T) {
 		"hanging":   {delay: time.Hour},
 		"failing":   {err: errors.New("502")},
 		"rejecting": {err: &storage.Error{Kind: storage.KindUnauthenticated, Text: "401"}},
+		"unusable":  {err: &storage.Error{Kind: storage.KindInvalid, Text: "404"}},
 		"stranger":  {batch: feed.Batch{Cluster: "x"}},
 		"serving":   {delay: time.Second, batch: feed.Batch{Cluster: "a"}},
 		"electing":  {delay: 10 * time.Second, batch: feed.Batch{Cluster: "a"}},
@@ -53,21 +54,21 @@ func TestWhatPermitsAForcedPromotion(t *testing.T) {
 		"successor": {delay: time.Second, batch: feed.Batch{Cluster: "c", Former: []string{"a"}}},
 	}
 	for _, c := range []struct {
-		nodes, refusal      string
-		confirmed, cautious bool
-		takes               time.Duration
+		nodes, refusal string
+		confirmed      bool
+		takes          time.Duration
 	}{
 		{nodes: ""},
 		{nodes: "off off failing stranger", takes: briefTimeout},
 		{nodes: "hanging hanging", takes: responseTimeout},
-		{nodes: "hanging off rejecting handed", cautious: true, confirmed: true, takes: briefTimeout},
+		{nodes: "hanging off rejecting handed", confirmed: true, takes: briefTimeout},
 		{nodes: "hanging serving", refusal: "running at serving"},
 		{nodes: "off stranger failing electing", refusal: "running at electing"},
 		{nodes: "handed serving", refusal: "running at serving"},
 		{nodes: "off elsewhere", refusal: "another standby"},
 		{nodes: "handed successor", refusal: "already replaced"},
-		{nodes: "off rejecting", takes: briefTimeout},
-		{nodes: "off rejecting", cautious: true, refusal: "cannot be asked"},
+		{nodes: "off unusable", refusal: "cannot be asked"},
+		{nodes: "off rejecting", refusal: "cannot be asked"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var endpoints []Endpoint
@@ -77,7 +78,7 @@ func TestWhatPermitsAForcedPromotion(t *testing.T) {
 			for range 2 {
 				slices.Reverse(endpoints)
 				began := time.Now()
-				source, err := candidate{name: "b", log: "self", primary: "a", cautious: c.cautious}.findHandover(askAll(t.Context(), endpoints, "a", briefTimeout))
+				source, err := candidate{name: "b", log: "self", primary: "a"}.findHandover(askAll(t.Context(), endpoints, "a", briefTimeout))
 				if c.refusal != "" {
 					if err == nil || !strings.Contains(err.Error(), c.refusal) {
 						t.Errorf("%s: got %v, want a refusal with %q", c.nodes, err, c.refusal)
