@@ -153,12 +153,9 @@ func optionsForTarget(cmd *cobra.Command) []string {
 	return options
 }
 
-// useOptionsForOmittedTarget adds the node's options, and keeps a backup or a restore from filling the system's disk.
+// useOptionsForOmittedTarget adds the node's options.
 func useOptionsForOmittedTarget(cmd *cobra.Command, config nodeConfig) error {
-	if err := config.apply(cmd, optionsForTarget(cmd)); err != nil {
-		return err
-	}
-	return checkMounted(config.text("backup-to"), flagText(cmd, "data-dir"))
+	return config.apply(cmd, optionsForTarget(cmd))
 }
 
 // useOptionsForNamedTarget adds the node's options if the command line names the node's target. It omits those that

@@ -77,7 +77,9 @@ func adaptToLocalNode(cmd *cobra.Command) {
 		if err := checkBackupVolume(cmd, args); err != nil {
 			return err
 		}
-		warnIfUnmounted(cmd, args)
+		if err := checkMounted(cmd, args); err != nil {
+			return err
+		}
 		warnIfDisposable(cmd, args)
 		return runForService(cmd, args, run)
 	}

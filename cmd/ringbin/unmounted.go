@@ -1,34 +1,61 @@
 package main
 
 import (
-	"fmt"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/node/backup"
-	"ringbin/node/offline"
+	"ringbin/node/datadir"
+	"ringbin/node/pathcheck"
 )
 
-// checkMounted returns an error if a location is on a volume that the system expects, but has not mounted.
-func checkMounted(locations ...string) error {
-	for _, location := range locations {
-		if location == "" || !backup.IsDirectory(location) {
+// checkMounted returns an error if a command would keep data on a volume that the system expects, but has not mounted.
+func checkMounted(cmd *cobra.Command, args []string) error {
+	for _, path := range lastingPaths(cmd, args) {
+		if path == "" || path == stdinName {
 			continue
 		}
-		if point := offline.UnmountedVolume(resolvedPath(location)); point != "" {
-			return fmt.Errorf("/etc/fstab lists %s, but nothing is mounted there: mount it, or remove that entry", point)
+		if err := pathcheck.Mounted(path); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// warnIfUnmounted does not refuse, because scripts may rely on a command that names its directories.
-func warnIfUnmounted(cmd *cobra.Command, args []string) {
-	locations := []string{workplaceOf(cmd, args).dataDir, flagText(cmd, "from-backup")}
+// lastingPaths returns the paths at which a command leaves data, and the backup that it reads: what is found underneath
+// an unmounted disk is not the current one.
+func lastingPaths(cmd *cobra.Command, args []string) []string {
+	paths := []string{flagText(cmd, "file"), flagText(cmd, "version-ids-dir")}
+	target := flagText(cmd, "from-backup")
 	if takesTarget(cmd) {
-		locations = append(locations, args[0])
+		target = args[0]
 	}
-	if err := checkMounted(locations...); err != nil {
-		warn(cmd, "%v", err)
+	if backup.IsDirectory(target) {
+		paths = append(paths, target)
 	}
+
+	switch cmd.CommandPath() {
+	case "ringbin serve", "ringbin standby follow":
+		if isFirstStart(flagText(cmd, "data-dir")) { // later, the node serves without a drive that is missing
+			paths = append(paths, nodePaths(cmd)...)
+		}
+	case "ringbin backup restore", "ringbin dev":
+		paths = append(paths, nodePaths(cmd)...)
+	case "ringbin account export", "ringbin account fetch":
+		paths = append(paths, args[len(args)-1])
+	}
+	return paths
+}
+
+func nodePaths(cmd *cobra.Command) []string {
+	return append([]string{flagText(cmd, "data-dir"), flagText(cmd, "audit-log")}, listOption(cmd, "drive")...)
+}
+
+func isFirstStart(dataDir string) bool {
+	_, err := os.Stat(filepath.Join(dataDir, datadir.IdentityFile))
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node/datadir"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
@@ -77,7 +78,11 @@ func (d *directory) writeAndRename(tmp, file string, body io.Reader) error {
 	return os.Rename(tmp, file)
 }
 
+// makeFolders precedes every write of a backup, so it keeps them off the disk underneath an unmounted target.
 func (d *directory) makeFolders(names ...string) error {
+	if err := pathcheck.Mounted(d.path); err != nil {
+		return &storage.Error{Op: "backup.makeFolders", Kind: storage.KindConflict, Text: err.Error()}
+	}
 	for _, name := range names {
 		err := durable.MkdirAll(d.fs, d.localPath(name))
 		if err != nil && !isSyncUnsupported(err) {

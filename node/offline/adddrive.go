@@ -16,6 +16,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/internal/disk"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 )
@@ -111,7 +112,7 @@ func (added *AddedDrive) measure(marker drive.Marker, intended bool) {
 		added.Blobs, added.Bytes, added.FormerCluster = c.Blobs, c.Bytes, marker.Cluster
 	}
 	resolved, _ := filepath.EvalSymlinks(added.Path) // it exists
-	if point := mountPointOf(added.Path); point != resolved && !intended {
+	if point := pathcheck.MountPoint(added.Path); point != resolved && !intended {
 		added.MountPoint = point
 	}
 }
@@ -160,6 +161,9 @@ func checkNewDrive(o AddDriveOptions) error {
 	if fault := datadir.InvalidDrivePathsReason(o.DataDir, []string{o.Path}); fault != "" {
 		return refuse("%s", fault)
 	}
+	if err := pathcheck.Mounted(o.Path); err != nil {
+		return refuse("%v", err)
+	}
 	entries, err := os.ReadDir(o.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return refuse("%s does not exist: mount the drive there, or create the directory on a mounted drive", o.Path)
@@ -172,9 +176,6 @@ func checkNewDrive(o AddDriveOptions) error {
 	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == drive.MarkerFile }) {
 		return nil
 	}
-	if point := UnmountedVolume(o.Path); point != "" && !o.SameVolume {
-		return refuse("%s lists %s, but nothing is mounted there: mount it first. If that is intended, use --same-volume", fstabPath, point)
-	}
 	if shared := pathOnSameVolume(o.Path, o.DataDir); shared != "" && !o.SameVolume {
 		return refuse("%s is on the same file system as %s, so no drive is mounted there: mount it first. If that is intended, use --same-volume", o.Path, shared)
 	}
@@ -184,10 +185,6 @@ func checkNewDrive(o AddDriveOptions) error {
 	}
 	return nil
 }
-
-// UnmountedVolume returns the mount point that the system expects at or above an absolute path, if nothing is mounted
-// there. Otherwise it returns "".
-func UnmountedVolume(path string) string { return unmountedParent(fstabPath, path) }
 
 // isForeignFile reports whether a directory entry belongs neither to an empty file system nor to a drive that has lost
 // its marker.

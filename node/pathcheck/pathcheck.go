@@ -86,6 +86,9 @@ func explain(path, at string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if cause := Mounted(path); cause != nil { // any other advice would prepare the wrong disk
+		return cause
+	}
 	if cause := mountOf(at).explain(path, err); cause != nil {
 		return cause
 	}
@@ -179,8 +182,13 @@ func mountOf(path string) mount {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
-	table, _ := fs.ReadFile(os.DirFS("/proc/self"), "mountinfo") // other systems have no systemd
-	return findMount(string(table), path)
+	return findMount(readMountTable(), path)
+}
+
+// readMountTable returns "" outside Linux.
+func readMountTable() string {
+	table, _ := fs.ReadFile(os.DirFS("/proc/self"), "mountinfo")
+	return string(table)
 }
 
 // findMount returns the topmost mount that contains a path; see proc_pid_mountinfo(5).
@@ -191,8 +199,8 @@ func findMount(table, path string) (found mount) {
 		if len(own) < 6 || len(system) < 3 {
 			continue
 		}
-		point := strings.ReplaceAll(own[4], `\040`, " ")
-		if len(point) >= len(found.point) && strings.HasPrefix(path+"/", strings.TrimSuffix(point, "/")+"/") {
+		point := unescapeMountPoint(own[4])
+		if len(point) >= len(found.point) && contains(point, path) {
 			found = mount{own[3], point, system[0], strings.HasPrefix(own[5], "ro") && strings.HasPrefix(system[2], "rw")}
 		}
 	}

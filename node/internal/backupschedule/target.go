@@ -87,6 +87,9 @@ func checkTargetDirectory(path string) error {
 	if err := pathcheck.Lasting(path); err != nil {
 		return err
 	}
+	if err := pathcheck.Mounted(path); err != nil {
+		return err
+	}
 	return pathcheck.Writable(path)
 }
 
