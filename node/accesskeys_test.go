@@ -291,7 +291,7 @@ func TestSealedKeysOutliveARestore(t *testing.T) {
 		}
 		closeNode(t, n)
 		data := filepath.Join(dir, generation)
-		if _, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, DataDir: data}); err != nil {
+		if _, err := backup.Restore(t.Context(), backup.RestoreOptions{Dir: saved, DataDir: data, Secret: []byte(secret)}); err != nil {
 			t.Fatal(err)
 		}
 		n = openIn(t, data, secret, nil)

@@ -3,9 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	iofs "io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -19,7 +17,6 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"ringbin/cluster"
-	"ringbin/cluster/peer"
 	"ringbin/node/audit"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
@@ -29,7 +26,6 @@ import (
 	"ringbin/node/internal/backupschedule"
 	"ringbin/node/internal/keyring"
 	"ringbin/node/openid"
-	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -59,7 +55,8 @@ type Config struct {
 
 	Secret     []byte // the cluster secret; if empty, SecretFile is read; without both, the node makes its own
 	SecretFile string
-	// IgnoredSecret names a configured secret that the program has passed over, for the health report.
+	// IgnoredSecret names a configured secret that would replace PackagedSecretFile, on which the data depends. The
+	// node then refuses to start.
 	IgnoredSecret string
 	Join          []string // RPC addresses of other nodes; without a port: 8081
 	// Replace is the name or the id of a dead member that a new node replaces when it
@@ -202,6 +199,10 @@ func (c Config) validate() error {
 		e := storage.Invalid(op, "", field, want)
 		e.Text = field + ": " + want
 		return e
+	}
+	if c.IgnoredSecret != "" {
+		return bad("cluster-secret-file", "the node's data depends on "+PackagedSecretFile+", but "+c.IgnoredSecret+
+			" differs from it or cannot be read: configure that file, or a copy that the user ringbin can read")
 	}
 	if field, want := c.invalidAddressOption(); field != "" {
 		return bad(field, want)
@@ -365,51 +366,6 @@ func hostOfURL(text string) string {
 		return ""
 	}
 	return strings.ToLower(u.Hostname())
-}
-
-// loadTrust loads the cluster secret: the configured one, the content of its file, or
-// one that this node creates in its own directory. Only nodes that run alone create
-// one. The caller passes such a secret, `created`, to [Node.keepSecret].
-func (n *Node) loadTrust() (trust *cluster.Trust, created []byte, err error) {
-	secret, file := n.cfg.Secret, n.cfg.SecretFile
-	if len(secret) == 0 && file == "" {
-		if secret, err = n.dir.ReadFile(datadir.SecretFile); errors.Is(err, iofs.ErrNotExist) {
-			created = []byte(cluster.NewSecret() + "\n")
-			secret = created
-		} else if err != nil {
-			return nil, nil, err
-		}
-	}
-	trust, err = optionfile.LoadClusterSecret(secret, file)
-	return trust, created, err
-}
-
-// keepSecret saves a secret that the node has created, if any, before anything is encrypted with it. A cluster with
-// master keys gets no new secret: it would open none of them, and the operator could mistake its file for the real one.
-func (n *Node) keepSecret(created []byte) error {
-	encrypts := len(n.fsm.MasterKeys()) > 0
-	switch {
-	case created != nil && encrypts:
-		return &storage.Error{
-			Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file",
-			Text: "this cluster has used s3.encryption, so its secret is the key to the data: start the node with --cluster-secret-file",
-		}
-	case created != nil && n.dir.Identity().Promoted:
-		return &storage.Error{
-			Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file",
-			Text: "this node was a standby, so the clients' keys need the old primary's secret: start it with --cluster-secret-file",
-		}
-	case created != nil:
-		if epoch, err := n.fsm.Epoch(); err == nil && len(epoch.FormerClusters) > 0 {
-			n.logger.Warn("generated a new cluster secret for a restored cluster: S3 keys and other stored secrets from the backup need the original one",
-				"do", "unless that secret is lost, restart the node with --cluster-secret-file and the original file")
-		}
-		return n.dir.WriteSecret(created)
-	case encrypts && n.keys.SecretPlace() != peer.SecretElsewhere:
-		n.logger.Warn("the cluster secret is stored with the data, so anyone who obtains the data can decrypt the objects",
-			"do", "keep the secret file only outside the data directory and the drives, and name it with --cluster-secret-file")
-	}
-	return nil
 }
 
 // isURL reports whether text is an absolute http or https URL to which a path

@@ -52,7 +52,6 @@ func (c Config) forMonitor() monitor.Config {
 		MaxStale:       c.MaxStale,
 		LongLogEntries: c.LongLogEntries,
 		TrustedProxies: c.TrustedProxies,
-		IgnoredSecret:  c.IgnoredSecret,
 		SecretFiles:    c.secretFiles(),
 		S3:             c.S3,
 		S3Domain:       c.S3Domain,

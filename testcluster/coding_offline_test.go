@@ -116,7 +116,7 @@ func TestBackupOfCodedClusterIsRestoredAndGrows(t *testing.T) {
 	}
 	c.Stop(2)
 	c.WaitLeader()
-	o := backup.RestoreOptions{Dir: t.TempDir(), DataDir: filepath.Join(t.TempDir(), "restored")}
+	o := backup.RestoreOptions{Dir: t.TempDir(), DataDir: filepath.Join(t.TempDir(), "restored"), Secret: c.Config(0).Secret}
 	made, err := backup.Create(t.Context(), backup.CreateOptions{Dir: o.Dir, Source: &source{c: c.Cluster, nodes: 2}})
 	if want := int64(3*codedBytes + len(parts[0]) + len(parts[1])); err != nil || made.FetchedBytes != want || len(made.Missing) > 0 {
 		t.Fatalf("backup: %v, %+v; want %d bytes", err, made, want)

@@ -100,17 +100,6 @@ var settingAdviceCases = []adviceCase{
 		},
 	},
 	{
-		code: health.CodeSecretIgnored,
-		provoke: func(o *operator) {
-			o.restartWith(0, func(c *node.Config) { c.IgnoredSecret = "/etc/own.secret" }) // TestServiceKeepsTheSecretThatItUses covers when
-		},
-		follow: func(o *operator) {
-			o.named("/etc/own.secret")
-			o.told("Set cluster-secret-file to that path")
-			o.restartWith(0, func(c *node.Config) { c.IgnoredSecret = "" })
-		},
-	},
-	{
 		code: health.CodeSecretOpen,
 		provoke: func(o *operator) {
 			file := o.path("cluster secret")

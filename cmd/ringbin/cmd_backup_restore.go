@@ -3,8 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,7 +10,6 @@ import (
 
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/backup"
-	"ringbin/node/datadir"
 )
 
 // restoreOutageWait is how long a restore waits for a store that has stopped responding.
@@ -32,8 +29,8 @@ With --at, the result is the cluster as it was at that moment, except that later
 revocations, burns and takedowns stay in effect, and lifecycle rules that expire
 objects are disabled. Use --at latest to get all that a continuous backup has.
 
-If s3.encryption has ever been on, the restore needs the cluster secret from the
-time of the backup, and checks it before it copies content.
+If the backup has S3 keys, encrypted objects or other stored secrets, the restore
+refuses without the cluster secret from the time of the backup.
 
 If the restore is interrupted, run it again: it continues where it stopped. No
 node starts in the data directory until the restore has finished.
@@ -49,8 +46,8 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
 	var secret string
 	addSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
-	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret that encrypted objects need; RINGBIN_CLUSTER_SECRET can hold the secret itself")
-	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; objects encrypted with SSE-S3 stay unreadable")
+	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret from the time of the backup; RINGBIN_CLUSTER_SECRET can hold the secret itself")
+	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := refuseEmptyAt(cmd); err != nil {
 			return err
@@ -63,26 +60,9 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 		if err != nil {
 			return err
 		}
-		warnIfSecretIsOutsideVolume(cmd, o)
 		return printResult(cmd, r, func(w io.Writer) { printRestoreReport(w, r, o.Drives) })
 	}
 	return cmd
-}
-
-// warnIfSecretIsOutsideVolume also warns if the restore was given the secret, because the node runs in another container.
-// It must not advise copying that secret into the volume, which holds the objects that the secret encrypts.
-func warnIfSecretIsOutsideVolume(cmd *cobra.Command, o backup.RestoreOptions) {
-	path := filepath.Join(o.DataDir, datadir.SecretFile)
-	if _, err := os.Stat(path); err == nil || !inImage() {
-		return
-	}
-
-	if o.SecretFile != "" || len(o.Secret) > 0 {
-		warn(cmd, "the volume has no cluster secret, so give the server the same one as this command, or S3 keys will not work")
-		return
-	}
-	warn(cmd, "the volume has no cluster secret. Unless the node's options name one, copy the saved secret to %s before you start it, "+
-		"or S3 keys will not work (docs/start/container.md#restore)", path)
 }
 
 func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {

@@ -63,7 +63,7 @@ func TestRestoreReusesDriveFiles(t *testing.T) { //nolint:paralleltest // a whol
 			markers[d], err = drive.Add(vfs.Default, d, drive.AddOptions{TakeOver: true, MinFree: minFree})
 			check(err)
 		}
-		code, out, problems := failing("backup", "restore", saved, "--output=json", "--data-dir="+filepath.Join(t.TempDir(), "data"), "--drive="+strings.Join(drives, ","))
+		code, out, problems := failing("backup", "restore", saved, "--output=json", "--allow-lost-secret", "--data-dir="+filepath.Join(t.TempDir(), "data"), "--drive="+strings.Join(drives, ","))
 		if code == 0 {
 			check(json.Unmarshal([]byte(out), &report))
 			return report, problems

@@ -201,10 +201,7 @@ func (c configCheck) checkNode(cfg node.Config) error {
 			return err
 		}
 	}
-	if err := cfg.Check(); err != nil {
-		return err
-	}
-	return ignoredSecretError(cfg)
+	return cfg.Check()
 }
 
 // withNodeConfig reads the file as "serve" does, and passes the result to `use`.

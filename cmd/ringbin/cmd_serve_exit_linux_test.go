@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/datadir"
@@ -179,6 +181,17 @@ func TestServeAsAService(t *testing.T) {
 			t.Errorf("%s: exit code %d", variables, code)
 		}
 	}
+
+	packaged := datadir.Identity{Format: datadir.FormatLeveled, Node: "n", SecretMarks: fingerprints("", filepath.Join(dir, datadir.SecretFile))}
+	data = t.TempDir()
+	if err := datadir.WriteIdentity(vfs.Default, data, packaged); err != nil {
+		t.Fatal(err)
+	}
+	if code := start("RINGBIN_CLUSTER_SECRET="+own, "STATUS=cluster-secret-file: the node's data depends on").wait(); code != exitcode.Config {
+		t.Errorf("another secret than the data's: exit code %d", code)
+	}
+
+	data = t.TempDir()
 	start("RINGBIN_CLUSTER_SECRET="+own, "READY=1")
 	wait.For(t, time.Minute, "the configured secret", func() bool { return slices.Equal(datadir.PeekIdentity(data).SecretMarks, fingerprints(own, "")) })
 }

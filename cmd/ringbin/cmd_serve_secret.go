@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,7 +10,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/optionfile"
 )
 
@@ -26,7 +24,8 @@ func serviceCredential() string {
 	return ""
 }
 
-// chooseServiceSecret replaces the unit's copy with the configured secret, unless the data directory needs the copy.
+// chooseServiceSecret replaces the unit's copy with the configured secret. If the data directory needs the copy, the
+// node refuses to start.
 func chooseServiceSecret(cmd *cobra.Command, cfg *node.Config) error {
 	if cfg.SecretFile == "" || cfg.SecretFile != serviceCredential() {
 		return nil
@@ -88,12 +87,4 @@ func needsPackagedSecret(id datadir.Identity, packaged, configured []string) boo
 		}
 	}
 	return slices.ContainsFunc(id.SecretMarks, func(used string) bool { return slices.Contains(packaged, used) })
-}
-
-func ignoredSecretError(cfg node.Config) error {
-	if cfg.IgnoredSecret == "" {
-		return nil
-	}
-	advice := health.AdviceFor(health.CodeSecretIgnored)
-	return errors.New(advice.Meaning + " " + advice.Do)
 }

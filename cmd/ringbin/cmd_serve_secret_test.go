@@ -8,7 +8,7 @@ import (
 	"ringbin/storage"
 )
 
-func TestServiceKeepsTheSecretThatItUses(t *testing.T) {
+func TestServiceNeedsTheSecretThatItUses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		used, packaged, configured string // a letter for each secret

@@ -8,7 +8,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/encryption"
 	"ringbin/node/internal/secrets"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -40,24 +39,16 @@ func (o RestoreOptions) checkMasterKeys(keys []meta.MasterKey) (SecretNumbers, e
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	why := "and none was given"
-	if o.hasSecret() {
-		if sealer, err := o.masterKeySealer(); err != nil {
-			why = fmt.Sprintf("and the given secret is unusable (%s)", ErrorMessage(err))
-		} else {
-			why = "which is not among the given secrets"
-			keys = slices.DeleteFunc(slices.Clone(keys), func(m meta.MasterKey) bool {
-				_, _, err := encryption.OpenMasterKey(sealer, m)
-				return err == nil
-			})
-		}
+	if sealer, err := o.masterKeySealer(); err == nil {
+		keys = slices.DeleteFunc(slices.Clone(keys), func(m meta.MasterKey) bool {
+			_, _, err := encryption.OpenMasterKey(sealer, m)
+			return err == nil
+		})
 	}
 	if len(keys) == 0 || o.AllowLostSecret {
 		return secretsOf(keys), nil
 	}
-	return nil, &storage.Error{Op: "backup.checkMasterKeys", Kind: storage.KindUnauthenticated, Text: fmt.Sprintf(
-		"the backup's encrypted objects need %v, %s: specify the secret file from the time of the backup with --cluster-secret-file. "+
-			"If that secret is lost, --allow-lost-secret restores everything else", secretsOf(keys), why)}
+	return nil, o.missingSecretError("encrypted objects", secretsOf(keys))
 }
 
 // versionsPerPage is how many object versions are read at a time.

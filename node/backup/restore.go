@@ -32,11 +32,11 @@ type RestoreOptions struct {
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
 	AllowLost bool
-	// Secret is the cluster secret; if empty, SecretFile is read. Only a backup with master keys (SSE-S3) needs it.
+	// Secret is the cluster secret; if empty, SecretFile is read. A backup with S3 keys or other sealed data needs it.
 	Secret     []byte
 	SecretFile string
-	// AllowLostSecret continues if that secret does not unseal all master keys. Their objects are restored, but
-	// reading them fails until the nodes have the right secret.
+	// AllowLostSecret continues if that secret does not unseal all of that. It is restored, but
+	// using it fails until the nodes have the right secret.
 	AllowLostSecret bool
 	Logger          *slog.Logger
 	// RaftLog is the kind of the new node's Raft log. It is for simulations; "": bolt.

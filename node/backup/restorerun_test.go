@@ -209,7 +209,7 @@ func TestUnmountedBackupLosesNoContent(t *testing.T) {
 	})
 }
 
-func TestRestoreNamesSecretBeforeCopying(t *testing.T) {
+func TestRestoreNeedsTheSecretOfStoredSecrets(t *testing.T) {
 	t.Parallel()
 	withRestoreRig(t, func(r *restoreRig) {
 		right := cluster.NewSecret()
@@ -224,7 +224,14 @@ func TestRestoreNamesSecretBeforeCopying(t *testing.T) {
 			var stage, warnedIn string
 			r.o.Progress = func(p RestoreProgress) { stage = p.Stage }
 			r.o.Notice = func(string) { warnedIn = stage }
-			r.o.DataDir, r.o.Secret = r.t.TempDir(), []byte(secret)
+			r.o.DataDir, r.o.Secret, r.o.AllowLostSecret = r.t.TempDir(), []byte(secret), false
+			if want != nil {
+				r.wantRefusal(r.o, "--allow-lost-secret")
+				if left, err := os.ReadDir(r.o.DataDir); err != nil || len(left) > 0 {
+					r.t.Errorf("a refused restore has left %v: %v", left, err)
+				}
+				r.o.AllowLostSecret = true
+			}
 			got := r.finish().NeededSecrets
 			if !slices.Equal(got, want) || (warnedIn == stageReadMetadata) != (want != nil) {
 				r.t.Errorf("got %v and a warning in the stage %q, want %v", got, warnedIn, want)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,11 +15,12 @@ import (
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/notes"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// checkStoredSecrets reports the cluster secrets that keys, pastes and event targets need and the options lack. Unlike
-// encrypted objects, they do not stop a restore: it is enough that the node gets the secret when it starts.
+// checkStoredSecrets finds the cluster secrets that keys, pastes and event targets need and the options lack. That is
+// an error unless the options allow it.
 func (r *restore) checkStoredSecrets(fsm *meta.FSM) error {
 	epoch, err := fsm.Epoch()
 	if err != nil {
@@ -38,7 +40,23 @@ func (r *restore) checkStoredSecrets(fsm *meta.FSM) error {
 	}
 
 	r.report.NeededSecrets = slices.Sorted(maps.Keys(search.lacking))
-	return nil
+	if len(search.lacking) == 0 || r.o.AllowLostSecret {
+		return nil
+	}
+	return r.o.missingSecretError("S3 keys or other stored secrets", r.report.NeededSecrets)
+}
+
+// missingSecretError refuses a restore because the backup's `items` need cluster secrets that the options lack.
+func (o RestoreOptions) missingSecretError(items string, needed SecretNumbers) error {
+	why := "which is not among the given secrets"
+	if _, err := o.loadSecret(); errors.Is(err, errNoSecret) {
+		why = "and none was given"
+	} else if err != nil {
+		why = fmt.Sprintf("and the given secret is unusable (%s)", ErrorMessage(err))
+	}
+	text := fmt.Sprintf("the backup's %s need %v, %s: specify the secret file from the time of the backup with --cluster-secret-file. "+
+		"If that secret is lost, --allow-lost-secret restores everything else", items, needed, why)
+	return &storage.Error{Op: "backup.missingSecretError", Kind: storage.KindUnauthenticated, Text: text}
 }
 
 // SecretsWarning describes NeededSecrets for the operator, or is "" if there are none.
@@ -46,8 +64,8 @@ func (r RestoreReport) SecretsWarning() string {
 	if len(r.NeededSecrets) == 0 {
 		return ""
 	}
-	return "S3 keys or other stored secrets need " + r.NeededSecrets.String() +
-		", which the restore was not given: the node's --cluster-secret-file must contain the secret from the time of the backup"
+	return "S3 keys or other stored secrets are unusable without " + r.NeededSecrets.String() +
+		`: start the node with a new secret from "ringbin secret", and create them again`
 }
 
 // secretSearch collects the numbers of the cluster secrets behind the sealed values that it cannot open.

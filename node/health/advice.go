@@ -199,11 +199,6 @@ var clusterAdvice = []reasonInfo{
 		do:      "Restart the nodes one at a time, all with the highest --raft-multiplier that any of them reports. If the machines are close to each other, look for a saturated link or an overloaded machine instead.",
 	},
 	{
-		code: CodeSecretIgnored, severity: SeverityWarning,
-		meaning: "The service does not use the configured cluster secret. Its data depends on /etc/ringbin/cluster.secret, and the configured one differs from that or cannot be read.",
-		do:      "Keep a copy of /etc/ringbin/cluster.secret, because backups and encrypted objects need that one. Set cluster-secret-file to that path, or to a copy that the user ringbin can read, and restart the node.",
-	},
-	{
 		code: CodeSecretFileDiffers, severity: SeverityWarning,
 		meaning: "The members' secret files do not fit together. They still accept each other, but a restart or the next step of a rotation would isolate one.",
 		do: "Do not continue the rotation. Copy one member's file to all others, with the secret that all nodes accept in its first line, and without removing a secret that a node uses. " +

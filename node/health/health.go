@@ -100,7 +100,6 @@ const (
 
 	CodeSecretFileLost    = "secret_file_lost"    // a member's secret file lacks a secret that the member needs
 	CodeSecretFileDiffers = "secret_file_differs" // a restart or a rotation would isolate a member
-	CodeSecretIgnored     = "secret_ignored"      // the service keeps the packaged secret, although another is configured
 
 	CodeDataDirCopy     = "data_dir_copy" // a drive was used by a newer copy of its node's data directory
 	CodeDriveInUse      = "drive_in_use"  // another process of the same node uses a drive

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/internal/secrets"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -85,7 +86,7 @@ func TestWhichSecretsAreInUse(t *testing.T) {
 	}
 	p.commit(meta.RevokeKey{Account: "owner", ID: "REVOKEDKEY"})
 
-	numbers, err := secretNumbersInUse(p.fsm)
+	numbers, err := secrets.NumbersInUse(p.fsm)
 	if got := slices.Sorted(maps.Keys(numbers)); !slices.Equal(got, []uint32{1, 2, 3, 4}) {
 		t.Errorf("%v, %v", got, err)
 	}

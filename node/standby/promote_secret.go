@@ -6,7 +6,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/internal/secrets"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // checkSecret requires the secrets that the state needs. The argument has the fingerprints of the primary's file.
@@ -50,7 +49,7 @@ func (p *promotion) hasNeededSecrets(marks []string) (bool, error) {
 		return true, nil
 	}
 
-	needed, err := secretNumbersInUse(p.current.fsm)
+	needed, err := secrets.NumbersInUse(p.current.fsm)
 	if err != nil {
 		return false, err
 	}
@@ -65,43 +64,4 @@ func (p *promotion) hasNeededSecrets(marks []string) (bool, error) {
 		}
 	}
 	return len(needed) == 0, nil
-}
-
-// secretNumbersInUse returns the numbers of the cluster secrets that encrypt a state's stored secrets.
-func secretNumbersInUse(fsm *meta.FSM) (map[uint32]bool, error) {
-	numbers := map[uint32]bool{}
-	add := func(sealed []byte) {
-		if len(sealed) > 0 {
-			number, _ := secrets.SecretNumber(sealed) // an unknown format still needs some secret
-			numbers[number] = true
-		}
-	}
-
-	for _, m := range fsm.MasterKeys() {
-		add(m.Sealed)
-	}
-
-	webhooks, err := fsm.Webhooks()
-	if err != nil {
-		return nil, err
-	}
-	for _, w := range webhooks {
-		add(w.Sealed)
-	}
-
-	err = fsm.ForEachSealedKey(func(k meta.Key) bool {
-		if k.Revoked == 0 {
-			add(k.Sealed)
-		}
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	err = fsm.ForEachSealedNote(func(n meta.Note) error {
-		add(n.Sealed)
-		return nil
-	})
-	return numbers, err
 }

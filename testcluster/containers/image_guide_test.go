@@ -185,16 +185,13 @@ func TestContainerGuide(t *testing.T) {
 	checkServer("restored volume")
 	r.enter(r.take("--adopt"))
 
-	out := r.enter("docker run --rm -v ringbin-backup:/backup ringbin backup restore /backup --data-dir /data")
-	if !strings.Contains(out, warning) || !strings.Contains(out, "/data/cluster.secret") {
-		t.Errorf("a restore without the secret does not warn:\n%s", out)
+	out := r.enter(`docker run --rm -v ringbin-backup:/backup ringbin backup restore /backup --data-dir /data || echo "status $?"`)
+	if !strings.Contains(out, warning) || !strings.Contains(out, "status 3") {
+		t.Errorf("a restore without the secret is not refused:\n%s", out)
 	}
 
 	const secretElsewhere = `--user 0 -v "$PWD/cluster.secret:/secret/key:ro" ringbin backup restore /backup --data-dir /data --cluster-secret-file /secret/key`
-	out = r.enter("docker run --rm -v ringbin-backup:/backup " + secretElsewhere)
-	if !strings.Contains(out, "the same one") || strings.Contains(out, "/data/cluster.secret") {
-		t.Errorf("a restore does not advise keeping the secret outside the volume:\n%s", out)
-	}
+	r.enter("docker run --rm -v ringbin-backup:/backup " + secretElsewhere)
 
 	r.enter("docker stop ringbin; docker rm ringbin")
 	r.enter(r.take("--user"))

@@ -307,8 +307,11 @@ func (s *soak) restoreBackup() {
 		})
 	}
 	dir, secret := filepath.Join(s.t.TempDir(), "restored"), filepath.Join(s.t.TempDir(), "secret")
+	if err := os.WriteFile(secret, s.p.Secret(), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
 	s.waitFor("restore between two backups", func() string {
-		out, err := s.p.Run(0, "backup", "restore", s.backups, "--data-dir", dir)
+		out, err := s.p.Run(0, "backup", "restore", s.backups, "--data-dir", dir, "--cluster-secret-file", secret)
 		if err == nil {
 			return ""
 		}
@@ -317,9 +320,6 @@ func (s *soak) restoreBackup() {
 		}
 		return err.Error()
 	})
-	if err := os.WriteFile(secret, s.p.Secret(), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
 	restored := processes.Start(s.t, s.bin, 1, processes.Options{
 		Command: s.calendar.command, DataDir: func(int) string { return dir },
 		Args: func(int) []string { return []string{"--cluster-secret-file", secret} }, // it unseals the secrets of S3 keys

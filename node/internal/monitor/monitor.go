@@ -36,7 +36,6 @@ type Config struct {
 	MaxStale       time.Duration
 	LongLogEntries uint64
 	TrustedProxies []netip.Prefix
-	IgnoredSecret  string
 	SecretFiles    []string // that other users of the machine should not be able to read
 	S3             string
 	S3Domain       string

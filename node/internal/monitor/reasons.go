@@ -11,7 +11,6 @@ import (
 
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
-	"ringbin/node/internal/keyring"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -89,8 +88,6 @@ func (mon *Monitor) collectHealthReasons(
 
 	refused, _ := mon.view.FSM.ScopeRefusals(mon.clock.NowForExpiry()) // after an error the node halts
 	reasons = append(reasons, health.RefusedKeyReasons(refused)...)
-	add(health.CodeSecretIgnored, oneIf(mon.cfg.IgnoredSecret != ""),
-		"this node uses "+keyring.PackagedSecretFile+" instead of "+mon.cfg.IgnoredSecret)
 
 	reasons = append(reasons, mon.deliveryReasons(statuses)...)
 
