@@ -214,21 +214,23 @@ func timeOrNil(millis int64) *time.Time {
 
 // RemoveNode removes a dead member: its vote, its address and its place in the
 // ring. Its id is never accepted again. For a living node use [Service.Leave].
-// It returns KindConflict if coded content may have too few shards without the member's.
+// It returns KindConflict if content may have no replica or too few shards without the member's.
 func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
 	const op = "node.RemoveNode"
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return err
 	}
-	if len(s.n.view.Coding(nil).Schemes()) > 0 {
-		if loss := s.n.monitor.MeasureCoding(ctx).DescribeLossByRemoval(id); loss != "" {
-			return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
-		}
+	loss, err := s.n.manager.DescribeLossByRemoval(ctx, id)
+	if err != nil {
+		return err
+	}
+	if loss != "" {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
 	}
 	return s.removeMember(ctx, id)
 }
 
-// ForceRemoveNode is like [Service.RemoveNode], but accepts the loss of coded content.
+// ForceRemoveNode is like [Service.RemoveNode], but accepts the loss of content.
 func (s *Service) ForceRemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
 	if err := s.requireOperatorAndMember(ctx, "node.ForceRemoveNode", c, id); err != nil {
 		return err

@@ -3418,7 +3418,7 @@ paths:
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - $ref: '#/components/parameters/member'
-        - {name: force, in: query, schema: {type: boolean}, description: "true removes the member even if coded content may be lost with it"}
+        - {name: force, in: query, schema: {type: boolean}, description: "true removes the member even if content may lose its last replica or have too few shards"}
       responses:
         "200":
           description: Removed

@@ -181,7 +181,7 @@ func (o *operator) checkOnlyTakeOverIsAdvised() {
 	findings := o.checkNow(0)
 	old := findings[slices.IndexFunc(findings, func(f health.Finding) bool { return f.Code == health.CodeNodeDown })].Members[0]
 	_, lost := o.try("cluster", "lost")
-	_, removal := o.try("cluster", "remove", old.ID)
+	_, removal := o.try("cluster", "remove", old.ID, "--yes")
 	all := o.cli("cluster", "status")
 	for _, first := range []string{findings[0].Do, fmt.Sprint(lost), fmt.Sprint(removal), old.RemovalAdvice()} {
 		if all += first; !strings.Contains(first, "--take-over") {
@@ -225,7 +225,7 @@ func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
 
 		var out bytes.Buffer
 		root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: &out})
-		root.SetArgs([]string{"cluster", "remove", "n2", "--url=http://" + o.Addr(0), "--admin-token=" + o.AdminToken()})
+		root.SetArgs([]string{"cluster", "remove", "n2", "--yes", "--url=http://" + o.Addr(0), "--admin-token=" + o.AdminToken()})
 		o.must(root.ExecuteContext(context.WithValue(t.Context(), transportKey{}, o.Transport())))
 		mustContain(out.String(), "store 1.0 MiB more", "its replicas take 4.0 MiB", "start a new one with --replace n2.\nremoved ")
 		o.checkContent()

@@ -58,7 +58,7 @@ var memberAdviceCases = []adviceCase{
 		code: health.CodeNodeDown, name: "lost, one of four", nodes: 3, options: testcluster.Options{Joining: 1},
 		provoke: func(o *operator) { o.loseThirdAndElect() },
 		follow: func(o *operator) {
-			o.run("cluster remove", "NAME", o.finding.Members[0].Name)
+			o.cli(append(o.quoted("cluster remove", "NAME", o.finding.Members[0].Name), "--yes")...) // this operator has no terminal
 			o.checkRedundancy()
 		},
 	},

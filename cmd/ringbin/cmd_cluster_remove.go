@@ -24,15 +24,17 @@ func clusterRemoveCommand() *cobra.Command {
 under its old ID, even if it comes back online.
 
 To decommission a running member, use "ringbin cluster leave" instead, which
-moves its content to other nodes first. When run in a terminal, this command
-asks for confirmation if the member is still reachable, or has shards of coded
-content. The remaining nodes must rebuild those, so it is better to replace the
-member with "ringbin serve --replace". If too few shards may remain for the
-rebuild, the command requires --force.`,
+moves its content to other nodes first. In a terminal, this command asks for
+confirmation if the member is still reachable, or has shards of coded content.
+The remaining nodes must rebuild those, so it is better to replace the member
+with "ringbin serve --replace". Outside a terminal, it requires --yes.
+
+If content may lose its last replica, or have too few shards for the rebuild,
+the command also requires --force.`,
 	}
-	var yes, force bool
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation, even if the member is reachable")
-	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if coded content may be lost with it")
+	var force bool
+	yes := addYesFlag(cmd)
+	addDecisionFlag(cmd, &force, "force", "remove the member even if content may be lost with it")
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -46,7 +48,7 @@ rebuild, the command requires --force.`,
 		} else if err != nil {
 			return err
 		}
-		if err := confirmRemoval(cmd, m, yes); err != nil {
+		if err := confirmRemoval(cmd, m, *yes); err != nil {
 			return err
 		}
 		why := checkQuorumForRemoval(s)
@@ -61,27 +63,23 @@ rebuild, the command requires --force.`,
 	return cmd
 }
 
-// confirmRemoval prints what the removal costs for coded content. In a terminal it then asks for confirmation, if there
-// is such a cost or the member is still running.
+// confirmRemoval prints what the removal costs, and requires a confirmation. Only a person who removes a failed member
+// without shards is not asked.
 func confirmRemoval(cmd *cobra.Command, m node.MemberStatus, yes bool) error {
 	w := cmd.ErrOrStderr()
 	if m.RemovalCost != "" {
 		_, _ = fmt.Fprintln(w, m.RemovalCost)
 	}
-	if yes || !isInteractive(cmd) || !m.Alive && m.RemovalCost == "" {
+	isRoutine := !m.Alive && m.RemovalCost == ""
+	if yes || isRoutine && isInteractive(cmd) {
 		return nil
 	}
+
 	if m.Alive {
 		_, _ = fmt.Fprintf(w, "%s (%s, %s) is still running, and cannot rejoin once it is removed.\nTo move its content to other nodes first, use \"ringbin cluster leave %s\".\n",
 			m.Name, m.ID, m.RPC, m.ID)
 	}
-	_, _ = fmt.Fprint(w, "Remove it anyway? [y/N] ")
-	return readInterruptibly(cmd.Context(), func() error {
-		if !readConfirmation(cmd.InOrStdin()) {
-			return errors.New("nothing was removed")
-		}
-		return nil
-	})
+	return confirm(cmd, yes, "Remove it permanently?", "nothing was removed")
 }
 
 // checkQuorumForRemoval returns an error that explains why no member can be removed, or nil if a majority of the

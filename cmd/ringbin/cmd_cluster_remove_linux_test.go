@@ -36,7 +36,7 @@ func terminal(t *testing.T) (person, program *os.File) {
 }
 
 // TestRemoveAsks checks that the command asks a person before it removes a live
-// member or one with shards, and never asks a script.
+// member or one with shards, and that a script needs --yes.
 func TestRemoveAsks(t *testing.T) {
 	t.Parallel()
 	const members = `{"nodes":[{"id":"x1","name":"a","alive":true},{"id":"x2","name":"b"},{"id":"x3","name":"c"},{"id":"x4","name":"c"},
@@ -54,10 +54,13 @@ func TestRemoveAsks(t *testing.T) {
 		{"shards, no", "d", "n\n", true, "", "nothing was removed"},
 		{"shards, yes", "d", "y\n", true, "x5", ""},
 		{"shards, told not to ask", "d --yes", "", true, "x5", ""},
-		{"shards, a script", "d", "", false, "x5", ""},
-		{"a script", "x1", "", false, "x1", ""},
+		{"shards, a script", "d", "", false, "", "add --yes"},
+		{"a script", "x1", "", false, "", "add --yes"},
+		{"a script, a dead member", "b", "", false, "", "add --yes"},
+		{"a script with --force", "b --force", "", false, "", "add --yes"},
+		{"a script with --yes", "x1 --yes", "", false, "x1", ""},
 		{"a name of several", "c", "", false, "", "x3, x4"},
-		{"not known to this node", "x9", "", false, "x9", ""},
+		{"not known to this node", "x9 --yes", "", false, "x9", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

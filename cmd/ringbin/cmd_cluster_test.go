@@ -57,7 +57,7 @@ func TestCommandsOnACluster(t *testing.T) { //nolint:paralleltest // a whole clu
 	if got := ringbin(t, "", "ls", key, url(2, 1)); !strings.Contains(got, cid) {
 		t.Errorf("%s is not in the list: %s", cid, got)
 	}
-	if got := ringbin(t, "", "cluster", "remove", lost, operator, url(2, 1)); !strings.Contains(got, "2 members, 2 of them vote") {
+	if got := ringbin(t, "", "cluster", "remove", lost, "--yes", operator, url(2, 1)); !strings.Contains(got, "2 members, 2 of them vote") {
 		t.Errorf("removing %s: %s", lost, got)
 	}
 	c.WaitFor("removal on the other node", func() bool { // only the node that was asked knows it at once
@@ -68,7 +68,7 @@ func TestCommandsOnACluster(t *testing.T) { //nolint:paralleltest // a whole clu
 	second := c.Config(1).Name
 	c.Kill(1)
 	var out, problems bytes.Buffer
-	code := run(streams{in: strings.NewReader(""), out: &out, err: &problems}, []string{"cluster", "remove", second, operator, url(0)})
+	code := run(streams{in: strings.NewReader(""), out: &out, err: &problems}, []string{"cluster", "remove", second, "--yes", operator, url(0)})
 	if code != exitcode.Unavailable || !strings.Contains(problems.String(), "1 of 2 voters are reachable, and without a quorum no member can be removed: start "+second) {
 		t.Errorf("removing %s exits with %d: %s", second, code, problems.String())
 	}

@@ -310,7 +310,7 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 			continue
 		}
 		why = "has lost its data"
-		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID), nil, nil); err != nil {
+		if err := c.Call(ctx, http.MethodDelete, "/api/admin/cluster/nodes/"+url.PathEscape(m.ID)+"?force=true", nil, nil); err != nil {
 			return fmt.Errorf("%s %s, and removing the old member failed: %w", nodeName(i), why, err)
 		}
 	}

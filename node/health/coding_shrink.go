@@ -84,10 +84,23 @@ func (c Coding) DescribeLossByRemoval(id storage.NodeID) string {
 	if margin == nil || margin.Shards >= 0 || c.Ring.CountShards(id) == 0 {
 		return ""
 	}
-	advice := cmp.Or(strings.TrimSuffix(c.takeOverAdvice(id), "."),
-		"Bring back the members and drives that still exist, and let them repair; or use \"ringbin cluster remove --force\" to accept the loss")
 	return fmt.Sprintf("removing %s may lose coded content, because too few shards remain without those on %s. %s",
-		c.name(id), english.WordSeries(margin.Lacking, "and"), advice)
+		c.name(id), english.WordSeries(margin.Lacking, "and"), c.alternativeToRemoval(id))
+}
+
+// DescribeLossOfReplicas is like [Coding.DescribeLossByRemoval] for replicated content, whose risk the caller has found.
+func (c Coding) DescribeLossOfReplicas(id storage.NodeID, cause string) string {
+	advice := c.alternativeToRemoval(id)
+	if _, responds := c.Statuses[id]; responds {
+		advice = fmt.Sprintf(`Move them first with "ringbin cluster leave %s"; %s`, id, acceptLoss)
+	}
+	return fmt.Sprintf("removing %s may lose content, because %s. %s", c.name(id), cause, advice)
+}
+
+const acceptLoss = `or use "ringbin cluster remove --force" to accept the loss`
+
+func (c Coding) alternativeToRemoval(id storage.NodeID) string {
+	return cmp.Or(strings.TrimSuffix(c.takeOverAdvice(id), "."), "Bring back the members and drives that still exist, and let them repair; "+acceptLoss)
 }
 
 // DescribeRemoval returns a paragraph about what removing a member without draining it costs, or "" if it owns no

@@ -13,10 +13,7 @@ func (m DownMember) successorAdvice() string {
 		return ""
 	}
 	advice := fmt.Sprintf("The replacement of %s (%s) is running, and the cluster removes the old member automatically", m.Name, m.ID)
-	if !m.HasShards {
-		return advice + "."
-	}
-	return advice + " once no coded content needs its shards. If that does not happen, bring back the members and drives that still exist, " +
+	return advice + " once no content needs its replicas or shards. If that does not happen, bring back the members and drives that still exist, " +
 		fmt.Sprintf("or accept the loss with \"ringbin cluster remove %s --force\", and then refill from a standby or a backup.", m.ID)
 }
 

@@ -27,8 +27,8 @@ func TestWhenAMemberIsKeptForItsShards(t *testing.T) {
 			viewtest.AddShardOwners(t, p.State, c.coded)
 
 			for round := range 2 { // only the first one logs
-				if got := mm.keepForShards(t.Context(), c.old, "new"); got != c.want {
-					t.Errorf("round %d: got %v, want %v", round, got, c.want)
+				if got, err := mm.keepForContent(t.Context(), c.old, "new"); err != nil || got != c.want {
+					t.Errorf("round %d: got %v and %v, want %v", round, got, err, c.want)
 				}
 			}
 		})

@@ -28,6 +28,7 @@ const (
 // Peers is the part of [peer.Client] that a Manager uses.
 type Peers interface {
 	Status(ctx context.Context, id storage.NodeID) (peer.Status, error)
+	StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error)
 	RemoveMember(ctx context.Context, to, id storage.NodeID) error
 	CloseIdleByID(id storage.NodeID)
 }
@@ -62,8 +63,8 @@ type Manager struct {
 	voteLock chan struct{} // held while the voters change; see lockVoterChanges
 
 	spreadTried time.Time // when balanceVotersAcrossZones last found no safe step; used only by the leader's loop
-	// keptForShards has the replacements whose delay keepForShards has logged; used only by the leader's loop.
-	keptForShards map[storage.NodeID]storage.NodeID
+	// kept has the replaced members that content may still need; used only by the leader's loop.
+	kept map[storage.NodeID]keptMember
 
 	mu sync.Mutex // protects orders
 	// orders maps dead members to the nodes that replace them. It has only the
@@ -74,19 +75,19 @@ type Manager struct {
 // New returns a Manager. Every node has one, because any may become the leader.
 func New(o Options) *Manager {
 	return &Manager{
-		view:          o.View,
-		version:       o.Version,
-		replace:       o.Replace,
-		peers:         o.Peers,
-		state:         o.State,
-		proposer:      o.Proposer,
-		reads:         o.Reads,
-		reporter:      o.Reporter,
-		monitor:       o.Monitor,
-		joinLock:      make(chan struct{}, 1),
-		voteLock:      make(chan struct{}, 1),
-		orders:        map[storage.NodeID]storage.NodeID{},
-		keptForShards: map[storage.NodeID]storage.NodeID{},
+		view:     o.View,
+		version:  o.Version,
+		replace:  o.Replace,
+		peers:    o.Peers,
+		state:    o.State,
+		proposer: o.Proposer,
+		reads:    o.Reads,
+		reporter: o.Reporter,
+		monitor:  o.Monitor,
+		joinLock: make(chan struct{}, 1),
+		voteLock: make(chan struct{}, 1),
+		orders:   map[storage.NodeID]storage.NodeID{},
+		kept:     map[storage.NodeID]keptMember{},
 	}
 }
 

@@ -67,6 +67,10 @@ func (f fakePeers) Status(_ context.Context, id storage.NodeID) (peer.Status, er
 
 func (fakePeers) RemoveMember(context.Context, storage.NodeID, storage.NodeID) error { return io.EOF }
 
+func (fakePeers) StatBlobs(context.Context, storage.NodeID, []storage.CID) ([]storage.CopyStatus, error) {
+	return nil, io.EOF
+}
+
 func (fakePeers) CloseIdleByID(storage.NodeID) {}
 
 func TestRemovalKeepsAQuorum(t *testing.T) {

@@ -246,7 +246,7 @@ func (mm *Manager) recordReplaceRequest(q peer.JoinRequest) {
 }
 
 // RemoveReplacedMembers removes dead members that have a replacement. It waits until the new node has caught up, and
-// until there are enough voters and shards without the dead one. If the old member answers after all, the replacement is
+// until there are enough voters, replicas and shards without the dead one. If the old member answers after all, the replacement is
 // canceled instead.
 func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
 	replaced := mm.view.FSM.Replacements()
@@ -254,7 +254,7 @@ func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft
 	mm.mu.Lock()
 	maps.DeleteFunc(mm.orders, isObsolete)
 	mm.mu.Unlock()
-	maps.DeleteFunc(mm.keptForShards, isObsolete)
+	maps.DeleteFunc(mm.kept, func(old storage.NodeID, k keptMember) bool { return isObsolete(old, k.successor) })
 
 	for _, old := range slices.Sorted(maps.Keys(replaced)) {
 		successor := replaced[old]
@@ -270,7 +270,10 @@ func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft
 			continue
 		}
 
-		kept := mm.keepForShards(ctx, old, successor)
+		kept, err := mm.keepForContent(ctx, old, successor)
+		if err != nil {
+			return err
+		}
 		if kept {
 			continue
 		}
@@ -293,20 +296,40 @@ func (mm *Manager) hasTakenOver(ctx context.Context, raft *cluster.Raft, old, su
 	return mm.isCaughtUp(ctx, raft, successor) && !mm.voteReplacementPending(ctx, raft, old)
 }
 
-// keepForShards reports whether coded content may need the shards of a replaced member, and logs that once. A removed
-// member can never return. Its successor does not wait, but rebuilds the content that has enough shards.
-func (mm *Manager) keepForShards(ctx context.Context, old, successor storage.NodeID) bool {
-	coding := mm.view.Coding(mm.monitor.LastStatuses())
-	loss := coding.DescribeLossByRemoval(old)
-	if loss == "" && len(coding.Schemes()) > 0 {
-		loss = mm.monitor.MeasureCoding(ctx).DescribeLossByRemoval(old)
+// keptCheckEvery is the pause between two searches for the content that needs a replaced member.
+const keptCheckEvery = 15 * time.Second
+
+// keptMember is the last verdict that content may need a replaced member.
+type keptMember struct {
+	successor storage.NodeID
+	checked   time.Time
+}
+
+// keepForContent reports whether content may need the replicas or shards of a replaced member, and logs that once. A
+// removed member can never return. Its successor does not wait, but rebuilds the content that the others have.
+func (mm *Manager) keepForContent(ctx context.Context, old, successor storage.NodeID) (bool, error) {
+	last, wasKept := mm.kept[old]
+	if wasKept && time.Since(last.checked) < keptCheckEvery {
+		return true, nil
 	}
-	if loss != "" && mm.keptForShards[old] != successor {
-		mm.keptForShards[old] = successor
+
+	loss := mm.view.Coding(mm.monitor.LastStatuses()).DescribeLossByRemoval(old) // this tests no drive
+	if loss == "" {
+		var err error
+		if loss, err = mm.DescribeLossByRemoval(ctx, old); err != nil {
+			return true, err
+		}
+	}
+	if loss == "" {
+		return false, nil
+	}
+
+	mm.kept[old] = keptMember{successor: successor, checked: time.Now()}
+	if !wasKept {
 		mm.view.Logger.Warn("the replaced member is not removed yet",
 			"node", string(old), "newcomer", string(successor), "why", loss)
 	}
-	return loss != ""
+	return true, nil
 }
 
 // canRemoveReplaced reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
