@@ -68,8 +68,8 @@ type Initialized struct {
 	Missing  []SetupStep // what a public service still lacks
 }
 
-// Init creates the first account of a new cluster, as [accounts.Service.Init] describes. Unless a.Public is set, it
-// also changes the settings to those of a private server.
+// Init creates the first account of a new cluster, as [accounts.Service.Init] describes. It also changes the
+// settings to those of a private server, or with a.Public lets visitors request keys by mail.
 func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstAccount) (done Initialized, err error) {
 	var settings meta.SettingsPatch
 	if !a.Public {
@@ -77,9 +77,12 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 		settings = privateSettings()
 		// The health warning about the missing quota stays on while anyone can sign up.
 		settings.UnlimitedOK = new(len(done.Warnings) == 0)
-		if s.n.fsm.Level() != meta.Level5 { // below that, the cluster is still forming, and refuses the command
+		if s.n.canInitWith(meta.Level6) {
 			settings.KeysMax = new(int64(privateKeysMax))
 		}
+	}
+	if a.Public && s.n.canInitWith(meta.Level8) {
+		settings.Paste69 = &meta.Paste69Patch{KeysMode: new(meta.KeysModeMail)}
 	}
 	if origins := s.n.cfg.Init.CORSOrigins; origins != nil {
 		settings.CORSOrigins = &origins
@@ -92,6 +95,13 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 	return done, err
 }
 
+// canInitWith reports whether the first account's command may have settings of a level. Below Level5, the cluster
+// is still forming, and refuses the command until it has reached the level of its founders.
+func (n *Node) canInitWith(needed meta.Level) bool {
+	level := n.fsm.Level()
+	return level >= needed || level < meta.Level5
+}
+
 // privateKeysMax is the setting keys_max of a private server.
 const privateKeysMax = 500
 
@@ -101,7 +111,7 @@ func privateSettings() meta.SettingsPatch {
 	return meta.SettingsPatch{
 		PriceCentsPerGiB: new(int64(0)),
 		FreeQuotaBytes:   new(int64(0)),
-		Paste69:          &meta.Paste69Patch{AnonymousUploads: new(false), KeysMode: new("closed")},
+		Paste69:          &meta.Paste69Patch{AnonymousUploads: new(false), KeysMode: new(meta.KeysModeClosed)},
 		JSONBin:          &meta.JSONBinPatch{PublicUpdate: new(false)},
 		PasteWizard:      &meta.PasteWizardPatch{RateLimitDefault: new(int64(0))},
 	}
@@ -111,9 +121,6 @@ func privateSettings() meta.SettingsPatch {
 // overrides them.
 func (c Config) signUpWarnings() (warnings []string) {
 	const limit = `, and accounts have no quota. Remove that option, or run "ringbin settings set free_quota_bytes=SIZE"`
-	if c.SMTP.Host != "" {
-		warnings = append(warnings, "smtp-host is set, so anyone can request an account by email"+limit)
-	}
 	if c.OIDC.Issuer != "" && c.OIDC.FirstLogin == openid.FirstCreate {
 		warnings = append(warnings, "oidc-first-login is create, so users of the identity provider get an account when they log in"+limit)
 	}

@@ -83,7 +83,7 @@ func TestInitWaitsForTheUpgrade(t *testing.T) {
 	waitUntil(t, "the first account exists", func() bool { return len(accountsOf(t, n)) == 1 })
 }
 
-func TestInitWarnsOfSignUpByEmail(t *testing.T) {
+func TestInitWithAMailServerIsPrivate(t *testing.T) {
 	t.Parallel()
 	n := openEdited(t, 1, func(c *node.Config) {
 		c.PasteBaseURL, c.SMTP = "https://a.example/", node.SMTPConfig{Host: "127.0.0.1", From: "ringbin@a.example", TLS: "starttls"}
@@ -93,8 +93,8 @@ func TestInitWarnsOfSignUpByEmail(t *testing.T) {
 		t.Fatal("an anonymous caller initialized the cluster")
 	}
 	done := must(n.Service().Init(t.Context(), accounts.Caller{Operator: true}, first))(t)
-	if len(done.Warnings) != 1 || n.Service().Settings().UnlimitedOK {
-		t.Errorf("the warnings are %q, or health does not report the missing quota", done.Warnings)
+	if len(done.Warnings) != 0 || !accounts.IsPrivateServer(n.Service().Accounts) {
+		t.Errorf("the warnings are %q, or the server is not private", done.Warnings)
 	}
 	if got := n.Service().SiteURL(); got != "https://a.example" {
 		t.Errorf("the site is at %s", got)

@@ -169,7 +169,7 @@ func TestKeyJoinsAccount(t *testing.T) {
 	if r.s.Config().SMTP.Password != "" {
 		t.Error("the password is shown")
 	}
-	r.mode(t, "open") // has no effect with a mail server
+	r.mode(t, "mail")
 	a := r.owner(t, "a@example.com")
 	got, err := r.s.Accounts.RequestKey(t.Context(), "", "A@example.com")
 	if err != nil || got != (accounts.KeyRequested{Delivery: "email"}) {
@@ -198,10 +198,21 @@ func TestKeyJoinsAccount(t *testing.T) {
 	}
 	_, err = r.s.Accounts.RequestKey(t.Context(), "", "A@EXAMPLE.com")
 	code(t, "a sixth mail within a day", err, "rate_limited")
-	for _, bad := range []string{"", "a", "a@b@c", "a b@example.com", "a@example.com\r\nBcc: b@example.com", strings.Repeat("a", 255) + "@x"} {
+	for _, bad := range []string{"", "a", "admin@localhost", "a@b@c", "a b@example.com", "a@example.com\r\nBcc: b@example.com", strings.Repeat("a", 255) + "@x"} {
 		_, err = r.s.Accounts.RequestKey(t.Context(), "", bad)
 		if storage.KindOf(err) != storage.KindInvalid {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
+}
+
+func TestMailedKeysNeedLevel8(t *testing.T) {
+	t.Parallel()
+	r := openWith(t, func(c *node.Config) { c.Level = new(meta.Level7) })
+	_, err := r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("mail")}})
+	code(t, "mail", err, meta.CodeUpgradeUnfinished)
+	_, err = r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("off")}})
+	code(t, "off", err, "invalid_parameter")
+
+	must(r.s.Init(t.Context(), r.op, accounts.FirstAccount{Public: true}.WithRandomKeys()))(t)
 }

@@ -281,13 +281,12 @@ func TestLoginLinksNeedAMailServer(t *testing.T) {
 	s.expect("GET /api/admin/accounts", "", http.StatusOK, `"unverified_email":"kate@example.org"`, "X-Admin-Token", s.n.AdminToken())
 }
 
-func TestKeyRequestsCanBeOffWithAMailServer(t *testing.T) {
+func TestMailServerOpensNoKeyRequests(t *testing.T) {
 	t.Parallel()
 	s := openLinkSite(t, smtptest.Mode{})
-	s.operate("PATCH /api/admin/settings", `{"paste69":{"keys_mode":"off"}}`, http.StatusOK)
-	if _, err := s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org"); storage.CodeOf(err) != "key_requests_closed" {
-		t.Errorf("requesting a key: %v", err)
-	}
+	_, err := s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org")
+	code(t, "requesting a key", err, "key_requests_closed")
+	s.operate("PATCH /api/admin/settings", `{"paste69":{"keys_mode":"off"}}`, http.StatusBadRequest)
 }
 
 func TestInvitationChecksANewAddress(t *testing.T) {

@@ -157,6 +157,8 @@ func malformedSetting(p meta.SettingsPatch) string {
 	switch {
 	case p.Paste69 != nil && p.Paste69.FetchDeny != nil && slices.ContainsFunc(*p.Paste69.FetchDeny, malformed):
 		return "paste69.fetch_deny"
+	case wantedKeysMode(p) != nil && !meta.IsKeysMode(*p.Paste69.KeysMode):
+		return "paste69.keys_mode"
 	case p.PasteWizard != nil && p.PasteWizard.BaseURL != nil && *p.PasteWizard.BaseURL != "" && !isURL(*p.PasteWizard.BaseURL):
 		return "pastewizard.base_url"
 	case p.Contact != nil && *p.Contact != "" && !isURL(*p.Contact) && !isEmailAddress(*p.Contact):

@@ -9,8 +9,8 @@ import (
 
 // checkMailSettings refuses a change of what is mailed if the cluster could not carry it out.
 func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) error {
-	endsKeyLinks := p.Paste69 != nil && p.Paste69.KeysMode != nil && *p.Paste69.KeysMode == meta.KeysModeOff
-	if endsKeyLinks && s.n.fsm.Level() < meta.Level7 {
+	mailsKeyLinks := wantedKeysMode(p) != nil && *p.Paste69.KeysMode == meta.KeysModeMail
+	if mailsKeyLinks && s.n.fsm.Level() < meta.Level8 {
 		return &storage.Error{Op: "node.checkMailSettings", Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	}
 
@@ -22,6 +22,14 @@ func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) e
 		return s.requireMailServer(ctx, "email_login")
 	}
 	return nil
+}
+
+// wantedKeysMode returns the value that a patch gives paste69.keys_mode, or nil.
+func wantedKeysMode(p meta.SettingsPatch) *string {
+	if p.Paste69 == nil {
+		return nil
+	}
+	return p.Paste69.KeysMode
 }
 
 // requireMailServer refuses to turn a setting on if no member can send mail.

@@ -5341,7 +5341,7 @@ components:
         key_max_days: {type: integer, format: int64, minimum: 1}
         retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
         retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
-        keys_mode: {type: string, enum: [closed, log, open, "off"], description: "How keys are issued without a mail server; off refuses requests even with one"}
+        keys_mode: {type: string, enum: [closed, mail, log, open], description: "How a visitor gets a key from POST /keys/request"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}
@@ -5366,7 +5366,7 @@ components:
         key_max_days: {type: integer, format: int64, minimum: 1}
         retention_reference: {type: integer, format: int64, minimum: 1, description: "The size in bytes at which the minimum retention applies"}
         retention_never: {type: string, enum: [key, nobody, anyone], description: "Who may create permanent pastes"}
-        keys_mode: {type: string, enum: [closed, log, open, "off"], description: "How keys are issued without a mail server; off refuses requests even with one"}
+        keys_mode: {type: string, enum: [closed, mail, log, open], description: "How a visitor gets a key from POST /keys/request"}
         fetch_uploads: {type: boolean}
         fetch_titles: {type: boolean}
         fetch_ports: {type: array, items: {type: integer, format: int64, minimum: 1, maximum: 65535}}

@@ -113,7 +113,7 @@ func (c *call) docsPage() pages.Docs {
 	p := settings.Paste69
 	return pages.Docs{
 		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
-		KeysMode: site.KeyDeliveryMode(c.service().Config(), settings), FetchUploads: p.FetchUploads,
+		KeysMode: c.service().Accounts.KeysMode(), FetchUploads: p.FetchUploads,
 		Never: p.RetentionNever == "anyone" || p.RetentionNever == "key", Billing: settings.PriceCentsPerGiB > 0,
 	}
 }
@@ -141,7 +141,7 @@ func (c *call) serveKeyForm() error {
 		c.w.Header().Set("Allow", "POST, OPTIONS")
 		return web.ErrMethodNotAllowed
 	}
-	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Mode: site.KeyDeliveryMode(c.service().Config(), c.service().Settings())})
+	return c.d.pages.Show(c.w, c.r, pages.KeyRequest{Site: c.siteData(), Mode: c.service().Accounts.KeysMode()})
 }
 
 // isFormPost reports whether the Content-Type is one that browsers use for forms.

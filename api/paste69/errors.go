@@ -20,7 +20,6 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	"auth_expired":           "Invalid API key",
 	"auth_revoked":           "Invalid API key",
 	"account_disabled":       "Invalid API key",
-	"account_uses_sso":       "This account is managed by single sign-on. Log in through the provider, and create a key on the dashboard",
 	"anonymous_disabled":     "API key required",
 	"delete_key_invalid":     "Invalid deletion key",
 	"not_authorized":         "Not authorized",

@@ -44,19 +44,19 @@ func (c *call) requestKey() error {
 	return c.sendSuccess(u, messages[made.Delivery])
 }
 
-// serveKeyVerification answers GET /keys/verify. With a token from an e-mail it creates the API key. Without
+const textNotRedeemed = "A GET request does not use this link. Open it in a browser, or send POST to it: curl -X POST LINK"
+
+// serveKeyVerification answers GET /keys/verify. With the token of a link it asks for confirmation. Without
 // one it describes the API key of the request.
 func (c *call) serveKeyVerification() error {
 	token := c.r.URL.Query().Get("token")
-	switch {
-	case token == "":
+	if token == "" {
 		return c.serveKeyInfo()
-	case isBrowser(c.r) || c.r.Method == http.MethodHead:
-		return c.showRedeemPage(token) // mail scanners follow links, so this must not use up the token
 	}
-	return c.createKeyFromToken(token)
+	return c.showRedeemPage(token)
 }
 
+// showRedeemPage never uses up the token, because mail scanners follow links with any Accept header.
 func (c *call) showRedeemPage(token string) error {
 	name, email, err := c.service().Accounts.PendingKey(c.r.Context(), token)
 	if err := c.countWrongSecret(c.withNotFoundMessage(err, noToken)); err != nil {
@@ -64,6 +64,10 @@ func (c *call) showRedeemPage(token string) error {
 	}
 	if isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.Token{Site: c.siteData(), Token: token, Name: name, Email: email})
+	}
+	if c.r.Method != http.MethodHead {
+		c.w.Header().Set("Allow", "POST")
+		return &storage.Error{Op: "paste69.showRedeemPage", Kind: storage.KindInvalid, Text: textNotRedeemed, Err: web.ErrMethodNotAllowed}
 	}
 	c.setPrivateHeaders()
 	c.w.Header().Set("Content-Type", "application/json")
@@ -78,10 +82,7 @@ func (c *call) redeemToken() error {
 	if err != nil {
 		return err
 	}
-	return c.createKeyFromToken(token)
-}
 
-func (c *call) createKeyFromToken(token string) error {
 	secret, name, email, err := c.service().Accounts.RedeemToken(c.r.Context(), token)
 	if err := c.countWrongSecret(c.withNotFoundMessage(err, noToken)); err != nil {
 		return err

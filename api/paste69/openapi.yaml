@@ -1433,7 +1433,7 @@ paths:
     get:
       operationId: verifyKey
       tags: [keys]
-      summary: "The emailed verification link; without a token, a page that explains API keys"
+      summary: "The confirmation page of a key link, for browsers; without a token, the description of the API key"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: token, in: query, description: "The token from the email", schema: {type: string}}
@@ -1442,15 +1442,14 @@ paths:
           description: "Done"
           content:
             application/json:
-              schema:
-                oneOf:
-                  - {$ref: '#/components/schemas/KeyIssued'}
-                  - {$ref: '#/components/schemas/KeyInfo'}
+              schema: {$ref: '#/components/schemas/KeyInfo'}
             text/html: {schema: {type: string}}
         "401":
           $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
+        "405":
+          $ref: '#/components/responses/MethodNotAllowed'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -1473,6 +1472,8 @@ paths:
             text/html: {schema: {type: string}}
         "400":
           $ref: '#/components/responses/Invalid'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
         "404":
           $ref: '#/components/responses/NotFound'
         "413":

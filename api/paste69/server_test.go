@@ -107,6 +107,7 @@ func TestKeyByMail(t *testing.T) {
 		c.PasteBaseURL = "https://paste.example/p"
 		c.SMTP = accounts.SMTPConfig{Host: "127.0.0.1", Port: port, From: "ringbin@paste.example", TLS: "none"}
 	})
+	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69": {"keys_mode": "mail"}}`)
 	a := r.Send(t, dialogue.Request{
 		Method: http.MethodPost, Target: "/keys/request", Header: []string{"Host: evil.example", "Content-Type: application/json"},
 		Body: `{"name": "Your Name", "email": "your@email.com"}`,
@@ -127,7 +128,7 @@ func TestKeyByMail(t *testing.T) {
 	if strings.Contains(r.Log.String(), token) {
 		t.Error("the token is in the log")
 	}
-	a = r.Send(t, dialogue.Request{Method: http.MethodGet, Target: "/keys/verify?token=" + token})
+	a = r.Send(t, dialogue.Request{Method: http.MethodPost, Target: "/keys/verify?token=" + token})
 	if a.Status != http.StatusOK || a.JSONMember(t, "email") != "your@email.com" || a.JSONMember(t, "message") != "API key verified" {
 		t.Errorf("%d %s", a.Status, a.Body)
 	}
@@ -148,6 +149,7 @@ func TestMailThatFails(t *testing.T) {
 		c.PasteBaseURL = "https://paste.example"
 		c.SMTP = accounts.SMTPConfig{Host: "127.0.0.1", Port: at.Port, From: "ringbin@paste.example", TLS: "none"}
 	})
+	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69": {"keys_mode": "mail"}}`)
 	a := r.Send(t, dialogue.Request{
 		Method: http.MethodPost, Target: "/keys/request", Header: []string{"Content-Type: application/json"}, Body: `{"email": "your@email.com"}`,
 	})

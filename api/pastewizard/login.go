@@ -40,7 +40,7 @@ func (v *visit) showLogin() error {
 }
 
 func (v *visit) newLoginPage(to string) loginPage {
-	mode := site.KeyDeliveryMode(v.service().Config(), v.service().Settings())
+	mode := v.service().Accounts.KeysMode()
 	return loginPage{To: PathAfterLogin(to), Warning: v.At.LoginWarning(v.R), KeyRequests: mode != "closed"}
 }
 

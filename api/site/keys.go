@@ -1,22 +1,6 @@
 package site
 
-import (
-	"ringbin/node"
-	"ringbin/node/service/accounts"
-	"ringbin/storage/meta"
-)
-
-// KeyDeliveryMode returns how a visitor who requests an API key receives it: "email", "log", "open", or "closed" if
-// the server takes no requests.
-func KeyDeliveryMode(cfg node.Config, settings meta.Settings) string {
-	if settings.Paste69.KeysMode == meta.KeysModeOff {
-		return "closed"
-	}
-	if cfg.SMTP.Host != "" {
-		return "email"
-	}
-	return settings.Paste69.KeysMode
-}
+import "ringbin/node/service/accounts"
 
 // DescribeKeyKind returns what a kind of key is for, in plain words, and the name of the API that takes it.
 func DescribeKeyKind(kind accounts.KeyKind) (use, api string) {

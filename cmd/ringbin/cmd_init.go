@@ -71,7 +71,7 @@ through ` + packagedConfig + `, which requires sudo, and falls back to
 	}
 	o := addOperatorFlags(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&first.Public, "public", false, "keep the settings of a public service (billing, anonymous pastes and the free quota), and list what it still lacks")
+	f.BoolVar(&first.Public, "public", false, "set up a public service (billing, anonymous pastes, the free quota and Paste69 keys by mail), and list what it still lacks")
 	f.StringVar(&first.Email, "email", accounts.FirstEmail, "email address that identifies the account; with email_login, its mailbox can log in, unless it is at localhost")
 	f.StringSliceVar(&first.Buckets, "bucket", []string{"files"}, "buckets to create, separated by commas; --bucket= creates none")
 	f.StringVar(&dataDir, "data-dir", "", "data directory of a node that generated its own cluster secret")

@@ -172,9 +172,11 @@ func (t *tx) connectIdentity(h Header, c AdmitIdentity, account string) Key {
 
 // endAccessByMail keeps whoever reads an account's mail from bypassing its provider.
 func (t *tx) endAccessByMail(account string) {
-	a := t.mustGetOwner(account)
-	a.NoKeyLinks = true
-	t.putAccount(a)
+	if t.level() == Level7 {
+		a := t.mustGetOwner(account)
+		a.NoKeyLinks = true
+		t.putAccount(a)
+	}
 	t.closeLinkSessions(account)
 }
 

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"strings"
 
 	"ringbin/storage"
@@ -21,6 +22,9 @@ type KeyRequest struct {
 	Account  string      `cbor:"7,keyasint,omitempty"` // the only account that a login link opens; "": a new one
 	Epoch    uint64      `cbor:"8,keyasint,omitempty"` // a login link works only in this epoch, so a restore cannot revive it
 	Unmailed bool        `cbor:"9,keyasint,omitempty"` // see [RequestKey]
+
+	// Bound means that Account and Epoch apply to a key link as to a login link. It is set from Level8 on.
+	Bound bool `cbor:"10,keyasint,omitempty"`
 }
 
 // linkPurpose says what a [KeyRequest] gives. A request replaces only one with the same purpose.
@@ -115,7 +119,12 @@ var keyRequests = declareTable(records[KeyRequest]{
 })
 
 func (t *tx) requestKey(_ Header, c RequestKey) none {
-	t.storeKeyRequest(KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Expires: c.Expires, Unmailed: c.Unmailed})
+	r := KeyRequest{Email: c.Email, Name: c.Name, Token: c.Token, Expires: c.Expires, Unmailed: c.Unmailed}
+	if t.level() >= Level8 {
+		r.Bound, r.Epoch = true, t.cache.epoch.Number
+		r.Account, _ = readString(t, emailKey(c.Email))
+	}
+	t.storeKeyRequest(r)
 	return none{}
 }
 
@@ -140,20 +149,24 @@ func (t *tx) storeKeyRequest(r KeyRequest) {
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	r, ok := keyRequests.Get(t, string(c.Token[:]))
 	refuseMissingIf(!ok || r.Purpose != forKey || r.Expires <= t.now.Date)
-	refuseMissingIf(t.cache.settings.Paste69.KeysMode == KeysModeOff)
+
 	a, joins := t.accountByEmail(r.Email)
-	switch {
-	case a.Disabled:
-		refuse(storage.KindUnauthenticated, "account_disabled", nil)
-	case a.NoKeyLinks:
-		refuse(storage.KindUnauthenticated, CodeAccountUsesSSO, nil)
-	case !joins:
+	if t.level() >= Level8 {
+		requireKeyLinkWorks(t, t.cache, r)
+	} else {
+		refuseMissingIf(t.cache.settings.Paste69.KeysMode == keysModeOff)
+		refuseIf(a.Disabled, storage.KindUnauthenticated, "account_disabled")
+		refuseIf(a.NoKeyLinks, storage.KindUnauthenticated, CodeAccountUsesSSO)
+	}
+
+	if !joins {
 		t.requireAccountIDUnused(c.Account)
-		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date}
+		a = Account{ID: c.Account, Email: r.Email, Name: r.Name, Created: t.now.Date, QuotaBytes: t.quotaOfVisitor()}
 		if r.Unmailed {
 			a.UnverifiedEmail = r.Email
 		}
 	}
+
 	k := Key{ID: c.KeyID, Account: a.ID, API: c.API, Name: r.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
 	t.requireKeyUniqueAndWithinLimit(k)
 	if !joins {
@@ -162,6 +175,45 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	keyRequests.remove(t, string(c.Token[:]))
 	t.addKey(k)
 	return Redeemed{Key: k, Account: a}
+}
+
+// CodeAccountPrivileged is the error code for a key link to the first account or to an administrator's, which a
+// mailbox opens only while the setting email_login is on.
+const CodeAccountPrivileged = "account_privileged"
+
+// requireKeyLinkWorks refuses unless a link may open the account with its address, or create that account.
+func requireKeyLinkWorks(r table.Reader, c *cached, link KeyRequest) {
+	mode := c.settings.Paste69.KeysMode
+	refuseMissingIf(mode != KeysModeMail && mode != KeysModeLog)
+
+	owner, exists := readString(r, emailKey(link.Email))
+	isOutdated := link.Bound && (link.Epoch != c.epoch.Number || link.Account != owner)
+	refuseMissingIf(isOutdated)
+	if !exists {
+		return
+	}
+
+	a, _ := table.Get[Account](r, key(tableAccounts).str(owner))
+	if link.Unmailed && a.UnverifiedEmail == a.Email {
+		a.UnverifiedEmail = "" // the operator hands out this link, like the one that created the account
+	}
+	requireOpensByLink(r, a, link.Email)
+
+	first, _ := table.Get[initRecord](r, singletonKey(singleInit))
+	isPrivileged := a.Admin || a.ID == first.Account
+	refuseIf(isPrivileged && !c.settings.EmailLogin.IsOn(), storage.KindForbidden, CodeAccountPrivileged)
+}
+
+// quotaOfVisitor returns the own quota of an account that a visitor creates, or 0. On a server where neither a quota
+// nor a price limits accounts, as after "ringbin init", it is the free quota of a new cluster.
+func (t *tx) quotaOfVisitor() int64 {
+	s := &t.cache.settings
+	isUnlimited := s.QuotaBytes == 0 && s.FreeQuotaBytes == 0 && s.PriceCentsPerGiB == 0
+	if t.level() < Level8 || !isUnlimited {
+		return 0
+	}
+	shareOfDisk := cmp.Or(s.AnonymousQuotaBytes, freeQuotaMax)
+	return min(shareOfDisk, freeQuotaMax)
 }
 
 // accountByEmail returns the account that has this e-mail address.
@@ -177,7 +229,7 @@ func (t *tx) openKey(_ Header, c OpenKey) Key {
 	t.requireAccountIDUnused(c.Account)
 	k := Key{ID: c.KeyID, Account: c.Account, API: c.API, Name: c.Name, Hash: c.KeyHash, Created: t.nowInWholeSeconds(), Index: t.newKeyIndex()}
 	t.requireKeyUniqueAndWithinLimit(k)
-	a := Account{ID: c.Account, Name: c.Name, UnverifiedEmail: c.Email, Created: t.now.Date}
+	a := Account{ID: c.Account, Name: c.Name, UnverifiedEmail: c.Email, Created: t.now.Date, QuotaBytes: t.quotaOfVisitor()}
 	t.addAccount(a)
 	keys.put(t, k)
 	return k
@@ -193,4 +245,10 @@ func (f *FSM) PendingKey(token [32]byte, now int64) (k KeyRequest, found bool, e
 		}
 	})
 	return k, found, err
+}
+
+// CheckKeyLink returns the refusal of [RedeemToken] for a pending request, or nil. It applies the rules of Level8 at
+// any level.
+func (f *FSM) CheckKeyLink(link KeyRequest) error {
+	return f.viewSnapshot("CheckKeyLink", func(r table.Reader) { requireKeyLinkWorks(r, &f.state.Load().cached, link) })
 }

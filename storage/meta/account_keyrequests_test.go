@@ -183,3 +183,86 @@ func TestOpenKey(t *testing.T) {
 	w.must(UpdateAccount{ID: "open2", Email: new("two@example.org")}) // the operator has verified it
 	w.sound(t)
 }
+
+func setKeysMode(mode string) SetSettings {
+	return SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{KeysMode: &mode}}}
+}
+
+func TestKeysModeAcrossLevel8(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level7))
+	w.must(setKeysMode(keysModeOff))
+	w.refused(Header{}, setKeysMode(KeysModeMail), storage.KindInvalid, "invalid_parameter")
+	w.must(w.request("bob@example.org", 1))
+
+	w.must(w.raise(Level8))
+	equal(t, "mode", w.f.Settings().Paste69.KeysMode, KeysModeClosed)
+	w.refused(Header{}, redeem(1, 1), storage.KindNotFound, "not_found")
+	w.refused(Header{}, setKeysMode(keysModeOff), storage.KindInvalid, "invalid_parameter")
+
+	w.must(setKeysMode(KeysModeMail))
+	w.must(redeem(1, 1))
+	w.sound(t)
+}
+
+func TestKeyLinkEndsWhenItsAddressMoves(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(w.raise(Level8))
+	w.must(setKeysMode(KeysModeMail))
+	w.must(w.request("ann@example.org", 1))
+	w.must(UpdateAccount{ID: "ann", Email: new("anna@example.org")})
+	w.refused(Header{}, redeem(1, 1), storage.KindNotFound, "not_found")
+}
+
+// TestCheckKeyLinkBelowLevel8 checks that the service can refuse what Apply must still accept.
+func TestCheckKeyLinkBelowLevel8(t *testing.T) {
+	t.Parallel()
+	link := KeyRequest{Email: "ann@example.org"}
+	w := newCluster(t)
+	w.must(w.raise(Level6))
+	equal(t, "closed", storage.CodeOf(w.f.CheckKeyLink(link)), "not_found")
+
+	w.must(setKeysMode(KeysModeLog))
+	equal(t, "log", w.f.CheckKeyLink(link), nil)
+
+	w.must(person("a", 1, withAnnsAddress))
+	equal(t, "an identity of Level6", storage.CodeOf(w.f.CheckKeyLink(link)), CodeAccountUsesSSO)
+}
+
+func TestAccountOfVisitorHasAQuota(t *testing.T) {
+	t.Parallel()
+	zero, some := new(int64(0)), new(int64(5000))
+	for name, row := range map[string]struct {
+		level    Level
+		settings SettingsPatch
+		want     int64
+	}{
+		"private":      {Level8, SettingsPatch{PriceCentsPerGiB: zero}, freeQuotaMax},
+		"a small disk": {Level8, SettingsPatch{PriceCentsPerGiB: zero, AnonymousQuotaBytes: some}, *some},
+		"a free quota": {Level8, SettingsPatch{PriceCentsPerGiB: zero, FreeQuotaBytes: some}, 0},
+		"a quota":      {Level8, SettingsPatch{PriceCentsPerGiB: zero, QuotaBytes: some}, 0},
+		"billing":      {Level8, SettingsPatch{}, 0},
+		"Level7":       {Level7, SettingsPatch{PriceCentsPerGiB: zero}, 0},
+	} {
+		w := newClusterWithSignUp(t)
+		w.must(w.raise(row.level))
+		w.must(SetSettings{Patch: row.settings})
+		w.must(setKeysMode(KeysModeLog))
+
+		w.must(w.request("bob@example.org", 1))
+		w.must(redeem(1, 1))
+		w.must(OpenKey{Account: "open", KeyID: "open", API: "paste69"})
+		w.must(w.requestLogin("", katesAddress, 2))
+		w.mustLogIn(2)
+		for _, id := range []string{"new1", "open", "signed-up"} {
+			equal(t, name+": "+id, w.account(id).QuotaBytes, row.want)
+		}
+	}
+}
+
+func TestGoldenBoundKeyRequest(t *testing.T) {
+	t.Parallel()
+	goldenRecord(t, "bound-key-request", KeyRequest{Bound: true})
+}

@@ -66,7 +66,7 @@ func (t *tx) redeemLogin(_ Header, c RedeemLogin) Session {
 	a := accountOfLink(t, t.cache, c.Token, t.now.Date)
 	if a.ID == "" {
 		t.requireAccountIDUnused(c.NewAccount)
-		a = Account{ID: c.NewAccount, Email: a.Email, Name: c.Name, Created: t.now.Date}
+		a = Account{ID: c.NewAccount, Email: a.Email, Name: c.Name, Created: t.now.Date, QuotaBytes: t.quotaOfVisitor()}
 		t.assignAccountNumber(&a)
 		t.addAccount(a)
 	}

@@ -262,9 +262,9 @@ func TestKeyLinksEndWithAnIdentityFromLevel7(t *testing.T) {
 	older.must(redeem(1, 1))
 }
 
-func TestKeyLinksCanBeTurnedOffFromLevel7(t *testing.T) {
+func TestKeyLinksCanBeTurnedOffAtLevel7(t *testing.T) {
 	t.Parallel()
-	off := SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{KeysMode: new(KeysModeOff)}}}
+	off := SetSettings{Patch: SettingsPatch{Paste69: &Paste69Patch{KeysMode: new(keysModeOff)}}}
 	w := newCluster(t)
 	w.must(w.raise(Level6))
 	w.must(w.request("ann@example.org", 1))

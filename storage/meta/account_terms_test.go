@@ -266,21 +266,40 @@ func TestTermsOfKeyLinks(t *testing.T) {
 	t.Parallel()
 	x := newTrial(t)
 	var r KeyRequest
+	var a Account
+	initAsAnn := func() { table.Put(x.tx, singletonKey(singleInit), initRecord{Account: "ann"}) }
+	mode := func(value string) func() { return func() { x.cache.settings.Paste69.KeysMode = value } }
+	unverified := func() { a.UnverifiedEmail = a.Email }
 
 	x.check(func(vary func()) any {
-		r = KeyRequest{Email: "ann@example.org", Expires: atDate + 1}
+		mode(KeysModeMail)()
+		a = x.mustGetOwner("ann")
+		r = KeyRequest{Email: a.Email, Expires: atDate + 1, Bound: true, Account: "ann", Epoch: x.cache.epoch.Number}
 		vary()
 
+		x.putAccount(a)
 		keyRequests.put(x.tx, r)
 		return x.redeemToken(Header{}, RedeemToken{Account: "eve", KeyID: "k"}).Key.Account == "ann"
 	}, []term{
 		{"unknown", func() { r.Token[0]++ }, "not_found"},
 		{"a login link", func() { r.Purpose = forLogin }, "not_found"},
 		{"expired", func() { r.Expires-- }, "not_found"},
-		{"turned off", func() { x.cache.settings.Paste69.KeysMode = KeysModeOff }, "not_found"},
-		{"disabled", x.disableAnn, "account_disabled"},
-		{"single sign-on", func() { x.endAccessByMail("ann") }, CodeAccountUsesSSO},
-		{"a new address", func() { r.Email = "eve@example.org" }, false},
+		{"closed", mode(KeysModeClosed), "not_found"},
+		{"open", mode(KeysModeOpen), "not_found"},
+		{"log", mode(KeysModeLog), true},
+		{"another epoch", func() { r.Epoch++ }, "not_found"},
+		{"the address had another account", func() { r.Account = "bob" }, "not_found"},
+		{"requested below Level8", func() { r.Bound, r.Account, r.Epoch = false, "", r.Epoch+1 }, true},
+		{"disabled", func() { a.Disabled = true }, "account_disabled"},
+		{"single sign-on", func() { keys.put(x.tx, Key{ID: "i", Account: "ann", API: APIIdentity}) }, CodeAccountUsesSSO},
+		{"unverified", unverified, CodeEmailUnverified},
+		{"unverified, from the log", both(unverified, assign(&r.Unmailed, true)), true},
+		{"created under another address", func() { a.UnverifiedEmail, r.Unmailed = "eve@example.org", true }, CodeEmailUnverified},
+		{"another mailbox", func() { a.Email = "änn@example.org" }, CodeEmailAmbiguous},
+		{"an administrator", func() { a.Admin = true }, CodeAccountPrivileged},
+		{"the first account", initAsAnn, CodeAccountPrivileged},
+		{"the first account, with email_login", both(initAsAnn, func() { x.cache.settings.EmailLogin = EmailLoginOnly }), true},
+		{"a new address", func() { r.Email, r.Account = "eve@example.org", "" }, false},
 	})
 }
 

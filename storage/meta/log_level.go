@@ -82,7 +82,7 @@ const (
 
 	// Level7 records whether an [Epoch] began with a planned switch, and the [EmptyTarget]. It also adds login links,
 	// payment tokens, [ReverseDeposit], late and conditional extensions, [SetRenewal], and the [Digest]. Key links
-	// end with [KeysModeOff], and for an account that gets an [Identity]. Displaced records are kept for undo. All
+	// end with keys_mode off, and for an account that gets an [Identity]. Displaced records are kept for undo. All
 	// statements of a bucket policy imply the same rights, and a Deny blocks only the lifecycle rules for its own objects.
 	// A key keeps the [Key].RevokedImports of its id, to which [RotateImportedKey] adds.
 	Level7 Level = 7
@@ -121,6 +121,9 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	}
 	if t.level() < Level6 && c.Level >= Level6 {
 		t.backfillGuests()
+	}
+	if t.level() < Level8 && c.Level >= Level8 {
+		t.migrateKeysMode()
 	}
 	t.recordScopeUpgrade(c.Level)
 	table.Put(t, singletonKey(singleLevel), c.Level)

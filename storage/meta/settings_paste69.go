@@ -15,7 +15,7 @@ type Paste69Settings struct {
 	RetentionReference int64  `cbor:"9,keyasint" json:"retention_reference"` // content of this many bytes or more is kept for only the minimum number of days
 	RetentionNever     string `cbor:"10,keyasint" json:"retention_never"`    // who may ask for no expiry: key, nobody, anyone
 
-	KeysMode string `cbor:"11,keyasint" json:"keys_mode"` // how keys are given out without a mail server: closed, log, open; or [KeysModeOff]
+	KeysMode string `cbor:"11,keyasint" json:"keys_mode"` // how visitors get a key, such as [KeysModeMail]
 
 	FetchUploads bool     `cbor:"12,keyasint" json:"fetch_uploads"`
 	FetchTitles  bool     `cbor:"13,keyasint" json:"fetch_titles"`

@@ -124,7 +124,7 @@ var settingRules = []settingRule{
 	{name: "paste69.rates.read_key.per_second", maximum: rateMax, counts: "requests per second", text: "Reads per second for each key. 0: no limit."},
 	{name: "paste69.rates.read_key.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.ReadKey.burstMin() }, counts: "requests", text: "Maximum burst of reads for each key."},
 	{name: "paste69.retention_never", choices: []string{"key", "nobody", "anyone"}, text: "Who may create pastes that never expire: clients with a key, nobody, or anyone."},
-	{name: "paste69.keys_mode", choices: keysModeChoices, wrong: checkKeysMode, text: "How POST /keys/request works without a mail server: closed rejects the request, log writes the key's link to the node's log, and open returns the key. With a mail server, all three mail the link. off always rejects the request, and needs cluster level 7."},
+	{name: "paste69.keys_mode", choices: keysModeChoices, wrong: checkKeysMode, text: "How a visitor gets a Paste69 key from POST /keys/request: closed refuses, mail sends a link to the visitor's address, log writes that link to the node's log, and open returns the key of a new account. mail needs a mail server and cluster level 8."},
 	{name: "paste69.fetch_deny", wrong: func(s *Settings) string {
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
@@ -239,8 +239,8 @@ func jsonName(f reflect.StructField) string {
 
 func (t *tx) setSettings(_ Header, c SetSettings) Settings {
 	s := t.cache.settings.patched(c.Patch)
-	if t.level() < Level7 && s.Paste69.KeysMode == KeysModeOff {
-		s.Paste69.KeysMode = "" // an older member can propose it, and refuses it like any invalid value
+	if isKeysModeOfOtherLevel(s.Paste69.KeysMode, t.level()) {
+		s.Paste69.KeysMode = "" // refused like any invalid value
 	}
 	table.AbortOnError(checkSettings(&s))
 	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {

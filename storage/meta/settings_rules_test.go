@@ -27,7 +27,7 @@ func TestSettingsAreDescribed(t *testing.T) {
 		"quota_bytes":                         "0 to less than 4EiB",
 		"deletion_grace_seconds":              "1s to 3650d",
 		"admin_api":                           "true or false",
-		"paste69.keys_mode":                   "closed, log, open or off",
+		"paste69.keys_mode":                   "closed, mail, log or open",
 		"paste69.rates.write_addr.per_second": "0 to 1000000000",
 		"jsonbin.pricing_url":                 "text",
 		"s3.upload_days":                      "0 to 36500d",

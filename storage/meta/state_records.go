@@ -47,7 +47,7 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	// Deletion is zero unless the operator has deleted the account. From Level5 on.
 	Deletion AccountDeletion `cbor:"21,keyasint,omitzero"`
 
-	// NoKeyLinks is set once the account gets an [Identity], from Level7 on. [RedeemToken] then refuses it.
+	// NoKeyLinks is set and read only at Level7, for an account that gets an [Identity].
 	NoKeyLinks bool `cbor:"31,keyasint,omitempty"`
 }
 

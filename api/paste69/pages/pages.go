@@ -93,7 +93,7 @@ func (page Front) MaxRetentionDays() int64 {
 // the form was submitted, the outcome.
 type KeyRequest struct {
 	Site
-	Mode string // "email", "closed", "log" or "open"
+	Mode string // "mail", "closed", "log" or "open"
 	Sent string // what happened to the request; "": none was sent
 }
 
@@ -207,7 +207,7 @@ type Docs struct {
 	Anonymous               bool   // uploads without a key are allowed
 	Never                   bool   // pastes with a key may be permanent
 	Billing                 bool   // HashBin uploads are charged
-	KeysMode                string // "email", "closed", "log" or "open"
+	KeysMode                string // "mail", "closed", "log" or "open"
 	FetchUploads            bool
 }
 

@@ -100,10 +100,10 @@ func samplePages(tb testing.TB) []samplePage {
 			return p.Show(w, r, Front{Site: at, Retention: sampleRetention, MaxUpload: 64 << 20, MaxUploadKey: 256 << 20, User: true, Never: true, Copies: 3})
 		}},
 		{"/request", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
-			return p.Show(w, r, KeyRequest{Site: at, Mode: "email"})
+			return p.Show(w, r, KeyRequest{Site: at, Mode: "mail"})
 		}},
 		{"/docs", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
-			return p.Show(w, r, Docs{Site: at, Retention: sampleRetention, MaxUpload: 64 << 20, MaxUploadKey: 256 << 20, Anonymous: true, KeysMode: "email"})
+			return p.Show(w, r, Docs{Site: at, Retention: sampleRetention, MaxUpload: 64 << 20, MaxUploadKey: 256 << 20, Anonymous: true, KeysMode: "mail"})
 		}},
 		{"/stats", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
 			return p.Show(w, r, Stats{

@@ -34,7 +34,7 @@ type FirstAccount struct {
 	Key               string // the full-access key; "": the account gets none
 	AccessKey, Secret string // the S3 key
 	Buckets           []string
-	Public            bool // the cluster keeps its settings
+	Public            bool // the cluster becomes a public service
 }
 
 // WithRandomKeys returns a copy of a with a new full-access key and a new S3 key.
@@ -136,7 +136,5 @@ func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, s
 
 // IsPrivateServer reports whether visitors can neither store anything nor get an account, as after "ringbin init".
 func IsPrivateServer(s *Service) bool {
-	settings := s.state.Settings().Paste69
-	isClosed := settings.KeysMode == "closed" || settings.KeysMode == meta.KeysModeOff
-	return !settings.AnonymousUploads && isClosed
+	return !s.state.Settings().Paste69.AnonymousUploads && s.KeysMode() == meta.KeysModeClosed
 }

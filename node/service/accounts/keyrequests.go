@@ -22,13 +22,6 @@ const (
 	tokenLife  = 24 * time.Hour
 )
 
-// Values of the setting keys_mode, which applies if there is no mail server. With "log" the node logs the
-// link to a requested API key, and with "open" it returns the key at once. Other values disable key requests.
-const (
-	keysLog  = "log"
-	keysOpen = "open"
-)
-
 // verifyPath is the middle of the link at which a user collects a requested API key. The whole link is
 // the base URL, verifyPath, and a one-time token.
 const verifyPath = "/keys/verify?token="
@@ -39,9 +32,18 @@ type KeyRequested struct {
 	Secret   string // the key itself; set only if Delivery is "response"
 }
 
-// RequestKey handles a request for a Paste69 API key by e-mailing a link to the key. If there is no mail
-// server, the setting keys_mode decides whether it logs the link, returns the key, or refuses. Its value "off" always refuses.
-// RequestKey returns KindUnavailable if keys can't be requested (key_requests_closed) or
+// KeysMode returns the setting paste69.keys_mode, or closed if this node refuses key requests for another reason.
+func (s *Service) KeysMode() string {
+	mode := s.state.Settings().Paste69.KeysMode
+	lacksMailServer := mode == meta.KeysModeMail && !s.CanMail()
+	if !meta.IsKeysMode(mode) || lacksMailServer || s.requiresProviderRole() {
+		return meta.KeysModeClosed
+	}
+	return mode
+}
+
+// RequestKey handles a visitor's request for a Paste69 key. As [Service.KeysMode] says, it mails a link to the key, logs
+// that link, or returns the key. It returns KindUnavailable if keys can't be requested (key_requests_closed) or
 // the mail could not be sent (mail_failed).
 func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
 	const op = "accounts.RequestKey"
@@ -58,24 +60,30 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 			return KeyRequested{}, err
 		}
 	}
-	mode := s.state.Settings().Paste69.KeysMode
-	byMail := s.mails.isConfigured()
-	canDeliver := byMail || mode == keysLog || mode == keysOpen
-	if !canDeliver || mode == meta.KeysModeOff {
+
+	mode := s.KeysMode()
+	if mode == meta.KeysModeClosed {
 		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.KeyRequestsClosed}
+	}
+	if mode != meta.KeysModeOpen {
+		if err := checkMailbox(op, email); err != nil {
+			return KeyRequested{}, err
+		}
 	}
 	if err := s.admitEmail(email); err != nil {
 		return KeyRequested{}, err
 	}
-	if !byMail && mode == keysOpen {
+	if mode == meta.KeysModeOpen {
 		return s.createKeyWithoutMail(ctx, name, email)
 	}
-	token, err := s.createKeyRequest(ctx, name, email)
+
+	isLogged := mode == meta.KeysModeLog
+	token, err := s.createKeyRequest(ctx, name, email, isLogged)
 	if err != nil {
 		return KeyRequested{}, err
 	}
 	link := strings.TrimRight(s.pasteBaseURL, "/") + verifyPath + token
-	if !byMail {
+	if isLogged {
 		// The link contains a secret token. Only this log line may show one, because the operator chose
 		// keys_mode "log". It is logged as a warning, so that it appears at the usual log levels.
 		s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
@@ -89,11 +97,11 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 
 // createKeyRequest stores a key request and returns its token. The request replaces an earlier
 // one for the same address.
-func (s *Service) createKeyRequest(ctx context.Context, name, email string) (string, error) {
+func (s *Service) createKeyRequest(ctx context.Context, name, email string, isLogged bool) (string, error) {
 	token, hash := newLinkToken()
 	err := s.state.RunCommand(ctx, meta.RequestKey{
 		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
-		Unmailed: !s.CanMail() && s.state.Applied.Level() >= meta.Level7,
+		Unmailed: isLogged && s.state.Applied.Level() >= meta.Level7,
 	})
 	return token, err
 }
@@ -127,37 +135,66 @@ func isWellFormedToken(token string) bool {
 	return !strings.ContainsFunc(token, func(r rune) bool { return (r < '0' || r > '9') && (r < 'a' || r > 'f') })
 }
 
-// PendingKey returns the name and e-mail address of the key request that the token belongs to.
-// It does not use up the token. PendingKey returns KindNotFound (not_found) if there is no
-// such request, or it was redeemed or has expired.
+// PendingKey returns the name and e-mail address of the key request that the token belongs to, without using up
+// the token. It returns KindNotFound (not_found) if the link does not work, and KindUnauthenticated if no link opens
+// the account with its address.
 func (s *Service) PendingKey(ctx context.Context, token string) (name, email string, err error) {
 	const op = "accounts.PendingKey"
 	if !isWellFormedToken(token) {
 		return "", "", state.NotFoundError(op)
 	}
 	hash := sha256.Sum256([]byte(token))
-	r, found, err := state.LookUp(ctx, s.state, func() (meta.KeyRequest, bool, error) { return s.state.Applied.PendingKey(hash, s.state.Now()) })
-	if err == nil && !found {
-		err = state.NotFoundError(op)
+	link, err := state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.KeyRequest, bool, error) {
+		return s.state.Applied.PendingKey(hash, s.state.Now())
+	})
+	if err != nil {
+		return "", "", err
 	}
-	return r.Name, r.Email, err
+
+	// A node with other options, or of an older version, may have sent the link.
+	if s.requiresProviderRole() || checkMailbox(op, link.Email) != nil {
+		return "", "", state.NotFoundError(op)
+	}
+	if err := s.state.Applied.CheckKeyLink(link); err != nil {
+		return "", "", explainRefusedKeyLink(op, err)
+	}
+	return link.Name, link.Email, nil
+}
+
+const askOperatorForKey = "No link opens the account with this address. Ask the operator for a key"
+
+// keyLinkRefusals tell the holder of a key link why it does not open the account.
+var keyLinkRefusals = map[string]string{
+	errcode.AccountDisabled:    "This account is disabled. Contact the operator",
+	meta.CodeAccountUsesSSO:    "This account is managed by single sign-on. Log in through the provider, and create a key on the dashboard",
+	meta.CodeEmailUnverified:   askOperatorForKey,
+	meta.CodeEmailAmbiguous:    askOperatorForKey,
+	meta.CodeAccountPrivileged: askOperatorForKey,
+}
+
+func explainRefusedKeyLink(op string, err error) error {
+	text, known := keyLinkRefusals[storage.CodeOf(err)]
+	if !known {
+		return err
+	}
+	return &storage.Error{Op: op, Kind: storage.KindUnauthenticated, Code: storage.CodeOf(err), Text: text}
 }
 
 // RedeemToken uses up a token, makes the requested key and returns its secret, which
 // can't be shown again. The key belongs to the account with the request's address. If
-// there is no such account yet, RedeemToken makes it. RedeemToken returns KindNotFound
-// (not_found) if there is no such request, or if it was redeemed or has expired.
+// there is no such account yet, RedeemToken makes it. It returns the errors of [Service.PendingKey].
 func (s *Service) RedeemToken(ctx context.Context, token string) (secret, name, email string, err error) {
-	if !isWellFormedToken(token) {
-		return "", "", "", state.NotFoundError("accounts.RedeemToken")
+	if _, _, err := s.PendingKey(ctx, token); err != nil {
+		return "", "", "", err
 	}
+
 	secret = secretForms[APIPaste69].generate()
 	made, err := state.Submit[meta.Redeemed](ctx, s.state, Caller{}, meta.RedeemToken{
 		Token: sha256.Sum256([]byte(token)), Account: ids.New("user"), KeyID: ids.New("key"),
 		KeyHash: sha256.Sum256([]byte(secret)), API: APIPaste69,
 	})
 	if err != nil {
-		return "", "", "", err
+		return "", "", "", explainRefusedKeyLink("accounts.RedeemToken", err)
 	}
 	return secret, made.Key.Name, made.Account.Email, nil
 }

@@ -42,8 +42,7 @@ func (s *Service) CheckEmailLogin() error {
 	if !s.state.Settings().EmailLogin.IsOn() {
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeEmailLoginOff}
 	}
-	// An account has no identity before its first login, so a link would admit a person who lacks the role.
-	if s.provider != nil && s.provider.UserRole != "" {
+	if s.requiresProviderRole() {
 		return &storage.Error{
 			Op: op, Kind: storage.KindForbidden, Code: codeProviderOnly,
 			Text: "Login by email is not available, because this server requires a role at its provider (oidc-user-role). Log in through the provider",
@@ -58,6 +57,10 @@ func (s *Service) CheckEmailLogin() error {
 	_, err := s.loginLinkPrefix(op, s.siteURL())
 	return err
 }
+
+// requiresProviderRole reports whether only people with a role at the provider may open an account. An account has no
+// identity before its first login, so a visitor's link would admit a person who lacks the role.
+func (s *Service) requiresProviderRole() bool { return s.provider != nil && s.provider.UserRole != "" }
 
 // loginLinkPrefix returns a login link without its token.
 func (s *Service) loginLinkPrefix(op, site string) (string, error) {

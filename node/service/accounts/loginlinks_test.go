@@ -9,6 +9,7 @@ import (
 	"ringbin/node/errcode"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/openid"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -99,12 +100,14 @@ func TestWhoGetsARequestedKey(t *testing.T) {
 		inResponse bool
 		code       string
 	}{
-		{keysOpen, "", true, ""},
-		{keysLog, "", false, ""},
-		{"closed", "", false, errcode.KeyRequestsClosed},
-		{keysOpen, "mail.test", false, errcode.MailFailed},
-		{"closed", "mail.test", false, errcode.MailFailed},
-		{meta.KeysModeOff, "mail.test", false, errcode.KeyRequestsClosed},
+		{meta.KeysModeOpen, "", true, ""},
+		{meta.KeysModeLog, "", false, ""},
+		{meta.KeysModeMail, "", false, errcode.KeyRequestsClosed},
+		{meta.KeysModeClosed, "", false, errcode.KeyRequestsClosed},
+		{meta.KeysModeOpen, "mail.test", true, ""},
+		{meta.KeysModeLog, "mail.test", false, ""},
+		{meta.KeysModeMail, "mail.test", false, errcode.MailFailed},
+		{meta.KeysModeClosed, "mail.test", false, errcode.KeyRequestsClosed},
 	} {
 		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &row.mode}}})
 		r.s.mails.cfg.Host = row.smtp
@@ -114,5 +117,39 @@ func TestWhoGetsARequestedKey(t *testing.T) {
 		if (got.Secret != "") != row.inResponse || row.inResponse && r.with(got.Secret).Account == r.account {
 			t.Errorf("%v: %+v", row, got)
 		}
+	}
+}
+
+// TestKeyLinksOfOlderNodes checks the links that a node of version 1.4.0 has mailed, which Apply accepts at Level7.
+func TestKeyLinksOfOlderNodes(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct{ mode, email, role, code string }{
+		"valid":        {meta.KeysModeLog, "b@example.com", "", ""},
+		"closed":       {meta.KeysModeClosed, "b@example.com", "", "not_found"},
+		"open":         {meta.KeysModeOpen, "b@example.com", "", "not_found"},
+		"off":          {"off", "b@example.com", "", "not_found"},
+		"at localhost": {meta.KeysModeLog, FirstEmail, "", "not_found"},
+		"a role":       {meta.KeysModeLog, "b@example.com", "staff", "not_found"},
+	} {
+		st, _ := statetest.New(t)
+		s := &Service{state: st, provider: &openid.Provider{Config: openid.Config{UserRole: row.role}}}
+		token, hash := newLinkToken()
+		statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level7})
+		statetest.MustRun(t, st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &row.mode}}})
+		statetest.MustRun(t, st, meta.RequestKey{Email: row.email, Token: hash, Expires: st.Now() + state.DayMillis})
+
+		_, _, _, err := s.RedeemToken(t.Context(), token)
+		statetest.ExpectCode(t, name, err, row.code)
+	}
+}
+
+func TestProviderRoleClosesKeyRequests(t *testing.T) {
+	t.Parallel()
+	r := newProviderRig(t, openid.Config{UserRole: "staff"})
+	r.s.mails.cfg.Host = "mail.test"
+	for _, mode := range []string{meta.KeysModeMail, meta.KeysModeLog, meta.KeysModeOpen} {
+		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &mode}}})
+		_, err := r.s.RequestKey(t.Context(), "k", "b@example.com")
+		statetest.ExpectCode(t, mode, err, errcode.KeyRequestsClosed)
 	}
 }
