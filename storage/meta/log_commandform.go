@@ -98,6 +98,7 @@ type spec struct {
 	name        storedOp // stored in refusals, see [storedOp]
 	command     reflect.Type
 	level       Level // lowest feature level of the cluster at which it may be proposed
+	anonymous   bool  // see [AllowsAnonymous]
 	decode      func([]byte) (Command, error)
 	apply       func(*tx, Header, Command) any
 	decodeValue func([]byte) (any, error)

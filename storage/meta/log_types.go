@@ -8,6 +8,8 @@ type commandType uint8
 
 // specs describes every command that this program supports, indexed by the command's type byte. A refusal stores
 // the command's name in the hashed state, so the name never changes, even if the Go type is renamed.
+//
+// An anonymous caller may send only the commands that declare allowAnonymous.
 var specs = indexSpecsByType(
 	defineCommand(1, "Tick", (*tx).tick),
 	defineCommand(2, "CreateAccount", (*tx).createAccount),
@@ -41,26 +43,26 @@ var specs = indexSpecsByType(
 	defineCommand(32, "FenceEpoch", (*tx).fenceEpoch).withMinLevel(Level4),
 	defineCommand(33, "InitCluster", (*tx).initCluster).withMinLevel(Level5),
 
-	defineCommand(40, "CreatePaste", (*tx).createPaste),
-	defineCommand(41, "DeletePaste", (*tx).deletePaste),
-	defineCommand(42, "SetPasteExpiry", (*tx).setPasteExpiry),
+	defineCommand(40, "CreatePaste", (*tx).createPaste).allowAnonymous(),
+	defineCommand(41, "DeletePaste", (*tx).deletePaste).allowAnonymous(),
+	defineCommand(42, "SetPasteExpiry", (*tx).setPasteExpiry).allowAnonymous(),
 	defineCommand(43, "CreateLink", (*tx).createLink),
-	defineCommand(44, "DeleteLink", (*tx).deleteLink),
-	defineCommand(45, "SetLinkExpiry", (*tx).setLinkExpiry),
+	defineCommand(44, "DeleteLink", (*tx).deleteLink).allowAnonymous(),
+	defineCommand(45, "SetLinkExpiry", (*tx).setLinkExpiry).allowAnonymous(),
 	defineCommand(46, "AddCounts", (*tx).addCounts),
 	defineCommand(47, "SetSalt", (*tx).setSalt),
-	defineCommand(48, "RequestKey", (*tx).requestKey),
-	defineCommand(49, "RedeemToken", (*tx).redeemToken),
-	defineCommand(50, "OpenKey", (*tx).openKey),
-	defineCommand(51, "RequestLogin", (*tx).requestLogin).withMinLevel(Level7),
-	defineCommand(52, "RedeemLogin", (*tx).redeemLogin).withMinLevel(Level7),
+	defineCommand(48, "RequestKey", (*tx).requestKey).allowAnonymous(),
+	defineCommand(49, "RedeemToken", (*tx).redeemToken).allowAnonymous(),
+	defineCommand(50, "OpenKey", (*tx).openKey).allowAnonymous(),
+	defineCommand(51, "RequestLogin", (*tx).requestLogin).withMinLevel(Level7).allowAnonymous(),
+	defineCommand(52, "RedeemLogin", (*tx).redeemLogin).withMinLevel(Level7).allowAnonymous(),
 
 	defineCommand(60, "SetMasterKey", (*tx).setMasterKey),
 	defineCommand(61, "CreateAccessKey", (*tx).createAccessKey),
 	defineCommand(62, "UpdateAccessKey", (*tx).updateAccessKey),
 	defineCommand(63, "DeleteAccessKey", (*tx).deleteAccessKey),
 	defineCommand(64, "CreateBin", (*tx).createBin),
-	defineCommand(65, "UpdateBin", (*tx).updateBin),
+	defineCommand(65, "UpdateBin", (*tx).updateBin).allowAnonymous(),
 	defineCommand(66, "DeleteBin", (*tx).deleteBin),
 	defineCommand(67, "SetBinPrivacy", (*tx).setBinPrivacy),
 	defineCommand(68, "RenameBin", (*tx).renameBin),
@@ -76,17 +78,17 @@ var specs = indexSpecsByType(
 	defineCommand(80, "CreateNote", (*tx).createNote),
 	defineCommand(81, "EditNote", (*tx).editNote),
 	defineCommand(82, "DeleteNote", (*tx).deleteNote),
-	defineCommand(83, "BurnNote", (*tx).burnNote),
+	defineCommand(83, "BurnNote", (*tx).burnNote).allowAnonymous(),
 	defineCommand(84, "ResealNote", (*tx).resealNote),
 	defineCommand(85, "CreateToken", (*tx).createToken),
 	defineCommand(86, "UpdateToken", (*tx).updateToken),
 	defineCommand(87, "RevokeToken", (*tx).revokeToken),
 	defineCommand(88, "OpenSession", (*tx).openSession),
-	defineCommand(89, "CloseSession", (*tx).closeSession),
+	defineCommand(89, "CloseSession", (*tx).closeSession).allowAnonymous(),
 	defineCommand(90, "RenameKey", (*tx).renameKey).withMinLevel(Level2),
 
 	defineCommand(100, "BlockTarget", (*tx).blockDestination).withMinLevel(Level2),
-	defineCommand(101, "AddReport", (*tx).addReport).withMinLevel(Level2),
+	defineCommand(101, "AddReport", (*tx).addReport).withMinLevel(Level2).allowAnonymous(),
 	defineCommand(102, "DismissReports", (*tx).dismissReports).withMinLevel(Level2),
 
 	defineCommand(110, "CreateBucket", (*tx).createBucket).withMinLevel(Level2),
@@ -105,7 +107,7 @@ var specs = indexSpecsByType(
 	defineCommand(123, "ExpireObjects", (*tx).expireObjects).withMinLevel(Level2),
 	defineCommand(124, "SetBucketText", (*tx).setBucketText).withMinLevel(Level3),
 	defineCommand(125, "UpdateObject", (*tx).updateObject).withMinLevel(Level3),
-	defineCommand(126, "UpdateLink", (*tx).updateLink).withMinLevel(Level3),
+	defineCommand(126, "UpdateLink", (*tx).updateLink).withMinLevel(Level3).allowAnonymous(),
 	defineCommand(127, "GrantScopes", (*tx).grantScopes).withMinLevel(Level5),
 	defineCommand(128, "RecordScopeRefusal", (*tx).recordScopeRefusal).withMinLevel(Level5),
 	defineCommand(129, "SetBucketQuota", (*tx).setBucketQuota).withMinLevel(Level5),
@@ -123,7 +125,7 @@ var specs = indexSpecsByType(
 	defineCommand(160, "DeleteAccount", (*tx).deleteAccount).withMinLevel(Level5),
 	defineCommand(161, "RestoreAccount", (*tx).restoreAccount).withMinLevel(Level5),
 
-	defineCommand(175, "AdmitIdentity", (*tx).admitIdentity).withMinLevel(Level3),
+	defineCommand(175, "AdmitIdentity", (*tx).admitIdentity).withMinLevel(Level3).allowAnonymous(),
 	defineCommand(176, "BarIdentity", (*tx).barIdentity).withMinLevel(Level3),
 
 	defineCommand(180, "CreateGroup", (*tx).createGroup).withMinLevel(Level6),

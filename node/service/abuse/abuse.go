@@ -137,7 +137,7 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) erro
 	}
 	mac := hmac.New(sha256.New, key)
 	_, _ = mac.Write([]byte(ItemPath(details.Item) + " " + network.String())) // never fails
-	return s.o.State.RunCommand(ctx, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
+	return s.o.State.RunCommandFor(ctx, accounts.Caller{}, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
 }
 
 // normalizeText returns user input with CRLF converted to LF and surrounding space trimmed. It returns

@@ -61,6 +61,9 @@ type Caller struct {
 // Actor implements state.Actor.
 func (c Caller) Actor() meta.Actor { return meta.Actor{Account: c.Account, Key: c.Key} }
 
+// IsAnonymous implements state.Actor. The backup token counts as anonymous, because it only reads.
+func (c Caller) IsAnonymous() bool { return c.Account == "" && !c.Operator && c.payments == nil }
+
 // Scope implements state.Actor. It returns the namespace of the caller's Idempotency-Key headers, so
 // that different accounts can use the same header value.
 func (c Caller) Scope() string {

@@ -99,7 +99,7 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 // one for the same address.
 func (s *Service) createKeyRequest(ctx context.Context, name, email string, isLogged bool) (string, error) {
 	token, hash := newLinkToken()
-	err := s.state.RunCommand(ctx, meta.RequestKey{
+	err := s.state.RunCommandFor(ctx, Caller{}, meta.RequestKey{
 		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
 		Unmailed: isLogged && s.state.Applied.Level() >= meta.Level7,
 	})

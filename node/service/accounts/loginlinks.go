@@ -133,7 +133,7 @@ func (s *Service) RequestLoginLink(ctx context.Context, email, page string) erro
 
 	token, hash := newLinkToken()
 	request := meta.RequestLogin{Email: email, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds()}
-	if err := s.state.RunCommand(ctx, request); err != nil {
+	if err := s.state.RunCommandFor(ctx, Caller{}, request); err != nil {
 		return err
 	}
 

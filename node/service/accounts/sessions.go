@@ -132,5 +132,5 @@ func (s *Service) CloseSession(ctx context.Context, cookie string) error {
 	if !isSessionCookie(cookie) {
 		return nil
 	}
-	return s.state.RunCommand(ctx, meta.CloseSession{Hash: sha256.Sum256([]byte(cookie))})
+	return s.state.RunCommandFor(ctx, Caller{}, meta.CloseSession{Hash: sha256.Sum256([]byte(cookie))})
 }

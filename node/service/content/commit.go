@@ -112,7 +112,7 @@ func (s *Service) storeWithinQuota(
 // command up to twice more with new receipts, under a new request id and the same
 // Idempotency-Key.
 func proposeForStoredContent[T any](
-	ctx context.Context, s *Service, c accounts.Caller, content *storedContent, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
+	ctx context.Context, s *Service, c state.Actor, content *storedContent, idem *meta.Idempotency, with func([]storage.Receipt) meta.Command,
 ) (T, bool, error) {
 	defer s.inUse.add(content.CID)() // if it was deleted before, making room for it must not erase it
 	for try := 1; ; try++ {

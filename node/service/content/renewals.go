@@ -6,7 +6,6 @@ import (
 
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -65,7 +64,7 @@ func (r Retention) RenewDue(ctx context.Context, settled int64) (more bool, err 
 // RetryRenewal tries a renewal again that could not be charged when it was due. It charges nothing for lost content.
 func (r Retention) RetryRenewal(ctx context.Context, account string, cid storage.CID, lost bool) error {
 	cmd := meta.RetryRenewal{Account: account, CID: cid, EntryID: ids.NewLedgerEntryID(r.s.state.Now()), Lost: lost}
-	_, _, err := proposeForStoredContent[any](ctx, r.s, accounts.Caller{}, r.unconfirmed(cid), nil, func(receipts []storage.Receipt) meta.Command {
+	_, _, err := proposeForStoredContent[any](ctx, r.s, state.Nobody{}, r.unconfirmed(cid), nil, func(receipts []storage.Receipt) meta.Command {
 		cmd.Receipts = receipts
 		return cmd
 	})

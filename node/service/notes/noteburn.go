@@ -34,6 +34,9 @@ const burnRetryTimeout = 5 * time.Second
 func (s *Service) burn(ctx context.Context, c accounts.Caller, n meta.Note) (views int64, err error) {
 	h := s.state.Log.WithRequestID(meta.Header{Actor: c.Actor()})
 	cmd := meta.BurnNote{Hash: n.Hash, Revision: n.Revision}
+	if err := state.CheckSender(c, cmd); err != nil {
+		return 0, err
+	}
 	res, err := s.state.Log.Propose(ctx, h, cmd)
 	if storage.KindOf(err) == storage.KindUnknown {
 		res, err = s.resolveUnknownBurn(ctx, h, cmd, err)

@@ -2,9 +2,12 @@ package state
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"ringbin/node/audit"
+	"ringbin/node/errcode"
+	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
@@ -17,8 +20,24 @@ type client interface {
 // factsKept is how long a key's commands carry their facts after Apply has asked for them.
 const factsKept = 10 * time.Minute
 
+// CheckSender returns KindUnauthenticated (auth_missing) if an anonymous actor may not send a command. Only code that
+// proposes a client's command to [State.Log] itself needs to call it.
+func CheckSender(a Actor, cmd meta.Command) error {
+	if a.IsAnonymous() && !meta.AllowsAnonymous(cmd) {
+		return &storage.Error{
+			Op: "state.CheckSender", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing,
+			Err: fmt.Errorf("an anonymous caller cannot send %T", cmd),
+		}
+	}
+	return nil
+}
+
 // propose carries out a command for an actor, and records it for the audit log. A refusal is also the error.
 func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *meta.Idempotency) (meta.Result, error) {
+	if err := CheckSender(a, cmd); err != nil {
+		return meta.Result{}, err
+	}
+
 	h := meta.Header{Actor: a.Actor(), Idem: idem}
 	var facts access.Facts
 	if c, ok := a.(client); ok {

@@ -15,6 +15,8 @@ import (
 type Actor interface {
 	Actor() meta.Actor
 	Scope() string // the namespace in which the actor's Idempotency-Keys are unique
+	// IsAnonymous tells a stranger from the operator and the cluster, whose [meta.Actor] is empty too.
+	IsAnonymous() bool
 }
 
 // Idempotency is a client's Idempotency-Key. Request is the canonical text of the
@@ -121,6 +123,9 @@ type Nobody struct{}
 
 // Actor implements the interface Actor.
 func (Nobody) Actor() meta.Actor { return meta.Actor{} }
+
+// IsAnonymous implements Actor.
+func (Nobody) IsAnonymous() bool { return false }
 
 // Scope implements Actor.
 func (Nobody) Scope() string { return "" }
