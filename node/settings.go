@@ -3,12 +3,10 @@ package node
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
-	"ringbin/cluster/peer"
 	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/printable"
@@ -188,9 +186,7 @@ func isMalformedLink(link *string) bool {
 
 // DefaultSettings returns the settings that a new cluster would get on the current members' disks.
 func (s *Service) DefaultSettings() meta.Settings {
-	statuses := map[storage.NodeID]peer.Status{s.n.view.SelfID(): s.n.reporter.Status()}
-	maps.Copy(statuses, s.n.monitor.LastStatuses())
-	return meta.NewClusterSettings(s.n.fsm.Level(), health.SmallestVolume(statuses))
+	return meta.NewClusterSettings(s.n.fsm.Level(), s.n.manager.SmallestVolume())
 }
 
 // ResetSettings gives the named settings their values in [Service.DefaultSettings], and returns all settings.

@@ -380,7 +380,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeUnlimited, severity: SeverityInfo,
-		meaning: "Some limits are not set, so clients can fill the disks without paying or use up all connections. Clusters created before these limits existed have none.",
+		meaning: "Some limits are not set, so clients can fill the disks without paying or use up all connections.",
 		do:      "Run the command in the details, which the admin port shows; it sets the defaults of a new cluster. Use higher values if more than that is already stored. To run without limits, run \"ringbin settings set unlimited_ok=true\".",
 	},
 }

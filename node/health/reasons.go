@@ -99,8 +99,7 @@ func SmallestVolume(statuses map[storage.NodeID]peer.Status) int64 {
 }
 
 // CountMissingLimits returns how many of the recommended quotas and request limits are not set. It also returns a
-// message with the shell command that sets them to the defaults of a new cluster. Clusters that were created before
-// these limits existed lack them until an operator sets them.
+// message with the shell command that sets them to the defaults of a new cluster.
 func CountMissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status) (missing int64, text string) {
 	if s.UnlimitedOK {
 		return 0, ""

@@ -384,6 +384,8 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.EmailLogin": SetSettings{Patch: SettingsPatch{EmailLogin: new(EmailLoginSignUp)}},
 	"RequestKey.Unmailed":          RequestKey{Email: "ann@example.org", Unmailed: true},
 
+	"RaiseLevel.VolumeBytes": RaiseLevel{Level: Level8, Members: []storage.NodeID{"n1"}, VolumeBytes: new(int64(1 << 30))},
+
 	"SetSettings.Patch.ErasureCoding":           SetSettings{Patch: SettingsPatch{ErasureCoding: new(CodingSetting("4+2"))}},
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},

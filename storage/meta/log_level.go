@@ -100,6 +100,9 @@ const (
 type RaiseLevel struct {
 	Level   Level            `cbor:"1,keyasint"`
 	Members []storage.NodeID `cbor:"2,keyasint"` // sorted
+
+	// VolumeBytes is the argument of [NewClusterSettings]. It is set only for the rise to Level8.
+	VolumeBytes *int64 `cbor:"3,keyasint,omitempty"`
 }
 
 // level returns the cluster's feature level as of the log entry that is being applied.
@@ -128,6 +131,7 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	t.recordScopeUpgrade(c.Level)
 	table.Put(t, singletonKey(singleLevel), c.Level)
 	t.reloadCache()
+	t.migrateQuotas(c.VolumeBytes)
 	return c.Level
 }
 

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/health"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/propose"
 	"ringbin/storage"
@@ -30,8 +32,12 @@ func (mm *Manager) CommitLevel(
 		return nil
 	}
 
+	raise := meta.RaiseLevel{Level: level, Members: asked}
+	if mm.view.FSM.Level() < meta.Level8 && level >= meta.Level8 {
+		raise.VolumeBytes = new(mm.SmallestVolume())
+	}
 	header := mm.proposer.WithRequestID(meta.Header{})
-	command, err := meta.EncodeCommand(header, meta.RaiseLevel{Level: level, Members: asked})
+	command, err := meta.EncodeCommand(header, raise)
 	if err != nil {
 		return err
 	}
@@ -46,6 +52,13 @@ func (mm *Manager) CommitLevel(
 		mm.view.Logger.Info("cluster level raised: all members support it", "level", uint64(level))
 	}
 	return nil
+}
+
+// SmallestVolume returns the size of the smallest volume that the members have reported, or 0.
+func (mm *Manager) SmallestVolume() int64 {
+	statuses := map[storage.NodeID]peer.Status{mm.view.SelfID(): mm.reporter.Status()}
+	maps.Copy(statuses, mm.monitor.LastStatuses())
+	return health.SmallestVolume(statuses)
 }
 
 // HighestCommonLevel asks the given members for their feature levels, and returns the highest level that all of
