@@ -384,8 +384,6 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.EmailLogin": SetSettings{Patch: SettingsPatch{EmailLogin: new(EmailLoginSignUp)}},
 	"RequestKey.Unmailed":          RequestKey{Email: "ann@example.org", Unmailed: true},
 
-	"RaiseLevel.VolumeBytes": RaiseLevel{Level: Level8, Members: []storage.NodeID{"n1"}, VolumeBytes: new(int64(1 << 30))},
-
 	"SetSettings.Patch.ErasureCoding":           SetSettings{Patch: SettingsPatch{ErasureCoding: new(CodingSetting("4+2"))}},
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
 	"NewEpoch.Ring.Shards":                      NewEpoch{Node: testNode("n1", 3), Ring: withShards(testRing(2, 1, "n1"), 0, 0, 0, 0, 0, 0)},
@@ -408,6 +406,8 @@ var laterFields = map[string]Command{
 // laterInValues are such fields in values. They are set in the golden file of
 // another value.
 var laterInValues = map[string]bool{
+	"RaiseLevel.VolumeBytes": true, "KeyRequest.Bound": true, // in TestGoldenRaiseLevelWithVolume and TestGoldenBoundKeyRequest
+
 	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
 	"Key.RevokedImports": true, "Redeemed.Key.RevokedImports": true, // in TestGoldenRevokedImports
 	"SetKeyPolicy.Policy.Statements[0].Implies": true, "ImportS3Key.Imported.Inherited.Statements[0].Implies": true, // in TestGoldenImpliedRights

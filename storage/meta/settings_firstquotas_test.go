@@ -47,3 +47,10 @@ func TestFormingClusterGetsNoQuotasFromItsLevel(t *testing.T) {
 	w.must(RaiseLevel{Level: Level8, VolumeBytes: new(int64(0))})
 	equal(t, "has settings", w.f.HasAllSettings(), false)
 }
+
+// TestGoldenRaiseLevelWithVolume pins a field that needs no level of its own, because a program that does not know it
+// halts at the command's Level.
+func TestGoldenRaiseLevelWithVolume(t *testing.T) {
+	t.Parallel()
+	goldenRecord(t, "RaiseLevel.VolumeBytes", RaiseLevel{Level: Level8, VolumeBytes: new(int64(1 << 30))})
+}
