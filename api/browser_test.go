@@ -21,6 +21,7 @@ func TestOnlyOwnScriptsRun(t *testing.T) {
 	ctx, cancel := context.WithTimeout(browser.Start(t), testenv.Scale(browser.Timeout))
 	defer cancel()
 	n, _ := openNode(t)
+	initPublic(t, n)
 	public := "http://" + n.Addresses().HTTP
 	if a := request(t, http.MethodPatch, public+"/api/admin/settings", `{"paste69":{"serve_html":true}}`, "X-Admin-Token", n.AdminToken()); a.status != http.StatusOK {
 		t.Fatal(a.status, a.body)

@@ -21,6 +21,7 @@ import (
 func TestNoServiceWorkers(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
+	initPublic(t, n)
 	public := "http://" + n.Addresses().HTTP
 	const script = "self.onfetch = () => {}"
 	a := request(t, http.MethodPost, public+"/p", script, "Content-Type", "text/javascript", "X-Filename", "sw.js")

@@ -138,7 +138,7 @@ func (n *Node) IsClusterNew() (bool, error) {
 const initWait = 10 * time.Second
 
 // AwaitInit delays a request while Config.Init is about to initialize a new cluster. Until then, the first key would be
-// unknown, and the server would accept anonymous uploads. The error is KindUnavailable.
+// unknown. The error is KindUnavailable.
 func AwaitInit(ctx context.Context, s *Service) error {
 	for began := time.Now(); s.n.logCheck.AwaitsInit(); time.Sleep(initRetryPause / 4) {
 		isNew, err := s.n.IsClusterNew()

@@ -19,6 +19,7 @@ import (
 func TestIncompleteBackupDoesNotCount(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
 	testenv.Long(t)
 	c := testcluster.Start(t, 1, testcluster.Options{})
+	c.Account(0)
 	ringbin(t, strings.Repeat("A text that is longer than what a CID holds by itself. ", 9), "paste", "--url=http://"+c.Addr(0))
 	token := filepath.Join(t.TempDir(), "token")
 	if err := os.WriteFile(token, []byte(c.Node(0).AdminToken()+"\n"), 0o600); err != nil {

@@ -18,6 +18,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
+	"ringbin/node/service/accounts"
 	"ringbin/testcluster/testenv"
 )
 
@@ -67,6 +68,9 @@ func meetDiskError(t *testing.T, fails string, size int) {
 		}
 	}()
 	if err := first.WaitReady(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := first.Service().Init(t.Context(), accounts.Caller{Operator: true}, accounts.FirstAccount{Public: true}.WithRandomKeys()); err != nil {
 		t.Fatal(err)
 	}
 	var broken, failed atomic.Bool

@@ -51,8 +51,7 @@ func mustRenderChart(t *testing.T, release, values string) string {
 
 func TestManifestIsCurrent(t *testing.T) {
 	t.Parallel()
-	// Installations of the manifest may have deleted the secret for the first start.
-	rendered := mustRenderChart(t, "ringbin", "secrets: {requireInit: false}")
+	rendered := mustRenderChart(t, "ringbin", "")
 	// The versions of Helm differ in their blank lines.
 	want := manifestHeader + regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(strings.TrimPrefix(rendered, "---\n"), "")
 
@@ -75,7 +74,6 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		{"image: {tag: 1.10}", "tag"},
 		{"image: {repository: 'ringbin:1.3.0'}", "repository"},
 		{"secrets: {clusterSecret: mine}", "clusterSecret"},
-		{"secrets: {requireInit: null}", "requireInit"},
 		{"storage: {storageClassName: ssd}", "storageClassName"},
 		{"storage: {size: 100GB}", "size"},
 		{"drives: [{storageClass: hdd}]", "size"},
@@ -104,7 +102,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 func TestChartAppliesValues(t *testing.T) {
 	t.Parallel()
 	for values, wanted := range map[string][]string{
-		"":                                      {`{name: "b-ringbin-init", optional: false}`, "--behind-tls", "{name: tmp, mountPath: /tmp}"},
+		"":                                      {`{name: "b-ringbin-init", optional: true}`, "--behind-tls", "{name: tmp, mountPath: /tmp}"},
 		"replicas: 1":                           {"--bootstrap-expect=1 - --join=b-ringbin-0.b-ringbin-nodes:8081 -"},
 		"replicas: 5":                           {"replicas: 5", "--bootstrap-expect=3"},
 		"image: {tag: v2, pullSecrets: [pull]}": {"image: ringbin:v2", `imagePullSecrets: - name: "pull"`},

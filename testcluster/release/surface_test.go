@@ -55,8 +55,31 @@ func TestConsumer(t *testing.T) {
 				command(t, dir, "build", ".")
 				return
 			}
+			addFirstAccount(t, dir)
 			command(t, dir, "test", "-vet=off", "-count=1", "-timeout", "5m", ".")
 		})
+	}
+}
+
+// addFirstAccount takes the upgrade step for the copy of a program that pastes anonymously on a node without accounts.
+func addFirstAccount(t *testing.T, dir string) {
+	t.Helper()
+	const beforePaste = "url := \"http://\" + n.Addresses().HTTP\n"
+	const createAccount = `if !again {
+	req, _ := http.NewRequestWithContext(ctx, "POST", url+"/api/admin/accounts", bytes.NewBufferString("{\"email\":\"a@example.com\",\"name\":\"A\"}"))
+	req.Header = http.Header{"Authorization": {"Bearer " + n.AdminToken()}, "Content-Type": {"application/json"}}
+	if _, err := http.DefaultClient.Do(req); err != nil {
+		t.Fatal(err)
+	}
+}
+`
+	file := filepath.Join(dir, "consumer_test.go")
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, bytes.Replace(b, []byte(beforePaste), []byte(beforePaste+createAccount), 1), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 

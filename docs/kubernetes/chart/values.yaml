@@ -12,8 +12,7 @@ image:
 # You create the secrets. The chart only mounts them, so it cannot replace or delete one.
 secrets:
   cluster: "" # has the file cluster.secret; default: NAME
-  init: "" # has the RINGBIN_INIT_* variables; default: NAME-init
-  requireInit: true # pods wait for that secret, because a new cluster without it accepts anonymous pastes
+  init: "" # optional; has the RINGBIN_INIT_* variables; default: NAME-init
   files: [] # names of further secrets, each mounted at /secrets/SECRET
 
 # The volume for the data directory.

@@ -62,6 +62,11 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 	if err := s.precheckPaste(c, a); err != nil {
 		return nil, err
 	}
+	if c.Account == "" {
+		if err := s.requireInitialized(ctx); err != nil {
+			return nil, err
+		}
+	}
 	claim := content.Claim{Account: c.Account, Anonymous: c.Account == ""}
 	if err := s.content.CheckRoom(ctx, claim, a.ContentLength); err != nil {
 		return nil, err
@@ -70,6 +75,24 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 		return nil, err
 	}
 	return &Incoming{s: s, caller: c, claim: claim, length: a.ContentLength}, nil
+}
+
+// requireInitialized returns KindForbidden (not_initialized) if the cluster has never had an account. Until then, its
+// operator has not decided whether it is private.
+func (s *Service) requireInitialized(ctx context.Context) error {
+	if s.state.Applied.RecordCounts().Accounts > 0 {
+		return nil
+	}
+
+	notInitialized := &storage.Error{
+		Op: "pastes.requireInitialized", Kind: storage.KindForbidden, Code: "not_initialized",
+		Text: `This server is not set up yet, so it accepts no pastes. Its operator must run "ringbin init", or "ringbin init --public" for anonymous pastes`,
+	}
+	_, err := state.LookUpLatest(ctx, s.state, notInitialized, func() (meta.InitState, bool, error) {
+		first, err := s.state.Applied.InitState()
+		return first, !first.New, err
+	})
+	return err
 }
 
 // precheckPaste makes the checks that are possible before the content is read.

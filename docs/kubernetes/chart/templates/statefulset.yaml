@@ -91,7 +91,7 @@ spec:
               valueFrom:
                 configMapKeyRef: {name: {{ $name }}-maintenance, key: pods, optional: true}
           envFrom: # the RINGBIN_INIT_* variables, with which a new cluster creates its first account
-            - secretRef: {name: {{ include "ringbin.initSecret" . | quote }}, optional: {{ not .Values.secrets.requireInit }}}
+            - secretRef: {name: {{ include "ringbin.initSecret" . | quote }}, optional: true}
           ports:
             - {name: http, containerPort: 8080}
             - {name: rpc, containerPort: 8081}
