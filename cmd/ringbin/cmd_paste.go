@@ -96,8 +96,8 @@ func pasteQuery(name, expires string, private bool) string {
 type newPaste struct {
 	*clientOptions
 
-	name, expires, password             string
-	private, encrypt, burn, askPassword bool
+	name, expires, password                        string
+	anonymous, private, encrypt, burn, askPassword bool
 
 	noteExpiry string // --expires in the form of PasteWizard
 }
@@ -108,9 +108,9 @@ func pasteCommand() *cobra.Command {
 		Long: `Create a paste from a file or standard input, and print its link. On a terminal, the
 command also prints the link that deletes it, except with a password or --burn.
 
-Pastes are anonymous by default. The command uses your full-access key if the cluster
-does not allow anonymous pastes, or if an option such as --private requires an account.
-With --key-file or a Paste69 key, the paste always belongs to you.
+If you have a key, the paste belongs to your account, and "ringbin rm LINK" deletes it.
+Without a key, or with --anonymous, only its delete link can remove the paste. Outside a
+terminal, that link goes to standard error, even with --quiet.
 
 --burn deletes the paste when it is first read. To set a password, pass --ask-password
 or --password-file, or set RINGBIN_PASTE_PASSWORD. Both kinds of paste must be text
@@ -126,6 +126,7 @@ is never sent to a node. "ringbin get" and browsers can read all of these pastes
 	f.StringVar(&p.name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
 	f.StringVar(&p.expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
 	f.BoolVar(&p.encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
+	f.BoolVar(&p.anonymous, "anonymous", false, "send no key, so that the paste belongs to no account")
 	f.BoolVar(&p.private, "private", false, "allow only your account to read it; requires a key")
 	f.BoolVar(&p.burn, "burn", false, "delete the paste when it is first read; requires a key")
 	f.BoolVar(&p.askPassword, "ask-password", false, "prompt for a password that readers must enter; requires a key")
@@ -177,41 +178,42 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 		return err
 	}
 	hintAtMinutes(p.cmd, "expires", p.expires)
-	if c.Key == "" {
-		p.noteAnonymous()
-	}
 	link.URL += fragment
-	return link.print(p.cmd)
+
+	err = link.print(p.cmd)
+	if c.Key == "" {
+		p.reportAnonymous(link)
+	}
+	return err
 }
 
-// noteAnonymous reports that a paste belongs to no account. That surprises a user who has a key, so even a log gets the
-// notice, unless a script captures it together with the link.
-func (p *newPaste) noteAnonymous() {
-	if p.key+p.keyFile == "" {
+// reportAnonymous makes sure that the user gets the delete link of an anonymous paste, which nothing else can remove.
+func (p *newPaste) reportAnonymous(link pasted) {
+	isPrinted := wantsJSON(p.cmd) || isTerminal(p.cmd.OutOrStdout())
+	if isPrinted || link.Delete == "" {
 		printHint(p.cmd, "the paste is anonymous, so only its delete link can remove it")
 		return
 	}
-
-	say := printNotice
-	if isSameFile(p.cmd.OutOrStdout(), p.cmd.ErrOrStderr()) {
-		say = printHint
-	}
-	say(p.cmd, `the paste is anonymous, so "ringbin ls --pastes" omits it and only its delete link can remove it. To paste as your account, pass --key-file or --private`)
+	warn(p.cmd, "the paste is anonymous, so only this link can delete it: %s", link.Delete)
 }
 
-// isSameFile reports whether two streams lead to the same file, pipe or terminal, as after 2>&1.
-func isSameFile(a, b io.Writer) bool {
-	first, _ := fileOf(a).Stat() // nil after an error, which differs from any file
-	second, _ := fileOf(b).Stat()
-	return os.SameFile(first, second)
-}
-
-// connect checks the options, and returns a client with the key that the paste may need.
+// connect checks the options, and returns a client with the paste's key, if it has one.
 func (p *newPaste) connect() (*client.Client, error) {
-	if !p.isNote() {
-		// An unreadable key file must not prevent an anonymous paste, so send reads the key only when it is needed.
-		return p.clientWithKey(p.urls, "")
+	if p.anonymous && (p.private || p.isNote()) {
+		return nil, exitcode.Usagef("anonymous: cannot be combined with --private, --burn or a password, which require an account")
 	}
+	if p.isNote() {
+		return p.connectForNote()
+	}
+
+	c, err := p.clientWithKey(p.urls, "")
+	if err != nil || p.anonymous {
+		return c, err
+	}
+	return c, p.setPasteCredentials(c)
+}
+
+func (p *newPaste) connectForNote() (*client.Client, error) {
 	var err error
 	if p.noteExpiry, err = parseNoteExpiry(p.expires); err != nil {
 		return nil, exitcode.Usagef("expires: %w", err)
@@ -223,8 +225,7 @@ func (p *newPaste) connect() (*client.Client, error) {
 	return c, err
 }
 
-// send creates a Paste69 paste. A stored full-access key is used only if the paste is refused without it, because a
-// paste that could be anonymous must not be tied to the account or count toward its quota.
+// send creates a Paste69 paste.
 func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	r := client.Request{
 		Method: http.MethodPost, Path: "/p?" + pasteQuery(p.name, p.expires, p.private), Once: true,
@@ -233,34 +234,16 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	if in.cid.Size() >= expectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
-	if p.private || p.pasteKey+p.pasteKeyFile != "" || p.onCommandLine["key"] || p.onCommandLine["key-file"] {
-		if err := p.setPasteCredentials(c); err != nil {
-			return pasted{}, err
-		}
-	}
 	sending := p.progress().newTask(inputLabel(in.name), in.cid.Size())
 	resp, err := sendWithBody(p.cmd, c, in, r, sending)
-	if c.Key == "" && p.key+p.keyFile != "" && isRefusedAsAnonymous(err) {
-		if err := p.setPasteCredentials(c); err != nil {
-			return pasted{}, err
-		}
-		anonymous := err
-		if resp, err = sendWithBody(p.cmd, c, in, r, sending); hasStatus(err, http.StatusUnauthorized) && !hasStatus(anonymous, http.StatusUnauthorized) {
-			err = anonymous // the invalid key is not why the paste was refused
-		}
+	if p.anonymous && hasStatus(err, http.StatusUnauthorized) {
+		return pasted{}, fmt.Errorf("%w. Omit --anonymous to paste with your key", err)
 	}
 	if err != nil {
 		return pasted{}, explainPasteError(err, c)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	return parsePasteResponse(resp, c.URL())
-}
-
-// isRefusedAsAnonymous reports whether a paste was refused, without any effect, for a reason that a key may remove:
-// anonymous pastes are off, or have a lower limit for their size or retention.
-func isRefusedAsAnonymous(err error) bool {
-	code := exitcode.ForError(err)
-	return code == exitcode.Denied || code == exitcode.Refused || code == exitcode.Usage
 }
 
 const day = 24 * time.Hour

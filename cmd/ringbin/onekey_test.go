@@ -82,9 +82,10 @@ func exceedQuota(r userRig) {
 
 func usePastes(r userRig) {
 	t := r.t
-	anonymous, private := r.ok("a", "paste"), r.ok("b", "paste", "--private")
-	r.ok("", "settings", "set", "paste69.anonymous_uploads=false", r.operator)
+	anonymous, private := r.ok("a", "paste", "--anonymous"), r.ok("b", "paste", "--private")
 	owned, list := r.ok("c", "paste"), r.ok("", "ls", "--pastes")
+	r.ok("", "settings", "set", "paste69.anonymous_uploads=false", r.operator)
+	r.fails(exitcode.Denied, "Omit --anonymous", "paste", "wrong", "--anonymous")
 	same(t, "listed", []bool{strings.Contains(list, anonymous), strings.Contains(list, private), strings.Contains(list, owned)}, []bool{false, true, true})
 	same(t, "private paste", r.ok("", "get", private), "b")
 	short := r.ok("", "shorten", "https://example.com/", "--id=home")

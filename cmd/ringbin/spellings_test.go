@@ -2,9 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -190,20 +187,13 @@ func setBucketVersioning(r userRig) {
 }
 
 func noticeAnonymousPastes(r userRig) {
-	t := r.t
-	r.remarks("paste wrong", "the paste is anonymous")
-	for _, flag := range []string{"--private", "--burn", "--quiet", "--output=json", "--key=" + r.key} {
+	for _, flag := range []string{"", "--private", "--burn", "--anonymous --output=json"} {
 		r.remarks("paste wrong "+flag, "")
 	}
-
-	both, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	if err != nil {
-		t.Fatal(err)
+	for _, flag := range []string{"", "--quiet", "--encrypt"} {
+		r.remarks("paste wrong --anonymous "+flag, "only this link can delete it: "+r.base+"/delete/")
 	}
-	defer func() { _ = both.Close() }()
-	run(streams{out: both, err: both}, []string{"paste", "wrong"})
-	text, err := io.ReadAll(io.NewSectionReader(both, 0, pastedMax))
-	if err != nil || len(strings.Fields(string(text))) != 1 {
-		t.Errorf("a script that captures both streams gets %q, want only the link: %v", text, err)
+	for _, flag := range []string{"--private", "--burn", "--password-file=password"} {
+		r.fails(exitcode.Usage, "anonymous: cannot be combined", "paste", "wrong", "--anonymous", flag)
 	}
 }
