@@ -202,11 +202,9 @@ func TestPutAndRmKnowOfRenewals(t *testing.T) {
 	r := newExtendRig(t)
 	r.run(exitcode.OK, "extend", "photos/90", "--renew=on", "--days=3600", "--yes")
 	replaced := r.run(exitcode.OK, "put", "--days=90", fileSet{"90/0": "changed"}.write(t))
-	r.says(replaced, "keeps renewing", "does not renew")
-	for _, advice := range regexp.MustCompile(`extend --renew .*`).FindAllString(replaced, -1) {
-		r.run(exitcode.OK, append(strings.Fields(advice), "--yes")...)
-	}
+	r.says(replaced, "renewal stays on for 1 file")
 	same(t, "renewals", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry", "photos/90"), "renews for 3600 days"), 4)
+	same(t, "renewals, with or without a name", strings.Count(r.run(exitcode.OK, "ls", "--by-expiry"), "renews for"), 4)
 
 	large := fileSet{}
 	for _, name := range []string{"a", "b", "c"} {

@@ -37,6 +37,7 @@ type stored struct {
 	Expiration time.Time `json:"expiration"`
 	URL        string    `json:"url"` // of the content, on the node that accepted the upload
 
+	renews  bool // it took the name of other content, and is renewed
 	warning string
 }
 
@@ -135,8 +136,9 @@ type uploader struct {
 	sending  *task
 
 	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
+	renewing                 int // those that took a name in use, and are renewed
 	bytes, cents             int64
-	expires                  time.Time // the earliest expiry of the uploads
+	expires                  time.Time // the earliest expiry of the others; zero: there are none
 }
 
 // expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
@@ -177,35 +179,42 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if s.CID != in.cid.String() {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
-	s.warning = describeRenewalLeftBehind(u.cmd.Context(), c, s)
+	if s.Former != "" {
+		s.renews, s.warning = checkRenewalMoved(u.cmd.Context(), c, s)
+	}
 	return s, nil
 }
 
-// describeRenewalLeftBehind returns a warning if an upload took its name from content that is renewed, and otherwise "".
-func describeRenewalLeftBehind(ctx context.Context, c *client.Client, s stored) string {
-	if s.Former == "" {
-		return ""
-	}
-	days, err := fetchRenewalDays(ctx, c, s.Former)
+// checkRenewalMoved reports whether an upload that took the name of other content is renewed. It returns a warning if
+// only that other content is, which happens during a rolling upgrade, on a node of the previous release.
+func checkRenewalMoved(ctx context.Context, c *client.Client, s stored) (renews bool, warning string) {
+	const unknown = `could not read whether the file is renewed: check with "ringbin ls --by-expiry"`
+	own, err := fetchRenewalDays(ctx, c, s.CID)
 	if err != nil {
-		return `a renewal stays with the previous content: check with "ringbin ls --by-expiry"`
+		return false, unknown
 	}
-	if days == 0 {
-		return ""
+	if own > 0 {
+		return true, ""
 	}
 
-	text := "the previous content keeps renewing from your balance. To stop that, run:\n  ringbin extend --renew off " + s.Former
-	if own, _ := fetchRenewalDays(ctx, c, s.CID); own == 0 { // after an error, the advice does no harm
-		text += fmt.Sprintf("\nThe new content does not renew. To renew it, run:\n  ringbin extend --renew on --days %d %s", days, s.CID)
+	former, err := fetchRenewalDays(ctx, c, s.Former)
+	if err != nil {
+		return false, unknown
 	}
-	return text
+	if former == 0 {
+		return false, ""
+	}
+	return false, fmt.Sprintf("the node runs an older version, which left the renewal with the previous content. To move it, run:\n"+
+		"  ringbin extend --renew on --days %d %s\n  ringbin extend --renew off %s", former, s.CID, s.Former)
 }
 
 // reportUploaded adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the
 // name.
 func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
-	if u.files == 1 || s.Expiration.Before(u.expires) {
+	if s.renews {
+		u.renewing++
+	} else if u.expires.IsZero() || s.Expiration.Before(u.expires) {
 		u.expires = s.Expiration
 	}
 	if s.Former != "" {
@@ -249,11 +258,14 @@ func (u *uploader) printSummary(folders bool) error {
 	if folders && u.files > 0 {
 		printNotice(u.cmd, "stored %s, %s, for %s", formatFileCount(u.files), humanize.IBytes(uint64(u.bytes)), formatDollars(u.cents))
 	}
-	if u.files > 0 {
+	if u.renewing > 0 {
+		printNotice(u.cmd, "renewal stays on for %s whose content has changed", formatFileCount(u.renewing))
+	}
+	if u.files > u.renewing {
 		printNotice(u.cmd, "expires on %s (see --days); anyone who knows a CID can read its content", u.expires.Format(time.DateOnly))
 	}
 	if u.renamed > 0 {
-		printNotice(u.cmd, "%s took the name of other content, which stays stored: \"ringbin ls\" shows its CID", formatFileCount(u.renamed))
+		printNotice(u.cmd, "%s took the name of other content, which stays stored until it expires: \"ringbin ls\" shows its CID", formatFileCount(u.renamed))
 	}
 	if u.nameless == 0 {
 		return nil

@@ -11,14 +11,14 @@ import (
 const daysAheadMax = 36_500
 
 // findUploadToReplace returns the account's upload that a new upload of a CID replaces or extends. If that has lapsed,
-// it is removed, and only its renewal is returned.
+// it is removed, and only its renewal, present or ended, is returned.
 func (t *tx) findUploadToReplace(cid storage.CID, account string) (old refRecord, held bool) {
 	u, found := findOwnUpload(t, account, cid)
 	if !u.lapsed {
 		return u.ref, found
 	}
 	t.dropLapsedUpload(lapsedID(account, cid))
-	return refRecord{Renewal: u.ref.Renewal}, false
+	return refRecord{Renewal: u.ref.Renewal, Ended: u.ref.Ended}, false
 }
 
 // nowInWholeSeconds returns the present time of the replicated state, rounded down to whole
@@ -113,7 +113,8 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Existing: live, Uploaded: next.Uploaded, Expires: next.Expires,
 	}
 	if c.Filename != "" {
-		r.Filename, r.Former = c.Filename, t.putFilename(c.Account, c.Filename, named, named.Set != old.Filenames)
+		r.Filename = c.Filename
+		r.Former = t.putFilenameWithRenewal(c.Account, c.Filename, named, named.Set != old.Filenames, old.Ended)
 	}
 	return r
 }

@@ -61,6 +61,8 @@ type refRecord struct {
 	ContentType string `cbor:"8,keyasint,omitempty"`
 	// Renewal is set if the owner of an upload has it renewed from the balance. From Level7 on.
 	Renewal renewal `cbor:"9,keyasint,omitzero"`
+	// Ended is set if the upload has lost its renewal together with its last filename. From Level8 on.
+	Ended endedRenewal `cbor:"10,keyasint,omitzero"`
 }
 
 // isServedAt reports whether an upload's reference makes its content readable at the date `now`.

@@ -94,17 +94,20 @@ func (t *tx) setRenewal(h Header, c SetRenewal) none {
 	return none{}
 }
 
-// putRenewal changes the renewal of an upload, and nothing else.
-func (t *tx) putRenewal(u ownUpload, n renewal) {
+// putRenewal changes the renewal of an upload. One that ended earlier then no longer returns.
+func (t *tx) putRenewal(u ownUpload, n renewal) { t.putRenewals(u, n, endedRenewal{}) }
+
+// putRenewals changes the present and the ended renewal of an upload, and nothing else.
+func (t *tx) putRenewals(u ownUpload, n renewal, ended endedRenewal) {
 	if u.lapsed {
 		l := lapsedUploads.MustGet(t, lapsedID(u.id.holder, u.id.cid))
-		l.Ref.Renewal = n
+		l.Ref.Renewal, l.Ref.Ended = n, ended
 		lapsedUploads.Set(t, l)
 		return
 	}
 
 	next := u.ref
-	next.Renewal = n
+	next.Renewal, next.Ended = n, ended
 	t.putRef(&u.blob, u.id, next, &u.ref)
 	t.putBlob(u.id.cid, u.blob)
 }

@@ -28,6 +28,26 @@ func (s *Service) filenameToStore(name string) string {
 	return name
 }
 
+// checkRenewalCanMove refuses to give the filename of a renewed upload to other content while Apply would leave the
+// renewal behind. The file would then expire, and its previous content would be charged forever.
+func (s *Service) checkRenewalCanMove(ctx context.Context, account, name string, cid storage.CID) error {
+	if name == "" || s.state.Applied.Level() != meta.Level7 {
+		return nil
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	renewed, err := s.state.Applied.IsFilenameRenewed(account, name, cid)
+	if err != nil || !renewed {
+		return err
+	}
+	return &storage.Error{
+		Op: "content.checkRenewalCanMove", Kind: storage.KindConflict, Code: "conflict",
+		Text: "The file with this name is renewed, and its renewal cannot move to new content until the cluster's upgrade is finished, " +
+			"so nothing was stored: repeat the upload afterwards, or use another name",
+	}
+}
+
 // Files lists the caller's live uploads, sorted by filename. An upload appears once for each
 // of its filenames that begins with prefix.
 func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {

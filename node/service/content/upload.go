@@ -127,6 +127,9 @@ func (in *Incoming) checkDeclaredLength(ctx context.Context, cid storage.CID, le
 		in.earlier = &r
 		return nil
 	}
+	if err := s.checkRenewalCanMove(ctx, in.caller.Account, in.u.Filename, cid); err != nil {
+		return err
+	}
 	if days != 0 {
 		if err := in.checkCost(ctx, cid, days, idem); err != nil {
 			return err
