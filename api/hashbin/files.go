@@ -57,6 +57,7 @@ type ownItemJSON struct {
 
 	RenewalDays   int  `json:"renewal_days,omitempty"`
 	RenewalUnpaid bool `json:"renewal_unpaid,omitempty"`
+	KeptWhileLost bool `json:"kept_while_lost,omitempty"`
 }
 
 func newOwnItemJSON(ref meta.Reference) ownItemJSON {
@@ -64,7 +65,7 @@ func newOwnItemJSON(ref meta.Reference) ownItemJSON {
 	if ref.Expired {
 		item.Status = "expired"
 	}
-	return ownItemJSON{item, ref.Filename, ref.MoreFilenames, ref.RenewDays, ref.RenewalUnpaid}
+	return ownItemJSON{item, ref.Filename, ref.MoreFilenames, ref.RenewDays, ref.RenewalUnpaid, ref.KeptWhileLost}
 }
 
 // respondWithItems responds with one page of the list of the caller's uploads.

@@ -4911,6 +4911,7 @@ components:
         more_filenames: {type: boolean, description: "In the list of content: the upload has further filenames, see /api/files"}
         renewal_days: {type: integer, description: "Only for the owner: the period for which the upload is renewed from the balance"}
         renewal_unpaid: {type: boolean, description: "Only for the owner: the renewal was due, and cost more than the balance"}
+        kept_while_lost: {type: boolean, description: "Only for the owner: an extension found the content lost, so the upload is kept for free until a copy returns"}
     Items:
       type: object
       required: [items, next_cursor]

@@ -31,6 +31,7 @@ type metadata struct {
 
 	RenewalDays   int  `json:"renewal_days,omitempty"`
 	RenewalUnpaid bool `json:"renewal_unpaid,omitempty"`
+	KeptWhileLost bool `json:"kept_while_lost,omitempty"`
 }
 
 func (m metadata) label() string             { return m.Filename }

@@ -33,8 +33,13 @@ func listByExpiry(cmd *cobra.Command, c *client.Client, args []string) error {
 
 func (m metadata) isExpired() bool { return m.Status == "expired" }
 
+// mayReturn reports whether an upload can be served again after its expiry without an extension.
+func (m metadata) mayReturn() bool { return m.RenewalDays > 0 || m.KeptWhileLost }
+
 func (m metadata) retentionState() string {
 	switch {
+	case m.KeptWhileLost:
+		return "lost; kept until a copy returns"
 	case m.isExpired() && m.RenewalUnpaid:
 		return "expired; renews after a deposit"
 	case m.isExpired():

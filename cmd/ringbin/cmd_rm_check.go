@@ -59,11 +59,11 @@ func (r *removalCheck) ownsUpload(ctx context.Context, c *client.Client, cid str
 		return nil
 	}
 
-	days, err := fetchRenewalDays(ctx, c, cid) // it may have expired
-	if err != nil {
+	own, err := fetchOwnUpload(ctx, c, cid) // it may have expired
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
 		return err
 	}
-	if days == 0 {
+	if !own.mayReturn() {
 		return exitcode.Attach(exitcode.NotFound, errors.New("your account has no upload with this CID"))
 	}
 	return nil

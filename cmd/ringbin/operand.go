@@ -71,7 +71,7 @@ const (
 
 // omits reports whether a file in the list at [filesPath] is outside the scope.
 func (s fileScope) omits(m metadata) bool {
-	return s == removableFiles && m.isExpired() && m.RenewalDays == 0
+	return s == removableFiles && m.isExpired() && !m.mayReturn()
 }
 
 func (o *clientOptions) resolveOperandAmong(arg string, scope fileScope) (operand, error) {

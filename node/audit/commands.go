@@ -156,6 +156,8 @@ func itemTarget(cmd meta.Command) Target {
 		return Target{Action: Create, Kind: Content, ID: c.CID.String()}
 	case meta.Extend:
 		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
+	case meta.KeepLostUpload:
+		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
 	case meta.SetRenewal:
 		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
 	case meta.BlockContent:

@@ -138,8 +138,8 @@ func (t *tx) priceCents(a Account, cid storage.CID, days int) int64 {
 func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {
 	requireOwnAccount(h, c.Account)
 	u, found := findOwnUpload(t, c.Account, c.CID)
-	// An expired upload with a renewal would return after a deposit, so its owner must be able to delete it.
-	hasEnded := u.hasExpired(t.now.Date) && u.ref.Renewal.Days == 0
+	// An expired upload with a renewal would return after a deposit or with a copy, so its owner must be able to delete it.
+	hasEnded := u.hasExpired(t.now.Date) && u.ref.Renewal == renewal{}
 	refuseMissingIf(!found || hasEnded)
 
 	t.rememberUpload(u, c.Filename)

@@ -80,6 +80,7 @@ func readUploadRef(r table.Reader, account string, cid storage.CID, filter uploa
 	return Reference{
 		CID: cid, Account: account, ContentType: u.blob.contentTypeOf(u.ref), Uploaded: u.ref.Uploaded, Expires: u.ref.Expires,
 		RenewDays: u.ref.Renewal.Days, RenewalUnpaid: u.ref.Renewal.State == renewalUnpaid, Expired: expired,
+		KeptWhileLost: u.ref.Renewal == keptWhileLost,
 	}, u.ref.Filenames, true
 }
 

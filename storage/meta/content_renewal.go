@@ -84,6 +84,8 @@ func (t *tx) setRenewal(h Header, c SetRenewal) none {
 
 	next := scheduledRenewal(c.Days)
 	switch {
+	case u.ref.Renewal == keptWhileLost:
+		next.State = renewalPaused
 	case c.Days == 0:
 	case u.ref.Renewal.Days != 0:
 		next.State = u.ref.Renewal.State
@@ -181,6 +183,8 @@ func (t *tx) tryRenewal(u ownUpload, c RetryRenewal) {
 		if !u.needsReceipts(t.now.Date) {
 			t.putRenewal(u, renewal{Days: days, State: renewalPaused})
 		}
+	case u.ref.Renewal == keptWhileLost:
+		t.releaseFoundUpload(u)
 	case t.priceCents(a, u.id.cid, days) > a.BalanceCents:
 		t.putRenewal(u, renewal{Days: days, State: renewalUnpaid})
 	default:

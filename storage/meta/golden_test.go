@@ -113,6 +113,7 @@ func goldenCommands() []Command {
 		SetRenewal{Account: "acc_1", CID: sized(5, 'x'), Days: 360},
 		RenewDue{EntryIDs: []string{"txn_5", "txn_6"}, Lost: []storage.CID{sized(100, 'x')}},
 		RetryRenewal{Account: "acc_1", CID: sized(100, 'x'), EntryID: "txn_7", Receipts: goldenLateReceipts(), Lost: true},
+		KeepLostUpload{Account: "acc_1", CID: sized(100, 'x')},
 		BlockContent{CID: cid, Block: true, Reason: "court order"},
 		Sweep{Limit: 500},
 		PutNode{Node: testNode("n1", 3)},

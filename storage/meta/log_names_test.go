@@ -33,7 +33,7 @@ func TestStoredCommandNames(t *testing.T) {
 		126: "UpdateLink", 145: "SetEventTarget", 146: "RemoveEventTarget", 147: "PassEvents", 150: "RecordActivity",
 		151: "ObserveCluster", 160: "DeleteAccount", 161: "RestoreAccount", 175: "AdmitIdentity", 176: "BarIdentity",
 		32: "FenceEpoch", 33: "InitCluster", 148: "ResumeEvents", 149: "PutMasterKey",
-		27: "CondemnEarly", 28: "SetForm", 205: "SetRenewal", 206: "RenewDue", 207: "RetryRenewal",
+		27: "CondemnEarly", 28: "SetForm", 205: "SetRenewal", 206: "RenewDue", 207: "RetryRenewal", 248: "KeepLostUpload",
 		210: "SetDigest", 220: "RestoreObject", 221: "RestorePart", 222: "RestoreBucket", 223: "RestoreItem", 224: "RestoreBinVersion",
 		225: "ForgetDisplaced", 226: "SetBucketUndo",
 		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota", 130: "SetKeyPolicy",

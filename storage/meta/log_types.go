@@ -149,6 +149,7 @@ var specs = indexSpecsByType(
 	defineCommand(205, "SetRenewal", (*tx).setRenewal).withMinLevel(Level7),
 	defineCommand(206, "RenewDue", (*tx).renewDue).withMinLevel(Level7),
 	defineCommand(207, "RetryRenewal", (*tx).retryRenewal).withMinLevel(Level7),
+	defineCommand(248, "KeepLostUpload", (*tx).keepLostUpload).withMinLevel(Level8),
 
 	defineCommand(210, "SetDigest", (*tx).setDigest).withMinLevel(Level7),
 

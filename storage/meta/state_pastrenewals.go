@@ -8,6 +8,9 @@ func (a *amendment) warnOfRevivedRenewals() {
 	const form = `renewal is on again for %d of its uploads, although it ended later: ask the owner to check "ringbin ls --by-expiry"`
 	revived := accountTallies{}
 	count := func(id refID) {
+		if u, _ := findOwnUpload(a, id.holder, id.cid); u.ref.Renewal == keptWhileLost {
+			return
+		}
 		if later, _ := findOwnUpload(a.later, id.holder, id.cid); later.ref.Renewal.Days == 0 {
 			revived.add(id.holder, form, id.cid.String(), tallyPart{amount: 1})
 		}
@@ -35,7 +38,7 @@ func (a *amendment) servePausedUploads(account string) {
 	})
 
 	for _, id := range waiting {
-		if u, _ := findOwnUpload(a, account, id.cid); u.ref.Renewal.State == renewalPaused {
+		if u, _ := findOwnUpload(a, account, id.cid); u.ref.Renewal.State == renewalPaused && u.ref.Renewal != keptWhileLost {
 			a.putRenewal(u, scheduledRenewal(u.ref.Renewal.Days))
 		}
 	}

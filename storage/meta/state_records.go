@@ -119,13 +119,16 @@ type Reference struct {
 
 	RenewDays     int  // the period for which it is renewed from the balance; 0: it is not renewed
 	RenewalUnpaid bool // its renewal was due, and cost more than the balance
+	KeptWhileLost bool // it is not renewed, but kept without charge until a copy of its content returns; see [KeepLostUpload]
 	// Expired means that it is not served, but can still be extended. An upload whose renewal has not been tried yet
 	// has not expired, even after Expires.
 	Expired bool
 }
 
 // IsKeptByRenewal reports whether the upload outlasts its expiry without an extension.
-func (r Reference) IsKeptByRenewal() bool { return r.RenewDays > 0 && !r.RenewalUnpaid }
+func (r Reference) IsKeptByRenewal() bool {
+	return r.RenewDays > 0 && !r.RenewalUnpaid || r.KeptWhileLost
+}
 
 // HistoryEntry is a ledger entry in the form that the account's owner sees.
 type HistoryEntry struct {

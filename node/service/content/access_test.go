@@ -34,7 +34,11 @@ func newService(t *testing.T) *Service {
 			Node: id, Incarnation: 1, CID: cid, Time: st.Applied.Times().Running, Generation: st.Applied.AppliedIndex(),
 		}, true, nil
 	}
-	return New(st, owners, limits.New(st, nil, nil), nil, confirm, Resources{UploadSlots: 8, RecordBytes: 1 << 20})
+	s := New(st, owners, limits.New(st, nil, nil), nil, confirm, Resources{UploadSlots: 8, RecordBytes: 1 << 20})
+	s.findLost = func(context.Context, []storage.CID) (map[storage.CID][]storage.NodeID, error) {
+		return Unreadable{}, nil
+	}
+	return s
 }
 
 // blobOf returns the CID of 10,000 equal bytes.

@@ -6,6 +6,7 @@ import (
 
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -71,28 +72,39 @@ func (r Retention) RetryRenewal(ctx context.Context, account string, cid storage
 	return err
 }
 
-// checkNotLost refuses to extend lost content that its renewal keeps for free. Other uploads need the extension, or
-// they would be erased when their drive returns.
-func (r Retention) checkNotLost(ctx context.Context, cmd meta.Extend, idem *meta.Idempotency) error {
-	ref, _, err := r.s.state.Applied.ExtendableUpload(cmd.Account, cmd.CID, r.s.state.Now())
-	if err != nil || !ref.IsKeptByRenewal() {
+// checkNotLost refuses to charge for an extension of lost content, and has the upload kept until a copy returns. An
+// upload that has expired and is not kept needs receipts instead.
+func (r Retention) checkNotLost(ctx context.Context, c accounts.Caller, cid storage.CID, idem *meta.Idempotency) error {
+	ref, found, err := r.s.state.Applied.ExtendableUpload(c.Account, cid, r.s.state.Now())
+	if err != nil || !found || ref.Expired && !ref.IsKeptByRenewal() {
 		return err
 	}
 	if replayed, err := r.s.hasIdempotentResult(idem); err != nil || replayed {
 		return err
 	}
 
-	unreadable, err := r.FindUnreadable(ctx, []storage.CID{cmd.CID})
-	if err != nil || !unreadable.isLost(cmd.CID) {
+	unreadable, err := r.FindUnreadable(ctx, []storage.CID{cid})
+	if err != nil || !unreadable.isLost(cid) {
 		return err
 	}
-	return lostContentError()
+
+	const kept = "Your upload is kept for free until a copy returns. "
+	if ref.IsKeptByRenewal() {
+		return lostContentError(kept)
+	}
+	if r.s.state.Applied.Level() < meta.Level8 {
+		return lostContentError("Until the cluster's upgrade is finished, only a renewal keeps your upload past its expiry. ")
+	}
+	if err := r.s.state.RunCommandFor(ctx, c, meta.KeepLostUpload{Account: c.Account, CID: cid}); err != nil {
+		return err
+	}
+	return lostContentError(kept)
 }
 
-// lostContentError has a reason, which tells clients that a retry will not help.
-func lostContentError() error {
+// lostContentError has a reason, which tells clients that a retry will not help. `fate` says what happens to the upload.
+func lostContentError(fate string) error {
 	return &storage.Error{
 		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Details: map[string]any{"reason": "content_lost"},
-		Text: "No node has this content, so nothing was charged: upload it again, or ask the operator to restore it",
+		Text: "No node has this content, so nothing was charged. " + fate + "Upload it again, or ask the operator to restore it",
 	}
 }

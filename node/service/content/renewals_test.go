@@ -22,10 +22,11 @@ func TestLostContentIsNotCharged(t *testing.T) {
 		due       int
 		lost      bool
 	}{
-		"no node has it":      {30, Unreadable{cid: nil}, 1, true},
-		"a node is silent":    {30, Unreadable{cid: {"owner"}}, 1, false},
-		"readable":            {30, Unreadable{}, 1, false},
-		"no renewal keeps it": {0, Unreadable{cid: nil}, 0, false},
+		"no node has it":            {30, Unreadable{cid: nil}, 1, true},
+		"a node is silent":          {30, Unreadable{cid: {"owner"}}, 1, false},
+		"readable":                  {30, Unreadable{}, 1, false},
+		"without a renewal":         {0, Unreadable{cid: nil}, 0, true},
+		"silent, without a renewal": {0, Unreadable{cid: {"owner"}}, 0, false},
 	} {
 		s := newService(t)
 		s.findLost = func(context.Context, []storage.CID) (map[storage.CID][]storage.NodeID, error) { return row.found, nil }
@@ -36,10 +37,15 @@ func TestLostContentIsNotCharged(t *testing.T) {
 			t.Errorf("%s: extension: %v", name, err)
 		}
 
+		after, err := s.Retention().Upload(t.Context(), ann, cid)
+		if err != nil || (after.Expires == ref.Expires) != row.lost || after.KeptWhileLost != (row.lost && row.renewDays == 0) {
+			t.Errorf("%s: after the extension: %+v, %v", name, after, err)
+		}
+
 		got := &recorder{Log: s.state.Log}
 		s.state.Log = got
-		_, err := s.Retention().RenewDue(t.Context(), ref.Expires+31*state.DayMillis)
-		if err != nil || len(got.renewal.EntryIDs) != row.due || slices.Contains(got.renewal.Lost, cid) != row.lost {
+		_, err = s.Retention().RenewDue(t.Context(), ref.Expires+31*state.DayMillis)
+		if err != nil || len(got.renewal.EntryIDs) != row.due || slices.Contains(got.renewal.Lost, cid) != (row.lost && row.due > 0) {
 			t.Errorf("%s: %+v, %v", name, got.renewal, err)
 		}
 	}

@@ -36,7 +36,7 @@ func TestReplayIsExemptFromChecksOfACharge(t *testing.T) {
 		"another account's key": {finished.Hashed(accounts.Caller{Account: "b"}, ""), costly, lost},
 	} {
 		statetest.ExpectCode(t, name, in.checkCost(t.Context(), cid, 90, row.idem), row.upload)
-		err := s.Retention().checkNotLost(t.Context(), meta.Extend{Account: "a", CID: cid}, row.idem)
+		err := s.Retention().checkNotLost(t.Context(), ann, cid, row.idem)
 		statetest.ExpectCode(t, name, err, row.extension)
 	}
 }

@@ -74,11 +74,11 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 		Account: c.Account, CID: e.CID, Days: e.Days, EntryID: ids.NewLedgerEntryID(r.s.state.Now()),
 		CostMax: e.CostMax, IfExpires: e.IfExpires,
 	}
+	if err := r.checkNotLost(ctx, c, e.CID, idem); err != nil {
+		return got, false, err
+	}
 	if meta.RequiredLevel(cmd) > r.s.state.Applied.Level() {
 		return r.extendBelowLevel7(ctx, c, cmd, e.Idem)
-	}
-	if err := r.checkNotLost(ctx, cmd, idem); err != nil {
-		return got, false, err
 	}
 
 	got, replayed, err = proposeForStoredContent[meta.ExtendResult](ctx, r.s, c, r.unconfirmed(e.CID), idem, func(receipts []storage.Receipt) meta.Command {
@@ -89,7 +89,7 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 	})
 	if storage.CodeOf(err) == errcode.NotEnoughReplicas {
 		if lost, searchErr := r.s.replicas.IsLost(ctx, e.CID); searchErr == nil && lost {
-			return got, false, lostContentError()
+			return got, false, lostContentError("")
 		}
 		return got, false, &storage.Error{
 			Op: op, Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Err: err,
