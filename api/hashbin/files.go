@@ -15,11 +15,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-const oneEscapedValue = "one value, with %25 for a percent sign"
-
-// queryParameter returns a query parameter, or an error if it is repeated or badly escaped. URL.Query is
-// unsafe here, because it silently drops a badly escaped parameter. A delete request that loses its
-// filename in that way would delete every file with the same content instead of one.
+// queryParameter returns a query parameter, or an error if it is repeated or badly escaped. In a read, URL.Query would
+// silently drop the latter.
 func queryParameter(r *http.Request, name string) (text string, sent bool, err error) {
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, value, _ := strings.Cut(pair, "=")
@@ -27,7 +24,7 @@ func queryParameter(r *http.Request, name string) (text string, sent bool, err e
 			continue
 		}
 		if text, err = url.QueryUnescape(value); err != nil || sent {
-			return "", false, storage.Invalid("hashbin.queryParameter", web.CodeInvalidParameter, name, oneEscapedValue)
+			return "", false, storage.Invalid("hashbin.queryParameter", web.CodeInvalidParameter, name, web.OneEscapedValue)
 		}
 		sent = true
 	}

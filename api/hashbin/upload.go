@@ -184,7 +184,7 @@ func parseCostMax(values []string, f *headerFaults) *int64 {
 func parseFilename(r *http.Request, f *headerFaults) string {
 	name, _, err := queryParameter(r, "filename")
 	if err != nil {
-		f.add(web.CodeInvalidParameter, "filename", oneEscapedValue)
+		f.add(web.CodeInvalidParameter, "filename", web.OneEscapedValue)
 	}
 	return name
 }

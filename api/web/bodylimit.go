@@ -35,10 +35,14 @@ func (l BodyLimit) Bytes() int64 { return l.Content() + l.Framing }
 // the first read fails. The request is not rejected earlier, because each API defines which of several errors a
 // client gets. If handle then fails with another kind of error, such as a malformed form, Enforce returns the cause instead.
 //
-// Every route outside S3 passes through Enforce, so it also applies [CheckHeaders], for the API and route in the request's [Record].
+// Every route outside S3 passes through Enforce, so it also applies [CheckHeaders], for the API and route in the request's [Record],
+// and refuses a write with a malformed query.
 func (l BodyLimit) Enforce(r *http.Request, handle func() error) error {
 	rec := RecordOf(r)
 	if err := CheckHeaders(r, rec.Dialect, rec.Route); err != nil {
+		return err
+	}
+	if err := checkQuery(r, rec.Dialect); err != nil {
 		return err
 	}
 	verified, _ := r.Body.(*verifiedBody)
