@@ -186,7 +186,7 @@ func (t *tx) createBin(h Header, c CreateBin) Bin {
 	if c.Collection != "" {
 		t.requireCollection(c.Account, c.Collection)
 	}
-	t.requireSchemaValidated(c.Collection, c.SchemaDoc, c.SchemaRevision)
+	requireSchemaValidated(t, c.Collection, c.SchemaDoc, c.SchemaRevision)
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	t.checkContentQuota(a, c.CID, nil)
 	has := t.binAccount(c.Account)
@@ -202,62 +202,6 @@ func (t *tx) createBin(h Header, c CreateBin) Bin {
 	t.putBinAccount(c.Account, has)
 	bins.put(t, b)
 	return b
-}
-
-func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
-	b := t.requireBin(h, c.ID)
-	t.requireUpdateAllowed(b, c)
-	a := t.mustGetOwner(b.Account)
-	versioned, class := t.updateCreatesVersion(b, c), classNone
-	if c.Keyless && t.level() >= Level3 {
-		class = classAnonymousWrite
-		if versioned && !t.cache.settings.fitsAnonymousQuota(a, c.CID) {
-			// Versions written without an API key have used up their share of the quota. Overwrite the latest content
-			// instead of adding a version, but only if it was also written without a key.
-			replaces := t.wasWrittenAnonymously(b)
-			versioned = !replaces
-		}
-		a = a.quotaViewForAnonymousWrite()
-	}
-	n := b.Versions
-	if versioned {
-		n++
-	}
-	old := t.versionContent(b, n, versioned)
-	content, known := t.requireContentAllowed(c.CID, c.Receipts)
-	t.checkContentQuota(a, c.CID, old)
-	t.raiseRevision(&b)
-	b.Versions = n
-	t.setVersionContent(&b, n, c.CID, false, class, content, known, old)
-	u := BinUpdate{Bin: b}
-	if versioned {
-		u.Version = n
-	}
-	bins.put(t, b)
-	return u
-}
-
-// requireUpdateAllowed refuses an update that the bin's present state or the settings of JSONBin
-// do not allow.
-func (t *tx) requireUpdateAllowed(b Bin, c UpdateBin) {
-	s := t.cache.settings.JSONBin
-	refuseIf(c.Keyless && (b.Private || !s.PublicUpdate), storage.KindUnauthenticated, "key_needed")
-	t.requireSchemaValidated(b.Collection, c.SchemaDoc, c.SchemaRevision)
-	refuseIf(!s.Versioning && c.Versioning != nil && *c.Versioning, storage.KindForbidden, "versioning_off")
-	c.IfMatch.requireRevision(b)
-}
-
-// updateCreatesVersion reports whether an update makes a new version. Otherwise the update
-// replaces the latest content.
-func (t *tx) updateCreatesVersion(b Bin, c UpdateBin) bool {
-	s := t.cache.settings.JSONBin
-	if !s.Versioning || b.Versions >= s.VersionsMax {
-		return false
-	}
-	if b.Private {
-		return c.Versioning != nil && *c.Versioning
-	}
-	return c.Versioning == nil || *c.Versioning || !c.Master
 }
 
 func (t *tx) deleteBin(h Header, c DeleteBin) Bin {

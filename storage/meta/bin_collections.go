@@ -89,11 +89,11 @@ func (t *tx) requireOwnCollection(h Header, account, id string) Collection {
 // requireSchemaValidated refuses new content of a bin if it was not validated with the current schema of the
 // bin's collection. The proposing node validates the content, and the schema might have changed
 // since. The arguments `doc` and `revision` identify the schema that the node used.
-func (t *tx) requireSchemaValidated(collection, doc string, revision uint64) {
-	c, _ := table.Get[Collection](t, collectionKey(collection))
+func requireSchemaValidated(r table.Reader, collection, doc string, revision uint64) {
+	c, _ := table.Get[Collection](r, collectionKey(collection))
 	var d SchemaDoc
 	if c.SchemaDoc != "" {
-		d, _ = table.Get[SchemaDoc](t, schemaDocKey(c.SchemaDoc))
+		d, _ = table.Get[SchemaDoc](r, schemaDocKey(c.SchemaDoc))
 	}
 	refuseIf(doc != d.ID || revision != d.Revision, storage.KindConflict, "schema_changed")
 }

@@ -75,15 +75,6 @@ func (b Bin) readVersionContent(r table.Reader, n int64) heldContent {
 	return b.versionContent(n, rec)
 }
 
-// versionContent returns the existing content of version n of a bin. It returns nil if isNew is true, which means that
-// version n is only now being created.
-func (t *tx) versionContent(b Bin, n int64, isNew bool) *heldContent {
-	if isNew {
-		return nil
-	}
-	return new(b.readVersionContent(t, n))
-}
-
 // setVersionContent sets the content of version n of a bin to cid. Version 0 is stored in b itself, so the caller must
 // then store b. `content` is the blob record of cid, and `known` is false if that record is not stored yet. `old` is
 // the replaced content, or nil. `class` selects the quota counters that the new content is charged to.
@@ -99,14 +90,6 @@ func (t *tx) setVersionContent(b *Bin, n int64, cid storage.CID, taken bool, cla
 	h := b.versionContent(n, r)
 	h.class = class
 	t.addContentRef(h, content, known, old)
-}
-
-// wasWrittenAnonymously reports whether the latest content of a bin was written without an API key. It returns false
-// for content written before the cluster reached the feature level Level3.
-func (t *tx) wasWrittenAnonymously(b Bin) bool {
-	latest := t.versionContent(b, b.Versions, false)
-	r, _ := t.findReference(latest.refID())
-	return r.Class == classAnonymousWrite
 }
 
 func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
@@ -132,7 +115,7 @@ func (t *tx) clearVersions(h Header, c ClearVersions) Cleared {
 // makeLatestVersionBase makes a bin's latest version its base (version 0). It does not check the quota, although
 // the content counts twice until the versions are removed.
 func (t *tx) makeLatestVersionBase(b *Bin) {
-	latest := t.versionContent(*b, b.Versions, false)
+	latest := b.readVersionContent(t, b.Versions)
 	content, known := readBlobRecord(t, latest.cid)
 	base := b.baseContent()
 	t.setVersionContent(b, 0, latest.cid, latest.takenDown, classNone, content, known, &base)

@@ -478,8 +478,8 @@ func TestTermsOfUpdatingABin(t *testing.T) {
 		vary()
 
 		x.cache.settings.JSONBin = s
-		x.requireUpdateAllowed(b, c)
-		return x.updateCreatesVersion(b, c)
+		x.binRules().requireUpdateAllowed(b, c)
+		return x.binRules().updateCreatesVersion(b, c)
 	}, []term{
 		{"private", func() { b.Private = true }, "key_needed"},
 		{"no public updates", func() { s.PublicUpdate = false }, "key_needed"},

@@ -81,9 +81,8 @@ func TestWhoChangesABin(t *testing.T) {
 		statetest.ExpectCode(t, name+": publish", statetest.ErrorOf(r.SetBinPrivacy(ctx, row.c, b.ID, false, nil)), row.clear)
 		statetest.ExpectCode(t, name+": delete", statetest.ErrorOf(r.DeleteBin(ctx, row.c, b.ID, nil)), row.remove)
 
-		claim, err := r.quotaClaimForUpdate(row.c, b)
-		if err != nil || claim.Account != "a" || claim.Anonymous != (row.c.Account == "") {
-			t.Errorf("%s is charged as %+v, %v", name, claim, err)
+		if claim := quotaClaimForUpdate(row.c, b); claim.Account != "a" || claim.Anonymous != (row.c.Account == "") {
+			t.Errorf("%s is charged as %+v", name, claim)
 		}
 	}
 }

@@ -189,7 +189,8 @@ func (v BinVersion) checkReadable(op string) error {
 // even anonymous ones, may update it while the bin is public and the cluster setting
 // PublicUpdate is on. Error codes: bin_not_found, key_needed (KindUnauthenticated),
 // not_authorized (KindForbidden), schema_changed, versioning_off, revision_mismatch
-// (Details revision, an int64).
+// (Details revision, an int64). A refused update stores nothing, unless a concurrent
+// change through another node causes the refusal.
 func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u BinUpdate) (meta.BinUpdate, error) {
 	const op = "bins.UpdateBin"
 	b, err := s.findBinToChange(ctx, op, id)
@@ -202,14 +203,19 @@ func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u
 		}
 		c = accounts.Caller{} // a caller without the right is treated as anonymous
 	}
-	claim, err := s.quotaClaimForUpdate(c, b)
-	if err != nil {
-		return meta.BinUpdate{}, err
-	}
 	cmd := meta.UpdateBin{
-		ID: id, Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{}, IfMatch: u.IfMatch.preconditionFor(b),
+		ID: id, CID: storage.SumCID(u.Record), Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{},
+		IfMatch: u.IfMatch.preconditionFor(b),
 	}
 	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.idAndRevision()
+
+	if cmd.IfMatch != nil && !cmd.IfMatch.Any {
+		defer s.turns.await(ctx, id)()
+	}
+	claim := quotaClaimForUpdate(c, b)
+	if claim.Replaces, err = s.checkUpdate(ctx, cmd); err != nil {
+		return meta.BinUpdate{}, err
+	}
 	return content.CommitRecord[meta.BinUpdate](ctx, s.content, c, claim, u.Record, func(cid storage.CID, r []storage.Receipt) meta.Command {
 		cmd.CID, cmd.Receipts = cid, r
 		return cmd
@@ -226,16 +232,22 @@ func (s *Service) allowsPublicUpdate(b meta.Bin) bool {
 	return !b.Private && s.state.Settings().JSONBin.PublicUpdate
 }
 
-// quotaClaimForUpdate describes an update of the bin b for the quota check. Whether the update replaces the latest
-// version or adds one is decided only when its Raft command is applied. quotaClaimForUpdate assumes a replacement,
-// which needs less space, so that the check never refuses an update that would fit.
-func (s *Service) quotaClaimForUpdate(c accounts.Caller, b meta.Bin) (content.Claim, error) {
-	claim := content.Claim{Account: b.Account, Anonymous: c.Account == ""}
-	latest, found, err := s.state.Applied.BinVersion(b.ID, meta.Latest)
-	if found {
-		claim.Replaces = &latest.CID
+// quotaClaimForUpdate says whose quota and daily allowance an update of the bin b uses.
+func quotaClaimForUpdate(c accounts.Caller, b meta.Bin) content.Claim {
+	return content.Claim{Account: b.Account, Anonymous: c.Account == ""}
+}
+
+// checkUpdate refuses an update before its record is stored, if Apply would refuse it. It returns the content that the
+// update releases, or nil.
+func (s *Service) checkUpdate(ctx context.Context, cmd meta.UpdateBin) (replaces *storage.CID, err error) {
+	if replaces, err = s.state.Applied.CheckBinUpdate(cmd); err == nil {
+		return replaces, nil
 	}
-	return claim, err
+	// The client may know of a change that this node has not applied yet.
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return s.state.Applied.CheckBinUpdate(cmd)
 }
 
 // DeleteBin deletes a bin of the caller's account with all its versions, and returns
@@ -318,6 +330,7 @@ func binNotFoundError(op string) error {
 type Service struct {
 	state   *state.State
 	content *content.Service
+	turns   turns
 }
 
 // New returns a Service.
