@@ -189,7 +189,7 @@ func (c *call) respondWithVersion(id string, version int64) error {
 			return explainedError(invalidPath, err.Error())
 		}
 	}
-	c.setVariantETag(v.Bin, c.header("X-JSON-Path"))
+	c.setVariantETag(v, c.header("X-JSON-Path"))
 	if c.respondIfNotModified() {
 		return nil
 	}

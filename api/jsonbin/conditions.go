@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,13 +46,30 @@ func (c *call) setETag(b meta.Bin) {
 	c.w.Header().Set("ETag", `"`+strconv.FormatUint(b.Revision, 10)+`"`)
 }
 
-// setVariantETag sets the ETag of a response to a read. It is the revision of the bin. If the client
-// asked for a JSONPath or for no metadata, a hash of these options is appended.
-func (c *call) setVariantETag(b meta.Bin, path string) {
-	c.setETag(b)
-	if form := c.etagSuffix(path); form != "" {
-		c.w.Header().Set("ETag", fmt.Sprintf(`"%d-%s"`, b.Revision, form))
+// olderRecordPrefix begins the ETag of any record but a bin's newest. No write accepts such an ETag, because its
+// client has not seen the record that the write would replace.
+const olderRecordPrefix = "v"
+
+// setVariantETag sets the ETag of a response to a read. It is the revision of the bin, after the version's number if a
+// newer version exists. If the client asked for a JSONPath or for no metadata, a hash of these options is appended.
+func (c *call) setVariantETag(v bins.BinVersion, path string) {
+	tag := strconv.FormatUint(v.Bin.Revision, 10)
+	if v.Version != v.Bin.Versions {
+		tag = fmt.Sprintf("%s%d-%s", olderRecordPrefix, v.Version, tag)
 	}
+	if form := c.etagSuffix(path); form != "" {
+		tag += "-" + form
+	}
+	c.w.Header().Set("ETag", `"`+tag+`"`)
+}
+
+// matchesOlderRecord reports whether a request's If-Match has the ETag of a record that was not the newest.
+func matchesOlderRecord(r *http.Request) bool {
+	return slices.ContainsFunc(web.ParseETags(r.Header.Values("If-Match")...), func(tag web.ETag) bool {
+		version, isOlder := strings.CutPrefix(tag.Text, olderRecordPrefix)
+		_, hasNumber := etagRevision(web.ETag{Text: version})
+		return isOlder && hasNumber
+	})
 }
 
 // etagSuffix returns the ETag suffix for a read that asks for a JSONPath or for no metadata: a short hash of

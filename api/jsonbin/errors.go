@@ -38,7 +38,7 @@ func (d *Dialect) respondWithError(w http.ResponseWriter, r *http.Request, err e
 }
 
 // WriteError writes an error in JSONBin's format.
-func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
+func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	allowAnyOrigin(w.Header())
 	status, message := d.errorResponse(err)
 	body := errorBody{Message: message}
@@ -54,6 +54,9 @@ func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) 
 	case http.StatusPreconditionFailed:
 		if e != nil && e.Details["revision"] != nil {
 			h.Set("ETag", fmt.Sprintf(`"%v"`, e.Details["revision"]))
+		}
+		if matchesOlderRecord(r) {
+			body.Message = olderRecord
 		}
 	case http.StatusRequestEntityTooLarge:
 		h.Set("Connection", "close")

@@ -27,6 +27,7 @@ const (
 	needPrivacy         = "You need to provide X-Bin-Private header to change the Bin privacy"
 	invalidPath         = "Invalid X-JSON-Path expression passed"
 	changedBin          = "Precondition failed: the bin was changed"
+	olderRecord         = "Precondition failed: the ETag is not that of the bin's newest version. Read /v3/b/{id}/latest, and change that record"
 	binDeleted          = "Bin deleted successfully"
 	versionsDeleted     = "Versions for the Bin are deleted successfully"
 	unclearPreserve     = "X-Preserve-Latest must be true or false"

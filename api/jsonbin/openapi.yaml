@@ -670,7 +670,7 @@ components:
       description: "The key's permissions. Unquoted names and a trailing comma are accepted"
       content: {application/json: {schema: {$ref: '#/components/schemas/Permissions'}}}
   headers:
-    ETag: {description: "The revision of the bin", schema: {type: string}}
+    ETag: {description: "The revision of the bin. Any record but the newest has an ETag that no write accepts", schema: {type: string}}
     RetryAfter: {description: "Seconds", schema: {type: integer}}
   responses:
     AccessKeyList:

@@ -149,7 +149,7 @@ func (c *call) readXLBin() error {
 	if v.Hidden && !c.caller.OwnsBin(v.Bin) {
 		return badRequestError(noXLBin)
 	}
-	c.setVariantETag(v.Bin, "")
+	c.setVariantETag(v, "")
 	if c.respondIfNotModified() {
 		return nil
 	}
