@@ -58,6 +58,9 @@ func (b blobRecord) contentTypeOf(upload refRecord) string {
 }
 
 func (c CommitUpload) requiredLevel() Level {
+	if c.CostMax != nil {
+		return Level8
+	}
 	if c.TypeDeclared {
 		return Level5
 	}
@@ -83,6 +86,7 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 		next = old.extendedByDays(now, days)
 	}
 	cost := t.priceCents(a, c.CID, days)
+	table.AbortOnError(CheckCostLimit(cost, c.CostMax))
 	requireAffordable(a, cost)
 	entry := Entry{ID: c.EntryID, Kind: kindUpload, AmountCents: cost, CID: &c.CID, Days: int64(days)}
 	if !held {

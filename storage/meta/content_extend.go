@@ -68,8 +68,13 @@ func (c Extend) CheckConditions(expires, cost int64) error {
 	if c.IfExpires != 0 && c.IfExpires != expires {
 		return refusalError(storage.KindConflict, "expiry_changed", nil)
 	}
-	if c.CostMax != nil && cost > *c.CostMax {
-		return refusalError(storage.KindConflict, "max_cost_exceeded", map[string]any{"cost_cents": cost, "max_cost_cents": *c.CostMax})
+	return CheckCostLimit(cost, c.CostMax)
+}
+
+// CheckCostLimit returns KindConflict (max_cost_exceeded) if a cost is above a client's limit, where nil is no limit.
+func CheckCostLimit(cost int64, limit *int64) error {
+	if limit != nil && cost > *limit {
+		return refusalError(storage.KindConflict, "max_cost_exceeded", map[string]any{"cost_cents": cost, "max_cost_cents": *limit})
 	}
 	return nil
 }

@@ -265,6 +265,7 @@ func goldenPaste69() *Paste69Patch {
 var laterFields = map[string]Command{
 	"AdmitIdentity.Roles":                    AdmitIdentity{Issuer: "i", Subject: "s", Roles: []string{"staff"}},
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
+	"CommitUpload.CostMax":                   CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", CostMax: new(int64(3))},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},
 	"SetSettings.Patch.SingleNodeOK":         SetSettings{Patch: SettingsPatch{SingleNodeOK: new(true)}},
 	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},

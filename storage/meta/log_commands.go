@@ -151,6 +151,8 @@ type CommitUpload struct {
 	// TypeDeclared means that ContentType comes from the client and is no guess, so it replaces the type of the account's
 	// existing upload.
 	TypeDeclared bool `cbor:"8,keyasint,omitempty"`
+	// CostMax is the most cents that the upload may cost, or nil for any. From Level8 on.
+	CostMax *int64 `cbor:"9,keyasint,omitempty"`
 }
 
 // UploadResult is the result of CommitUpload.

@@ -194,9 +194,8 @@ func LowerLimit(a, b *int64) *int64 {
 // LimitCost lowers [Upload].CostMax before Commit, for an upload whose retention was not known at Begin either.
 func (in *Incoming) LimitCost(cents *int64) { in.u.CostMax = LowerLimit(in.u.CostMax, cents) }
 
-// checkCost returns KindConflict (max_cost_exceeded) if the upload would cost more than its client
-// allows. It uses the present price, which the operator may change before the upload is committed.
-// A retry of a finished request (same Idempotency-Key) costs nothing.
+// checkCost returns KindConflict (max_cost_exceeded) if the upload would cost more than its client allows. From Level8
+// on, Apply checks that again. A retry of a finished request (same Idempotency-Key) costs nothing.
 func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, idem *meta.Idempotency) error {
 	if in.u.CostMax == nil {
 		return nil
@@ -205,9 +204,21 @@ func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, id
 	if replayed, err := s.hasIdempotentResult(idem); err != nil || replayed {
 		return err
 	}
+	if s.appliesCostLimit() && in.predictCostError(cid, days) == nil {
+		return nil
+	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return err
 	}
+	return in.predictCostError(cid, days)
+}
+
+// appliesCostLimit reports whether Apply can check the limit of an upload's cost.
+func (s *Service) appliesCostLimit() bool { return s.state.Applied.Level() >= meta.Level8 }
+
+// predictCostError compares the upload's limit with its cost according to this node's metadata.
+func (in *Incoming) predictCostError(cid storage.CID, days int) error {
+	s := in.s
 	now := s.state.Now()
 	ref, held, err := s.state.Applied.Reference(in.caller.Account, cid, now)
 	if err != nil {
@@ -216,11 +227,5 @@ func (in *Incoming) checkCost(ctx context.Context, cid storage.CID, days int, id
 	if held {
 		days = meta.AddedDays(now, ref.Expires, days)
 	}
-	if cost := s.Quote(cid.Size(), days); cost > *in.u.CostMax {
-		return &storage.Error{
-			Op: "content.checkCost", Kind: storage.KindConflict, Code: "max_cost_exceeded",
-			Details: map[string]any{"cost_cents": cost, "max_cost_cents": *in.u.CostMax},
-		}
-	}
-	return nil
+	return meta.CheckCostLimit(s.Quote(cid.Size(), days), in.u.CostMax)
 }

@@ -222,14 +222,15 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 	}
 	cid := in.stored.CID
 	idem := in.u.Idem.Hashed(in.caller, uploadFingerprint(cid, days))
-	if in.kept == nil && in.u.Days == 0 { // Begin could not know the cost
-		if err := in.checkCost(ctx, cid, days, idem); err != nil {
-			return r, false, err
-		}
-	}
 	cmd := meta.CommitUpload{
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: contentType, EntryID: ids.NewLedgerEntryID(s.state.Now()),
 		Filename: s.filenameToStore(in.u.Filename),
+	}
+	// The price may have changed while the body was read.
+	if s.appliesCostLimit() {
+		cmd.CostMax = in.u.CostMax
+	} else if err := in.checkCost(ctx, cid, days, idem); err != nil {
+		return r, false, err
 	}
 	if isGenericType(contentType) {
 		cmd.ContentType = http.DetectContentType(in.head)
