@@ -70,13 +70,15 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 	}
 	o := addClientFlags(cmd)
 	parallel := addParallelFlag(cmd)
-	option.DaysVar(cmd.Flags(), &days, "days", monthDays, "retention, such as 90, 6mo or 1y; rounded up to a multiple of 30 days")
+	option.DaysVar(cmd.Flags(), &days, "days", 0,
+		"retention, such as 90, 6mo or 1y, rounded up to a multiple of 30 days; default: 30, or about 100 years if the cluster has no billing")
 	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always uploaded recursively")
 	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.Flags().StringVar(&name, "name", "", "name under which to store the file, the folder or standard input")
 	ignoreEnvironment(cmd.Flags(), "name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := checkRetentionDays(days); err != nil {
+		hasDays := cmd.Flags().Changed("days")
+		if err := checkRetentionDays(days); hasDays && err != nil {
 			return err
 		}
 		switch {
@@ -96,12 +98,37 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 		if err := found.markClashingFilesFailed(cmd.Context(), c); err != nil {
 			return err
 		}
-		u := &uploader{cmd: cmd, days: roundUpToMonths(cmd, days), progress: o.progress()}
+		kept := uploadRetention{days: roundUpToMonths(cmd, days)}
+		if !hasDays {
+			if kept, err = fetchDefaultRetention(cmd.Context(), c); err != nil {
+				return err
+			}
+		}
+		u := &uploader{cmd: cmd, retention: kept, progress: o.progress()}
 		u.sending = u.progress.newTask(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)
 		return errors.Join(err, u.printSummary(found.folders))
 	}
 	return cmd
+}
+
+// uploadRetention is for how long a command's uploads are kept.
+type uploadRetention struct {
+	days       int
+	onlyIfFree bool // the user did not choose the period, so an upload fails if a price was set in the meantime
+}
+
+// fetchDefaultRetention returns the shortest period if uploads have a price, and otherwise the longest.
+func fetchDefaultRetention(ctx context.Context, c *client.Client) (uploadRetention, error) {
+	const smallestPaidSize = storage.InlineMax + 1
+	cents, err := c.Price(ctx, smallestPaidSize, monthDays)
+	if err != nil {
+		return uploadRetention{}, err
+	}
+	if cents > 0 {
+		return uploadRetention{days: monthDays}, nil
+	}
+	return uploadRetention{days: retentionDaysMax, onlyIfFree: true}, nil
 }
 
 func checkRetentionDays(days int) error {
@@ -130,10 +157,10 @@ func roundUpToMonths(cmd *cobra.Command, days int) int {
 
 // uploader uploads the files of one command.
 type uploader struct {
-	cmd      *cobra.Command
-	days     int
-	progress *progress
-	sending  *task
+	cmd       *cobra.Command
+	retention uploadRetention
+	progress  *progress
+	sending   *task
 
 	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
 	renewing                 int // those that took a name in use, and are renewed
@@ -158,16 +185,16 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	defer in.removeTempFile()
 	u.sending.addProgress(0, in.cid.Size()-f.size)
 	r := client.Request{
-		Method: http.MethodPost, Path: "/api/content", Write: true,
-		Header: map[string]string{"Content-Type": "application/octet-stream", "X-Content-Hash": in.cid.String(), "X-Retention-Days": strconv.Itoa(u.days)},
-	}
-	if f.name != "" {
-		r.Path += "?filename=" + url.QueryEscape(f.name) // nodes of older versions ignore it
+		Method: http.MethodPost, Path: u.requestPath(f.name), Write: true,
+		Header: map[string]string{"Content-Type": "application/octet-stream", "X-Content-Hash": in.cid.String(), "X-Retention-Days": strconv.Itoa(u.retention.days)},
 	}
 	if in.cid.Size() >= expectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
 	resp, err := sendWithBody(u.cmd, c, in, r, u.sending)
+	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == "max_cost_exceeded" {
+		return stored{}, fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
+	}
 	if err != nil {
 		return stored{}, err
 	}
@@ -183,6 +210,18 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		s.renews, s.warning = checkRenewalMoved(u.cmd.Context(), c, s)
 	}
 	return s, nil
+}
+
+// requestPath returns the path and query for the upload of a file, whose name may be "".
+func (u *uploader) requestPath(name string) string {
+	query := url.Values{}
+	if name != "" {
+		query.Set("filename", name) // nodes of older versions ignore it
+	}
+	if u.retention.onlyIfFree {
+		query.Set("max_cost_cents", "0")
+	}
+	return (&url.URL{Path: "/api/content", RawQuery: query.Encode()}).String()
 }
 
 // checkRenewalMoved reports whether an upload that took the name of other content is renewed. It returns a warning if

@@ -36,6 +36,9 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	if u.Days == extensionDaysMax { // the default without billing, which may have been turned on since the page was shown
+		u.CostMax = new(int64)
+	}
 	if content.CheckFilename(file.Filename) == nil { // an invalid name is dropped, and does not fail the upload
 		u.Filename = file.Filename
 	}
@@ -106,6 +109,10 @@ func (e uploadFormEnd) Read([]byte) (int, error) {
 	}
 }
 
+func isOfferedRetention(days int) bool {
+	return days == extensionDaysMax || slices.Contains(extensionDays, days)
+}
+
 func readUploadOption(f *fields.Field, u *content.Upload) error {
 	const op = "dashboard.readUploadOption"
 	text, err := f.Text()
@@ -118,8 +125,8 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 	n, wrong := strconv.ParseInt(text, 10, 64)
 	switch f.Name {
 	case "days":
-		if u.Days = int(n); wrong != nil || !slices.Contains(extensionDays, u.Days) {
-			return storage.Invalid(op, "invalid_parameter", "days", "30, 90 or 360")
+		if u.Days = int(n); wrong != nil || !isOfferedRetention(u.Days) {
+			return storage.Invalid(op, "invalid_parameter", "days", "30, 90, 360, or without billing 36480")
 		}
 	case "cents":
 		if u.CostMax = &n; wrong != nil || n < 0 {
