@@ -144,8 +144,6 @@ type BackupSchedule struct {
 	Keep   time.Duration // older backups are removed; 0: all are kept
 	Access backup.Access
 	Follow bool // also store the log continuously, so that any moment can be restored
-	// KeepProblem is why Keep may not be what the operator meant. Nothing is then removed, and health says so.
-	KeepProblem string
 }
 
 // Network opens the node's ports and its connections to others.

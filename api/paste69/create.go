@@ -56,11 +56,12 @@ const (
 
 // createOptions configures how a request to create a paste is read.
 type createOptions struct {
-	Limit int64                            // largest content in bytes: the upload limit of the caller
-	Keep  func(io.Reader) *spool.TwiceRead // makes a body readable twice
-	Typed bool                             // the fields were typed into a form on a page
-	Hours bool                             // in the option "expires", a bare number means hours
-	Now   func() time.Time                 // the clock from which the expiry is computed
+	Limit   int64                            // largest content in bytes: the upload limit of the caller
+	Keep    func(io.Reader) *spool.TwiceRead // makes a body readable twice
+	Typed   bool                             // the fields were typed into a form on a page
+	Hours   bool                             // in the option "expires", a bare number means hours
+	OwnForm bool                             // the form is ringbin's, and no part of the API
+	Now     func() time.Time                 // the clock from which the expiry is computed
 
 	Anonymous bool // the caller has no account, so a key in the body is an error
 }
@@ -108,6 +109,9 @@ func openUpload(r *http.Request, o createOptions) (*upload, error) {
 	}
 	if o.Hours {
 		c.options.expires = expiry.ParseHours
+	}
+	if o.OwnForm {
+		c.options.expires, c.options.expiresIn = expiry.ParseRetention, expiry.ParseRetention
 	}
 	if said := c.options.query[contentField]; said.text != "" {
 		c.query = said.text

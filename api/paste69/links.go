@@ -61,7 +61,7 @@ func (d *Dialect) ShortenForUser(r *http.Request, user accounts.Caller, destinat
 		return l, err
 	}
 	if expiresIn != "" {
-		if in.Expiry, err = expiry.ParseDuration(expiresIn, c.now()); err != nil {
+		if in.Expiry, err = expiry.ParseRetention(expiresIn, c.now()); err != nil {
 			return l, err
 		}
 	}

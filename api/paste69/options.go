@@ -31,13 +31,14 @@ type options struct {
 
 	charset string // of the form in the body; "": none was declared
 
-	expires readExpires // parses the option "expires", the old name of "expires_in"
+	expires   readExpires // parses the option "expires", the old name of "expires_in"
+	expiresIn readExpires
 }
 
 type readExpires func(text string, now time.Time) (pastes.Expiry, error)
 
 func newOptions(r *http.Request, names []string) *options {
-	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.ParseDuration}
+	w := &options{body: map[string]option{}, query: map[string]option{}, expires: expiry.ParseDuration, expiresIn: expiry.ParseDuration}
 	w.charset = fields.Charset(r.Header.Get("Content-Type"))
 	for name, text := range fields.ParseQuery(r.URL.RawQuery) { // not url.ParseQuery, which drops malformed pairs
 		if slices.Contains(names, name) {
@@ -152,7 +153,7 @@ func (w *options) expiry(now time.Time) (pastes.Expiry, error) {
 		if len(list) == 0 {
 			continue
 		}
-		e, err := parseOption(list[0], now, []readExpires{w.expires, expiry.ParseDuration}[i])
+		e, err := parseOption(list[0], now, []readExpires{w.expires, w.expiresIn}[i])
 		if err != nil {
 			return pastes.Expiry{}, err
 		}

@@ -114,7 +114,7 @@ func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) err
 	}
 	formPost := !c.plain && isBrowser(c.r) && isFormPost(c.r)
 	limit := s.Pastes.UploadLimit(c.caller)
-	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, Hours: c.plain, Now: c.now, Anonymous: anonymous})
+	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, OwnForm: c.typed, Hours: c.plain, Now: c.now, Anonymous: anonymous})
 	if err != nil {
 		return err
 	}

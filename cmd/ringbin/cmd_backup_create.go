@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/backup"
 )
 
@@ -43,10 +42,6 @@ it was deleted again.` + aboutLocations,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkRetentionFlags(cmd, b, follow); err != nil {
 			return err
-		}
-		if err := option.Ambiguity(cmd.Flags(), "keep"); err != nil {
-			warn(cmd, "warning: %v. The backup is made, but nothing is pruned", err)
-			b.Keep = 0
 		}
 		source, err := client.NewSource(o.operatorClient) // reports wrong options before any file is created
 		if err != nil {

@@ -22,11 +22,9 @@ func TestBackupCreateWarns(t *testing.T) { //nolint:paralleltest // a whole clus
 		return out, warnings
 	}
 
-	for keep, prunes := range map[string]bool{"6m": false, "1y6m": false, "6min": true, "6mo": true} {
-		out, warnings := create("--keep=" + keep)
-		if strings.Contains(out, "pruned") != prunes || strings.Contains(warnings, "mo for months") == prunes {
-			t.Errorf("--keep %s:\n%s%s", keep, out, warnings)
-		}
+	for _, keep := range []string{"6min", "6mo"} {
+		out, _ := create("--keep=" + keep)
+		contains(t, out, "pruned")
 	}
 
 	if err := os.RemoveAll(dir); err != nil {

@@ -42,7 +42,7 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 		return exitcode.Usagef("every: needs --follow")
 	case o.Every < time.Second:
 		return exitcode.Usagef("every: at least 1s")
-	case follow && o.Keep != 0 && o.Keep < o.Every && option.Ambiguity(cmd.Flags(), "keep") == nil:
+	case follow && o.Keep != 0 && o.Keep < o.Every:
 		return exitcode.Usagef("keep: at least as long as --every, which is %s", quantity.FormatDuration(o.Every))
 	}
 	return nil

@@ -190,9 +190,6 @@ func (c configCheck) checkNode(cfg node.Config) error {
 		cfg.Backup = node.BackupSchedule{}
 		return cfg.Check()
 	}
-	if cfg.Backup.KeepProblem != "" {
-		warn(c.cmd, "%s", cfg.Backup.KeepProblem)
-	}
 	if warning := cfg.SMTP.Warning(); warning != "" {
 		warn(c.cmd, "%s", warning)
 	}

@@ -124,7 +124,7 @@ is never sent to a node. "ringbin get" and browsers can read all of these pastes
 	p.addPasteKeyFlags()
 	password, f := addPastePasswordFlags(cmd), cmd.Flags()
 	f.StringVar(&p.name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
-	f.StringVar(&p.expires, "expires", "", "retention period, such as 1h, 7d or never; default: depends on the size")
+	addExpiresFlag(f, &p.expires, "retention period, such as 1h, 7d or never; default: depends on the size")
 	f.BoolVar(&p.encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
 	f.BoolVar(&p.anonymous, "anonymous", false, "send no key, so that the paste belongs to no account")
 	f.BoolVar(&p.private, "private", false, "allow only your account to read it; requires a key")
@@ -177,7 +177,6 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 	if err != nil {
 		return err
 	}
-	hintAtMinutes(p.cmd, "expires", p.expires)
 	link.URL += fragment
 
 	err = link.print(p.cmd)

@@ -134,9 +134,6 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 func deriveOptions(cmd *cobra.Command, cfg *node.Config) {
 	cfg.Version = programVersion()
 	setDefaultPeerPorts(cfg)
-	if err := option.Ambiguity(cmd.Flags(), "backup-keep"); err != nil {
-		cfg.Backup.KeepProblem = err.Error()
-	}
 	if isTrialRun(cmd, cfg.DataDir) {
 		cfg.BallastBytes = trialBallastBytes
 	}

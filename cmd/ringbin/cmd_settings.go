@@ -78,9 +78,6 @@ refused while a node reads that secret from its data directory.`,
 			if err != nil {
 				return err
 			}
-			if strings.HasSuffix(name, "_seconds") {
-				hintAtMinutes(cmd, name, value)
-			}
 		}
 		if err := confirmPlan(cmd, c, in, *yes); err != nil {
 			return err

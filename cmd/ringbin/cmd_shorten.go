@@ -27,7 +27,7 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 	f := cmd.Flags()
 	f.StringVar(&in.ID, "id", "", "last part of the short link; default: random")
 	f.StringVar(&in.Title, "title", "", "title to show in the dashboard")
-	f.StringVar(&in.Expires, "expires", "", "lifetime, such as 1h or 7d; default: never")
+	addExpiresFlag(f, &in.Expires, "lifetime, such as 1h or 7d; default: never")
 	for _, option := range []string{"id", "title", "expires"} {
 		ignoreEnvironment(f, option)
 	}
@@ -44,7 +44,6 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 		} else if err != nil {
 			return explainPasteError(err, c)
 		}
-		hintAtMinutes(cmd, "expires", in.Expires)
 		return link.print(cmd)
 	})
 	return cmd

@@ -172,9 +172,9 @@ func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
 	}
 }
 
-func TestConfigCheckWarnsOfAmbiguousRetention(t *testing.T) { //nolint:paralleltest // a node's options tune the garbage collector
+func TestConfigCheckRefusesAmbiguousRetention(t *testing.T) { //nolint:paralleltest // a node's options tune the garbage collector
 	code, _, remarks := failing("config", "check", writeSiteConfig(t, "ringbin.toml", "backup-to='DIR-backup'; backup-keep='30m'"))
-	if code != 0 || !strings.Contains(remarks, "30m") {
+	if code == 0 || !strings.Contains(remarks, "mo for months") {
 		t.Errorf("exit status %d, %s", code, remarks)
 	}
 }

@@ -27,7 +27,7 @@ const (
 	unitNone settingUnit = iota
 	unitBytes
 	unitDays
-	unitSeconds
+	unitSeconds // of a period whose end destroys data
 	unitMillis
 )
 
@@ -44,16 +44,16 @@ func (u settingUnit) parse(text string) (int64, error) {
 		days, err := quantity.ParseDays(text)
 		return int64(days), err
 	case unitSeconds:
-		return parseWholeUnits(text, time.Second, "seconds")
+		return parseWholeUnits(quantity.ParseRetention, text, time.Second, "seconds")
 	case unitMillis:
-		return parseWholeUnits(text, time.Millisecond, "milliseconds")
+		return parseWholeUnits(quantity.ParseDuration, text, time.Millisecond, "milliseconds")
 	case unitNone:
 	}
 	return 0, err
 }
 
-func parseWholeUnits(text string, unit time.Duration, name string) (int64, error) {
-	d, err := quantity.ParseDuration(text)
+func parseWholeUnits(parse func(string) (time.Duration, error), text string, unit time.Duration, name string) (int64, error) {
+	d, err := parse(text)
 	if err == nil && d%unit != 0 {
 		err = fmt.Errorf("%q is not a whole number of %s", text, name)
 	}
@@ -66,7 +66,7 @@ func (u settingUnit) format(n int64) string {
 	case unitBytes:
 		return quantity.FormatSize(n)
 	case unitSeconds:
-		return quantity.FormatDuration(time.Duration(n) * time.Second)
+		return quantity.FormatRetention(time.Duration(n) * time.Second)
 	case unitMillis:
 		return quantity.FormatDuration(time.Duration(n) * time.Millisecond)
 	case unitDays:

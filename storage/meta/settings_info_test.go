@@ -51,7 +51,7 @@ func TestFormatSetting(t *testing.T) {
 	for input, want := range map[string]string{
 		"quota_bytes=0": "0", "quota_bytes=1500": "1500", "quota_bytes=10737418240": "10GiB", "quota_bytes=10000000000": "10GB",
 		"quota_bytes=27055317401": "~25.2GiB", "quota_bytes=10001": "~9.8KiB", "quota_bytes=4611686018427387903": "~4.0EiB",
-		"s3.upload_days=7": "7d", "deletion_grace_seconds=5400": "1h30m", "paste69.fetch_ports=[80,443]": "80, 443", "copies=3": "3",
+		"s3.upload_days=7": "7d", "deletion_grace_seconds=5400": "1h30m", "deletion_grace_seconds=180": "3min", "paste69.fetch_ports=[80,443]": "80, 443", "copies=3": "3",
 	} {
 		name, value, _ := strings.Cut(input, "=")
 		info, _ := FindSetting(name)
@@ -94,6 +94,7 @@ func TestParseSetting(t *testing.T) {
 	for input, want := range map[string]string{
 		"quota_bytes=5GiB": "5368709120", "quota_bytes= 10 KiB": "10240", "quota_bytes=1e3": "", "quota_bytes=9999999999 GiB": "", "quota_bytes=": "",
 		"deletion_grace_seconds=2d": "172800", "deletion_grace_seconds=90": "90", "deletion_grace_seconds=1ms": "", "paste69.flush_millis=2s": "2000",
+		"deletion_grace_seconds=1m": "", "deletion_grace_seconds=1min": "60", "clock_proof_seconds=1m": "", "s3.upload_days=1440m": "",
 		"paste69.key_max_days=0730": "730", "paste69.key_max_days=2w": "14", "paste69.key_max_days=5GiB": "",
 		"copies=03": "3", "copies=3k": "", "copies=null": "", "admin_api=false": "false", "admin_api=maybe": "",
 		"contact=123": `"123"`, "contact=": `""`, `contact=""`: `""`,

@@ -79,13 +79,17 @@ func ParseDuration(text string) (time.Duration, error) {
 	return time.Duration(span.fixedSeconds()) * time.Second, nil
 }
 
-// ParseDays reads a number of whole days: 30, 30d, "4 weeks", 6mo or 1y. A month has 30 days and a year 365.
+// ParseDays reads a number of whole days: 30, 30d, "4 weeks", 6mo or 1y. A month has 30 days and a year 365. It
+// refuses what [CheckRetention] refuses.
 func ParseDays(text string) (int, error) {
 	text = strings.TrimSpace(text)
 	if n, err := strconv.Atoi(text); err == nil {
 		return n, nil
 	}
 	span, err := ParseSpan(text)
+	if ambiguous := CheckRetention(text); err == nil && ambiguous != nil {
+		return 0, ambiguous
+	}
 	if err != nil || span.Seconds%daySeconds != 0 {
 		return 0, spanError(text, "a number of days such as 30, 90d or 6mo", err)
 	}

@@ -161,7 +161,7 @@ func (d *Dashboard) readNoteOption(f *fields.Field, n *notes.NewNote) error {
 	case "burn":
 		n.Burn = n.Burn || fields.RequestsProtection(f.Name, text)
 	case "expires_in":
-		e, err := expiry.ParseDuration(text, time.UnixMilli(d.s.Now()).UTC())
+		e, err := expiry.ParseRetention(text, time.UnixMilli(d.s.Now()).UTC())
 		n.Expiry = toNoteExpiry(e)
 		return err
 	default:

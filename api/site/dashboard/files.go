@@ -110,7 +110,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	if chosen == "" {
 		return nil, nil
 	}
-	e, err := expiry.ParseDuration(chosen, time.UnixMilli(v.Now).UTC())
+	e, err := expiry.ParseRetention(chosen, time.UnixMilli(v.Now).UTC())
 	if err != nil || e.Never || v.Field("sooner") == chosen {
 		return &e, err
 	}

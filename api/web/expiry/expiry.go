@@ -22,8 +22,10 @@ const yearMax = 9999
 // err is the cause, for operators.
 func InvalidError(err error) error {
 	text := "Invalid expiration format"
-	if errors.Is(err, quantity.ErrAmbiguousUnit) {
-		text += ": " + quantity.ErrAmbiguousUnit.Error()
+	for _, ambiguity := range []error{quantity.ErrAmbiguousUnit, quantity.ErrBareM} {
+		if errors.Is(err, ambiguity) {
+			text += ": " + ambiguity.Error()
+		}
 	}
 	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: text, Err: err}
 }
@@ -43,6 +45,14 @@ func ParseDuration(text string, now time.Time) (pastes.Expiry, error) {
 		return pastes.Expiry{}, InvalidError(err)
 	}
 	return e, nil
+}
+
+// ParseRetention is [ParseDuration] for ringbin's own forms. Unlike Paste69's API, they refuse an m that could mean months.
+func ParseRetention(text string, now time.Time) (pastes.Expiry, error) {
+	if err := quantity.CheckRetention(text); err != nil {
+		return pastes.Expiry{}, InvalidError(err)
+	}
+	return ParseDuration(text, now)
 }
 
 // ParseHours parses a lifetime as scripts for 0x0.st send it. A number below 10^12 is a count of hours. Any larger

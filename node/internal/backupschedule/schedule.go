@@ -45,8 +45,6 @@ type Config struct {
 	Keep   time.Duration // older backups are removed; 0: all are kept
 	Access backup.Access
 	Follow bool // also store the log continuously, so that any moment can be restored
-	// KeepProblem is why Keep may not be what the operator meant. Nothing is then removed, and health says so.
-	KeepProblem string
 }
 
 // InvalidOption returns the name of the first invalid option and the requirement that it violates, or two empty
@@ -61,14 +59,14 @@ func (b Config) InvalidOption(dataDir string) (field, want string) {
 		return "backup-follow", "needs backup-to"
 	case every < minBackupInterval:
 		return "backup-every", "at least " + minBackupInterval.String()
-	case b.Keep != 0 && b.Keep < every && b.KeepProblem == "":
+	case b.Keep != 0 && b.Keep < every:
 		return "backup-keep", "at least as long as backup-every, or 0 to keep all backups"
 	}
 	return "", ""
 }
 
 // prunes reports whether older backups may be removed.
-func (b Config) prunes() bool { return b.Keep > 0 && b.KeepProblem == "" }
+func (b Config) prunes() bool { return b.Keep > 0 }
 
 // Source is the cluster as any backup reads it, whether in a node or over HTTP.
 type Source interface {
@@ -110,9 +108,6 @@ func New(view *localview.View, cfg Config, st *state.State, source Source) *Sche
 func (s *Scheduler) Run(ctx context.Context, raft *cluster.Raft) {
 	if s.cfg.To == "" {
 		return
-	}
-	if s.cfg.KeepProblem != "" {
-		s.view.Logger.Warn("older backups will not be removed", "why", s.cfg.KeepProblem)
 	}
 	s.cfg.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	if !s.view.AwaitFounding(ctx) {
@@ -379,11 +374,11 @@ func (s *Scheduler) HealthReasons(now time.Time) (reasons []health.Reason) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if why := cmp.Or(s.cfg.KeepProblem, s.unpruned); why != "" {
+	if s.unpruned != "" {
 		reasons = append(reasons, health.Reason{
 			Code:  health.CodeNotPruned,
 			Count: 1,
-			Text:  "expired backups were not removed: " + why,
+			Text:  "expired backups were not removed: " + s.unpruned,
 		})
 	}
 

@@ -22,7 +22,6 @@ func TestWhenBackupsArePruned(t *testing.T) {
 	}{
 		"a retention is set": {Config{Keep: time.Hour}, true},
 		"none is set":        {Config{}, false},
-		"it is in doubt":     {Config{Keep: time.Hour, KeepProblem: "ambiguous"}, false},
 	} {
 		c.cfg.To = "s3:http://127.0.0.1:1/bucket" // never dialed
 		o, err := New(v, c.cfg, st, nil).prepare()

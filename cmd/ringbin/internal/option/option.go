@@ -52,6 +52,17 @@ func DurationVar(f *pflag.FlagSet, p *time.Duration, name string, byDefault time
 	f.Var(&value[time.Duration]{p, "duration", quantity.ParseDuration, quantity.FormatDuration}, name, usage)
 }
 
+// RetentionVar adds a flag for a duration after which data is erased. See [quantity.ParseRetention].
+func RetentionVar(f *pflag.FlagSet, p *time.Duration, name, usage string) {
+	*p = 0
+	f.Var(&value[time.Duration]{p, "duration", quantity.ParseRetention, quantity.FormatRetention}, name, usage)
+}
+
+// MarkAsRetention makes a string flag, whose period a node parses, reject what [quantity.CheckRetention] rejects.
+func MarkAsRetention(f *pflag.Flag) {
+	f.Value = checked{f.Value, func(period string) (string, error) { return period, quantity.CheckRetention(period) }}
+}
+
 // DaysVar adds a flag for a number of days.
 func DaysVar(f *pflag.FlagSet, p *int, name string, byDefault int, usage string) {
 	*p = byDefault
