@@ -20,6 +20,7 @@ import (
 func TestTooLargeClosesTheConnection(t *testing.T) {
 	t.Parallel()
 	r := dialect.NewFixture(t, nil)
+	account(t, r, "owner@example.com")
 	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69": {"max_upload": 10}}`)
 	for body, want := range map[string]int{"0123456789": http.StatusOK, "0123456789a": http.StatusRequestEntityTooLarge} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+r.Node.Addresses().HTTP+"/p", strings.NewReader(body))

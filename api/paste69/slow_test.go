@@ -50,6 +50,7 @@ func TestSlowUploadsStopNobody(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	r := dialect.NewFixture(t, func(c *node.Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
+	account(t, r, "owner@example.com")
 	r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"paste69": {"rates": {"write_addr": {"per_second": 0, "burst": 0}}}}`)
 	each := int(r.Node.Service().Settings().ConcurrentIP)
 	addr, slow := r.Node.Addresses().HTTP, 0
