@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -172,6 +172,11 @@ FOLLOW_RUNS ?= 100
 moments: ## restores 20 random moments of a journal and of a restic repository, and follows FOLLOW_RUNS simulated clusters through faults
 	RINGBIN_MOMENTS=20 $(GO) test -vet=off -count=1 -v -timeout 30m -run 'TestRestoredMomentsMatchJournal|TestResticAtAnyMoment' ./cmd/ringbin
 	RINGBIN_FOLLOW_RUNS=$(FOLLOW_RUNS) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimFollowing$$' ./testcluster
+
+CLEAN_STOPS ?= 100
+
+stops: ## stops simulated clusters under load, CLEAN_STOPS times in each way, and compares their continuous backups with the acknowledged writes
+	RINGBIN_CLEAN_STOPS=$(CLEAN_STOPS) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimCleanStops$$' ./testcluster
 
 screens: ## every page in a real browser, in all sizes and schemes; pictures in testdata/screens of each package
 	RINGBIN_SCREENS=1 $(GO) test -vet=off -count=1 -v -timeout 60m -run 'InBrowser|FitsScreens' ./api ./api/paste69/pages ./api/pastewizard ./testcluster

@@ -81,7 +81,7 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if unreadable == nil {
 		return stored, nil
 	}
-	if s.n.reads.CatchUp(ctx) != nil {
+	if !s.n.isStoppingAlone() && s.n.reads.CatchUp(ctx) != nil {
 		return nil, unreadable
 	}
 	// Backups select their blobs by the settled date, too.

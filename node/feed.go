@@ -26,10 +26,35 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return feed.Batch{}, err
 	}
+	if s.n.isStoppingAlone() {
+		return readFeedAlone(s, after)
+	}
 	now := s.n.clock.NowForExpiry()
 	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return feed.Batch{}, err
 	}
+	return readAppliedFeed(s, after, now)
+}
+
+// readFeedAlone is ReadFeed without a quorum. Other nodes may have later entries, so it claims neither that the batch is
+// complete nor that the follower's log cannot be continued.
+func readFeedAlone(s *Service, after feed.Position) (feed.Batch, error) {
+	b, err := readAppliedFeed(s, after, 0)
+	if err != nil {
+		return feed.Batch{}, err
+	}
+	isAhead := after.Index > s.n.fsm.AppliedIndex()
+	if b.Break != "" && !isAhead {
+		const text = "the cluster has no leader, and the backup cannot continue its log without a new snapshot"
+		return feed.Batch{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: "no_leader", Text: text}
+	}
+	b.Break, b.StateHash = "", nil
+	return b, nil
+}
+
+// readAppliedFeed returns the entries after a position that this node has applied.
+func readAppliedFeed(s *Service, after feed.Position, now int64) (feed.Batch, error) {
+	const op = "node.ReadFeed"
 	raft, ok := s.n.view.Raft()
 	if !ok || s.n.fsm.Level() < meta.Level6 || s.n.view.ClusterID() == "" {
 		return feed.Batch{}, &storage.Error{
@@ -41,8 +66,8 @@ func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Pos
 	if err = errors.Join(err, epochErr); err != nil {
 		return feed.Batch{}, err
 	}
-	times := s.n.fsm.Times()
-	r := feedReader{raft: raft, applied: applied, clocksAhead: times.Clocks - times.Running}
+	r := s.n.appliedLog(raft)
+	r.applied = applied // the index of the hash
 	b := feed.Batch{
 		Cluster: s.n.view.ClusterID(), Epoch: epoch.Number, StateHash: hash[:],
 		Now: now, Former: epoch.FormerClusters, Secrets: s.n.trust.Fingerprints(), HandedTo: s.n.fsm.Handover().Log,
@@ -116,17 +141,22 @@ type feedReader struct {
 	clocksAhead int64 // of the running time; it dates the entries whose voters disagreed about the date
 }
 
+func (n *Node) appliedLog(raft *cluster.Raft) feedReader {
+	times := n.fsm.Times()
+	return feedReader{raft: raft, applied: n.fsm.AppliedIndex(), clocksAhead: times.Clocks - times.Running}
+}
+
 // read returns an entry. It has no Data if it is one of Raft's own.
-func (r feedReader) read(index uint64) (e feed.Entry, changes bool, err error) {
+func (r feedReader) read(index uint64) (e feed.Entry, s meta.EntrySummary, err error) {
 	stored, err := r.raft.CommittedEntry(index)
 	if err != nil || stored.Data == nil {
-		return e, false, err
+		return e, s, err
 	}
-	s, err := meta.SummarizeEntry(stored.Data)
+	s, err = meta.SummarizeEntry(stored.Data)
 	if s.Stamp.Date == 0 {
 		s.Stamp.Date = s.Stamp.Running + r.clocksAhead
 	}
-	return feed.Entry{Index: index, Term: stored.Term, Date: s.Stamp.Date, Data: stored.Data, Blobs: s.Blobs, Burnable: s.Burnable}, s.Changes, err
+	return feed.Entry{Index: index, Term: stored.Term, Date: s.Stamp.Date, Data: stored.Data, Blobs: s.Blobs, Burnable: s.Burnable}, s, err
 }
 
 func (r feedReader) findBreak(after feed.Position) (feed.Break, error) {
@@ -147,7 +177,7 @@ func (r feedReader) findBreak(after feed.Position) (feed.Break, error) {
 func (r feedReader) fill(b *feed.Batch, after uint64) error {
 	var data, content int64
 	for i := after + 1; i <= r.applied; i++ {
-		e, changes, err := r.read(i)
+		e, summary, err := r.read(i)
 		switch {
 		case err != nil && len(b.Entries) == 0:
 			return err
@@ -157,7 +187,7 @@ func (r feedReader) fill(b *feed.Batch, after uint64) error {
 		case e.Data == nil:
 			continue
 		}
-		b.Entries, b.Changes, data = append(b.Entries, e), b.Changes || changes, data+int64(len(e.Data))
+		b.Entries, b.Changes, data = append(b.Entries, e), b.Changes || summary.Changes, data+int64(len(e.Data))
 		for _, cid := range e.Blobs {
 			content += cid.Size()
 		}
@@ -192,6 +222,10 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	p.Warning = printable.Text(p.Warning)
 	if err := s.n.monitor.AcceptFollowerReport(p); err != nil {
 		return err
+	}
+	if s.n.isStoppingAlone() && !p.Standby {
+		s.n.rememberReport(p)
+		return nil
 	}
 
 	err := s.state.RunCommand(ctx, meta.ReportFollower{Name: p.Name, Log: p.Log, Index: p.Index, Reaches: p.Reaches, Problem: p.Problem, Standby: p.Standby})

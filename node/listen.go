@@ -63,10 +63,7 @@ func (n *Node) serveHTTP(h Handlers) {
 	n.public = httpserver.NewServer(n.ctx, h.Public, n.logger)
 	serve := func(ln net.Listener) error { return n.public.Serve(ln) }
 	if n.certs != nil {
-		n.public.TLSConfig = &tls.Config{
-			MinVersion:     tls.VersionTLS12,
-			GetCertificate: n.certs.Get,
-		}
+		n.public.TLSConfig = n.publicTLSConfig()
 		serve = func(ln net.Listener) error { return n.public.ServeTLS(ln, "", "") }
 	} else {
 		httpserver.RaiseHeaderLimit(n.public)
@@ -86,6 +83,10 @@ func (n *Node) serveHTTP(h Handlers) {
 		n.admin = httpserver.NewServer(n.ctx, h.Admin, n.logger)
 		n.runHTTP(n.listeners.Admin, n.admin.Serve)
 	}
+}
+
+func (n *Node) publicTLSConfig() *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: n.certs.Get}
 }
 
 func (n *Node) runHTTP(ln net.Listener, serve func(net.Listener) error) {

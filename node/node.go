@@ -134,6 +134,7 @@ type Node struct {
 	certs    *httpserver.Certificate // nil without TLS on the public port
 	public   *drain.Server
 	admin    *drain.Server
+	last     lastService
 
 	ctx          context.Context // the lifetime of the node's own goroutines
 	stop         context.CancelCauseFunc
@@ -627,9 +628,9 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	}
 }
 
-// Close stops the node. Until ctx ends it waits for requests under way and hands
-// over leadership. With a ctx that has ended it skips both, as if the process had
-// been killed, but still closes the files.
+// Close stops the node. Until ctx ends it waits for requests under way, completes the continuous
+// backups, and hands over leadership. With a ctx that has ended it skips these steps, as if the
+// process had been killed, but still closes the files. See also [ErrBackupBehind].
 func (n *Node) Close(ctx context.Context) error {
 	n.closeOnce.Do(func() { n.closeErr = n.close(ctx) })
 	return n.closeErr
@@ -637,21 +638,14 @@ func (n *Node) Close(ctx context.Context) error {
 
 // close stops the node's components from the top down. The comment on each step explains its position in the order.
 func (n *Node) close(ctx context.Context) error {
-	var errs []error
 	// 1. Not ready: load balancers choose other nodes while requests drain.
 	n.beginClosing()
 	if n.monitor != nil {
 		n.monitor.MarkClosing()
 	}
-	// 2. Stop the public HTTP server first, so that clients notice early and no new commands are proposed.
-	errs = append(errs, shutdownHTTP(ctx, n.public))
-	// 3. Flush the in-memory usage counters, and record a digest that is being sent, while the Raft log still accepts writes.
-	if n.view.HasJoined() && ctx.Err() == nil {
-		flushing, cancel := context.WithTimeout(ctx, flushTimeout)
-		n.service.Counts.FlushLast(flushing)
-		cancel()
-		n.digest.Close(ctx)
-	}
+	// 2. and 3. Finish the clients' work while the Raft log still accepts writes.
+	httpErr, backupErr := n.finishServing(ctx)
+	errs := []error{httpErr}
 	// 4. Leadership is handed over before Raft stops, so that the others need not
 	// wait for an election timeout.
 	raft, haveRaft := n.view.Raft()
@@ -713,7 +707,7 @@ func (n *Node) close(ctx context.Context) error {
 	if n.dir != nil {
 		errs = append(errs, n.dir.Close())
 	}
-	return errors.Join(errs...)
+	return cmp.Or(errors.Join(errs...), backupErr)
 }
 
 // Timeouts for the steps of shutting down a node.

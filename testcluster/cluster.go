@@ -344,7 +344,10 @@ func (c *Cluster) stop(ctx context.Context, i int) {
 		default:
 		}
 	}
-	if err := n.Close(ctx); err != nil && (c.Sim() == nil || ctx.Err() == nil) { // may fail after a simulated crash
+	err := n.Close(ctx)
+	if errors.Is(err, node.ErrBackupBehind) { // the node has closed, and a test may have broken the backup on purpose
+		c.tb.Logf("closing node %d: %v", i, err)
+	} else if err != nil && (c.Sim() == nil || ctx.Err() == nil) { // may fail after a simulated crash
 		c.tb.Errorf("closing node %d: %v", i, err)
 	}
 }

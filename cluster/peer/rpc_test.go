@@ -126,6 +126,8 @@ func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
 func (s *stub) CheckDrives(context.Context) (bool, error) { return true, s.err }
 func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 
+func (s *stub) FlushBackup(context.Context) error { return s.err }
+
 func (s *stub) RecordWithdrawal(context.Context, uint64) (bool, error) { return true, s.err }
 
 func (s *stub) ScheduleRepair(context.Context) (bool, error) { return true, s.err }

@@ -75,6 +75,7 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathProbeDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.ProbeDrives)))
 	mux.HandleFunc("POST "+pathCheckDrives, s.wrapHandler(s.controls, noArgumentHandler(driveTimeout, b.CheckDrives)))
 	mux.HandleFunc("POST "+pathScheduleRepair, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.ScheduleRepair)))
+	mux.HandleFunc("POST "+pathFlushBackup, s.wrapHandler(s.controls, s.flushBackup))
 	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
 	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
 	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RequestLogs)))

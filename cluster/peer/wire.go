@@ -102,6 +102,8 @@ type Backend interface {
 	BlobUses(ctx context.Context, cids []storage.CID) ([]storage.BlobUse, error)
 	// ScheduleRepair makes the node start a repair pass, and returns true without waiting for it.
 	ScheduleRepair(ctx context.Context) (bool, error)
+	// FlushBackup returns once the node's continuous backup has every acknowledged write.
+	FlushBackup(ctx context.Context) error
 	Status(ctx context.Context) (Status, error)
 	// WasRemoved reports whether the calling node was permanently removed from the cluster.
 	WasRemoved(ctx context.Context) (bool, error)
@@ -284,6 +286,8 @@ type Status struct {
 	Followers []FollowerReport `cbor:"140,keyasint,omitempty"`
 
 	Digest DigestStatus `cbor:"160,keyasint,omitzero"`
+
+	Stop StopPhase `cbor:"170,keyasint,omitempty"`
 }
 
 // DigestStatus says whether a node can send expiry digests.

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +17,9 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
+	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
 )
@@ -48,17 +52,23 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 	return nil
 }
 
-// followCluster runs a continuous backup until the command is interrupted. It gives up only if it has never worked, or if
-// the target is invalid. Each attempt reads the credentials again.
+// Limits of a continuous backup that is interrupted, besides backup.StopTimeout.
+const (
+	clusterProbeTimeout = 2 * time.Second
+	lastFlushWithin     = closeWithin - closeRest - clusterProbeTimeout
+)
+
+// followCluster runs a continuous backup until the command is interrupted, and then stores the last writes.
 func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOptions) error {
-	ctx, started := cmd.Context(), false
+	var started atomic.Bool
 	o.Name, o.Logger = backup.TargetName(o.Dir), slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	o.OnStart = func(backup.Manifest) {
-		if started = true; !isFlagTrue(cmd, "quiet") {
+		started.Store(true)
+		if !isFlagTrue(cmd, "quiet") {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "following the cluster into %s\n", o.Name)
 		}
 	}
-	o.Feed = source
+	o.Feed, o.Flusher = source, backup.NewFlusher()
 	o.OnSnapshot = func(ctx context.Context, r backup.CreateReport, err error) {
 		if err == nil {
 			err = reportBackup(ctx, cmd, source, o.CreateOptions, r)
@@ -67,20 +77,69 @@ func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOpt
 			o.Logger.Warn("the snapshot had a problem", "err", errorLine(err))
 		}
 	}
+
+	interrupted := cmd.Context().Done()
+	ctx, cancel := context.WithCancel(context.WithoutCancel(cmd.Context()))
+	var following sync.WaitGroup
+	defer following.Wait()
+	defer cancel()
+	failed := make(chan error, 1)
+	following.Go(func() { failed <- keepFollowing(ctx, o, &started, interrupted) })
+
+	select {
+	case err := <-failed:
+		return err
+	case <-interrupted:
+	}
+	if !started.Load() {
+		return nil
+	}
+	return storeLastWrites(ctx, o)
+}
+
+// keepFollowing follows until ctx ends. It gives up only if it has never worked, or if the target is invalid. Each attempt
+// reads the credentials again, and an interruption starts one immediately.
+func keepFollowing(ctx context.Context, o backup.FollowOptions, started *atomic.Bool, interrupted <-chan struct{}) error {
 	for {
 		err := backup.Follow(exitIfFull(ctx), o)
-		if ctx.Err() == nil {
-			if !started || storage.KindOf(err) == storage.KindInvalid {
-				return err
-			}
-			o.Logger.Warn("the backup has failed, and starts again", "err", errorLine(err))
+		if ctx.Err() != nil {
+			return nil
 		}
+		o.Flusher.Fail(err)
+		if !started.Load() || storage.KindOf(err) == storage.KindInvalid {
+			return err
+		}
+		o.Logger.Warn("the backup has failed, and starts again", "err", errorLine(err))
+
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-interrupted:
+			interrupted = nil
 		case <-time.After(o.Interval()):
 		}
 	}
+}
+
+// storeLastWrites completes a backup that is interrupted. If the cluster does not respond, that is no failure of the
+// backup: nodes that stop wait for it, and report what it lacks.
+func storeLastWrites(ctx context.Context, o backup.FollowOptions) error {
+	probing, cancel := context.WithTimeout(ctx, clusterProbeTimeout)
+	defer cancel()
+	if _, err := o.Feed.Log(probing, feed.Position{}); err != nil {
+		o.Logger.Warn("the cluster does not respond, so the backup ends with the writes that it has fetched", "err", errorLine(err))
+		return nil
+	}
+
+	ctx, cancel = context.WithTimeout(ctx, lastFlushWithin)
+	defer cancel()
+	ctx, cancel = backup.WithStopTimeout(ctx)
+	defer cancel()
+	if err := o.Flusher.Flush(ctx); err != nil {
+		const form = "%w: %s lacks the cluster's latest writes: %s. Run the command again to continue it"
+		return fmt.Errorf(form, node.ErrBackupBehind, o.Name, backup.DescribeFlushError(err))
+	}
+	return nil
 }
 
 func backupUnfollowCommand() *cobra.Command {

@@ -62,7 +62,8 @@ func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why e
 // closeReplacedNode returns errReplaced once the data directory is free for a standby.
 func closeReplacedNode(ctx context.Context, n *node.Node) error {
 	defer watchdog.Arm(ctx, exitWithin, watchdog.ErrTimeout)()
-	if err := closeNode(n, faultDrain); err != nil {
+	err := closeNode(n, faultDrain)
+	if err != nil && !errors.Is(err, node.ErrBackupBehind) { // the backups now belong to the other site
 		return err
 	}
 	return errReplaced

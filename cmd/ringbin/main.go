@@ -19,6 +19,7 @@ import (
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
 	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
 	"ringbin/cmd/ringbin/internal/watchdog"
+	"ringbin/node"
 	"ringbin/storage"
 )
 
@@ -65,7 +66,8 @@ func execute(ctx context.Context, s streams, args []string) int {
 	if cmd == root { // there is no such command
 		err = exitcode.Attach(exitcode.Usage, err)
 	}
-	if ctx.Err() != nil && cmd.Name() != "serve" && cmd.Name() != "dev" { // these two normally end by a signal
+	endsBySignal := cmd.Name() == "serve" || cmd.Name() == "dev" || errors.Is(err, node.ErrBackupBehind)
+	if ctx.Err() != nil && !endsBySignal {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
 	err = addAdviceToError(explainSecretMismatch(cmd, err))

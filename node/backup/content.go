@@ -230,7 +230,7 @@ func (tg *target) copyBlob(ctx context.Context, from Source, cid storage.CID) (o
 			return 0, err
 		}
 
-		checked := newBlobReader(body, cid)
+		checked := newBlobReader(&reportingReader{ctx: ctx, r: body}, cid)
 		err = tg.writeFile(ctx, tg.blobName(cid), checked, cid.Size())
 		_ = body.Close() // it was only read, so an error does no harm
 

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/node/internal/blobfetch"
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // renewEvery is how often a backup requests a blob singly although it might fit into a bundle. A node protects the
@@ -95,6 +96,7 @@ func (c *copier) write(ctx context.Context, cid storage.CID, content []byte) err
 	if err := c.to.writeFile(ctx, c.to.blobName(cid), bytes.NewReader(content), cid.Size()); err != nil {
 		return err
 	}
+	progress.Report(ctx)
 	return c.record(cid, blobFetched)
 }
 
@@ -112,6 +114,9 @@ func (c *copier) download(ctx context.Context, cid storage.CID) error {
 	result, err := c.to.copyBlob(ctx, c.from, cid)
 	if err != nil {
 		return err
+	}
+	if result == blobFetched {
+		progress.Report(ctx)
 	}
 	return c.record(cid, result)
 }

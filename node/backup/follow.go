@@ -12,6 +12,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
+	"ringbin/storage/progress"
 )
 
 // The pace of a continuous backup. Each segment costs requests at the store, so they are not written more often.
@@ -36,6 +37,8 @@ type FollowOptions struct {
 	OnResumed func()
 	// OnSnapshot is called after each attempt to take a snapshot, and with Prune whenever the target is full.
 	OnSnapshot func(context.Context, CreateReport, error)
+	// Flusher may be nil.
+	Flusher *Flusher
 }
 
 // Interval returns the time between two segments.
@@ -54,11 +57,17 @@ func Follow(ctx context.Context, o FollowOptions) error {
 	if o.Prune && o.Keep < o.Every {
 		return badOptionError("keep", "at least as long as the time between two snapshots")
 	}
+	if o.Flusher == nil {
+		o.Flusher = NewFlusher()
+	}
+	ctx = progress.WithObserver(ctx, o.Flusher.progress.Record)
+
 	var full fullTarget
 	for {
 		pause := o.Interval()
 		switch err := lockAndFollow(ctx, o); {
 		case o.Prune && isTargetFull(err):
+			o.Flusher.Fail(err)
 			pause = full.makeRoom(ctx, o, err)
 		case !errors.Is(err, errLogBroken):
 			return err
@@ -104,15 +113,21 @@ func lockAndFollow(ctx context.Context, o FollowOptions) error {
 	return withTargetForWriting(ctx, o.CreateOptions, adding, func(ctx context.Context, tg *target) error { return tg.followOneLog(ctx, o) })
 }
 
-func (tg *target) followOneLog(ctx context.Context, o FollowOptions) error {
+// openShipper also returns the target's catalog.
+func (tg *target) openShipper(ctx context.Context, o FollowOptions) (*shipper, catalog, error) {
 	if err := (&backup{target: tg}).prepareEncryption(ctx); err != nil {
-		return err
+		return nil, nil, err
 	}
 	c, err := tg.readCatalog(ctx)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	s, err := tg.newShipper(ctx, o, c)
+	return s, c, err
+}
+
+func (tg *target) followOneLog(ctx context.Context, o FollowOptions) error {
+	s, c, err := tg.openShipper(ctx, o)
 	if err == nil {
 		err = s.report(ctx) // from here on, the nodes keep their logs
 	}
@@ -135,6 +150,7 @@ func (tg *target) followOneLog(ctx context.Context, o FollowOptions) error {
 	g.Go(func() error { return s.runSnapshots(ctx, last.Manifest) })
 	g.Go(func() error { return s.runLogChecks(ctx) })
 	g.Go(func() error { return s.runRetries(ctx) })
+	g.Go(func() error { return s.runFlushes(ctx) })
 	return g.Wait()
 }
 

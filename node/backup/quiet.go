@@ -72,7 +72,11 @@ func (s *shipper) endQuietTail(ctx context.Context) error {
 
 // leaveQuietTail is for a follower that stops, after which the cluster may change without it.
 func (s *shipper) leaveQuietTail(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), quietMargin)
+	limit := quietMargin
+	if !IsDirectory(s.address) { // a store has no disk to spin up, and an unreachable one must not hold up a stop
+		limit = unlockTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	if err := s.endQuietTail(ctx); err != nil {
 		s.logger.Warn("the backup could not record that it stops", "to", s.address, "err", ErrorMessage(err))

@@ -36,6 +36,9 @@ type shipper struct {
 	cluster, log string
 	fetcher      blobfetch.Fetcher
 	unreadable   chan storage.CID
+	lacking      lackingBlobs
+	// needsAllBlobs makes an unreadable blob an error, instead of a part of its segment's list.
+	needsAllBlobs bool
 	// checked is set once a snapshot has shown that the target is not one of the cluster's own buckets, where every
 	// write would cause another.
 	checked atomic.Bool
@@ -302,6 +305,10 @@ func (s *shipper) copyBlobs(ctx context.Context, next *segment) error {
 	record := func(cid storage.CID, result outcome) error {
 		mu.Lock()
 		defer mu.Unlock()
+		if result == blobMissing && s.needsAllBlobs {
+			return lackingError([]storage.CID{cid})
+		}
+		s.lacking.record(cid, result)
 		if needsRetry(result, len(s.unreadable)) {
 			s.retryLater(cid)
 		}
@@ -342,10 +349,13 @@ func (s *shipper) lookUpBlob(ctx context.Context, cid storage.CID) (outcome, err
 
 func (s *shipper) ensureBlob(ctx context.Context, cid storage.CID) (outcome, error) {
 	result, err := s.lookUpBlob(ctx, cid)
-	if err != nil || result != blobAbsent {
-		return result, err
+	if err == nil && result == blobAbsent {
+		result, err = s.copyBlob(ctx, s.o.Source, cid)
 	}
-	return s.copyBlob(ctx, s.o.Source, cid)
+	if err == nil {
+		s.lacking.record(cid, result)
+	}
+	return result, err
 }
 
 func (s *shipper) retryLater(cid storage.CID) {

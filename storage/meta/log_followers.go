@@ -91,6 +91,7 @@ type EntrySummary struct {
 	Stamp           clock.Stamp
 	Blobs, Burnable []storage.CID // the content that its commands bring, and the part of it in burn-after-read notes
 	Changes         bool          // it has more than ticks and the reports of followers
+	HasWrites       bool          // it has more than the cluster's own housekeeping
 }
 
 // SummarizeEntry decodes the data of a log entry.
@@ -105,6 +106,7 @@ func SummarizeEntry(data []byte) (s EntrySummary, err error) {
 		default:
 			s.Changes = true
 		}
+		s.HasWrites = s.HasWrites || !isHousekeeping(d.body)
 		if cid, burnable := newContentOf(d.body); !cid.Inline() {
 			if s.Blobs = append(s.Blobs, cid); burnable {
 				s.Burnable = append(s.Burnable, cid)
@@ -112,6 +114,15 @@ func SummarizeEntry(data []byte) (s EntrySummary, err error) {
 		}
 	}
 	return s, storage.Wrap("meta.SummarizeEntry", storage.KindCorrupt, err)
+}
+
+// isHousekeeping reports whether the nodes propose a command by themselves, so that no client has been promised its effect.
+func isHousekeeping(command Command) bool {
+	switch command.(type) {
+	case Tick, ReportFollower, ObserveCluster, RecordActivity, PutNode, AddCounts, TouchKeys, Sweep, Condemn, DropCondemned, SetForm:
+		return true
+	}
+	return false
 }
 
 // newContentOf returns the content for which a command has receipts, or the zero CID. Only such a command can give content

@@ -85,6 +85,9 @@ type Scheduler struct {
 	state  *state.State
 	source Source
 
+	flusher *backup.Flusher
+	wake    chan struct{} // has an element if Run should check the target without waiting
+
 	retry   time.Time // the leader makes no attempt before it; used only by Run
 	locked  bool      // an attempt may have left a lock at the destination; used only by Run
 	checked time.Time // when the target was last read; used only by Run
@@ -101,7 +104,8 @@ type Scheduler struct {
 
 // New returns a scheduler that backs up `source`.
 func New(view *localview.View, cfg Config, st *state.State, source Source) *Scheduler {
-	return &Scheduler{view: view, cfg: cfg, state: st, source: source}
+	cfg.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
+	return &Scheduler{view: view, cfg: cfg, state: st, source: source, flusher: backup.NewFlusher(), wake: make(chan struct{}, 1)}
 }
 
 // Run checks periodically whether a backup is due, and makes it if this node leads. It returns when ctx ends.
@@ -109,11 +113,23 @@ func (s *Scheduler) Run(ctx context.Context, raft *cluster.Raft) {
 	if s.cfg.To == "" {
 		return
 	}
-	s.cfg.Access.Owner = rand.Text() // not the node's id, which a copy of its data directory has, too
 	if !s.view.AwaitFounding(ctx) {
 		return
 	}
-	periodic.Repeat(ctx, s.checkInterval(), raft.WatchLeadership, func(ctx context.Context) { s.backUpIfDue(ctx, raft) })
+
+	leadership, stop := raft.WatchLeadership()
+	defer stop()
+	tick := time.NewTicker(s.checkInterval())
+	defer tick.Stop()
+	for ctx.Err() == nil {
+		s.backUpIfDue(ctx, raft)
+		select {
+		case <-ctx.Done():
+		case <-leadership:
+		case <-s.wake:
+		case <-tick.C:
+		}
+	}
 }
 
 func (s *Scheduler) checkInterval() time.Duration {
@@ -155,6 +171,9 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 
 	if ctx.Err() == nil {
 		s.recordAttempt(leads, err)
+	}
+	if err != nil {
+		s.flusher.Fail(err)
 	}
 }
 
@@ -255,9 +274,14 @@ func (s *Scheduler) runWhileInCharge(ctx context.Context, raft *cluster.Raft, wo
 	return backup.RetryWhileInUse(ctx, work)
 }
 
-// prepare returns the options of a run, or an error if the target would not last.
-func (s *Scheduler) prepare() (o backup.CreateOptions, err error) {
+// prepare is createOptions for an attempt of Run.
+func (s *Scheduler) prepare() (backup.CreateOptions, error) {
 	s.locked = true
+	return s.createOptions()
+}
+
+// createOptions returns the options of a run, or an error if the target would not last.
+func (s *Scheduler) createOptions() (o backup.CreateOptions, err error) {
 	if backup.IsDirectory(s.cfg.To) {
 		err = pathcheck.Lasting(s.cfg.To)
 	}
@@ -304,6 +328,7 @@ func (s *Scheduler) follow(ctx context.Context) error {
 		Feed:          s.source,
 		Name:          s.cfg.To,
 		Every:         s.cfg.Every,
+		Flusher:       s.flusher,
 		OnStart:       func(backup.Manifest) { s.view.Logger.Info("continuous backup begins", "to", s.cfg.To) },
 		OnResumed:     func() { s.recordAttempt(true, nil) },
 		OnSnapshot: func(ctx context.Context, r backup.CreateReport, err error) {

@@ -4,6 +4,7 @@ package faults
 import (
 	"errors"
 	"log/slog"
+	"sync/atomic"
 
 	"ringbin/storage"
 )
@@ -16,6 +17,8 @@ type Recorder struct {
 	logger  *slog.Logger
 	failed  chan error
 	onFatal func(error) // see node.Config.OnFatal
+
+	hasFailed atomic.Bool
 }
 
 // New returns a recorder that also passes each fault to onFatal, which may be nil.
@@ -25,6 +28,9 @@ func New(logger *slog.Logger, onFatal func(error)) *Recorder {
 
 // Failed returns the channel that yields the fault.
 func (f *Recorder) Failed() <-chan error { return f.failed }
+
+// HasFailed reports whether the node stops for a reason of its own, rather than at its caller's request.
+func (f *Recorder) HasFailed() bool { return f.hasFailed.Load() }
 
 // RecordFatal records the first fault after which this node must stop. The caller of
 // node.Open receives it from Node.Failed and closes the node.
@@ -49,6 +55,7 @@ func (f *Recorder) Announce(err error) error {
 
 // SignalFailed sends an error on Node.Failed, unless an earlier one is still unread.
 func (f *Recorder) SignalFailed(why error) {
+	f.hasFailed.Store(true)
 	_ = f.Announce(why)
 	select {
 	case f.failed <- why:

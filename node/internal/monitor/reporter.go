@@ -59,6 +59,8 @@ type Reporter struct {
 	backupRead atomic.Int64 // when a backup last read all metadata, in Unix milliseconds; 0: not since the start
 
 	ringHeld atomic.Pointer[string] // why the leader's loop holds the next ring; nil: it does not
+
+	stopPhase atomic.Uint32 // a peer.StopPhase
 }
 
 // NewReporter returns a reporter that reads the given sources.
@@ -85,6 +87,9 @@ func NewReporter(o ReporterOptions) *Reporter {
 // RecordBackupRead records that a backup has just read all metadata.
 func (sr *Reporter) RecordBackupRead() { sr.backupRead.Store(sr.clock.WallMillis()) }
 
+// SetStopPhase tells the other members how far this node's stop has come.
+func (sr *Reporter) SetStopPhase(p peer.StopPhase) { sr.stopPhase.Store(uint32(p)) }
+
 // SetRingHeld sets why the leader holds the next ring, or "", and reports whether a hold begins with this call.
 func (sr *Reporter) SetRingHeld(why string) (begins bool) {
 	if why == "" {
@@ -104,6 +109,7 @@ func (sr *Reporter) Status() peer.Status {
 		Applied:     sr.view.FSM.AppliedIndex(),
 		Clock:       sr.clock.WallMillis(),
 		Level:       uint64(sr.view.FSM.KnownLevel()),
+		Stop:        peer.StopPhase(sr.stopPhase.Load()),
 	}
 
 	if raft, ok := sr.view.Raft(); ok {

@@ -1,0 +1,198 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringbin/cluster/drain"
+	"ringbin/node/feed"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/periodic"
+	"ringbin/storage/meta"
+)
+
+// A continuous backup on a separate machine fetches the log over HTTP. So a node that stops opens its ports once more,
+// only for backups, until that one has reported the last write. No stop waits for a standby: a planned switch has its own
+// protocol, and a forced promotion assumes that the last seconds are lost.
+
+const (
+	followerStopWait = 15 * time.Second // such a backup asks for new entries every 10 seconds
+	// followerSilenceMax is the silence after which a backup is not waited for. An idle one reports every minute.
+	followerSilenceMax = 2 * time.Minute
+	// followerAbandonedAfter is the silence after which a stop does not report it either. Health has done so meanwhile.
+	followerAbandonedAfter = 24 * time.Hour
+
+	backupRoutes = "/api/admin/backup/"
+)
+
+// lastService is the state of a node that serves only backups, at the end of a clean stop.
+type lastService struct {
+	isServing atomic.Bool
+
+	mu      sync.Mutex
+	reports map[string]feed.Progress // of recorded followers, by name, if no quorum could commit them
+}
+
+// isStoppingAlone reports whether backups may read this node's applied state without a quorum.
+func (n *Node) isStoppingAlone() bool {
+	raft, ok := n.view.Raft()
+	if !ok || !n.last.isServing.Load() {
+		return false
+	}
+	_, _, hasLeader := raft.Leader()
+	return !hasLeader
+}
+
+// rememberReport keeps a report that no quorum can commit.
+func (n *Node) rememberReport(p feed.Progress) {
+	isRecorded := slices.ContainsFunc(n.view.Followers(), func(f meta.Follower) bool { return f.Last.Name == p.Name })
+	if !isRecorded {
+		return
+	}
+
+	n.last.mu.Lock()
+	defer n.last.mu.Unlock()
+	if n.last.reports == nil {
+		n.last.reports = map[string]feed.Progress{}
+	}
+	if p.Problem == "" {
+		p.Problem = n.last.reports[p.Name].Problem
+	}
+	n.last.reports[p.Name] = p
+}
+
+// separateFollowers returns the continuous backups that other machines run, with their newest reports.
+func (n *Node) separateFollowers() (separate []meta.Follower) {
+	if n.fsm.Handover().Successor != "" { // they follow the successor
+		return nil
+	}
+	now := n.clock.NowForExpiry()
+
+	n.last.mu.Lock()
+	defer n.last.mu.Unlock()
+	for _, f := range n.view.Followers() {
+		isAbandoned := now-f.Reported > followerAbandonedAfter.Milliseconds()
+		if f.Last.Standby || isAbandoned || n.isOwnFollower(f) {
+			continue
+		}
+
+		if p, ok := n.last.reports[f.Last.Name]; ok && p.Index > f.Last.Index {
+			f.Last.Index, f.Last.Reaches, f.Reported = p.Index, p.Reaches, now
+			if p.Problem != "" {
+				f.Last.Problem, f.ProblemAt = p.Problem, now
+			}
+		}
+		separate = append(separate, f)
+	}
+	return separate
+}
+
+// awaitSeparateFollowers begins to serve the continuous backups of other machines. The result waits until they have
+// reached the end of the log, and describes what each still lacks.
+func (n *Node) awaitSeparateFollowers(ctx context.Context, log feedReader) (lack func() []string) {
+	began := n.clock.NowForExpiry()
+	isExpected := func(f meta.Follower) bool {
+		return began-f.Reported < followerSilenceMax.Milliseconds() && !log.isReachedBy(f)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, followerStopWait)
+	var servers []*drain.Server
+	if slices.ContainsFunc(n.separateFollowers(), isExpected) {
+		n.logger.Info("waiting for the continuous backup to fetch the last writes", "at_most", followerStopWait)
+		servers = n.reopenForBackups(ctx)
+	}
+
+	return func() []string {
+		periodic.Repeat(ctx, time.Second, n.fsm.Watch, func(context.Context) {
+			if !slices.ContainsFunc(n.separateFollowers(), isExpected) {
+				cancel()
+			}
+		})
+		cancel()
+
+		for _, s := range servers {
+			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout) // for the response to the last report
+			_ = s.Shutdown(closing)                                                          // nothing depends on these connections
+			cancel()
+		}
+		return n.describeSeparateLacks(log, began)
+	}
+}
+
+// describeSeparateLacks says what the continuous backups of other machines lack, after a wait that began at a date.
+func (n *Node) describeSeparateLacks(log feedReader, began int64) (missing []string) {
+	for _, f := range n.separateFollowers() {
+		switch lack := log.describeLack(f.Last.Name, f); {
+		case !log.isReachedBy(f):
+			const form = `%s: it has not fetched them (if you have stopped it for good, run "ringbin backup unfollow %s")`
+			missing = append(missing, fmt.Sprintf(form, lack, f.Last.Name))
+		case f.Last.Problem != "" && f.ProblemAt >= began:
+			missing = append(missing, fmt.Sprintf("the continuous backup %s is incomplete: %s", f.Last.Name, f.Last.Problem))
+		}
+	}
+	return missing
+}
+
+// reopenForBackups listens again on the public port and the admin port, and returns their servers.
+func (n *Node) reopenForBackups(ctx context.Context) (servers []*drain.Server) {
+	at := n.listeners.Addresses()
+	for addr, closed := range map[string]*drain.Server{at.HTTP: n.public, at.Admin: n.admin} {
+		if closed == nil {
+			continue
+		}
+		ln, err := n.cfg.Network.Listen(ctx, "tcp", addr)
+		if err != nil {
+			n.logger.Warn("could not open a port for the continuous backup", "addr", addr, "err", err)
+			continue
+		}
+
+		s := httpserver.NewServer(n.ctx, onlyBackupRoutes(closed.Handler), n.logger)
+		if closed == n.public && n.certs != nil {
+			s.TLSConfig = n.publicTLSConfig()
+		}
+		n.wg.Go(func() { n.serveBackups(s, ln) })
+		servers = append(servers, s)
+	}
+	return servers
+}
+
+func (n *Node) serveBackups(s *drain.Server, ln net.Listener) {
+	var err error
+	if s.TLSConfig != nil {
+		err = s.ServeTLS(ln, "", "")
+	} else {
+		err = s.Serve(ln)
+	}
+	if !errors.Is(err, http.ErrServerClosed) {
+		n.logger.Warn("could not serve the continuous backup", "err", err)
+	}
+}
+
+// onlyBackupRoutes refuses every request that could be a client's write.
+func onlyBackupRoutes(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, route, _ := strings.Cut(r.URL.Path, backupRoutes)
+		isForBackups := strings.HasPrefix(r.URL.Path, backupRoutes) && isFollowerRequest(r.Method, route)
+		if !isForBackups {
+			w.Header().Set("Connection", "close")
+			http.Error(w, "This node is stopping: try another one", http.StatusServiceUnavailable)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func isFollowerRequest(method, route string) bool {
+	if method == http.MethodPost {
+		return route == "bundle" || route == "progress"
+	}
+	return method == http.MethodGet
+}
