@@ -52,10 +52,10 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 }
 
 // issueOwnReceipt returns this node's confirmation (a receipt) that it stores a blob that the hash ring assigns to it.
-// If the blob is missing, because the ring changed during its upload, issueOwnReceipt first fetches it from other
+// If the blob is damaged, or missing because the ring has changed, issueOwnReceipt first fetches it from other
 // nodes.
 func (n *Node) issueOwnReceipt(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
-	r, held, err := n.owner.RenewReceipt(ctx, cid)
+	r, held, err := n.owner.VerifyAndRenewReceipt(ctx, cid)
 	if err != nil || held || !n.replicas.Fetch(ctx, cid) {
 		return r, held, err
 	}

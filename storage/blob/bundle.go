@@ -71,7 +71,7 @@ func (s *Store) putAll(ctx context.Context, blobs []bundledBlob, m Mark) []PutRe
 		s.medium.awaitRoom(ctx)
 	}
 	if len(b.order) > 0 {
-		b.storeSmallBlobs()
+		b.storeSmallBlobs(ctx)
 	}
 	return b.results
 }
@@ -101,7 +101,7 @@ func (b *bundle) newInfo(cid storage.CID) storage.BlobInfo {
 
 // storeSmallBlobs stores the small blobs of the bundle. It locks their CIDs in ascending order, so that two
 // bundles can't deadlock. No other caller holds more than one of these locks.
-func (b *bundle) storeSmallBlobs() {
+func (b *bundle) storeSmallBlobs(ctx context.Context) {
 	slices.SortFunc(b.order, func(i, j int) int { return b.blobs[i].cid.Compare(b.blobs[j].cid) })
 	same := func(i, j int) bool { return b.blobs[i].cid == b.blobs[j].cid }
 	once := slices.CompactFunc(slices.Clone(b.order), same)
@@ -110,7 +110,7 @@ func (b *bundle) storeSmallBlobs() {
 		unlocks[k] = b.s.locks.lock(b.blobs[i].cid)
 	}
 	for _, i := range once {
-		b.planWrite(i)
+		b.planWrite(ctx, i)
 	}
 	if len(b.writes) > 0 {
 		b.recordResults(b.commit())
@@ -128,9 +128,9 @@ func (b *bundle) storeSmallBlobs() {
 // planWrite determines what to write for one verified blob. If the store has a good copy, at most the
 // copy's mark (its generation and time) is written. The whole blob is written if the copy is
 // missing or corrupt.
-func (b *bundle) planWrite(i int) {
+func (b *bundle) planWrite(ctx context.Context, i int) {
 	cid, r := b.blobs[i].cid, &b.results[i]
-	held, ok, err := b.s.readCopyStateAndCheckFile(cid)
+	held, ok, err := b.s.readCopyStateAndCompare(ctx, b.blobs[i])
 	switch {
 	case err != nil:
 		r.Err = err

@@ -11,8 +11,8 @@ import (
 )
 
 // Put reads body to its end, verifies it against cid and stores it. It returns after the fsync. If
-// a good copy exists already, Put still verifies the body, and raises the copy's generation (a Raft
-// index) and time to the values in m. A corrupt copy is replaced.
+// a copy exists already, Put verifies both, and raises the copy's generation (a Raft index) and time
+// to the values in m. A corrupt copy is replaced.
 //
 // If the body has another size or digest, nothing is stored, and the error is KindInvalid with code
 // hash_mismatch. An error of body itself is wrapped (errors.Is finds it). The error is KindFull if
@@ -36,10 +36,12 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 	if err != nil {
 		return storage.BlobInfo{}, err
 	}
-	if ok && !held.Corrupt {
+	switch isStored, isSmall := ok && !held.Corrupt, s.IsSmall(cid); {
+	case isStored && isSmall:
+		return s.putSmall(ctx, cid, body, m)
+	case isStored:
 		return s.putExistingBlob(ctx, cid, body, m)
-	}
-	if s.lay.sizeClass(cid.Size()) == classSmall {
+	case isSmall:
 		if err := s.space.checkSpaceFor(cid.Size()); err != nil {
 			return storage.BlobInfo{}, err
 		}
@@ -57,19 +59,6 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 // not visible before the body has ended.
 func (s *Store) PutVerified(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
 	return s.Put(ctx, cid, verifiedBody{body}, m)
-}
-
-// putExistingBlob handles a Put of a blob that is stored already. It verifies and discards the body. Then it records
-// m as the Raft index and time at which the existing copy was last confirmed.
-func (s *Store) putExistingBlob(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
-	if err := s.verifyAndDiscardBody(ctx, cid, body); err != nil {
-		return storage.BlobInfo{}, err
-	}
-	info, ok, err := s.Confirm(cid, m)
-	if err == nil && !ok {
-		err = &storage.Error{Op: "blob.Put", Kind: storage.KindUnavailable, Text: "the stored copy was removed during the upload"}
-	}
-	return info, err
 }
 
 // verifyAndDiscardBody reads and verifies a body without storing it.

@@ -150,6 +150,14 @@ func (o *Owner) ReceiveAll(ctx context.Context, blobs []storage.VerifiedBlob) []
 	return verdicts
 }
 
+// VerifyAndRenewReceipt is like RenewReceipt, but reads the copy first, because it may have rotted since it was stored.
+func (o *Owner) VerifyAndRenewReceipt(ctx context.Context, cid storage.CID) (storage.Receipt, bool, error) {
+	if readable, err := o.store.IsReadable(ctx, cid); !readable {
+		return storage.Receipt{}, false, err
+	}
+	return o.RenewReceipt(ctx, cid)
+}
+
 // RenewReceipt returns a new receipt for a good copy, which confirms that this node still stores it. The
 // bool is false if there is no good copy.
 func (o *Owner) RenewReceipt(_ context.Context, cid storage.CID) (storage.Receipt, bool, error) {
