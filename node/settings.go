@@ -110,6 +110,7 @@ func (s *Service) preparePatch(ctx context.Context, c accounts.Caller, p meta.Se
 type SettingsPlan struct {
 	ErasureCoding *health.CodingPlan `json:"erasure_coding,omitempty"` // nil: the scheme stays the same
 	Encryption    *EncryptionPlan    `json:"encryption,omitempty"`     // nil: s3.encryption stays the same
+	Grace         *GracePlan         `json:"deletion_grace,omitempty"` // nil: the grace period gets no shorter
 }
 
 // PlanSettings returns the effects of a patch, or the error with which [Service.SetSettings] would refuse it. It changes
@@ -122,7 +123,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 	if name := malformedSetting(p); name != "" {
 		return plan, meta.InvalidSettingError(s.Settings(), p, name)
 	}
-	if needsPlan(p) {
+	if needsPlan(p) || p.DeletionGraceSeconds != nil {
 		if err := s.n.reads.CatchUp(ctx); err != nil { // another node may just have changed the setting
 			return plan, err
 		}
@@ -133,6 +134,11 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 	now := s.Settings()
 	if err := now.CheckPatch(p); err != nil {
 		return plan, err
+	}
+	if to := p.DeletionGraceSeconds; to != nil && *to < now.DeletionGraceSeconds {
+		if plan.Grace, err = s.n.planGrace(now.DeletionGraceSeconds, *to); err != nil {
+			return plan, err
+		}
 	}
 	if to := wantedEncryption(p); to != nil && to.String() != now.S3.Encryption.String() {
 		if plan.Encryption, err = s.n.planEncryption(ctx, *to); err != nil {

@@ -5849,6 +5849,19 @@ components:
             peak_bytes: {type: integer, format: int64, minimum: 0, description: "The most that the content takes on all members while both forms exist"}
             summary: {type: array, items: {type: string}, description: "The figures and any advice, as sentences"}
             warnings: {type: array, items: {type: string}, description: "The operator should confirm a change that has any"}
+        deletion_grace:
+          type: object
+          description: What a shorter deletion_grace_seconds makes final. Absent if the period gets no shorter
+          required: [contents, bytes, takedowns, changes, expired_uploads, incomplete, warnings]
+          additionalProperties: false
+          properties:
+            contents: {type: integer, format: int64, minimum: 0, description: Blobs that are erased}
+            bytes: {type: integer, format: int64, minimum: 0}
+            takedowns: {type: integer, format: int64, minimum: 0}
+            changes: {type: integer, format: int64, minimum: 0, description: Deletions and overwrites that can no longer be undone}
+            expired_uploads: {type: integer, format: int64, minimum: 0}
+            incomplete: {type: boolean, description: "There was too much to count, so the figures are lower bounds"}
+            warnings: {type: array, items: {type: string}, description: "The figures as sentences, which the operator should confirm"}
         encryption:
           type: object
           description: Absent if s3.encryption stays the same

@@ -216,7 +216,11 @@ func (o *operator) overfillDrive() {
 
 func (o *operator) eraseDeletedContent() {
 	o.t.Helper()
-	o.run("settings set deletion_grace_seconds")
+	command := o.quoted("settings set deletion_grace_seconds")
+	if out, err := o.try(command...); err == nil || !strings.Contains(out+err.Error(), "--yes") {
+		o.t.Fatalf("the command does not ask for --yes: %v\n%s", err, out)
+	}
+	o.cli(append(command, "--yes")...)
 	o.waitCleared()
 	o.WaitCollected(o.cids()...)
 	o.told("restore the old value")

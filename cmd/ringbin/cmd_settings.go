@@ -57,11 +57,14 @@ and the failures that it survives, before and after. It asks for confirmation if
 content would survive less, or if a member does not respond. Without a terminal,
 such a change needs --yes.
 
+Before it shortens deletion_grace_seconds, the command shows what can then no longer
+be undone, and asks in the same way.
+
 s3.encryption makes the cluster secret the key to the encrypted objects, so it is
 refused while a node reads that secret from its data directory.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
-	yes := addCodingConfirmationFlag(cmd)
+	yes := addYesFlag(cmd)
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in, changed := map[string]any{}, []string{}
@@ -97,7 +100,7 @@ The defaults are those of a new public cluster. Resetting a setting that
 quota back on. To see the defaults first, run "ringbin settings get --changed".`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
-	yes := addCodingConfirmationFlag(cmd)
+	yes := addYesFlag(cmd)
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if err := confirmResetPlan(cmd, c, names, *yes); err != nil {

@@ -1,10 +1,12 @@
 package main
 
 import (
-	"errors"
+	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,55 +19,91 @@ import (
 const (
 	codingSetting     = "erasure_coding"
 	encryptionSetting = "s3.encryption"
+	graceSetting      = "deletion_grace_seconds"
 )
 
-func addCodingConfirmationFlag(cmd *cobra.Command) *bool {
-	yes := cmd.Flags().Bool("yes", false, "change erasure_coding without asking for confirmation")
-	ignoreEnvironment(cmd.Flags(), "yes")
-	return yes
-}
+var plannedSettings = []string{codingSetting, encryptionSetting, graceSetting}
 
-// confirmPlan prints what a patch of the settings does to the content, if it changes erasure_coding or s3.encryption. If
-// the plan has warnings, it needs `yes` or a confirmation in a terminal.
+// confirmPlan prints what a patch of the settings does to the content. If the plan has warnings, it needs `yes` or a
+// confirmation in a terminal.
 func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes bool) error {
-	_, codes := patch[codingSetting]
-	if _, encrypts := lookupSetting(patch, encryptionSetting); !codes && !encrypts {
+	isPatched := func(name string) bool {
+		_, found := lookupSetting(patch, name)
+		return found
+	}
+	if !slices.ContainsFunc(plannedSettings, isPatched) {
 		return nil
 	}
 	var plan node.SettingsPlan
 	if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/settings/plan", patch, &plan); err != nil {
 		return err
 	}
-	w, lines, asks := cmd.ErrOrStderr(), []string{}, false
-	if plan.Encryption != nil {
-		lines = plan.Encryption.Summary
+	if plan.Grace == nil && isPatched(graceSetting) {
+		var err error
+		if plan.Grace, err = planGraceWithoutFigures(cmd.Context(), c, patch); err != nil {
+			return err
+		}
 	}
-	if coding := plan.ErasureCoding; coding != nil {
-		lines, asks = slices.Concat(lines, coding.Summary, coding.Warnings), len(coding.Warnings) > 0 && !yes
-	}
+
+	lines, risky := describePlan(plan)
+	w, asks := cmd.ErrOrStderr(), len(risky) > 0 && !yes
 	if asks || !isFlagTrue(cmd, "quiet") && !wantsJSON(cmd) {
 		for _, line := range lines {
 			_, _ = fmt.Fprintln(w, sanitizeForTerminal(line))
 		}
 	}
+
+	names := strings.Join(risky, " and ")
 	switch {
 	case !asks:
 		return nil
 	case !isInteractive(cmd):
-		return exitcode.Usagef("no setting was changed, because this change of %s needs confirmation: use --yes to continue", codingSetting)
+		return exitcode.Usagef("no setting was changed, because this change of %s needs confirmation: use --yes to continue", names)
 	}
-	_, _ = fmt.Fprintf(w, "Set %s=%s? [y/N] ", codingSetting, sanitizeForTerminal(plan.ErasureCoding.To))
-	return readInterruptibly(cmd.Context(), func() error {
-		if !readConfirmation(cmd.InOrStdin()) {
-			return errors.New("no setting was changed")
+	return confirm(cmd, false, "Change "+names+"?", "no setting was changed")
+}
+
+// describePlan returns the sentences of a plan, and the settings whose change needs confirmation.
+func describePlan(plan node.SettingsPlan) (lines, risky []string) {
+	if plan.Encryption != nil {
+		lines = plan.Encryption.Summary
+	}
+	if coding := plan.ErasureCoding; coding != nil {
+		lines = slices.Concat(lines, coding.Summary, coding.Warnings)
+		if len(coding.Warnings) > 0 {
+			risky = append(risky, codingSetting)
 		}
-		return nil
-	})
+	}
+	if plan.Grace != nil {
+		lines = slices.Concat(lines, plan.Grace.Warnings)
+		risky = append(risky, graceSetting)
+	}
+	return lines, risky
+}
+
+// planGraceWithoutFigures returns a plan if a patch shortens the grace period, and otherwise nil. During a rolling
+// upgrade, a node of the previous release returns none.
+func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[string]any) (*node.GracePlan, error) {
+	var present, wanted struct {
+		Seconds int64 `json:"deletion_grace_seconds"`
+	}
+	text, err := json.Marshal(patch)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(text, &wanted); err != nil {
+		return nil, err
+	}
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/settings", nil, &present); err != nil || wanted.Seconds >= present.Seconds {
+		return nil, err
+	}
+	warning := fmt.Sprintf("Whatever was deleted, overwritten or taken down more than %d seconds ago becomes final. This node is too old to count it.", wanted.Seconds)
+	return &node.GracePlan{Warnings: []string{warning}}, nil
 }
 
 // confirmResetPlan is like confirmPlan for a reset of the named settings.
 func confirmResetPlan(cmd *cobra.Command, c *client.Client, names []string, yes bool) error {
-	if !slices.Contains(names, codingSetting) && !slices.Contains(names, encryptionSetting) {
+	if !slices.ContainsFunc(plannedSettings, func(name string) bool { return slices.Contains(names, name) }) {
 		return nil
 	}
 	defaults, patch := map[string]any{}, map[string]any{}

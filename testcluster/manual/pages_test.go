@@ -52,6 +52,7 @@ var leftOut = []struct{ page, begins, why string }{
 	{backupPage, "ringbin undo", "TestDrill runs it"},
 	{backupPage, "# on a node", "TestDrill runs them"},
 	{troubleshootingPage, "# on a node", "TestDrill runs them"},
+	{troubleshootingPage, "ringbin settings set deletion_grace_seconds", "it asks on a terminal; the advice for a full disk has the same command, and its test runs it"},
 	{"docs/operate/hardware.md", "", "they need spare disks; the script drives.txtar runs the commands of ringbin"},
 	{"docs/operate/erasure-coding.md", "cd /srv/ringbin", "it needs spare disks"},
 	{"docs/operate/encryption.md", "s3() { aws", "the client may not be installed"},

@@ -149,6 +149,10 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	shortensGrace := patch.DeletionGraceSeconds != nil && *patch.DeletionGraceSeconds < p.s.Settings().DeletionGraceSeconds
+	if shortensGrace && v.Field("final") == "" { // the review did not show what becomes final
+		return p.reviewSettings(v)
+	}
 	_, err = p.s.SetSettings(v.R.Context(), v.Caller, patch)
 	return explainSettingError(err)
 }

@@ -1,0 +1,65 @@
+package api
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestSettingsPageAsksBeforeShorterGrace(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	cookie := d.asOperator()
+	for _, c := range []struct {
+		form, says string
+		seconds    int64
+	}{
+		{"do=apply&final=true&set.deletion_grace_seconds=1m", "mo for months", 86400},
+		{"do=review&set.deletion_grace_seconds=1min", "from 1d to 1min", 86400},
+		{"do=apply&set.deletion_grace_seconds=1min", `name="final"`, 86400},
+		{"do=apply&final=true&set.deletion_grace_seconds=1min", "", 60},
+		{"do=apply&set.deletion_grace_seconds=2d", "", 172800},
+	} {
+		a := d.post("/admin/settings", c.form, cookie)
+		if got := d.n.Service().Settings().DeletionGraceSeconds; got != c.seconds || !strings.Contains(a.body, c.says) {
+			t.Errorf("%s: the period is %d seconds; %d %s", c.form, got, a.status, a.body)
+		}
+	}
+}
+
+func TestOwnFormsRefuseBareM(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	ann := d.login("hashbin")
+	for _, c := range []struct{ path, form string }{
+		{"/submit", "content=text&expires_in=1m"},
+		{"/dashboard/links", "do=shorten&target=https://example.com&expires_in=1m"},
+	} {
+		if a := d.post(c.path, c.form, ann); a.status != http.StatusBadRequest || !strings.Contains(a.body, "mo for months") {
+			t.Errorf("%s: %d %s", c.path, a.status, a.body)
+		}
+	}
+	if a := d.post("/p", "content=text&expires_in=1m", ""); a.status >= http.StatusBadRequest {
+		t.Errorf("the API of Paste69: %d %s", a.status, a.body)
+	}
+}
+
+func TestUploadFormsOfferLongestPeriodOnlyForFree(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	ann := d.login("hashbin")
+	for price, isFree := range map[string]bool{"0": true, "1": false} {
+		d.set(`{"price_cents_per_gib_month":` + price + `}`)
+		for _, path := range []string{"/", "/dashboard/upload"} {
+			if isDefault := strings.Contains(d.get(path, ann).body, `days"><option value="36480">`); isDefault != isFree {
+				t.Errorf("%s at a price of %s: the longest period is the default: %t", path, price, isDefault)
+			}
+		}
+
+		before := d.balance()
+		a := d.pay(ann, strings.Repeat(price, 1000), "days", "36480")
+		if (a.status == http.StatusSeeOther) != isFree || d.balance() != before {
+			t.Errorf("at a price of %s: %d, and %d cents were charged", price, a.status, before-d.balance())
+		}
+	}
+}
