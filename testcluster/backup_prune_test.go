@@ -116,8 +116,8 @@ func (s lossySource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, 
 	return s.source.Blob(ctx, cid)
 }
 
-// TestIncompleteBackupIsNoDefault checks that lost content is missing, and that its backup must be selected explicitly.
-func TestIncompleteBackupIsNoDefault(t *testing.T) {
+// TestIncompleteBackupIsRefused checks that lost content is missing, and that a restore does not quietly use an older backup.
+func TestIncompleteBackupIsRefused(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c, dir := testcluster.Start(t, 1, testcluster.Options{}), t.TempDir()
@@ -134,11 +134,15 @@ func TestIncompleteBackupIsNoDefault(t *testing.T) {
 		t.Errorf("the last backup: %+v: %v", m, err)
 	}
 	o := backup.RestoreOptions{Dir: dir, DataDir: filepath.Join(t.TempDir(), "new")}
-	if r, err := backup.Restore(t.Context(), o); err != nil || r.Index != complete.Index || len(r.Skipped) != 1 {
+	if r, err := backup.Restore(t.Context(), o); !strings.Contains(backup.ErrorMessage(err), "--allow-lost") {
 		t.Errorf("the default: %+v: %v", r, err)
 	}
-	o.DataDir, o.Index, o.AllowLost = filepath.Join(t.TempDir(), "new"), incomplete.Index, true
-	if r, err := backup.Restore(t.Context(), o); err != nil || len(r.Lost) != 1 {
+	o.Index = complete.Index
+	if r, err := backup.Restore(t.Context(), o); err != nil || r.Index != complete.Index {
+		t.Errorf("the complete backup: %+v: %v", r, err)
+	}
+	o.DataDir, o.Index, o.AllowLost = filepath.Join(t.TempDir(), "new"), 0, true
+	if r, err := backup.Restore(t.Context(), o); err != nil || len(r.Lost) != 1 || r.Index != incomplete.Index {
 		t.Errorf("the incomplete backup: %+v: %v", r, err)
 	}
 }

@@ -110,8 +110,8 @@ func printManifest(w io.Writer, m backup.Manifest) {
 func addBackupSelectionFlags(f *pflag.FlagSet, name *string, index *uint64, at *string) {
 	f.StringVar(at, "at", "", "select a moment: "+atUsage)
 	ignoreEnvironment(f, "at")
-	f.StringVar(name, "backup-name", "", "select a backup by its name in \"ringbin backup list\"; default: the newest complete backup")
-	f.Uint64Var(index, "index", 0, "select a backup by its Raft index; default: the newest complete backup")
+	f.StringVar(name, "backup-name", "", "select a backup by its name in \"ringbin backup list\"; default: the newest moment")
+	f.Uint64Var(index, "index", 0, "select a backup by its Raft index; default: the newest moment")
 }
 
 // printSkippedBackups prints the newer backups that a command has passed over.

@@ -111,7 +111,6 @@ func TestBucketFromBackup(t *testing.T) { //nolint:paralleltest // a whole clust
 
 	h.importsBucket(exitcode.Refused, "give a new name with --as", "kept", at)
 	h.importsBucket(0, `kept had the policy {"Statement":[{"Effect":"Deny"`, "kept", at, "--as=kept-old", "--dry-run")
-	h.importsBucket(0, "omits members who were removed later", "kept", at, "--as=kept-old", "--dry-run")
 	h.importsBucket(0, "is private", "kept", at, "--as=kept-old")
 	same(t, "the bucket", strings.Join(h.bucketState("kept-old"), "\n"), was)
 	h.importsBucket(0, "EQUAL", "kept", at, "--as=kept-old", "--verify")

@@ -10,9 +10,15 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/backup"
+	"ringbin/storage/meta"
 )
 
 const atUsage = `a time such as 2026-12-30T14:00:00Z or "20 minutes ago", "latest", or a name from "ringbin backup list"`
+
+const (
+	lostHistoryFlag  = "allow-lost-history"
+	lostHistoryUsage = "continue although a later part of the backup cannot be read; its writes, revocations and restrictions are lost"
+)
 
 // refuseEmptyAt keeps a script with an unset variable from restoring another moment than it meant.
 func refuseEmptyAt(cmd *cobra.Command) error {
@@ -42,7 +48,7 @@ func printTimeline(w io.Writer, t *backup.Timeline) {
 	}
 }
 
-// printPoint prints the moment that --at has selected, if any, and how it was corrected.
+// printPoint prints the selected moment, if any, and how it was corrected.
 func printPoint(w io.Writer, p *backup.Point) {
 	if p == nil {
 		return
@@ -52,16 +58,20 @@ func printPoint(w io.Writer, p *backup.Point) {
 	}
 	_, _ = fmt.Fprintf(w, "moment    %s (--at %s)\n", p.Time.Format(time.RFC3339), p.Name)
 	if !p.ProtectedUntil.IsZero() {
-		_, _ = fmt.Fprintf(w, "kept      the revocations, burns and takedowns up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
+		_, _ = fmt.Fprintf(w, "kept      the revocations, burns, takedowns and restrictions up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
 	}
 	for _, c := range p.Corrections {
 		label := "check    "
 		if c.Changed {
 			label = "changed  "
 		}
-		_, _ = fmt.Fprintln(w, label, sanitizeForTerminal(c.Kind+" "+c.ID+": "+c.Text))
+		_, _ = fmt.Fprintln(w, label, describeCorrection(c))
 	}
 	printBackupWarnings(w, p.Warnings)
+}
+
+func describeCorrection(c meta.Correction) string {
+	return sanitizeForTerminal(c.Kind + " " + c.ID + ": " + c.Text)
 }
 
 func printBackupWarnings(w io.Writer, warnings []string) {

@@ -25,9 +25,13 @@ accounts, keys, balances and content as the backup. Start it with "ringbin
 serve" and the original cluster secret, then add more nodes. Content is
 replicated to them automatically.
 
-With --at, the result is the cluster as it was at that moment, except that later
-revocations, burns and takedowns stay in effect, and lifecycle rules that expire
-objects are disabled. Use --at latest to get all that a continuous backup has.
+By default, the command restores the newest moment that the backup has, including
+the log of a continuous backup. If it cannot read that moment, it refuses.
+
+With --at, --backup-name or --index, the result is the cluster as it was at that
+moment, with the data that was deleted later. Whatever the backup knows to have
+been revoked, burned, taken down or restricted later stays so, and lifecycle rules
+that expire objects are disabled. The command lists each of these changes.
 
 If the backup has S3 keys, encrypted objects or other stored secrets, the restore
 refuses without the cluster secret from the time of the backup.
@@ -44,6 +48,7 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
+	addDecisionFlag(cmd, &o.AllowLostHistory, lostHistoryFlag, lostHistoryUsage)
 	var secret string
 	addSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret from the time of the backup; RINGBIN_CLUSTER_SECRET can hold the secret itself")
@@ -77,8 +82,6 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	if len(drives) > 0 {
 		_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(drives, ","))
 	}
-	printSkippedBackups(w, r.Skipped)
-	printBackupWarnings(w, r.Warnings)
 	for _, cid := range r.Lost {
 		_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
 	}
@@ -95,9 +98,7 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 		_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
 			strings.Join(r.PausedWebhooks, ", "))
 	}
-	if printPoint(w, r.Point); r.HasLog {
-		_, _ = fmt.Fprintln(w, "warning   this is only a snapshot of a continuous backup. To include the writes after it, restore again with --at latest")
-	}
+	printPoint(w, r.Point)
 	printPendingDeletions(w, r.PendingDeletions)
 }
 

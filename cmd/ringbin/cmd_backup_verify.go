@@ -17,9 +17,10 @@ func backupListCommand() *cobra.Command {
 		Use: "list DIR", Short: "List the backups in a directory or bucket", Args: cobra.ExactArgs(1),
 		Long: `List the backups in DIR, oldest first.
 
-The "restore" command uses the backup marked as the default, unless you select
-another one with --backup-name or --index. For a continuous backup, the list also
-shows the ranges of time that --at can select, and their gaps.
+The "restore" command uses the newest moment, unless you select another one with
+--at, --backup-name or --index. For a continuous backup, the list also shows the
+ranges of time that --at can select, and their gaps. The newest complete snapshot
+is marked as the default: "verify --sample" reads it, and pruning keeps it.
 
 The command reads the newest log segments, and omits the moments that depend on
 a missing or damaged one. Only "ringbin backup verify" checks everything.` + aboutLocations,

@@ -47,6 +47,8 @@ func addFromBackupFlags(o *clientOptions) *pastSource {
 	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
 	ignoreEnvironment(f, "from-backup")
 	addBackupAccessFlags(f, &s.Access)
+	addDecisionFlag(o.cmd, &s.AllowLostHistory, lostHistoryFlag, "with --from-backup: "+lostHistoryUsage)
+	s.ownFlags = append(s.ownFlags, lostHistoryFlag)
 	return s
 }
 
@@ -164,6 +166,11 @@ func (s *pastSource) announce(past *backup.Past) {
 		}
 	}
 
+	for _, c := range past.Corrections {
+		if s.Bucket != "" && c.Bucket == s.Bucket {
+			printNotice(cmd, "stays restricted: %s", describeCorrection(c))
+		}
+	}
 	for _, text := range past.Warnings {
 		warn(cmd, "%s", sanitizeForTerminal(text))
 	}
@@ -229,9 +236,6 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.o.adminToken+s.o.adminTokenFile == "" {
 			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))
 		}
-		if len(report.Remarks) > 0 {
-			printNotice(s.o.cmd, "unless %s was deleted, the report omits members who were removed later, and lists writers who became readers as readers", s.Bucket)
-		}
 		return printImportResult(s.o.cmd, in, report, err)
 	})
 }
@@ -244,10 +248,12 @@ func (s *pastSource) exportAccount(o transfer.Options) error {
 		o.Client, n.client.Key = n.client, n.secret
 		report, err := transfer.ExportFromBackup(ctx, o, n.Name, n.references)
 		for _, c := range n.Corrections {
-			if c.Changed && slices.Contains([]string{"note", "content", "destination"}, c.Kind) {
+			switch {
+			case c.Account == n.account:
+				report.Remarks = append(report.Remarks, "stays restricted: "+describeCorrection(c))
+			case c.Account == "" && slices.Contains([]string{"note", "content", "destination"}, c.Kind):
 				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported, if the account had it: %s %s was %s later", c.Kind, c.ID, c.Text))
-			}
-			if c.Kind == "paste" {
+			case c.Kind == "paste":
 				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported: paste %s is %s", c.ID, c.Text))
 			}
 		}

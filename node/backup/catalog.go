@@ -33,7 +33,7 @@ type Listed struct {
 
 	// Problem is why the manifest can't be read. Only Name and Index are then known.
 	Problem string `json:"problem,omitempty"`
-	// Default marks the backup that is verified or restored unless another one is selected.
+	// Default marks the newest complete backup, whose cluster owns the target, and which is verified unless another one is selected.
 	Default bool `json:"default"`
 
 	err        error  // of which Problem is the text

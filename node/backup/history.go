@@ -159,12 +159,12 @@ func (c catalog) checkDefault(all logs) (warnings []string, err error) {
 	return newTimeline(c[:at+1], all).checkNewest(c[at])
 }
 
-// laterStates returns the states whose protections a place with the given date must keep. It leaves out the copies that
+// laterHistories returns the histories whose protections a place with the given date must keep. It leaves out the copies that
 // ran beside the original, in which every key that the original created since would seem to be deleted.
-func (t *Timeline) laterStates(at place, date time.Time) (states []place, copies []history) {
+func (t *Timeline) laterHistories(at place, date time.Time) (later []laterHistory, copies []history) {
 	own, others := t.historyOf(at.base)
 	trusted := Timeline{backups: slices.Clone(t.backups), logs: t.logs}
-	var originals []place
+	var originals []laterHistory
 	for _, h := range others {
 		_, rivals := t.rivalsOf(h.end.base)
 		isContested := slices.ContainsFunc(rivals, func(r history) bool { return r.beganBefore(h) })
@@ -173,7 +173,8 @@ func (t *Timeline) laterStates(at place, date time.Time) (states []place, copies
 		case own.beganBefore(h) && (isContested || ranBeside):
 			copies = append(copies, h)
 		case h.contests(own) && h.ranAfter(own.last):
-			originals = append(originals, h.end)
+			snapshots := slices.DeleteFunc(slices.Clone(t.backups), func(l Listed) bool { return !h.has(l) })
+			originals = append(originals, t.leadingTo(h.end, snapshots, at))
 		default:
 			continue
 		}
@@ -182,8 +183,34 @@ func (t *Timeline) laterStates(at place, date time.Time) (states []place, copies
 
 	for _, end := range trusted.ends() {
 		if cmp.Or(cmp.Compare(end.base.generation, at.base.generation), cmp.Compare(end.index, at.index)) > 0 {
-			states = append(states, end)
+			snapshots := slices.DeleteFunc(slices.Clone(trusted.backups), func(l Listed) bool { return l.generation != end.base.generation })
+			later = append(later, t.leadingTo(end, snapshots, at))
 		}
 	}
-	return append(states, originals...), copies
+	return append(later, originals...), copies
+}
+
+// laterHistory has the snapshots that show what happened after a moment, oldest first, each with the end of its log.
+type laterHistory []place
+
+// leadingTo returns those of a history's snapshots that lie between the place `at` and the history's end. For each log
+// that passes `at`, it begins with the last snapshot before that place.
+func (t *Timeline) leadingTo(end place, snapshots catalog, at place) (h laterHistory) {
+	var after uint64
+	if slices.ContainsFunc(snapshots, func(l Listed) bool { return l.Name == at.base.Name }) {
+		after = at.index
+	}
+
+	for _, l := range snapshots {
+		reach := t.endOf(l)
+		start, _ := snapshots.baseFor(l.Log, after)
+		if l.Log == at.base.Log { // a later one may have been passed over for being damaged
+			start = at.base
+		}
+		isNeeded := l.Index > after || l.Name == start.Name && reach.index > after
+		if isNeeded && reach.index <= end.index && l.Name != end.base.Name {
+			h = append(h, reach)
+		}
+	}
+	return append(h, end)
 }

@@ -20,6 +20,7 @@ const Latest = "latest"
 type moment struct {
 	time        time.Time
 	wholeMinute bool   // the time was given without seconds
+	hasFraction bool   // of a second; otherwise the time may have been rounded down for printing
 	name        string // of a snapshot
 	index       uint64 // up to which its log is applied
 }
@@ -61,7 +62,7 @@ func (t *Timeline) orUnixTime(m moment, text string) moment {
 	if !isTime || slices.ContainsFunc(slices.Concat(t.backups, t.unreadable), isNamed) {
 		return m
 	}
-	return moment{time: at}
+	return unixMoment(at, text)
 }
 
 // locate returns the place that a moment selects.
@@ -92,7 +93,7 @@ func (tg *target) locate(ctx context.Context, t *Timeline, m moment) (place, err
 	}
 	switch {
 	case found == nil:
-		return t.locateSnapshot(m.time)
+		return t.locateSnapshot(m)
 	case len(found) > 1:
 		return place{}, ambiguousError(m.time, choices)
 	}
@@ -128,7 +129,7 @@ func (tg *target) lastIndexAt(ctx context.Context, r Range, date int64) (uint64,
 		if date == max(f.from, r.From.UnixMilli()) { // the last moment that the list offers
 			return index, nil
 		}
-		return 0, replayError("%s. Choose a time before %s, or after the next snapshot", ErrorMessage(err), formatDate(f.from))
+		return 0, replayError("%s. Choose a time before %s and add --allow-lost-history, or one after the next snapshot", ErrorMessage(err), formatDate(f.from))
 	}
 	for _, e := range s.Entries {
 		if e.Date <= date {
@@ -140,7 +141,12 @@ func (tg *target) lastIndexAt(ctx context.Context, r Range, date int64) (uint64,
 
 // locateSnapshot is for a time outside all ranges. If the backup was not continuous then, it returns the last snapshot
 // before that time. Otherwise the time is in a gap, and the error names the nearest places.
-func (t *Timeline) locateSnapshot(at time.Time) (place, error) {
+func (t *Timeline) locateSnapshot(m moment) (place, error) {
+	at, precision := m.time, time.Second // so that the printed time of a snapshot selects it
+	if m.hasFraction {
+		precision = time.Millisecond
+	}
+
 	type edge struct {
 		time  time.Time
 		name  string
@@ -149,7 +155,7 @@ func (t *Timeline) locateSnapshot(at time.Time) (place, error) {
 	var edges []edge // of the snapshots without a log, in the order of the cluster's history, and then of the ranges
 	for _, l := range t.backups {
 		if l.Log == "" {
-			edges = append(edges, edge{l.Time.Truncate(time.Second), l.Name, &l})
+			edges = append(edges, edge{l.Time.Truncate(precision), l.Name, &l})
 		}
 	}
 	describe := func(e edge) string { return fmt.Sprintf("--at %s (%s)", e.name, e.time.Format(time.RFC3339Nano)) }

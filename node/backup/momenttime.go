@@ -44,10 +44,10 @@ func parseTime(text string, now time.Time) (moment, error) {
 	text = strings.Trim(strings.TrimPrefix(text, "time="), `"`)
 
 	if at, ok := parseUnixTime(text, now); ok {
-		return moment{time: at}, nil
+		return unixMoment(at, text), nil
 	}
 	if age, ok := parseAge(text); ok {
-		return moment{time: now.Add(-age)}, nil
+		return moment{time: now.Add(-age), hasFraction: true}, nil
 	}
 	return splitTime(strings.ToUpper(text)).resolve(now)
 }
@@ -64,6 +64,12 @@ func parseUnixTime(text string, now time.Time) (time.Time, bool) {
 		}
 	}
 	return time.Time{}, false
+}
+
+// unixMoment returns the moment of a time that [parseUnixTime] has read from the text.
+func unixMoment(at time.Time, text string) moment {
+	isWholeSeconds := strings.Trim(text, "@ ") == strconv.FormatInt(at.Unix(), 10)
+	return moment{time: at, hasFraction: !isWholeSeconds}
 }
 
 // parseAge reads "20 minutes ago", "an hour ago", "-20min" or "20min".
@@ -117,7 +123,7 @@ func (p timeParts) resolve(now time.Time) (moment, error) {
 		return moment{}, p.zoneError(local)
 	}
 	at, err := p.in(now.In(zone))
-	return moment{time: at, wholeMinute: strings.Count(p.clock, ":") == 1}, err
+	return moment{time: at, wholeMinute: strings.Count(p.clock, ":") == 1, hasFraction: strings.ContainsAny(p.clock, ".,")}, err
 }
 
 // in returns the time in the location of now.

@@ -35,6 +35,7 @@ type Past struct {
 	DataDir string
 	Clock   time.Time // what the cluster's clocks showed
 	Account string    // the one that was asked for, or the bucket's owner; a new key can read all its data
+	Bucket  string    // that was asked for, or ""
 
 	PaymentReferences map[string]string // of that account, by ledger entry
 
@@ -48,7 +49,8 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 		if err != nil {
 			return err
 		}
-		p := &Past{DataDir: filepath.Join(tg.work, "node"), OpenBlob: tg.openRange}
+		state.allowLostHistory = o.AllowLostHistory
+		p := &Past{DataDir: filepath.Join(tg.work, "node"), Bucket: o.Bucket, OpenBlob: tg.openRange}
 		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {
 			err = state.protectFor(ctx, p.Account)
 		}
@@ -106,6 +108,11 @@ func (p *pastState) protectFor(ctx context.Context, account string) error {
 	if err := p.protect(ctx); err != nil {
 		return err
 	}
+	if p.isLatest { // the temporary node's clock runs, and a rule must not hide objects while they are copied
+		if err := p.addCorrections(p.fsm.DisableLifecycleRules()); err != nil {
+			return err
+		}
+	}
 	if account != meta.AnonymousOwner {
 		return nil
 	}
@@ -115,6 +122,13 @@ func (p *pastState) protectFor(ctx context.Context, account string) error {
 // WriteDataDir fills p.DataDir from a state of the cluster with the id `from`, which it changes.
 func (p *Past) WriteDataDir(fsm *meta.FSM, from string, logger *slog.Logger) error {
 	p.Clock = time.UnixMilli(fsm.Times().Clocks)
+	if p.Bucket != "" { // the state may have kept a later transfer
+		b, _, err := fsm.Bucket(p.Bucket)
+		if err != nil {
+			return err
+		}
+		p.Account = b.Account
+	}
 	if err := fsm.UnlockAccount(p.Account); err != nil {
 		return err
 	}

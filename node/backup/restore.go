@@ -20,10 +20,10 @@ import (
 type RestoreOptions struct {
 	Dir    string // location of the backup: a directory, or s3:URL/BUCKET/PREFIX
 	Access Access
-	Name   string // of the backup to restore; without Name and Index, the newest complete one is restored
-	Index  uint64 // selects the backup by its Raft index
-	// At selects a moment instead: a time, [Latest], or the name of a backup or a [Point]. The state then keeps the
-	// protections of the target's newest one.
+	// Name and Index select the moment of a snapshot, and At any moment: a time, [Latest], or the name of a backup or a
+	// [Point]. The default is Latest. An earlier moment keeps the restrictions that the target knows of.
+	Name    string
+	Index   uint64
 	At      string
 	DataDir string // of the new node; it must have no data of a node, but may have an unfinished restore
 	// Drives receive the large blobs. Each must have a marker that no node has claimed. Intact files that
@@ -32,6 +32,9 @@ type RestoreOptions struct {
 	// AllowLost continues if blobs of the backup are missing or damaged. Their
 	// references are restored, but reading them fails.
 	AllowLost bool
+	// AllowLostHistory continues if a part of the target after the moment cannot be read. The restrictions in that part
+	// are lost, and Latest means the last moment before it.
+	AllowLostHistory bool
 	// Secret is the cluster secret; if empty, SecretFile is read. A backup with S3 keys or other sealed data needs it.
 	Secret     []byte
 	SecretFile string
@@ -66,8 +69,6 @@ type RestoreReport struct {
 	Reused      int64         `json:"reused_blobs"`
 	ReusedBytes int64         `json:"reused_bytes"`
 	Lost        []storage.CID `json:"lost"`
-	Skipped     []string      `json:"skipped,omitempty"`  // as in [VerifyReport]
-	Warnings    []string      `json:"warnings,omitempty"` // likewise
 	// PausedWebhooks are the S3 event targets to which the new cluster posts nothing until the operator resumes them.
 	PausedWebhooks []string `json:"paused_targets"`
 	// DigestPaused is set if the expiry digest is paused in the same way.
@@ -80,9 +81,7 @@ type RestoreReport struct {
 	Resumed bool `json:"resumed,omitempty"`
 	// PendingDeletions are the accounts whose deletion the new cluster resumes after a new grace period.
 	PendingDeletions []PendingDeletion `json:"pending_deletions,omitempty"`
-	// Point is the moment that At has selected. Without At, HasLog is true if a log continues the restored snapshot.
-	Point  *Point `json:"point,omitempty"`
-	HasLog bool   `json:"has_log,omitempty"`
+	Point            *Point            `json:"point"`
 }
 
 // PendingDeletion is an account that was being deleted at the time of the backup.

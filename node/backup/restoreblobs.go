@@ -77,7 +77,7 @@ func (c *contentRestore) copyLacking(ctx context.Context) error {
 	if lost := c.report.Lost; len(lost) > 0 && !c.o.AllowLost {
 		return &storage.Error{
 			Op: "backup.copyLacking", Kind: storage.KindCorrupt,
-			Text: fmt.Sprintf("%d blobs of the backup are missing or corrupt, starting with %s: use --allow-lost to restore the rest", len(lost), lost[0]),
+			Text: fmt.Sprintf("%d blobs of the backup are missing or corrupt, starting with %s: use --allow-lost to restore the rest, or select an earlier moment with --at", len(lost), lost[0]),
 		}
 	}
 	_, err = c.store.PrunePartials(func(storage.CID) bool { return false })

@@ -14,7 +14,6 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/storage/meta"
 )
 
 // restore is one run of [Restore]. Only content and the node's identity carry over to the next run. Each run loads the
@@ -145,8 +144,8 @@ func (r *restore) writeMarker() (at string, _ error) {
 		at = earlier.Time.Format(time.RFC3339Nano)
 	}
 
-	if earlier := id.Restore; earlier.At != "" && at == "" {
-		r.meter.notify("this restore began with --at %q, and continues with a snapshot instead: to keep that moment, interrupt it and repeat the option", earlier.At)
+	if earlier := id.Restore; earlier.At != "" && earlier.At != Latest && at == "" {
+		r.meter.notify("this restore began with --at %q, and continues with another moment: to keep the first, interrupt it and repeat the option", earlier.At)
 	}
 
 	id.Restore = asked
@@ -157,15 +156,14 @@ func (r *restore) writeMarker() (at string, _ error) {
 func (r *restore) restoreState(ctx context.Context, at string) (finished datadir.Identity, err error) {
 	r.meter.begin(stageReadMetadata, 0, 0)
 	var v VerifyReport
-	fsm, past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, at, &v)
+	past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, at, &v)
 	if err != nil {
 		return finished, err
 	}
-	if fsm != nil {
-		defer func() { err = errors.Join(err, fsm.Close()) }()
-	}
+	defer func() { err = errors.Join(err, past.close()) }()
+	fsm := past.fsm
 	if len(v.Problems) > 0 {
-		text := "the backup is damaged: " + v.Problems[0] + `. Select an older one from "ringbin backup list" with --backup-name`
+		text := "the backup is damaged: " + v.Problems[0] + `. Select an older one from "ringbin backup list" with --at`
 		return finished, &storage.Error{Op: "backup.restoreState", Kind: storage.KindCorrupt, Text: text}
 	}
 
@@ -173,12 +171,13 @@ func (r *restore) restoreState(ctx context.Context, at string) (finished datadir
 	r.manifest = v.Manifest
 	r.report = RestoreReport{
 		Node: id.Node, Cluster: id.Cluster, From: v.Cluster, Index: v.Index, Counts: v.Counts, Lost: []storage.CID{},
-		Skipped: v.Skipped, Warnings: v.Warnings, PausedWebhooks: []string{}, Point: v.Point, HasLog: v.Log != "", Resumed: r.dir.IsResumed(),
+		PausedWebhooks: []string{}, Point: v.Point, Resumed: r.dir.IsResumed(),
 	}
 	if r.report.LostSecrets, err = r.o.checkMasterKeys(fsm.MasterKeys()); err != nil {
 		return finished, err
 	}
-	if err := r.protect(ctx, fsm, past); err != nil {
+	past.allowLostHistory = r.o.AllowLostHistory
+	if err := past.protect(ctx); err != nil {
 		return finished, err
 	}
 	if err := r.checkStoredSecrets(fsm); err != nil {
@@ -195,26 +194,11 @@ func (r *restore) restoreState(ctx context.Context, at string) (finished datadir
 
 // announceWarnings lets the operator choose another moment or fetch a secret before the long work, instead of after it.
 func (r *restore) announceWarnings() {
-	warnings := slices.Clone(r.report.Warnings)
-	if r.report.Point != nil {
-		warnings = append(warnings, r.report.Point.Warnings...)
-	}
+	warnings := slices.Clone(r.report.Point.Warnings)
 	if text := r.report.SecretsWarning(); text != "" {
 		warnings = append(warnings, text)
 	}
 	for _, text := range warnings {
 		r.meter.notify("%s", text)
 	}
-}
-
-// protect keeps the state from reviving what was revoked or burned after it.
-func (r *restore) protect(ctx context.Context, fsm *meta.FSM, past *pastState) error {
-	if past != nil {
-		return past.protect(ctx)
-	}
-	if r.manifest.Burned == nil {
-		return nil
-	}
-	_, err := fsm.BurnNotesWithout(r.newReplay(fsm, r.manifest).burned)
-	return err
 }

@@ -96,45 +96,17 @@ func (tg *target) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) 
 }
 
 func (tg *target) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyReport) error {
-	fsm, _, err := tg.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
+	p, err := tg.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
 	if err != nil {
 		return err
 	}
-	err = tg.checkRestorable(ctx, fsm, o.Sample, r)
+	if p.precedesUnusableEnd() {
+		p.warn("%s, so a restore needs --allow-lost-history", unusableEndText)
+	}
+	err = tg.checkRestorable(ctx, p.fsm, o.Sample, r)
 	r.Coverage.addEarlier(Period{r.Point.Time, r.Point.Time}, len(r.Problems) == 0)
 	r.Coverage.omit("all other moments and their content")
-	return errors.Join(err, fsm.Close())
-}
-
-// openMetadata is [target.loadSnapshot] for the selected backup. It refuses a default that may be a stale copy.
-func (tg *target) openMetadata(ctx context.Context, s selection, r *VerifyReport) (*meta.FSM, error) {
-	r.Problems = []string{}
-	m, skipped, err := tg.selectManifest(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	r.Manifest, r.Skipped = m, skipped
-	if s == (selection{}) {
-		if r.Warnings, err = tg.checkDefault(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return tg.loadSnapshot(ctx, r)
-}
-
-func (tg *target) checkDefault(ctx context.Context) (warnings []string, err error) {
-	var all logs
-	c, err := tg.readCatalog(ctx)
-	if err == nil {
-		all, err = tg.listLogs(ctx)
-	}
-	if storage.KindOf(err) == storage.KindForbidden {
-		return []string{"listing the target is not permitted, so it is unknown whether this is its newest backup"}, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return c.checkDefault(all)
+	return errors.Join(err, p.close())
 }
 
 // loadSnapshot loads the metadata of the backup that r describes, and checks it against the manifest. If the metadata is

@@ -202,6 +202,7 @@ func (s *site) prepareFormer(o backup.PastOptions) (_ *backup.Past, err error) {
 			ProtectedUntil: at,
 		},
 		DataDir:  s.statePath(newFolder()),
+		Bucket:   o.Bucket,
 		OpenBlob: s.openRange,
 	}
 	p.Account, err = o.FindAccount(st.fsm, at)

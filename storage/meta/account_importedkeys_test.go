@@ -142,7 +142,7 @@ func TestInheritedPolicyCounts(t *testing.T) {
 	}
 	service.Imported.Inherited = &KeyPolicy{Statements: ScopePolicy(S3Read)}
 	w.must(service)
-	if found, err := past.f.KeepProtections(w.f); err != nil || !strings.Contains(fmt.Sprint(found), "its policy was changed later") {
+	if found, err := past.f.KeepProtections(w.f); err != nil || !strings.Contains(fmt.Sprint(found), "suspended") {
 		t.Errorf("a restore reports %v, %v", found, err)
 	}
 }

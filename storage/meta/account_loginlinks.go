@@ -2,7 +2,6 @@ package meta
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -155,19 +154,6 @@ func (t *tx) ensureLoginLinkKey(account string, c RedeemLogin) Key {
 func (t *tx) closeLinkSessions(account string) {
 	for _, k := range liveKeys(t, account, APILoginLink, t.now.Date) {
 		t.removeSessions(k.ID)
-	}
-}
-
-// warnOfLoginLinks reports an account that a mailbox can open again in the past state.
-func (a *amendment) warnOfLoginLinks(was, later Account) {
-	if a.level() < Level7 || later.IsDeleted() {
-		return
-	}
-	if was.Email != "" && lowerASCII(was.Email) != lowerASCII(later.Email) {
-		a.warn("account", was.ID, fmt.Sprintf("login links go to %q again, although its address was changed to %q later", was.Email, later.Email))
-	}
-	if firstIdentityKey(a, was.ID) == "" && firstIdentityKey(a.later, was.ID) != "" {
-		a.warn("account", was.ID, "login links open it again, although it was connected to single sign-on later")
 	}
 }
 

@@ -200,7 +200,7 @@ func TestNewAddressClosesLoginLinkSessions(t *testing.T) {
 	}
 }
 
-func TestRestoreWarnsOfLoginLinks(t *testing.T) {
+func TestRestoreKeepsLinksFromAChangedAccount(t *testing.T) {
 	t.Parallel()
 	past, later := newClusterWithSignUp(t), newClusterWithSignUp(t)
 	later.must(person("a", 1, withAnnsAddress))
@@ -210,6 +210,10 @@ func TestRestoreWarnsOfLoginLinks(t *testing.T) {
 	if err != nil || len(found) != 2 || !strings.Contains(found[0].Text, katesAddress) || !strings.Contains(found[1].Text, "single sign-on") {
 		t.Errorf("a restore reports %v, %v", found, err)
 	}
+	past.sound(t)
+	past.skipAppliedEntries()
+	equal(t, "address", past.account("ann").Email, "")
+	past.refused(Header{}, past.requestLogin("ann", "", 1), storage.KindConflict, CodeAccountUsesSSO)
 }
 
 func TestLoginLinksWorkAtTheLimits(t *testing.T) {

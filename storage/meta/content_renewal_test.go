@@ -291,17 +291,21 @@ func TestLostContentIsKeptWithoutCharge(t *testing.T) {
 	w.sound(t)
 }
 
-func TestRestoreWarnsOfRevivedRenewals(t *testing.T) {
+func TestRestoreKeepsRevokedRenewals(t *testing.T) {
 	t.Parallel()
 	w, past := withAllRenewalStates(t), newWorld(t)
 	equal(t, "restore", restore(past.f, snapshotOf(t, w.f)), nil)
+	w.passTime(30 * dayMillis)
+	w.renewDue()
 	w.must(SetRenewal{Account: "ann", CID: sized(1, 1)})
 	w.must(DeleteReference{Account: "ann", CID: sized(gib/2, 1)})
 
 	found, err := past.f.KeepProtections(w.f)
-	if err != nil || len(found) != 1 || !strings.Contains(found[0].Text, "on again for 2 of") {
+	if err != nil || len(found) != 2 || !found[0].Changed || !strings.Contains(found[1].Text, "on again for 1 of") {
 		t.Errorf("corrections: %v, %v", found, err)
 	}
+	past.sound(t)
+	equal(t, "the upload, with the time that it was renewed for", past.uploadOfAnn(sized(1, 1)), w.uploadOfAnn(sized(1, 1)))
 }
 
 func TestUnlockedAccountReadsPausedUploads(t *testing.T) {

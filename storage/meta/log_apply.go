@@ -51,6 +51,9 @@ func (t *tx) applyCommand(b []byte) applied {
 		return applied{d.header.ID, known.toResult()}
 	}
 	r := t.executeCommand(d)
+	if t.watcher != nil && r.Err == nil {
+		t.watcher.observeCommand(t)
+	}
 	r.Index = t.index
 	t.storeCommandResult(d, r)
 	return applied{d.header.ID, r}

@@ -67,12 +67,17 @@ func (t *tx) transferBucket(h Header, c TransferBucket) Bucket {
 		return b
 	}
 	t.checkTransfer(b, t.requireLiveAccount(c.To))
+	return t.beginTransfer(b, c.To)
+}
+
+// beginTransfer gives a bucket to another account. No transfer of it may be running.
+func (t *tx) beginTransfer(b Bucket, to string) Bucket {
 	t.chargeMetadataQuota(b.Account, -b.References)
-	t.chargeMetadataQuota(c.To, b.References)
+	t.chargeMetadataQuota(to, b.References)
 	b.Transfer = &Transfer{From: b.Account, Due: t.now.Settled, Upload: b.uploadsPrefix()}
-	b.Account = c.To
+	b.Account = to
 	t.abandonChanges(&b)
-	b = b.withoutMember(Member{Account: c.To})
+	b = b.withoutMember(Member{Account: to})
 	buckets.put(t, b)
 	return b
 }

@@ -64,8 +64,9 @@ type FSM struct {
 	parts   *partCache
 
 	// Only the goroutine that applies entries uses these fields.
-	queues resultQueues
-	halted error
+	queues  resultQueues
+	halted  error
+	watcher *Restrictions
 
 	state   atomic.Pointer[state]
 	waiters table.Waiters
@@ -133,7 +134,7 @@ func (f *FSM) newTx(s *state) *tx {
 	queues := resultQueues{f.queues.results.Next(), f.queues.idem.Next()}
 	return &tx{
 		Tx: f.db.Begin(), now: s.now, clocks: s.clocks, queues: queues, newest: f.KnownLevel(), stored: s.counts,
-		outcome: outcome{counts: s.counts, cache: &s.cached},
+		outcome: outcome{counts: s.counts, cache: &s.cached}, watcher: f.watcher,
 	}
 }
 

@@ -2,11 +2,8 @@ package meta
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
-	"strconv"
 
-	"ringbin/storage"
 	"ringbin/storage/table"
 )
 
@@ -18,8 +15,12 @@ type Correction struct {
 	Kind string `json:"kind"`
 	ID   string `json:"id"`
 	Text string `json:"text"`
-	// Changed is true if the past state was corrected, and false if the operator has to decide.
+	// Changed is true if the past state was corrected. It is false for money, which the operator has to settle.
 	Changed bool `json:"changed"`
+
+	// Account owns the note, bin or upload, and Bucket is or has the item, whose access was narrowed.
+	Account string `json:"-"`
+	Bucket  string `json:"-"`
 
 	// DisablesRule is true if the lifecycle rule RuleID of the bucket ID was disabled. A rule's id may be empty.
 	DisablesRule bool   `json:"-"`
@@ -32,16 +33,21 @@ type Correction struct {
 type amendment struct {
 	*tx
 
-	later table.Reader
-	found []Correction
+	later        table.Reader // the newest state of a later history
+	restrictions *Restrictions
+	found        []Correction
 }
 
 func (a *amendment) changed(kind, id, text string) {
 	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text, Changed: true})
 }
 
-func (a *amendment) warn(kind, id, text string) {
-	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text})
+func (a *amendment) changedItem(kind, id, account, text string) {
+	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text, Changed: true, Account: account})
+}
+
+func (a *amendment) changedInBucket(kind, id, bucket, text string) {
+	a.found = append(a.found, Correction{Kind: kind, ID: id, Text: text, Changed: true, Bucket: bucket})
 }
 
 // amend changes the state as one more log entry would.
@@ -71,206 +77,46 @@ func selectRecords[T any](r table.Reader, letter byte, matches func(T) bool) (al
 	return all
 }
 
-// KeepProtections withdraws the access that a later state of the same cluster has withdrawn. It never grants any,
-// because the later state may be the work of an intruder.
+// KeepProtections is [Restrictions.Keep] for a history of which only one later state is known.
 func (f *FSM) KeepProtections(later *FSM) ([]Correction, error) {
-	const op = "KeepProtections"
-	return f.amend(op, func(a *amendment) {
-		table.AbortOnError(later.viewSnapshot(op, func(r table.Reader) {
-			a.later = r
+	restrictions, err := f.NewRestrictions()
+	if err != nil {
+		return nil, err
+	}
+	if err := restrictions.Observe(later); err != nil {
+		return nil, err
+	}
+	return restrictions.Keep(later)
+}
+
+// Keep withdraws from the past state the access that the later history has withdrawn, and lists each change. `newest` is
+// the last state that was observed. Keep adds no access, because that history may be the work of an intruder. The
+// exceptions take the place of access that it withdraws: a new secret, a new password and a new owner.
+func (r *Restrictions) Keep(newest *FSM) ([]Correction, error) {
+	const op = "Keep"
+	return r.past.amend(op, func(a *amendment) {
+		table.AbortOnError(newest.viewSnapshot(op, func(later table.Reader) {
+			a.later, a.restrictions = later, r
 			a.warnOfLostPayments()
-			for _, keep := range []func(){a.keepAccounts, a.keepKeys, a.keepPaymentTokens, a.keepLogouts, a.keepNotes, a.keepBins, a.keepTakedowns, a.keepBuckets, a.keepGroups} {
-				keep()
-			}
-			a.warnOfRevivedRenewals()
+
+			a.keepBuckets() // first, because it can add an account
+			a.keepObjects()
+			a.keepAccounts()
+			a.keepIdentities()
+			a.keepKeys()
+			a.keepPaymentTokens()
+			a.keepLogouts()
+			a.keepGroups()
+			a.keepNotes()
+			a.keepBins()
+			a.keepUndoRecords()
+			a.keepTakedowns()
+			a.keepHiddenItems()
+			a.keepRenewals()
+			a.keepWebhooks()
+			a.keepSettings()
 		}))
 	})
-}
-
-func (a *amendment) laterAccount(id string) (Account, bool) {
-	return table.Get[Account](a.later, key(tableAccounts).str(id))
-}
-
-func (a *amendment) keepAccounts() {
-	for _, was := range readRecords[Account](a, key(tableAccounts)) {
-		later, known := a.laterAccount(was.ID)
-		if later.Disabled && !was.Disabled {
-			a.updateAccount(Header{}, UpdateAccount{ID: was.ID, Disabled: new(true)})
-			a.changed("account", was.ID, "disabled, because it was disabled or deleted later")
-		}
-		if known && was.Admin && !later.Admin && !was.IsDeleted() {
-			a.updateAccount(Header{}, UpdateAccount{ID: was.ID, Admin: new(false)})
-			a.changed("account", was.ID, "no longer an administrator")
-		}
-		if known {
-			a.warnOfLoginLinks(was, later)
-		}
-	}
-}
-
-func (a *amendment) keepKeys() {
-	for _, k := range selectRecords(a, tableKeys, func(k Key) bool { return k.Revoked == 0 }) {
-		if _, known := a.laterAccount(k.Account); !known { // the histories forked before it was created
-			continue
-		}
-		k = keys.MustGet(a, k.ID) // revoking its parent may have changed it
-		later, _ := keys.Get(a.later, k.ID)
-		scopes := slices.DeleteFunc(slices.Clone(k.Scopes), func(s string) bool { return !slices.Contains(later.Scopes, s) })
-		narrower, shorter := len(scopes) < len(k.Scopes), later.revokedOrExpiresAt() < k.revokedOrExpiresAt()
-		owner := fmt.Sprintf(" (%q of account %s)", k.Name, k.Account)
-		if a.level() >= Level7 && later.isRotationOf(k) { // below that, only a revocation bars the old secret from an import
-			k.RevokedImports = later.RevokedImports
-			k = a.withSecret(k, later.Hash, later.Sealed)
-			keys.put(a.tx, k)
-			a.changed("key", k.ID, "given its later secret"+owner)
-		}
-		isSameKey := later.Hash == k.Hash && later.Account == k.Account
-		lostAllScopes := narrower && len(scopes) == 0
-		if !isSameKey || later.Revoked != 0 || lostAllScopes {
-			a.revokeKeyAndSessions(k)
-			a.changed("key", k.ID, "revoked"+owner)
-			continue
-		}
-		k.Scopes = scopes
-		if shorter {
-			k.Expires = later.Expires
-		}
-		if narrower || shorter {
-			keys.put(a.tx, k)
-			a.changed("key", k.ID, "restricted to its later scopes and expiry"+owner)
-		}
-		samePolicies := reflect.DeepEqual(k.Policy, later.Policy) && reflect.DeepEqual(k.Imported, later.Imported)
-		if !samePolicies || !slices.Equal(k.Buckets, later.Buckets) {
-			a.warn("key", k.ID, "its policy was changed later"+owner)
-		}
-	}
-}
-
-func (a *amendment) keepPaymentTokens() {
-	for _, token := range readPaymentTokens(a) {
-		if _, valid := findPaymentToken(a.later, token.Hash); !valid {
-			a.revokePaymentToken(Header{}, RevokePaymentToken{Name: token.Name})
-			a.changed("token", token.Name, "payment token revoked")
-		}
-	}
-}
-
-// removeEnded removes the records that the later state lacks.
-func removeEnded[T any](a *amendment, d *records[T]) []T {
-	ended := selectRecords(a, d.Letter, func(v T) bool { return !table.Has(a.later, d.Key(d.ID(v))) })
-	for _, v := range ended {
-		d.remove(a.tx, d.ID(v))
-	}
-	return ended
-}
-
-func (a *amendment) keepLogouts() {
-	if ended := len(removeEnded(a, sessions)) + len(removeEnded(a, keyRequests)); ended > 0 {
-		a.changed("logins", strconv.Itoa(ended), "ended, including links to new keys")
-	}
-}
-
-func (a *amendment) keepGroups() {
-	for _, m := range removeEnded(a, memberships) {
-		a.changed("group", m.Group, "without account "+m.Account)
-	}
-}
-
-func (a *amendment) keepNotes() {
-	var read []Note
-	countRecords(a, tableNotes, func(n Note) {
-		later, _ := table.Get[Note](a.later, noteKey(n.Hash))
-		switch {
-		case !n.HasContent():
-		case n.Burn && !later.HasContent() && table.Has(a.later, key(tableIssued).str(n.Hash)):
-			read = append(read, n)
-		case later.HasContent() && (later.Privacy > n.Privacy || later.Password != "" && later.Password != n.Password):
-			a.warn("note", n.Hash, "it got a password or more privacy later")
-		}
-	})
-	a.burnAll(read)
-}
-
-func (a *amendment) burnAll(notes []Note) {
-	for _, n := range notes {
-		a.burn(n, RequestID{})
-		a.changed("note", n.Hash, "burned")
-	}
-}
-
-// BurnNotesWithout burns the burn-after-read notes whose content the cluster has erased.
-func (f *FSM) BurnNotesWithout(erased map[storage.CID]bool) ([]Correction, error) {
-	return f.amend("BurnNotesWithout", func(a *amendment) {
-		a.burnAll(selectRecords(a, tableNotes, func(n Note) bool { return n.Burn && erased[n.CID] }))
-	})
-}
-
-func (a *amendment) keepBins() {
-	countRecords(a, tableBins, func(b Bin) {
-		if later, _ := bins.Get(a.later, b.ID); later.Private && !b.Private {
-			a.warn("bin", b.ID, "it is public again")
-		}
-	})
-}
-
-func (a *amendment) keepTakedowns() {
-	table.Scan(a.later, []byte{tableTakedowns}, func(k, v []byte) bool {
-		switch d := table.Decode[takedown](k, v); {
-		case !d.Block:
-		case d.Target == "":
-			if cid := cidFromKey(k[1+8:]); isTakenDown(a.later, cid) && !isTakenDown(a, cid) {
-				a.blockContent(Header{}, BlockContent{CID: cid, Block: true, Reason: d.Reason, Name: d.Name})
-				a.changed("content", cid.String(), "taken down")
-			}
-		case isDestinationBlocked(a.later, d.Target) && !isDestinationBlocked(a, d.Target):
-			a.blockDestination(Header{}, BlockDestination{Target: d.Target, Block: true, Reason: d.Reason})
-			a.changed("destination", d.Target, "taken down")
-		}
-		return true
-	})
-}
-
-func (a *amendment) keepBuckets() {
-	for _, b := range readRecords[Bucket](a, key(tableBuckets)) {
-		later, _ := buckets.Get(a.later, b.Name)
-		exists := later.Number == b.Number
-		if b.HasPublicAccess() && (!exists || !later.HasPublicAccess()) {
-			a.warn("bucket", b.Name, "it is public again")
-		}
-		switch {
-		case !exists && (len(b.Members) > 0 || b.HasPolicy()):
-			a.warn("bucket", b.Name, "it was deleted later, and returns with its members and its policy")
-		case exists && (!reflect.DeepEqual(b.Grants, later.Grants) || !reflect.DeepEqual(b.Policy, later.Policy) || b.Block != later.Block):
-			a.warn("bucket", b.Name, "its policy or public access block was changed later")
-		}
-		if exists && later.Account != b.Account {
-			a.warn("bucket", b.Name, "it belongs to its earlier owner "+b.Account)
-		}
-		if exists {
-			a.keepMembers(b, later)
-		}
-	}
-}
-
-func (a *amendment) keepMembers(b, later Bucket) {
-	for _, m := range b.Members {
-		role := NoRole
-		if at := slices.IndexFunc(later.Members, m.Is); at >= 0 {
-			role = later.Members[at].Role
-		}
-		if role >= m.Role || m.Account == later.Account {
-			continue
-		}
-		text := "no longer shared with "
-		b = b.withoutMember(m)
-		if role != NoRole {
-			m.Role = role
-			b.Members = append(b.Members, m)
-			text = "only readable for "
-		}
-		buckets.put(a.tx, b)
-		a.changed("bucket", b.Name, text+m.Account+m.Group)
-	}
 }
 
 // DisableLifecycleRules disables every rule that deletes objects or versions. Reads judge expiry by today's date, so such a
@@ -312,6 +158,7 @@ func (f *FSM) UnlockAccount(id string) error {
 		}
 		s := a.cache.settings
 		s.RateKeyPerMinute, s.RateIPPerMinute, s.ConcurrentKey, s.ConcurrentIP = 0, 0, 0, 0
+		s.Paste69.Enabled = true
 		table.Put(a, singletonKey(singleSettings), s)
 		a.reloadCache()
 	})

@@ -56,14 +56,15 @@ func TestKeepProtections(t *testing.T) {
 		return texts
 	}
 	want := []string{
-		"account its balance lacks 50", "account no longer an adminis", "key restricted to its la", `key revoked ("k2" of acc`, "logins ended, including lin", "note burned",
-		"content taken down", "destination taken down", "bucket it is public again", "bucket only readable for bo", "bucket no longer shared wit", "group without account bob",
+		"account its balance lacks 50", "bucket private", "bucket only readable for bo", "bucket no longer shared wit", "account no longer an adminis",
+		"key restricted to its la", `key revoked ("k2" of acc`, "logins ended, including lin", "group without account bob", "note burned",
+		"content taken down", "destination taken down",
 	}
 	if got := keep(); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	if again := keep(); len(again) != 2 {
-		t.Errorf("only the warnings must remain: %q", again)
+	if again := keep(); len(again) != 1 {
+		t.Errorf("only the lost deposit must remain: %q", again)
 	}
 	past.sound(t)
 	if k, _, _ := past.f.Key(narrowed.ID); !slices.Equal(k.Scopes, []string{ScopeRead}) || past.account("bob").Admin || !past.account("bob").Disabled {
@@ -123,21 +124,10 @@ func TestPastKeyBelowLevel7IsRevokedAfterARotation(t *testing.T) {
 	equal(t, "an import of the old secret", imported.Conflict(got, Key{}), CodeKeyRevoked)
 }
 
-func TestDeletedPublicBucketReportsItsMembers(t *testing.T) {
-	t.Parallel()
-	w, _ := newTeam(t)
-	w.must(SetMembers{"one", []Member{{Account: "bob", Role: Writer}}})
-	w.must(UpdateBucket{Name: "one", Public: new(true)})
-	found, err := w.f.KeepProtections(newWorld(t).f)
-	if text := fmt.Sprint(found); err != nil || !strings.Contains(text, "public again") || !strings.Contains(text, "returns with its members") {
-		t.Errorf("got %s, %v", text, err)
-	}
-}
-
 func TestRevivedRenewalsOfTwoHistories(t *testing.T) {
 	t.Parallel()
 	past := withAllRenewalStates(t)
-	both, second := SetRenewal{Account: "ann", CID: sized(1, 1)}, DeleteReference{Account: "ann", CID: sized(gib/2, 1)}
+	both, second := DeleteReference{Account: "ann", CID: sized(1, 1)}, DeleteReference{Account: "ann", CID: sized(gib/2, 1)}
 	var merged []Correction
 	for _, history := range [][]Command{{both}, {both, second}, {second}} {
 		later := withAllRenewalStates(t)

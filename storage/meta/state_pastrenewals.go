@@ -2,30 +2,51 @@ package meta
 
 import "ringbin/storage/table"
 
-// warnOfRevivedRenewals reports the accounts whose renewals have ended in the later state. It does not revoke them,
-// because that would let the uploads expire that the restore is meant to bring back.
-func (a *amendment) warnOfRevivedRenewals() {
-	const form = `renewal is on again for %d of its uploads, although it ended later: ask the owner to check "ringbin ls --by-expiry"`
-	revived := accountTallies{}
-	count := func(id refID) {
-		if u, _ := findOwnUpload(a, id.holder, id.cid); u.ref.Renewal == keptWhileLost {
-			return
+// renewedUploads returns the uploads whose owner has chosen a renewal.
+func renewedUploads(r table.Reader, s Settings) (all []refID) {
+	table.Scan(r, renewalsPrefix(renewalScheduled), func(k, _ []byte) bool {
+		all = append(all, splitExpiryKey(k[1:]))
+		return true
+	})
+	table.Scan(r, key(tableRenewalsWaiting), func(k, _ []byte) bool {
+		id, _ := splitWaitingRenewalKey(k, s)
+		if u, _ := findOwnUpload(r, id.holder, id.cid); u.ref.Renewal != keptWhileLost {
+			all = append(all, id)
 		}
-		if later, _ := findOwnUpload(a.later, id.holder, id.cid); later.ref.Renewal.Days == 0 {
-			revived.add(id.holder, form, id.cid.String(), tallyPart{amount: 1})
+		return true
+	})
+	return all
+}
+
+// keepRenewals revokes the renewals that were revoked later. A deleted upload returns with its renewal, as with undo,
+// because it might otherwise expire immediately.
+func (a *amendment) keepRenewals() {
+	const form = `renewal is on again for %d of its uploads, which were deleted later: ask the owner to check "ringbin ls --by-expiry"`
+	returning := accountTallies{}
+	for _, id := range renewedUploads(a, a.cache.settings) {
+		if paidUntil, revoked := a.restrictions.unrenewed[uploadRef(id.cid, id.holder)]; revoked {
+			u, _ := findOwnUpload(a, id.holder, id.cid)
+			a.revokeRenewal(u, paidUntil)
+			a.changedItem("upload", id.cid.String(), id.holder, "no longer renewed for account "+id.holder)
+		} else if _, exists := findOwnUpload(a.later, id.holder, id.cid); !exists {
+			returning.add(id.holder, form, id.cid.String(), tallyPart{amount: 1})
 		}
 	}
-	table.Scan(a, renewalsPrefix(renewalScheduled), func(k, _ []byte) bool {
-		count(splitExpiryKey(k[1:]))
-		return true
-	})
-	table.Scan(a, key(tableRenewalsWaiting), func(k, _ []byte) bool {
-		id, _ := splitWaitingRenewalKey(k, a.cache.settings)
-		count(id)
-		return true
-	})
+	a.warnOfTallies(returning)
+}
 
-	a.warnOfTallies(revived)
+// revokeRenewal leaves an upload the time that later renewals have bought, on which its owner relies.
+func (a *amendment) revokeRenewal(u ownUpload, paidUntil int64) {
+	if !u.ref.Renewal.keepsReference() { // its bytes may be gone
+		a.putRenewal(u, renewal{})
+		return
+	}
+
+	next := u.ref
+	next.Renewal = renewal{}
+	next.Expires = max(next.Expires, paidUntil)
+	a.putRef(&u.blob, u.id, next, &u.ref)
+	a.putBlob(u.id.cid, u.blob)
 }
 
 // servePausedUploads makes the uploads of an account readable that have expired while their renewal was paused.

@@ -21,6 +21,8 @@ type tx struct {
 
 	restoring bool // the command restores a displaced record; see [tx.requireRecord]
 
+	watcher *Restrictions // nil except in a temporary replay; see [Restrictions.Watch]
+
 	results []table.Result // results to the commands of the entry that is being applied
 	queues  resultQueues
 }

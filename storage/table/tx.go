@@ -112,6 +112,15 @@ func (t *Tx) RunWithRollback(do func()) error {
 	return err
 }
 
+// LastWritten returns the keys that the last [Tx.RunWithRollback] has written or removed, in that order.
+func (t *Tx) LastWritten() []string {
+	keys := make([]string, len(t.undoBuffer))
+	for i, f := range t.undoBuffer {
+		keys[i] = f.row.key
+	}
+	return keys
+}
+
 // cachedRow returns the batch's cache entry for a key. If the batch has not used the key
 // before, it adds a row, which is empty unless the previous batch has passed it on.
 func (t *Tx) cachedRow(key []byte) *row {
