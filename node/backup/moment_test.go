@@ -58,11 +58,9 @@ func TestParseTime(t *testing.T) {
 // pointAt returns the point that a value of --at selects, with its protections.
 func (r *followRig) pointAt(at string) *Point {
 	r.t.Helper()
-	p, err := r.tg.openPoint(r.t.Context(), at)
+	p, err := r.protectedPoint(at, false)
 	r.must(err)
-	r.must(p.protect(r.t.Context()))
-	r.must(p.close())
-	return p.point
+	return p
 }
 
 func TestNextWriteIsMentioned(t *testing.T) {

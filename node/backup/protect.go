@@ -12,14 +12,12 @@ import (
 // Going back in time never reopens access. Every command that serves a moment of a backup calls [pastState.protect],
 // which reads all that the target has after that moment: each log, and each snapshot that no log leads to.
 
-const unusableEndText = `the end of the backup is damaged or has no snapshot yet (see "ringbin backup list")`
-
 // protect corrects the state so that it undoes no later restriction. Unless it is the newest moment, it also expires
 // no object again.
 func (p *pastState) protect(ctx context.Context) error {
 	p.point.ProtectedUntil = p.point.Time
-	if p.precedesUnusableEnd() {
-		if err := p.acceptLostHistory(unusableEndText); err != nil {
+	if problem := p.listedProblem(); problem != "" {
+		if err := p.acceptLostHistory(problem); err != nil {
 			return err
 		}
 	}
@@ -43,8 +41,23 @@ func (p *pastState) protect(ctx context.Context) error {
 	return p.addCorrections(p.fsm.DisableLifecycleRules())
 }
 
-func (p *pastState) precedesUnusableEnd() bool {
-	return p.timeline.hasUnusableEnd(cmp.Or(logGeneration(p.at.base.Log), p.at.base.generation))
+// listedProblem describes what the list of files shows to be unreadable after the moment, or is "".
+func (p *pastState) listedProblem() string {
+	t := p.timeline
+	if t.hasUnusableEnd(cmp.Or(logGeneration(p.at.base.Log), p.at.base.generation)) {
+		return `the end of the backup is damaged or has no snapshot yet (see "ringbin backup list")`
+	}
+
+	for _, l := range t.unreadable {
+		isLater := cmp.Or(cmp.Compare(l.generation, p.at.base.generation), cmp.Compare(l.Index, p.at.index)) > 0
+		leadsThere := func(base Listed) bool {
+			return base.generation == l.generation && base.Index <= l.Index && l.Index <= t.endOf(base).index
+		}
+		if isLater && !slices.ContainsFunc(t.backups, leadsThere) {
+			return "the manifest of snapshot " + l.Name + " cannot be read: " + l.Problem
+		}
+	}
+	return ""
 }
 
 // acceptLostHistory refuses a moment after which a part of the target cannot be read, unless the operator accepts that.

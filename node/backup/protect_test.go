@@ -34,6 +34,16 @@ func (r *followRig) manualSnapshot() Manifest {
 	return b.report.Manifest
 }
 
+func (r *followRig) protectedPoint(at string, allowLostHistory bool) (*Point, error) {
+	p, err := r.tg.openPoint(r.t.Context(), at)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { r.must(p.close()) }()
+	p.allowLostHistory = allowLostHistory
+	return p.point, p.protect(r.t.Context())
+}
+
 func describeCorrections(p *Point) string {
 	var all []string
 	for _, c := range p.Corrections {
@@ -90,10 +100,10 @@ func TestRestrictionOutlastsDeletion(t *testing.T) {
 func TestUnreadableHistoryIsRefused(t *testing.T) {
 	t.Parallel()
 	laterSegment := func(r *followRig) string {
-		r.put("a", "2")
+		r.put("b", "2")
 		r.ship()
 		name := r.s.segments.end().name()
-		r.put("a", "3")
+		r.put("b", "3")
 		r.ship()
 		return name
 	}
@@ -109,11 +119,17 @@ func TestUnreadableHistoryIsRefused(t *testing.T) {
 			r.files.set(segment, []byte("rotten"))
 		}, false},
 		"damaged snapshot": {func(r *followRig) {
-			r.put("a", "2")
+			r.put("b", "2")
 			r.files.set(r.manualSnapshot().snapshotName(), []byte("rotten"))
 		}, true},
+		"damaged manifest before a snapshot": {func(r *followRig) {
+			r.put("b", "2")
+			r.files.set(manifestName(r.manualSnapshot().Name), []byte("rotten"))
+			r.put("b", "3")
+			r.manualSnapshot()
+		}, false},
 		"damaged manifest": {func(r *followRig) {
-			r.put("a", "2")
+			r.put("b", "2")
 			r.files.set(manifestName(r.manualSnapshot().Name), []byte("rotten"))
 			r.files.set(manifestFile, nil)
 		}, true},
@@ -127,23 +143,14 @@ func TestUnreadableHistoryIsRefused(t *testing.T) {
 				r.ship()
 				test.damage(r)
 
-				protect := func(at string, allow bool) (*Point, error) {
-					p, err := r.tg.openPoint(r.t.Context(), at)
-					if err != nil {
-						return nil, err
-					}
-					defer func() { r.must(p.close()) }()
-					p.allowLostHistory = allow
-					return p.point, p.protect(r.t.Context())
-				}
 				isRefusal := func(err error) bool { return strings.Contains(fmt.Sprint(err), "--allow-lost-history") }
-				if _, err := protect(Latest, false); isRefusal(err) != test.refusesLatest {
+				if _, err := r.protectedPoint(Latest, false); isRefusal(err) != test.refusesLatest {
 					r.t.Errorf("the newest moment: %v", err)
 				}
-				if _, err := protect(formatDate(point.Date), false); !isRefusal(err) {
+				if _, err := r.protectedPoint(formatDate(point.Date), false); !isRefusal(err) {
 					r.t.Errorf("an earlier moment: %v", err)
 				}
-				p, err := protect(formatDate(point.Date), true)
+				p, err := r.protectedPoint(formatDate(point.Date), true)
 				if err != nil || !strings.Contains(fmt.Sprint(p.Warnings), "are lost") || !strings.HasPrefix(describeCorrections(p), "photos/a: ") {
 					r.t.Errorf("with the option: %+v, %v", p, err)
 				}

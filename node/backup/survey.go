@@ -56,7 +56,7 @@ func (tg *target) survey(ctx context.Context) (*Survey, error) {
 		return nil, err
 	}
 	if newTimeline(c, all).hasUnusableEnd(0) {
-		s.Warnings = append(s.Warnings, "the end of a history cannot be restored, because a file is missing or damaged, or its first snapshot is unfinished")
+		s.Warnings = append(s.Warnings, "the end of a history cannot be restored, because a file is missing or damaged, or its first snapshot is unfinished. Earlier moments need --allow-lost-history")
 	}
 
 	found := tg.probeSegments(ctx, segmentsToProbe(c, all))
@@ -173,7 +173,7 @@ func (s *Survey) dropDamaged(all logs, p *probe) {
 
 	var damage []string
 	for f, err := range p.damaged {
-		damage = append(damage, fmt.Sprintf("the moments from %s to the next snapshot cannot be restored: %s", formatDate(f.from), ErrorMessage(err)))
+		damage = append(damage, fmt.Sprintf("the moments from %s to the next snapshot cannot be restored, and earlier ones need --allow-lost-history: %s", formatDate(f.from), ErrorMessage(err)))
 	}
 	slices.Sort(damage)
 	s.Warnings = append(s.Warnings, damage...)

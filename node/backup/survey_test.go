@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,7 +28,8 @@ func TestListOffersOnlyWhatRestores(t *testing.T) {
 			if len(s.Ranges) != 1 || s.Ranges[0].last >= lost.Index || len(s.Warnings) != 1 {
 				r.t.Fatalf("%+v, %q", s.Ranges, s.Warnings)
 			}
-			r.pointAt(s.Ranges[0].To.Format(time.RFC3339Nano))
+			_, err := r.protectedPoint(s.Ranges[0].To.Format(time.RFC3339Nano), strings.Contains(s.Warnings[0], "--allow-lost-history"))
+			r.must(err)
 
 			next := r.snapshot()
 			if s = r.surveyed(); len(s.Ranges) != 2 || len(s.Gaps) != 1 {

@@ -100,8 +100,8 @@ func (tg *target) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyRe
 	if err != nil {
 		return err
 	}
-	if p.precedesUnusableEnd() {
-		p.warn("%s, so a restore needs --allow-lost-history", unusableEndText)
+	if problem := p.listedProblem(); problem != "" {
+		p.warn("%s, so a restore needs --allow-lost-history", problem)
 	}
 	err = tg.checkRestorable(ctx, p.fsm, o.Sample, r)
 	r.Coverage.addEarlier(Period{r.Point.Time, r.Point.Time}, len(r.Problems) == 0)

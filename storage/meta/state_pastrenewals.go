@@ -10,7 +10,7 @@ func renewedUploads(r table.Reader, s Settings) (all []refID) {
 	})
 	table.Scan(r, key(tableRenewalsWaiting), func(k, _ []byte) bool {
 		id, _ := splitWaitingRenewalKey(k, s)
-		if u, _ := findOwnUpload(r, id.holder, id.cid); u.ref.Renewal != keptWhileLost {
+		if u, _ := findOwnUpload(r, id.holder, id.cid); u.ref.Renewal.Days != 0 {
 			all = append(all, id)
 		}
 		return true

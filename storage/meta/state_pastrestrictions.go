@@ -207,6 +207,8 @@ func (o observation) observeDisplaced() {
 			if id.what != wasErased {
 				o.observeCurrent(o.displacedName(id), d.Object.Was)
 			}
+		case d.Bucket != nil:
+			o.observeDeletedBucket(id.name, *d.Bucket)
 		case d.Note != nil:
 			o.observeNote(*d.Note)
 		case d.Bin != nil:
@@ -222,6 +224,20 @@ func (o observation) observeBucket(later Bucket) {
 		o.buckets[later.Number] = readBucketAccess(o.is, later)
 		o.bucketOfPlace[later.undoPlace()] = later.Number
 	}
+}
+
+func (o observation) observeDeletedBucket(name string, later displacedBucket) {
+	was, found := buckets.Get(o.was, name)
+	if !found || was.Number != o.bucketOfPlace[place{InBucket, later.Scope}] {
+		return
+	}
+
+	last, observed := o.buckets[was.Number]
+	if !observed {
+		last = readBucketAccess(o.was, was)
+	}
+	last.block = later.Block.flags()
+	o.buckets[was.Number] = last
 }
 
 func (o observation) observeVersion(id bucketEntry, later Object) {
