@@ -355,7 +355,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeKeysRefused, severity: SeverityInfo,
-		meaning: "S3 keys tried to lock or publish objects, and were refused. Keys created by ringbin 1.0.0 were allowed to, but this cluster has run 1.1.0 and cannot tell which keys are that old.",
+		meaning: "S3 keys tried to lock or publish objects, and were refused. They may have been created by ringbin 1.0.0, where that needed no scope.",
 		do:      "For each key that should have the permission, run \"ringbin key grant ACCOUNT ID --scopes SCOPES\" as given in the details, which the admin port shows. The key keeps its secret. Other keys leave the list when they are revoked, or within a week of their last refusal.",
 	},
 	{

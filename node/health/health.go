@@ -88,7 +88,7 @@ const (
 
 	CodeEventsPaused  = "events_paused" // S3 events and expiry digests are not delivered since a restore
 	CodeDigestFailed  = "digest_failed" // the expiry digest is on, but cannot be sent
-	CodeKeysRefused   = "keys_refused"  // S3 keys of unknown age were refused for lack of the scope lock or publish
+	CodeKeysRefused   = "keys_refused"  // S3 keys that may be from 1.0.0 were refused for lack of the scope lock or publish
 	CodeDriveOut      = "drive_out"     // a drive is missing or has failed
 	CodeDriveForeign  = "drive_foreign" // a listed drive belongs to another node or cluster
 	CodeDriveFull     = "drive_full"

@@ -9,8 +9,8 @@ import (
 )
 
 // Below Level4, every S3 key that can add objects may also lock and publish them. Level4 reserves both for the scope
-// write, and Level5 adds the scopes lock and publish. Keys from before Level4 keep their permissions, without a change
-// to the scopes that they report.
+// write, and Level5 adds the scopes lock and publish. Keys from before Level4 keep the permission to lock, without a
+// change to the scopes that they report. Below Level8, Apply also lets them publish, but no node proposes that.
 //
 // The state does not record when Level4 began. So the age of the existing keys is known only if the cluster skips that
 // level. Otherwise they gain nothing, and their refusals are recorded so that the operator can grant the scopes.
@@ -39,14 +39,33 @@ func (u scopeUpgrade) keyRights(k Key, level Level) ObjectRights {
 	if k.hasOnlyPolicy() {
 		r.Acts = OwnerRights.Acts | ActionBypass
 	}
-	if r.Allow(ActionAdd) && (level < Level4 || k.Index <= u.Index && u.From < Level4) {
+
+	switch {
+	case !r.Allow(ActionAdd):
+	case level < Level4:
 		r.Acts |= ActionRetain | ActionPublish
+	case u.isFromBeforeLevel4(k):
+		r.Acts |= ActionRetain
 	}
 	return r
 }
 
-// isAgeUnknown reports whether k may or may not be from before Level4.
-func (u scopeUpgrade) isAgeUnknown(k Key) bool { return k.Index <= u.Index && u.From == Level4 }
+// keyRights returns the rights with which Apply decides the commands of an S3 key.
+func (t *tx) keyRights(k Key) ObjectRights {
+	u := t.cache.scopeUpgrade
+	r := u.keyRights(k, t.level())
+	if t.level() < Level8 && r.Allow(ActionAdd) && u.isFromBeforeLevel4(k) {
+		r.Acts |= ActionPublish
+	}
+	return r
+}
+
+func (u scopeUpgrade) isFromBeforeLevel4(k Key) bool { return k.Index <= u.Index && u.From < Level4 }
+
+// mayHaveLostScopes reports whether the refusals of k are recorded at a cluster level, because it may be from before Level4.
+func (u scopeUpgrade) mayHaveLostScopes(k Key, level Level) bool {
+	return k.Index <= u.Index && (u.From == Level4 || level >= Level8)
+}
 
 // KeyRights returns the rights of an S3 key: those of its scopes, and those that it keeps from before Level4.
 func (f *FSM) KeyRights(k Key) ObjectRights {
@@ -92,8 +111,7 @@ func (t *tx) grantScopes(_ Header, c GrantScopes) Key {
 	return k
 }
 
-// ScopeRefusal says that a key of unknown age was refused for lack of scopes that it would have if it were known to be
-// from before Level4.
+// ScopeRefusal says that a key which may be from before Level4 was refused for lack of scopes that it did not need then.
 type ScopeRefusal struct {
 	Account string   `cbor:"1,keyasint"`
 	ID      string   `cbor:"2,keyasint"`
@@ -115,11 +133,11 @@ type RecordScopeRefusal struct {
 }
 
 // openRefusals returns the unexpired refusals of valid keys, each with the scopes that its key still lacks.
-func (u scopeUpgrade) openRefusals(r table.Reader, now int64) (open []ScopeRefusal) {
+func (u scopeUpgrade) openRefusals(r table.Reader, level Level, now int64) (open []ScopeRefusal) {
 	all, _ := table.Get[[]ScopeRefusal](r, singletonKey(singleScopeRefusals))
 	for _, v := range all {
 		k, ok := keys.Get(r, v.ID)
-		valid := ok && u.isAgeUnknown(k) && k.Revoked == 0 && k.revokedOrExpiresAt() > now
+		valid := ok && u.mayHaveLostScopes(k, level) && k.Revoked == 0 && k.revokedOrExpiresAt() > now
 		if v.Scopes = withoutScopes(v.Scopes, k.Scopes); valid && len(v.Scopes) > 0 && v.Date+scopeRefusalKept.Milliseconds() > now {
 			open = append(open, v)
 		}
@@ -128,12 +146,12 @@ func (u scopeUpgrade) openRefusals(r table.Reader, now int64) (open []ScopeRefus
 }
 
 // addRefusal returns the open refusals including c, or nil if c changes nothing.
-func (u scopeUpgrade) addRefusal(r table.Reader, c RecordScopeRefusal, now int64) []ScopeRefusal {
+func (u scopeUpgrade) addRefusal(r table.Reader, level Level, c RecordScopeRefusal, now int64) []ScopeRefusal {
 	k, ok := keys.Get(r, c.ID)
-	if !ok || !u.isAgeUnknown(k) || CheckGrantable(c.Scopes) != nil {
+	if !ok || !u.mayHaveLostScopes(k, level) || CheckGrantable(c.Scopes) != nil {
 		return nil
 	}
-	open := u.openRefusals(r, now)
+	open := u.openRefusals(r, level, now)
 	i := slices.IndexFunc(open, func(v ScopeRefusal) bool { return v.ID == c.ID })
 	if i < 0 {
 		i, open = len(open), append(open, ScopeRefusal{Account: k.Account, ID: k.ID})
@@ -147,7 +165,7 @@ func (u scopeUpgrade) addRefusal(r table.Reader, c RecordScopeRefusal, now int64
 }
 
 func (t *tx) recordScopeRefusal(_ Header, c RecordScopeRefusal) none {
-	if open := t.cache.scopeUpgrade.addRefusal(t, c, t.now.Date); open != nil {
+	if open := t.cache.scopeUpgrade.addRefusal(t, t.level(), c, t.now.Date); open != nil {
 		table.Put(t, singletonKey(singleScopeRefusals), open)
 	}
 	return none{}
@@ -156,13 +174,13 @@ func (t *tx) recordScopeRefusal(_ Header, c RecordScopeRefusal) none {
 // IsNewScopeRefusal reports whether applying c at `now` would change the state. Below Level5 it never does.
 func (f *FSM) IsNewScopeRefusal(c RecordScopeRefusal, now int64) (isNew bool, err error) {
 	u := f.state.Load().scopeUpgrade
-	err = f.view("IsNewScopeRefusal", func(r table.Reader) { isNew = u.addRefusal(r, c, now) != nil })
+	err = f.view("IsNewScopeRefusal", func(r table.Reader) { isNew = u.addRefusal(r, f.Level(), c, now) != nil })
 	return isNew, err
 }
 
 // ScopeRefusals returns the refusals of the last week that a grant or a revocation has not settled.
 func (f *FSM) ScopeRefusals(now int64) (open []ScopeRefusal, err error) {
 	u := f.state.Load().scopeUpgrade
-	err = f.view("ScopeRefusals", func(r table.Reader) { open = u.openRefusals(r, now) })
+	err = f.view("ScopeRefusals", func(r table.Reader) { open = u.openRefusals(r, f.Level(), now) })
 	return open, err
 }

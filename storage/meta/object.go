@@ -119,7 +119,7 @@ type CopyObject struct {
 	Header       *ObjectHeader `cbor:"7,keyasint,omitempty"` // nil: copy the header of the source
 	Match        ObjectMatch   `cbor:"8,keyasint,omitzero"`
 	Call         Call          `cbor:"9,keyasint,omitzero"`
-	// Traits are the lock, tags and ACL of the copy. It inherits none from the source.
+	// Traits are the lock, tags and ACL of the copy. From the source it inherits only a private ACL, from Level8 on.
 	Traits   ObjectProperties `cbor:"10,keyasint,omitzero"`
 	Checksum *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
 
@@ -403,7 +403,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 // newCopy returns the record that a command makes of `source` in the bucket b.
 func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
 	o := source
-	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, c.Traits, 0, false, ObjectOrigin{}
+	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, t.propertiesOfCopy(c, source), 0, false, ObjectOrigin{}
 	if c.Header != nil {
 		o.Header = *c.Header
 	}
@@ -492,7 +492,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	}
 	t.checkMayOverwrite(h, b, d.Key, true)
 	if o == nil { // such a delete marker hides nothing and stays for ever
-		b.requireRoomForItems(quotaCostOfText(len(d.Key)))
+		t.requireRoomForItems(b, quotaCostOfText(len(d.Key)))
 		t.requireWithinQuotas(t.mustGetOwner(b.Account).lastingUsage(t.level()), 0, quotaCostOfText(len(d.Key)), true)
 	}
 }
@@ -512,7 +512,7 @@ func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 	b.requireWithinQuota(o.Size, sizeOf(old))
 	a := t.mustGetOwner(b.Account)
 	o.References = t.metadataQuotaCost(*o)
-	b.requireRoomForItems(itemsOf(o) - itemsOf(old))
+	t.requireRoomForItems(b, itemsOf(o)-itemsOf(old))
 	if old != nil {
 		a.Free.References -= old.References
 	}

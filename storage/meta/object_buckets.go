@@ -60,11 +60,11 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	InitialOwnership bool             `cbor:"26,keyasint,omitempty"`
 	Encryption       BucketEncryption `cbor:"27,keyasint,omitzero"`
 
-	// Level is the cluster's level when the bucket was created, or 0 if that was below Level6. A rule that would refuse
-	// what an earlier release accepted applies only to the buckets of its level.
+	// Level is the cluster's level when the bucket was created, or 0 if that was below Level6. It matters only
+	// below Level8; see [Bucket.isExemptAt].
 	Level Level `cbor:"28,keyasint,omitempty"`
 
-	// QuotaLimitsItems is set if the quota was set on a bucket of Level6 or later. It then allows one item per KiB, as an account's does.
+	// QuotaLimitsItems makes the quota allow one item per KiB, as an account's does. From Level8 on, every quota does so.
 	QuotaLimitsItems bool `cbor:"29,keyasint,omitempty"`
 	// ExtraItems is what long names, headers, tags and the parts of unfinished uploads have added since Level6.
 	ExtraItems int64 `cbor:"30,keyasint,omitempty"`
@@ -106,6 +106,9 @@ func (o InertOptions) Change(on bool) OptionChange {
 
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (Bucket) Plain() {}
+
+// isExemptAt reports whether a cluster at this level spares the bucket the rules that Level6 added.
+func (b Bucket) isExemptAt(cluster Level) bool { return cluster < Level8 && b.Level < Level6 }
 
 // CreateBucket makes a bucket; applying it returns a [Bucket].
 type CreateBucket struct {

@@ -40,16 +40,15 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 		names := bucketObjectsPrefix(b.Number).raw([]byte(l.Prefix))
 		it := table.Iterate(r, names, table.PrefixEnd(names))
 		defer table.Close(it)
-		page.fill(it, l, f.objectFilter(r, b, l.Detail, l.Budget))
+		page.fill(it, l, f.newListPosition(b, l), f.objectFilter(r, b, l.Detail, l.Budget))
 	})
 	return page, err
 }
 
 // fill reads the page with an iterator over the names that begin with l.Prefix.
-func (p *ObjectPage) fill(it *table.Iterator, l ObjectList, accept func(*Object) bool) {
+func (p *ObjectPage) fill(it *table.Iterator, l ObjectList, at listPosition, accept func(*Object) bool) {
 	rows := slices.Clip(bucketObjectsPrefix(p.Bucket.Number)) // so that appending makes a copy
 	from := rows.raw([]byte(l.Prefix))
-	at := newListPosition(p.Bucket, l)
 	if at.after != "" {
 		from = table.PrefixEnd(rows.str(at.after))
 	}

@@ -3,8 +3,7 @@ package meta
 import "strings"
 
 // One rule can expire millions of objects, and their removal takes hours. A listing therefore ends its page after so
-// many of them, even if the page is empty, as S3 allows. Released versions never returned such a page, so their buckets
-// still do not.
+// many of them, even if the page is empty, as S3 allows.
 const (
 	ExpiredSkipsMax = 10_000
 	// unlistedSuffix follows a marker inside a common prefix that has not been listed. Any other marker there skips it.
@@ -18,9 +17,9 @@ type listPosition struct {
 	skips    int  // below 1: no limit
 }
 
-func newListPosition(b Bucket, l ObjectList) listPosition {
+func (f *FSM) newListPosition(b Bucket, l ObjectList) listPosition {
 	p := listPosition{after: l.After}
-	if b.Level < Level6 {
+	if b.isExemptAt(f.Level()) { // another node may get the marker, and would not know unlistedSuffix
 		return p
 	}
 	if name, found := strings.CutSuffix(l.After, unlistedSuffix); found && strings.HasPrefix(name, l.Prefix) && commonPrefix(name, l) != "" {

@@ -85,6 +85,11 @@ func TestPagesThatEndAmongExpiredObjectsMissNothing(t *testing.T) {
 	if empty["one"] != 0 || empty["new"] == 0 {
 		t.Errorf("empty pages: %v", empty)
 	}
+
+	w.must(w.raise(Level8))
+	if _, _, n := w.listInPages(ObjectList{Bucket: "one", Limit: 4, Now: w.now, SkipsMax: 1}); n == 0 {
+		t.Error("at level 8, the pages of an older bucket skip any number of objects")
+	}
 }
 
 func TestExpirySearchReadsOnlyPrefixesOfRules(t *testing.T) {

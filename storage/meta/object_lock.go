@@ -169,7 +169,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
 	}
 	if more != 0 && t.level() >= Level6 {
-		b.requireRoomForItems(more)
+		t.requireRoomForItems(b, more)
 		t.countExtraItems(&b, more)
 		t.putBucket(b)
 	}

@@ -22,7 +22,7 @@ func (t *tx) setBucketQuota(h Header, c SetBucketQuota) Bucket {
 	operator := t.client(h).System
 	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, CodeOperatorQuota)
 	b.QuotaBytes, b.QuotaByOperator = c.Bytes, operator && c.Bytes != 0
-	b.QuotaLimitsItems = c.Bytes != 0 && b.Level >= Level6
+	b.QuotaLimitsItems = c.Bytes != 0 && !b.isExemptAt(t.level())
 	t.putBucket(b)
 	return b
 }
@@ -47,17 +47,15 @@ func (b Bucket) requireWithinQuota(size, freed int64) {
 	}
 }
 
-// itemsExceededError returns an error if more items would exceed the bucket's quota.
-func (b Bucket) itemsExceededError(more int64) *storage.Error {
-	if !b.QuotaLimitsItems || more <= 0 {
-		return nil
+// requireRoomForItems refuses the command if more items would exceed the bucket's quota.
+func (t *tx) requireRoomForItems(b Bucket, more int64) {
+	limitsItems := b.QuotaLimitsItems || t.level() >= Level8
+	if !limitsItems || more <= 0 {
+		return
 	}
-	return quota{reason: "bucket_quota", bytes: b.QuotaBytes, used: Usage{References: b.Objects + b.Versions + b.Uploads + b.ExtraItems}}.check(0, more)
-}
 
-// requireRoomForItems refuses the command if [Bucket.itemsExceededError] does.
-func (b Bucket) requireRoomForItems(more int64) {
-	if refused := b.itemsExceededError(more); refused != nil {
+	used := Usage{References: b.Objects + b.Versions + b.Uploads + b.ExtraItems}
+	if refused := (quota{reason: "bucket_quota", bytes: b.QuotaBytes, used: used}).check(0, more); refused != nil {
 		table.AbortOnError(refused)
 	}
 }
@@ -83,7 +81,7 @@ func (t *tx) countExtraItems(b *Bucket, n int64) {
 // addUploadItems adds items to an unfinished upload and to its bucket, within the quota. The caller writes both.
 func (t *tx) addUploadItems(b *Bucket, u *Upload, n int64) {
 	if t.level() >= Level6 {
-		b.requireRoomForItems(n)
+		t.requireRoomForItems(*b, n)
 		u.ExtraItems += n
 		b.ExtraItems += n
 	}

@@ -26,7 +26,7 @@ func (t *tx) client(h Header) Client {
 	}
 	k, _ := keys.Get(t, c.Key)
 	if k.API == APIS3 {
-		c.Rights, c.KeyPolicy, c.Imported = t.cache.scopeUpgrade.keyRights(k, t.level()), k.Policy.Parsed(), k.Imported
+		c.Rights, c.KeyPolicy, c.Imported = t.keyRights(k), k.Policy.Parsed(), k.Imported
 	}
 	c.InPerson = k.API != APIS3 && h.Temporary == nil
 	if h.Temporary != nil {

@@ -679,7 +679,9 @@ func TestTermsOfImportingARetention(t *testing.T) {
 		{"expired", expired, codeDenied},
 		{"expired, with the scope", both(expired, assign(&k, keyOfAnn(S3Backdate))), true},
 		{"expired, without a default", both(expired, assign(&b.Lock.Mode, LockNone)), true},
-		{"expired, in an older bucket", both(expired, assign(&b.Level, Level5)), true},
+		{"expired, in an older bucket", both(expired, assign(&b.Level, Level5)), codeDenied},
+		{"expired, at level 7", both(expired, x.atLevel(Level7)), codeDenied},
+		{"expired, in an older bucket at level 7", both(expired, both(assign(&b.Level, Level5), x.atLevel(Level7))), true},
 	})
 }
 

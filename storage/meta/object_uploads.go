@@ -264,7 +264,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 		u.By = h.Actor.Key
 		t.countUpload(&u)
 	}
-	b.requireRoomForItems(1)
+	t.requireRoomForItems(b, 1)
 	b.Uploads++
 	t.addUploadItems(&b, &u, u.References-1)
 	t.putBucket(b)

@@ -328,7 +328,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 			return
 		}
 		page.Bucket = b
-		w := versionWalk{bucket: b, at: newListPosition(b, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.AfterKey, SkipsMax: l.SkipsMax})}
+		w := versionWalk{bucket: b, at: f.newListPosition(b, ObjectList{Prefix: l.Prefix, Delimiter: l.Delimiter, After: l.AfterKey, SkipsMax: l.SkipsMax})}
 		l.AfterKey = w.at.after
 		for i, rows := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
 			of := rows.raw([]byte(l.Prefix))

@@ -165,8 +165,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	// The copy keeps the old version's ACL. Otherwise a private file in a public bucket would become public.
-	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, Traits: old.Traits.ACL()}
+	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, KeepACL: true, Traits: old.Traits.ACL()}
 	to.AsStored = old.Encryption != meta.Unencrypted // a plain version gets the encryption that the bucket requires now
 	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
 	return err

@@ -41,7 +41,7 @@ type incoming struct {
 
 // destination is where a body goes.
 type destination struct {
-	bucket string // "": its requirement to encrypt does not apply
+	bucket string
 	key    objectKey
 	part   int // 0: a whole object
 }
@@ -62,7 +62,7 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 		}
 		defer release()
 		stored = key.data.Encrypt(body.Reader, to.part, body.size)
-	} else if to.bucket != "" {
+	} else {
 		stored, in.plainFor = gate, to.bucket
 	}
 	received, err := s.content.Receive(ctx, stored, key.mode().StoredSize(limit), key.mode().StoredSize(body.size), 0)

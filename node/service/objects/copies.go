@@ -40,7 +40,7 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 	if err := s.checkWrite(ctx, op, c, to); err != nil {
 		return Object{}, err
 	}
-	if from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "" && !replaceHeader && !to.Renew {
+	if from.hasNameOf(to) && from.Version == "" && !replaceHeader && !to.Renew {
 		return Object{}, storage.Invalid(op, "copy_onto_itself", "source", "another object, or new headers")
 	}
 	for try := 1; ; try++ {
@@ -70,13 +70,14 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	if err != nil {
 		return Object{}, err
 	}
+	if to.Traits, err = s.propertiesOfCopy(from, source, to); err != nil {
+		return Object{}, err
+	}
+	to.decrypts = asksToDecrypt(from, to, replaceHeader, s.state.Settings().S3.Encryption)
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified, FromEncryption: source.Encryption,
 		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: s.newObjectProperties(to, b),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
-	}
-	if to.KeepTags {
-		cmd.Traits.Tags = source.Traits.Tags
 	}
 	header := source.Header
 	if replaceHeader {
@@ -85,7 +86,7 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	var written meta.ObjectWritten
 	key := objectKey{record: source.Encryption}
 	switch done, _ := s.state.Applied.HasStoredS3Result(cmd.Call); { // checkSource has reported any error
-	case done && from.Bucket == to.Bucket && from.Key == to.Key && from.Version == "":
+	case done && from.hasNameOf(to) && from.Version == "":
 		// The first attempt may have changed the source's key, and a client that got an error would discard the new one.
 		cmd.FromETag = "" // so Apply returns the stored result, or source_changed
 		key, _ = checkClientKey(source.Encryption, to.Protection.ClientKey)
@@ -113,15 +114,10 @@ func (s *Service) submitCopy(
 	if source.key, err = s.cipher.unwrap(found.Object.Encryption, sourceKey); err != nil {
 		return written, key, err
 	}
-	if source.key.mode() == meta.WithClusterKey && to.Protection.ClientKey == nil && s.state.Settings().S3.Encryption.IsOn() {
-		to.Protection.Cluster = true // moving an object with a client that knows no encryption must not decrypt it
-	}
-	if key, err = s.cipher.newObjectKey(ctx, to); err != nil {
+	if key, err = s.cipher.keyForCopy(ctx, source.key, to); err != nil {
 		return written, key, err
 	}
-	if !s.promisesVersionID(to.Bucket) {
-		publishForecast(ctx, source, key)
-	}
+	publishForecast(ctx, source, key)
 	if key.mode() != source.key.mode() {
 		written, err = s.convertCopy(ctx, c, cmd, source, key, to)
 		return written, key, err
@@ -198,6 +194,14 @@ func (s *Service) UploadPartCopy(ctx context.Context, c accounts.Caller, to Uplo
 	if err != nil {
 		return Part{}, err
 	}
+	changed, err := s.protectUpload(ctx, c, slot.upload, source.Object)
+	if changed && err == nil {
+		slot, err = s.checkPart(ctx, op, c, to, number, source.length)
+	}
+	if err != nil {
+		return Part{}, err
+	}
+
 	publishForecast(ctx, source.readable, slot.key)
 	var p Part
 	if source.key.mode() == meta.Unencrypted && slot.key.mode() == meta.Unencrypted {

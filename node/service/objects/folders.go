@@ -324,7 +324,7 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, ren
 
 // moveObject copies an object and deletes the old one, unless somebody has replaced it in the meantime.
 func (s *Service) moveObject(ctx context.Context, c accounts.Caller, o Object, key string) error {
-	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, AsStored: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
+	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, KeepACL: true, AsStored: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
 	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: meta.ObjectMatch{ETag: o.ETag}}, to, false)
 	if storage.KindOf(err) == storage.KindPrecondition {
 		if copied, findErr := s.isAlreadyCopied(o, key); copied || findErr != nil {

@@ -28,10 +28,3 @@ func publishForecast(ctx context.Context, source readable, key objectKey) {
 		forecast.Store(&CopyForecast{Encryption: key.mode(), SourceVersion: source.Bucket.VersionID(source.Object)})
 	}
 }
-
-// promisesVersionID reports whether programs may rely on the new version's id in the response to a copy, however long
-// it takes. They may in the versioned buckets of releases before 1.3.0.
-func (s *Service) promisesVersionID(bucket string) bool {
-	b, _, err := s.state.Applied.Bucket(bucket)
-	return err != nil || b.Versioning != meta.VersionsNever && b.Level < meta.Level6
-}

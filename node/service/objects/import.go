@@ -28,6 +28,16 @@ func (s *Service) checkImport(c accounts.Caller, bucket string, in *meta.Import)
 	return in.Check(c.Objects(), bucket, s.state.Now())
 }
 
+// checkImportedLock is [meta.CheckImportedLock] for a write, which Apply skips for some buckets below Level8.
+func (s *Service) checkImportedLock(ctx context.Context, c accounts.Caller, w Write) error {
+	return s.authorizer.checkOnLatestBucket(ctx, w.Bucket, func(b meta.Bucket) error {
+		if b.Account != c.Account { // Apply refuses it, and reveals nothing about the bucket
+			return nil
+		}
+		return meta.CheckImportedLock(b, c.Objects(), w.Traits.Lock, s.state.Now())
+	})
+}
+
 // CheckLimits returns KindInvalid if the key, headers or tags of a write exceed the limits of every cluster.
 func (w Write) CheckLimits(op string) error {
 	if err := checkObjectKey(op, w.Key); err != nil {

@@ -101,31 +101,16 @@ func (g *plaintextGate) Read(p []byte) (int, error) {
 	return 0, io.EOF
 }
 
-// guardedBucket returns the bucket whose requirement to encrypt applies to the parts of an unencrypted upload. It returns
-// "" for a bucket from before Level6, whose clients may rely on finishing such an upload.
-func (c *cipher) guardedBucket(u meta.Upload) string {
-	if u.Encryption.Mode != meta.Unencrypted {
-		return ""
-	}
-
-	b, _, err := c.state.Applied.Bucket(u.Bucket)
-	if err == nil && b.Level < meta.Level6 {
-		return ""
-	}
-	return u.Bucket
-}
-
 // checkPartAllowed refuses a part of an unencrypted upload if the bucket requires encryption by now.
 func (c *cipher) checkPartAllowed(ctx context.Context, u meta.Upload) error {
-	bucket := c.guardedBucket(u)
-	if bucket == "" {
+	if u.Encryption.Mode != meta.Unencrypted {
 		return nil
 	}
 
 	if err := c.awaitEncryptionRules(ctx); err != nil {
 		return err
 	}
-	return explainRefusedPart(c.checkPlaintextAllowed(bucket))
+	return explainRefusedPart(c.checkPlaintextAllowed(u.Bucket))
 }
 
 // explainRefusedPart replaces [meta.CodeEncryptionRequired], because all parts of an object have the same encryption.

@@ -70,17 +70,17 @@ func TestUnencryptedUploadGetsNoMoreParts(t *testing.T) {
 	}
 }
 
-func TestUnencryptedUploadContinuesInAnOlderBucket(t *testing.T) {
+func TestUnencryptedUploadGetsNoMorePartsInAnOlderBucket(t *testing.T) {
 	t.Parallel()
 	s, st, c := newServiceAt(t, meta.Level5, "")
-	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level7})
 	enableEncryption(t, s)
 	u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "parts"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	setEncryption(t, s, meta.EncryptionAlways)
-	if _, err := putPart(t, s, c, u, 1, "first"); err != nil {
+	if _, err := putPart(t, s, c, u, 1, "first"); storage.CodeOf(err) != CodeUploadUnencrypted {
 		t.Error(err)
 	}
 }

@@ -82,6 +82,8 @@ type Write struct {
 	Traits      meta.ObjectProperties
 	// KeepTags gives a copy the tags of its source, and not those in Traits.
 	KeepTags bool
+	// KeepACL says that the ACL in Traits was read from the source, so the copy is private if the source is by now.
+	KeepACL bool
 	// Renew allows copying an object onto itself, with unchanged content and header.
 	Renew bool
 	// Sums is the kind of checksum that the client wants for a multipart upload or a copy. The
@@ -90,6 +92,8 @@ type Write struct {
 	Protection Protection
 	// AsStored gives a copy the encryption and checksum of its source, whatever the bucket asks for. It needs no key.
 	AsStored bool
+
+	decrypts bool // see [asksToDecrypt]
 }
 
 // List selects a page of the object names in a bucket.

@@ -43,6 +43,9 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	}
 	if in := w.Condition.Import; in != nil {
 		cmd.Origin = in.Origin
+		if err := s.checkImportedLock(ctx, c, w); err != nil {
+			return meta.Upload{}, err
+		}
 	}
 	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 || m.If != nil { // below Level5, no write accepts If
 		cmd.Match = m
@@ -143,7 +146,7 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 
 	mode := u.Upload.Encryption.Mode
 	slot := partSlot{
-		destination: destination{bucket: s.cipher.guardedBucket(u.Upload), part: number},
+		destination: destination{bucket: u.Upload.Bucket, part: number},
 		upload:      u.Upload, claim: content.Claim{Account: u.Upload.Account, Bucket: to.Bucket, Mode: mode},
 	}
 	if slot.key, err = s.cipher.unwrap(u.Upload.Encryption, to.Protection.ClientKey); err != nil {

@@ -1,0 +1,46 @@
+package meta
+
+import (
+	"ringbin/storage"
+	"ringbin/storage/access"
+)
+
+// Clients rename an object, and change its metadata, by copying it. So a copy keeps the private ACL and the encryption
+// of its source, unless the client asks for others.
+
+// propertiesOfCopy returns the lock, tags and ACL of a copy. The proposer has kept a private ACL already, but the source
+// may have become private since then.
+func (t *tx) propertiesOfCopy(c CopyObject, source Object) ObjectProperties {
+	p := c.Traits
+	asksForACL := p.Access != AccessAsBucket && !c.AsStored
+	if t.level() >= Level8 && source.Traits.Access == AccessPrivate && !asksForACL {
+		p.Access, p.AnyHost = AccessPrivate, false
+	}
+	return p
+}
+
+// ProtectUpload gives an unfinished upload the protections of an object, before a part is copied from that object. It
+// never removes a protection. Applying it returns nothing.
+type ProtectUpload struct {
+	Upload string `cbor:"1,keyasint"`
+	// Private has no effect if the upload began with an ACL.
+	Private bool `cbor:"2,keyasint,omitempty"`
+	// Encryption has no effect if the upload is encrypted. All parts have the same encryption, so the command is refused
+	// with [CodeEncryptionRequired] if the upload has had an unencrypted one.
+	Encryption Encryption `cbor:"3,keyasint,omitzero"`
+}
+
+func (t *tx) protectUpload(h Header, c ProtectUpload) none {
+	u, b := t.requireUnfinishedUpload(h, c.Upload, access.PutObject)
+
+	if !c.Encryption.IsZero() && u.Encryption.IsZero() {
+		refuseIf(u.Revision != 0, storage.KindConflict, CodeEncryptionRequired)
+		t.checkEncryption(b, c.Encryption)
+		u.Encryption = c.Encryption
+	}
+	if c.Private && u.Traits.Access == AccessAsBucket {
+		u.Traits.Access = AccessPrivate
+	}
+	t.putUpload(u)
+	return none{}
+}
