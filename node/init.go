@@ -23,6 +23,8 @@ type InitConfig struct {
 	// Auto generates keys into the data directory unless an S3 key is given. With it, not even an unfinished upgrade
 	// lets the node serve clients before the account exists.
 	Auto bool
+	// AsMinIO makes the S3 key stand for MinIO's root user, whose ACLs publish nothing.
+	AsMinIO bool
 	// ExtraScopes of the S3 key, and the setting cors_origins, are stored together with the account.
 	ExtraScopes, CORSOrigins []string
 	// Maintain, if set, runs at every start with the id of the first account, until ctx ends at the latest. Requests
@@ -32,6 +34,13 @@ type InitConfig struct {
 
 func (c InitConfig) isSet() bool {
 	return c.Auto || c.AccessKey != "" || c.Secret != "" || len(c.Buckets) > 0
+}
+
+func (c InitConfig) minioRoot() string {
+	if !c.AsMinIO {
+		return ""
+	}
+	return c.AccessKey
 }
 
 func (c InitConfig) account() accounts.FirstAccount {

@@ -67,6 +67,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.Sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.OwnURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock), SiteURL: s.linkSiteURL, PlainHTTP: n.cfg.PlainHTTP,
+		MinIORoot: n.cfg.Init.minioRoot(),
 	})
 	resources := content.Resources{Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records}
 	if n.cfg.past != nil {

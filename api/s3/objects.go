@@ -482,7 +482,7 @@ func deletedEntry(named string, d objects.Deleted) deletedObject {
 }
 
 // initialACL is [parseCannedACL] for a new object or bucket. MinIO accepts a public ACL without any effect, and so does
-// ringbin from an imported key, unless the operator has given it a policy with the action to publish.
+// ringbin from its root user, and from an imported key unless the operator has given it a policy with the action to publish.
 func (c *call) initialACL(publish access.Actions) *bool {
 	public := parseCannedACL(c.r.Header)
 	if public == nil || !*public {

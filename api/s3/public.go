@@ -160,7 +160,7 @@ func (c *call) putACL() error {
 		return err
 	}
 	if public && c.caller.KeepsUploadsPrivate() { // MinIO gives the same response, which s3cmd ignores
-		return notImplementedError("public ACLs with a key from MinIO", "Use a bucket policy, or remove the Id from the key's policy")
+		return notImplementedError("public ACLs with a key from MinIO", "Use a bucket policy, as with 'mc anonymous set download', or another key")
 	}
 	if c.key != "" {
 		return c.putObjectACL(public)

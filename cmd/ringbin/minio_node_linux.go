@@ -51,6 +51,7 @@ func loadMinIODeclaration(c *node.InitConfig) error {
 		return fmt.Errorf("%s: %w", declarationVariable, err)
 	}
 
+	c.AsMinIO = true
 	c.ExtraScopes = []string{meta.S3Bypass}
 	if m.Origins == nil { // only a new cluster gets MinIO's default, so that it never undoes a restriction
 		c.CORSOrigins = []string{"*"}

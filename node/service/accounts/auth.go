@@ -43,6 +43,7 @@ type Caller struct {
 	objects   *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
 	policy    *meta.KeyPolicy
 	imported  *meta.ImportedKey
+	minioRoot bool             // see [Service.isMinIORoot]
 	groups    meta.GroupLookup // set with objects
 	keyIndex  uint64           // see [meta.Key].Index; set with objects
 	temporary *sessionToken    // set if the caller has temporary credentials of Key

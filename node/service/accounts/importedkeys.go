@@ -24,10 +24,21 @@ type KeyImport struct {
 // in the key's uploads has no effect, and a request to set one fails, as at MinIO. Nodes before 1.4.0 do not know that.
 const ImportedPolicyID = "minio-uploads-stay-private"
 
-// KeepsUploadsPrivate reports whether the caller's policy, or that of its MinIO user, has [ImportedPolicyID].
+// KeepsUploadsPrivate reports whether the caller is MinIO's root user, or its policy or that of its MinIO user has
+// [ImportedPolicyID].
 func (c Caller) KeepsUploadsPrivate() bool {
 	hasID := func(p *meta.KeyPolicy) bool { return p != nil && strings.Contains(p.Text, `"`+ImportedPolicyID+`"`) }
-	return hasID(c.policy) || c.imported != nil && hasID(c.imported.Inherited)
+	return c.minioRoot || hasID(c.policy) || c.imported != nil && hasID(c.imported.Inherited)
+}
+
+// isMinIORoot reports whether an S3 key stands for MinIO's root user. The first key does so too, because it stays valid
+// if the node starts without the variable that names it.
+func (s *Service) isMinIORoot(k meta.Key) bool {
+	if s.minioRoot == "" {
+		return false
+	}
+	isFirstKey := k.Name == firstKeyName && k.CreatedWith == ""
+	return k.ID == s.minioRoot || isFirstKey
 }
 
 // UnnamedServiceAccount begins the name of a service account that has none of its own.

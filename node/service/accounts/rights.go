@@ -186,6 +186,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 	if k.API == meta.APIS3 {
 		c.objects, c.keyIndex, c.policy = new(s.state.Applied.KeyRights(k)), k.Index, k.Policy
 		c.imported, c.groups = k.Imported, s.state.Applied
+		c.minioRoot = s.isMinIORoot(k)
 	}
 	return c
 }

@@ -35,6 +35,8 @@ type Options struct {
 	SiteURL func() string
 	// PlainHTTP means that browsers can log in without TLS.
 	PlainHTTP bool
+	// MinIORoot is the access key id of the root user if the node runs in MinIO's place, and otherwise "".
+	MinIORoot string
 }
 
 // Service authenticates callers and manages accounts, keys, tokens and sessions.
@@ -49,6 +51,7 @@ type Service struct {
 	pasteBaseURL string
 	siteURL      func() string
 	plainHTTP    bool
+	minioRoot    string
 	logger       *slog.Logger
 	provider     *openid.Provider
 }
@@ -62,6 +65,6 @@ func New(o Options) *Service {
 	return &Service{
 		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
 		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, siteURL: o.SiteURL, logger: o.Logger,
-		plainHTTP: o.PlainHTTP,
+		plainHTTP: o.PlainHTTP, minioRoot: o.MinIORoot,
 	}
 }

@@ -146,7 +146,7 @@ func Signer(ctx context.Context, s *Service, id, token string) (c Caller, secret
 	parent := s.callerForKey(key, account, key.API != meta.APIS3)
 	return Caller{
 		Account: key.Account, Key: key.ID, Rate: key.RatePerMinute, temporary: t,
-		objects: parent.objects, policy: parent.policy, imported: parent.imported, groups: parent.groups,
+		objects: parent.objects, policy: parent.policy, imported: parent.imported, groups: parent.groups, minioRoot: parent.minioRoot,
 	}, t.Secret, nil
 }
 
