@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,7 +22,7 @@ var hostedResponses = map[string]string{
 		{"id":"download","filename":"c.txt","size":3,"url":"/download.txt","created_at":"2021-01-02T03:04:05Z"}]}}`,
 	"/p/V1St-GX_R8Z5/raw": "nano", "/p/six666/raw": "six", "/p/download/raw": "own",
 
-	"/p/Ab3Xy9": "a page",
+	"/p/Ab3Xy9": "<pre>a/b</pre>",
 	"/api/v1/paste.php": `{"ok":true,"paste":{"title":null,"content":"a\/b","language":"php","privacy":"public","burn_after_read":"0",
 		"short_url":"https:\/\/old.example\/s\/XYZ12","created_at":"2025-01-01 12:34:56","expire_at":null,"view_count":"42"}}`,
 
@@ -30,6 +32,34 @@ var hostedResponses = map[string]string{
 	"/v3/b/65a1c0de1f5677401f1d0001/versions/count":     `{"metaData":{"versionCount":1}}`,
 	"/v3/b/65a1c0de1f5677401f1d0001":                    `{ "n": 1.0 }`,
 	"/v3/b/65a1c0de1f5677401f1d0001/1":                  `{ "n": 2.0 }`,
+}
+
+func TestFetchKeepsUnshownPastesPrivate(t *testing.T) {
+	t.Parallel()
+	hosted := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch hash := r.URL.Query().Get("hash"); {
+		case hash != "":
+			fmt.Fprintf(w, `{"paste":{"content":"the text","privacy":"unlisted","burn_after_read":%t}}`, hash == "burns")
+		case r.URL.Path == "/p/open", r.Header.Get("Authorization") != "":
+			fmt.Fprint(w, "<pre>the text</pre>")
+		case r.URL.Path == "/p/form":
+			fmt.Fprint(w, `<form><input type="password"></form>`)
+		case r.URL.Path == "/p/burns":
+			t.Error("a request for the page can burn a paste")
+		default:
+			http.Error(w, "the text", http.StatusForbidden)
+		}
+	}))
+	defer hosted.Close()
+
+	from := &host{t: t, url: hosted.URL, keys: map[string]string{"pastewizard": "c"}}
+	for hash, want := range map[string]string{"open": "unlisted", "form": "private", "refused": "private", "burns": "private"} {
+		dir := t.TempDir()
+		report := from.fetch("pastewizard", dir, "--ids="+fileWith(t, hash))
+		index, _ := os.ReadFile(filepath.Join(dir, "items.jsonl"))
+		contains(t, string(index), `"privacy":"`+want+`"`)
+		same(t, hash+" is listed", strings.Contains(fmt.Sprint(report.Remarks), "becomes private"), want == "private")
+	}
 }
 
 // TestImportKeepsForeignIDs: ids that ringbin would not draw work after an import.

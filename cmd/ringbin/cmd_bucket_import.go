@@ -49,7 +49,7 @@ func bucketImportCommand() *cobra.Command {
 	f.StringVar(&from.caFile, "from-ca-file", "", "additional certificate (PEM) to trust for the source")
 	f.BoolVar(&in.DryRun, "dry-run", false, "only show what would be copied, whether it fits, and what cannot be carried over")
 	f.BoolVar(&in.Verify, "verify", false, "only compare both sides byte for byte, with their metadata, tags, locks and configuration")
-	f.BoolVar(&in.Delete, "delete", false, "also delete the imported versions that the source has deleted, after showing their number")
+	f.BoolVar(&in.Delete, "delete", false, "for the last run: also delete the imported versions that the source has deleted, after showing their number; implies --compare-tags-and-locks")
 	f.BoolVar(&yes, "yes", false, "with --delete: do not ask for confirmation")
 	f.BoolVar(&in.CompareProperties, "compare-tags-and-locks", false, "also update the tags, locks and ACLs of versions that were copied before; needs requests for each version")
 	f.BoolVar(&in.IgnoreETags, "ignore-etags", false, "do not verify objects by their ETags, for a source whose ETags are not MD5 digests")

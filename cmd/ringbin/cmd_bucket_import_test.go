@@ -292,7 +292,7 @@ func TestBucketImportPreservesEverything(t *testing.T) { //nolint:paralleltest /
 	m.from.must("s3", "DELETE /photos/a?tagging", "")
 	verified, _ = m.run(exitcode.Failed, "--verify")
 	same(t, "differences", len(verified.LeftOut), 4)
-	updated, _ := m.run(exitcode.OK, "--compare-tags-and-locks")
+	updated, _ := m.run(exitcode.OK, "--delete")
 	same(t, "updated", totals(updated), [3]int{4, 21, 0})
 	m.requireEqual("kept", "photos")
 }

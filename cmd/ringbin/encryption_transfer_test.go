@@ -100,9 +100,12 @@ func TestAccountTransferKeepsEncryption(t *testing.T) { //nolint:paralleltest //
 	same(t, "the exported object", string(text), "secret")
 
 	for _, args := range [][]string{{"--dry-run"}, nil} {
-		r, _ := to.imports(exitcode.OK, dir, args...)
-		expectParts(t, fmt.Sprint(r.Remarks), "default encryption, because the setting s3.encryption is off", "not in ringbin, because the setting s3.encryption is off")
+		r, _ := to.imports(exitcode.Failed, dir, args...)
+		expectParts(t, fmt.Sprint(r.LeftOut), "first/asked", "first/parts", "only its setting encryption", "--accept-lost-setting first/encryption")
 	}
+	same(t, "an encrypted object", to.ask("s3", "GET /first/asked", "").Status, http.StatusNotFound)
+	r, _ := to.imports(exitcode.OK, dir, "--accept-lost-setting=first/encryption")
+	expectParts(t, fmt.Sprint(r.Remarks), "not in ringbin, because the setting s3.encryption is off")
 	same(t, "with the setting off", to.encryptionOf("first"), "block")
 
 	to.operate("settings", "set", "s3.encrypted_volumes=true")
@@ -127,12 +130,22 @@ func TestBucketImportKeepsEncryption(t *testing.T) { //nolint:paralleltest // wh
 	m.from.setEncryption("requested")
 	m.from.addEncryptedBucket("off", "own")
 	_, said := m.run(exitcode.Failed, "off")
-	expectParts(t, said, "off/own", "(SSE-C)", "only its setting encryption", "2 versions", "not in ringbin, because the setting s3.encryption is off")
+	expectParts(t, said, "off/own", "(SSE-C)", "only its setting encryption", "off/asked", "off/parts", "--accept-lost-setting off/encryption")
+	m.run(exitcode.OK, "off", "--accept-lost-setting=off/encryption", "--accept-lost-object=off/*", "--dry-run")
+	m.run(exitcode.Failed, "off", "--accept-lost-versions", "--accept-lost-setting=other/encryption")
+	for _, key := range []string{"asked", "parts"} {
+		same(t, key+" without consent", m.to.ask("s3", "GET /off/"+key, "").Status, http.StatusNotFound)
+	}
+
+	_, said = m.run(exitcode.OK, "off", "--accept-lost-setting=off/encryption", "--accept-lost-object=off/own")
+	expectParts(t, said, "2 versions", "not in ringbin, because the setting s3.encryption is off")
 	same(t, "with the setting off", m.to.encryptionOf("off"), "block")
 
 	m.to.setEncryption("requested")
 	_, said = m.run(exitcode.Failed, "off", "--verify")
-	expectParts(t, said, "only its setting encryption: it differs", "encrypted at the source, but not in ringbin")
+	expectParts(t, said, "only its setting encryption: it differs", "off/asked it is encrypted at the source, but not in ringbin")
+	_, said = m.run(exitcode.Failed, "off", "--delete", "--accept-lost-object=off/own")
+	expectParts(t, said, "off/asked it is encrypted at the source, but not in ringbin")
 
 	for _, tt := range []struct{ bucket, setting, own, want string }{
 		{"new", "requested", "", "asked parts default block"},

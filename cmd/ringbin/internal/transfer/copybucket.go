@@ -183,7 +183,8 @@ func (b *bucketImport) inspect(ctx context.Context) error {
 	}
 	// Which objects need an ACL of their own depends on the bucket's, and on whether a policy restricts them.
 	aclsChanged := !b.isUnchangedAtSource("acl", b.settings.want["acl"]) || b.record.Restricted != b.settings.restricted || b.record.ACLsPending
-	b.comparesAll = b.CompareProperties || aclsChanged && b.settings.hasACLs && b.plan.imported > 0
+	isLastRun := b.Delete // what it misses stays public or unlocked after the switch
+	b.comparesAll = b.CompareProperties || isLastRun || aclsChanged && b.settings.hasACLs && b.plan.imported > 0
 	return nil
 }
 

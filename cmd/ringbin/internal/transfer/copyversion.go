@@ -148,6 +148,9 @@ func (b *bucketImport) predictCopy(ctx context.Context, v version) ([]string, er
 // adaptObject removes the properties that a version can do without if the bucket refuses them, and returns an error if the
 // upload would still be refused.
 func (b *bucketImport) adaptObject(v version, d *description) error {
+	if err := b.checkStaysEncrypted(v, d); err != nil {
+		return err
+	}
 	if b.blocksACLs && d.headers[aclHeader] == publicRead {
 		delete(d.headers, aclHeader)
 		d.losses = append(d.losses, "private despite their public ACL, which the bucket's own settings refuse")

@@ -25,6 +25,7 @@ const (
 	lossEncryption = "encrypted at the source, but not in ringbin"
 	encryptionOff  = "the setting s3.encryption is off"
 	lossKMS        = "encrypted with ringbin's own keys (SSE-S3) instead of a key management service"
+	cannotEncrypt  = "ringbin does not encrypt objects while " + encryptionOff + ". Turn it on, or encrypt the nodes' volumes and declare that with s3.encrypted_volumes"
 )
 
 var errClientKey = itemError{error: errors.New(
@@ -93,7 +94,6 @@ func (x bucketExport) exportEncryption(ctx context.Context, s3 *client.Client, b
 
 // readSourceEncryption reads the part of the source bucket's encryption that the cluster can provide.
 func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
-	const refusal = "ringbin does not encrypt objects while " + encryptionOff + ". Turn it on, or encrypt the nodes' volumes and declare that with s3.encrypted_volumes"
 	text, _, err := b.from.readSetting(ctx, encryptionResource)
 	parsed, invalid := s3api.ParseSetting(encryptionResource, text)
 	want, algorithm := parsed.Encryption, parsed.Algorithm
@@ -106,15 +106,11 @@ func (b *bucketImport) readSourceEncryption(ctx context.Context) error {
 		b.settings.drop(encryptionResource, "it cannot be read: %v", err)
 	case invalid != nil:
 		b.settings.drop(encryptionResource, "%v", invalid)
-	case b.appends && want.ByDefault && !b.cluster.Encryption.IsOn():
-		b.addRemark("bucket %s does not get its default encryption, because %s", b.name, encryptionOff)
 	case !want.ByDefault, algorithm == sseAlgorithm && (b.cluster.Encryption.IsOn() || b.cluster.EncryptedVolumes):
 	case b.cluster.Encryption.IsOn():
 		b.addRemark("bucket %s: new objects are %s", b.name, lossKMS)
-	case algorithm == sseAlgorithm && b.isAmazon: // every bucket has it, so it was not the owner's choice
-		b.addRemark("bucket %s: %s", b.name, refusal)
 	default:
-		b.settings.drop(encryptionResource, refusal)
+		b.settings.drop(encryptionResource, cannotEncrypt)
 	}
 	want.ByDefault = want.ByDefault && b.cluster.Encryption.IsOn()
 	b.settings.encryption = want
@@ -136,15 +132,47 @@ func (b *bucketImport) mergeEncryption(ctx context.Context) (lacked bool, err er
 	return lacked, err
 }
 
-// keepEncryption makes the copy of a version encrypted if the response `h` says that the version is, or records the loss.
+// keepEncryption makes the copy of a version encrypted if the response `h` says that the version is, and the cluster can.
 func (b *bucketImport) keepEncryption(d *description, h http.Header) {
-	switch {
-	case !d.encrypted:
-	case b.cluster.Encryption.IsOn():
-		if d.headers[sseHeader] = sseAlgorithm; h.Get(sseHeader) != sseAlgorithm {
-			d.losses = append(d.losses, lossKMS)
-		}
-	case !b.cluster.EncryptedVolumes || b.appends:
-		d.losses = append(d.losses, lossEncryption+", because "+encryptionOff)
+	if !d.encrypted || !b.cluster.Encryption.IsOn() {
+		return
 	}
+	d.headers[sseHeader] = sseAlgorithm
+	if h.Get(sseHeader) != sseAlgorithm {
+		d.losses = append(d.losses, lossKMS)
+	}
+}
+
+// checkStaysEncrypted leaves out a version that would be stored as plaintext, unless the user has accepted that.
+func (b *bucketImport) checkStaysEncrypted(v version, d *description) error {
+	if !d.encrypted || b.cluster.Encryption.IsOn() || b.cluster.EncryptedVolumes {
+		return nil
+	}
+	if b.accepted.coversSetting(encryptionResource) {
+		d.losses = append(d.losses, lossEncryption+", because "+encryptionOff)
+		return nil
+	}
+
+	err := skipItemError("it is encrypted at the source, and %s. To store it unencrypted, add %s", cannotEncrypt, b.acceptPlaintextOption())
+	if b.accepted.coversKey(v.Key) {
+		return err
+	}
+	return fixableError{err} // --accept-lost-versions would leave a permanent gap
+}
+
+// checkCopyEncrypted returns an error if ringbin has a plaintext copy of an encrypted version, unless the user has accepted that.
+func (b *bucketImport) checkCopyEncrypted(key string, source, ringbin description) error {
+	if !source.encrypted || ringbin.encrypted || b.cluster.EncryptedVolumes {
+		return nil
+	}
+	if b.accepted.coversSetting(encryptionResource) {
+		b.note(key, lossEncryption)
+		return nil
+	}
+	return fixableError{skipItemError("it is %s. Turn on s3.encryption, delete the key with all its versions in ringbin, and import it again. "+
+		"To keep it unencrypted, add %s", lossEncryption, b.acceptPlaintextOption())}
+}
+
+func (b *bucketImport) acceptPlaintextOption() string {
+	return "--accept-lost-setting " + b.name + "/" + encryptionResource
 }

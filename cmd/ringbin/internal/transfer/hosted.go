@@ -116,15 +116,9 @@ func (r *run) fetchNotes(ctx context.Context, hashes []string) error {
 	})
 }
 
-// fetchNote saves a PasteWizard paste. The API does not reveal whether a paste has a password. So
-// fetchNote requests the paste's page anonymously, and marks the paste as private if that is refused.
+// fetchNote saves a PasteWizard paste. The API does not reveal whether a paste has a password, so the paste becomes
+// private unless its page shows the text to an anonymous client.
 func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
-	anonymous := c.Clone()
-	anonymous.Key = ""
-	_, _, refused := call(ctx, anonymous, client.Request{Method: http.MethodHead, Path: "/p/" + url.PathEscape(e.ID)})
-	if status := httpStatusOf(refused); refused != nil && (status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError) {
-		return refused
-	}
 	response, err := getJSON[struct {
 		Paste struct {
 			Title, Content, Language, Privacy string
@@ -145,9 +139,8 @@ func (r *run) fetchNote(ctx context.Context, c *client.Client, e entry) error {
 	e.Name, e.Language, e.Privacy, e.Burn = p.Title, p.Language, p.Privacy, p.Burn != 0
 	e.Created, e.Expires, e.Uses = p.Created.at, p.Expires.at, int64(p.Views)
 	_, e.Code, _ = strings.Cut(p.ShortURL, "/s/")
-	if refused != nil && e.Privacy != transfer.Private {
-		e.Privacy = transfer.Private
-		r.addRemark("note %s becomes private: it is password-protected on the old host, and its password can't be fetched", e.ID)
+	if e.Privacy, err = r.confirmedPrivacy(ctx, c, e, p.Content); err != nil {
+		return err
 	}
 	if e.Burn {
 		r.addRemark("note %s was burned on the old host, so the directory has its only copy", e.ID)

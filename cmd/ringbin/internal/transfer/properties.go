@@ -247,7 +247,7 @@ func (b *bucketImport) updateProperties(ctx context.Context, p pair) (updated bo
 	if len(names) > 0 && (p.ringbin.Edited || p.ringbin.isDirect()) {
 		return false, errConflict
 	}
-	var fixed error
+	fixed := b.checkCopyEncrypted(p.source.Key, source, ringbin)
 	for _, name := range names {
 		subresource, document := propertyDocument(name, source.headers)
 		if subresource == "" {

@@ -80,8 +80,8 @@ func (b *bucketImport) verifyVersion(ctx context.Context, p pair) error {
 	if names := differingHeaders(source, ringbin, p.source); len(names) > 0 {
 		return skipItemError("the bytes are equal, but these differ: %s", strings.ToLower(strings.Join(names, ", ")))
 	}
-	if source.encrypted && !ringbin.encrypted {
-		b.note(p.source.Key, lossEncryption)
+	if err := b.checkCopyEncrypted(p.source.Key, source, ringbin); err != nil {
+		return err
 	}
 	if p.source.ETag != "" && p.source.ETag != p.ringbin.ETag {
 		b.note(p.source.Key, lossETag)
