@@ -64,7 +64,7 @@ func TestConfigurationRoundTrip(t *testing.T) {
 	t.Parallel()
 	b := newSettingsDesk(t)
 	b.setSettings(`{"s3": {"encrypted_volumes": true}}`)
-	if a := request(t, http.MethodPut, b.base+"/api/admin/s3/targets/hook", `{"url": "`+b.base+`/", "all_accounts": true}`, "X-Admin-Token", b.n.AdminToken()); a.status != http.StatusOK {
+	if a := request(t, http.MethodPut, b.base+"/api/admin/s3/targets/hook", `{"url": "`+b.base+`/", "accounts": []}`, "X-Admin-Token", b.n.AdminToken()); a.status != http.StatusOK {
 		t.Fatal(a.status, a.body)
 	}
 	roundTrip := func(path string, documents ...string) {

@@ -16,8 +16,7 @@ import (
 // webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
 const webhookTokenMax = 512
 
-// SetEventTarget is like [Service.SetEventTargetFor], but keeps the accounts of an existing target. A new target is
-// open to all accounts.
+// SetEventTarget is like [Service.SetEventTargetFor], for an existing target, which keeps its accounts.
 func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string) error {
 	return s.SetEventTargetFor(ctx, c, name, to, token, nil)
 }
@@ -29,7 +28,7 @@ func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name
 
 // EventTargetOptions are the optional properties of a webhook target. A nil field changes nothing.
 type EventTargetOptions struct {
-	Accounts   *[]string // ids of the accounts that may use the target; empty: all
+	Accounts   *[]string // ids of the accounts that may use the target; empty: all. A new target requires it
 	Overtaking *bool     // see [meta.Webhook].Overtaking
 }
 
@@ -52,7 +51,10 @@ func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, nam
 	}
 	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
 	if owners := o.Accounts; owners != nil {
-		set.Accounts, set.AllAccounts = slices.Compact(slices.Sorted(slices.Values(*owners))), len(*owners) == 0
+		set.Accounts = slices.Compact(slices.Sorted(slices.Values(*owners)))
+		set.AllAccounts = len(*owners) == 0 && s.state.Applied.Level() >= meta.Level4 // below it, there is no list to clear
+	} else if err := s.requireEventTarget(ctx, c, name); err != nil {
+		return err
 	}
 	if token != "" {
 		sealer, err := s.n.keys.Sealer(cluster.SealWebhooks)
@@ -62,6 +64,19 @@ func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, nam
 		set.Sealed = sealer.Seal([]byte(token), []byte(name))
 	}
 	return s.state.RunCommandFor(ctx, c, set)
+}
+
+// requireEventTarget refuses a change without a list of accounts if it would create the target, and so open it to all.
+func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, name string) error {
+	all, err := s.EventTargets(ctx, c)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(all, func(w meta.Webhook) bool { return w.Name == name }) {
+		return nil
+	}
+	return storage.Invalid("node.requireEventTarget", "invalid_parameter", "accounts",
+		"required for the new target "+name+": name the accounts that may use it (--account), or allow all with an empty list (--all-accounts)")
 }
 
 // EventTargets returns all targets, sorted by name. Only the operator may call it.

@@ -6143,7 +6143,7 @@ components:
           type: array
           maxItems: 100
           items: {type: string}
-          description: IDs of the accounts that may use the target. An empty list allows all accounts. If omitted, an existing target keeps its list and a new target allows all accounts
+          description: IDs of the accounts that may use the target. An empty list allows all accounts. Required for a new target. If omitted, an existing target keeps its list
         overtaking:
           type: boolean
           description: Lets the events of other buckets overtake one that keeps failing. If omitted, an existing target keeps its choice and a new target delivers in strict order

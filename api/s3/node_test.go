@@ -24,7 +24,7 @@ func TestDialogues(t *testing.T) {
 		t.Helper()
 		r := operator.NewFixture(t, func(c *node.Config) { c.S3Domain = s3.TestDomain })
 		server := s3.Server{URL: "http://" + r.Node.Addresses().HTTP, Keys: map[string][2]string{}}
-		r.Call(t, http.MethodPut, "/api/admin/s3/targets/thumbs", r.Node.AdminToken(), `{"url":"http://127.0.0.1/"}`) // it gets no events
+		r.Call(t, http.MethodPut, "/api/admin/s3/targets/thumbs", r.Node.AdminToken(), `{"url":"http://127.0.0.1/","accounts":[]}`) // it gets no events
 		if _, setting, ok := strings.Cut(t.Name(), "/encryption_"); ok {
 			r.Call(t, http.MethodPatch, "/api/admin/settings", r.Node.AdminToken(), `{"s3.encryption":"`+setting+`"}`)
 		}

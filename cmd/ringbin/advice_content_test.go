@@ -276,7 +276,7 @@ var contentAdviceCases = []adviceCase{
 	{
 		code: health.CodeEventsPaused, realTime: true,
 		provoke: func(o *operator) {
-			o.cli("s3", "target", "add", "hook", "http://"+o.Addr(0)+"/hook") // no bucket sends events to it
+			o.cli("s3", "target", "add", "hook", "http://"+o.Addr(0)+"/hook", "--all-accounts") // no bucket sends events to it
 			o.cli("backup", "create", o.path("backup"))
 			restored := filepath.Join(filepath.Dir(o.DataDir(0)), "restored")
 			o.cli("backup", "restore", o.path("backup"), "--data-dir", restored)

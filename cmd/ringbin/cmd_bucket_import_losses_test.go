@@ -143,7 +143,7 @@ func TestBucketImportAcceptsLostSettings(t *testing.T) { //nolint:paralleltest /
 		contains(t, m.to.ask("s3", "GET "+path+"?tagging", "").Body, "team")
 	}
 	m.run(exitcode.Failed, "--accept-lost-setting=mail/tagging", "--accept-lost-setting=other/notification")
-	m.to.operate("s3", "target", "add", "hook", m.source.url)
+	m.to.operate("s3", "target", "add", "hook", m.source.url, "--all-accounts")
 	for _, mode := range []string{"--dry-run", "--dry-run=false", "--verify"} {
 		report, _ = m.run(exitcode.OK, mode, "--accept-lost-setting=mail/tagging")
 		same(t, mode+": accepted losses", len(report.Accepted), 1)

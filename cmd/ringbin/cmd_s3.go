@@ -45,8 +45,8 @@ target. Users refer to it as arn:minio:sqs::NAME:webhook in their bucket
 configuration, and cannot specify URLs of their own. Updating a target keeps its
 queued events, but not its token: give --token-file again.
 
-Use --account to restrict the target to specific accounts. If you omit it, a new
-target is available to all accounts and an existing one keeps its current list.
+A new target needs --account for each account that may use it, or
+--all-accounts. If you omit both, an existing target keeps its current list.
 
 Events are delivered in order, so an event that the receiver keeps rejecting
 delays all later ones. With --overtaking, it only delays events from the same

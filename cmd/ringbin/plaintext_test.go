@@ -84,7 +84,7 @@ func startLeakRig(t *testing.T) *leakRig {
 	}})
 	r.host = hostOf(t, r.cluster, 0)
 	r.cluster.Configure(`{"s3":{"encryption":"requested"}}`)
-	r.operate("s3", "target", "add", "hook", r.hook)
+	r.operate("s3", "target", "add", "hook", r.hook, "--all-accounts")
 	login := r.ask("", "POST /login", "key="+url.QueryEscape(r.keys["hashbin"]), "Content-Type", "application/x-www-form-urlencoded", "Sec-Fetch-Site", "same-origin")
 	r.cookie, _, _ = strings.Cut(login.Header.Get("Set-Cookie"), ";")
 	return r

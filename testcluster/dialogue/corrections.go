@@ -287,6 +287,8 @@ var Corrections = []Correction{
 		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "=> 200\n",
 		Old: "=> 400\n\n<Error><Code>InvalidArgument</Code><Message>Rule: must have either Filter or Prefix; an empty one stands for all objects</Message>\n" + photosErrorEnd,
 	},
+	{"hashbin/targets.txtar", `size=200", "token": "secret"}`, `size=200", "token": "secret", "accounts": []}`, openTarget},
+	{"hashbin/targets.txtar", `example.net/", "overtaking": true}`, `example.net/", "overtaking": true, "accounts": []}`, openTarget},
 	{"s3/strictxml.txtar", "&#34; in Filter, which takes only these elements: Prefix<", "&#34; in Filter, which takes only these elements: <any><", lifecycleRules},
 	{"s3/strictxml.txtar", "prefix in Filter, which takes only these elements: Prefix<", "prefix in Filter, which takes only these elements: <any><", lifecycleRules},
 	{
@@ -445,6 +447,9 @@ const (
 // lifecycleRules explains why lifecycle rules that older releases rejected are accepted.
 const lifecycleRules = "common tools send rules without a filter, or with a tag, a size or a date, and could not store them"
 
+// openTarget explains why a new event target needs the member accounts.
+const openTarget = "a target that named no accounts accepted the events of every account"
+
 // photosErrorEnd is the last line of an S3 error about the bucket "photos".
 const photosErrorEnd = "  <Resource>/photos</Resource><RequestId><id></RequestId></Error>\n"
 
@@ -467,6 +472,10 @@ var PermissionCorrections = []PermissionCorrection{
 	{
 		Cells:  `PutObjectAcl in plain by (put|put,delete,bypass|(put|write) for a prefix)`,
 		Reason: "a key that cannot read could read any object by making it public",
+	},
+	{
+		Cells:  `(\w+ as public in \w+|PutObjectAcl in \w+) by (append|put|get,list,put,delete|put,delete,bypass|(append|put|write) for a prefix)`,
+		Reason: "a key from before 1.1.0 could publish objects without the scope publish, also on a node without an S3 domain",
 	},
 	{
 		Cells:  `\w+ again in suspended by append.*`,

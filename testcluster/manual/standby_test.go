@@ -88,7 +88,7 @@ func TestStandbyOnMachines(t *testing.T) {
 		m.must(`chmod 755 /srv/shared; install -d -o ringbin /srv/shared/backup
 			printf 'backup-to = "/srv/shared/backup"\nbackup-follow = true\n' >>ringbin.toml`)
 	}
-	a.must("systemctl start ringbin; ringbin init; ringbin s3 target add hook https://a.example/hook")
+	a.must("systemctl start ringbin; ringbin init; ringbin s3 target add hook https://a.example/hook --all-accounts")
 	wantPrimary := func(m machine, standby string) {
 		t.Helper()
 		m.eventually("ringbin cluster status | grep 'standby " + standby + " reaches'")
@@ -107,7 +107,7 @@ func TestStandbyOnMachines(t *testing.T) {
 	b.must("chown ringbin: key.pem")
 
 	typeStandbySections(t, all, "Switch without a loss")
-	b.must("ringbin s3 target add added-at-b https://b.example/hook")
+	b.must("ringbin s3 target add added-at-b https://b.example/hook --all-accounts")
 	typeStandbySections(t, all, "Switch back")
 	wantPrimary(a, "b")
 	a.must("ringbin s3 target list | grep added-at-b")
