@@ -226,6 +226,9 @@ func (n *Node) createFirstAccount(ctx context.Context) {
 			n.logger.Warn("the init options are ignored, because the cluster was initialized with other values or has had accounts: " +
 				`use "ringbin key create" and "ringbin bucket create" instead`)
 			return
+		case code == meta.CodeKeyRevoked:
+			n.faults.RecordFatal("can't apply the init options", err)
+			return
 		case code == meta.CodeUpgradeUnfinished && !n.cfg.Init.Auto:
 			if n.logCheck.SetAwaitsInit(false) { // a rolling upgrade continues only once this node is ready
 				n.logger.Warn("the init options will be applied once all members are upgraded")

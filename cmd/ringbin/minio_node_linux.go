@@ -14,6 +14,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -107,6 +108,11 @@ func (m *minioNode) applyKey(ctx context.Context) error {
 		return err
 	}
 	key := rootKeyState{isDefault: m.IsDefaultKey, works: err == nil && secret == m.password}
+	if err != nil { // a key that only lacks its cluster secret must not be revoked, because that would bar its password
+		if key.works, err = m.s.Accounts.ResealKey(ctx, m.operator, m.account, m.user, m.password); err != nil {
+			return err
+		}
+	}
 
 	switch {
 	case key.isDefault && key.works:
@@ -115,9 +121,18 @@ func (m *minioNode) applyKey(ctx context.Context) error {
 		m.s.Logger().Warn("MINIO_ROOT_USER and MINIO_ROOT_PASSWORD are not set, so the existing keys stay, and MinIO's default credentials do not work")
 		return nil
 	case !key.works:
+		if err := m.s.Accounts.CheckChosenSecret(ctx, m.account, m.user, m.password); err != nil { // before the working key is revoked
+			return explainRootKeyError(err)
+		}
 		m.s.Logger().Warn("replacing the root key, because the stored one does not match the variables", "scopes", "read,write,bypass")
 	}
-	return m.replaceRootKey(ctx, key.needsCreation())
+	return explainRootKeyError(m.replaceRootKey(ctx, key.needsCreation()))
+}
+
+func explainRootKeyError(err error) error {
+	return state.Explain(err, map[string]string{
+		meta.CodeKeyRevoked: "MINIO_ROOT_PASSWORD has a password that was revoked or replaced, and no key can have it again: set another one, and start again",
+	})
 }
 
 func (m *minioNode) applyOrigins(ctx context.Context) error {
@@ -129,30 +144,47 @@ func (m *minioNode) applyOrigins(ctx context.Context) error {
 	return err
 }
 
-// replaceRootKey revokes first, so that an interruption never leaves an old password valid.
+// replaceRootKey revokes first, so that an interruption never leaves an old password valid. A former user with the same
+// password comes last, because its revocation bars that password from new keys.
 func (m *minioNode) replaceRootKey(ctx context.Context, create bool) error {
 	keys, err := m.s.Accounts.Keys(ctx, accounts.Caller{Operator: true, Account: m.account}, meta.APIS3)
 	if err != nil {
 		return err
 	}
 
+	var before, after []meta.Key
 	for _, k := range keys {
 		isFormerRoot := k.ID != m.user && k.Name == rootKeyName && k.CreatedWith == ""
-		if isFormerRoot || k.ID == m.user && create {
-			if _, err := m.s.Accounts.RevokeKey(ctx, m.operator, m.account, k.ID); err != nil {
-				return err
-			}
-			m.s.Logger().Warn("revoked the previous root key", "access_key", k.ID)
+		switch {
+		case isFormerRoot && accounts.HasSecret(k, m.password):
+			after = append(after, k)
+		case isFormerRoot, k.ID == m.user && create:
+			before = append(before, k)
 		}
 	}
-	if !create {
-		return nil
-	}
 
-	_, _, err = m.s.Accounts.CreateKey(ctx, m.operator, m.account, accounts.NewKey{
-		API: meta.APIS3, Name: rootKeyName, AccessKey: m.user, Secret: m.password, Scopes: []string{meta.S3Read, meta.S3Write, meta.S3Bypass},
-	})
-	return err
+	if err := m.revoke(ctx, before); err != nil {
+		return err
+	}
+	if create {
+		_, _, err = m.s.Accounts.CreateKey(ctx, m.operator, m.account, accounts.NewKey{
+			API: meta.APIS3, Name: rootKeyName, AccessKey: m.user, Secret: m.password, Scopes: []string{meta.S3Read, meta.S3Write, meta.S3Bypass},
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return m.revoke(ctx, after)
+}
+
+func (m *minioNode) revoke(ctx context.Context, keys []meta.Key) error {
+	for _, k := range keys {
+		if _, err := m.s.Accounts.RevokeKey(ctx, m.operator, m.account, k.ID); err != nil {
+			return err
+		}
+		m.s.Logger().Warn("revoked the previous root key", "access_key", k.ID)
+	}
+	return nil
 }
 
 // provideBucket only logs a failure, because the other buckets must stay available, as on a full disk.

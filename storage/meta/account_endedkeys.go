@@ -80,5 +80,6 @@ func (t *tx) removeKeyRecord(id string) {
 	if k.Number != 0 {
 		t.Del(tokenKey(k.Number))
 	}
+	t.barSecrets(k.revokedSecrets()...)
 	keys.remove(t, id)
 }

@@ -115,7 +115,7 @@ func (t *tx) importS3Key(h Header, c ImportS3Key) none {
 	if !k.IsImportOf(c.Key.Account) {
 		k = t.createS3Key(h, c.Key)
 	} else if k.Hash != c.Key.Hash {
-		k = t.withSecret(k, c.Key.Hash, c.Key.Sealed)
+		k = t.replaceSecret(k, c.Key.Hash, c.Key.Sealed)
 	}
 	k.Policy, k.Imported, k.Expires, k.CreatedWith = c.Key.Policy, &c.Imported, c.Expires, ""
 	k.checkPolicy()
@@ -153,7 +153,7 @@ func (t *tx) rotateImportedKey(h Header, c RotateImportedKey) none {
 	}
 
 	k.RevokedImports = k.revokedImportsWithOwn()
-	keys.put(t, t.withSecret(k, c.Hash, c.Sealed))
+	keys.put(t, t.replaceSecret(k, c.Hash, c.Sealed))
 	return none{}
 }
 

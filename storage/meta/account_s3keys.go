@@ -108,6 +108,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 	if c.Days > 0 {
 		k.Expires = k.Created + int64(c.Days)*dayMillis
 	}
+	t.requireSecretNotRevoked(c.ID, c.Hash)
 	if old, _ := keys.Get(t, c.ID); c.Reassign && old.API == APIS3 && old.Revoked != 0 {
 		t.removeKeyRecord(old.ID)
 		if t.level() >= Level7 {

@@ -81,6 +81,8 @@ const (
 	tableSessionsOf     byte = 0x55 // key id, SHA-256 of the secret
 	tableKeysCreated    byte = 0x56 // key id, id of a key that it created
 
+	tableRevokedSecrets byte = 0x57 // [Key].Hash of a secret that was revoked or replaced; kept for ever, so that no key gets it again
+
 	tablePurges byte = 0x58 // account -> purge
 
 	tableGroups        byte = 0x59 // name -> Group

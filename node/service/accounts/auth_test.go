@@ -258,6 +258,7 @@ func TestTemporaryCredentialsOnlyNarrow(t *testing.T) {
 
 	r.setNow(start)
 	statetest.ExpectCode(t, "revoke", statetest.ErrorOf(r.s.RevokeKey(ctx, operator, r.account, key.AccessKey)), "")
+	key.Secret = "another-secret"
 	statetest.ExpectCode(t, "reassign", statetest.ErrorOf3(r.s.CreateKey(ctx, operator, r.account, key)), "")
 	statetest.ExpectCode(t, "a new key with the same id", statetest.ErrorOf3(Signer(ctx, r.s, made.ID, made.Token)), codeInvalidAccessKey)
 }

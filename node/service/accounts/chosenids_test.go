@@ -14,9 +14,10 @@ func TestChosenIDs(t *testing.T) {
 		r := newRig(t, level)
 		k, _ := r.key(APIHashBin)
 		user := Caller{Account: r.account, Key: k.ID, keys: true}
+		secret := "the-first"
 		create := func(c Caller, id, want string) {
 			t.Helper()
-			_, _, err := r.s.CreateKey(t.Context(), c, r.account, NewKey{API: meta.APIS3, Name: "k", AccessKey: id, Secret: "the-same"})
+			_, _, err := r.s.CreateKey(t.Context(), c, r.account, NewKey{API: meta.APIS3, Name: "k", AccessKey: id, Secret: secret})
 			if storage.CodeOf(err) != want || want == "" && err != nil {
 				t.Errorf("level %d, id %s: %v, want %q", level, id, err, want)
 			}
@@ -28,6 +29,8 @@ func TestChosenIDs(t *testing.T) {
 		if _, err := r.s.RevokeKey(t.Context(), user, r.account, "nas"); err != nil {
 			t.Fatal(err)
 		}
+		create(operator, "nas", meta.CodeKeyRevoked)
+		secret = "the-second"
 		create(user, "nas", "id_taken")
 		create(operator, "nas", reassigned)
 		if _, _, err := r.s.Key(t.Context(), "nas"); (err == nil) != (reassigned == "") {

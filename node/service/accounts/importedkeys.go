@@ -56,8 +56,8 @@ const (
 )
 
 var importTexts = map[string]string{
-	meta.CodeKeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it and import again",
-	meta.CodeKeyRevoked:     "This secret was revoked or rotated after an earlier import. To import it again, first change its secret at the source",
+	meta.CodeKeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it, and import again with a new secret",
+	meta.CodeKeyRevoked:     "This secret was revoked or replaced. To import the key again, first change its secret at the source",
 	meta.CodeParentRevoked:  "The key of its user was revoked after an earlier import",
 }
 
@@ -73,6 +73,12 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 		return "", err
 	}
 	outcome := importOutcome(cmd, old, s.state.ClusterTime())
+	if !in.Suspend {
+		if err := s.checkNewSecret(ctx, account, in.AccessKey, in.Secret); err != nil {
+			return outcome, state.Explain(err, importTexts)
+		}
+	}
+
 	hasNewParent := parent.IsImportOf(account) && old.CreatedWith != parent.ID
 	if code := cmd.Conflict(old, parent); code != "" {
 		err = &storage.Error{Op: "accounts.ImportKey", Kind: storage.KindConflict, Code: code}
@@ -106,6 +112,9 @@ func RotateImportedKey(ctx context.Context, s *Service, c Caller, account, id, s
 	}
 	key, _, err := s.newS3Key(c, account, NewKey{Name: "unused", AccessKey: id, Secret: secret})
 	if err != nil {
+		return err
+	}
+	if err := s.checkNewSecret(ctx, account, id, secret); err != nil {
 		return err
 	}
 

@@ -131,7 +131,8 @@ func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, s
 		ID: a.AccessKey, Account: cmd.Account.ID, Name: firstKeyName, Scopes: append([]string{meta.S3Read, meta.S3Write}, scopes...), Chosen: true,
 		Hash: hash, Sealed: EncryptKey(sealer, cmd.Account.ID, hash, a.Secret),
 	}
-	return state.Submit[meta.InitResult](ctx, s.state, c, cmd)
+	result, err := state.Submit[meta.InitResult](ctx, s.state, c, cmd) // a restored cluster can be new, and know revoked secrets
+	return result, state.Explain(err, revokedSecretTexts)
 }
 
 // IsPrivateServer reports whether visitors can neither store anything nor get an account, as after "ringbin init".

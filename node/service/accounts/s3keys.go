@@ -156,6 +156,12 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 	if err != nil {
 		return meta.Key{}, "", err
 	}
+	if k.Secret != "" {
+		if err := s.CheckChosenSecret(ctx, account, cmd.ID, secret); err != nil {
+			return meta.Key{}, "", err
+		}
+	}
+
 	key, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if k.AccessKey != "" && storage.CodeOf(err) == errcode.IDTaken {
 		err = &storage.Error{
@@ -163,7 +169,7 @@ func (s *Service) createS3Key(ctx context.Context, c Caller, account string, k N
 			Text: "Another key has or had this access key id. Choose another id; only the operator can reassign the id of a revoked key",
 		}
 	}
-	return key, secret, explainKeyPolicyError(err)
+	return key, secret, state.Explain(explainKeyPolicyError(err), revokedSecretTexts)
 }
 
 // GrantScopes adds the scope lock, publish or both to an S3 key of an account. The key keeps its secret.
