@@ -37,6 +37,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 			return meta.Settings{}, err
 		}
 	}
+	s.recordUndoChoice(ctx, p)
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.InvalidParameter {
 		if _, known := meta.FindSetting(e.Field); known {

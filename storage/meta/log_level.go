@@ -127,6 +127,7 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	}
 	if t.level() < Level8 && c.Level >= Level8 {
 		t.migrateKeysMode()
+		t.turnUndoOn()
 	}
 	t.recordScopeUpgrade(c.Level)
 	table.Put(t, singletonKey(singleLevel), c.Level)

@@ -40,6 +40,7 @@ func TestSettingsPatchIsWhole(t *testing.T) {
 	w := newCluster(t)
 	w.must(w.raise(LevelNewest))
 	want := filledSettings()
+	want.Undo = true // since the upgrade
 	mustBeFilled(t, "Settings", reflect.ValueOf(want))
 	equal(t, "settings", w.must(SetSettings{Patch: want.Patch()}), want)
 	w.must(SetSettings{Patch: ReleasedSettings().Patch()})

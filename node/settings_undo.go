@@ -1,0 +1,15 @@
+package node
+
+import (
+	"context"
+
+	"ringbin/storage/meta"
+)
+
+// recordUndoChoice keeps the upgrade to Level8 from turning undo on, if a patch asks for it to stay off.
+func (s *Service) recordUndoChoice(ctx context.Context, p meta.SettingsPatch) {
+	keepsOff := p.Undo != nil && !*p.Undo && !s.Settings().Undo
+	if keepsOff && s.n.fsm.Level() < meta.Level8 {
+		RecordOperatorChange(ctx, s, meta.ChangeKeepsUndoOff)
+	}
+}
