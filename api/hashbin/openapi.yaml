@@ -5488,6 +5488,9 @@ components:
         replaced: {type: integer, format: int64, description: "Of those restored, how many displaced what the name had"}
         replaced_names: {type: array, maxItems: 10, items: {type: string}, description: The first of those}
         were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
+        stay_private: {type: integer, format: int64, description: "Of those restored, how many are private because a later object of their name was"}
+        without_renewal: {type: integer, format: int64, description: "Of those restored, how many lost their renewal"}
+        restrictions: {type: array, items: {type: string}, description: "What returns with a deleted bucket, in words"}
         unchanged: {type: integer, format: int64}
         buckets: {type: integer, format: int64}
         skipped:

@@ -37,7 +37,7 @@ func bucketImportCommand() *cobra.Command {
 			"It compares listings, so only --verify finds copies that ringbin cannot read: run that before you retire the source. " +
 			"Objects that clients have written in ringbin are never replaced or deleted. With the admin token as well as your key, " +
 			"the copies keep their Last-Modified. The exit status is 1 if anything was left out, unless you have accepted its loss.\n\n" +
-			"With --from-backup, copy one bucket as it was at a past moment into a new, private bucket without lifecycle rules.",
+			"With --from-backup, copy one bucket as it was at a past moment into a new, private bucket with its Deny statements, and without lifecycle rules.",
 	}
 	o, options, f := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0), cmd.Flags()
 	f.StringVar(&from.url, "from", "", "URL of the source's S3 API, without a bucket (required, or --from-backup)")

@@ -37,14 +37,20 @@ func (o *undoOptions) undoFromBackup(args []string, period undo.Selection) error
 	}
 
 	in := transfer.UndoOptions{Options: transfer.Options{Client: c}, Bucket: bucket, Path: path, ReplaceNewer: o.replaceNewer}
-	return o.withMoments(bucket, period, func(ctx context.Context, before transfer.Source, after *transfer.Source) error {
-		in.Before, in.After = before, after
+	return o.withMoments(bucket, period, func(ctx context.Context, before pastNode, after *transfer.Source) (err error) {
+		in.Before, in.After = before.source(), after
+		if in.Past, err = before.bucket(ctx, bucket); err != nil {
+			return err
+		}
+		if err := o.past.keepTakedowns(ctx, before, c); err != nil {
+			return err
+		}
 		return o.restoreFromMoments(ctx, in, period)
 	})
 }
 
 // withMoments serves the states before and after a period. Without period.Until, it serves only the first.
-func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func(context.Context, transfer.Source, *transfer.Source) error) error {
+func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func(context.Context, pastNode, *transfer.Source) error) error {
 	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
 	o.past.ExcludesNextWrite = true
 	first, second := *o.past, *o.past
@@ -52,7 +58,7 @@ func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func
 
 	err := first.withNode(key, func(ctx context.Context, before pastNode) error {
 		if period.Until.IsZero() {
-			return use(ctx, before.source(), nil)
+			return use(ctx, before, nil)
 		}
 
 		second.At, second.Account = formatExactTime(period.Until), before.account
@@ -60,7 +66,7 @@ func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func
 			if after.Name == before.Name {
 				return exitcode.Attach(exitcode.NotFound, errors.New("the backup has no change between --since and --until: give a later --until, or leave it out"))
 			}
-			return use(ctx, before.source(), new(after.source()))
+			return use(ctx, before, new(after.source()))
 		})
 		return explainOutOfReach("until", err)
 	})

@@ -24,6 +24,7 @@ type undoOutcome struct {
 	Skipped []undo.Skipped `json:"skipped"`
 
 	ReplacedNames undo.Examples `json:"replaced_names,omitempty"`
+	Restrictions  []string      `json:"restrictions,omitempty"`
 
 	fromBackup bool // undo may be off, so what it replaces may be gone
 }
@@ -108,6 +109,7 @@ func adviseOtherName(err error) error {
 
 func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 	u.Add(step.Tally)
+	u.Restrictions = append(u.Restrictions, step.Restrictions...)
 	for _, name := range step.ReplacedNames {
 		u.ReplacedNames.Add(describePlace(q, name))
 	}
@@ -160,13 +162,18 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 		count = "up to " + count
 	}
 	fields = append(fields, [2]string{restored, count + size})
-	add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, policy or rules")
+	add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, Allow statements or rules")
+	for _, restriction := range u.Restrictions {
+		fields = append(fields, [2]string{"bucket keeps", sanitizeForTerminal(restriction)})
+	}
 	if u.fromBackup {
 		add(replaced, u.Replaced, "")
 	} else {
 		add(replaced, u.Replaced, "; this can be undone too")
 	}
 	add("without public ACL", u.WerePublic, "; access does not return with the data")
+	add("kept private", u.StayPrivate, "; a later object of the same name was private")
+	add("without renewal", u.WithoutRenewal, `; to renew them, choose that again with "ringbin extend"`)
 	add("already as before", u.Unchanged, "")
 	add("skipped", int64(len(u.Skipped)), "")
 	return fields

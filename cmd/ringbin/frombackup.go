@@ -232,6 +232,13 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		if in.Backup.Omitted, err = n.describeOmitted(ctx, s.Bucket); err != nil {
 			return err
 		}
+		if in.Backup.PastBucket, err = n.bucket(ctx, s.Bucket); err != nil {
+			return err
+		}
+		if err := s.keepTakedowns(ctx, n, in.Client); err != nil {
+			return err
+		}
+
 		report, err := transfer.ImportFromServer(ctx, in)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.o.adminToken+s.o.adminTokenFile == "" {
 			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))

@@ -378,6 +378,9 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
+	"RestoreObject.Private":                 RestoreObject{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Bucket: "photos", Private: true},
+	"RestorePart.Private":                   RestorePart{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Bucket: "photos", Upload: "upload1", Number: 1, Private: true},
+	"RestoreBucket.Denies":                  RestoreBucket{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Name: "photos", Denies: goldenDenies()},
 	"SetSettings.Patch.Undo":                SetSettings{Patch: SettingsPatch{Undo: new(true)}},
 	"SetSettings.Patch.MediumBlobsOnDrives": SetSettings{Patch: SettingsPatch{MediumBlobsOnDrives: new(true)}},
 	"SetSettings.Patch.UndoRecordsMax":      SetSettings{Patch: SettingsPatch{UndoRecordsMax: new(int64(300))}},

@@ -374,9 +374,9 @@ func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	if b.Uploads > 0 {
 		t.scheduleRemoval(t.now.Settled, dueBucket, encodeBucketNumber(b.Number))
 	}
+	t.rememberBucket(b)
 	buckets.remove(t, b.Name)
 	t.keepOperatorQuota(b)
-	t.rememberBucket(b)
 	b.Search = 0
 	return b
 }

@@ -20,6 +20,8 @@ type Client struct { //nolint:recvcheck // callers have values, and a decision c
 	Imported                 *ImportedKey
 	// InPerson is set for a login or a full-access key. No Deny keeps these from the policy of their own bucket.
 	InPerson bool
+
+	refills bool // for the current command; see [Client.isRefilling]
 }
 
 // unrestricted are the rights of a client whose credentials are not in question.
@@ -94,7 +96,7 @@ var allRights = []access.Right{{Actions: access.All, Versions: access.All}}
 func (c *Client) bindingPolicy(b *Bucket, q access.Request) access.Policy {
 	const repair = access.GetPolicy | access.PutPolicy | access.DeletePolicy
 	ownerRepairs := c.InPerson && c.Account == b.Account && q.Actions&^repair == 0
-	if len(b.Policy) == 0 || ownerRepairs {
+	if len(b.Policy) == 0 || ownerRepairs || c.refills {
 		return nil
 	}
 	public, named := b.policyInEffect()

@@ -18,6 +18,8 @@ type BucketUndo struct {
 	Scope    int64 `cbor:"2,keyasint,omitempty"`
 	Emptying Burst `cbor:"3,keyasint,omitzero"` // the latest deletions
 	Emptied  Burst `cbor:"4,keyasint,omitzero"` // the deletions that preceded the bucket's own, if it was restored
+	// Returned is when the bucket was restored with Deny statements, or 0. From Level8 on.
+	Returned int64 `cbor:"5,keyasint,omitempty"`
 }
 
 // Burst is a series of deletions without a long pause. Its times are in Unix milliseconds, and inclusive.
@@ -89,8 +91,14 @@ type displacedBucket struct {
 	Encryption BucketEncryption `cbor:"6,keyasint,omitzero"`
 	Block      PublicBlock      `cbor:"7,keyasint,omitempty"`
 	QuotaBytes int64            `cbor:"8,keyasint,omitempty"` // the owner's; see [keptQuota] for the operator's
+
+	// The fields below are set from Level8 on.
+
+	Denies       *access.Document `cbor:"9,keyasint,omitempty"`
+	DisablesACLs bool             `cbor:"10,keyasint,omitempty"`
 }
 
+// rememberBucket must be called while the bucket still has its policy.
 func (t *tx) rememberBucket(b Bucket) {
 	if !t.remembersChangesIn(&b) || t.actor.Account != b.Account {
 		return
@@ -105,14 +113,19 @@ func (t *tx) rememberBucket(b Bucket) {
 	if !b.QuotaByOperator {
 		d.QuotaBytes = b.QuotaBytes
 	}
+	if t.level() >= Level8 {
+		d.Denies, d.DisablesACLs = deniesOf(t, b), b.Ownership == OwnershipEnforced
+	}
 	t.remember(change{owner: b.Account, place: place{kind: InBuckets}, name: b.Name, what: wasDeleted}, displaced{Bucket: &d})
 }
 
-// RestoreBucket creates an empty, private bucket that has the displaced records of a deleted one. Applying it returns
-// the [Bucket].
+// RestoreBucket creates an empty, private bucket that has the restrictions and the displaced records of a deleted one.
+// Applying it returns the [Bucket].
 type RestoreBucket struct {
 	Record RecordID `cbor:"1,keyasint"`
 	Name   string   `cbor:"2,keyasint"`
+	// Denies has the Deny statements of the deleted bucket, rewritten for Name. From Level8 on.
+	Denies *access.Document `cbor:"3,keyasint,omitempty"`
 }
 
 func (t *tx) restoreBucket(h Header, c RestoreBucket) Bucket {
@@ -127,11 +140,14 @@ func (t *tx) restoreBucket(h Header, c RestoreBucket) Bucket {
 	b.Lock.On = old.Locks
 	b.Encryption = old.Encryption
 	b.Block = old.Block
+	if old.DisablesACLs {
+		b.Ownership = OwnershipEnforced
+	}
 	if !b.QuotaByOperator {
 		b.QuotaBytes, b.QuotaLimitsItems = old.QuotaBytes, old.QuotaBytes != 0
 	}
 	t.putBucket(b)
 
 	t.forget(s.id.group.owner, s.row)
-	return b
+	return t.restoreDenies(h, b, old.Denies, c.Denies)
 }

@@ -106,7 +106,7 @@ func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
 	s := t.requireRecord(h, c.Record)
 	cid, isItem := s.itemContent()
 	refuseIf(!isItem, storage.KindNotFound, CodeNotRestorable)
-	refuseIf(s.hasExpired(t.now.Date), storage.KindGone, CodeExpiredMeanwhile)
+	refuseIf(s.hasExpired(t.now.Date, t.level()), storage.KindGone, CodeExpiredMeanwhile)
 	owner := t.requireLiveAccount(s.id.group.owner)
 
 	if s.Upload != nil {
@@ -148,8 +148,10 @@ func (d displaced) itemContent() (cid storage.CID, isItem bool) {
 }
 
 // hasExpired reports whether the item would have expired by the date `now` if it had not been deleted.
-func (d displaced) hasExpired(now int64) bool {
+func (d displaced) hasExpired(now int64, level Level) bool {
 	switch {
+	case d.Upload != nil && level >= Level8: // its renewal does not return
+		return d.Upload.Ref.Expires <= now
 	case d.Upload != nil:
 		return !d.Upload.Ref.isServedAt(now)
 	case d.Paste != nil:
@@ -191,7 +193,7 @@ func (t *tx) restoreUpload(account string, s storedRecord, c RestoreItem) {
 	a := t.mustGetOwner(account)
 	content, known := t.requireContentAllowed(cid, c.Receipts)
 	live := held && old.isServedAt(t.now.Date)
-	next := s.Upload.restoredRef(old, live)
+	next := s.Upload.restoredRef(old, live, t.level())
 	if !held {
 		t.requireWithinQuota(a, cid, next.Class != classPaid, nil)
 	}
@@ -215,14 +217,19 @@ func (t *tx) restoreUpload(account string, s storedRecord, c RestoreItem) {
 }
 
 // restoredRef returns the reference of a restored upload. If the account has a live one, that keeps its settings, and
-// gets the later of the two expiries, both of which were paid for.
-func (u displacedUpload) restoredRef(present refRecord, live bool) refRecord {
+// gets the later of the two expiries, both of which were paid for. From Level8 on, only the present one decides on renewal.
+func (u displacedUpload) restoredRef(present refRecord, live bool, level Level) refRecord {
 	next := u.Ref
 	if live {
 		next = present
 		next.Expires = max(present.Expires, u.Ref.Expires)
 	}
-	next.Renewal = scheduledRenewal(cmp.Or(present.Renewal.Days, u.Ref.Renewal.Days))
+
+	days := present.Renewal.Days
+	if level < Level8 {
+		days = cmp.Or(days, u.Ref.Renewal.Days)
+	}
+	next.Renewal = scheduledRenewal(days)
 	return next
 }
 

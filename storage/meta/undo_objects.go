@@ -114,9 +114,9 @@ func (d displacedObject) wrote(o Object) bool {
 
 // restoredProperties returns the tags and the ACL of an object that is restored. Access does not return with the data,
 // so a public ACL is dropped. The lock belonged to the old version.
-func (o Object) restoredProperties() ObjectProperties {
+func (o Object) restoredProperties(staysPrivate bool) ObjectProperties {
 	p := ObjectProperties{Tags: o.Traits.Tags}
-	if o.Traits.Access == AccessPrivate {
+	if o.Traits.Access == AccessPrivate || staysPrivate {
 		p.Access = AccessPrivate
 	}
 	return p
@@ -198,6 +198,7 @@ func (t *tx) requireObjectRecord(h Header, id RecordID, bucket string) (storedRe
 	b := t.requireBucketFor(h, bucket)
 	belongs := s.id.group.owner == b.Account && s.id.group.place == b.undoPlace()
 	refuseIf(!belongs || !b.Undo.offers(s.id.rowOrder), storage.KindNotFound, CodeNotRestorable)
+	t.sender.refills = t.sender.isRefilling(&b, s.id.rowOrder) // requireRecord has read the sender
 	t.require(t.client(h).Decide(&b, access.To(access.GetObject, b.Name, s.id.name)), codeDenied)
 	return s, b
 }
@@ -214,6 +215,8 @@ type RestoreObject struct {
 	Upload   string `cbor:"5,keyasint,omitempty"`
 	Revision uint64 `cbor:"6,keyasint,omitempty"`
 	Overhead int64  `cbor:"7,keyasint,omitempty"` // as in [CompleteUpload]
+
+	Private bool `cbor:"8,keyasint,omitempty"` // see [Restoration].StaysPrivate; from Level8 on
 }
 
 func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
@@ -223,7 +226,7 @@ func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	case s.Object.IsVersion:
 		version := s.Object.version(t, b, s.id.name)
 		refuseIf(version == nil, storage.KindNotFound, CodeNotRestorable)
-		return t.restoreVersion(h, b, *version, c.Match)
+		return t.restoreVersion(h, b, *version, c)
 	case o.Upload != "":
 		t.requireUploadFor(h, c.Upload, b, s.id.name)
 		return t.completeUpload(h, CompleteUpload{
@@ -232,17 +235,17 @@ func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	}
 	return t.putObject(h, PutObject{
 		Bucket: b.Name, Key: s.id.name, CID: o.CID, ETag: o.ETag, Header: o.Header, Checksum: o.Checksum, Match: c.Match, Receipts: c.Receipts,
-		Traits: o.restoredProperties(), Encryption: o.Encryption,
+		Traits: o.restoredProperties(c.Private), Encryption: o.Encryption,
 	})
 }
 
 // restoreVersion makes an old version current. It prefers to remove delete markers, because a copy needs quota.
-func (t *tx) restoreVersion(h Header, b Bucket, o Object, match ObjectMatch) ObjectWritten {
+func (t *tx) restoreVersion(h Header, b Bucket, o Object, c RestoreObject) ObjectWritten {
 	markers := b.markersAbove(t, o)
-	if len(markers) == 0 || !t.mayUncover(h, b, o) {
+	if len(markers) == 0 || c.Private || !t.mayUncover(h, b, o) {
 		return t.copyObject(h, CopyObject{
 			FromBucket: b.Name, FromKey: o.Key, FromVersion: b.VersionID(o), FromETag: o.ETag, FromModified: o.Modified, FromEncryption: o.Encryption,
-			Bucket: b.Name, Key: o.Key, Match: match, Traits: o.restoredProperties(), AsStored: true,
+			Bucket: b.Name, Key: o.Key, Match: c.Match, Traits: o.restoredProperties(c.Private), AsStored: true,
 		})
 	}
 
@@ -297,6 +300,7 @@ type RestorePart struct {
 	Upload   string            `cbor:"3,keyasint"`
 	Number   int64             `cbor:"4,keyasint"`
 	Receipts []storage.Receipt `cbor:"5,keyasint,omitempty"`
+	Private  bool              `cbor:"6,keyasint,omitempty"` // as in [RestoreObject]
 }
 
 func (t *tx) restorePart(h Header, c RestorePart) none {
@@ -308,7 +312,7 @@ func (t *tx) restorePart(h Header, c RestorePart) none {
 
 	if !table.Has(t, uploadKey(c.Upload)) {
 		t.beginUpload(h, BeginUpload{
-			ID: c.Upload, Bucket: b.Name, Key: s.id.name, Header: o.Header, Traits: o.restoredProperties(), Encryption: o.Encryption,
+			ID: c.Upload, Bucket: b.Name, Key: s.id.name, Header: o.Header, Traits: o.restoredProperties(c.Private), Encryption: o.Encryption,
 			Sums: UploadSums{Algorithm: cmp.Or(o.Checksum.Algorithm, p.Checksum.Algorithm)},
 		})
 	}

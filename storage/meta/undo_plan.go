@@ -33,6 +33,12 @@ type Restoration struct {
 
 	Replaces  bool // the name is in use, and what it has now would be displaced in turn
 	WasPublic bool // the object had a public ACL, which does not return
+	// StaysPrivate is set if the object was not private, but a later object of its name was.
+	StaysPrivate bool
+	// LosesRenewal is set if the upload had a renewal when it was deleted, and has none now. It does not return, because
+	// the owner may have revoked it since.
+	LosesRenewal bool
+	Restrictions BucketRestrictions // of a bucket
 
 	// The fields below are for the commands.
 
@@ -41,6 +47,9 @@ type Restoration struct {
 	Match        ObjectMatch  // holds until another client writes the object
 	FilenameFrom *storage.CID // for [RestoreItem].Replaces
 	Emptied      Burst        // the deletions that preceded that of a bucket
+
+	modified   int64 // of the object
+	wasPrivate bool
 }
 
 // RestorationPage is a page of restorations, sorted by name.
@@ -70,12 +79,13 @@ func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now i
 		for _, h := range s.histories(after, limit+1) {
 			page.More = len(page.Restorations) == limit || parts >= planPartsMax
 			if page.More {
-				return
+				break
 			}
 			next := s.plan(h, now)
 			page.Restorations = append(page.Restorations, next)
 			parts += next.Parts
 		}
+		s.keepLaterPrivacy(page.Restorations, after)
 	})
 	return page, err
 }
@@ -152,6 +162,7 @@ func (s *selector) plan(h history, now int64) Restoration {
 		s.planObject(&p, record, s.read(h.last).Object, now)
 	case record.Bucket != nil:
 		p.Prospect, p.Emptied = Restorable, record.Bucket.Emptied
+		p.Restrictions = record.Bucket.restrictions()
 	default:
 		s.planItem(&p, record, now)
 	}
@@ -170,12 +181,14 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 		return
 	}
 	p.Size, p.WasPublic = old.Size, old.Traits.Access == AccessPublic
+	p.modified, p.wasPrivate = old.Modified, old.Traits.Access == AccessPrivate
 
 	current := currentVersion(s.r, b, p.Name)
 	p.Replaces = current != nil && !b.isObjectExpired(*current, now)
 	p.Match = ObjectMatch{Absent: true}
 	if p.Replaces {
 		p.Match = ObjectMatch{ETag: current.ETag, If: &ObjectConditions{Modified: &current.Modified}}
+		p.StaysPrivate = current.Traits.Access == AccessPrivate && !p.wasPrivate
 	}
 	if p.Replaces && current.isRestorationOf(*old) {
 		p.Prospect = Unchanged
@@ -214,12 +227,15 @@ func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {
 	switch {
 	case record.Upload != nil && record.isUploadBack(s.r, now):
 		p.Prospect = Unchanged
-	case record.hasExpired(now):
+	case record.hasExpired(now, LevelNewest):
 		p.Prospect = ExpiredMeanwhile
 	case p.Prospect != Restorable:
 	case record.Bin != nil:
 		p.Prospect = partsProspect(s.r, record.displaced)
 	case record.Upload != nil:
+		present, _ := findOwnUpload(s.r, s.owner, p.Content)
+		p.LosesRenewal = record.Upload.Ref.Renewal.Days != 0 && present.ref.Renewal.Days == 0
+
 		holder := uploadWithFilename(s.r, s.owner, record.filename(), now)
 		if holder != nil && *holder != p.Content {
 			p.Prospect, p.Replaces, p.FilenameFrom = Newer, true, holder

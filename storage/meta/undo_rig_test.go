@@ -141,12 +141,12 @@ func (w *world) restoration(h Header, q Selection, p Restoration) Command {
 		return RestoreItem{Record: p.Record, Receipts: w.proof(p.Content), Replaces: p.FilenameFrom}
 	}
 
-	c := RestoreObject{Record: p.Record, Bucket: q.Bucket, Match: p.Match, Receipts: w.proof(p.Content)}
+	c := RestoreObject{Record: p.Record, Bucket: q.Bucket, Match: p.Match, Receipts: w.proof(p.Content), Private: p.StaysPrivate}
 	if p.Parts > 0 {
 		c.Upload, c.Revision = fmt.Sprint("restored", w.ids), uint64(p.Parts)
 	}
 	for _, part := range parts {
-		w.mustAs(h, RestorePart{Record: p.Record, Bucket: q.Bucket, Upload: c.Upload, Number: part.Number, Receipts: w.proof(part.CID)})
+		w.mustAs(h, RestorePart{Record: p.Record, Bucket: q.Bucket, Upload: c.Upload, Number: part.Number, Receipts: w.proof(part.CID), Private: p.StaysPrivate})
 	}
 	return c
 }

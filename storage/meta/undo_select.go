@@ -168,7 +168,8 @@ func (s *selector) shows(b *Bucket, name []byte, o rowOrder) bool {
 	if b == nil {
 		return true
 	}
-	return (s.withErased || b.Undo.offers(o)) && s.client.mayRestore(b, name)
+	isOffered := s.withErased || b.Undo.offers(o)
+	return isOffered && (s.client.isRefilling(b, o) || s.client.mayRestore(b, name))
 }
 
 // mayRestore reports whether a client may now read and write a name in a bucket.

@@ -597,13 +597,15 @@ func TestGoldenUndo(t *testing.T) {
 	goldenRecord(t, "undo-displaced", displaced{
 		Since:  testStart,
 		Object: &displacedObject{Object{ETag: "e", CID: cid}, true, "f", testStart},
-		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib},
+		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib, nil, false},
 		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true},
 		Paste:  &Paste{ID: "p", CID: cid}, Note: &Note{Hash: "n", CID: cid}, Bin: &Bin{ID: "b", Base: cid},
 	})
 	goldenRecord(t, "undo-log", undoLog{"acc_1", 300, 70_000, testStart, testStart + 1})
 	goldenRecord(t, "undo-part-list", partList{300, testStart})
-	goldenRecord(t, "undo-bucket", Bucket{Undo: BucketUndo{true, 300, burst, burst}})
+	goldenRecord(t, "undo-bucket", Bucket{Undo: BucketUndo{true, 300, burst, burst, 0}})
+	goldenRecord(t, "undo-bucket-returned", BucketUndo{Returned: testStart})
+	goldenRecord(t, "undo-displaced-restrictions", displacedBucket{Denies: goldenDenies(), DisablesACLs: true})
 	goldenRecord(t, "undo-settings", Settings{Undo: true, UndoRecordsMax: 300})
 	goldenRecord(t, "undo-forgotten", Forgotten{300, []byte{1}, "2026/a"})
 	goldenRecord(t, "undo-item-restored", ItemRestored{cid})

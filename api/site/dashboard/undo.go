@@ -135,6 +135,7 @@ type undoPage struct {
 	Skipped   []undo.Skipped // the first skippedShown
 	Unlisted  int64          // the other skipped names
 
+	Restrictions  []string // of a deleted bucket
 	ReplacedNames undo.Examples
 }
 
@@ -206,6 +207,7 @@ func (d *Dashboard) runUndo(v *forms.Visit, r undo.Request) (undoPage, error) {
 
 func (p *undoPage) add(step undo.Step) {
 	p.Add(step.Tally)
+	p.Restrictions = append(p.Restrictions, step.Restrictions...)
 	p.ReplacedNames.Add(step.ReplacedNames...)
 	for _, s := range step.Skipped {
 		if s.IsNewer() {

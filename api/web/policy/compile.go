@@ -9,7 +9,7 @@ import (
 	"ringbin/storage/access"
 )
 
-const arnPrefix = "arn:aws:s3:::"
+const arnPrefix = access.ARNPrefix
 
 // What a bucket policy can allow. Only the owner configures the bucket, and publishes or locks objects.
 const (

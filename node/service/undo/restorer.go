@@ -33,7 +33,7 @@ func (r restorer) restore(ctx context.Context, p meta.Restoration) error {
 		return r.restoreMultipart(ctx, p)
 	}
 	return r.propose(ctx, p.Content, func(receipts []storage.Receipt) meta.Command {
-		return meta.RestoreObject{Record: p.Record, Bucket: r.request.Bucket, Match: p.Match, Receipts: receipts}
+		return meta.RestoreObject{Record: p.Record, Bucket: r.request.Bucket, Match: p.Match, Receipts: receipts, Private: p.StaysPrivate}
 	})
 }
 
@@ -48,9 +48,15 @@ func (r restorer) restoreItem(ctx context.Context, p meta.Restoration) error {
 			return err
 		}
 	}
-	return r.propose(ctx, p.Content, func(receipts []storage.Receipt) meta.Command {
+
+	revivesRenewal := p.LosesRenewal && r.state.Applied.Level() < meta.Level8
+	err := r.propose(ctx, p.Content, func(receipts []storage.Receipt) meta.Command {
 		return meta.RestoreItem{Record: p.Record, Receipts: receipts, Replaces: p.FilenameFrom}
 	})
+	if err != nil || !revivesRenewal {
+		return err
+	}
+	return r.state.RunCommandFor(context.WithoutCancel(ctx), r.caller, meta.SetRenewal{Account: p.Record.Owner, CID: p.Content})
 }
 
 func (r restorer) restoreBinVersions(ctx context.Context, p meta.Restoration) error {
@@ -104,6 +110,9 @@ const (
 // identifies the record.
 func (r restorer) uploadFor(p meta.Restoration) (string, error) {
 	mark := fmt.Sprintf("%.6x", sha256.Sum256(p.Record.Row))
+	if p.StaysPrivate { // the upload has the ACL, so one that was begun without it must not continue
+		mark = fmt.Sprintf("%.6x", sha256.Sum256([]byte(mark)))
+	}
 	_, unfinished, _, err := r.state.Applied.Uploads(meta.UploadList{Bucket: r.request.Bucket, Prefix: p.Name, Limit: leftoversMax, Detail: meta.DetailBrief})
 	for _, u := range unfinished {
 		if u.Key == p.Name && strings.HasPrefix(u.ID, mark) {
@@ -123,7 +132,7 @@ func (r restorer) addParts(ctx context.Context, p meta.Restoration, upload strin
 			continue
 		}
 		err := r.propose(ctx, part.CID, func(receipts []storage.Receipt) meta.Command {
-			return meta.RestorePart{Record: p.Record, Bucket: r.request.Bucket, Upload: upload, Number: part.Number, Receipts: receipts}
+			return meta.RestorePart{Record: p.Record, Bucket: r.request.Bucket, Upload: upload, Number: part.Number, Receipts: receipts, Private: p.StaysPrivate}
 		})
 		if err != nil {
 			return err

@@ -33,6 +33,9 @@ type Tally struct {
 	WerePublic int64 `json:"were_public"` // of those restored, how many lost a public ACL
 	Unchanged  int64 `json:"unchanged"`   // names that have the old item already
 	Buckets    int64 `json:"buckets"`     // deleted buckets that were created again
+
+	StayPrivate    int64 `json:"stay_private,omitempty"`    // of those restored, how many are private because their name was later
+	WithoutRenewal int64 `json:"without_renewal,omitempty"` // of those restored, how many lost their renewal
 }
 
 // Add adds another tally.
@@ -43,6 +46,8 @@ func (t *Tally) Add(o Tally) {
 	t.WerePublic += o.WerePublic
 	t.Unchanged += o.Unchanged
 	t.Buckets += o.Buckets
+	t.StayPrivate += o.StayPrivate
+	t.WithoutRenewal += o.WithoutRenewal
 }
 
 // Skipped is a name that was not restored.
@@ -60,6 +65,7 @@ type Step struct {
 	Tally
 
 	ReplacedNames Examples  `json:"replaced_names,omitempty"`
+	Restrictions  []string  `json:"restrictions,omitempty"` // what returns with a deleted bucket, in words
 	Skipped       []Skipped `json:"skipped"`
 	Next          *Request  `json:"next"` // nil: the undo is complete
 }
@@ -88,6 +94,7 @@ var explanations = map[meta.Prospect]string{
 	meta.ContentTakenDown: "its content was taken down",
 	meta.VersionDeleted:   "its version was deleted permanently",
 	meta.ExpiredMeanwhile: "it has expired since",
+	awaitsUpgrade:         "it would become public again: repeat the undo once all nodes are upgraded, or while the bucket is private",
 }
 
 // Explain returns the text of a name that is skipped because of its prospect.
@@ -118,6 +125,9 @@ func (s *Service) Step(ctx context.Context, c accounts.Caller, r Request) (Step,
 
 	page, err := s.state.Applied.Restorations(c.Client(), selected, after, stepNames, now)
 	if err != nil {
+		return Step{}, err
+	}
+	if err := s.fitToLevel(r.Bucket, page.Restorations); err != nil {
 		return Step{}, err
 	}
 	outcomes, err := restorer{s, c, r}.restoreAll(ctx, page.Restorations)
@@ -225,6 +235,12 @@ func tallyOf(restored meta.Restoration) Tally {
 	if restored.WasPublic {
 		t.WerePublic = 1
 	}
+	if restored.StaysPrivate {
+		t.StayPrivate = 1
+	}
+	if restored.LosesRenewal {
+		t.WithoutRenewal = 1
+	}
 	return t
 }
 
@@ -261,14 +277,19 @@ func (s *Service) restoreBucket(ctx context.Context, c accounts.Caller, r Reques
 		}
 	}
 
-	step.Buckets = 1
 	deleted := page.Restorations[0]
+	cmd, err := s.restoreBucketCommand(c.Account, deleted, name)
+	if err != nil {
+		return Step{}, err
+	}
+
+	step.Buckets, step.Restrictions = 1, describeRestrictions(deleted.Restrictions)
 	if r.DryRun {
 		step.Restored = deleted.Emptied.Count
 		return step, nil
 	}
 	step.Next = &next
-	return step, s.state.RunCommandFor(ctx, c, meta.RestoreBucket{Record: deleted.Record, Name: name})
+	return step, s.state.RunCommandFor(ctx, c, cmd)
 }
 
 // CodeNameTaken is the error code for a deleted bucket whose name another bucket has.

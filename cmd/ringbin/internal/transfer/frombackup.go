@@ -15,6 +15,8 @@ import (
 
 // BackupSource says that the source of an import is a node that serves a past moment from a backup.
 type BackupSource struct {
+	PastBucket
+
 	Point     string // its name, as --at accepts it
 	StateHash string
 	As        string // the name of the new bucket
@@ -87,8 +89,10 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 	if !b.exists && b.plan.Versions == 0 {
 		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%s/%s had no objects at that moment: check --prefix, or give an earlier time with --at", source.Name, from.Prefix))
 	}
-	b.addRemark("bucket %s is private: it gets no policy, ACLs, members, lifecycle rules or notifications from the backup", b.name)
-	b.addRemark("keys of this account that cover all buckets can use %s, unless their own policy denies that name. To keep them out, import into another account", b.name)
+	b.addRemark("bucket %s is private: it gets no Allow statements, ACLs, members, lifecycle rules or notifications from the backup", b.name)
+	if err := b.planRestrictions(ctx, source.Name); err != nil {
+		return err
+	}
 	for _, line := range from.Omitted {
 		b.addRemark("at that moment, %s had %s", source.Name, line)
 	}

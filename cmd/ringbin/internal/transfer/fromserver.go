@@ -236,7 +236,7 @@ func (im *importRun) importBuckets(ctx context.Context, c, s3 *client.Client, so
 		defer im.closeVersionIDs()
 	}
 	for _, b := range buckets {
-		if err := im.recordBucketError(b.name, b.execute(ctx)); err != nil {
+		if err := im.recordBucketError(b.name, b.executeAndRestrict(ctx)); err != nil {
 			return err
 		}
 	}

@@ -207,6 +207,9 @@ func (b *bucketImport) prepare(ctx context.Context) error {
 	if err := b.withdrawOutdated(ctx); err != nil {
 		return err
 	}
+	if err := b.restrictCopy(ctx); err != nil {
+		return err
+	}
 	for _, name := range []string{"versioning", "object-lock", "ownershipControls", "publicAccessBlock"} {
 		err := b.mergeSetting(ctx, name, b.interimSetting(name))
 		essential := (name == "versioning" || name == "object-lock") && b.has[name] == ""

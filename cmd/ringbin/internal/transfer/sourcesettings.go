@@ -123,6 +123,7 @@ type sourceSettings struct {
 	// interimPolicy has only the Deny statements of want["policy"], and exempts the owner from those that hinder the import.
 	interimPolicy string
 	hindersImport bool
+	finalPolicy   string // of the copy of a bucket in a backup; see [bucketImport.planPolicy]
 	// restricted is true if the policy may forbid reads, or if the bucket's ACL is unknown. No ACL is public then, because
 	// it would open what a Deny protects while the bucket lacks the policy.
 	restricted bool

@@ -33,6 +33,7 @@ type UndoOptions struct {
 	// are newer work.
 	Before Source
 	After  *Source
+	Past   PastBucket // as of Before
 
 	ReplaceNewer bool
 	// Confirm decides whether the plan is carried out.
@@ -80,7 +81,7 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 	b.appends, b.replaces = true, true
 	b.to = b.to.withoutVersions()
 	b.server = b.sourceBucket(o.Bucket, defaultRegion)
-	b.from = unlockedPast{pastBucket{b.server}}
+	b.from = unlockedPast{pastBucket: pastBucket{b.server}}
 	b.settings.isRingbin = true
 
 	u := &bucketUndo{o: o, copier: b}
@@ -98,12 +99,13 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 		b.has["acl"], b.settings.want = acl, map[string]string{"acl": acl}
 		b.settings.hasACLs = true
 		b.readsACLs.Store(true)
+		b.from = unlockedPast{pastBucket: pastBucket{b.server}, live: b.to}
 	}
 
 	if b.cluster, _, err = readClusterLimits(ctx, s3); err != nil {
 		return nil, err
 	}
-	return u, nil
+	return u, u.checkDeniesStay(ctx, s3)
 }
 
 // RequireBucket returns an error unless the client's account has a bucket. Call it first, because loading a backup takes long.
@@ -117,7 +119,11 @@ func RequireBucket(ctx context.Context, c *client.Client, name string) error {
 }
 
 // unlockedPast shows objects without their locks, which belonged to the old versions, and with their ACLs.
-type unlockedPast struct{ pastBucket }
+type unlockedPast struct {
+	pastBucket
+
+	live *remote // if it is set, an object is private if its name is private there
+}
 
 func (p unlockedPast) stat(ctx context.Context, v version) (http.Header, error) {
 	h, err := p.pastBucket.stat(ctx, v)
@@ -132,7 +138,14 @@ func (p unlockedPast) read(ctx context.Context, v version, s span) (extent, erro
 }
 
 func (p unlockedPast) readACL(ctx context.Context, v version) (accessList, error) {
-	return p.remote.readACL(ctx, v)
+	acl, err := p.remote.readACL(ctx, v)
+	if err != nil || !acl.public || p.live == nil {
+		return acl, err
+	}
+
+	isPrivate, err := isPrivateNow(ctx, p.live, v.Key)
+	acl.public = !isPrivate
+	return acl, err
 }
 
 func removeLock(h http.Header) {
@@ -145,7 +158,7 @@ func removeLock(h http.Header) {
 type restoration struct {
 	old, after, now version
 
-	wasPublic bool
+	wasPublic bool     // and is not after its restoration
 	losses    []string // of the copy
 }
 
@@ -247,12 +260,12 @@ func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 		return skipItemError("it was encrypted, and %s", encryptionOff)
 	}
 
-	if !b.readsACLs.Load() {
-		acl, err := b.from.readACL(ctx, r.old)
-		r.wasPublic = acl.public
-		return err
+	if staysPublic := b.readsACLs.Load() && old.headers[aclHeader] != "private"; staysPublic {
+		return nil
 	}
-	return nil
+	acl, err := b.server.readACL(ctx, r.old)
+	r.wasPublic = acl.public
+	return err
 }
 
 // changed yields the selected objects that the mistake has deleted or overwritten.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -220,10 +221,10 @@ func listAllPages[T any](ctx context.Context, c *client.Client, path string) ([]
 	all := []T{}
 	for query := "?limit=100"; ; {
 		page, err := getJSON[struct {
-			Items, Entries, Credentials []T
-			Next                        string `json:"next_cursor"`
+			Items, Entries, Credentials, Takedowns []T
+			Next                                   string `json:"next_cursor"`
 		}](ctx, c, path+query)
-		all = append(append(append(all, page.Items...), page.Entries...), page.Credentials...)
+		all = append(all, slices.Concat(page.Items, page.Entries, page.Credentials, page.Takedowns)...)
 		if err != nil || page.Next == "" {
 			return all, err
 		}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
+)
+
+func (n pastNode) bucket(ctx context.Context, name string) (transfer.PastBucket, error) {
+	b, policy, err := objects.PolicyOf(ctx, n.service.Objects, accounts.Caller{Operator: true}, name)
+	return transfer.PastBucket{Created: time.UnixMilli(b.Created), Policy: policy}, err
+}
+
+// keepTakedowns repeats the takedowns of the running cluster on a temporary node. The backup may not have them yet, and
+// the cluster does not recognize the copy of an encrypted object, which has another CID. Reading such an object needs the
+// cluster secret, so a command without the admin token has nothing to do.
+func (s *pastSource) keepTakedowns(ctx context.Context, n pastNode, live *client.Client) error {
+	token, err := s.o.operatorToken()
+	if errors.Is(err, errNoSecret) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	operator := live.Clone()
+	operator.Key = token
+
+	blocked, err := transfer.ListTakedowns(ctx, operator)
+	if e, ok := errors.AsType[*client.Error](err); ok && (e.Status == http.StatusUnauthorized || e.Status == http.StatusNotFound) {
+		warn(s.o.cmd, "%s does not list its takedowns for this admin token, so an encrypted object that was taken down after %s can return",
+			live.URL(), n.ProtectedUntil.Format(time.RFC3339))
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("listing the cluster's takedowns: %w", err)
+	}
+
+	for cid := range blocked {
+		if _, err := n.service.Content.BlockContent(ctx, accounts.Caller{Operator: true}, cid, "", true, "taken down in the running cluster"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
