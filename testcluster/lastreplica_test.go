@@ -36,7 +36,7 @@ func TestSimMemberWithTheLastReplicasStays(t *testing.T) {
 
 		c.Reconfigure(3, func(cfg *node.Config) { cfg.Replace = "n2" })
 		c.Join(3)
-		c.WaitFor("a ring with the new node", func() bool { m, _ := row(c.Cluster, 0, c.ID(3)); return m.Partitions > 0 })
+		c.WaitFor("a vote for the new node", func() bool { m, _ := row(c.Cluster, 0, c.ID(3)); return m.Voter })
 		time.Sleep(time.Minute) // of virtual time, in which the leader could remove the old one
 		stays(c.t, c.Cluster, 0, old, "although it has the last replicas")
 

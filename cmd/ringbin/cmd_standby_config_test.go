@@ -151,11 +151,12 @@ func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
 		{httptest.NewServer, http.StatusOK, "<html>Log in</html>", unusable},
 		{httptest.NewServer, http.StatusNotFound, "", unusable},
 		{httptest.NewServer, http.StatusInternalServerError, "", unusable},
-		{httptest.NewServer, http.StatusServiceUnavailable, `{"error":"no_leader","message":"No leader"}`, unusable},
+		{httptest.NewServer, http.StatusServiceUnavailable, `{"error":"No leader","code":"no_leader"}`, unusable},
 		{httptest.NewServer, http.StatusServiceUnavailable, "no healthy upstream", gone},
 		{httptest.NewServer, http.StatusBadGateway, "", gone},
 	} {
 		server := c.start(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", "3600") // so the client does not retry
 			w.WriteHeader(c.status)
 			_, _ = io.WriteString(w, c.body)
 		}))

@@ -7,13 +7,13 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
+	"ringbin/node/pathcheck"
 	"ringbin/storage/drive"
 )
 
 const (
 	bucketScheme = "s3:"                   // begins the address of a backup in S3
 	theAddress   = "the backup's location" // names the address in error messages
-	linksMax     = 40                      // symbolic links without an existing target that are followed in a path
 )
 
 // IsDirectory reports whether the address of a backup is a local path. Anything that looks like a URL is not. Otherwise
@@ -53,9 +53,9 @@ func InvalidTargetReason(address, dataDir string) (want string) {
 		return want
 	}
 	if dataDir != "" {
-		dataDir = realPath(dataDir)
+		dataDir = pathcheck.RealPath(dataDir)
 	}
-	for dir := realPath(address); ; dir = filepath.Dir(dir) {
+	for dir := pathcheck.RealPath(address); ; dir = filepath.Dir(dir) {
 		if dir == dataDir || isDataDir(dir) {
 			return "a directory outside the data directory " + dir + ", preferably on another disk"
 		}
@@ -85,7 +85,7 @@ func MayHaveCredentials(name string) bool {
 
 // driveContaining returns the node's drive on which a backup at an address would be, or "".
 func driveContaining(address string) string {
-	for dir := realPath(address); IsDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+	for dir := pathcheck.RealPath(address); IsDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, drive.MarkerFile)); err == nil {
 			return dir
 		}
@@ -97,27 +97,4 @@ func isDataDir(dir string) bool {
 	_, noIdentity := os.Lstat(filepath.Join(dir, datadir.IdentityFile))
 	_, noLog := os.Lstat(filepath.Join(dir, datadir.Raft))
 	return noIdentity == nil && noLog == nil
-}
-
-// realPath returns an absolute path without symbolic links. The path, and the targets of its links, need not exist.
-func realPath(path string) string {
-	path, rest := filepath.Clean(path), ""
-	if cwd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		path = filepath.Join(realPath(cwd), path)
-	}
-	for links := 0; path != filepath.Dir(path); {
-		if resolved, err := filepath.EvalSymlinks(path); err == nil {
-			return filepath.Join(resolved, rest)
-		}
-		target, err := os.Readlink(path)
-		switch {
-		case err != nil || links == linksMax:
-			path, rest = filepath.Dir(path), filepath.Join(filepath.Base(path), rest)
-		case filepath.IsAbs(target):
-			path, links = filepath.Clean(target), links+1
-		default:
-			path, links = filepath.Join(realPath(filepath.Dir(path)), target), links+1
-		}
-	}
-	return filepath.Join(path, rest)
 }

@@ -135,8 +135,8 @@ func withTargetForWriting(ctx context.Context, o CreateOptions, u use, work func
 		return err
 	}
 	defer tg.files.close()
-	if path := driveContaining(o.Dir); path != "" { // released versions accept such a target
-		tg.logger.Error("the backup is on a node's drive and would be lost with it: choose a target on another disk", "drive", path)
+	if path := driveContaining(o.Dir); path != "" {
+		return badOptionError(theAddress, "the backup is on the node's drive %s, and would be lost with it: move it to another disk", path)
 	}
 	return tg.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, tg) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/node/internal/disk"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -78,7 +79,7 @@ func (o CreateOptions) isOnSystemDisk() bool {
 	if !IsDirectory(o.Dir) {
 		return false
 	}
-	dir := realPath(o.Dir)
+	dir := pathcheck.RealPath(o.Dir)
 	for dir != filepath.Dir(dir) {
 		if _, err := os.Stat(dir); err == nil {
 			break

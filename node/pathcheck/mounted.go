@@ -27,7 +27,7 @@ func Mounted(path string) error {
 
 // findUnmounted returns a mount point of fstab that contains a path, although the path is on a volume above it, or "".
 func findUnmounted(fstab, mountTable, path string) string {
-	path = resolve(path, new(linksMax))
+	path = RealPath(path)
 	for line := range strings.Lines(fstab) {
 		entry, ok := parseFstabLine(line)
 		if !ok {
@@ -36,7 +36,7 @@ func findUnmounted(fstab, mountTable, path string) string {
 
 		point := entry.point
 		if findMount(mountTable, point).point != point { // a mounted volume is no link, and may hang
-			point = resolve(point, new(linksMax))
+			point = RealPath(point)
 		}
 		if !contains(point, path) {
 			continue
@@ -90,31 +90,27 @@ func MountPoint(path string) string {
 	return path
 }
 
-// resolve returns the absolute path without symbolic links. It also follows links whose target is missing, as it is
-// on an unmounted disk.
-func resolve(path string, linksLeft *int) string {
-	if absolute, err := filepath.Abs(path); err == nil {
-		path = absolute
+// RealPath returns an absolute path without symbolic links. The path, and the targets of its links, need not exist.
+func RealPath(path string) string {
+	path, rest := filepath.Clean(path), ""
+	if cwd, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
+		path = filepath.Join(RealPath(cwd), path)
 	}
-	if resolved, err := filepath.EvalSymlinks(path); err == nil {
-		return resolved
+	for links := 0; path != filepath.Dir(path); {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			return filepath.Join(resolved, rest)
+		}
+		target, err := os.Readlink(path)
+		switch {
+		case err != nil || links == linksMax:
+			path, rest = filepath.Dir(path), filepath.Join(filepath.Base(path), rest)
+		case filepath.IsAbs(target):
+			path, links = filepath.Clean(target), links+1
+		default:
+			path, links = filepath.Join(RealPath(filepath.Dir(path)), target), links+1
+		}
 	}
-	parent := filepath.Dir(path)
-	if parent == path {
-		return path
-	}
-
-	parent = resolve(parent, linksLeft)
-	path = filepath.Join(parent, filepath.Base(path))
-	target, err := os.Readlink(path)
-	if err != nil || *linksLeft == 0 {
-		return path
-	}
-	*linksLeft--
-	if !filepath.IsAbs(target) {
-		target = filepath.Join(parent, target)
-	}
-	return resolve(target, linksLeft)
+	return filepath.Join(path, rest)
 }
 
 // contains reports whether a path is a directory or is below it.
