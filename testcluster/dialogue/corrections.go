@@ -287,8 +287,6 @@ var Corrections = []Correction{
 		File: "s3/lifecycle.txtar", Reason: lifecycleRules, New: "=> 200\n",
 		Old: "=> 400\n\n<Error><Code>InvalidArgument</Code><Message>Rule: must have either Filter or Prefix; an empty one stands for all objects</Message>\n" + photosErrorEnd,
 	},
-	{"hashbin/targets.txtar", `size=200", "token": "secret"}`, `size=200", "token": "secret", "accounts": []}`, openTarget},
-	{"hashbin/targets.txtar", `example.net/", "overtaking": true}`, `example.net/", "overtaking": true, "accounts": []}`, openTarget},
 	{"s3/strictxml.txtar", "&#34; in Filter, which takes only these elements: Prefix<", "&#34; in Filter, which takes only these elements: <any><", lifecycleRules},
 	{"s3/strictxml.txtar", "prefix in Filter, which takes only these elements: Prefix<", "prefix in Filter, which takes only these elements: <any><", lifecycleRules},
 	{
@@ -388,6 +386,8 @@ var releasesBefore120 = []string{"0239ac2", "db00ed9", "585526c", "d021cd40"}
 
 // CorrectionsSince120 is like [Corrections] for the responses that were still wrong in 1.2.0.
 var CorrectionsSince120 = []Correction{
+	{"hashbin/targets.txtar", `size=200", "token": "secret"}`, `size=200", "token": "secret", "accounts": []}`, openTarget},
+	{"hashbin/targets.txtar", `example.net/", "overtaking": true}`, `example.net/", "overtaking": true, "accounts": []}`, openTarget},
 	{
 		File: "pastewizard/apart.txtar", Old: "Get it with: ringbin key create --api paste69 --name NAME",
 		New:    "This key cannot create one. Use the dashboard if /login offers you a login with full access, such as by email, or ask the operator to run: ringbin key create --api paste69 --name NAME --account EMAIL",

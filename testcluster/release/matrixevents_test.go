@@ -51,7 +51,7 @@ func (m *matrix) createTargets() {
 	for name, r := range m.targets {
 		server := httptest.NewServer(r)
 		m.t.Cleanup(server.Close)
-		m.must(s3Key{Key: m.p.OperatorToken()}, "PUT /api/admin/s3/targets/"+name, fmt.Sprintf(`{"url": %q}`, server.URL))
+		m.must(s3Key{Key: m.p.OperatorToken()}, "PUT /api/admin/s3/targets/"+name, fmt.Sprintf(`{"url": %q, "accounts": []}`, server.URL))
 		fmt.Fprintf(&rules, "<QueueConfiguration><Queue>arn:minio:sqs::%s:webhook</Queue><Event>s3:ObjectCreated:*</Event></QueueConfiguration>", name)
 	}
 	for _, bucket := range eventBuckets {
