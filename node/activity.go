@@ -102,16 +102,7 @@ func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
 // FinishBackupTo records that a backup of the whole cluster is complete, and from Level6 on where it is. It returns
 // KindUnavailable (upgrade_unfinished) while some member runs an older version that can't record backups.
 func FinishBackupTo(ctx context.Context, s *Service, c accounts.Caller, target string) error {
-	return s.RecordBackup(ctx, c, target, false)
-}
-
-// RecordBackup is [FinishBackupTo]. From Level7 on, it also records whether the target has lost its earlier backups.
-func (s *Service) RecordBackup(ctx context.Context, c accounts.Caller, target string, foundEmpty bool) error {
-	const op = "node.FinishBackup"
-	if err := accounts.RequireBackupAccess(op, c); err != nil {
-		return err
-	}
-	return s.n.backups.RecordBackup(ctx, target, foundEmpty)
+	return s.RecordBackup(ctx, c, FinishedBackup{Target: target})
 }
 
 // RecordOperatorChange adds a change that the operator has made to the history. The change has taken effect, so a

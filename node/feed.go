@@ -236,15 +236,23 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	return err
 }
 
-// RemoveFollower makes the cluster forget a follower. One that is still running returns with its next report.
+// RemoveFollower makes the cluster forget a follower, or the job of a backup command. One that is still running returns
+// with its next report.
 func RemoveFollower(ctx context.Context, s *Service, c accounts.Caller, name string) error {
 	const op = "node.RemoveFollower"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
+	if err := s.n.reads.CatchUp(ctx); err != nil {
+		return err
+	}
+	if job, found := s.n.findBackupJob(name); found {
+		return s.unfollowBackupJob(ctx, job)
+	}
+
 	err := s.state.RunCommand(ctx, meta.RemoveFollower{Name: name})
 	if storage.KindOf(err) == storage.KindNotFound {
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No follower has this name: "ringbin cluster status" lists them`}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No follower and no recent backup has this name: "ringbin cluster status" lists them`}
 	}
 	return err
 }

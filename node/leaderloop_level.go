@@ -38,7 +38,7 @@ const (
 )
 
 // raiseLevel raises the cluster's feature level to the highest one that every member
-// supports. It waits for continuous backups and standbys too, which would stop at the entry.
+// supports. It waits for standbys and for the backups of other machines too, which would stop at the entry.
 func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	cur, _ := l.view.FSM.Ring()
 	founding := cur == nil // the first settings and the first ring follow at once

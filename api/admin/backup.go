@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"time"
@@ -9,7 +10,10 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
+	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // getSnapshot streams a backup of all metadata, which ends with a checksum. If an error ends the
@@ -38,7 +42,13 @@ func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprout
 // finishBackup records that a backup is complete.
 func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	query := r.URL.Query()
-	if err := d.s.RecordBackup(r.Context(), c, query.Get("target"), query.Get("found_empty") == "true"); err != nil {
+	level, err := strconv.ParseUint(cmp.Or(query.Get("level"), "0"), 10, 64)
+	if err != nil {
+		return storage.Invalid("admin.finishBackup", "invalid_parameter", "level", "a cluster level, such as 8")
+	}
+
+	finished := node.FinishedBackup{Target: query.Get("target"), FoundEmpty: query.Get("found_empty") == "true", Level: meta.Level(level)}
+	if err := d.s.RecordBackup(r.Context(), c, finished); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {

@@ -219,10 +219,14 @@ func (s *Source) TakeOver(ctx context.Context, t feed.Takeover) error {
 
 // FinishBackup records a complete backup in the cluster's events.
 func (s *Source) FinishBackup(ctx context.Context, target string) error {
-	return s.post(ctx, "/api/admin/backup/finished?target="+url.QueryEscape(target), nil)
+	return s.post(ctx, finishedPath(target), nil)
 }
 
 // FinishBackupToEmptyTarget is [Source.FinishBackup] for a target that lacks the cluster's earlier backups.
 func (s *Source) FinishBackupToEmptyTarget(ctx context.Context, target string) error {
-	return s.post(ctx, "/api/admin/backup/finished?found_empty=true&target="+url.QueryEscape(target), nil)
+	return s.post(ctx, finishedPath(target)+"&found_empty=true", nil)
+}
+
+func finishedPath(target string) string {
+	return fmt.Sprintf("/api/admin/backup/finished?level=%d&target=%s", meta.LevelNewest, url.QueryEscape(target))
 }

@@ -3825,6 +3825,7 @@ paths:
       parameters:
         - {name: target, in: query, description: "Where the backup is stored: a path, or a URL without credentials. It is recorded from cluster level 6 on", schema: {type: string, maxLength: 8192}}
         - {name: found_empty, in: query, description: "The target has lost the cluster's earlier backups. From cluster level 7 on, health then reports backup_vanished", schema: {type: boolean}}
+        - {name: level, in: query, description: "The highest cluster level that the program can read. A backup without a higher one holds the cluster level for up to 8 days", schema: {type: integer, minimum: 0}}
       responses:
         "200":
           description: Recorded
@@ -4037,7 +4038,7 @@ paths:
     delete:
       operationId: removeFollower
       tags: [operator]
-      summary: Forget a follower that has stopped
+      summary: Forget a follower or a regular backup that has stopped
       security: [{operator: []}, {operatorHeader: []}]
       parameters:
         - {name: name, in: query, required: true, schema: {type: string}}

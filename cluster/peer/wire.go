@@ -288,6 +288,7 @@ type Status struct {
 	Digest DigestStatus `cbor:"160,keyasint,omitzero"`
 
 	Stop StopPhase `cbor:"170,keyasint,omitempty"`
+	Host string    `cbor:"171,keyasint,omitempty"` // its machine's host name
 }
 
 // DigestStatus says whether a node can send expiry digests.
@@ -296,13 +297,14 @@ type DigestStatus struct {
 	Failing bool `cbor:"2,keyasint,omitempty"` // that server does not accept mail
 }
 
-// FollowerReport is the last report that a node has received from a continuous backup or a standby.
+// FollowerReport is the last report that a node has received from a continuous backup, a standby or a backup command.
 type FollowerReport struct {
 	Log         string `cbor:"1,keyasint"`
 	Date        int64  `cbor:"2,keyasint"` // Unix milliseconds
 	Level       uint64 `cbor:"3,keyasint,omitempty"`
 	RefusedName string `cbor:"4,keyasint,omitempty"` // it has asked for this name, which a standby has
 	Warning     string `cbor:"5,keyasint,omitempty"`
+	Event       int64  `cbor:"6,keyasint,omitempty"` // the number of a command's backup in the cluster's events
 }
 
 // SnapshotStatus is the progress of the leader's snapshot that a node is installing, in bytes. It is zero if there is none.

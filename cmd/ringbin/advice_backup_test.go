@@ -9,8 +9,21 @@ import (
 	"ringbin/node/health"
 )
 
-// backupTargetAdviceCases are the cases about targets that have lost their backups.
+// backupTargetAdviceCases are the cases about targets that have lost their backups, or get no new ones.
 var backupTargetAdviceCases = []adviceCase{
+	{
+		code: health.CodeBackupStopped, name: "by mistake", configure: skippingTime,
+		provoke: (*operator).stopNightlyBackups,
+		follow:  func(o *operator) { o.run("backup create", "DIR", o.path("backup")) },
+	},
+	{
+		code: health.CodeBackupStopped, name: "on purpose", configure: skippingTime,
+		provoke: (*operator).stopNightlyBackups,
+		follow: func(o *operator) {
+			o.run("backup unfollow", "NAME", strings.Fields(o.finding.Text)[0])
+			o.restartWith(0, func(*node.Config) {})
+		},
+	},
 	{
 		code: health.CodeBackupVanished, name: "by command",
 		provoke: func(o *operator) {
@@ -51,6 +64,14 @@ var backupTargetAdviceCases = []adviceCase{
 			o.cli("backup", "verify", o.path("backup"))
 		},
 	},
+}
+
+func (o *operator) stopNightlyBackups() {
+	for night := range time.Duration(3) {
+		o.skip(night * day)
+		o.cli("backup", "create", o.path("backup"))
+	}
+	o.skip(4 * day)
 }
 
 func (o *operator) unmountTarget() {

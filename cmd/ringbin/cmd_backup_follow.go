@@ -144,10 +144,11 @@ func storeLastWrites(ctx context.Context, o backup.FollowOptions) error {
 
 func backupUnfollowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "unfollow NAME", Short: "Stop monitoring a continuous backup or a standby that has ended", Args: cobra.ExactArgs(1),
-		Long: `Make the cluster forget a continuous backup or a standby that you have stopped
-permanently. The nodes then neither report its lag nor keep their logs for it. Its
-files are not affected. "ringbin cluster status" shows the NAME.`,
+		Use: "unfollow NAME", Short: "Stop monitoring a backup or a standby that has ended", Args: cobra.ExactArgs(1),
+		Long: `Make the cluster forget a standby, a continuous backup or a backup from cron that
+you have stopped permanently. The nodes then no longer report its lag, keep their
+logs for it, or delay an upgrade or a stop for it. Its files are not affected.
+"ringbin cluster status" shows the NAME.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {

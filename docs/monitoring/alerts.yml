@@ -152,7 +152,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "A certificate of {{ $labels.job }} needs attention: {{ $labels.code }}."}
       - alert: RingbinBackup
-        expr: max by (job, code) (ringbin_health_reason{code=~"backup_(old|missed)"}) > 0
+        expr: max by (job, code) (ringbin_health_reason{code=~"backup_(old|missed|stopped)"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} has no recent backup."}

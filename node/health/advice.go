@@ -231,6 +231,12 @@ var clusterAdvice = []reasonInfo{
 		do:      "Correct the cause that the leader's health report and log show. All nodes need the same backup options. If the target is full, enlarge it or shorten --backup-keep; do not delete files in it. The leader retries automatically.",
 	},
 	{
+		code: CodeBackupStopped, severity: SeverityWarning,
+		meaning: "A target got backups at regular intervals, as from cron, and the next one is late by half that interval.",
+		do: "On the machine that makes them, run \"ringbin backup create DIR\" and correct the error that it shows. That machine needs the cluster's version of ringbin. " +
+			"If you have ended or moved these backups on purpose, run \"ringbin backup unfollow NAME\".",
+	},
+	{
 		code: CodeFollowerBehind, severity: SeverityWarning,
 		meaning: "A continuous backup is more than five minutes behind, so it cannot restore the latest writes.",
 		do:      "Start it again, or correct the cause that its log shows. If you have stopped it for good, run \"ringbin backup unfollow NAME\".",
@@ -305,8 +311,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeUpgrade, severity: SeverityWarning,
-		meaning: "Some members, standbys or continuous backups have been running an older version, or have been down, for an hour or more. The cluster works, but the newer version's features stay disabled.",
-		do:      "Install the new version on the named machines, and restart them one at a time. If you have stopped a standby or a backup for good, run \"ringbin backup unfollow NAME\".",
+		meaning: "Some members, standbys or backups have been running an older version, or have been down, for an hour or more. The cluster works, but the newer version's features stay disabled.",
+		do:      "Install the new version on the named machines, and restart them one at a time. A backup from cron counts as upgraded after its next run. If you have stopped a standby or a backup for good, or made it only once, run \"ringbin backup unfollow NAME\".",
 	},
 	{
 		code: CodeProxy, severity: SeverityWarning,

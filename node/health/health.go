@@ -85,6 +85,7 @@ const (
 	CodeFollowerBehind = "follower_behind" // a continuous backup lags or has stopped
 	CodeBackupGap      = "backup_gap"      // a continuous backup has missed entries or content in the last day
 	CodeBackupVanished = "backup_vanished" // a target lacks backups that the cluster has stored there
+	CodeBackupStopped  = "backup_stopped"  // the regular backups of a command are overdue
 
 	CodeEventsPaused  = "events_paused" // S3 events and expiry digests are not delivered since a restore
 	CodeDigestFailed  = "digest_failed" // the expiry digest is on, but cannot be sent

@@ -87,6 +87,7 @@ type Scheduler struct {
 
 	flusher *backup.Flusher
 	wake    chan struct{} // has an element if Run should check the target without waiting
+	jobs    jobCache
 
 	retry   time.Time // the leader makes no attempt before it; used only by Run
 	locked  bool      // an attempt may have left a lock at the destination; used only by Run

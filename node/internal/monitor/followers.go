@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// followerReportsMax leaves room for refused and replaced followers beside the recorded ones.
-	followerReportsMax = 4 * meta.FollowersMax
+	// followerReportsMax leaves room for backup jobs, and for refused and replaced followers, beside the recorded ones.
+	followerReportsMax = 8 * meta.FollowersMax
 	// followerTextMax limits the bytes of each text of a report in the statuses.
 	followerTextMax = 500
 	// nameHeldFor is how long after its last report a standby keeps its name. It reports every ten seconds.
@@ -78,7 +78,7 @@ func (mon *Monitor) AcceptFollowerReport(p feed.Progress) error {
 	return &storage.Error{Op: "monitor.AcceptFollowerReport", Kind: storage.KindConflict, Code: "conflict", Text: text}
 }
 
-// FollowersBelowLevel describes the followers that a feature level would cut off.
+// FollowersBelowLevel describes the followers and backup jobs that a feature level would cut off.
 func (mon *Monitor) FollowersBelowLevel(level meta.Level) []string {
 	return mon.followerCensus(mon.LastStatuses()).belowLevel(level)
 }
@@ -92,6 +92,8 @@ func (mon *Monitor) FollowersWithClashes() []meta.Follower {
 type followerCensus struct {
 	recorded    []meta.Follower
 	reports     map[string]peer.FollowerReport // the newest one of each Log
+	jobs        []health.BackupJob
+	hosts       []string // of the members
 	now         int64
 	justStarted bool
 }
@@ -100,6 +102,7 @@ func (mon *Monitor) followerCensus(statuses map[storage.NodeID]peer.Status) foll
 	c := followerCensus{
 		recorded:    mon.view.Followers(),
 		reports:     map[string]peer.FollowerReport{},
+		jobs:        mon.backups.Jobs(),
 		now:         mon.clock.NowForExpiry(),
 		justStarted: time.Since(mon.view.Opened) < reconnectWait,
 	}
@@ -107,6 +110,7 @@ func (mon *Monitor) followerCensus(statuses map[storage.NodeID]peer.Status) foll
 	reports := mon.reporter.followerReports.list() // newer than this node's own status
 	for _, status := range statuses {
 		reports = append(reports, status.Followers...)
+		c.hosts = append(c.hosts, status.Host)
 	}
 
 	for _, report := range reports {
@@ -117,7 +121,7 @@ func (mon *Monitor) followerCensus(statuses map[storage.NodeID]peer.Status) foll
 	return c
 }
 
-// belowLevel describes the followers that a level would cut off, each with the way out.
+// belowLevel describes the followers and backup jobs that a level would cut off, each with the way out.
 func (c followerCensus) belowLevel(level meta.Level) []string {
 	var behind []string
 	for _, f := range c.recorded {
@@ -141,7 +145,7 @@ func (c followerCensus) belowLevel(level meta.Level) []string {
 		behind = append(behind, fmt.Sprintf(`%s %s (%s, or stop it and run "ringbin backup unfollow %[2]s")`,
 			kind, f.Last.Name, state))
 	}
-	return behind
+	return append(behind, c.jobsBelowLevel(level)...)
 }
 
 // isNameTaken reports whether another standby is reporting under a name. Apply would replace that standby's record.
@@ -181,5 +185,5 @@ func (c followerCensus) healthReasons() []health.Reason {
 			all[i].ProblemAt = report.Date
 		}
 	}
-	return health.FollowerReasons(all, c.now)
+	return append(health.FollowerReasons(all, c.now), c.jobReasons()...)
 }

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -40,6 +41,7 @@ type ReporterOptions struct {
 type Reporter struct {
 	view            *localview.View
 	version         string
+	host            string
 	membership      *membership.Member
 	keys            *keyring.Keyring
 	clock           *consensus.Clock
@@ -65,7 +67,9 @@ type Reporter struct {
 
 // NewReporter returns a reporter that reads the given sources.
 func NewReporter(o ReporterOptions) *Reporter {
+	host, _ := os.Hostname() // without one, backups name no host either
 	return &Reporter{
+		host:            host,
 		view:            o.View,
 		version:         o.Version,
 		membership:      o.Membership,
@@ -109,6 +113,7 @@ func (sr *Reporter) Status() peer.Status {
 		Applied:     sr.view.FSM.AppliedIndex(),
 		Clock:       sr.clock.WallMillis(),
 		Level:       uint64(sr.view.FSM.KnownLevel()),
+		Host:        sr.host,
 		Stop:        peer.StopPhase(sr.stopPhase.Load()),
 	}
 

@@ -1,0 +1,64 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"ringbin/node/health"
+	"ringbin/node/internal/backupschedule"
+	"ringbin/node/internal/printable"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
+)
+
+// FinishedBackup is what a program reports about a complete backup.
+type FinishedBackup struct {
+	Target     string
+	FoundEmpty bool       // the target has lost its earlier backups
+	Level      meta.Level // the highest cluster level that the program supports; 0: unknown
+}
+
+// RecordBackup records a complete backup: from Level6 on with its target, and from Level7 on with FoundEmpty. The cluster
+// level does not rise above that of a recent backup's program.
+func (s *Service) RecordBackup(ctx context.Context, c accounts.Caller, b FinishedBackup) error {
+	const op = "node.FinishBackup"
+	if err := accounts.RequireBackupAccess(op, c); err != nil {
+		return err
+	}
+	name := cmp.Or(printable.Text(b.Target), health.UnnamedBackupJob)
+	if s.n.fsm.Level() < meta.Level6 {
+		name = health.UnnamedBackupJob
+	}
+	if err := s.n.backups.RecordBackup(ctx, b.Target, b.FoundEmpty); err != nil {
+		return err
+	}
+
+	if job, found := s.n.findBackupJob(name); found {
+		s.n.monitor.AcceptBackupLevel(job, min(b.Level, s.n.fsm.KnownLevel()))
+	}
+	return nil
+}
+
+func (n *Node) findBackupJob(name string) (job health.BackupJob, found bool) {
+	n.backups.RereadJobs()
+	jobs := n.backups.Jobs()
+	at := slices.IndexFunc(jobs, func(j health.BackupJob) bool { return j.Name == name })
+	if at < 0 {
+		return job, false
+	}
+	return jobs[at], true
+}
+
+// unfollowBackupJob makes the cluster expect no further backup of a job. Below Level6 no event can record that, so it
+// lasts only while this node runs.
+func (s *Service) unfollowBackupJob(ctx context.Context, job health.BackupJob) error {
+	if s.n.fsm.Level() >= meta.Level6 {
+		event := meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: backupschedule.UnfollowEvent + job.Name}
+		if err := s.state.RunCommand(ctx, event); err != nil {
+			return err
+		}
+	}
+	s.n.monitor.UnfollowBackupJob(job)
+	return nil
+}
