@@ -19,6 +19,14 @@ func (t *tx) propertiesOfCopy(c CopyObject, source Object) ObjectProperties {
 	return p
 }
 
+// staysPrivate reports whether o inherits the private ACL of the current version `old`, which may be nil. Saving a
+// changed file must not publish it. An import has the ACL of its source instead.
+func (t *tx) staysPrivate(old *Object, o Object) bool {
+	replacesPrivate := old != nil && old.Traits.Access == AccessPrivate
+	choosesACL := o.Traits.Access != AccessAsBucket || o.Origin.ID != ""
+	return t.level() >= Level8 && replacesPrivate && !choosesACL
+}
+
 // ProtectUpload gives an unfinished upload the protections of an object, before a part is copied from that object. It
 // never removes a protection. Applying it returns nothing.
 type ProtectUpload struct {

@@ -35,6 +35,33 @@ func TestCopyOfObjectThatBecamePrivate(t *testing.T) {
 	}
 }
 
+func TestOverwritingKeepsAnObjectPrivate(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		level           Level
+		was, sent, want ObjectAccess
+	}{
+		{Level8, AccessPrivate, AccessAsBucket, AccessPrivate},
+		{Level8, AccessPrivate, AccessPublic, AccessPublic},
+		{Level8, AccessPublic, AccessAsBucket, AccessAsBucket},
+		{Level8, AccessAsBucket, AccessAsBucket, AccessAsBucket},
+		{Level7, AccessPrivate, AccessAsBucket, AccessAsBucket},
+	} {
+		w := newStore(t)
+		w.must(w.raise(c.level))
+		for i, access := range []ObjectAccess{c.was, c.sent} {
+			put := w.object("a", int64(10+i))
+			put.Traits.Access = access
+			w.must(put)
+		}
+
+		current, err := w.f.Object("one", "a", "", w.now)
+		equal(t, "error", err, nil)
+		equal(t, fmt.Sprint(c), current.Object.Traits.Access, c.want)
+		w.sound(t)
+	}
+}
+
 func TestProtectingAnUploadNeedsTheRightToChangeIt(t *testing.T) {
 	t.Parallel()
 	w := newStore(t)
