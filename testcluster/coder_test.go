@@ -230,9 +230,11 @@ func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
 			c.waitOnDrives(i, 0)
 		}
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
-		c.WaitFor("coded content", func() bool { return c.countCoded() >= 3 })
+		const rounds = 5 * time.Minute // each takes 35 seconds, and converts only what the drives have room for
+		wait.For(c.t, rounds, "coded content", func() bool { return c.countCoded() >= 3 })
 		time.Sleep(8 * time.Second) // the members learn of each other's free space from their health checks
 		c.Configure(`{"erasure_coding":"off","deletion_grace_seconds":2}`)
+		wait.For(c.t, rounds, "replicated content", func() bool { return c.countCoded() == 0 })
 		c.WaitCoded(storage.Replicated)
 		c.readEverywhere()
 	})
