@@ -171,7 +171,11 @@ for port in 8080 8090 8100; do
 done
 (cd "$dir" && python3 -m pytest -p no:cacheprovider -q --collect-only -k "$subject" \
 	s3tests/functional/test_s3.py s3tests/functional/test_headers.py) >collected || { cat collected; exit 1; }
-grep :: collected >names
+grep :: collected >selected
+# The cleanup of two tests fails in some runs (see failed.txt). Every later test in that process would then fail on the
+# bucket that is left, so they run last, and passed.txt must not get them.
+racy='changing_mode_from_(compliance|governance_with_bypass)$'
+{ grep -Ev "$racy" selected || true; grep -E "$racy" selected || true; } >names
 tests=
 for port in 8080 8090 8100; do
 	awk -v third="$((port / 10 % 3))" 'NR % 3 == third' names >"$port.names"
@@ -211,8 +215,7 @@ for suite in test_ minio-go; do
 		"$(grep -c "^not-there $suite" results || true) not there"
 done
 cut -d ' ' -f 2 results | sort >ran
-# The cleanup of two tests fails in some runs (see failed.txt), so passed.txt must not get them.
-grep '^passed' results | cut -d ' ' -f 2 | grep -Ev 'changing_mode_from_(compliance|governance_with_bypass)$' | sort >passed
+grep '^passed' results | cut -d ' ' -f 2 | grep -Ev "$racy" | sort >passed
 comm -12 ran "$here/passed.txt" | comm -13 passed - >lost
 if [ -s lost ]; then
 	echo "These passed before:"
