@@ -50,6 +50,9 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.MembersBelowLevel(l.view.FSM.Level()+1)) > 0) {
 		return nil
 	}
+	if len(l.monitor.FollowersBelowLevel(l.view.FSM.Level()+1)) > 0 { // this can last for days
+		return nil
+	}
 	l.levels = time.Now()
 	term, asked := raft.Term(), l.view.MemberIDs(raft)
 	level := l.manager.HighestCommonLevel(ctx, asked)

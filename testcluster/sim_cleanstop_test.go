@@ -87,7 +87,7 @@ func (c *stopRig) followSeparately() (stop func()) {
 
 // put writes a new object through a node, and remembers it if that is acknowledged.
 func (c *stopRig) put(cl *testcluster.Client, name string) bool {
-	body := bytes.Repeat([]byte(name), 20)
+	body := bytes.Repeat([]byte(name), storage.InlineMax)
 	a, err := cl.Do(http.MethodPut, "/photos/"+name, nil, bytes.NewReader(body))
 	if err != nil || a.Status != http.StatusOK {
 		return false

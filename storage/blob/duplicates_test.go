@@ -42,9 +42,7 @@ func startWithRottenCopy(t *testing.T, onDrive bool, cid storage.CID, b []byte, 
 		if onDrive {
 			return startMoving(t, m, o)
 		}
-		s, stop := m.start(t, o)
-		completeIndex(t, s)
-		return s, stop
+		return m.start(t, o)
 	}
 
 	s, stop := start()

@@ -225,6 +225,7 @@ func (f *fixture) openMembersIn(t *testing.T, network *simnet.Network, root stri
 			t.Fatal(err)
 		}
 	}
+	unfollowReleasedBackups(t, nodes[0])
 	return nodes
 }
 

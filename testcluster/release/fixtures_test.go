@@ -222,13 +222,15 @@ func (f *fixture) open(t *testing.T, dir string, at time.Time, changes ...func(*
 		provider = openid.Config{Issuer: issuer, ClientID: clientID, ClientSecretFile: tempFile(t, clientSecret), FirstLogin: openid.FirstRefuse}
 	}
 	began := time.Now()
-	return data.NewFixture(t, func(c *node.Config) {
+	r := data.NewFixture(t, func(c *node.Config) {
 		c.DataDir, c.Secret, c.S3Domain, c.Network, c.OIDC = dir, []byte(f.Secret), s3Domain, network, provider
 		c.Clock = func() time.Time { return at.Add(time.Since(began)) }
 		for _, change := range changes {
 			change(c)
 		}
-	}), events
+	})
+	unfollowReleasedBackups(t, r.Node)
+	return r, events
 }
 
 // tempFile writes a temporary file and returns its path.

@@ -18,9 +18,11 @@ import (
 const (
 	// jobHoldsFor is a week, and a day for a weekly job that takes longer than the last time.
 	jobHoldsFor = 8 * 24 * time.Hour
-	// singleBackupHoldsFor applies to one backup on a member's machine, as before an upgrade. That program is normally
-	// replaced with the node's, and a nightly job with another one has shown itself by then.
-	singleBackupHoldsFor = 25 * time.Hour
+	// manualHoldsFor applies to a backup on a member's machine that is not part of a routine, as before an upgrade. That
+	// program is normally replaced with the node's, and a nightly job with another one has shown itself by then.
+	manualHoldsFor = 25 * time.Hour
+	// sameOccasion is the time within which several backups are no sign of a routine.
+	sameOccasion = 12 * time.Hour
 
 	// unfollowedLevel is reported in the name of a job that the operator has unfollowed.
 	unfollowedLevel = math.MaxUint32
@@ -50,11 +52,16 @@ func (c followerCensus) reportedLevel(job health.BackupJob) meta.Level {
 
 // holdsUntil returns the date until which a job is expected to return.
 func (c followerCensus) holdsUntil(job health.BackupJob) int64 {
-	isSingleOnMember := len(job.Dates) == 1 && job.Host != "" && slices.Contains(c.hosts, job.Host)
-	if isSingleOnMember {
-		return job.Dates[0] + singleBackupHoldsFor.Milliseconds()
+	last := job.Dates[0]
+	isRoutine := slices.ContainsFunc(job.Dates, func(date int64) bool {
+		return last-date > sameOccasion.Milliseconds() && last-date < jobHoldsFor.Milliseconds()
+	})
+	isOnMember := job.Host != "" && slices.Contains(c.hosts, job.Host)
+
+	if isOnMember && !isRoutine {
+		return last + manualHoldsFor.Milliseconds()
 	}
-	return job.Dates[0] + jobHoldsFor.Milliseconds()
+	return last + jobHoldsFor.Milliseconds()
 }
 
 // jobsBelowLevel describes the backup jobs that a level would end, each with the way out.

@@ -1,0 +1,41 @@
+package release_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/node"
+	"ringbin/node/service/accounts"
+	"ringbin/testcluster/wait"
+)
+
+var backupJobAdvice = regexp.MustCompile(`^backup .*"ringbin backup unfollow ([^"]+)"`)
+
+// unfollowReleasedBackups follows the status's advice about the backups that the release made of a fixture. Unless
+// something else holds the cluster level, it returns once that has risen.
+func unfollowReleasedBackups(t *testing.T, n *node.Node) {
+	t.Helper()
+	operator := accounts.Caller{Operator: true}
+	wait.Until(t, time.Minute, "the cluster level", func() string {
+		s, err := n.Service().ClusterStatus(t.Context(), operator)
+		if err != nil {
+			return err.Error()
+		}
+
+		isHeldByOthers := false
+		for _, holder := range s.Behind {
+			advice := backupJobAdvice.FindStringSubmatch(holder)
+			if advice == nil {
+				isHeldByOthers = true
+			} else if err := node.RemoveFollower(t.Context(), n.Service(), operator, advice[1]); err != nil {
+				return err.Error()
+			}
+		}
+		if s.Level == s.Newest || isHeldByOthers {
+			return ""
+		}
+		return "it waits for: " + strings.Join(s.Behind, ", ")
+	})
+}
