@@ -31,12 +31,13 @@ func TestOwnFormsRefuseBareM(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
 	ann := d.login("hashbin")
-	for _, c := range []struct{ path, form string }{
-		{"/submit", "content=text&expires_in=1m"},
-		{"/dashboard/links", "do=shorten&target=https://example.com&expires_in=1m"},
+	for name, a := range map[string]response{
+		"a paste":  d.compose(ann, "content", "text", "expires_in", "1m"),
+		"a secret": d.compose(ann, "content", "text", "burn", "true", "expires_in", "1m"),
+		"a link":   d.post("/dashboard/links", "do=shorten&target=https://example.com&expires_in=1m", ann),
 	} {
-		if a := d.post(c.path, c.form, ann); a.status != http.StatusBadRequest || !strings.Contains(a.body, "mo for months") {
-			t.Errorf("%s: %d %s", c.path, a.status, a.body)
+		if a.status != http.StatusBadRequest || !strings.Contains(a.body, "mo for months") {
+			t.Errorf("%s: %d %s", name, a.status, a.body)
 		}
 	}
 	if a := d.post("/p", "content=text&expires_in=1m", ""); a.status >= http.StatusBadRequest {

@@ -342,3 +342,41 @@ func TestSimLateExtensionReachesBackup(t *testing.T) {
 		}
 	})
 }
+
+func TestSimExtensionWaitsForLostContent(t *testing.T) {
+	withCoded(t, 3, storage.Scheme42, testcluster.Options{}, func(c *codedRig) {
+		s := newSubscriber(c.t, c.Cluster, 10)
+		lost := c.contents[c.cids[0]]
+		s.upload("lost", lost)
+		c.Code(storage.Scheme42)
+		pulled := c.pullThreeShards()
+
+		s.send(http.MethodPost, uploadPath(lost)+"/extend", `{"days":30}`, http.StatusServiceUnavailable)
+		passFirstExpiry(c.Cluster)
+		c.passGracePeriods(3)
+
+		for _, p := range pulled {
+			c.ReturnDrive(p.node, p.drive)
+		}
+		c.WaitConverged()
+		s.expect("after the drives have returned", 9, lost)
+		s.send(http.MethodPost, uploadPath(lost)+"/extend", `{"days":30}`, http.StatusOK)
+	})
+}
+
+// TestSimRenewedFileDuringUpgrade checks that a file cannot lose its renewal at the level that does not move it.
+func TestSimRenewedFileDuringUpgrade(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Level = new(meta.Level7) }})
+		s, old, changed := newSubscriber(t, c, 10), content(1, 5000), content(2, 5000)
+		s.subscribe("file", old)
+
+		s.send(http.MethodPost, "/api/content?retention_months=1&filename=file", string(changed), http.StatusConflict)
+		s.send(http.MethodPost, "/api/content?retention_months=1&filename=file", string(old), http.StatusOK)
+		s.send(http.MethodPost, "/api/content?retention_months=1&filename=other&max_cost_cents=0", string(changed), http.StatusConflict)
+		s.upload("other", changed)
+		s.expect("after two uploads", 8)
+	})
+}

@@ -20,6 +20,7 @@ func TestPutChoosesRetentionByPrice(t *testing.T) {
 	}{
 		{0, "--quiet", "36480 days, limit 0"},
 		{0, "--days=30", "30 days, limit "},
+		{0, "--expires=60d", "60 days, limit "},
 		{1, "--quiet", "30 days, limit "},
 		{1, "--days=90", "90 days, limit "},
 	} {

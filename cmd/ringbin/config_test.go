@@ -91,7 +91,7 @@ func TestApply(t *testing.T) {
 		{name: "keys of other commands", args: "put", file: "data-dir = 'd'\nnodes = 5\ndays = 60", want: map[string]string{"days": "60"}},
 		{name: "output by a variable", args: "put", env: map[string]string{"RINGBIN_OUTPUT": "json"}, want: map[string]string{"output": "json"}},
 		{name: "a node's name is no paste's", args: "paste", env: map[string]string{"RINGBIN_NAME": "db1"}, file: `name = "db1"`, want: map[string]string{"name": ""}},
-		{name: "variables of nobody", args: "put", env: map[string]string{"RINGBIN_NOTHING": "1"}, want: map[string]string{"days": "30"}},
+		{name: "variables of nobody", args: "put", env: map[string]string{"RINGBIN_NOTHING": "1"}, want: map[string]string{"days": "0"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

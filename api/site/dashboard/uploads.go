@@ -126,7 +126,7 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 	switch f.Name {
 	case "days":
 		if u.Days = int(n); wrong != nil || !isOfferedRetention(u.Days) {
-			return storage.Invalid(op, "invalid_parameter", "days", "30, 90, 360, or without billing 36480")
+			return storage.Invalid(op, "invalid_parameter", "days", "30, 90 or 360, or 36480 without billing")
 		}
 	case "cents":
 		if u.CostMax = &n; wrong != nil || n < 0 {
