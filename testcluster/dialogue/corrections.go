@@ -401,6 +401,7 @@ var CorrectionsSince120 = []Correction{
 	{"s3/sharing.txtar", `"Deny", "Principal": "*", "Action": "s3:*"`, `"Deny", "Principal": "*", "NotAction": "s3:GetObject"`, "a Deny was not implemented"},
 	{"s3/sharing.txtar", "Effect Deny in a policy", "NotAction in a policy", "a Deny was not implemented"},
 	{"paste69/keys_log.txtar", "the key at once --\nGET ", "the key at once --\nPOST ", "a mail scanner that followed the link received the key"},
+	{"jsonbin/versions.txtar", "ETag: \"5-297e6455\"\n\n{\"n\":2}", "ETag: \"v0-5-297e6455\"\n\n{\"n\":2}", "an update with the base record's ETag destroyed a newer version"},
 	{"s3/cors.txtar", "Vary: Service-Worker, Origin", "Vary: Authorization, Service-Worker, Origin", "a shared cache gave a private object to anonymous clients"},
 	{
 		File: "hashbin/read.txtar", Old: "If-Match: W/\"$TEN\"\n\n=> 412\n\nerror precondition_failed {}\n",
