@@ -450,6 +450,7 @@ func (n *Node) buildBackgroundLoops() {
 		Version:  n.cfg.Version,
 		Replace:  n.cfg.Replace,
 		Peers:    n.peers,
+		Store:    n.store,
 		State:    n.state,
 		Proposer: n.proposer,
 		Reads:    n.reads,

@@ -31,7 +31,7 @@ func (mm *Manager) DescribeLossByRemoval(ctx context.Context, id storage.NodeID)
 		return loss, nil
 	}
 
-	search := replicaSearch{peers: mm.peers, cluster: cluster, removed: id}
+	search := replicaSearch{stat: mm.statBlobs, cluster: cluster, removed: id}
 	settled := mm.view.FSM.Times().Settled
 	err := search.run(ctx, searchWithin, func(after *storage.CID) ([]storage.CID, error) {
 		return mm.view.FSM.StoredBlobs(after, searchPage, settled)
@@ -42,9 +42,28 @@ func (mm *Manager) DescribeLossByRemoval(ctx context.Context, id storage.NodeID)
 	return search.describeLoss(), nil
 }
 
+// statBlobs asks a member, which may be this node, for the state of its copies.
+func (mm *Manager) statBlobs(ctx context.Context, id storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error) {
+	if id != mm.view.SelfID() {
+		return mm.peers.StatBlobs(ctx, id, cids)
+	}
+
+	statuses := make([]storage.CopyStatus, len(cids))
+	for i, cid := range cids {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		var err error
+		if statuses[i], err = mm.store.CopyStatus(cid); err != nil {
+			return nil, err
+		}
+	}
+	return statuses, nil
+}
+
 // replicaSearch looks for the blobs of which only the member `removed` may have a replica.
 type replicaSearch struct {
-	peers   Peers
+	stat    func(context.Context, storage.NodeID, []storage.CID) ([]storage.CopyStatus, error)
 	cluster health.Coding
 	removed storage.NodeID
 
@@ -111,7 +130,7 @@ func (s *replicaSearch) findGood(ctx context.Context, id storage.NodeID, cids []
 
 	ctx, cancel := context.WithTimeout(ctx, searchWithin)
 	defer cancel()
-	statuses, err := s.peers.StatBlobs(ctx, id, cids)
+	statuses, err := s.stat(ctx, id, cids)
 	for i, status := range statuses {
 		good[cids[i]] = status == storage.CopyGood
 	}

@@ -14,15 +14,11 @@ import (
 	"ringbin/storage/meta"
 )
 
-// replicaPeers has what each member says about any blob. The others fail.
-type replicaPeers struct {
-	fakePeers
+// says has what each member says about any blob. The others fail.
+type says map[storage.NodeID]storage.CopyStatus
 
-	says map[storage.NodeID]storage.CopyStatus
-}
-
-func (p replicaPeers) StatBlobs(_ context.Context, id storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error) {
-	status, responds := p.says[id]
+func (s says) stat(_ context.Context, id storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error) {
+	status, responds := s[id]
 	if !responds {
 		return nil, io.EOF
 	}
@@ -42,7 +38,6 @@ func newSearch(removed storage.NodeID, statuses map[storage.NodeID]peer.Status) 
 func TestWhenARemovalLosesTheLastReplica(t *testing.T) {
 	t.Parallel()
 	const good, absent, corrupt = storage.CopyGood, storage.CopyMissing, storage.CopyCorrupt
-	type says = map[storage.NodeID]storage.CopyStatus
 	listOneBlob := func(after *storage.CID) ([]storage.CID, error) {
 		if after != nil {
 			return nil, nil
@@ -69,7 +64,7 @@ func TestWhenARemovalLosesTheLastReplica(t *testing.T) {
 			statuses[id] = peer.Status{}
 		}
 		s := newSearch(c.removed, statuses)
-		s.peers = replicaPeers{says: c.says}
+		s.stat = c.says.stat
 
 		err := s.run(t.Context(), time.Hour, listOneBlob)
 		loss := s.describeLoss()

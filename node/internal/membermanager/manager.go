@@ -17,6 +17,7 @@ import (
 	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -39,6 +40,7 @@ type Options struct {
 	Version  string // of this node
 	Replace  string // this node's option --replace
 	Peers    Peers
+	Store    *blob.Store
 	State    *state.State
 	Proposer *propose.Proposer
 	Reads    *consensus.ReadBarrier
@@ -53,6 +55,7 @@ type Manager struct {
 	version  string
 	replace  string
 	peers    Peers
+	store    *blob.Store
 	state    *state.State
 	proposer *propose.Proposer
 	reads    *consensus.ReadBarrier
@@ -79,6 +82,7 @@ func New(o Options) *Manager {
 		version:  o.Version,
 		replace:  o.Replace,
 		peers:    o.Peers,
+		store:    o.Store,
 		state:    o.State,
 		proposer: o.Proposer,
 		reads:    o.Reads,
