@@ -97,9 +97,9 @@ func (r *Restrictions) Keep(newest *FSM) ([]Correction, error) {
 	return r.past.amend(op, func(a *amendment) {
 		table.AbortOnError(newest.viewSnapshot(op, func(later table.Reader) {
 			a.later, a.restrictions = later, r
-			a.warnOfLostPayments()
 
 			a.keepBuckets() // first, because it can add an account
+			a.warnOfLostPayments()
 			a.keepObjects()
 			a.keepAccounts()
 			a.keepIdentities()

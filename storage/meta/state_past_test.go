@@ -56,7 +56,7 @@ func TestKeepProtections(t *testing.T) {
 		return texts
 	}
 	want := []string{
-		"account its balance lacks 50", "bucket private", "bucket only readable for bo", "bucket no longer shared wit", "account no longer an adminis",
+		"bucket private", "bucket only readable for bo", "bucket no longer shared wit", "account its balance lacks 50", "account no longer an adminis",
 		"key restricted to its la", `key revoked ("k2" of acc`, "logins ended, including lin", "group without account bob", "note burned",
 		"content taken down", "destination taken down",
 	}

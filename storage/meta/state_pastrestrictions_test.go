@@ -334,6 +334,18 @@ func TestPastBucketKeepsRestrictions(t *testing.T) {
 	}
 }
 
+func TestPastBucketKeepsBlockFromItsUndoRecord(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	past := w.copyOfNow(t)
+	w.must(UpdateBucket{Name: "one", Block: new(BlockPublic)})
+	w.mustAs(asAnn, DeleteBucket{Name: "one"})
+
+	found, err := past.f.KeepProtections(w.f)
+	equal(t, "error", err, nil)
+	equal(t, "listed", listCorrections(found), "bucket: public access is blocked")
+}
+
 func TestPastKeepsRevokedIdentity(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)
