@@ -1,6 +1,10 @@
 package meta
 
-import "ringbin/storage/table"
+import (
+	"slices"
+
+	"ringbin/storage/table"
+)
 
 // renewedUploads returns the uploads whose owner has chosen a renewal.
 func renewedUploads(r table.Reader, s Settings) (all []refID) {
@@ -24,8 +28,11 @@ func (a *amendment) keepRenewals() {
 	const form = `renewal is on again for %d of its uploads, which were deleted later: ask the owner to check "ringbin ls --by-expiry"`
 	returning := accountTallies{}
 	for _, id := range renewedUploads(a, a.cache.settings) {
-		if paidUntil, revoked := a.restrictions.unrenewed[uploadRef(id.cid, id.holder)]; revoked {
-			u, _ := findOwnUpload(a, id.holder, id.cid)
+		u, _ := findOwnUpload(a, id.holder, id.cid)
+		if a.hasRenewedSuccessor(u) {
+			continue
+		}
+		if paidUntil, revoked := a.restrictions.unrenewed[u.id]; revoked {
 			a.revokeRenewal(u, paidUntil)
 			a.changedItem("upload", id.cid.String(), id.holder, "no longer renewed for account "+id.holder)
 		} else if _, exists := findOwnUpload(a.later, id.holder, id.cid); !exists {
@@ -33,6 +40,22 @@ func (a *amendment) keepRenewals() {
 		}
 	}
 	a.warnOfTallies(returning)
+}
+
+// hasRenewedSuccessor reports whether one of an upload's filenames has other, renewed content in the later state. The
+// renewal has then moved with the name, and the owner has not revoked it.
+func (a *amendment) hasRenewedSuccessor(u ownUpload) bool {
+	if u.ref.Filenames == 0 {
+		return false
+	}
+	return slices.ContainsFunc(filenamesIn(a, u.ref.Filenames, displacedFilenamesMax), func(name string) bool {
+		later, found := table.Get[filenameRecord](a.later, filenameKey(u.id.holder, name))
+		if !found || later.CID == u.id.cid {
+			return false
+		}
+		successor, _ := findOwnUpload(a.later, u.id.holder, later.CID)
+		return successor.ref.Renewal.Days != 0
+	})
 }
 
 // revokeRenewal leaves an upload the time that later renewals have bought, on which its owner relies.

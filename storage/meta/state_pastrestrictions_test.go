@@ -404,3 +404,19 @@ func TestPastKeepsRemovedEventTargets(t *testing.T) {
 	})
 	equal(t, "listed", listed, "target: only for the accounts bob\ntarget: removed, because it was removed or replaced later")
 }
+
+func TestPastFileKeepsRenewalThatMovedWithItsName(t *testing.T) {
+	t.Parallel()
+	for successorDays, want := range map[int]int{0: 0, 30: 30} {
+		w := newRenewingCluster(t)
+		old, next := sized(100, 1), sized(100, 2)
+		w.must(w.named("ann", "file", old))
+		w.must(SetRenewal{Account: "ann", CID: old, Days: 30})
+		past, _ := w.rewindAfter(t, func() {
+			w.must(SetRenewal{Account: "ann", CID: old})
+			w.must(w.named("ann", "file", next))
+			w.must(SetRenewal{Account: "ann", CID: next, Days: successorDays})
+		})
+		equal(t, "days", past.uploadOfAnn(old).Renewal.Days, want)
+	}
+}
