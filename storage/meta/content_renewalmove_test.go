@@ -116,6 +116,21 @@ func TestReplacedContentKeepsItsPaidTime(t *testing.T) {
 	equal(t, "after the expiry", served(), []storage.CID{sized(2, 1)})
 }
 
+func TestRenewalMovesWithRestoredFilename(t *testing.T) {
+	t.Parallel()
+	w := newUndoWorld(t)
+	w.must(w.raise(Level8))
+	w.putFile("a", 1000)
+	w.mustAs(asAnn, DeleteReference{Account: "ann", CID: sized(1000, 1), Filename: "a"})
+	w.putFile("a", 2000)
+	w.must(SetRenewal{Account: "ann", CID: sized(2000, 1), Days: 60})
+
+	deleted := w.onlyRestoration(asAnn, inUploads)
+	w.mustAs(asAnn, w.restoration(asAnn, inUploads, deleted))
+	equal(t, "renewals", w.renewalsBySize(), "map[1000:60]")
+	w.sound(t)
+}
+
 func TestPowerLossWhileRenewalMoves(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

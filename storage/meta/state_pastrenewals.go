@@ -22,7 +22,7 @@ func renewedUploads(r table.Reader, s Settings) (all []refID) {
 	return all
 }
 
-// keepRenewals revokes the renewals that were revoked later. A deleted upload returns with its renewal, as with undo,
+// keepRenewals revokes the renewals that were revoked later. A deleted upload returns with its renewal,
 // because it might otherwise expire immediately.
 func (a *amendment) keepRenewals() {
 	const form = `renewal is on again for %d of its uploads, which were deleted later: ask the owner to check "ringbin ls --by-expiry"`

@@ -212,7 +212,7 @@ func (t *tx) restoreUpload(account string, s storedRecord, c RestoreItem) {
 		t.dropFilenames(account, old.Filenames)
 	}
 	if filename != "" {
-		t.putFilename(account, filename, named, named.Set != old.Filenames)
+		t.putFilenameWithRenewal(account, filename, named, named.Set != old.Filenames, endedRenewal{})
 	}
 }
 
