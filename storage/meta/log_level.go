@@ -87,7 +87,15 @@ const (
 	// A key keeps the [Key].RevokedImports of its id, to which [RotateImportedKey] adds.
 	Level7 Level = 7
 
-	// Level8 is the feature level of version 2.0.0.
+	// Level8 is the feature level of version 2.0.0. Reaching it turns undo on, and gives quotas to a cluster without any.
+	// It also changes:
+	//
+	//   - accounts: [KeysModeMail] replaces keys_mode off, key links obey the rules of login links, a visitor's account
+	//     may get a quota, and no key gets a revoked secret again;
+	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], and no rule depends on a bucket's level
+	//     or lets an old key publish;
+	//   - uploads: a renewal follows its filename, [KeepLostUpload], and a cost limit in [CommitUpload];
+	//   - undo: a bucket keeps its Deny statements, an object the later privacy of its name, and an upload no renewal.
 	Level8 Level = 8
 
 	// LevelNewest is the highest feature level that this program supports.
