@@ -119,12 +119,16 @@ func (n *Node) awaitSeparateFollowers(ctx context.Context, log feedReader) (lack
 		cancel()
 
 		for _, s := range servers {
-			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout) // for the response to the last report
-			_ = s.Shutdown(closing)                                                          // nothing depends on these connections
-			cancel()
+			closeAfterLastResponse(ctx, s)
 		}
 		return n.describeSeparateLacks(log, began)
 	}
+}
+
+func closeAfterLastResponse(ctx context.Context, s *drain.Server) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+	defer cancel()
+	_ = s.Shutdown(ctx) // nothing depends on these connections
 }
 
 // describeSeparateLacks says what the continuous backups of other machines lack, after a wait that began at a date.
@@ -179,9 +183,8 @@ func (n *Node) serveBackups(s *drain.Server, ln net.Listener) {
 // onlyBackupRoutes refuses every request that could be a client's write.
 func onlyBackupRoutes(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, route, _ := strings.Cut(r.URL.Path, backupRoutes)
-		isForBackups := strings.HasPrefix(r.URL.Path, backupRoutes) && isFollowerRequest(r.Method, route)
-		if !isForBackups {
+		route, isForBackups := strings.CutPrefix(r.URL.Path, backupRoutes)
+		if !isForBackups || !isFollowerRequest(r.Method, route) {
 			w.Header().Set("Connection", "close")
 			http.Error(w, "This node is stopping: try another one", http.StatusServiceUnavailable)
 			return

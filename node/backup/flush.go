@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// StopTimeout is how long a process that stops waits for a backup target that makes no progress. It is below the
-	// 10 seconds after which Docker kills a container by default.
+	// StopTimeout is how long a process that stops waits for a backup target that makes no progress. The error is then
+	// logged within the 10 seconds after which Docker kills a container by default.
 	StopTimeout = 8 * time.Second
 
 	flushProgressEvery = 500 * time.Millisecond
