@@ -33,12 +33,7 @@ func (d Document) DeniesFor(from, to string) (Document, error) {
 		return Document{}, nil
 	}
 
-	var policy struct{ Statement json.RawMessage }
-	if err := json.Unmarshal(bytes.TrimPrefix(d.Text, []byte("\ufeff")), &policy); err != nil {
-		return Document{}, fmt.Errorf("the policy of bucket %s: %w", from, err)
-	}
-	written := itemsOf(policy.Statement)
-
+	written := StatementTexts(d.Text)
 	var kept []json.RawMessage
 	for i, s := range denies {
 		if s.Number < 1 || s.Number > int64(len(written)) {
@@ -57,6 +52,16 @@ func (d Document) DeniesFor(from, to string) (Document, error) {
 		Statement []json.RawMessage
 	}{"2012-10-17", kept})
 	return Document{Text: text, Statements: denies}, err
+}
+
+// StatementTexts returns the statements in the text of a policy, in the order of [Statement].Number. It returns nil if
+// the text is not valid.
+func StatementTexts(text []byte) []json.RawMessage {
+	var policy struct{ Statement json.RawMessage }
+	if json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &policy) != nil || policy.Statement == nil {
+		return nil
+	}
+	return itemsOf(policy.Statement)
 }
 
 // itemsOf returns the items of an element that is an array or a single value.

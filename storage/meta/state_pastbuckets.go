@@ -72,6 +72,7 @@ func (a *amendment) laterAccess(b Bucket) bucketAccess {
 	}
 
 	closed := bucketAccess{owner: last.owner, ignoresACLs: last.ignoresACLs, block: last.block, policy: last.policy.denials()}
+	closed = a.restrictions.heirs[b.Number].addTo(closed, b.Name)
 	if successor.Account == last.owner {
 		closed.block |= successor.Block.flags()
 		closed.policy = closed.policy.withDenialsOf(readBucketPolicy(a.later, successor))

@@ -53,7 +53,7 @@ func (p writtenPolicy) denials() writtenPolicy { return writtenPolicy{}.withDeni
 
 // withDenialsOf appends the Deny statements that p lacks. Without any, the text stays as its author wrote it.
 func (p writtenPolicy) withDenialsOf(other writtenPolicy) writtenPolicy {
-	texts, otherTexts := p.statementTexts(), other.statementTexts()
+	texts, otherTexts := access.StatementTexts(p.text), access.StatementTexts(other.text)
 	statements := slices.Clone(p.statements)
 	for _, s := range other.statements {
 		if !s.Deny || slices.ContainsFunc(statements, s.IsWithin) {
@@ -75,18 +75,6 @@ func (p writtenPolicy) withDenialsOf(other writtenPolicy) writtenPolicy {
 	}{"2012-10-17", texts})
 	table.AbortOnError(err)
 	return writtenPolicy{text: text, grants: p.grants, statements: statements}
-}
-
-// statementTexts returns the statements in the order of [access.Statement].Number.
-func (p writtenPolicy) statementTexts() (texts []json.RawMessage) {
-	var document struct{ Statement json.RawMessage }
-	if json.Unmarshal(p.text, &document) != nil || document.Statement == nil {
-		return nil
-	}
-	if json.Unmarshal(document.Statement, &texts) != nil { // a single statement needs no array
-		return []json.RawMessage{document.Statement}
-	}
-	return texts
 }
 
 func (p writtenPolicy) equal(other writtenPolicy) bool {

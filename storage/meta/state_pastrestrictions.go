@@ -23,9 +23,14 @@ type Restrictions struct {
 	renewers      map[storage.CID][]string // the accounts that renew content in the past state
 
 	// These are the items that undo can bring back in the past state.
-	undoableNames map[bucketEntry]bool
-	undoableNotes map[string]Note
-	undoableBins  map[string]Bin
+	undoableNames  map[bucketEntry]bool
+	undoableNotes  map[string]Note
+	undoableBins   map[string]Bin
+	bucketRecords  []displacedRow
+	deletedBuckets map[string]place // of those records, by name
+
+	ancestors map[int64]int64 // the past number of each bucket that undo has brought back
+	heirs     map[int64]heirRestrictions
 
 	buckets   map[int64]bucketAccess
 	versions  map[objectVersion]ObjectProperties // the ACL of the same content
@@ -52,21 +57,24 @@ type objectVersion struct {
 // NewRestrictions begins to collect the restrictions of f, which must not change until [Restrictions.Keep].
 func (f *FSM) NewRestrictions() (*Restrictions, error) {
 	r := &Restrictions{
-		past:          f,
-		until:         f.Now(),
-		bucketOfPlace: map[place]int64{},
-		renewers:      map[storage.CID][]string{},
-		undoableNames: map[bucketEntry]bool{},
-		undoableNotes: map[string]Note{},
-		undoableBins:  map[string]Bin{},
-		buckets:       map[int64]bucketAccess{},
-		versions:      map[objectVersion]ObjectProperties{},
-		names:         map[bucketEntry]ObjectProperties{},
-		notes:         map[string]Note{},
-		bins:          map[string]Bin{},
-		hidden:        map[Item]Reported{},
-		addresses:     map[string]string{},
-		unrenewed:     map[refID]int64{},
+		past:           f,
+		until:          f.Now(),
+		bucketOfPlace:  map[place]int64{},
+		renewers:       map[storage.CID][]string{},
+		undoableNames:  map[bucketEntry]bool{},
+		undoableNotes:  map[string]Note{},
+		undoableBins:   map[string]Bin{},
+		deletedBuckets: map[string]place{},
+		ancestors:      map[int64]int64{},
+		heirs:          map[int64]heirRestrictions{},
+		buckets:        map[int64]bucketAccess{},
+		versions:       map[objectVersion]ObjectProperties{},
+		names:          map[bucketEntry]ObjectProperties{},
+		notes:          map[string]Note{},
+		bins:           map[string]Bin{},
+		hidden:         map[Item]Reported{},
+		addresses:      map[string]string{},
+		unrenewed:      map[refID]int64{},
 	}
 	settings := f.Settings()
 	return r, f.viewSnapshot("NewRestrictions", func(past table.Reader) {
@@ -74,6 +82,10 @@ func (f *FSM) NewRestrictions() (*Restrictions, error) {
 		for _, id := range renewedUploads(past, settings) {
 			r.renewers[id.cid] = append(r.renewers[id.cid], id.holder)
 		}
+		table.Scan(past, key(tableDisplaced), func(k, v []byte) bool {
+			r.addUndoableBucket(displacedRow{k, v})
+			return true
+		})
 		table.Scan(past, key(tableDisplaced), func(k, v []byte) bool {
 			r.addUndoable(splitDisplacedKey(k), displacedRow{k, v}.decode())
 			return true
@@ -153,7 +165,7 @@ func (o observation) observeRow(k, v []byte) {
 	case tableBuckets:
 		o.observeBucket(table.Decode[Bucket](k, v))
 	case tableObjects:
-		id := bucketEntry{int64(binary.BigEndian.Uint64(k[1:])), string(k[nameStart : len(k)-1])}
+		id := bucketEntry{o.pastNumber(int64(binary.BigEndian.Uint64(k[1:]))), string(k[nameStart : len(k)-1])}
 		current := table.Decode[Object](k, v)
 		o.observeVersion(id, current)
 		o.observeCurrent(id, current)
@@ -208,7 +220,7 @@ func (o observation) observeDisplaced() {
 				o.observeCurrent(o.displacedName(id), d.Object.Was)
 			}
 		case d.Bucket != nil:
-			o.observeDeletedBucket(id.name, *d.Bucket)
+			o.observeBucketRecord(id.name, *d.Bucket)
 		case d.Note != nil:
 			o.observeNote(*d.Note)
 		case d.Bin != nil:
@@ -220,24 +232,11 @@ func (o observation) observeDisplaced() {
 }
 
 func (o observation) observeBucket(later Bucket) {
+	o.observeHeir(later)
 	if was, _ := buckets.Get(o.was, later.Name); was.Number == later.Number {
 		o.buckets[later.Number] = readBucketAccess(o.is, later)
 		o.bucketOfPlace[later.undoPlace()] = later.Number
 	}
-}
-
-func (o observation) observeDeletedBucket(name string, later displacedBucket) {
-	was, found := buckets.Get(o.was, name)
-	if !found || was.Number != o.bucketOfPlace[place{InBucket, later.Scope}] {
-		return
-	}
-
-	last, observed := o.buckets[was.Number]
-	if !observed {
-		last = readBucketAccess(o.was, was)
-	}
-	last.block = later.Block.flags()
-	o.buckets[was.Number] = last
 }
 
 func (o observation) observeVersion(id bucketEntry, later Object) {

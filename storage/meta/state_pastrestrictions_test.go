@@ -235,7 +235,7 @@ func TestPoliciesOfTwoStates(t *testing.T) {
 		was, later := testPolicy(test.was), testPolicy(test.later)
 		check := func(what string, got writtenPolicy, want string) {
 			var words []string
-			for _, text := range got.statementTexts() {
+			for _, text := range access.StatementTexts(got.text) {
 				words = append(words, strings.Trim(string(text), `"`))
 			}
 			if strings.Join(words, " ") != want || !got.equal(testPolicy(want).written()) {
