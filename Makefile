@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -166,6 +166,11 @@ UNDO_RACES ?= 20
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; at least POWER_CUTS cuts during erasure coding, and UNDO_RACES undos
 	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_UNDO_RACES=$(UNDO_RACES) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster $(STANDBY_SIMS)
+
+HISTORIES ?= 1000
+
+histories: ## HISTORIES random histories with restores and undos: deleted data must return, and no withdrawn access
+	RINGBIN_HISTORIES=$(HISTORIES) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimGoingBack$$' ./testcluster
 
 FOLLOW_RUNS ?= 100
 

@@ -3,9 +3,12 @@
 package testcluster
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"ringbin/cluster"
+	"ringbin/node/backup"
 	"ringbin/storage"
 	"ringbin/testcluster/links"
 )
@@ -60,4 +63,15 @@ func (c *Cluster) PowerLossOf(nodes ...int) {
 		c.crashProcessOrMachine(i, powerLost)
 	}
 	runConcurrently(nodes, func(i int) { c.stop(cancelledContext(), i) })
+}
+
+// RestoreAt is like [Cluster.Restore] for a moment, and for a node without drives.
+func (c *Cluster) RestoreAt(i int, backupDir, at string) (report backup.RestoreReport, err error) {
+	c.tb.Helper()
+	err = c.withRealDataDir(i, func(dir string) (err error) {
+		o := backup.RestoreOptions{Dir: backupDir, At: at, DataDir: dir, Secret: c.Config(i).Secret, RaftLog: cluster.LogPebble}
+		report, err = backup.Restore(context.Background(), o)
+		return err
+	})
+	return report, err
 }
