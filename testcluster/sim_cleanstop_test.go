@@ -206,6 +206,7 @@ func TestSimCleanStops(t *testing.T) {
 		{name: "one node", nodes: 1},
 		{name: "three together", nodes: 3},
 		{name: "three in turn", nodes: 3, inTurn: true},
+		{name: "five together, of which each lacks some content", nodes: 5},
 		{name: "one node, separate machine", nodes: 1, separate: true},
 		{name: "three together, separate machine", nodes: 3, separate: true},
 		{name: "three in turn, separate machine", nodes: 3, inTurn: true, separate: true},
