@@ -29,6 +29,11 @@ type family struct {
 // fixedLabels have values that do not depend on the traffic, and that alert rules select.
 var fixedLabels = []string{"code", "reason", "le"}
 
+// removedLabels explains why an alert rule no longer needs a label's value.
+var removedLabels = map[string]string{
+	`code="secret_ignored"`: "a node that would ignore its configured secret refuses to start",
+}
+
 var (
 	labelPair  = regexp.MustCompile(`(\w+)="[^"]*"`)
 	metricName = regexp.MustCompile(`\b[a-z]+_\w+`)
@@ -72,7 +77,7 @@ func metricsStay(t *testing.T, old, now string) {
 			continue
 		}
 		for label := range was.labels {
-			if !is.labels[label] {
+			if !is.labels[label] && removedLabels[label] == "" {
 				t.Errorf("%s lacks the label %s, which it has in %s", name, label, releasedName)
 			}
 		}
