@@ -8,6 +8,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"ringbin/node"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/browser"
 	"ringbin/testcluster/testenv"
 )
@@ -79,7 +81,7 @@ func TestUndoOfBucketOnPages(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.page, "do", "delete")
 	b.shows("/dashboard/buckets", "Bucket deleted, 1 deleted · photos")
 	plan := b.undoLink("/dashboard/buckets")
-	b.shows(plan, "The bucket comes back")
+	b.shows(plan, "The bucket comes back", "no members, Allow statements or rules")
 
 	b.fill(http.StatusSeeOther, "/dashboard/buckets", "do", "create", "name", "photos")
 	b.shows(plan, "needs a different name")
@@ -87,6 +89,16 @@ func TestUndoOfBucketOnPages(t *testing.T) {
 	b.wantText(b.fill(http.StatusOK, plan, "do", "undo", "as", "photos-old"), "The bucket is back", "1 item")
 	b.page += "-old"
 	b.has("a", "text")
+}
+
+func TestUndoPageSaysThatDeniesAreUnknown(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t, func(c *node.Config) { c.Level = new(meta.Level7) })
+	b.fill(http.StatusSeeOther, b.page, "do", "delete")
+	plan := b.undoLink("/dashboard/buckets")
+
+	b.shows(plan, "Its Deny statements are unknown", "no members or rules")
+	b.wantText(b.fill(http.StatusOK, plan, "do", "undo"), "The bucket is back", "Its Deny statements are unknown")
 }
 
 func TestUndeleteOfFolder(t *testing.T) {

@@ -42,6 +42,7 @@ func TestDocument(t *testing.T) {
 		"UndoRequest.dry_run", "UndoRequest.replace_newer", "UndoRequest.as", "UndoRequest.cursor",
 		"Change.bucket", "Change.prefix", "Change.name", "Change.by", "Change.example", "Change.folder",
 		"Changes.older_until", "Changes.off", "Changes.incomplete_until", "UndoStep.replaced_names",
+		"Change.restrictions", "Changes.privacy", "UndoStep.stay_private", "UndoStep.without_renewal", "UndoStep.restrictions", "UndoStep.denies_known",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members

@@ -5468,6 +5468,18 @@ components:
         example: {type: string, description: "One of the names, or its title"}
         folder: {type: string, description: The innermost folder that contains all names}
         who: {type: string}
+        restrictions:
+          type: object
+          description: Of a deleted bucket that is selected by its name
+          required: [denies_known, public_access_block, disables_acls, encrypts, blocks_client_keys]
+          additionalProperties: false
+          properties:
+            denies: {type: string, description: A policy with its Deny statements}
+            denies_known: {type: boolean, description: False if it was deleted below cluster level 8}
+            public_access_block: {type: integer, description: "The sum of BlockPublicAcls (1), IgnorePublicAcls (2), BlockPublicPolicy (4) and RestrictPublicBuckets (8)"}
+            disables_acls: {type: boolean}
+            encrypts: {type: boolean, description: It had default encryption}
+            blocks_client_keys: {type: boolean, description: It refused SSE-C}
     Changes:
       type: object
       required: [changes, more, kept_seconds]
@@ -5479,6 +5491,7 @@ components:
         "off": {type: string, enum: [undo_off, undo_off_in_bucket]}
         kept_seconds: {type: integer, format: int64}
         incomplete_until: {type: string, format: date-time, description: "The account had more changes than undo remembers, so some up to this time are missing"}
+        privacy: {type: string, enum: [was_private, deleted_not_private], description: "If one object is selected by its name: a displaced object had a private ACL, or none had and the last one was deleted"}
     UndoStep:
       type: object
       required: [restored, bytes, replaced, were_public, unchanged, buckets, skipped, next]
@@ -5491,6 +5504,7 @@ components:
         were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
         stay_private: {type: integer, format: int64, description: "Of those restored, how many are private because a later object of their name was"}
         without_renewal: {type: integer, format: int64, description: "Of those restored, how many lost their renewal"}
+        denies_known: {type: integer, format: int64, description: "Of the buckets, how many return with all Deny statements that they had. Those of the others are unknown"}
         restrictions: {type: array, items: {type: string}, description: "What returns with a deleted bucket, in words"}
         unchanged: {type: integer, format: int64}
         buckets: {type: integer, format: int64}

@@ -126,6 +126,9 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	if in.After == nil && slices.ContainsFunc(step.Skipped, undo.Skipped.IsNewer) {
 		printNotice(o.cmd, "to undo overwrites too, and keep later work, add --until with the time when the mistake ended")
 	}
+	if in.After == nil && o.dryRun && step.StayPrivate > 0 {
+		printNotice(o.cmd, "to let the backup show which objects were still public, add --until with a time after their deletion")
+	}
 	result := outcomeOf(step, o.dryRun)
 	return errors.Join(err, printResult(o.cmd, result, result.print), result.skippedError())
 }

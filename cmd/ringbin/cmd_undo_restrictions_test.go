@@ -47,7 +47,7 @@ func TestUndoKeepsRestrictions(t *testing.T) {
 	h.addKeyWithDeny("photos")
 	h.undo(exitcode.Refused, "photos --last --yes --as old", "key guest has a Deny for bucket photos that would not cover old")
 	h.must("hashbin", "DELETE /api/auth/credentials/guest", "")
-	h.undo(exitcode.OK, "photos --last --yes --as old", "restored 1", "keeps 1 Deny statement", "keeps its public access block")
+	h.undo(exitcode.OK, "photos --last --yes --as old", "restored 1", "keeps 1 Deny statement", "keeps its public access block", "!unknown")
 	h.expectDenied("old", "a", long("a"))
 
 	h.must("s3", "PUT /site", "", "X-Amz-Acl", "public-read")

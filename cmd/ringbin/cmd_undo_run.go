@@ -162,7 +162,13 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 		count = "up to " + count
 	}
 	fields = append(fields, [2]string{restored, count + size})
-	add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, Allow statements or rules")
+	if unknown := u.DeniesUnknown(); unknown > 0 {
+		add("deleted buckets", u.Buckets, "; a bucket returns private, and without members or rules")
+		add("Deny statements unknown", unknown, `; a bucket that was deleted below cluster level 8 returns without its policy. `+
+			`Your keys regain what it denied them, until you set it again with "ringbin bucket policy"`)
+	} else {
+		add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, Allow statements or rules")
+	}
 	for _, restriction := range u.Restrictions {
 		fields = append(fields, [2]string{"bucket keeps", sanitizeForTerminal(restriction)})
 	}
@@ -172,7 +178,11 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 		add(replaced, u.Replaced, "; this can be undone too")
 	}
 	add("without public ACL", u.WerePublic, "; access does not return with the data")
-	add("kept private", u.StayPrivate, "; a later object of the same name was private")
+	if u.fromBackup {
+		add("kept private", u.StayPrivate, "; the name was private later, or no record shows that it was still public when it was deleted")
+	} else {
+		add("kept private", u.StayPrivate, "; a later object of the same name was private")
+	}
 	add("without renewal", u.WithoutRenewal, `; to renew them, choose that again with "ringbin extend"`)
 	add("already as before", u.Unchanged, "")
 	add("skipped", int64(len(u.Skipped)), "")

@@ -232,6 +232,7 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		if in.Backup.Omitted, err = n.describeOmitted(ctx, s.Bucket); err != nil {
 			return err
 		}
+		in.Backup.IsRestricted = slices.ContainsFunc(n.Corrections, func(c meta.Correction) bool { return c.Kind == "bucket" && c.Bucket == s.Bucket })
 		if in.Backup.PastBucket, err = n.bucket(ctx, s.Bucket); err != nil {
 			return err
 		}

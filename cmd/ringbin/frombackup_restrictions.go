@@ -15,7 +15,7 @@ import (
 
 func (n pastNode) bucket(ctx context.Context, name string) (transfer.PastBucket, error) {
 	b, policy, err := objects.PolicyOf(ctx, n.service.Objects, accounts.Caller{Operator: true}, name)
-	return transfer.PastBucket{Created: time.UnixMilli(b.Created), Policy: policy}, err
+	return transfer.PastBucket{Time: n.Time, Created: time.UnixMilli(b.Created), Policy: policy}, err
 }
 
 // keepTakedowns repeats the takedowns of the running cluster on a temporary node. The backup may not have them yet, and

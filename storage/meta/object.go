@@ -323,8 +323,8 @@ func (c PutObject) hasContentOf(o Object) bool {
 // the version that o overwrites, or nil if there is none or versioning keeps it. The callback `refer` must add o's
 // references to its content. It must also remove `was`, the content reference of the overwritten version, if not nil.
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
-	if t.staysPrivate(old, o) {
-		o.Traits.Access = AccessPrivate
+	if old != nil && t.level() >= Level8 {
+		o.Traits = o.Traits.Replacing(old.Traits.Access, o.Origin.ID != "")
 	}
 
 	var was *heldContent

@@ -19,12 +19,15 @@ func (t *tx) propertiesOfCopy(c CopyObject, source Object) ObjectProperties {
 	return p
 }
 
-// staysPrivate reports whether o inherits the private ACL of the current version `old`, which may be nil. Saving a
-// changed file must not publish it. An import has the ACL of its source instead.
-func (t *tx) staysPrivate(old *Object, o Object) bool {
-	replacesPrivate := old != nil && old.Traits.Access == AccessPrivate
-	choosesACL := o.Traits.Access != AccessAsBucket || o.Origin.ID != ""
-	return t.level() >= Level8 && replacesPrivate && !choosesACL
+// Replacing returns the properties of an object that replaces a current version with the ACL `old`. It inherits a private
+// ACL, because saving a changed file must not publish it. An import has the ACL of its source instead. From Level8 on,
+// Apply calls it, and below that level the proposer.
+func (p ObjectProperties) Replacing(old ObjectAccess, isImport bool) ObjectProperties {
+	choosesACL := p.Access != AccessAsBucket || isImport
+	if old == AccessPrivate && !choosesACL {
+		p.Access = AccessPrivate
+	}
+	return p
 }
 
 // ProtectUpload gives an unfinished upload the protections of an object, before a part is copied from that object. It

@@ -96,6 +96,7 @@ type displacedBucket struct {
 
 	Denies       *access.Document `cbor:"9,keyasint,omitempty"`
 	DisablesACLs bool             `cbor:"10,keyasint,omitempty"`
+	KnowsDenies  bool             `cbor:"11,keyasint,omitempty"` // distinguishes a bucket without a Deny from an older record
 }
 
 // rememberBucket must be called while the bucket still has its policy.
@@ -115,6 +116,7 @@ func (t *tx) rememberBucket(b Bucket) {
 	}
 	if t.level() >= Level8 {
 		d.Denies, d.DisablesACLs = deniesOf(t, b), b.Ownership == OwnershipEnforced
+		d.KnowsDenies = true
 	}
 	t.remember(change{owner: b.Account, place: place{kind: InBuckets}, name: b.Name, what: wasDeleted}, displaced{Bucket: &d})
 }

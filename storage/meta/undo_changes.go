@@ -18,6 +18,8 @@ type Change struct {
 
 	Example string // one of the names
 	Folder  string // the longest prefix that all names have in common
+
+	Restrictions BucketRestrictions // with InBuckets
 }
 
 // ChangePage is the newest part of a list of changes.
@@ -118,7 +120,9 @@ func (l *changeList) addBuckets(g changeGroup, it *table.Iterator) {
 		abortDamagedIf(d.Bucket == nil, "displaced bucket without its record")
 		emptied := d.Bucket.Emptied
 		since := min(cmp.Or(emptied.Since, o.time), o.time)
-		return l.begin(g, Change{Kind: InBuckets, Bucket: string(name), By: g.author, Since: since, Until: o.time, Deleted: emptied.Count})
+		return l.begin(g, Change{
+			Kind: InBuckets, Bucket: string(name), By: g.author, Since: since, Until: o.time, Deleted: emptied.Count, Restrictions: d.Bucket.restrictions(),
+		})
 	})
 }
 

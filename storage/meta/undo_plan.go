@@ -172,10 +172,7 @@ func (s *selector) plan(h history, now int64) Restoration {
 // planObject fills p. `last` is the latest selected displacement of the name.
 func (s *selector) planObject(p *Restoration, record storedRecord, last *displacedObject, now int64) {
 	b := *s.known[s.only]
-	old := &record.Object.Was
-	if record.Object.IsVersion {
-		old = record.Object.version(s.r, b, p.Name)
-	}
+	old := record.Object.object(s.r, b, p.Name)
 	if old == nil {
 		p.Prospect = VersionDeleted
 		return

@@ -14,15 +14,19 @@ import (
 
 // BucketRestrictions are the restrictions that return with a deleted bucket.
 type BucketRestrictions struct {
-	Denies       *access.Document // for its old name; nil: none, or it was deleted below Level8
+	Denies       *access.Document // for its old name
+	KnowsDenies  bool             // false if it was deleted below Level8, whose records have no policy
 	Block        PublicBlock
 	DisablesACLs bool
 	Encryption   BucketEncryption
 }
 
 func (d displacedBucket) restrictions() BucketRestrictions {
-	return BucketRestrictions{Denies: d.Denies, Block: d.Block, DisablesACLs: d.DisablesACLs, Encryption: d.Encryption}
+	return BucketRestrictions{Denies: d.Denies, KnowsDenies: d.KnowsDenies, Block: d.Block, DisablesACLs: d.DisablesACLs, Encryption: d.Encryption}
 }
+
+// BlockFlags returns the flags of the public access block.
+func (r BucketRestrictions) BlockFlags() BlockFlags { return r.Block.flags() }
 
 // deniesOf returns the Deny statements of a bucket with the text of its whole policy, or nil if it has none.
 func deniesOf(r table.Reader, b Bucket) *access.Document {
@@ -110,11 +114,64 @@ func (d displacedObject) wasPrivateSince(r table.Reader, b Bucket, name string, 
 	if d.Was.Modified < date {
 		return false
 	}
-	o := &d.Was
-	if d.IsVersion {
-		o = d.version(r, b, name)
-	}
+	o := d.object(r, b, name)
 	return o != nil && o.Traits.Access == AccessPrivate
+}
+
+// object returns nil if the record points to a version that was deleted.
+func (d displacedObject) object(r table.Reader, b Bucket, name string) *Object {
+	if d.IsVersion {
+		return d.version(r, b, name)
+	}
+	return &d.Was
+}
+
+// NamePrivacy is what the displaced records of a name show about its ACL. Its values are part of the API.
+type NamePrivacy string
+
+// The values of NamePrivacy.
+const (
+	PrivacyUnknown    NamePrivacy = ""
+	WasPrivate        NamePrivacy = "was_private"         // one of the objects had a private ACL
+	DeletedNotPrivate NamePrivacy = "deleted_not_private" // none had, and the last one was deleted
+)
+
+// PrivacyOfName reads all records of the one object that q selects, also those that undo does not offer.
+func (f *FSM) PrivacyOfName(c Client, q Selection) (privacy NamePrivacy, err error) {
+	if q.Kind != InBucket || !q.Exact {
+		return PrivacyUnknown, nil
+	}
+	err = f.viewSnapshot("PrivacyOfName", func(r table.Reader) {
+		s, found := newSelector(r, c, q)
+		if found && c.mayRestore(s.known[s.only], []byte(q.Prefix)) {
+			privacy = s.privacyOfName()
+		}
+	})
+	return privacy, err
+}
+
+func (s *selector) privacyOfName() NamePrivacy {
+	var wasPrivate, endsDeleted bool
+	var latest uint64
+	s.eachGroup(nil, func(g changeGroup, it *table.Iterator) bool {
+		s.eachStoredRow(g, it, "", func(name []byte, row rowOrder) bool {
+			o := table.Decode[displaced](it.Key(), it.Value()).Object.object(s.r, *s.known[s.only], string(name))
+			if row.sequence >= latest {
+				latest, endsDeleted = row.sequence, o != nil && row.what != wasOverwritten
+			}
+			wasPrivate = o != nil && o.Traits.Access == AccessPrivate
+			return !wasPrivate
+		})
+		return !wasPrivate
+	})
+
+	switch {
+	case wasPrivate:
+		return WasPrivate
+	case endsDeleted:
+		return DeletedNotPrivate
+	}
+	return PrivacyUnknown
 }
 
 func (c RestoreObject) requiredLevel() Level { return level8IfRestricted(c.Private) }

@@ -597,7 +597,7 @@ func TestGoldenUndo(t *testing.T) {
 	goldenRecord(t, "undo-displaced", displaced{
 		Since:  testStart,
 		Object: &displacedObject{Object{ETag: "e", CID: cid}, true, "f", testStart},
-		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib, nil, false},
+		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib, nil, false, false},
 		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true},
 		Paste:  &Paste{ID: "p", CID: cid}, Note: &Note{Hash: "n", CID: cid}, Bin: &Bin{ID: "b", Base: cid},
 	})
@@ -606,6 +606,7 @@ func TestGoldenUndo(t *testing.T) {
 	goldenRecord(t, "undo-bucket", Bucket{Undo: BucketUndo{true, 300, burst, burst, 0}})
 	goldenRecord(t, "undo-bucket-returned", BucketUndo{Returned: testStart})
 	goldenRecord(t, "undo-displaced-restrictions", displacedBucket{Denies: goldenDenies(), DisablesACLs: true})
+	goldenRecord(t, "undo-displaced-knows-denies", displacedBucket{KnowsDenies: true})
 	goldenRecord(t, "undo-settings", Settings{Undo: true, UndoRecordsMax: 300})
 	goldenRecord(t, "undo-forgotten", Forgotten{300, []byte{1}, "2026/a"})
 	goldenRecord(t, "undo-item-restored", ItemRestored{cid})

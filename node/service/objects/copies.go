@@ -79,6 +79,9 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: s.newObjectProperties(to, b),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
+	if cmd.Traits, err = s.propertiesAt(to.Bucket, to.Key, cmd.Traits, false); err != nil {
+		return Object{}, err
+	}
 	header := source.Header
 	if replaceHeader {
 		header, cmd.Header = to.Header, &to.Header

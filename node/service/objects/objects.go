@@ -374,10 +374,11 @@ func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, 
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
+	traits := s.keepPrivateACL(s.newObjectProperties(w, old.Bucket), old, w.Condition.isImport())
 	written, err := s.commitIncoming(ctx, c, quotaClaimFor(c, old, in.key.mode()), in, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: s.newObjectProperties(w, old.Bucket),
+			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: traits,
 			Import: w.Condition.Import, Encryption: in.key.record,
 		}
 	})

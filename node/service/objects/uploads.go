@@ -38,6 +38,9 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 		return meta.Upload{}, err
 	}
 	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.newObjectProperties(w, b)}
+	if cmd.Traits, err = s.propertiesAt(w.Bucket, w.Key, cmd.Traits, w.Condition.isImport()); err != nil {
+		return meta.Upload{}, err
+	}
 	if s.state.Applied.Level() >= meta.Level3 {
 		cmd.Sums = w.Sums
 	}
@@ -349,6 +352,9 @@ func (s *Service) keyForCompletion(u meta.UploadState, client *ClientKey) (objec
 // parts to drop.
 func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u unlockedUpload, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	if err := s.checkMayOverwrite(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
+		return err
+	}
+	if err := s.checkCompletionStaysPrivate(u.Upload); err != nil {
 		return err
 	}
 	const op = "objects.prepareCompletion"

@@ -23,6 +23,8 @@ type Change struct {
 	Example     string    `json:"example,omitempty"` // one of the names, or its title
 	Folder      string    `json:"folder,omitempty"`  // the innermost folder that contains all names
 	Who         string    `json:"who"`               // in words, such as `key "laptop"`
+
+	Restrictions *BucketRestrictions `json:"restrictions,omitempty"` // of a deleted bucket that is selected by its name
 }
 
 // IsUndo reports whether an undo made the change.
@@ -61,6 +63,8 @@ type Changes struct {
 	OlderUntil time.Time `json:"older_until,omitzero"`
 	// IncompleteUntil is set if the account had more changes than undo remembers. Those up to this time may be missing.
 	IncompleteUntil time.Time `json:"incomplete_until,omitzero"`
+	// Privacy is set only if one object is selected by its name.
+	Privacy meta.NamePrivacy `json:"privacy,omitempty"`
 }
 
 // changesMax is the length of a list of changes.
@@ -99,11 +103,20 @@ func (s *Service) Changes(ctx context.Context, c accounts.Caller, q Selection) (
 		list.IncompleteUntil = timeOf(page.IncompleteUntil)
 	}
 	for _, change := range page.Changes {
-		if c.MayUndo(change.Kind) {
-			list.Changes = append(list.Changes, s.describe(c, q, change))
+		if !c.MayUndo(change.Kind) {
+			continue
 		}
+		described := s.describe(c, q, change)
+		if q.Place == Buckets && q.Name != "" {
+			if described.Restrictions, err = restrictionsOf(change); err != nil {
+				return Changes{}, err
+			}
+		}
+		list.Changes = append(list.Changes, described)
 	}
-	return list, nil
+
+	list.Privacy, err = s.state.Applied.PrivacyOfName(c.Client(), selected)
+	return list, err
 }
 
 func timeOf(millis int64) time.Time { return time.UnixMilli(millis).UTC() }

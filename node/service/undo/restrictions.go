@@ -45,6 +45,34 @@ func (s *Service) checkKeysFollow(account, from, to string) error {
 	return nil
 }
 
+// BucketRestrictions are those of a deleted bucket, for a client that brings it back from a backup.
+type BucketRestrictions struct {
+	Denies           string          `json:"denies,omitempty"` // a policy
+	DeniesKnown      bool            `json:"denies_known"`
+	Block            meta.BlockFlags `json:"public_access_block"`
+	DisablesACLs     bool            `json:"disables_acls"`
+	Encrypts         bool            `json:"encrypts"`
+	BlocksClientKeys bool            `json:"blocks_client_keys"`
+}
+
+func restrictionsOf(deleted meta.Change) (*BucketRestrictions, error) {
+	had := deleted.Restrictions
+	r := &BucketRestrictions{
+		DeniesKnown: had.KnowsDenies, Block: had.BlockFlags(), DisablesACLs: had.DisablesACLs,
+		Encrypts: had.Encryption.ByDefault, BlocksClientKeys: had.Encryption.BlocksClientKeys,
+	}
+	if had.Denies == nil {
+		return r, nil
+	}
+
+	denies, err := had.Denies.DeniesFor(deleted.Bucket, deleted.Bucket)
+	if err != nil {
+		return nil, storage.E("undo.restrictionsOf", storage.KindInternal, err)
+	}
+	r.Denies = string(denies.Text)
+	return r, nil
+}
+
 // describeRestrictions returns a phrase for each restriction that returns with a bucket.
 func describeRestrictions(r meta.BucketRestrictions) (phrases []string) {
 	add := func(applies bool, phrase string) {

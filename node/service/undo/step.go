@@ -36,7 +36,12 @@ type Tally struct {
 
 	StayPrivate    int64 `json:"stay_private,omitempty"`    // of those restored, how many are private because their name was later
 	WithoutRenewal int64 `json:"without_renewal,omitempty"` // of those restored, how many lost their renewal
+	// DeniesKnown counts the Buckets whose record has their Deny statements, if they had any. An older node omits it.
+	DeniesKnown int64 `json:"denies_known,omitempty"`
 }
+
+// DeniesUnknown returns how many buckets return without the Deny statements that they may have had.
+func (t *Tally) DeniesUnknown() int64 { return t.Buckets - t.DeniesKnown }
 
 // Add adds another tally.
 func (t *Tally) Add(o Tally) {
@@ -48,6 +53,7 @@ func (t *Tally) Add(o Tally) {
 	t.Buckets += o.Buckets
 	t.StayPrivate += o.StayPrivate
 	t.WithoutRenewal += o.WithoutRenewal
+	t.DeniesKnown += o.DeniesKnown
 }
 
 // Skipped is a name that was not restored.
@@ -284,6 +290,9 @@ func (s *Service) restoreBucket(ctx context.Context, c accounts.Caller, r Reques
 	}
 
 	step.Buckets, step.Restrictions = 1, describeRestrictions(deleted.Restrictions)
+	if deleted.Restrictions.KnowsDenies {
+		step.DeniesKnown = 1
+	}
 	if r.DryRun {
 		step.Restored = deleted.Emptied.Count
 		return step, nil

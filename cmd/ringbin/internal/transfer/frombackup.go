@@ -23,6 +23,8 @@ type BackupSource struct {
 	Prefix    string // only the keys that begin with it are copied
 
 	Omitted []string // describes settings that the new bucket does not get
+	// IsRestricted is set if later restrictions have changed the bucket, so that Omitted is not how it was at that moment.
+	IsRestricted bool
 }
 
 // backupURL takes the place of a URL in the record of an import, and in the header of an export.
@@ -93,8 +95,12 @@ func (b *bucketImport) inspectBackup(ctx context.Context, source listedBucket, o
 	if err := b.planRestrictions(ctx, source.Name); err != nil {
 		return err
 	}
+	when := "at that moment"
+	if from.IsRestricted {
+		when = "with its later restrictions applied"
+	}
 	for _, line := range from.Omitted {
-		b.addRemark("at that moment, %s had %s", source.Name, line)
+		b.addRemark("%s, %s had %s", when, source.Name, line)
 	}
 	rules, _, err := b.server.readSetting(ctx, "lifecycle")
 	if rules != "" {

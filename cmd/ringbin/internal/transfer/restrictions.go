@@ -24,6 +24,7 @@ import (
 
 // PastBucket is what a backup knows about the access to a bucket.
 type PastBucket struct {
+	Time    time.Time // of the backup's state
 	Created time.Time
 	Policy  []byte
 }
@@ -38,13 +39,6 @@ func deniesOf(text []byte, from, to string) (access.Document, error) {
 		return access.Document{}, fmt.Errorf("the policy of bucket %s: %w", from, policy.Describe(err))
 	}
 	return access.Document{Text: p.Text, Statements: p.Statements}.DeniesFor(from, to)
-}
-
-// statementsOf returns the text of each statement in a result of deniesOf.
-func statementsOf(d access.Document) []jsonObject {
-	var text struct{ Statement []jsonObject }
-	_ = json.Unmarshal(d.Text, &text) // it is valid or empty
-	return text.Statement
 }
 
 func policyOf(statements []jsonObject) string {
@@ -137,16 +131,26 @@ func (b *bucketImport) planRestrictions(ctx context.Context, source string) erro
 		return err
 	}
 
-	var livePolicy []byte
+	deleted, err := b.readDeletedBuckets(ctx, source, b.Backup.Created)
+	if err != nil {
+		return err
+	}
+	for _, had := range deleted {
+		b.addRecordedSettings(had)
+	}
+	policies := append([][]byte{b.Backup.Policy}, policiesOf(deleted)...)
+
 	if source != b.name { // else the only bucket of that name is the copy
 		own, err := listOwnBuckets(ctx, b.rateLimitedClient(b.Client, nil))
 		if err != nil {
 			return err
 		}
 		isOwn := findOwnBucket(own, source).Name != ""
-		if livePolicy, err = b.readLivePolicy(ctx, source, isOwn); err != nil {
+		livePolicy, err := b.readLivePolicy(ctx, source, isOwn)
+		if err != nil {
 			return err
 		}
+		policies = append(policies, livePolicy)
 		if isOwn {
 			if err := b.addLiveSettings(ctx, source); err != nil {
 				return fmt.Errorf("reading today's settings of bucket %s: %w", source, err)
@@ -154,7 +158,7 @@ func (b *bucketImport) planRestrictions(ctx context.Context, source string) erro
 		}
 	}
 
-	denies, err := b.mergeDenies(source, livePolicy)
+	denies, err := mergeDenies(policies, source, b.name)
 	if err != nil {
 		return err
 	}
@@ -162,6 +166,9 @@ func (b *bucketImport) planRestrictions(ctx context.Context, source string) erro
 		return skipItemError("the Deny statements of %s cannot be applied to it: %w", source, err)
 	}
 	b.remarkRestrictions()
+	if slices.ContainsFunc(deleted, lacksDenies) {
+		b.addRemark("bucket %s was deleted below cluster level 8, so Deny statements that the backup lacks are unknown", source)
+	}
 	return nil
 }
 
@@ -185,6 +192,12 @@ func (b *bucketImport) addLiveSettings(ctx context.Context, source string) error
 		return err
 	}
 
+	b.addSettings(live)
+	return nil
+}
+
+// addSettings adds the restrictions in the documents of some settings to those of the copy.
+func (b *bucketImport) addSettings(live map[string]string) {
 	s := &b.settings
 	had := parsedSetting(s.want, "publicAccessBlock").Block
 	if both := had | parsedSetting(live, "publicAccessBlock").Block; both != had {
@@ -196,25 +209,28 @@ func (b *bucketImport) addLiveSettings(ctx context.Context, source string) error
 	encryption := parsedSetting(live, encryptionResource).Encryption
 	s.encryption.ByDefault = s.encryption.ByDefault || encryption.ByDefault && b.cluster.Encryption.IsOn()
 	s.encryption.BlocksClientKeys = s.encryption.BlocksClientKeys || encryption.BlocksClientKeys
-	return nil
 }
 
-// mergeDenies returns the Deny statements of the backup, and those of today's policy that add to them.
-func (b *bucketImport) mergeDenies(source string, livePolicy []byte) ([]jsonObject, error) {
-	past, err := deniesOf(b.Backup.Policy, source, b.name)
-	if err != nil {
-		return nil, err
-	}
-	live, err := deniesOf(livePolicy, source, b.name)
-	if err != nil {
-		return nil, err
-	}
-
-	all := statementsOf(past)
-	for i, text := range statementsOf(live) {
-		if live.Statements[i:i+1].FirstUncovered(b.name, past.Statements, b.name) != 0 {
-			all = append(all, text)
+// mergeDenies returns the Deny statements of several policies of the bucket `from`, rewritten for the bucket `to`. It
+// omits those that an earlier policy covers.
+func mergeDenies(policies [][]byte, from, to string) (all []jsonObject, err error) {
+	var earlier access.Policy
+	for _, text := range policies {
+		denies, err := deniesOf(text, from, to)
+		if err != nil {
+			return nil, err
 		}
+		for i, written := range access.StatementTexts(denies.Text) {
+			if denies.Statements[i:i+1].FirstUncovered(to, earlier, to) == 0 {
+				continue
+			}
+			var statement jsonObject
+			if err := json.Unmarshal(written, &statement); err != nil {
+				return nil, err
+			}
+			all = append(all, statement)
+		}
+		earlier = append(earlier, denies.Statements...)
 	}
 	return all, nil
 }
@@ -320,12 +336,20 @@ func (b *bucketImport) executeAndRestrict(ctx context.Context) error {
 	return nil
 }
 
-// checkDeniesStay refuses an undo into a bucket that was created after the one in the backup, and lacks its Deny
-// statements. In the same bucket, their removal is the owner's later decision.
+// checkDeniesStay refuses an undo into a bucket that was created after the one in the backup, and lacks a Deny that its
+// predecessor had there or when it was deleted. In the same bucket, the removal of a Deny is the owner's later decision.
 func (u *bucketUndo) checkDeniesStay(ctx context.Context, s3 *client.Client) error {
 	name := u.o.Bucket
-	past, err := deniesOf(u.o.Past.Policy, name, name)
-	if err != nil || len(past.Statements) == 0 {
+	deleted, err := u.copier.readDeletedBuckets(ctx, name, u.o.Past.Created)
+	if err != nil {
+		return err
+	}
+	statements, err := mergeDenies(append([][]byte{u.o.Past.Policy}, policiesOf(deleted)...), name, name)
+	if err != nil || len(statements) == 0 {
+		return err
+	}
+	past, err := deniesOf([]byte(policyOf(statements)), name, name)
+	if err != nil {
 		return err
 	}
 
@@ -351,18 +375,6 @@ func (u *bucketUndo) checkDeniesStay(ctx context.Context, s3 *client.Client) err
 	const form = `bucket %s was created again, and lacks a Deny that protected these objects. Import them with their Deny into a new bucket, ` +
 		`with "ringbin bucket import %[1]s --at TIME --as NAME", or first add these statements with "ringbin bucket policy %[1]s": %s`
 	return exitcode.Attach(exitcode.Refused, fmt.Errorf(form, name, past.Text))
-}
-
-// isPrivateNow reports whether the bucket has an object of this name that anonymous clients cannot read by an ACL.
-func isPrivateNow(ctx context.Context, live *remote, key string) (bool, error) {
-	text, _, err := live.call(ctx, onlyEffective(live.keyRequest(http.MethodGet, key, url.Values{"acl": {""}})))
-	switch httpStatusOf(err) {
-	case http.StatusNotFound:
-		return false, nil
-	case http.StatusForbidden:
-		return true, nil
-	}
-	return !parseACL(string(text)).public, err
 }
 
 // ListTakedowns returns the content that a cluster has taken down. The client needs the admin token.

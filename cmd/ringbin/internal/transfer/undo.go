@@ -99,7 +99,7 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 		b.has["acl"], b.settings.want = acl, map[string]string{"acl": acl}
 		b.settings.hasACLs = true
 		b.readsACLs.Store(true)
-		b.from = unlockedPast{pastBucket: pastBucket{b.server}, live: b.to}
+		b.from = unlockedPast{pastBucket: pastBucket{b.server}, undo: u}
 	}
 
 	if b.cluster, _, err = readClusterLimits(ctx, s3); err != nil {
@@ -122,7 +122,7 @@ func RequireBucket(ctx context.Context, c *client.Client, name string) error {
 type unlockedPast struct {
 	pastBucket
 
-	live *remote // if it is set, an object is private if its name is private there
+	undo *bucketUndo // if it is set, an object is public only if its name still may be
 }
 
 func (p unlockedPast) stat(ctx context.Context, v version) (http.Header, error) {
@@ -139,12 +139,11 @@ func (p unlockedPast) read(ctx context.Context, v version, s span) (extent, erro
 
 func (p unlockedPast) readACL(ctx context.Context, v version) (accessList, error) {
 	acl, err := p.remote.readACL(ctx, v)
-	if err != nil || !acl.public || p.live == nil {
+	if err != nil || !acl.public || p.undo == nil {
 		return acl, err
 	}
 
-	isPrivate, err := isPrivateNow(ctx, p.live, v.Key)
-	acl.public = !isPrivate
+	acl.public, err = p.undo.isStillPublic(ctx, v.Key)
 	return acl, err
 }
 
@@ -158,8 +157,9 @@ func removeLock(h http.Header) {
 type restoration struct {
 	old, after, now version
 
-	wasPublic bool     // and is not after its restoration
-	losses    []string // of the copy
+	wasPublic    bool     // and is not after its restoration
+	staysPrivate bool     // the same in a public bucket, because of what became of its name
+	losses       []string // of the copy
 }
 
 func (v version) exists() bool { return v.Key != "" }
@@ -175,6 +175,9 @@ func (r restoration) tally() undo.Tally {
 	}
 	if r.wasPublic {
 		t.WerePublic = 1
+	}
+	if r.staysPrivate {
+		t.StayPrivate = 1
 	}
 	return t
 }
@@ -264,7 +267,11 @@ func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 		return nil
 	}
 	acl, err := b.server.readACL(ctx, r.old)
-	r.wasPublic = acl.public
+	if b.readsACLs.Load() {
+		r.staysPrivate = acl.public
+	} else {
+		r.wasPublic = acl.public
+	}
 	return err
 }
 
