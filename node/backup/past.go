@@ -50,6 +50,7 @@ func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Pas
 			return err
 		}
 		state.allowLostHistory = o.AllowLostHistory
+		state.scope = meta.PastScope{Bucket: o.Bucket, NoObjects: o.Bucket == ""}
 		p := &Past{DataDir: filepath.Join(tg.work, "node"), Bucket: o.Bucket, OpenBlob: tg.openRange}
 		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {
 			err = state.protectFor(ctx, p.Account)

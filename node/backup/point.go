@@ -35,6 +35,7 @@ type pastState struct {
 	timeline *Timeline
 	at       place
 	point    *Point
+	scope    meta.PastScope
 
 	nextWriteWarning string // one of the point's warnings, or ""
 	isLatest         bool   // it was selected for being the newest moment

@@ -73,7 +73,7 @@ func (p *pastState) acceptLostHistory(problem string) error {
 
 // keepProtectionsOf keeps the restrictions of one later history.
 func (p *pastState) keepProtectionsOf(ctx context.Context, h laterHistory) (err error) {
-	restrictions, err := p.fsm.NewRestrictions()
+	restrictions, err := p.fsm.NewRestrictions(p.scope)
 	if err != nil {
 		return err
 	}

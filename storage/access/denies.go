@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -47,11 +46,16 @@ func (d Document) DeniesFor(from, to string) (Document, error) {
 		denies[i].Number, denies[i].Resources = int64(len(kept)), renamePatterns(s.Resources, from, to)
 	}
 
-	text, err := json.Marshal(struct {
+	text, err := PolicyText(kept)
+	return Document{Text: text, Statements: denies}, err
+}
+
+// PolicyText is the reverse of [StatementTexts].
+func PolicyText(statements []json.RawMessage) ([]byte, error) {
+	return json.Marshal(struct {
 		Version   string
 		Statement []json.RawMessage
-	}{"2012-10-17", kept})
-	return Document{Text: text, Statements: denies}, err
+	}{"2012-10-17", statements})
 }
 
 // StatementTexts returns the statements in the text of a policy, in the order of [Statement].Number. It returns nil if
@@ -148,26 +152,14 @@ func (p Policy) FirstUncovered(from string, other Policy, to string) int64 {
 
 	for _, s := range p.Denies() {
 		for _, rest := range restsAfter(s.Resources, from) {
-			if !slices.ContainsFunc(candidates, func(c Statement) bool { return c.covers(s, rest) }) {
+			part := s
+			part.Resources = []string{rest}
+			if !slices.ContainsFunc(candidates, part.IsWithin) {
 				return s.Number
 			}
 		}
 	}
 	return 0
-}
-
-// covers reports whether s, whose resources are those of [restsAfter], applies wherever another statement does with `rest`.
-func (s Statement) covers(other Statement, rest string) bool {
-	omitsAccount := func(account string) bool { return !slices.Contains(s.Accounts, account) }
-	coversAccounts := slices.Contains(s.Accounts, Everybody) || !slices.ContainsFunc(other.Accounts, omitsAccount)
-	coversActions := other.Actions&^s.Actions == 0 && other.Versions&^s.Versions == 0
-	coversConditions := len(s.Conditions) == 0 || reflect.DeepEqual(s.Conditions, other.Conditions)
-
-	coversRest := slices.ContainsFunc(s.Resources, func(own string) bool {
-		prefix, isOpen := strings.CutSuffix(own, "*")
-		return own == rest || isOpen && strings.HasPrefix(rest, prefix)
-	})
-	return coversAccounts && coversActions && coversConditions && coversRest
 }
 
 // MayReach reports whether the policy of a credential leaves it any right in a bucket. A nil policy restricts nothing.

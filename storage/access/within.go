@@ -9,7 +9,8 @@ import (
 // IsWithin reports whether `wide` has the same effect as s, and evidently applies to every request that s applies to.
 // It can be false although that is so.
 func (s Statement) IsWithin(wide Statement) bool {
-	hasOtherAccount := func(account string) bool { return !slices.Contains(wide.Accounts, account) }
+	deniesAll := wide.Deny && slices.Contains(wide.Accounts, Everybody) // a public access block can suspend such an Allow
+	hasOtherAccount := func(account string) bool { return !deniesAll && !slices.Contains(wide.Accounts, account) }
 	hasOtherResource := func(pattern string) bool {
 		return !slices.ContainsFunc(wide.Resources, func(outer string) bool { return isPatternWithin(pattern, outer) })
 	}

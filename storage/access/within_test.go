@@ -30,4 +30,11 @@ func TestStatementIsWithin(t *testing.T) {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
+
+	for _, deny := range []bool{false, true} {
+		named, all := Statement{Deny: deny, Accounts: []string{"bob"}}, Statement{Deny: deny, Accounts: []string{Everybody}}
+		if got := named.IsWithin(all); got != deny {
+			t.Errorf("one account within everybody, Deny %t: got %t", deny, got)
+		}
+	}
 }

@@ -36,6 +36,8 @@ type amendment struct {
 	later        table.Reader // the newest state of a later history
 	restrictions *Restrictions
 	found        []Correction
+
+	objectChanges map[objectChange]objectChanges
 }
 
 func (a *amendment) changed(kind, id, text string) {
@@ -54,7 +56,7 @@ func (a *amendment) changedInBucket(kind, id, bucket, text string) {
 func (f *FSM) amend(op string, change func(*amendment)) ([]Correction, error) {
 	defer f.db.HoldOpen()()
 	was := f.state.Load()
-	a := &amendment{tx: f.newTx(was)}
+	a := &amendment{tx: f.newTx(was), objectChanges: map[objectChange]objectChanges{}}
 	defer func() { _ = a.Close() }()
 	a.index = was.at.Index + 1
 	err := table.Try(func() {
@@ -79,7 +81,7 @@ func selectRecords[T any](r table.Reader, letter byte, matches func(T) bool) (al
 
 // KeepProtections is [Restrictions.Keep] for a history of which only one later state is known.
 func (f *FSM) KeepProtections(later *FSM) ([]Correction, error) {
-	restrictions, err := f.NewRestrictions()
+	restrictions, err := f.NewRestrictions(PastScope{})
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +99,7 @@ func (r *Restrictions) Keep(newest *FSM) ([]Correction, error) {
 	return r.past.amend(op, func(a *amendment) {
 		table.AbortOnError(newest.viewSnapshot(op, func(later table.Reader) {
 			a.later, a.restrictions = later, r
+			observation{r, a, later}.observeMissingObjects() // the log shows the deletion of names, but not of all versions
 
 			a.keepBuckets() // first, because it can add an account
 			a.warnOfLostPayments()

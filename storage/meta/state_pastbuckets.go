@@ -1,8 +1,7 @@
 package meta
 
 import (
-	"cmp"
-	"maps"
+	"reflect"
 	"slices"
 
 	"ringbin/storage/table"
@@ -45,6 +44,54 @@ func (p PublicBlock) flags() BlockFlags {
 	return 0
 }
 
+// restrictedBy returns the access that both allow, with the later owner.
+func (s bucketAccess) restrictedBy(later bucketAccess) bucketAccess {
+	var members []Member
+	for _, m := range s.members {
+		if m.Account != later.owner {
+			m.Role = min(m.Role, roleAmong(later.members, m))
+		}
+		if m.Role != NoRole {
+			members = append(members, m)
+		}
+	}
+
+	s.owner, s.members = later.owner, members
+	s.public = s.public && later.public
+	s.anyHost = s.anyHost && later.anyHost
+	s.ignoresACLs = s.ignoresACLs || later.ignoresACLs
+	s.block |= later.block
+	s.policy, _ = s.policy.restrictedBy(later.policy)
+	s.isPolicyDormant = s.isPolicyDormant || later.isPolicyDormant
+	return s
+}
+
+func roleAmong(members []Member, m Member) MemberRole {
+	if at := slices.IndexFunc(members, m.Is); at >= 0 {
+		return members[at].Role
+	}
+	return NoRole
+}
+
+// accessHistory is what is known of the access to a bucket since the past state.
+type accessHistory struct {
+	narrowest bucketAccess
+	last      bucketAccess // saves comparing the policies after each write of an object
+}
+
+func newAccessHistory(past bucketAccess) accessHistory {
+	narrowest := past
+	narrowest.members = append(slices.Clone(past.members), Member{Account: past.owner, Role: Writer}) // a former owner may stay a member
+	return accessHistory{narrowest: narrowest, last: past}
+}
+
+func (h accessHistory) followedBy(later bucketAccess) accessHistory {
+	if reflect.DeepEqual(h.last, later) {
+		return h
+	}
+	return accessHistory{narrowest: h.narrowest.restrictedBy(later), last: later}
+}
+
 func (a *amendment) keepBuckets() {
 	for _, b := range readRecords[Bucket](a, key(tableBuckets)) {
 		later := a.laterAccess(b)
@@ -59,38 +106,22 @@ func (a *amendment) keepBuckets() {
 	}
 }
 
-// laterAccess returns the last known access to a bucket. Its deletion has ended all access but the owner's, as undo
+// laterAccess returns the narrowest access that a bucket has had. Its deletion has ended all access but the owner's, as undo
 // assumes too. The restrictions of a successor with its name and owner also count.
 func (a *amendment) laterAccess(b Bucket) bucketAccess {
-	last, observed := a.restrictions.buckets[b.Number]
-	if !observed {
-		last = readBucketAccess(a, b)
-	}
+	last := a.restrictions.buckets[b.Number].narrowest
 	successor, _ := buckets.Get(a.later, b.Name)
-	if successor.Number == b.Number {
+	if successor.identity() == b.identity() {
 		return last
 	}
 
 	closed := bucketAccess{owner: last.owner, ignoresACLs: last.ignoresACLs, block: last.block, policy: last.policy.denials()}
-	closed = a.restrictions.heirs[b.Number].addTo(closed, b.Name)
+	closed = a.restrictions.addHeirsTo(closed, b.Number, b.Name)
 	if successor.Account == last.owner {
 		closed.block |= successor.Block.flags()
 		closed.policy = closed.policy.withDenialsOf(readBucketPolicy(a.later, successor))
 	}
-	if hasPublicVersion(a, b) { // the owner can lift one block more easily than set each ACL again
-		closed.block = allBlockFlags
-	}
 	return closed
-}
-
-func hasPublicVersion(r table.Reader, b Bucket) (found bool) {
-	for _, prefix := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
-		table.Scan(r, prefix, func(k, v []byte) bool {
-			found = found || table.Decode[Object](k, v).Traits.Access == AccessPublic
-			return !found
-		})
-	}
-	return found
 }
 
 // transferStep is the work of one step of a transfer that an amendment finishes.
@@ -162,10 +193,7 @@ func (a *amendment) keepBucketACL(b *Bucket, later bucketAccess) {
 
 func (a *amendment) keepMembers(b *Bucket, later []Member) {
 	for _, m := range b.Members {
-		role := NoRole
-		if at := slices.IndexFunc(later, m.Is); at >= 0 {
-			role = later[at].Role
-		}
+		role := roleAmong(later, m)
 		if role >= m.Role {
 			continue
 		}
@@ -179,63 +207,4 @@ func (a *amendment) keepMembers(b *Bucket, later []Member) {
 		}
 		a.changedInBucket("bucket", b.Name, b.Name, text)
 	}
-}
-
-// isMorePrivateThan reports whether the ACL of s opens an object less widely than that of `other`.
-func (s ObjectProperties) isMorePrivateThan(other ObjectProperties) bool {
-	if s.Access == AccessPublic && other.Access == AccessPublic {
-		return other.AnyHost && !s.AnyHost
-	}
-	order := []ObjectAccess{AccessPrivate, AccessAsBucket, AccessPublic}
-	return slices.Index(order, s.Access) < slices.Index(order, other.Access)
-}
-
-func (n bucketEntry) compare(other bucketEntry) int {
-	return cmp.Or(cmp.Compare(n.bucket, other.bucket), cmp.Compare(n.name, other.name))
-}
-
-func (v objectVersion) compareVersions(other objectVersion) int {
-	return cmp.Or(v.compare(other.bucketEntry), cmp.Compare(v.sequence, other.sequence))
-}
-
-func (a *amendment) keepObjects() {
-	acls := maps.Clone(a.restrictions.versions)
-	for id, acl := range a.restrictions.names {
-		current := currentVersion(a, Bucket{Number: id.bucket}, id.name)
-		if current == nil {
-			continue
-		}
-		version := objectVersion{id, current.Sequence}
-		if own, found := acls[version]; !found || acl.isMorePrivateThan(own) {
-			acls[version] = acl
-		}
-	}
-
-	byNumber := a.bucketsByNumber()
-	for _, version := range slices.SortedFunc(maps.Keys(acls), objectVersion.compareVersions) {
-		a.restrictVersion(byNumber[version.bucket], version, acls[version])
-	}
-}
-
-func (a *amendment) bucketsByNumber() map[int64]Bucket {
-	all := map[int64]Bucket{}
-	countRecords(a, tableBuckets, func(b Bucket) { all[b.Number] = b })
-	return all
-}
-
-// restrictVersion gives a version an ACL, unless its own is as private.
-func (a *amendment) restrictVersion(b Bucket, version objectVersion, acl ObjectProperties) {
-	row := versionRowKey(a, version.bucket, version.name, version.sequence)
-	o, found := table.Get[Object](a, row)
-	if !found || !acl.isMorePrivateThan(o.Traits) {
-		return
-	}
-	o.Traits.Access, o.Traits.AnyHost = acl.Access, acl.AnyHost
-	table.Put(a, row, o)
-
-	text := [...]string{AccessAsBucket: "without its public ACL", AccessPublic: "public only at the S3 domain", AccessPrivate: "private"}[acl.Access]
-	if id := b.VersionID(o); id != "" {
-		text += " (version " + id + ")"
-	}
-	a.changedInBucket("object", b.Name+"/"+version.name, b.Name, text)
 }

@@ -90,20 +90,18 @@ func (a *amendment) keepUndoRecords() {
 		return true
 	})
 
-	byNumber := a.bucketsByNumber()
 	for _, row := range rows {
 		d, name := row.decode(), a.restrictions.displacedName(splitDisplacedKey(row.key))
-		b := byNumber[name.bucket]
 		switch {
 		case d.Note != nil:
 			d.Note = new(a.restrictNote(*d.Note))
 		case d.Bin != nil:
 			d.Bin = new(a.restrictBin(*d.Bin))
 		case d.Object.IsVersion:
-			a.restrictVersion(b, objectVersion{name, d.Object.Was.Sequence}, ObjectProperties{Access: AccessPrivate})
+			a.restrictVersion(objectVersion{name, d.Object.Was.Sequence}, ObjectProperties{Access: AccessPrivate})
 		default:
 			d.Object.Was.Traits.Access, d.Object.Was.Traits.AnyHost = AccessPrivate, false
-			a.changedInBucket("object", b.Name+"/"+name.name, b.Name, "private if undo brings it back")
+			a.changedObject(objectChange{a.restrictions.pastBuckets[name.bucket].Name, "private if undo brings it back"}, name.name, "")
 		}
 		a.replaceDisplaced(row, d)
 	}
@@ -115,9 +113,9 @@ func (r *Restrictions) restrictsRecord(row displacedRow) (restricts bool) {
 		_, restricts = r.notes[d.Note.Hash]
 	case d.Bin != nil:
 		_, restricts = r.bins[d.Bin.ID]
-	case d.Object != nil: // undo drops a public ACL anyway
-		later := r.names[r.displacedName(splitDisplacedKey(row.key))]
-		restricts = later.Access == AccessPrivate && d.Object.Was.Traits.Access != AccessPrivate
+	case d.Object != nil:
+		reopened, wasClosed := r.closed[r.displacedName(splitDisplacedKey(row.key))]
+		restricts = wasClosed && !reopened[d.Object.Was.ETag] && d.Object.Was.Traits.Access != AccessPrivate
 	}
 	return restricts
 }

@@ -69,10 +69,7 @@ func (p writtenPolicy) withDenialsOf(other writtenPolicy) writtenPolicy {
 		return p
 	}
 
-	text, err := json.Marshal(struct {
-		Version   string
-		Statement []json.RawMessage
-	}{"2012-10-17", texts})
+	text, err := access.PolicyText(texts)
 	table.AbortOnError(err)
 	return writtenPolicy{text: text, grants: p.grants, statements: statements}
 }

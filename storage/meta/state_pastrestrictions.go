@@ -3,7 +3,6 @@ package meta
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"ringbin/storage"
@@ -12,29 +11,38 @@ import (
 
 // Restrictions collects how one later history has narrowed the access to the items of a past state. The newest state
 // alone cannot show that, because it lacks an item that was restricted and then deleted. So the caller passes every
-// state and log entry in order, and the last record of each item counts.
+// state and log entry in order.
+//
+// A restriction counts as lifted only if the past content was reopened, because an owner who cleans up a leak closes
+// the item, replaces its content, and opens it again. For a bucket, the narrowest access counts.
 //
 // Apart from the buckets, the maps of later records have only the items that are narrower than in the past state.
 type Restrictions struct {
 	past  *FSM
+	scope PastScope
 	until int64 // date of the last observed state
 
-	bucketOfPlace map[place]int64          // the numbers of the buckets that displaced objects belong to
-	renewers      map[storage.CID][]string // the accounts that renew content in the past state
+	pastBuckets map[int64]Bucket
+	compared    map[int64]bool           // the buckets whose objects are in the scope, including deleted ones
+	publishes   map[int64]bool           // caches whether a past bucket has a version with a public ACL
+	renewers    map[storage.CID][]string // the accounts that renew content in the past state
+
+	// These give the number under which the past state knows a later bucket.
+	bucketOfID     map[bucketID]int64
+	bucketOfPlace  map[ownedPlace]int64
+	bucketOfNumber map[int64]int64 // valid only for the buckets of the last observed state
 
 	// These are the items that undo can bring back in the past state.
-	undoableNames  map[bucketEntry]bool
-	undoableNotes  map[string]Note
-	undoableBins   map[string]Bin
-	bucketRecords  []displacedRow
-	deletedBuckets map[string]place // of those records, by name
+	undoableNames map[bucketEntry]bool
+	undoableNotes map[string]Note
+	undoableBins  map[string]Bin
+	bucketRecords []displacedRow
 
-	ancestors map[int64]int64 // the past number of each bucket that undo has brought back
-	heirs     map[int64]heirRestrictions
-
-	buckets   map[int64]bucketAccess
+	buckets   map[int64]accessHistory
+	heirs     map[int64][]heirRestrictions
 	versions  map[objectVersion]ObjectProperties // the ACL of the same content
 	names     map[bucketEntry]ObjectProperties   // the ACL of the current version, whatever its content
+	closed    map[bucketEntry]map[string]bool    // the undoable names that became private, with the ETags that were reopened
 	notes     map[string]Note
 	bins      map[string]Bin
 	hidden    map[Item]Reported
@@ -42,34 +50,38 @@ type Restrictions struct {
 	unrenewed map[refID]int64   // the expiry of an upload whose renewal was revoked
 }
 
-// bucketEntry is the name of an object in the bucket with a number.
-type bucketEntry struct {
-	bucket int64
-	name   string
+// PastScope is the part of a past state that will be read. The zero value is all of it. The items outside of it may
+// keep access that was withdrawn.
+type PastScope struct {
+	Bucket    string // only the objects of this bucket, and no notes or bins
+	NoObjects bool
 }
 
-type objectVersion struct {
-	bucketEntry
-
-	sequence int64
+func (s PastScope) hasObjectsOf(bucket string) bool {
+	return !s.NoObjects && (s.Bucket == "" || s.Bucket == bucket)
 }
 
 // NewRestrictions begins to collect the restrictions of f, which must not change until [Restrictions.Keep].
-func (f *FSM) NewRestrictions() (*Restrictions, error) {
+func (f *FSM) NewRestrictions(scope PastScope) (*Restrictions, error) {
 	r := &Restrictions{
 		past:           f,
+		scope:          scope,
 		until:          f.Now(),
-		bucketOfPlace:  map[place]int64{},
+		pastBuckets:    map[int64]Bucket{},
+		compared:       map[int64]bool{},
+		publishes:      map[int64]bool{},
 		renewers:       map[storage.CID][]string{},
+		bucketOfID:     map[bucketID]int64{},
+		bucketOfPlace:  map[ownedPlace]int64{},
+		bucketOfNumber: map[int64]int64{},
 		undoableNames:  map[bucketEntry]bool{},
 		undoableNotes:  map[string]Note{},
 		undoableBins:   map[string]Bin{},
-		deletedBuckets: map[string]place{},
-		ancestors:      map[int64]int64{},
-		heirs:          map[int64]heirRestrictions{},
-		buckets:        map[int64]bucketAccess{},
+		buckets:        map[int64]accessHistory{},
+		heirs:          map[int64][]heirRestrictions{},
 		versions:       map[objectVersion]ObjectProperties{},
 		names:          map[bucketEntry]ObjectProperties{},
+		closed:         map[bucketEntry]map[string]bool{},
 		notes:          map[string]Note{},
 		bins:           map[string]Bin{},
 		hidden:         map[Item]Reported{},
@@ -78,7 +90,7 @@ func (f *FSM) NewRestrictions() (*Restrictions, error) {
 	}
 	settings := f.Settings()
 	return r, f.viewSnapshot("NewRestrictions", func(past table.Reader) {
-		countRecords(past, tableBuckets, func(b Bucket) { r.bucketOfPlace[b.undoPlace()] = b.Number })
+		countRecords(past, tableBuckets, func(b Bucket) { r.addPastBucket(past, b) })
 		for _, id := range renewedUploads(past, settings) {
 			r.renewers[id.cid] = append(r.renewers[id.cid], id.holder)
 		}
@@ -87,10 +99,21 @@ func (f *FSM) NewRestrictions() (*Restrictions, error) {
 			return true
 		})
 		table.Scan(past, key(tableDisplaced), func(k, v []byte) bool {
-			r.addUndoable(splitDisplacedKey(k), displacedRow{k, v}.decode())
+			if id := splitDisplacedKey(k); r.comparesRecord(id) {
+				r.addUndoable(id, displacedRow{k, v}.decode())
+			}
 			return true
 		})
 	})
+}
+
+func (r *Restrictions) addPastBucket(past table.Reader, b Bucket) {
+	r.pastBuckets[b.Number] = b
+	r.compared[b.Number] = r.scope.hasObjectsOf(b.Name)
+	r.bucketOfID[b.identity()] = b.Number
+	r.bucketOfPlace[b.ownedPlace()] = b.Number
+	r.bucketOfNumber[b.Number] = b.Number
+	r.buckets[b.Number] = newAccessHistory(readBucketAccess(past, b))
 }
 
 func (r *Restrictions) addUndoable(id displacedID, d displaced) {
@@ -106,7 +129,12 @@ func (r *Restrictions) addUndoable(id displacedID, d displaced) {
 
 // displacedName has the bucket 0 if the past state lacks the object's bucket.
 func (r *Restrictions) displacedName(id displacedID) bucketEntry {
-	return bucketEntry{r.bucketOfPlace[id.group.place], id.name}
+	return bucketEntry{r.bucketOfPlace[ownedPlace{id.group.owner, id.group.place}], id.name}
+}
+
+// comparesRecord is false for the undo record of an object whose bucket is unknown or outside the scope.
+func (r *Restrictions) comparesRecord(id displacedID) bool {
+	return id.group.place.kind != InBucket || r.compared[r.displacedName(id).bucket]
 }
 
 // Observe reads a later state.
@@ -115,9 +143,14 @@ func (r *Restrictions) Observe(later *FSM) error {
 	return r.past.viewSnapshot(op, func(past table.Reader) {
 		table.AbortOnError(later.viewSnapshot(op, func(state table.Reader) {
 			o := observation{r, past, state}
-			o.observeTables(tableBuckets)
+			o.observeRows(key(tableBuckets))
 			o.observeDisplaced() // they need the buckets' places, and are older than the records below
-			o.observeTables(tableVersions, tableObjects, tableNotes, tableBins, tableReports, tableAccounts)
+			o.observeObjects()
+			o.observeMissingObjects()
+			if r.scope.Bucket == "" {
+				o.observeRows(key(tableNotes), key(tableBins))
+			}
+			o.observeRows(key(tableReports), key(tableAccounts))
 			for cid := range r.renewers {
 				o.observeRenewals(cid)
 			}
@@ -129,7 +162,7 @@ func (r *Restrictions) Observe(later *FSM) error {
 // Watch observes every command that a later state applies from now on. The same goroutine must apply them.
 func (r *Restrictions) Watch(later *FSM) { later.watcher = r }
 
-// observeCommand reads the rows that a command has just written.
+// observeCommand reads the rows that a command has just written or removed.
 func (r *Restrictions) observeCommand(t *tx) {
 	table.AbortOnError(r.past.view("observeCommand", func(past table.Reader) {
 		o := observation{r, past, t}
@@ -137,6 +170,8 @@ func (r *Restrictions) observeCommand(t *tx) {
 			k := []byte(written)
 			if v, exists := table.Value(t, k); exists {
 				o.observeRow(k, v)
+			} else if k[0] == tableObjects {
+				o.observeRemovedRow(k)
 			}
 		}
 	}))
@@ -150,9 +185,9 @@ type observation struct {
 	was, is table.Reader
 }
 
-func (o observation) observeTables(letters ...byte) {
-	for _, letter := range letters {
-		table.Scan(o.is, key(letter), func(k, v []byte) bool {
+func (o observation) observeRows(prefixes ...keyBuilder) {
+	for _, prefix := range prefixes {
+		table.Scan(o.is, prefix, func(k, v []byte) bool {
 			o.observeRow(k, v)
 			return true
 		})
@@ -160,25 +195,17 @@ func (o observation) observeTables(letters ...byte) {
 }
 
 func (o observation) observeRow(k, v []byte) {
-	const nameStart = 1 + 8 // after the table and the number of the bucket
 	switch k[0] {
 	case tableBuckets:
 		o.observeBucket(table.Decode[Bucket](k, v))
-	case tableObjects:
-		id := bucketEntry{o.pastNumber(int64(binary.BigEndian.Uint64(k[1:]))), string(k[nameStart : len(k)-1])}
-		current := table.Decode[Object](k, v)
-		o.observeVersion(id, current)
-		o.observeCurrent(id, current)
-	case tableVersions:
-		id := bucketEntry{int64(binary.BigEndian.Uint64(k[1:])), nameFromVersionKey(k)}
-		o.observeVersion(id, table.Decode[Object](k, v))
+	case tableObjects, tableVersions:
+		o.observeObjectRow(k, v)
 	case tableNotes:
 		o.observeNote(table.Decode[Note](k, v))
 	case tableBins:
 		o.observeBin(table.Decode[Bin](k, v))
 	case tableReports:
-		reported := table.Decode[Reported](k, v)
-		storeIf(reported.Hidden, o.hidden, reported.Item, reported)
+		o.observeReports(table.Decode[Reported](k, v))
 	case tableAccounts:
 		o.observeAddress(table.Decode[Account](k, v))
 	case tableBlobs:
@@ -201,7 +228,8 @@ func storeIf[K comparable, V any](restricts bool, restrictions map[K]V, id K, la
 func (o observation) observeDisplaced() {
 	var rows []displacedRow
 	table.Scan(o.is, key(tableDisplaced), func(k, v []byte) bool {
-		if _, order := splitRowOrder(k); order.time >= o.until && !table.Has(o.was, k) {
+		_, order := splitRowOrder(k)
+		if order.time >= o.until && o.comparesRecord(splitDisplacedKey(k)) && !table.Has(o.was, k) {
 			rows = append(rows, displacedRow{bytes.Clone(k), bytes.Clone(v)})
 		}
 		return true
@@ -214,13 +242,10 @@ func (o observation) observeDisplaced() {
 
 	for _, row := range rows {
 		switch id, d := splitDisplacedKey(row.key), row.decode(); {
-		case d.Object != nil && !d.Object.IsVersion:
-			o.observeVersion(o.displacedName(id), d.Object.Was)
-			if id.what != wasErased {
-				o.observeCurrent(o.displacedName(id), d.Object.Was)
-			}
+		case d.Object != nil:
+			o.observeObjectRecord(id, *d.Object)
 		case d.Bucket != nil:
-			o.observeBucketRecord(id.name, *d.Bucket)
+			o.observeBucketRecord(id, *d.Bucket)
 		case d.Note != nil:
 			o.observeNote(*d.Note)
 		case d.Bin != nil:
@@ -231,40 +256,15 @@ func (o observation) observeDisplaced() {
 	}
 }
 
-func (o observation) observeBucket(later Bucket) {
-	o.observeHeir(later)
-	if was, _ := buckets.Get(o.was, later.Name); was.Number == later.Number {
-		o.buckets[later.Number] = readBucketAccess(o.is, later)
-		o.bucketOfPlace[later.undoPlace()] = later.Number
-	}
-}
-
-func (o observation) observeVersion(id bucketEntry, later Object) {
-	was, found := table.Get[Object](o.was, versionRowKey(o.was, id.bucket, id.name, later.Sequence))
-	if found && !later.Marker && was.ETag == later.ETag {
-		storeIf(later.Traits.isMorePrivateThan(was.Traits), o.versions, objectVersion{id, was.Sequence}, later.Traits.ACL())
-	}
-}
-
-// observeCurrent is for clients that make an object private by uploading it again, or by copying it onto itself.
-func (o observation) observeCurrent(id bucketEntry, later Object) {
-	was, found := table.Get[Object](o.was, bucketObjectsPrefix(id.bucket).str(id.name))
-	isUncovered := later.Sequence < was.Sequence // by the deletion of the newer version
-	if isUncovered || !found && !o.undoableNames[id] {
-		return
-	}
-
-	restricts := later.Traits.isMorePrivateThan(was.Traits)
-	storeIf(restricts, o.names, id, later.Traits.ACL())
-	if found && was.ETag == later.ETag {
-		storeIf(restricts, o.versions, objectVersion{id, was.Sequence}, later.Traits.ACL())
-	}
-}
-
 func (o observation) observeNote(later Note) {
 	was, found := table.Get[Note](o.was, noteKey(later.Hash))
 	if !found {
 		was = o.undoableNotes[later.Hash]
+	}
+
+	hasSameContent := later.CID == was.CID && later.Title == was.Title
+	if earlier, isRestricted := o.notes[later.Hash]; isRestricted && !hasSameContent {
+		later, _ = earlier.restrictedBy(later)
 	}
 	_, changes := was.restrictedBy(later)
 	storeIf(was.HasContent() && changes != nil, o.notes, later.Hash, later)
@@ -275,7 +275,42 @@ func (o observation) observeBin(later Bin) {
 	if !found {
 		was, found = o.undoableBins[later.ID]
 	}
-	storeIf(found && later.Private && !was.Private, o.bins, later.ID, later)
+	switch {
+	case !found || was.Private:
+	case later.Private:
+		o.bins[later.ID] = later
+	case o.hasSameVersions(was, later):
+		delete(o.bins, later.ID)
+	}
+}
+
+// hasSameVersions relies on the rule that an update changes only the base or the latest version. It is false for a
+// deleted bin whose versions are gone.
+func (o observation) hasSameVersions(was, later Bin) bool {
+	if was.Base != later.Base || was.versionID(was.Versions) != later.versionID(later.Versions) {
+		return false
+	}
+	if was.Versions == 0 {
+		return true
+	}
+
+	row := was.versionID(was.Versions).key()
+	before, found := table.Get[versionRecord](o.was, row)
+	after, _ := table.Get[versionRecord](o.is, row)
+	return found && before.CID == after.CID
+}
+
+func (o observation) observeReports(later Reported) {
+	if later.Hidden {
+		o.hidden[later.Item] = later
+		return
+	}
+	if _, wasHidden := o.hidden[later.Item]; !wasHidden {
+		return
+	}
+	if was, _ := readItemDetails(o.was, later.Item, o.past.Now()); was.CID == later.Content { // which the operator has reviewed
+		delete(o.hidden, later.Item)
+	}
 }
 
 func (o observation) observeAddress(later Account) {

@@ -40,7 +40,7 @@ func (w *world) skipAppliedEntries() { w.log = make([]*raft.Log, w.f.AppliedInde
 func (w *world) rewindAfter(t *testing.T, later func()) (past *world, listed string) {
 	t.Helper()
 	past = w.copyOfNow(t)
-	restrictions, err := past.f.NewRestrictions()
+	restrictions, err := past.f.NewRestrictions(PastScope{})
 	equal(t, "error", err, nil)
 	restrictions.Watch(w.f)
 	later()
@@ -89,16 +89,20 @@ func TestPastObjectKeepsItsLastACL(t *testing.T) {
 		later    steps
 		isPublic bool
 	}{
-		"deleted":                         {steps{remove}, true},
-		"private":                         {steps{setACL(AccessPrivate)}, false},
-		"without its ACL":                 {steps{setACL(AccessAsBucket)}, false},
-		"private, then deleted":           {steps{setACL(AccessPrivate), remove}, false},
-		"private, then public":            {steps{setACL(AccessPrivate), setACL(AccessPublic)}, true},
-		"private, then replaced":          {steps{setACL(AccessPrivate), put("other", AccessPublic)}, false},
-		"replaced by a public one":        {steps{put("other", AccessPublic)}, true},
-		"replaced by a private one":       {steps{put("other", AccessPrivate)}, false},
-		"uploaded again without its ACL":  {steps{put("first", AccessAsBucket)}, false},
-		"uploaded privately and replaced": {steps{put("first", AccessPrivate), put("other", AccessPublic)}, false},
+		"deleted":                                {steps{remove}, false},
+		"deleted, then replaced":                 {steps{remove, put("other", AccessPublic)}, false},
+		"deleted, then uploaded again":           {steps{remove, put("first", AccessPublic)}, true},
+		"closed, cleaned and reopened":           {steps{put("other", AccessPrivate), remove, put("clean", AccessPublic)}, false},
+		"closed by other content, then reopened": {steps{put("other", AccessPrivate), put("first", AccessPublic)}, true},
+		"private":                                {steps{setACL(AccessPrivate)}, false},
+		"without its ACL":                        {steps{setACL(AccessAsBucket)}, false},
+		"private, then deleted":                  {steps{setACL(AccessPrivate), remove}, false},
+		"private, then public":                   {steps{setACL(AccessPrivate), setACL(AccessPublic)}, true},
+		"private, then replaced":                 {steps{setACL(AccessPrivate), put("other", AccessPublic)}, false},
+		"replaced by a public one":               {steps{put("other", AccessPublic)}, true},
+		"replaced by a private one":              {steps{put("other", AccessPrivate)}, false},
+		"uploaded again without its ACL":         {steps{put("first", AccessAsBucket)}, false},
+		"uploaded privately and replaced":        {steps{put("first", AccessPrivate), put("other", AccessPublic)}, false},
 	} {
 		for _, versioned := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, ", versioned ", versioned), func(t *testing.T) {
@@ -293,7 +297,7 @@ func TestPastBucketKeepsRestrictions(t *testing.T) {
 		later          commands
 		listed, policy string
 	}{
-		"unchanged": {commands{empty}, "", "+one/*"},
+		"unchanged": {commands{UpdateBucket{Name: "one", Public: new(true)}}, "", "+one/*"},
 		"block":     {commands{UpdateBucket{Name: "one", Block: new(BlockPublic)}}, "bucket: public access is blocked", "+one/*"},
 		"no ACLs": {
 			commands{UpdateBucket{Name: "one", Public: new(false), Ownership: new(OwnershipEnforced)}}, "bucket: private\nbucket: ACLs are disabled", "+one/*",
@@ -301,7 +305,15 @@ func TestPastBucketKeepsRestrictions(t *testing.T) {
 		"no policy": {commands{setPolicy("")}, narrowed, ""},
 		"Deny, then deleted": {
 			commands{setPolicy("+one/* -one/a"), empty, DeleteBucket{Name: "one"}, CreateBucket{Name: "one", Account: "ann", Public: true}, setPolicy("-one/b")},
-			narrowed + "\nbucket: private\nbucket: public access is blocked\nbucket: no longer shared with bob (read)", "-one/a -one/b",
+			narrowed + "\nbucket: private\nbucket: no longer shared with bob (read)\nobject: without its public ACL", "-one/a -one/b",
+		},
+		"closed, cleaned and reopened": {
+			commands{
+				UpdateBucket{Name: "one", Public: new(false), Block: new(BlockPublic)}, SetMembers{"one", []Member{{Account: "bob"}}}, setPolicy("-one/a"), empty,
+				UpdateBucket{Name: "one", Block: new(PublicBlock(0))}, UpdateBucket{Name: "one", Public: new(true)},
+				SetMembers{"one", []Member{{Account: "bob", Role: Reader}}}, setPolicy("+one/*"),
+			},
+			narrowed + "\nbucket: private\nbucket: public access is blocked\nbucket: no longer shared with bob (read)\nobject: without its public ACL", "-one/a",
 		},
 		"transfer to a member": {commands{TransferBucket{Name: "one", To: "bob"}}, "bucket: transferred from ann to its later owner bob", "+one/*"},
 		"transfer to a later account": {

@@ -2,6 +2,8 @@ package meta
 
 import (
 	"bytes"
+	"reflect"
+	"slices"
 
 	"ringbin/storage/access"
 	"ringbin/storage/table"
@@ -10,7 +12,24 @@ import (
 // A deleted bucket lives on in its undo record, and in the bucket that undo makes of that, under any name. All of them
 // have the same place, and their restrictions count as those of the bucket in the past state.
 
-// heirRestrictions are those of the last undo record or restored bucket that continues a bucket.
+// bucketID identifies a bucket in all histories. Its number alone does not, because that counter goes back with a restore.
+type bucketID struct {
+	name            string
+	number, created int64
+}
+
+func (b Bucket) identity() bucketID { return bucketID{b.Name, b.Number, b.Created} }
+
+// ownedPlace tells apart the places that different histories have given to different accounts. A transfer changes a
+// bucket's place, so that has only one owner.
+type ownedPlace struct {
+	owner string
+	place place
+}
+
+func (b Bucket) ownedPlace() ownedPlace { return ownedPlace{b.Account, b.undoPlace()} }
+
+// heirRestrictions are those of an undo record or restored bucket that continues a bucket.
 type heirRestrictions struct {
 	name        string
 	ignoresACLs bool
@@ -41,6 +60,21 @@ func (h heirRestrictions) addTo(to bucketAccess, name string) bucketAccess {
 	return to
 }
 
+// addHeirsTo is [heirRestrictions.addTo] for all that has continued the bucket with a past number.
+func (r *Restrictions) addHeirsTo(to bucketAccess, number int64, name string) bucketAccess {
+	for _, h := range r.heirs[number] {
+		to = h.addTo(to, name)
+	}
+	return to
+}
+
+func (r *Restrictions) addHeir(number int64, h heirRestrictions) {
+	isKnown := func(known heirRestrictions) bool { return reflect.DeepEqual(known, h) }
+	if !slices.ContainsFunc(r.heirs[number], isKnown) {
+		r.heirs[number] = append(r.heirs[number], h)
+	}
+}
+
 // addUndoableBucket notices a deleted bucket in the past state. Its scope takes the place of its number.
 func (r *Restrictions) addUndoableBucket(row displacedRow) {
 	id := splitDisplacedKey(row.key)
@@ -48,44 +82,53 @@ func (r *Restrictions) addUndoableBucket(row displacedRow) {
 		return
 	}
 	scope := row.decode().Bucket.Scope
-	r.bucketOfPlace[place{InBucket, scope}] = scope
-	r.deletedBuckets[id.name] = place{InBucket, scope}
+	r.bucketOfPlace[ownedPlace{id.group.owner, place{InBucket, scope}}] = scope
+	r.compared[scope] = r.compared[scope] || r.scope == PastScope{}
 	r.bucketRecords = append(r.bucketRecords, displacedRow{bytes.Clone(row.key), bytes.Clone(row.value)})
 }
 
-func (o observation) observeBucketRecord(name string, d displacedBucket) {
-	if number, known := o.bucketOfPlace[place{InBucket, d.Scope}]; known {
-		o.heirs[number] = restrictionsOfRecord(name, d)
+func (o observation) observeBucketRecord(id displacedID, d displacedBucket) {
+	if number, known := o.bucketOfPlace[ownedPlace{id.group.owner, place{InBucket, d.Scope}}]; known {
+		o.addHeir(number, restrictionsOfRecord(id.name, d))
 	}
 }
 
-// observeHeir notices a bucket that undo has brought back, which alone has the place of an older one. It also notices one
-// that the past state has deleted, and that has lived on in another history.
-func (o observation) observeHeir(later Bucket) {
-	number, known := o.bucketOfPlace[later.undoPlace()]
-	hasReturned := known && number < later.Number
-	if !hasReturned && o.deletedBuckets[later.Name] != later.undoPlace() {
+func (o observation) observeBucket(later Bucket) {
+	number := o.pastNumberOf(later)
+	o.bucketOfNumber[later.Number] = number
+	if number == 0 {
+		delete(o.bucketOfPlace, later.ownedPlace())
 		return
 	}
+	o.bucketOfID[later.identity()] = number
+	o.bucketOfPlace[later.ownedPlace()] = number
 
+	if later.identity() == o.pastBuckets[number].identity() {
+		o.buckets[number] = o.buckets[number].followedBy(readBucketAccess(o.is, later))
+		return
+	}
 	record := displacedBucket{Block: later.Block, DisablesACLs: later.Ownership == OwnershipEnforced, Denies: deniesOf(o.is, later)}
-	o.heirs[number] = restrictionsOfRecord(later.Name, record)
-	o.ancestors[later.Number] = number
+	o.addHeir(number, restrictionsOfRecord(later.Name, record))
 }
 
-// pastNumber returns the number under which the past state knows a later bucket.
-func (r *Restrictions) pastNumber(later int64) int64 {
-	if number, isHeir := r.ancestors[later]; isHeir {
+// pastNumberOf returns the number of the past bucket that a later one is or continues, or 0. A bucket continues another
+// one in the same place: undo has brought back one of them, or it has lived on in another history. It can then add
+// restrictions, but never a new owner.
+func (r *Restrictions) pastNumberOf(later Bucket) int64 {
+	if number, known := r.bucketOfID[later.identity()]; known {
 		return number
 	}
-	return later
+	if _, reusesNumber := r.pastBuckets[later.Number]; reusesNumber && later.Undo.Scope == 0 {
+		return 0
+	}
+	return r.bucketOfPlace[later.ownedPlace()]
 }
 
 // restrictedRecord returns the undo record of a deleted bucket with its later restrictions, and whether they add any.
 func (r *Restrictions) restrictedRecord(name string, d displacedBucket, level Level) (_ displacedBucket, differs bool) {
 	own := restrictionsOfRecord(name, d)
 	was := own.addTo(bucketAccess{}, name)
-	both := r.heirs[d.Scope].addTo(was, name)
+	both := r.addHeirsTo(was, d.Scope, name)
 
 	if both.block != was.block {
 		d.Block, differs = NewPublicBlock(both.block), true

@@ -10,7 +10,7 @@ import (
 
 // The values of settings that limit access, the strictest first.
 var (
-	keysModesByStrictness   = []string{"off", "closed", "mail", "log", "open"}
+	keysModesByStrictness   = []string{keysModeOff, KeysModeClosed, KeysModeLog, KeysModeMail, KeysModeOpen}
 	emailLoginsByStrictness = []EmailLogin{"", EmailLoginOnly, EmailLoginSignUp}
 )
 
@@ -69,6 +69,9 @@ func keptOrigins(was, later []string) []string {
 func (a *amendment) keepSettings() {
 	was := a.cache.settings
 	kept := was.restrictedBy(readCachedRecords(a.later, nil, 0).settings)
+	if mode := kept.Paste69.KeysMode; mode != was.Paste69.KeysMode && isKeysModeOfOtherLevel(mode, a.level()) {
+		kept.Paste69.KeysMode = KeysModeClosed
+	}
 	if reflect.DeepEqual(kept, was) {
 		return
 	}
