@@ -33,6 +33,7 @@ type pastMistake struct {
 	since time.Time
 	lost  map[pastItem]string
 
+	wasPublic       bool // an anonymous client could read the object
 	predatesRestore bool // so its content may be gone, because a backup has no deleted content
 }
 

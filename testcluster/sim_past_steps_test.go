@@ -424,7 +424,9 @@ func beforeThisStep() time.Time { return time.Now().Add(-stepPause / 2) }
 
 // mistakeOf must be called before the item changes.
 func (h *pastHistory) mistakeOf(i pastItem, name string) pastMistake {
-	return pastMistake{item: i, name: name, since: beforeThisStep(), lost: map[pastItem]string{i: h.data.contents[i]}}
+	m := pastMistake{item: i, name: name, since: beforeThisStep(), lost: map[pastItem]string{i: h.data.contents[i]}}
+	m.wasPublic = i.kind == kindObject && h.works(pastProbe{access: anonymousObject, item: i})
+	return m
 }
 
 func (h *pastHistory) deleteItem() {
@@ -497,7 +499,8 @@ func (h *pastHistory) undoMistake() {
 	}
 	request := fmt.Sprintf(`{"place":%q,"bucket":%q,"name":%q,"since":%q,"as":%q,"replace_newer":true}`,
 		m.item.kind, m.item.bucket, m.name, m.since.Format(time.RFC3339Nano), newName)
-	gone := h.runUndo(request, referrer)
+	gone, isWithheld := h.runUndo(request, referrer)
+	h.checkAudience(m, isWithheld)
 
 	var returned []pastItem
 	for _, i := range slices.Clone(h.allItems) {
@@ -511,12 +514,23 @@ func (h *pastHistory) undoMistake() {
 		returned = append(returned, i)
 
 		isGone := m.predatesRestore && (slices.Contains(gone, i.id) || i.kind == kindUpload && gone != nil)
-		if !isGone && !h.decisions.has(content, isTakenDown) {
+		if !isGone && !isWithheld && !h.decisions.has(content, isTakenDown) {
 			h.add(i, content)
 		}
 	}
 	h.total.undos++
 	h.checkItems(returned, h.decisionsAt(m.since))
+}
+
+// checkAudience checks that an undo has neither published an object, nor withheld one that was public.
+func (h *pastHistory) checkAudience(m pastMistake, isWithheld bool) {
+	if m.item.kind != kindObject {
+		return
+	}
+	isOpen := strings.Contains(string(h.read(pastProbe{access: anonymousObject, item: m.item}).Body), m.lost[m.item])
+	if isOpen && !m.wasPublic || isWithheld && m.wasPublic {
+		h.failf("%s was public: %t, is public: %t, is withheld: %t", m.item, m.wasPublic, isOpen, isWithheld)
+	}
 }
 
 // returnBucket returns the name under which a deleted bucket comes back. Under a new name, it has only its restrictions.

@@ -448,8 +448,9 @@ func (h *pastHistory) decode(a testcluster.Answer, v any) {
 	}
 }
 
-// runUndo sends a request and its continuations. It returns the names whose content no node has.
-func (h *pastHistory) runUndo(request, referrer string) (gone []string) {
+// runUndo sends a request and its continuations. It returns the names whose content no node has, and whether an
+// object was skipped because it would become public.
+func (h *pastHistory) runUndo(request, referrer string) (gone []string, isWithheld bool) {
 	for request != "null" {
 		var step struct {
 			Skipped []struct{ Name, Reason string }
@@ -460,10 +461,11 @@ func (h *pastHistory) runUndo(request, referrer string) (gone []string) {
 			if s.Reason == "lost" {
 				gone = append(gone, s.Name)
 			}
+			isWithheld = isWithheld || s.Reason == "would_publish"
 		}
 		request = string(step.Next)
 	}
-	return gone
+	return gone, isWithheld
 }
 
 func (h *pastHistory) logf(format string, args ...any) {

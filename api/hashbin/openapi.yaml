@@ -5502,7 +5502,7 @@ components:
         replaced: {type: integer, format: int64, description: "Of those restored, how many displaced what the name had"}
         replaced_names: {type: array, maxItems: 10, items: {type: string}, description: The first of those}
         were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
-        stay_private: {type: integer, format: int64, description: "Of those restored, how many are private because a later object of their name was"}
+        stay_private: {type: integer, format: int64, description: "Of those restored, how many got a private ACL, because they are not known to have been public or a later object of their name was private"}
         without_renewal: {type: integer, format: int64, description: "Of those restored, how many lost their renewal"}
         denies_known: {type: integer, format: int64, description: "Of the buckets, how many return with all Deny statements that they had. Those of the others are unknown"}
         restrictions: {type: array, items: {type: string}, description: "What returns with a deleted bucket, in words"}
@@ -5516,7 +5516,7 @@ components:
             additionalProperties: false
             properties:
               name: {type: string}
-              reason: {type: string, description: "newer, erased, lost, taken_down, version_deleted, expired, or an error code"}
+              reason: {type: string, description: "newer, erased, lost, taken_down, version_deleted, expired, would_publish, or an error code"}
               text: {type: string}
         next:
           nullable: true

@@ -70,6 +70,30 @@ func TestUndoKeepsRestrictions(t *testing.T) {
 	}
 }
 
+func TestUndoPublishesNothing(t *testing.T) {
+	t.Parallel()
+	h := startHost(t, 100)
+	for _, bucket := range []string{"acl", "policy"} {
+		h.must("s3", "PUT /"+bucket, "")
+		h.must("s3", "PUT /"+bucket+"/payroll", long("payroll"))
+		h.must("s3", "DELETE /"+bucket+"/payroll", "")
+	}
+
+	h.must("s3", "PUT /acl?acl", "", "X-Amz-Acl", "public-read")
+	h.must("s3", "PUT /acl/page", "page")
+	h.must("s3", "DELETE /acl/page", "")
+	h.undo(exitcode.OK, "acl --since 1h --yes", "restored 2", "kept private 1")
+	same(t, "an anonymous read of the payroll", h.ask("", "GET /acl/payroll", "").Status, http.StatusForbidden)
+	same(t, "an anonymous read of the page", h.ask("", "GET /acl/page", "").Status, http.StatusOK)
+
+	allow := `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::policy/%s*"}}`
+	h.must("s3", "PUT /policy?policy", fmt.Sprintf(allow, ""))
+	h.undo(exitcode.Failed, "policy --last --yes", "skipped payroll: the bucket's policy would publish it")
+	h.must("s3", "PUT /policy?policy", fmt.Sprintf(allow, "site/"))
+	h.undo(exitcode.OK, "policy --last --yes", "restored 1")
+	h.wantObject("/policy/payroll", long("payroll"))
+}
+
 func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines
 	h := startFollowedHost(t, false)
 	h.must("s3", "PUT /photos", "")

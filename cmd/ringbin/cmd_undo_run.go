@@ -178,11 +178,7 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 		add(replaced, u.Replaced, "; this can be undone too")
 	}
 	add("without public ACL", u.WerePublic, "; access does not return with the data")
-	if u.fromBackup {
-		add("kept private", u.StayPrivate, "; the name was private later, or no record shows that it was still public when it was deleted")
-	} else {
-		add("kept private", u.StayPrivate, "; a later object of the same name was private")
-	}
+	add("kept private", u.StayPrivate, "; they are not known to have been public, or a later object of the same name was private")
 	add("without renewal", u.WithoutRenewal, `; to renew them, choose that again with "ringbin extend"`)
 	add("already as before", u.Unchanged, "")
 	add("skipped", int64(len(u.Skipped)), "")

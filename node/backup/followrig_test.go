@@ -326,7 +326,7 @@ func (r *followRig) checkFiles(files *memFiles) {
 // open loads the state at the time of an entry, and compares it with the cluster's.
 func (r *followRig) open(e feed.Entry, use func(*pastState)) {
 	r.t.Helper()
-	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date))
+	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date), false)
 	r.must(err)
 	defer func() { r.must(p.close()) }()
 	if p.point.Index != e.Index || p.point.StateHash != r.hashes[e.Index] {
@@ -345,7 +345,7 @@ func (r *followRig) restores(entries ...feed.Entry) {
 // refuses checks that the time of an entry is refused, and that each alternative which the message names works.
 func (r *followRig) refuses(e feed.Entry, why string, alternatives int) {
 	r.t.Helper()
-	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date))
+	p, err := r.tg.openPoint(r.t.Context(), formatDate(e.Date), false)
 	if err == nil {
 		r.must(p.close())
 	}
@@ -354,7 +354,7 @@ func (r *followRig) refuses(e feed.Entry, why string, alternatives int) {
 		r.t.Fatalf("entry %d is not refused with %q: %v", e.Index, why, err)
 	}
 	for _, name := range names {
-		p, err := r.tg.openPoint(r.t.Context(), name[1])
+		p, err := r.tg.openPoint(r.t.Context(), name[1], false)
 		r.must(err)
 		r.must(p.close())
 	}

@@ -36,7 +36,7 @@ func TestStoredLogReplays(t *testing.T) {
 		r.must(errors.Join(err, json.Unmarshal(text, &stored)))
 		r.tg.files = &memFiles{now: stored.Files}
 		for at, want := range stored.Hashes {
-			p, err := r.tg.openPoint(r.t.Context(), at)
+			p, err := r.tg.openPoint(r.t.Context(), at, false)
 			r.must(err)
 			var v VerifyReport
 			if r.must(errors.Join(r.tg.checkBlobs(r.t.Context(), p.fsm, 0, 0, &v), p.close())); p.point.StateHash != want || v.Checked == 0 || v.Problems != nil {

@@ -89,7 +89,7 @@ func TestCloneIsNotTheLatest(t *testing.T) {
 
 		var names []string
 		for _, at := range []string{Latest, ""} {
-			_, err := r.tg.openSelected(r.t.Context(), selection{}, at, &VerifyReport{})
+			_, err := r.tg.openSelected(r.t.Context(), selection{}, at, false, &VerifyReport{})
 			if names = regexp.MustCompile(`\d+@\d+`).FindAllString(fmt.Sprint(err), -1); len(names) != 2 {
 				r.t.Fatalf("--at %q does not name both histories: %v", at, err)
 			}

@@ -81,7 +81,7 @@ func (tg *target) locate(ctx context.Context, t *Timeline, m moment) (place, err
 		if m.time.Before(r.From) || m.time.After(r.To) {
 			continue
 		}
-		index, err := tg.lastIndexAt(ctx, r, m.time.UnixMilli())
+		index, err := tg.lastIndexAt(ctx, t, r, m.time.UnixMilli())
 		if err != nil {
 			return place{}, err
 		}
@@ -117,7 +117,7 @@ func (t *Timeline) locateName(m moment) (place, error) {
 }
 
 // lastIndexAt returns the last entry of a range that is dated at or before a date.
-func (tg *target) lastIndexAt(ctx context.Context, r Range, date int64) (uint64, error) {
+func (tg *target) lastIndexAt(ctx context.Context, t *Timeline, r Range, date int64) (uint64, error) {
 	at := slices.IndexFunc(r.segments, func(f segmentFile) bool { return f.to > date })
 	if at < 0 {
 		return r.last, nil
@@ -126,10 +126,11 @@ func (tg *target) lastIndexAt(ctx context.Context, r Range, date int64) (uint64,
 	index := max(r.first, f.after)
 	s, err := tg.readSegment(ctx, f)
 	if isMissingOrCorrupt(err) {
-		if date == max(f.from, r.From.UnixMilli()) { // the last moment that the list offers
+		intactUntil := max(f.from, r.From.UnixMilli())
+		if date == intactUntil { // the last moment that the list offers
 			return index, nil
 		}
-		return 0, replayError("%s. Choose a time before %s and add --allow-lost-history, or one after the next snapshot", ErrorMessage(err), formatDate(f.from))
+		return 0, damagedLogError(err, t.placeIn(r.log, index), intactUntil)
 	}
 	for _, e := range s.Entries {
 		if e.Date <= date {

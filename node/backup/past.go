@@ -45,11 +45,10 @@ type Past struct {
 // WithPast prepares a Past, calls `use`, and deletes it.
 func WithPast(ctx context.Context, o PastOptions, use func(context.Context, *Past) error) error {
 	return withTargetForReading(ctx, o.Dir, o.Access, o.Logger, func(ctx context.Context, tg *target) error {
-		state, err := tg.openPoint(ctx, o.At)
+		state, err := tg.openPoint(ctx, o.At, o.AllowLostHistory)
 		if err != nil {
 			return err
 		}
-		state.allowLostHistory = o.AllowLostHistory
 		state.scope = meta.PastScope{Bucket: o.Bucket, NoObjects: o.Bucket == ""}
 		p := &Past{DataDir: filepath.Join(tg.work, "node"), Bucket: o.Bucket, OpenBlob: tg.openRange}
 		if p.Account, err = o.FindAccount(state.fsm, state.point.Time); err == nil {

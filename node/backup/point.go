@@ -43,12 +43,12 @@ type pastState struct {
 }
 
 // openPoint loads the state that the option --at selects.
-func (tg *target) openPoint(ctx context.Context, at string) (*pastState, error) {
+func (tg *target) openPoint(ctx context.Context, at string, allowLostHistory bool) (*pastState, error) {
 	m, err := parseMoment(at)
 	if err != nil {
 		return nil, err
 	}
-	p := &pastState{isLatest: m == moment{}}
+	p := &pastState{isLatest: m == moment{}, allowLostHistory: allowLostHistory}
 	if p.timeline, err = tg.readTimeline(ctx); err != nil {
 		return nil, err
 	}
@@ -61,14 +61,8 @@ func (tg *target) openPoint(ctx context.Context, at string) (*pastState, error) 
 		return nil, err
 	}
 
-	if p.replay, err = tg.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
-		return nil, p.explainDamagedBase(err)
-	}
-	if err = p.advance(ctx, p.timeline.logs[p.at.base.Log], p.at.index); isMissingOrCorrupt(err) {
-		err = p.explainDamagedLog(err)
-	}
-	if err != nil {
-		return nil, errors.Join(err, p.close())
+	if err := p.load(ctx, tg); err != nil {
+		return nil, err
 	}
 
 	p.point = &Point{Name: p.at.String(), Time: toTime(p.last.Date), Index: p.fsm.AppliedIndex(), StateHash: p.stateHash(), Warnings: warnings}
@@ -85,6 +79,33 @@ func (tg *target) openPoint(ctx context.Context, at string) (*pastState, error) 
 		p.warn("the backup was not continuous at %s, so this is the last snapshot before that time", formatDate(m.time.UnixMilli()))
 	}
 	return p, nil
+}
+
+// load replays the state at p.at. If lost history is allowed, the newest moment is the last one before a damaged segment,
+// which [pastState.protect] then reports.
+func (p *pastState) load(ctx context.Context, tg *target) (err error) {
+	if p.replay, err = tg.openReplay(ctx, "point", p.at.base.Manifest); err != nil {
+		return p.explainDamagedBase(err)
+	}
+	err = p.advance(ctx, p.timeline.logs[p.at.base.Log], p.at.index)
+	if err == nil {
+		return nil
+	}
+	if !isMissingOrCorrupt(err) {
+		return errors.Join(err, p.close())
+	}
+
+	intact := place{p.at.base, p.intact.Index}
+	mayEndEarlier := p.isLatest && p.allowLostHistory && intact.index < p.at.index
+	if !mayEndEarlier {
+		return errors.Join(damagedLogError(err, intact, p.intact.Date), p.close())
+	}
+
+	if err := p.close(); err != nil { // it may have applied a segment that then failed its check
+		return err
+	}
+	p.at = intact
+	return p.load(ctx, tg)
 }
 
 // checkHistory keeps a copy of the cluster from being taken for the original, unless the moment names it.
@@ -116,9 +137,12 @@ func (p *pastState) explainDamagedBase(err error) error {
 	return replayError("snapshot %s is damaged: %s. %s", p.at.base.Name, ErrorMessage(err), advice)
 }
 
-func (p *pastState) explainDamagedLog(err error) error {
-	const form = "%s. Choose a time before %s and add --allow-lost-history, or one after the next snapshot"
-	return replayError(form, ErrorMessage(err), formatDate(p.last.Date))
+// damagedLogError names the last place before the damage. Its date has milliseconds, because whole seconds would select
+// an earlier entry.
+func damagedLogError(err error, intact place, date int64) error {
+	const form = `%s. The last moment before the damage is %s: to continue from it, use --at %v --allow-lost-history. ` +
+		`"ringbin backup list" shows whether a later snapshot exists`
+	return replayError(form, ErrorMessage(err), toTime(date).Format(millisLayout), intact)
 }
 
 func (p *pastState) warn(format string, args ...any) {
@@ -143,7 +167,7 @@ func (p *pastState) describe(ctx context.Context, r *VerifyReport) error {
 }
 
 // openSelected loads and audits the moment that the options select, by default the newest. It fills r with its description.
-func (tg *target) openSelected(ctx context.Context, s selection, at string, r *VerifyReport) (*pastState, error) {
+func (tg *target) openSelected(ctx context.Context, s selection, at string, allowLostHistory bool, r *VerifyReport) (*pastState, error) {
 	if s != (selection{}) {
 		if at != "" {
 			return nil, badOptionError("at", "cannot be combined with --backup-name or --index: it accepts the name of a backup itself")
@@ -155,7 +179,7 @@ func (tg *target) openSelected(ctx context.Context, s selection, at string, r *V
 		at = m.Name
 	}
 
-	p, err := tg.openPoint(ctx, cmp.Or(at, Latest))
+	p, err := tg.openPoint(ctx, cmp.Or(at, Latest), allowLostHistory)
 	if err != nil {
 		return nil, err
 	}

@@ -35,12 +35,11 @@ func (r *followRig) manualSnapshot() Manifest {
 }
 
 func (r *followRig) protectedPoint(at string, allowLostHistory bool) (*Point, error) {
-	p, err := r.tg.openPoint(r.t.Context(), at)
+	p, err := r.tg.openPoint(r.t.Context(), at, allowLostHistory)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { r.must(p.close()) }()
-	p.allowLostHistory = allowLostHistory
 	return p.point, p.protect(r.t.Context())
 }
 

@@ -22,7 +22,7 @@ func (r *followRig) idle(d time.Duration) {
 // stateAt returns the live blobs of a time and the warnings about it, or the error.
 func (r *followRig) stateAt(at time.Time) string {
 	r.t.Helper()
-	p, err := r.tg.openPoint(r.t.Context(), formatDate(at.UnixMilli()))
+	p, err := r.tg.openPoint(r.t.Context(), formatDate(at.UnixMilli()), false)
 	if err != nil {
 		return ErrorMessage(err)
 	}

@@ -21,6 +21,7 @@ type replay struct {
 
 	fsm    *meta.FSM
 	last   feed.Position        // of the last entry that it has applied; at first only Date is set
+	intact feed.Position        // up to which [replay.advance] has passed all checks; only Index and Date are set
 	burned map[storage.CID]bool // erased content of notes that the state may still have
 }
 
@@ -70,6 +71,7 @@ func (r *replay) checkHash(want string) error {
 // advance applies a log's entries up to an index, and checks every digest and hash on the way.
 func (r *replay) advance(ctx context.Context, log segmentList, index uint64) error {
 	from := r.fsm.AppliedIndex()
+	r.intact = feed.Position{Index: from, Date: r.last.Date}
 	if index == from {
 		return nil
 	}
@@ -77,7 +79,13 @@ func (r *replay) advance(ctx context.Context, log segmentList, index uint64) err
 	if end := max(from, segments.end().last); end < index {
 		return replayError("the segment after index %d is missing", end)
 	}
-	return readInOrder(ctx, segments, segmentsAtOnce, r.readSegment, func(s *segment) error { return r.apply(s, index) })
+	return readInOrder(ctx, segments, segmentsAtOnce, r.readSegment, func(s *segment) error {
+		if err := r.apply(s, index); err != nil {
+			return err
+		}
+		r.intact = feed.Position{Index: r.fsm.AppliedIndex(), Date: r.last.Date}
+		return nil
+	})
 }
 
 func (r *replay) apply(s *segment, through uint64) error {

@@ -156,7 +156,7 @@ func (r *restore) writeMarker() (at string, _ error) {
 func (r *restore) restoreState(ctx context.Context, at string) (finished datadir.Identity, err error) {
 	r.meter.begin(stageReadMetadata, 0, 0)
 	var v VerifyReport
-	past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, at, &v)
+	past, err := r.openSelected(ctx, selection{r.o.Name, r.o.Index}, at, r.o.AllowLostHistory, &v)
 	if err != nil {
 		return finished, err
 	}
@@ -176,7 +176,6 @@ func (r *restore) restoreState(ctx context.Context, at string) (finished datadir
 	if r.report.LostSecrets, err = r.o.checkMasterKeys(fsm.MasterKeys()); err != nil {
 		return finished, err
 	}
-	past.allowLostHistory = r.o.AllowLostHistory
 	if err := past.protect(ctx); err != nil {
 		return finished, err
 	}

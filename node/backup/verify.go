@@ -96,7 +96,7 @@ func (tg *target) verify(ctx context.Context, o VerifyOptions, r *VerifyReport) 
 }
 
 func (tg *target) verifyMoment(ctx context.Context, o VerifyOptions, r *VerifyReport) error {
-	p, err := tg.openSelected(ctx, selection{o.Name, o.Index}, o.At, r)
+	p, err := tg.openSelected(ctx, selection{o.Name, o.Index}, o.At, false, r)
 	if err != nil {
 		return err
 	}

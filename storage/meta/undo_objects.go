@@ -21,6 +21,8 @@ type displacedObject struct {
 	// NextETag and NextModified identify the object that overwrote it. Any other object of the name is newer work.
 	NextETag     string `cbor:"3,keyasint,omitempty"`
 	NextModified int64  `cbor:"4,keyasint,omitempty"`
+
+	Audience audience `cbor:"5,keyasint,omitempty"` // just before it was displaced; from Level8 on
 }
 
 // remembersChangesIn reports whether the objects that the current command displaces in a bucket are kept.
@@ -72,6 +74,9 @@ func (t *tx) rememberObject(b *Bucket, what displacement, d displacedObject) {
 	}
 	if what != wasOverwritten {
 		b.Undo.Emptying.extend(t.now.Date)
+	}
+	if t.level() >= Level8 {
+		d.Audience = b.audienceOf(d.Was.Key, d.Was.Traits)
 	}
 	if d.IsVersion {
 		d.Was = Object{ETag: d.Was.ETag, Modified: d.Was.Modified, Sequence: d.Was.Sequence}

@@ -22,6 +22,7 @@ const (
 	ContentTakenDown Prospect = "taken_down"
 	VersionDeleted   Prospect = "version_deleted" // permanently, or by a lifecycle rule
 	ExpiredMeanwhile Prospect = "expired"
+	WouldPublish     Prospect = "would_publish" // by the bucket's policy, which no ACL overrides
 )
 
 // Restoration is the record to restore for one name.
@@ -33,7 +34,8 @@ type Restoration struct {
 
 	Replaces  bool // the name is in use, and what it has now would be displaced in turn
 	WasPublic bool // the object had a public ACL, which does not return
-	// StaysPrivate is set if the object was not private, but a later object of its name was.
+	// StaysPrivate is set if the object was not private, but a later object of its name was, or the bucket's ACL would
+	// publish it.
 	StaysPrivate bool
 	// LosesRenewal is set if the upload had a renewal when it was deleted, and has none now. It does not return, because
 	// the owner may have revoked it since.
@@ -207,6 +209,7 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	if p.Prospect == Restorable && p.Replaces && isNewerWork(*current, record.Object, last) {
 		p.Prospect = Newer
 	}
+	p.keepAudience(&b, *old, record.Object.knownAudience(*old))
 }
 
 // isNewerWork reports whether an object is anything else than what overwrote the record `first`. A client that repeats

@@ -596,7 +596,7 @@ func TestGoldenUndo(t *testing.T) {
 
 	goldenRecord(t, "undo-displaced", displaced{
 		Since:  testStart,
-		Object: &displacedObject{Object{ETag: "e", CID: cid}, true, "f", testStart},
+		Object: &displacedObject{Object{ETag: "e", CID: cid}, true, "f", testStart, 0},
 		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib, nil, false, false},
 		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true},
 		Paste:  &Paste{ID: "p", CID: cid}, Note: &Note{Hash: "n", CID: cid}, Bin: &Bin{ID: "b", Base: cid},

@@ -34,7 +34,7 @@ type Tally struct {
 	Unchanged  int64 `json:"unchanged"`   // names that have the old item already
 	Buckets    int64 `json:"buckets"`     // deleted buckets that were created again
 
-	StayPrivate    int64 `json:"stay_private,omitempty"`    // of those restored, how many are private because their name was later
+	StayPrivate    int64 `json:"stay_private,omitempty"`    // of those restored, how many got a private ACL
 	WithoutRenewal int64 `json:"without_renewal,omitempty"` // of those restored, how many lost their renewal
 	// DeniesKnown counts the Buckets whose record has their Deny statements, if they had any. An older node omits it.
 	DeniesKnown int64 `json:"denies_known,omitempty"`
@@ -100,6 +100,7 @@ var explanations = map[meta.Prospect]string{
 	meta.ContentTakenDown: "its content was taken down",
 	meta.VersionDeleted:   "its version was deleted permanently",
 	meta.ExpiredMeanwhile: "it has expired since",
+	meta.WouldPublish:     "the bucket's policy would publish it, and it is not known to have been public: repeat the undo while no public Allow covers its name",
 	awaitsUpgrade:         "it would become public again: repeat the undo once all nodes are upgraded, or while the bucket is private",
 }
 
