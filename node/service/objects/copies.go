@@ -268,7 +268,7 @@ func (s *Service) sharePart(ctx context.Context, c accounts.Caller, slot partSlo
 	written, err := content.Commit[meta.ObjectWritten](ctx, s.content, c, slot.claim, body, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutPart{Upload: slot.upload.ID, Number: int64(slot.part), CID: known.cid, ETag: known.etag, Checksum: known.sum, Receipts: r}
 	})
-	return Part{Number: slot.part, ETag: written.ETag, Size: written.Size, Modified: written.Modified, Checksum: written.Checksum}, err
+	return Part{Number: slot.part, ETag: written.ETag, Size: written.Size, Modified: written.Modified, Checksum: written.Checksum}, explainRefusedPart(err)
 }
 
 // summed is the CID, ETag and checksum of some content. etag is empty if they are not known.

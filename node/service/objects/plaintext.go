@@ -3,6 +3,7 @@ package objects
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -113,8 +114,14 @@ func (c *cipher) checkPartAllowed(ctx context.Context, u meta.Upload) error {
 	return explainRefusedPart(c.checkPlaintextAllowed(u.Bucket))
 }
 
-// explainRefusedPart replaces [meta.CodeEncryptionRequired], because all parts of an object have the same encryption.
+// explainRefusedPart replaces the refusals that arise because all parts of an object have the same encryption.
 func explainRefusedPart(err error) error {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind == storage.KindInvalid && e.Field == "encryption" {
+		return &storage.Error{
+			Op: "objects.explainRefusedPart", Kind: storage.KindUnavailable,
+			Text: "The upload became encrypted while this part was sent, because another part was copied from an encrypted object: send this part again",
+		}
+	}
 	if storage.CodeOf(err) != meta.CodeEncryptionRequired {
 		return err
 	}
