@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"time"
 
 	"ringbin/cluster"
@@ -46,14 +47,24 @@ type leaderLoop struct {
 	observed time.Time // when this node last reported what it sees of the cluster; used only by run
 
 	guard *ringGuard // used only by run
+
+	replacementsDue chan struct{} // starts a round of removeReplacedMembers, unless one is running
 }
 
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop {
-	return &leaderLoop{leaderLoopOptions: o, guard: &ringGuard{view: o.view, monitor: o.monitor, store: o.store}}
+	return &leaderLoop{
+		leaderLoopOptions: o,
+		guard:             &ringGuard{view: o.view, monitor: o.monitor, store: o.store},
+		replacementsDue:   make(chan struct{}),
+	}
 }
 
 // runTasksWhileLeader does the tasks until ctx ends, whenever this node is the leader.
 func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft) {
+	var replacing sync.WaitGroup
+	defer replacing.Wait()
+	replacing.Go(func() { l.removeReplacedMembers(ctx, raft) })
+
 	leadership, stopLeadership := raft.WatchLeadership()
 	defer stopLeadership()
 	changes, stopChanges := l.view.FSM.Watch()
@@ -84,9 +95,26 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	warnOfFailure(l.view.Logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
 	warnOfFailure(l.view.Logger, "changing the ring failed", l.proposeRing(ctx, raft))
 	warnOfFailure(l.view.Logger, "changing the voters failed", l.manager.AdjustVoters(ctx, raft))
-	warnOfFailure(l.view.Logger, "removing replaced members failed", l.manager.RemoveReplacedMembers(ctx, raft))
 	warnOfFailure(l.view.Logger, "removing leaving members failed", l.manager.RemoveDrainedMembers(ctx, raft))
 	warnOfFailure(l.view.Logger, "updating the activity log failed", l.recordClusterObservations(ctx))
+
+	select {
+	case l.replacementsDue <- struct{}{}:
+	default:
+	}
+}
+
+// removeReplacedMembers runs beside the other tasks until ctx ends, because it waits for dead members, and searches for
+// the content that needs them. Both can take seconds, and repeat for as long as such a member is kept.
+func (l *leaderLoop) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-l.replacementsDue:
+		}
+		warnOfFailure(l.view.Logger, "removing replaced members failed", l.manager.RemoveReplacedMembers(ctx, raft))
+	}
 }
 
 // warnOfFailure logs the error of a background task, if there is one.

@@ -66,7 +66,7 @@ type Manager struct {
 	voteLock chan struct{} // held while the voters change; see lockVoterChanges
 
 	spreadTried time.Time // when balanceVotersAcrossZones last found no safe step; used only by the leader's loop
-	// kept has the replaced members that content may still need; used only by the leader's loop.
+	// kept has the replaced members that content may still need; used only by RemoveReplacedMembers.
 	kept map[storage.NodeID]keptMember
 
 	mu sync.Mutex // protects orders

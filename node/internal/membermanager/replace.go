@@ -247,7 +247,7 @@ func (mm *Manager) recordReplaceRequest(q peer.JoinRequest) {
 
 // RemoveReplacedMembers removes dead members that have a replacement. It waits until the new node has caught up, and
 // until there are enough voters, replicas and shards without the dead one. If the old member answers after all, the replacement is
-// canceled instead.
+// canceled instead. It can take seconds, and only one goroutine may call it.
 func (mm *Manager) RemoveReplacedMembers(ctx context.Context, raft *cluster.Raft) error {
 	replaced := mm.view.FSM.Replacements()
 	isObsolete := func(old, successor storage.NodeID) bool { return replaced[old] != successor }
