@@ -121,7 +121,7 @@ func (n *Node) awaitSeparateFollowers(ctx context.Context, log feedReader) (lack
 		for _, s := range servers {
 			closeAfterLastResponse(ctx, s)
 		}
-		return n.describeSeparateLacks(log, began)
+		return n.describeSeparateLacks(log)
 	}
 }
 
@@ -131,15 +131,17 @@ func closeAfterLastResponse(ctx context.Context, s *drain.Server) {
 	_ = s.Shutdown(ctx) // nothing depends on these connections
 }
 
-// describeSeparateLacks says what the continuous backups of other machines lack, after a wait that began at a date.
-func (n *Node) describeSeparateLacks(log feedReader, began int64) (missing []string) {
+// describeSeparateLacks says what the continuous backups of other machines may lack.
+func (n *Node) describeSeparateLacks(log feedReader) (missing []string) {
 	for _, f := range n.separateFollowers() {
 		switch lack := log.describeLack(f.Last.Name, f); {
 		case !log.isReachedBy(f):
 			const form = `%s: it has not fetched them (if you have stopped it for good, run "ringbin backup unfollow %s")`
 			missing = append(missing, fmt.Sprintf(form, lack, f.Last.Name))
-		case f.Last.Problem != "" && f.ProblemAt >= began:
-			missing = append(missing, fmt.Sprintf("the continuous backup %s is incomplete: %s", f.Last.Name, f.Last.Problem))
+		case !log.isStoredBy(f):
+			const form = `the continuous backup %s reported at %s that %s (check it with "ringbin backup verify")`
+			at := time.UnixMilli(f.ProblemAt).UTC().Format(time.RFC3339)
+			missing = append(missing, fmt.Sprintf(form, f.Last.Name, at, f.Last.Problem))
 		}
 	}
 	return missing

@@ -26,6 +26,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
@@ -60,13 +61,18 @@ func startStopRig(t *testing.T, nodes int, separate bool) (c *stopRig, stopFollo
 	return c, stopFollower
 }
 
-func (c *stopRig) followSeparately() (stop func()) {
+func (c *stopRig) newSource() *client.Source {
 	direct, err := client.New(c.URLs(), c.AdminToken(), 30*time.Second)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	simulated := direct.Through(func(http.RoundTripper) http.RoundTripper { return c.Transport() })
 	source, _ := client.NewSource(func() (*client.Client, error) { return simulated.Clone(), nil })
+	return source
+}
+
+func (c *stopRig) followSeparately() (stop func()) {
+	source := c.newSource()
 	o := backup.FollowOptions{
 		CreateOptions: backup.CreateOptions{Dir: c.target.To, Source: source, Logger: slog.New(slog.DiscardHandler)},
 		Feed:          source, Name: "nas:/backup", Every: 24 * time.Hour,
@@ -316,5 +322,20 @@ func TestSimStopAfterTheSeparateBackup(t *testing.T) {
 		c.WaitReady()
 		c.load()()
 		c.wantIncompleteStop(16*time.Second, `"ringbin backup unfollow nas:/backup"`, 0)
+	})
+}
+
+func TestSimStopAfterAProblemOfTheSeparateBackup(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
+		t.Helper()
+		c, _ := startStopRig(t, 1, true)
+		const problem = "1 blobs could not be read"
+		if err := c.newSource().Report(t.Context(), feed.Progress{Name: "nas:/backup", Log: "earlier", Index: 1, Problem: problem}); err != nil {
+			t.Fatal(err)
+		}
+		c.awaitShipped()
+
+		c.wantIncompleteStop(time.Second, problem, 0)
 	})
 }
