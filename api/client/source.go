@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"sync"
+	"syscall"
 	"time"
 
 	"ringbin/node/feed"
@@ -193,6 +195,34 @@ func (s *Source) Log(ctx context.Context, after feed.Position) (batch feed.Batch
 		err = fmt.Errorf(`%w. Put the output of "ringbin backup token" into the --admin-token-file`, err)
 	}
 	return batch, err
+}
+
+// IsRefusedEverywhere reports whether the address of every node refuses connections. No other failure shows that the
+// nodes have stopped: one that is slow, unreachable or behind a proxy may still accept writes.
+func (s *Source) IsRefusedEverywhere(ctx context.Context) bool {
+	refused := false
+	err := s.withClient(func(c *Client) error {
+		for range c.Nodes() {
+			if !c.isRefused(ctx) {
+				return nil
+			}
+			c.Skip()
+		}
+		refused = true
+		return nil
+	})
+	return err == nil && refused
+}
+
+// isRefused reports whether the current node's address refuses connections.
+func (c *Client) isRefused(ctx context.Context) bool {
+	resp, err := c.Probe(ctx, http.MethodHead, "/healthz")
+	if err == nil {
+		_ = resp.Body.Close() // it is empty
+		return false
+	}
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial" && errors.Is(err, syscall.ECONNREFUSED) // a proxy's refusal has another Op
 }
 
 // post sends JSON, unless `in` is nil, and returns a conflict as KindConflict.

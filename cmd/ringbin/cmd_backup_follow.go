@@ -19,7 +19,6 @@ import (
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
 	"ringbin/node/backup"
-	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
 )
@@ -55,7 +54,7 @@ func checkRetentionFlags(cmd *cobra.Command, o backup.FollowOptions, follow bool
 // Limits of a continuous backup that is interrupted, besides backup.StopTimeout.
 const (
 	clusterProbeTimeout = 2 * time.Second
-	lastFlushWithin     = closeWithin - closeRest - clusterProbeTimeout
+	lastFlushWithin     = closeWithin - closeRest - 2*clusterProbeTimeout
 )
 
 // followCluster runs a continuous backup until the command is interrupted, and then stores the last writes.
@@ -92,9 +91,10 @@ func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOpt
 	case <-interrupted:
 	}
 	if !started.Load() {
-		return nil
+		const form = "%w: the command was interrupted before it began to follow the cluster into %s. Run it again"
+		return fmt.Errorf(form, node.ErrBackupBehind, o.Name)
 	}
-	return storeLastWrites(ctx, o)
+	return storeLastWrites(ctx, source, o)
 }
 
 // keepFollowing follows until ctx ends. It gives up only if it has never worked, or if the target is invalid. Each attempt
@@ -121,25 +121,36 @@ func keepFollowing(ctx context.Context, o backup.FollowOptions, started *atomic.
 	}
 }
 
-// storeLastWrites completes a backup that is interrupted. If the cluster does not respond, that is no failure of the
-// backup: nodes that stop wait for it, and report what it lacks.
-func storeLastWrites(ctx context.Context, o backup.FollowOptions) error {
-	probing, cancel := context.WithTimeout(ctx, clusterProbeTimeout)
-	defer cancel()
-	if _, err := o.Feed.Log(probing, feed.Position{}); err != nil {
-		o.Logger.Warn("the cluster does not respond, so the backup ends with the writes that it has fetched", "err", errorLine(err))
-		return nil
+// storeLastWrites completes a backup that is interrupted. If the nodes have stopped, that is no failure of the backup:
+// they wait for it, and report what it lacks. They may also stop during the flush.
+func storeLastWrites(ctx context.Context, source *client.Source, o backup.FollowOptions) error {
+	if !haveNodesStopped(ctx, source) {
+		err := flushFollower(ctx, o.Flusher)
+		if err == nil {
+			return nil
+		}
+		if !haveNodesStopped(ctx, source) {
+			const form = "%w: %s may lack the cluster's latest writes: %s. Run the command again to continue it"
+			return fmt.Errorf(form, node.ErrBackupBehind, o.Name, backup.DescribeFlushError(err))
+		}
 	}
 
-	ctx, cancel = context.WithTimeout(ctx, lastFlushWithin)
+	o.Logger.Warn("every node refuses connections, so the backup ends with the writes that it has fetched")
+	return nil
+}
+
+func haveNodesStopped(ctx context.Context, source *client.Source) bool {
+	ctx, cancel := context.WithTimeout(ctx, clusterProbeTimeout)
+	defer cancel()
+	return source.IsRefusedEverywhere(ctx)
+}
+
+func flushFollower(ctx context.Context, f *backup.Flusher) error {
+	ctx, cancel := context.WithTimeout(ctx, lastFlushWithin)
 	defer cancel()
 	ctx, cancel = backup.WithStopTimeout(ctx)
 	defer cancel()
-	if err := o.Flusher.Flush(ctx); err != nil {
-		const form = "%w: %s lacks the cluster's latest writes: %s. Run the command again to continue it"
-		return fmt.Errorf(form, node.ErrBackupBehind, o.Name, backup.DescribeFlushError(err))
-	}
-	return nil
+	return f.Flush(ctx)
 }
 
 func backupUnfollowCommand() *cobra.Command {

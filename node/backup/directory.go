@@ -78,7 +78,8 @@ func (d *directory) writeAndRename(tmp, file string, body io.Reader) error {
 	return os.Rename(tmp, file)
 }
 
-// makeFolders precedes every write of a backup, so it keeps them off the disk underneath an unmounted target.
+// makeFolders runs once for each lock that permits new files. It refuses an unmounted target, so that they do not fill
+// the disk underneath.
 func (d *directory) makeFolders(names ...string) error {
 	if err := pathcheck.Mounted(d.path); err != nil {
 		return &storage.Error{Op: "backup.makeFolders", Kind: storage.KindConflict, Text: err.Error()}
