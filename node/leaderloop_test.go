@@ -73,7 +73,7 @@ func TestLeaderLoopDoesNotWaitForAReplacedMember(t *testing.T) {
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { p.loop.runTasksWhileLeader(t.Context(), p.Raft) })
-	wait.Until(t, 10*time.Second, "a further round", func() string {
+	wait.Until(t, 10*time.Second, "further round", func() string {
 		if peers.meanwhile.Load() == 0 {
 			return "no member was asked since the request to the replaced one"
 		}
