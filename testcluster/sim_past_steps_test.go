@@ -43,6 +43,7 @@ var pastSteps = []pastStep{
 	{1, (*pastHistory).setKeyPolicy},
 	{2, (*pastHistory).revokeKey},
 	{1, (*pastHistory).repeatKeyCreation},
+	{1, (*pastHistory).leakKey},
 	{1, (*pastHistory).burnNote},
 	{1, (*pastHistory).takeDown},
 
@@ -50,7 +51,36 @@ var pastSteps = []pastStep{
 	{1, (*pastHistory).deleteFilename},
 	{2, (*pastHistory).deleteBucket},
 	{5, (*pastHistory).undoMistake},
+	{8, (*pastHistory).runEpisode},
 }
+
+// episodeSteps are the steps that concern one kind of item. An episode repeats them for a single item, and then undoes one
+// of its mistakes, because steps on random items seldom restrict what a mistake has just displaced.
+var episodeSteps = map[string][]func(*pastHistory){
+	kindObject: {(*pastHistory).putObject, (*pastHistory).putObject, (*pastHistory).setObjectACL, (*pastHistory).setBucketACL, (*pastHistory).deleteItem},
+	kindUpload: {(*pastHistory).deleteFilename, (*pastHistory).setRenewal, (*pastHistory).setRenewal, (*pastHistory).deleteItem},
+	kindNote:   {(*pastHistory).setNotePrivacy, (*pastHistory).deleteItem, (*pastHistory).undoMistake},
+	kindBin:    {(*pastHistory).setBinPrivacy, (*pastHistory).deleteItem, (*pastHistory).undoMistake},
+}
+
+func (h *pastHistory) runEpisode() {
+	const stepsMax = 5
+	i, found := h.anyItem(kindObject, kindUpload, kindNote, kindBin)
+	if !found {
+		return
+	}
+	h.focus = &i
+	defer func() { h.focus = nil }()
+
+	steps := episodeSteps[i.kind]
+	for range 2 + h.rng.IntN(stepsMax-1) {
+		steps[h.rng.IntN(len(steps))](h)
+		h.recordMoment(false)
+	}
+	h.undoMistake()
+}
+
+func (h *pastHistory) isInFocus(i pastItem) bool { return h.focus == nil || *h.focus == i }
 
 var pastAPIs = []string{"hashbin", "paste69", "jsonbin-access", "pastewizard", "s3"}
 
@@ -92,7 +122,7 @@ func chooseFrom[T any](h *pastHistory, all []T, fits func(T) bool) (chosen T, fo
 // anyItem returns an item that its owner can read as often as it likes.
 func (h *pastHistory) anyItem(kinds ...string) (pastItem, bool) {
 	return chooseFrom(h, h.allItems, func(i pastItem) bool {
-		return slices.Contains(kinds, i.kind) && h.isReadable(i) && !h.decisions.has(i.String(), burnsOnRead)
+		return slices.Contains(kinds, i.kind) && h.isInFocus(i) && h.isReadable(i) && !h.decisions.has(i.String(), burnsOnRead)
 	})
 }
 
@@ -102,7 +132,7 @@ func (h *pastHistory) isReadable(i pastItem) bool {
 }
 
 func (h *pastHistory) anyBucket() (string, bool) {
-	return chooseFrom(h, slices.Sorted(maps.Keys(h.data.buckets)), func(string) bool { return true })
+	return chooseFrom(h, slices.Sorted(maps.Keys(h.data.buckets)), func(name string) bool { return h.focus == nil || h.focus.bucket == name })
 }
 
 func (h *pastHistory) anyKey(fits func(pastKey) bool) (pastKey, bool) {
@@ -136,6 +166,9 @@ func (h *pastHistory) putObject() {
 		return
 	}
 	i := pastItem{kindObject, bucket, []string{"a", "b"}[h.rng.IntN(2)]}
+	if h.focus != nil {
+		i = *h.focus
+	}
 	acl, content := []string{"", "", "private", "public-read"}[h.rng.IntN(4)], h.newContent()
 	overwrite := h.mistakeOf(i, i.id)
 	if !h.change(acl == "public-read", "PUT /"+bucket+"/"+i.id, content, "X-Amz-Acl", acl) {
@@ -217,7 +250,7 @@ func (h *pastHistory) postKey(api string) {
 		"s3":             fmt.Sprintf(`,"access_key":%q,"secret":%q`, h.newName("guest"), h.newName("guest-secret")),
 	}
 	sameAPI := slices.DeleteFunc(slices.Clone(h.allKeys), func(k pastKey) bool { return k.API != api })
-	if len(sameAPI) == accessKeysMax {
+	if api == "jsonbin-access" && len(sameAPI) == accessKeysMax {
 		return
 	}
 
@@ -384,17 +417,26 @@ func (h *pastHistory) changeKey(request, body string) (done bool) {
 	return !isGone
 }
 
-// repeatKeyCreation is a setup script that still has a revoked secret.
+// leakKey revokes a new key, of which an earlier moment has no record.
+func (h *pastHistory) leakKey() {
+	h.postKey("s3")
+	id := h.allKeys[len(h.allKeys)-1].ID
+	h.must(h.owner["hashbin"], "DELETE /api/auth/credentials/"+id, "")
+	h.decisions.set(id, isRevoked, true)
+}
+
+// repeatKeyCreation is a setup script that still has the revoked secrets.
 func (h *pastHistory) repeatKeyCreation() {
-	k, found := chooseFrom(h, h.allKeys, func(k pastKey) bool { return k.API == "s3" && h.decisions.has(k.ID, isRevoked) })
-	if !found {
-		return
+	for _, k := range h.allKeys {
+		if k.API != "s3" || !h.decisions.has(k.ID, isRevoked) {
+			continue
+		}
+		body := fmt.Sprintf(`{"name":"again","api":"s3","access_key":%q,"secret":%q}`, k.ID, k.Key)
+		if a := h.send(h.operator(), "POST /api/admin/accounts/"+h.ownerAccount+"/apikeys", body); a.Status != http.StatusConflict {
+			h.failf("creating a key with a revoked secret: %d %s", a.Status, a.Body)
+		}
+		h.total.refused["revoked secret"]++
 	}
-	body := fmt.Sprintf(`{"name":"again","api":"s3","access_key":%q,"secret":%q}`, k.ID, k.Key)
-	if a := h.send(h.operator(), "POST /api/admin/accounts/"+h.ownerAccount+"/apikeys", body); a.Status != http.StatusConflict {
-		h.failf("creating a key with a revoked secret: %d %s", a.Status, a.Body)
-	}
-	h.total.refused["revoked secret"]++
 }
 
 func (h *pastHistory) burnNote() {
@@ -486,7 +528,9 @@ func (h *pastHistory) deleteBucket() {
 }
 
 func (h *pastHistory) undoMistake() {
-	m, found := chooseFrom(h, h.data.mistakes, func(m pastMistake) bool { return m.item.bucket == "" || h.data.buckets[m.item.bucket] })
+	m, found := chooseFrom(h, h.data.mistakes, func(m pastMistake) bool {
+		return h.isInFocus(m.item) && (m.item.bucket == "" || h.data.buckets[m.item.bucket])
+	})
 	if !found {
 		return
 	}

@@ -97,6 +97,7 @@ type pastHistory struct {
 	decisions pastDecisions
 	moments   []pastMoment
 	wentBack  bool
+	focus     *pastItem // the only item that steps work on; nil: any
 
 	// These grow in every branch of the history.
 	serial      int
@@ -252,6 +253,7 @@ func (h *pastHistory) restore() {
 	}
 	h.checkItems(h.allItems, m.decisions)
 	h.checkKeys(m.decisions)
+	h.repeatKeyCreation()
 }
 
 // resume starts a restored node, and lets it take over the target. The node follows only after that, so that it does not

@@ -73,16 +73,14 @@ func ImportKey(ctx context.Context, s *Service, c Caller, account string, in Key
 		return "", err
 	}
 	outcome := importOutcome(cmd, old, s.state.ClusterTime())
-	if !in.Suspend {
-		if err := s.checkNewSecret(ctx, account, in.AccessKey, in.Secret); err != nil {
-			return outcome, state.Explain(err, importTexts)
-		}
-	}
-
 	hasNewParent := parent.IsImportOf(account) && old.CreatedWith != parent.ID
 	if code := cmd.Conflict(old, parent); code != "" {
 		err = &storage.Error{Op: "accounts.ImportKey", Kind: storage.KindConflict, Code: code}
-	} else if !in.DryRun && (outcome != KeyUnchanged || hasNewParent) {
+	} else if !in.Suspend {
+		err = s.checkNewSecret(ctx, account, in.AccessKey, in.Secret)
+	}
+
+	if err == nil && !in.DryRun && (outcome != KeyUnchanged || hasNewParent) {
 		err = s.state.RunCommandFor(ctx, c, cmd)
 	}
 	if err != nil || !gainsName(old, cmd) {
