@@ -120,6 +120,7 @@ func (r *Restrictions) Keep(newest *FSM) ([]Correction, error) {
 			a.keepRenewals()
 			a.keepWebhooks()
 			a.keepSettings()
+			a.keepEncryption()
 		}))
 	})
 }
