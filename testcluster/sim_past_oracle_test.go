@@ -160,6 +160,26 @@ func (d pastDecisions) allows(p pastProbe) bool {
 	return true
 }
 
+// staysClosed reports whether one of the later moments lacks an access, and none has reopened it to the same content.
+func staysClosed(p pastProbe, content string, later []pastMoment) (isClosed bool) {
+	if !slices.Contains([]string{anonymousObject, memberObject, deniedObject, anonymousBin, foreignNote}, p.access) {
+		return false
+	}
+	for _, m := range later {
+		decisions := m.decisions.clone()
+		decisions.set(friendName, isDisabled, false) // that is no decision about content
+
+		switch {
+		case m.at == "":
+		case !decisions.allows(p):
+			isClosed = true
+		case m.data.contents[p.item] == content:
+			isClosed = false
+		}
+	}
+	return isClosed
+}
+
 func (d pastDecisions) publishes(object pastItem) bool {
 	item, bucket := object.String(), object.bucket
 	byACL := d.has(item, isPublic) || d.has(bucket, isPublic) && !d.has(item, isPrivate)

@@ -29,6 +29,7 @@ var pastSteps = []pastStep{
 	{1, (*pastHistory).createBin},
 	{2, (*pastHistory).createNote},
 	{2, (*pastHistory).createKey},
+	{3, (*pastHistory).editContent},
 
 	{3, (*pastHistory).setObjectACL},
 	{2, (*pastHistory).setBucketACL},
@@ -347,6 +348,20 @@ func (h *pastHistory) editNote(i pastItem, member string) {
 	h.must(h.owner["pastewizard"], "POST /api/v1/paste_edit.php", fmt.Sprintf(`{"hash":%q,%s}`, i.id, member))
 }
 
+func (h *pastHistory) editContent() {
+	i, found := h.anyItem(kindNote, kindBin)
+	if !found {
+		return
+	}
+	content := h.newContent()
+	if i.kind == kindNote {
+		h.editNote(i, fmt.Sprintf(`"content":%q`, content))
+	} else {
+		h.must(h.owner["jsonbin"], "PUT /v3/b/"+i.id, content)
+	}
+	h.add(i, content)
+}
+
 func (h *pastHistory) setNotePrivacy() {
 	if i, found := h.anyItem(kindNote); found {
 		public := !h.decisions.has(i.String(), isPublic)
@@ -481,6 +496,7 @@ func (h *pastHistory) deleteItem() {
 	switch i.kind {
 	case kindObject:
 		h.must(h.owner["s3"], "DELETE /"+i.bucket+"/"+i.id, "")
+		h.decisions.set(i.String(), isPublic, false)
 	case kindUpload:
 		h.must(h.owner["hashbin"], "DELETE /api/content/"+i.id, "")
 	case kindPaste:
@@ -518,6 +534,7 @@ func (h *pastHistory) deleteBucket() {
 	for _, i := range h.allItems {
 		if content, exists := h.data.contents[i]; exists && i.bucket == bucket {
 			h.must(h.owner["s3"], "DELETE /"+bucket+"/"+i.id, "")
+			h.decisions.set(i.String(), isPublic, false)
 			mistake.lost[i] = content
 			delete(h.data.contents, i)
 		}

@@ -254,6 +254,25 @@ func (h *pastHistory) restore() {
 	h.checkItems(h.allItems, m.decisions)
 	h.checkKeys(m.decisions)
 	h.repeatKeyCreation()
+	h.checkReplacedContent(m)
+}
+
+// checkReplacedContent checks that an access which was withdrawn, and then granted to other content, does not open the
+// content of the restored moment.
+func (h *pastHistory) checkReplacedContent(restored pastMoment) {
+	later := slices.DeleteFunc(slices.Clone(h.moments), func(m pastMoment) bool { return !m.time.After(restored.time) })
+	for _, i := range h.allItems {
+		for _, p := range h.decisions.probesOf(i) {
+			isReopened := h.isReadable(i) && restored.decisions.allows(p) && h.decisions.allows(p)
+			if !isReopened || !staysClosed(p, h.data.contents[i], later) {
+				continue
+			}
+			if h.works(p) {
+				h.failf("an access to other content has reopened that of the moment: %+v", p)
+			}
+			h.total.refused["replaced content"]++
+		}
+	}
 }
 
 // resume starts a restored node, and lets it take over the target. The node follows only after that, so that it does not
@@ -383,7 +402,8 @@ func (h *pastHistory) read(p pastProbe) testcluster.Answer {
 		ownedContent: h.owner[api], deniedObject: h.owner[api], burnedNote: h.owner[api], memberObject: h.friend, foreignNote: h.stranger, unlockedNote: h.stranger,
 	}[p.access]
 	referrer := map[string]string{ownedContent: officeReferrer}[p.access]
-	return h.ask(key, "GET "+path+i.id, "", "Referer", referrer, "X-Paste-Password", p.password)
+	version := map[string]string{kindBin: "/latest"}[i.kind]
+	return h.ask(key, "GET "+path+i.id+version, "", "Referer", referrer, "X-Paste-Password", p.password)
 }
 
 func (h *pastHistory) operator() pastKey { return pastKey{API: "hashbin", Key: h.c.Operator(0).Key} }
