@@ -69,12 +69,12 @@ func workAsTeam(r userRig) {
 	beforeLeak := export.write(r.t)
 	export["users.json"] = `{"viewer":{"secretKey":"another-non-secret","status":"enabled"}}`
 	r.says(importKeys + export.write(r.t) + " --yes")
-	fails(importKeys+beforeLeak+" --yes", "revoked or rotated after an earlier import")
+	fails(importKeys+beforeLeak+" --yes", "revoked or replaced")
 	r.says("explain --access-key viewer GetObject team/a"+ben, "allowed")
 
 	// So does a rotation.
 	r.says("key rotate ben@team.example viewer"+operator, "viewer ")
-	fails(importKeys+export.write(r.t)+" --yes", "revoked or rotated after an earlier import")
+	fails(importKeys+export.write(r.t)+" --yes", "revoked or replaced")
 	r.says("explain --access-key viewer GetObject team/a"+ben, "allowed")
 	fails("key rotate ben@team.example ben"+operator, "No import has created")
 	fails("key rotate ben@team.example runner"+operator, "has no key")
