@@ -95,7 +95,7 @@ const (
 	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], and no rule depends on a bucket's level
 	//     or lets an old key publish;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], and a cost limit in [CommitUpload];
-	//   - undo: a bucket keeps its Deny statements, an object the later privacy of its name, and an upload no renewal.
+	//   - undo: a bucket keeps its Deny statements, an object that was not public stays private, and an upload gets no renewal.
 	Level8 Level = 8
 
 	// LevelNewest is the highest feature level that this program supports.
