@@ -106,7 +106,12 @@ func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whol
 	h.must("s3", "PUT /gone", "")
 	h.must("s3", "PUT /gone/a", long("a"))
 	h.must("s3", "PUT /gone?policy", denyOutsiders("s3:GetObject", "gone"))
+	h.must("s3", "PUT /cleared", "")
+	h.must("s3", "PUT /cleared/payroll", long("payroll"))
+	h.must("s3", "PUT /cleared/www/draft", long("draft"))
 	at, since := momentNow(), sinceNow()
+	h.must("s3", "DELETE /cleared/payroll", "")
+	h.must("s3", "DELETE /cleared/www/draft", "")
 	h.must("s3", "PUT /site/page", "second")
 	until := strings.Replace(momentNow(), "--at", " --until", 1)
 	h.must("s3", "DELETE /gone/a", "")
@@ -126,6 +131,10 @@ func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whol
 	h.undo(exitcode.OK, "site"+from+until, "restored 1")
 	h.wantObject("/site/page", "first")
 	same(t, "an anonymous read", h.ask("", "GET /site/page", "").Status, http.StatusForbidden)
+
+	h.must("s3", "PUT /cleared?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::cleared/www/*"}}`)
+	h.undo(exitcode.Failed, "cleared"+from, "restored 1", "www/draft: the bucket's policy would publish it")
+	same(t, "a read of the draft", h.ask("s3", "GET /cleared/www/draft", "").Status, http.StatusNotFound)
 
 	h.must("s3", "PUT /gone", "")
 	h.undo(exitcode.Refused, "gone"+from, "lacks a Deny")

@@ -36,6 +36,12 @@ func (b *Bucket) audienceOf(name string, acl ObjectProperties) audience {
 	return audienceNone
 }
 
+// PolicyPublishesMore reports whether the policy of b shows an object to more anonymous clients than that of `past`.
+func (b *Bucket) PolicyPublishesMore(past *Bucket, name string) bool {
+	private := ObjectProperties{Access: AccessPrivate}
+	return b.audienceOf(name, private) > past.audienceOf(name, private)
+}
+
 // knownAudience returns the audience that the object certainly had when it was displaced. In an older record, only its own
 // ACL shows that, because the bucket does not know since when it is public.
 func (d displacedObject) knownAudience(old Object) audience {

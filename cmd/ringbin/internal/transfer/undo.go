@@ -74,6 +74,8 @@ type bucketUndo struct {
 	o      UndoOptions
 	copier *bucketImport
 	after  *remote // nil without UndoOptions.After
+
+	pastPolicy, livePolicy meta.Bucket // each has only the policy
 }
 
 func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client) (*bucketUndo, error) {
@@ -101,6 +103,13 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 		b.readsACLs.Store(true)
 		b.from = unlockedPast{pastBucket: pastBucket{b.server}, undo: u}
 	}
+
+	policy, err := b.readLivePolicy(ctx, o.Bucket, true)
+	if err != nil {
+		return nil, err
+	}
+	u.livePolicy = parseExportedPolicy(string(policy), o.Bucket)
+	u.pastPolicy = parseExportedPolicy(string(o.Past.Policy), o.Bucket)
 
 	if b.cluster, _, err = readClusterLimits(ctx, s3); err != nil {
 		return nil, err
@@ -263,6 +272,10 @@ func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 		return skipItemError("it was encrypted, and %s", encryptionOff)
 	}
 
+	if err := u.checkNotPublished(ctx, r.old); err != nil {
+		return err
+	}
+
 	if staysPublic := b.readsACLs.Load() && old.headers[aclHeader] != "private"; staysPublic {
 		return nil
 	}
@@ -273,6 +286,18 @@ func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 		r.wasPublic = acl.public
 	}
 	return err
+}
+
+// checkNotPublished skips an object that was not public, and that today's policy would publish whatever its ACL.
+func (u *bucketUndo) checkNotPublished(ctx context.Context, old version) error {
+	if !u.livePolicy.PolicyPublishesMore(&u.pastPolicy, old.Key) {
+		return nil
+	}
+	acl, err := u.copier.server.readACL(ctx, old)
+	if err != nil || acl.public {
+		return err
+	}
+	return skipItemError("%s", undo.Explain(meta.WouldPublish))
 }
 
 // changed yields the selected objects that the mistake has deleted or overwritten.
