@@ -222,8 +222,8 @@ func TestUndoFromBackupPublishesNothing(t *testing.T) { //nolint:paralleltest //
 	}
 	h.awaitBackup()
 
-	h.undo(exitcode.OK, "site --yes --from-backup="+h.target+since, "restored 2", "!without public ACL")
-	h.undo(exitcode.OK, "home --yes --from-backup="+h.target+since, "restored 1", "without public ACL 1")
+	h.undo(exitcode.OK, "site --yes --from-backup="+h.target+since, "restored 2", "!public ACL")
+	h.undo(exitcode.OK, "home --yes --from-backup="+h.target+since, "restored 1", "object home/shared: without its public ACL")
 	for path, want := range anonymous {
 		same(t, path, h.ask("", "GET "+path, "").Status, want)
 	}
