@@ -3,9 +3,7 @@
 package release_test
 
 import (
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"os/exec"
 	"strings"
 	"syscall"
@@ -140,23 +138,6 @@ func (f *follower) reaches(t *testing.T) (time.Time, error) {
 		return time.Time{}, err
 	}
 	return timeline.Ranges[len(timeline.Ranges)-1].To, nil
-}
-
-func getJSON(url, token string, into any) error {
-	req, err := http.NewRequest(http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Authorization", "Bearer "+token)
-	req.Close = true
-
-	client := http.Client{Timeout: testenv.Scale(patience)}
-	resp, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	return json.NewDecoder(resp.Body).Decode(into)
 }
 
 // checkUnbroken checks that a backup can restore every moment since a time.

@@ -24,7 +24,6 @@ import (
 // Timeouts and sizes of the load.
 const (
 	openingCents = 1_000_000
-	patience     = 10 * time.Second      // timeout of one request
 	writeWithin  = 30 * time.Second      // timeout of a write over all its tries
 	pauseMax     = 20 * time.Millisecond // longest pause between two turns of a client
 	passPause    = 20 * time.Millisecond // pause after all nodes failed to take a write

@@ -12,12 +12,17 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 
 	"ringbin/node/httpserver"
+	"ringbin/testcluster/testenv"
 )
+
+// patience is the timeout of one request.
+const patience = 10 * time.Second
 
 // routedNetwork connects a node to the test's own servers. A fixture stores the URLs of the servers that ran when it was
 // written, and their ports may now belong to other programs, so all other connections fail.
@@ -123,4 +128,21 @@ func (r *receiver) accepted() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.events)
+}
+
+func getJSON(url, token string, into any) error {
+	req, err := http.NewRequest(http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+token)
+	req.Close = true
+
+	client := http.Client{Timeout: testenv.Scale(patience)}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	return json.NewDecoder(resp.Body).Decode(into)
 }
