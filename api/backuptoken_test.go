@@ -25,6 +25,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 		}
 		token = trust.BackupToken()
 	})
+	defer d.unfollow("a")
 	content := strings.Repeat("stored ", 20)
 	cid := storage.SumCID([]byte(content)).String()
 	if a := request(t, http.MethodPost, d.base+"/api/content", content, "Authorization", "Bearer "+d.keys["hashbin"], "X-Content-Hash", cid, "X-Retention-Days", "30"); a.status >= http.StatusBadRequest {
@@ -63,5 +64,14 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 	}
 	if a := d.post("/admin/login", url.Values{"token": {token}}.Encode(), ""); a.status != http.StatusForbidden || a.header.Get("Set-Cookie") != "" {
 		t.Errorf("a login with it: %d %v", a.status, a.header)
+	}
+}
+
+// unfollow removes a follower that a test has only imitated, because the node's stop would wait for it.
+func (d *desk) unfollow(name string) {
+	d.t.Helper()
+	a := request(d.t, http.MethodDelete, d.base+"/api/admin/cluster/followers?name="+name, "", "X-Admin-Token", d.n.AdminToken())
+	if a.status >= http.StatusBadRequest {
+		d.t.Errorf("unfollow: %d %s", a.status, a.body)
 	}
 }

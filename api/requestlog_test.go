@@ -326,6 +326,7 @@ func TestAuditIgnoresLogLevel(t *testing.T) {
 func TestIdleFollowerIsNotLogged(t *testing.T) {
 	t.Parallel()
 	o := newAuditedOffice(t)
+	defer o.unfollow("b")
 	isLogged := func(a response) bool {
 		o.hides() // waits for the lines of earlier requests
 		id := a.header.Get("X-Request-Id")
