@@ -181,6 +181,20 @@ func (r *Ring) Validate() error {
 		if len(owners) != r.R {
 			return fmt.Errorf("ring: partition %d has %d owners", p, len(owners))
 		}
+	}
+	return r.ValidatePlaces()
+}
+
+// ValidatePlaces checks the rules that also hold for a ring that is half-way through a change. Its partitions can have
+// different numbers of owners, and it can list two incarnations of a node.
+func (r *Ring) ValidatePlaces() error {
+	if len(r.Owners) != Partitions {
+		return fmt.Errorf("ring: %d partitions", len(r.Owners))
+	}
+	for p, owners := range r.Owners {
+		if len(owners) < 1 || len(owners) > OwnersMax {
+			return fmt.Errorf("ring: partition %d has %d owners", p, len(owners))
+		}
 		for i, n := range owners {
 			if int(n) >= len(r.Nodes) || slices.Contains(owners[:i], n) {
 				return fmt.Errorf("ring: partition %d: owner %d is unknown or twice", p, n)

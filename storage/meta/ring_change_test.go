@@ -189,6 +189,19 @@ func TestHold(t *testing.T) {
 	w.must(SetRing{From: 5, Ring: ringOwnedBy(6, nodes, "n1", "n2", "n4")})
 }
 
+func TestRingIsSoundWhileItsReplicasChange(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	w.must(PutNode{Node: testNode("n4", 1)})
+	w.must(SetRing{From: 1, Ring: ringOwnedBy(2, []storage.NodeID{"n1", "n2", "n3", "n4"}, "n1", "n4")})
+	w.synced("n4", 2, partitionSet(5))
+	w.synced("n1", 2, partitionSet(5))
+
+	current, _ := w.f.Ring()
+	equal(t, "owners", []int{len(current.Owners[4]), len(current.Owners[5])}, []int{3, 2})
+	w.sound(t)
+}
+
 // TestDrainAndReplace checks that drains and replacements are part of the state,
 // so they survive any leader.
 func TestDrainAndReplace(t *testing.T) {

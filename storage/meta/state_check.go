@@ -343,11 +343,19 @@ func (c *check) checkMembers() {
 			c.reportProblem("node %s is a member, and was removed", n.ID)
 		}
 	})
-	for _, name := range []string{singleRing, singleNextRing} {
-		if r, ok := table.Get[storage.Ring](c.r, singletonKey(name)); ok {
-			if err := r.Validate(); err != nil {
-				c.reportProblem("%s: %v", name, err)
-			}
+
+	validateCurrent := (*storage.Ring).Validate
+	if status, _ := table.Get[ringStatus](c.r, singletonKey(singleRingStatus)); status.Mixed {
+		validateCurrent = (*storage.Ring).ValidatePlaces
+	}
+	c.checkRing(singleRing, validateCurrent)
+	c.checkRing(singleNextRing, (*storage.Ring).Validate)
+}
+
+func (c *check) checkRing(name string, validate func(*storage.Ring) error) {
+	if r, ok := table.Get[storage.Ring](c.r, singletonKey(name)); ok {
+		if err := validate(&r); err != nil {
+			c.reportProblem("%s: %v", name, err)
 		}
 	}
 }
