@@ -67,8 +67,8 @@ var backupTargetAdviceCases = []adviceCase{
 }
 
 func (o *operator) stopNightlyBackups() {
-	for night := range time.Duration(3) {
-		o.skip(night * day)
+	for night := range 3 {
+		o.skip(time.Duration(night) * day)
 		o.cli("backup", "create", o.path("backup"))
 	}
 	o.skip(4 * day)

@@ -102,8 +102,10 @@ func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOpt
 func keepFollowing(ctx context.Context, o backup.FollowOptions, started *atomic.Bool, interrupted <-chan struct{}) error {
 	for {
 		err := backup.Follow(exitIfFull(ctx), o)
-		if ctx.Err() != nil {
+		select {
+		case <-ctx.Done():
 			return nil
+		default:
 		}
 		o.Flusher.Fail(err)
 		if !started.Load() || storage.KindOf(err) == storage.KindInvalid {

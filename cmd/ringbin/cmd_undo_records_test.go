@@ -53,7 +53,7 @@ func TestBackupCommandsReadUndoRecords(t *testing.T) { //nolint:paralleltest // 
 	}
 
 	h.importsBucket(0, "keeps its public access block and its disabled ACLs", "gone", at)
-	h.expectDenied("gone", "a", long("a"))
+	h.expectDenied("gone")
 	h.must("s3", "DELETE /gone/a", "")
 	h.undo(exitcode.Refused, "gone"+from, "lacks a Deny")
 

@@ -19,12 +19,12 @@ func denyOutsiders(action, bucket string) string {
 const blockEverything = `<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>true</IgnorePublicAcls>` +
 	`<BlockPublicPolicy>true</BlockPublicPolicy><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>`
 
-// expectDenied checks that only the bucket's policy keeps the account's S3 key from an object, and removes that policy.
-func (h *host) expectDenied(bucket, name, content string) {
+// expectDenied checks that only the bucket's policy keeps the account's S3 key from the object "a", and removes that policy.
+func (h *host) expectDenied(bucket string) {
 	h.t.Helper()
-	same(h.t, "a read in "+bucket, h.ask("s3", "GET /"+bucket+"/"+name, "").Status, http.StatusForbidden)
+	same(h.t, "a read in "+bucket, h.ask("s3", "GET /"+bucket+"/a", "").Status, http.StatusForbidden)
 	h.must("hashbin", "DELETE /api/buckets/"+bucket+"/policy", "")
-	h.wantObject("/"+bucket+"/"+name, content)
+	h.wantObject("/"+bucket+"/a", long("a"))
 }
 
 // addKeyWithDeny creates the key "guest", which may do everything except read a bucket.
@@ -48,7 +48,7 @@ func TestUndoKeepsRestrictions(t *testing.T) {
 	h.undo(exitcode.Refused, "photos --last --yes --as old", "key guest has a Deny for bucket photos that would not cover old")
 	h.must("hashbin", "DELETE /api/auth/credentials/guest", "")
 	h.undo(exitcode.OK, "photos --last --yes --as old", "restored 1", "keeps 1 Deny statement", "keeps its public access block", "!unknown")
-	h.expectDenied("old", "a", long("a"))
+	h.expectDenied("old")
 
 	h.must("s3", "PUT /site", "", "X-Amz-Acl", "public-read")
 	h.must("s3", "PUT /site/page", "first")
@@ -124,7 +124,7 @@ func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whol
 	h.must("s3", "PUT /site/page?acl", "", "X-Amz-Acl", "private")
 
 	h.importsBucket(0, "keeps these Deny statements", "photos", at, "--as=old")
-	h.expectDenied("old", "a", long("a"))
+	h.expectDenied("old")
 	same(t, "the block of the copy", h.ask("s3", "GET /old?publicAccessBlock", "").Status, http.StatusOK)
 
 	from := " --yes --from-backup=" + h.target + since
@@ -140,7 +140,7 @@ func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whol
 	h.undo(exitcode.Refused, "gone"+from, "lacks a Deny")
 	h.must("s3", "PUT /gone?policy", denyOutsiders("s3:GetObject", "gone"))
 	h.undo(exitcode.OK, "gone"+from, "restored 1")
-	h.expectDenied("gone", "a", long("a"))
+	h.expectDenied("gone")
 
 	h.addKeyWithDeny("site")
 	h.importsBucket(exitcode.Refused, "key guest has a Deny for bucket site", "site", at, "--as=other")

@@ -8,16 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/feed"
 	"ringbin/storage/meta"
 )
 
-func (r *followRig) makePrivate(key string) {
-	r.do(meta.UpdateObject{Bucket: "photos", Key: key, Access: new(meta.AccessPrivate)})
+// makePrivate closes the object "a".
+func (r *followRig) makePrivate() {
+	r.do(meta.UpdateObject{Bucket: "photos", Key: "a", Access: new(meta.AccessPrivate)})
 }
 
-func (r *followRig) remove(key string) feed.Entry {
-	return r.do(meta.DeleteObjects{Bucket: "photos", Objects: []meta.ObjectDeletion{{Key: key}}})
+func (r *followRig) remove(key string) {
+	r.do(meta.DeleteObjects{Bucket: "photos", Objects: []meta.ObjectDeletion{{Key: key}}})
 }
 
 // snapshotAfterGap takes a snapshot that no log leads to.
@@ -55,26 +55,26 @@ func TestRestrictionOutlastsDeletion(t *testing.T) {
 	t.Parallel()
 	for name, later := range map[string]func(*followRig){
 		"in the log before the newest snapshot": func(r *followRig) {
-			r.makePrivate("a")
+			r.makePrivate()
 			r.remove("a")
 			r.ship()
 			r.snapshot()
 		},
 		"in a log that has a manual snapshot": func(r *followRig) {
 			r.manualSnapshot()
-			r.makePrivate("a")
+			r.makePrivate()
 			r.remove("a")
 			r.ship()
 			r.snapshot()
 		},
 		"in a snapshot between two gaps": func(r *followRig) {
-			r.makePrivate("a")
+			r.makePrivate()
 			r.snapshotAfterGap()
 			r.remove("a")
 			r.snapshotAfterGap()
 		},
 		"in the snapshot before the log that deletes it": func(r *followRig) {
-			r.makePrivate("a")
+			r.makePrivate()
 			r.snapshotAfterGap()
 			r.remove("a")
 			r.ship()
@@ -138,7 +138,7 @@ func TestUnreadableHistoryIsRefused(t *testing.T) {
 			withFollowRig(t, func(r *followRig) {
 				point := r.put("a", "1")
 				r.ship()
-				r.makePrivate("a")
+				r.makePrivate()
 				r.ship()
 				test.damage(r)
 

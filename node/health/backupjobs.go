@@ -22,7 +22,7 @@ const UnnamedBackupJob = "unnamed"
 
 // The rules by which the dates of a job show its schedule.
 const (
-	backupGapMin = 10 * time.Minute // closer backups count as one, so that a few trials are no schedule
+	shortestBackupGap = 10 * time.Minute // closer backups count as one, so that a few trials are no schedule
 	// scheduleSeenIn is the time before the last backup that counts. It has two weekends.
 	scheduleSeenIn   = 15 * 24 * time.Hour
 	scheduleGapsMin  = 3  // so many gaps count in any case
@@ -39,7 +39,7 @@ func (j BackupJob) recentGaps() (gaps []time.Duration) {
 		if isOld && len(gaps) >= scheduleGapsMin {
 			break
 		}
-		if gap := time.Duration(later-date) * time.Millisecond; gap >= backupGapMin {
+		if gap := time.Duration(later-date) * time.Millisecond; gap >= shortestBackupGap {
 			gaps = append(gaps, gap)
 			later = date
 		}

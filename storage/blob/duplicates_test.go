@@ -84,8 +84,17 @@ func TestNothingReliesOnARottenCopy(t *testing.T) {
 		size, offset int
 		onDrive      bool
 	}{
-		{70, 10, false}, {90, 10, false}, {350, 310, false}, {950, 10, false}, {950, 510, false}, {950, 910, false},
-		{350, 10, true}, {350, 310, true}, {950, 10, true}, {950, 510, true}, {950, 910, true},
+		{70, 10, false},
+		{90, 10, false},
+		{350, 310, false},
+		{950, 10, false},
+		{950, 510, false},
+		{950, 910, false},
+		{350, 10, true},
+		{350, 310, true},
+		{950, 10, true},
+		{950, 510, true},
+		{950, 910, true},
 	} {
 		b := content(1, c.size)
 		cid := storage.SumCID(b)

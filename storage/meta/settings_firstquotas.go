@@ -15,7 +15,7 @@ const (
 
 // lacksQuotas reports whether a cluster has none of the quotas of Level2, and its operator has not accepted that.
 // The first release founded such clusters.
-func (s *Settings) lacksQuotas() bool {
+func (s Settings) lacksQuotas() bool {
 	return s.FreeQuotaBytes == 0 && s.AnonymousDailyBytes == 0 && !s.UnlimitedOK
 }
 

@@ -309,9 +309,14 @@ func TestPastBucketKeepsRestrictions(t *testing.T) {
 		},
 		"closed, cleaned and reopened": {
 			commands{
-				UpdateBucket{Name: "one", Public: new(false), Block: new(BlockPublic)}, SetMembers{"one", []Member{{Account: "bob"}}}, setPolicy("-one/a"), empty,
-				UpdateBucket{Name: "one", Block: new(PublicBlock(0))}, UpdateBucket{Name: "one", Public: new(true)},
-				SetMembers{"one", []Member{{Account: "bob", Role: Reader}}}, setPolicy("+one/*"),
+				UpdateBucket{Name: "one", Public: new(false), Block: new(BlockPublic)},
+				SetMembers{"one", []Member{{Account: "bob"}}},
+				setPolicy("-one/a"),
+				empty,
+				UpdateBucket{Name: "one", Block: new(PublicBlock(0))},
+				UpdateBucket{Name: "one", Public: new(true)},
+				SetMembers{"one", []Member{{Account: "bob", Role: Reader}}},
+				setPolicy("+one/*"),
 			},
 			narrowed + "\nbucket: private\nbucket: public access is blocked\nbucket: no longer shared with bob (read)\nobject: without its public ACL", "-one/a",
 		},

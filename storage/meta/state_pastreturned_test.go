@@ -81,7 +81,7 @@ func TestPastStateBarsLaterRevokedSecrets(t *testing.T) {
 	w.must(w.raise(Level8))
 	equal(t, "restore", restore(past.f, snapshotOf(t, w.f)), nil)
 	for _, n := range []byte{50, 51} {
-		w.must(chosenKey("ann", "app", n))
+		w.must(chosenKey("ann", n))
 		w.must(RevokeKey{"ann", "app"})
 	}
 

@@ -164,7 +164,7 @@ func TestLevel8TurnsUndoOn(t *testing.T) {
 		history func(w *world)
 		want    bool
 	}{
-		"from level 6":     {func(w *world) {}, true},
+		"from level 6":     {func(*world) {}, true},
 		"through level 7":  {func(w *world) { run(w, w.raise(Level7)) }, true},
 		"with other news":  {func(w *world) { run(w, w.raise(Level7), medium) }, true},
 		"turned on":        {func(w *world) { run(w, w.raise(Level7), set(true)) }, true},

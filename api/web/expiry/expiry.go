@@ -22,10 +22,11 @@ const yearMax = 9999
 // err is the cause, for operators.
 func InvalidError(err error) error {
 	text := "Invalid expiration format"
-	for _, ambiguity := range []error{quantity.ErrAmbiguousUnit, quantity.ErrBareM} {
-		if errors.Is(err, ambiguity) {
-			text += ": " + ambiguity.Error()
-		}
+	switch {
+	case errors.Is(err, quantity.ErrAmbiguousUnit):
+		text += ": " + quantity.ErrAmbiguousUnit.Error()
+	case errors.Is(err, quantity.ErrBareM):
+		text += ": " + quantity.ErrBareM.Error()
 	}
 	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: text, Err: err}
 }

@@ -49,12 +49,13 @@ type destination struct {
 // spoolBody reads a body into this node's spool, for [Service.commitIncoming]. It encrypts the bytes on their way there.
 func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext) (incoming, error) {
 	const op = "objects.spoolBody"
-	limit, stored := s.state.Settings().MaxUploadBytes, body.Reader
+	limit := s.state.Settings().MaxUploadBytes
 	if err := content.CheckSize(op, limit, body.size); err != nil {
 		return incoming{}, err
 	}
 	key, in := to.key, incoming{key: to.key}
 	gate := &plaintextGate{body: body.Reader, check: func() error { return s.cipher.checkPlaintextAllowed(to.bucket) }}
+	var stored io.Reader
 	if key.mode() != meta.Unencrypted {
 		release, err := fairshare.Reserve(ctx, op, encryption.EncryptMemory)
 		if err != nil {

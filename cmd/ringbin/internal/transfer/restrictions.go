@@ -141,21 +141,11 @@ func (b *bucketImport) planRestrictions(ctx context.Context, source string) erro
 	policies := append([][]byte{b.Backup.Policy}, policiesOf(deleted)...)
 
 	if source != b.name { // else the only bucket of that name is the copy
-		own, err := listOwnBuckets(ctx, b.rateLimitedClient(b.Client, nil))
-		if err != nil {
-			return err
-		}
-		isOwn := findOwnBucket(own, source).Name != ""
-		livePolicy, err := b.readLivePolicy(ctx, source, isOwn)
+		livePolicy, err := b.readLiveRestrictions(ctx, source)
 		if err != nil {
 			return err
 		}
 		policies = append(policies, livePolicy)
-		if isOwn {
-			if err := b.addLiveSettings(ctx, source); err != nil {
-				return fmt.Errorf("reading today's settings of bucket %s: %w", source, err)
-			}
-		}
 	}
 
 	denies, err := mergeDenies(policies, source, b.name)
@@ -170,6 +160,25 @@ func (b *bucketImport) planRestrictions(ctx context.Context, source string) erro
 		b.addRemark("bucket %s was deleted below cluster level 8, so Deny statements that the backup lacks are unknown", source)
 	}
 	return nil
+}
+
+// readLiveRestrictions returns today's policy of a bucket. If it is the account's own, the copy gets its other restrictions.
+func (b *bucketImport) readLiveRestrictions(ctx context.Context, source string) ([]byte, error) {
+	own, err := listOwnBuckets(ctx, b.rateLimitedClient(b.Client, nil))
+	if err != nil {
+		return nil, err
+	}
+
+	isOwn := findOwnBucket(own, source).Name != ""
+	text, err := b.readLivePolicy(ctx, source, isOwn)
+	if err != nil || !isOwn {
+		return text, err
+	}
+
+	if err := b.addLiveSettings(ctx, source); err != nil {
+		return nil, fmt.Errorf("reading today's settings of bucket %s: %w", source, err)
+	}
+	return text, nil
 }
 
 // addLiveSettings adds the public access block, the ownership control and the encryption that a bucket has today.
