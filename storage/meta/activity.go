@@ -266,6 +266,17 @@ func (f *FSM) Activities(before int64, limit int, now int64) (page []Activity, m
 	return page, more, err
 }
 
+// CountActivities returns how many entries of these kinds the event log has ever had. It reads no entry.
+func (f *FSM) CountActivities(kinds ...string) (total int64, err error) {
+	err = f.view("CountActivities", func(r table.Reader) {
+		for _, kind := range kinds {
+			count, _ := table.Get[int64](r, singletonKey(singleActivityNumber+"-"+kind))
+			total += count
+		}
+	})
+	return total, err
+}
+
 // DriveActivities returns the unexpired entries about drives, newest first.
 func (f *FSM) DriveActivities(now int64) ([]Activity, error) {
 	all, _, err := f.Activities(0, math.MaxInt, now)

@@ -20,14 +20,14 @@ import (
 // [meta.RemoveFollower].
 const UnfollowEvent = "delete follower "
 
-// jobsKeptFor is how long the list of jobs is reused while no backup finishes, because making it reads all events.
+// jobsKeptFor is how long the list of jobs is reused while no backup finishes and the operator changes nothing, because making it reads all events.
 const jobsKeptFor = time.Minute
 
 type jobCache struct {
-	mu         sync.Mutex
-	jobs       []health.BackupJob
-	lastBackup int64
-	read       time.Time
+	mu     sync.Mutex
+	jobs   []health.BackupJob
+	events int64
+	read   time.Time
 }
 
 // Jobs returns the series of backups that neither the nodes nor a follower make. The caller must not change them.
@@ -37,11 +37,13 @@ func (s *Scheduler) Jobs() []health.BackupJob {
 		return nil
 	}
 
+	events, _ := s.view.FSM.CountActivities(meta.ActivityBackup, meta.ActivityChange) // likewise
+
 	c := &s.jobs
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.lastBackup != last.Date || time.Since(c.read) >= jobsKeptFor {
-		c.jobs, c.lastBackup, c.read = s.readJobs(), last.Date, time.Now()
+	if c.events != events || time.Since(c.read) >= jobsKeptFor {
+		c.jobs, c.events, c.read = s.readJobs(), events, time.Now()
 	}
 	return c.jobs
 }
