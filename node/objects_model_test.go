@@ -146,7 +146,14 @@ func (m *objectModel) multipart(withLarge bool) {
 	if from, source := m.existing(); len(source.bytes) > 0 && m.random.IntN(3) > 0 {
 		begin := choose(m, []int{0, m.edge(source) % len(source.bytes)})
 		b := source.bytes[begin:choose(m, []int{len(source.bytes), max(m.edge(source), begin+1)})]
-		add(must(m.service().UploadPartCopy(ctx, m.c, to, 7, objects.Source{Name: from, Offset: int64(begin), Length: int64(len(b))}))(m.t), b)
+		part, err := m.service().UploadPartCopy(ctx, m.c, to, 7, objects.Source{Name: from, Offset: int64(begin), Length: int64(len(b))})
+		if wouldDecrypt := source.mode() == meta.WithClusterKey && o.mode() == meta.Unencrypted; wouldDecrypt {
+			if storage.CodeOf(err) != objects.CodeUploadUnencrypted {
+				m.t.Fatalf("an encrypted part beside a plain one: %v", err)
+			}
+			part, err = send(7, b), nil
+		}
+		add(must(part, err)(m.t), b)
 		m.seen[fmt.Sprint("part ", source.mode(), o.mode())] = true
 	} else {
 		b := m.newBytes(choose(m, modelSizes))

@@ -74,6 +74,17 @@ func (p *servedProcess) request(method, path string, body []byte) {
 	}
 }
 
+// openForPastes creates the first account, without which a node refuses anonymous pastes.
+func (p *servedProcess) openForPastes(dataDir string) {
+	p.t.Helper()
+	p.request(http.MethodGet, "/readyz", nil)
+	create := exec.CommandContext(p.t.Context(), "ringbin", "account", "create", "--email", "ann@example.com",
+		"--url", "http://"+p.addr, "--cluster-secret-file", filepath.Join(dataDir, datadir.SecretFile))
+	if out, err := create.CombinedOutput(); err != nil {
+		p.t.Fatalf("%v: %s", err, out)
+	}
+}
+
 // wait returns the exit code.
 func (p *servedProcess) wait() int {
 	p.t.Helper()
@@ -120,7 +131,7 @@ func TestServeExitsAfterAWriteErrorAtItsStart(t *testing.T) {
 	const limit = "ulimit -f 2048; " // 1 or 2 MiB, depending on the shell
 	dir := t.TempDir()
 	p := startServe(t, dir, "", io.Discard)
-	p.request(http.MethodGet, "/readyz", nil)
+	p.openForPastes(dir)
 	for range 10 {
 		content := make([]byte, 250_000)
 		_, _ = rand.Read(content)
@@ -141,8 +152,9 @@ func TestServeExitsAfterAWriteErrorAtItsStart(t *testing.T) {
 func TestSecondSignalExitsImmediately(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	p := startServe(t, t.TempDir(), "", fullPipe(t))
-	p.request(http.MethodGet, "/readyz", nil)
+	dir := t.TempDir()
+	p := startServe(t, dir, "", fullPipe(t))
+	p.openForPastes(dir)
 	upload, err := net.Dial("tcp", p.addr)
 	if err != nil {
 		t.Fatal(err)
