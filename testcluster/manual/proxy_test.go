@@ -52,10 +52,10 @@ func TestProxiesOnMachines(t *testing.T) {
 				server.bring(p.name)
 				server.must("echo " + p.unit + " >/usr/lib/systemd/system/" + p.name + ".service")
 			}
+			server.must("ringbin init") // readers come from the page about a single node
 			if p.bare != "" {
 				findWrongLinks(t, p, server, user)
 			}
-			server.must("ringbin init") // readers come from the page about a single node
 			typePage(t, proxyPage, all, func(text string) bool {
 				return !slices.ContainsFunc(proxies, func(other proxy) bool { return other != p && strings.Contains(text, other.name) })
 			})
@@ -72,7 +72,8 @@ func findWrongLinks(t *testing.T, p proxy, server, user machine) {
 	if out, _ := user.run("ringbin doctor --admin-url https://a.example"); !strings.Contains(out, p.wrong) {
 		t.Errorf("doctor does not find that %s:\n%s", p.wrong, out)
 	}
-	if link := user.must("echo hello | ringbin paste --url https://a.example"); strings.HasPrefix(link, "https://a.example/") {
+	key := server.must("ringbin key create --quiet --account admin@localhost --name links")
+	if link := user.must("echo hello | RINGBIN_KEY=" + key + " ringbin paste --url https://a.example"); strings.HasPrefix(link, "https://a.example/") {
 		t.Errorf("the link is right without the page's lines: %s", link)
 	}
 	if out := server.eventually("ringbin doctor --ready | grep -A100 links_wrong"); !strings.Contains(out, "The manual is in /usr/share/doc/ringbin/docs") {
