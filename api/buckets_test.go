@@ -113,7 +113,7 @@ func TestOldVersionsOnPages(t *testing.T) {
 	if a := b.get(b.page+"/object?"+url.Values{"key": {key}, "version": {old}}.Encode(), b.cookie); a.body != "one" {
 		t.Errorf("the old version: %d %q", a.status, a.body)
 	}
-	if a := b.fill(http.StatusSeeOther, versions, "do", "restore", "key", key, "version", old); a.header.Get("Location") != versions+"#saved" {
+	if a := b.fill(http.StatusSeeOther, versions, "do", "restore", "key", key, "version", old); a.header.Get("Location") != versions {
 		t.Errorf("a form leads to %s", a.header.Get("Location"))
 	}
 	b.has(key, "one")

@@ -93,7 +93,7 @@ func TestFilePageRenamesAndDeletes(t *testing.T) {
 	const renamed = "docs/50% <b>"
 	b.wantText(b.fill(http.StatusConflict, b.filePage("docs/a"), "do", "rename", "name", "taken"), "docs/taken already exists")
 	b.fill(http.StatusBadRequest, b.filePage("docs/a"), "do", "rename", "name", "")
-	leadsTo(b.filePage(renamed)+"#saved", b.fill(http.StatusSeeOther, b.filePage("docs/a"), "do", "rename", "name", "50% <b>"))
+	leadsTo(b.filePage(renamed), b.fill(http.StatusSeeOther, b.filePage("docs/a"), "do", "rename", "name", "50% <b>"))
 	b.has(renamed, "text of docs/a")
 	b.fill(http.StatusNotFound, b.filePage("docs/a"), "do", "rename", "name", "again")
 
@@ -104,7 +104,7 @@ func TestFilePageRenamesAndDeletes(t *testing.T) {
 	reader.fill(http.StatusForbidden, b.filePage(renamed), "do", "drop")
 
 	b.fill(http.StatusBadRequest, b.filePage("docs/sub/"), "do", "drop")
-	leadsTo(b.page+"?folder=docs%2F#deleted", b.fill(http.StatusSeeOther, b.filePage(renamed), "do", "drop"))
+	leadsTo(b.page+"?folder=docs%2F", b.fill(http.StatusSeeOther, b.filePage(renamed), "do", "drop"))
 	b.lists("?folder=docs/", "docs/sub/", "docs/taken")
 	b.has("docs/sub/kept", "text of docs/sub/kept")
 }
@@ -234,7 +234,7 @@ func TestFileTasksInBrowser(t *testing.T) {
 		r.do("rename", chromedp.SendKeys("#name", "beach.txt\r"))
 		isAt("beach.txt")
 		r.step("delete-"+screen.Name, chromedp.Click(".head summary.risky"), chromedp.WaitVisible("[value=drop]"))
-		r.do("delete", chromedp.Click("[value=drop]"), chromedp.WaitVisible("#deleted"))
+		r.do("delete", chromedp.Click("[value=drop]"), chromedp.WaitVisible("#outcome"))
 		b.has("project/summer trip/"+name(1), "")
 		b.has("project/summer trip/beach.txt", "")
 	}

@@ -101,7 +101,7 @@ func TestPasteIsEditedInBrowser(t *testing.T) {
 	r.open(page)
 	r.step("paste-editor", chromedp.Click(`[href$="/edit"]`), chromedp.WaitVisible("#content"))
 	r.eval(`document.getElementById("content").value += "more"`)
-	r.do("save", chromedp.Click("[value=save]"), chromedp.WaitVisible("#saved"))
+	r.do("save", chromedp.Click("[value=save]"), chromedp.WaitVisible("#outcome"))
 	if got := r.get(page+"?raw=1", "").body; got != text+"more" {
 		t.Errorf("the paste is %q", got)
 	}

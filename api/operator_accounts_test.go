@@ -198,7 +198,7 @@ func TestOperatorManagesAccountInBrowser(t *testing.T) {
 		r.do("open the buckets", browser.Emulate(screen), chromedp.Navigate(r.base+"/admin/accounts"), chromedp.Click(`.sub a[href="/admin/buckets"]`))
 		sees("buckets", "vault")
 		r.do("set a quota", chromedp.Click(`a[href="/admin/buckets/photos"]`), chromedp.SetValue("#quota", "200GiB"), chromedp.Click(`button[value="quota"]`))
-		r.until("the quota is saved", `location.hash === "#saved"`)
+		r.until("the quota is saved", `!!document.getElementById("outcome")`)
 		sees("bucket", "200 GiB")
 		r.do("search", chromedp.Navigate(r.base+"/admin/accounts"), chromedp.SendKeys("#q", "ann@example.com\r"))
 		r.until("the result", `location.search`)

@@ -47,7 +47,7 @@ func TestUploadsWithoutScripts(t *testing.T) {
 	b := newBucketDesk(t)
 	folder := b.page + "?" + url.Values{"folder": {"2026/50% & more/"}}.Encode()
 	names := []string{"Größe.txt", "100%.txt", "a+b c.txt", "two\nlines", `"quoted"`, "trip/day 1/a.txt"}
-	if a := b.upload(folder, false, names...); a.status != http.StatusSeeOther || a.header.Get("Location") != folder+"#saved" {
+	if a := b.upload(folder, false, names...); a.status != http.StatusSeeOther || a.header.Get("Location") != folder {
 		t.Fatalf("%d %v %s", a.status, a.header, a.body)
 	}
 	for _, name := range names {

@@ -17,12 +17,13 @@ import (
 const (
 	userCookie     = ""
 	operatorCookie = "-operator"
-	ticketCookie   = "-ticket"  // during a login at the OpenID Connect provider
-	newKeyCookie   = "-new-key" // followed by the path of the only page that may display the key
+	ticketCookie   = "-ticket"   // during a login at the OpenID Connect provider
+	newKeyCookie   = "-new-key"  // followed by the path of the only page that may display the key
+	outcomeCookie  = "-outcome." // followed by a fingerprint of the page's path
 )
 
-// newKeyLife is how long a browser may take to open the page that displays a new key.
-const newKeyLife = time.Minute
+// onceLife is how long a browser may take to open the page that displays a new key or an outcome.
+const onceLife = time.Minute
 
 // cookieName returns the full name of one of the site's cookies.
 //
@@ -102,32 +103,41 @@ func (c Cookies) SetTicket(value string) {
 func (c Cookies) SetNewKey(route, secret string) {
 	route, _, _ = strings.Cut(route, "?")
 
-	value := url.QueryEscape(secret)
-	if web.RecordOf(c.r).PlainHTTP {
-		value = bindToLogin(c.r, value)
-	}
-
-	c.set(newKeyCookieFor(route), value, newKeyLife, http.SameSiteStrictMode)
+	c.setOnce(newKeyCookieFor(route), secret, http.SameSiteStrictMode)
 }
 
 // TakeNewKeyCookie returns the API key that [Cookies.SetNewKey] stored, or "" if there is none. It deletes the cookie.
 func TakeNewKeyCookie(w http.ResponseWriter, r *http.Request) string {
-	kind := newKeyCookieFor(r.URL.Path)
-	stored := cookieValue(r, kind)
+	return CookiesFor(w, r).takeOnce(newKeyCookieFor(r.URL.Path))
+}
+
+// setOnce sets a cookie that carries a text to the page after a redirect.
+func (c Cookies) setOnce(kind, text string, sameSite http.SameSite) {
+	value := url.QueryEscape(text)
+	if web.RecordOf(c.r).PlainHTTP {
+		value = bindToLogin(c.r, value)
+	}
+
+	c.set(kind, value, onceLife, sameSite)
+}
+
+// takeOnce returns the text that setOnce stored, or "" if there is none. It deletes the cookie.
+func (c Cookies) takeOnce(kind string) string {
+	stored := cookieValue(c.r, kind)
 	value, _, _ := strings.Cut(stored, ":")
 
-	isPlanted := web.RecordOf(r).PlainHTTP && !hmac.Equal([]byte(stored), []byte(bindToLogin(r, value)))
+	isPlanted := web.RecordOf(c.r).PlainHTTP && !hmac.Equal([]byte(stored), []byte(bindToLogin(c.r, value)))
 	if isPlanted {
 		return ""
 	}
 
-	secret, err := url.QueryUnescape(value)
-	if err != nil || secret == "" {
+	text, err := url.QueryUnescape(value)
+	if err != nil || text == "" {
 		return ""
 	}
 
-	CookiesFor(w, r).set(kind, "", 0, http.SameSiteStrictMode)
-	return secret
+	c.set(kind, "", 0, http.SameSiteStrictMode)
+	return text
 }
 
 func newKeyCookieFor(route string) string { return newKeyCookie + strings.ReplaceAll(route, "/", ".") }

@@ -34,7 +34,9 @@ var (
 )
 
 // IsHidden reports whether the field is a hidden form input.
-func (t Typed) IsHidden() bool { return slices.Contains(hiddenFields, t.Name) }
+func (t Typed) IsHidden() bool {
+	return slices.Contains(hiddenFields, t.Name) || strings.HasPrefix(t.Name, ShownPrefix) || strings.HasPrefix(t.Name, TermPrefix)
+}
 
 // Secret reports whether the field holds a password or an API token.
 func (t Typed) Secret() bool { return slices.Contains(secretFields, t.Name) }

@@ -181,10 +181,13 @@ func parseOnFirstUse(layout *template.Template, own fs.FS, file string) func() (
 // template before it sends the first byte, so after an error the caller can still send an error page.
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	var text *web.Rendered
+	outcome := takeOutcome(w, r)
+	page.Secret = page.Secret || outcome.Message != "" // no cache may show it again
 	in := struct {
 		Page
 		Route, Login string
-	}{page, r.URL.Path, loginLink(r)}
+		Outcome      Outcome
+	}{page, r.URL.Path, loginLink(r), outcome}
 	sheet, err := p.sheets[page.Name]()
 	if err == nil {
 		text, err = web.Render(func(out io.Writer) error { return sheet.ExecuteTemplate(out, "layout", in) })

@@ -34,6 +34,10 @@ func templateFuncs() template.FuncMap {
 		"mark":    func() template.HTML { return Mark },
 		"current": isCurrentTab,
 
+		"shown":      ShownText,
+		"shownTick":  ShownTick,
+		"shownTicks": ShownTicks,
+
 		isolateName: isolate,
 	}
 }

@@ -187,7 +187,7 @@ func (d *Dashboard) clearVersions(v *forms.Visit) error {
 }
 
 func (d *Dashboard) deleteBin(v *forms.Visit) error {
-	v.Next = "/dashboard/bins" + deleted
+	v.Next = "/dashboard/bins"
 	b, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, v.Params.ByName("id"), nil)
 	if err != nil {
 		return err

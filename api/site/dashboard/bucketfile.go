@@ -132,7 +132,7 @@ func (d *Dashboard) renameBucketFile(v *forms.Visit) error {
 	}
 
 	if renamed, changes := targets[o.Key]; changes {
-		v.Next = bucketFilePath(o.Bucket, renamed) + saved
+		v.Next = bucketFilePath(o.Bucket, renamed)
 	}
 	return d.moveNames(v, names, targets)
 }
@@ -143,7 +143,7 @@ func (d *Dashboard) deleteBucketFile(v *forms.Visit) error {
 		return err
 	}
 
-	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key)) + deleted
+	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key))
 	return d.deleteNames(v, []string{o.Key})
 }
 

@@ -53,7 +53,7 @@ func (d *Dashboard) writeCORSRules(v *forms.Visit, old []byte, rules []s3.CORSRu
 		}
 	}
 	name := v.Params.ByName("name")
-	v.Next = settingsPath(name) + saved
+	v.Next = settingsPath(name)
 	return d.s.Objects.ReplaceText(v.R.Context(), v.Caller, name, meta.TextCORS, old, text)
 }
 

@@ -139,15 +139,9 @@ func toNoteExpiry(e pastes.Expiry) notes.NoteExpiry {
 	return notes.NoteExpiry{Never: e.Never, Span: time.Duration(e.Months)*month + time.Duration(e.Seconds)*time.Second}
 }
 
-// URL fragments that make a page show a notice about the form that led to it.
-const (
-	saved   = "#saved"
-	deleted = "#deleted"
-)
-
 func (d *Dashboard) deleteFile(v *forms.Visit) error {
 	id := v.Params.ByName("id")
-	v.Next = "/dashboard/files" + deleted
+	v.Next = "/dashboard/files"
 	place, err := d.deleteItem(v, v.Params.ByName("kind"), id)
 	if err != nil {
 		return err

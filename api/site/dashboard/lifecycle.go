@@ -185,7 +185,7 @@ func (d *Dashboard) deleteLifecycleRule(v *forms.Visit) error {
 
 func (d *Dashboard) writeLifecycleRules(v *forms.Visit, old, rules []meta.ExpiryRule) error {
 	name := v.Params.ByName("name")
-	v.Next = settingsPath(name) + saved
+	v.Next = settingsPath(name)
 	return explainLifecycleError(d.s.Objects.ReplaceRules(v.R.Context(), v.Caller, name, old, rules))
 }
 

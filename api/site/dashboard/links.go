@@ -111,6 +111,6 @@ func (d *Dashboard) changeLinkExpiry(v *forms.Visit) error {
 }
 
 func (d *Dashboard) deleteLink(v *forms.Visit) error {
-	v.Next = "/dashboard/links" + deleted
+	v.Next = "/dashboard/links"
 	return d.s.Pastes.DeleteLink(v.R.Context(), v.Caller, v.Params.ByName("id"), "")
 }

@@ -89,7 +89,7 @@ func (d *Dashboard) saveNote(v *forms.Visit) error {
 	}
 
 	edit := notes.NoteEdit{Title: &title, Content: editedContent(string(view.Content), typed), Revision: uint64(revision)}
-	v.Next = "/p/" + view.Note.Hash + saved
+	v.Next = "/p/" + view.Note.Hash
 	_, err = d.s.Notes.EditNote(v.R.Context(), v.Caller, view.Note.Hash, edit)
 	return err
 }

@@ -241,7 +241,7 @@ func (d *Dashboard) forgetChange(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	v.Next = pathOfPlace(q) + deleted
+	v.Next = pathOfPlace(q)
 	_, err = d.s.Undo.Forget(v.R.Context(), v.Caller, q)
 	return err
 }

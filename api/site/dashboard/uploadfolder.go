@@ -215,7 +215,7 @@ func concernsOneUpload(err error) bool {
 // respond leads back to the folder, or reports a partial result on a page that needs no quorum.
 func (c *folderChange) respond(v *forms.Visit, err error) error {
 	if err == nil && c.Skipped.Load() == 0 {
-		v.Next = c.Folder + saved
+		v.Next = c.Folder
 		return nil
 	}
 	if err != nil {

@@ -5,13 +5,11 @@ package forms
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/julienschmidt/httprouter"
@@ -24,7 +22,8 @@ import (
 )
 
 // Page is a web page whose forms post to the page's own path. A form's field "do" selects the handler in the
-// map Do. If the handler succeeds, the browser is redirected to Visit.Next.
+// map Do. The handler ends with [Visit.Done], [Visit.Unchanged], a response of its own or an error. After the first
+// two, the browser is redirected to Visit.Next.
 type Page struct {
 	Pattern string
 	Show    func(*Visit) error // nil: the path has no GET
@@ -129,6 +128,7 @@ func (h *Handler) serveWithLogin(v *Visit, handle func(*Visit) error) error {
 func (h *Handler) NewVisit(w http.ResponseWriter, r *http.Request, p httprouter.Params) *Visit {
 	v := &Visit{W: w, R: r, Params: p, At: h.o.Address(r), fields: r.URL.Query(), pages: h.o.Pages}
 	v.Base, v.Now = v.At.Base, h.o.Now()
+	v.edits = NewEdits(v.fields)
 	return v
 }
 
@@ -235,11 +235,10 @@ func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 	if v.sent || v.Next == "" {
 		return nil
 	}
-	next := v.Path(v.Next)
-	if v.Next == here {
-		next += "#saved" // makes the page show that the change was saved
+	if v.outcome.Message != "" {
+		site.CookiesFor(v.W, v.R).SetOutcome(v.Next, v.outcome)
 	}
-	return site.Redirect(v.W, http.StatusSeeOther, next)
+	return site.Redirect(v.W, http.StatusSeeOther, v.Path(v.Next))
 }
 
 // WriteError responds with an error page, or with JSON if the page's script sent the request. If a form was
@@ -310,58 +309,13 @@ type Visit struct {
 	// UndoMillis is for how long a deletion can be undone, or 0 if the setting undo is off.
 	UndoMillis int64
 
-	status int
-	sent   bool
-	typed  []site.Typed
-	fields url.Values
-	pages  *site.Pages
-}
-
-// Field returns the submitted value of a form field or, if the form has none, the URL parameter of that name.
-func (v *Visit) Field(name string) string { return v.fields.Get(name) }
-
-// Fields returns all submitted values of a form field. A group of checkboxes can have several.
-func (v *Visit) Fields(name string) []string { return v.fields[name] }
-
-// FieldOr returns the value with which a template prefills the form field `name`. That is the visitor's input if the
-// form was just rejected, and the default `text` otherwise. A page can have several forms, so `do` identifies
-// the form by its actions: the values of its submit buttons, separated by spaces.
-func (v *Visit) FieldOr(do, name, text string) string {
-	if !v.wasRejected(do) {
-		return text
-	}
-	return v.Field(name)
-}
-
-// wasRejected reports whether the submitted form was rejected and its action, the field "do", is one of the
-// space-separated actions in the argument.
-func (v *Visit) wasRejected(do string) bool {
-	return v.Wrong != "" && slices.Contains(strings.Fields(do), v.Field("do"))
-}
-
-// IsChecked reports whether a template should show a checkbox as checked. It returns the submitted state if the
-// form was just rejected, and the default `otherwise` if not. `do` identifies the form, as in [Visit.FieldOr].
-func (v *Visit) IsChecked(do, name string, otherwise bool) bool {
-	if !v.wasRejected(do) {
-		return otherwise
-	}
-	return v.Field(name) != ""
-}
-
-// Option is an entry of a list to choose from.
-type Option struct {
-	Value, Label string
-	Chosen       bool
-}
-
-// SelectOptions returns the entries of an HTML select element. `all` has pairs of a value and a label. If the form was
-// just rejected, the submitted entry is preselected. `do` identifies the form, as in [Visit.FieldOr].
-func (v *Visit) SelectOptions(do, name string, all ...string) []Option {
-	var options []Option
-	for pair := range slices.Chunk(all, 2) {
-		options = append(options, Option{pair[0], pair[1], v.wasRejected(do) && v.Field(name) == pair[0]})
-	}
-	return options
+	status  int
+	outcome site.Outcome
+	edits   *Edits
+	sent    bool
+	typed   []site.Typed
+	fields  url.Values
+	pages   *site.Pages
 }
 
 // URLWithParam returns the page's own URL with one query parameter changed. It drops the paging parameters "page" and
@@ -372,30 +326,6 @@ func (v *Visit) URLWithParam(name string, value any) string {
 	query.Del("cursor")
 	query.Set(name, strings.TrimSpace(fmt.Sprint(value)))
 	return v.Path(v.R.URL.Path) + "?" + query.Encode()
-}
-
-// IntField returns a field as an integer. For an empty field it returns the default `otherwise`.
-func (v *Visit) IntField(name string, otherwise int64) (int64, error) {
-	text := strings.TrimSpace(v.Field(name))
-	if text == "" {
-		return otherwise, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
-		return 0, storage.Invalid("forms.IntField", "invalid_parameter", name, "a whole number")
-	}
-	return n, nil
-}
-
-// CentsField parses a form field that holds a dollar amount, such as 12.50, and returns the amount in cents.
-func (v *Visit) CentsField(name string) (int64, error) {
-	const digits = 2
-	whole, part, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(v.Field(name)), "$"), ".")
-	n, err := strconv.ParseInt(whole+part+strings.Repeat("0", max(0, digits-len(part))), 10, 64)
-	if err != nil || len(part) > digits || strings.ContainsAny(part, "+-") {
-		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "an amount such as 12.50")
-	}
-	return n, nil
 }
 
 // view is the data that a template receives: the current request, and the page's own data in Body.
@@ -431,79 +361,4 @@ func (v *Visit) NewPage(name, title string, body any) site.Page {
 	return site.Page{
 		Site: v.Site, Name: name, Title: title, Tabs: v.Tabs, Waiting: v.Waiting, Numbers: v.Numbers, Status: v.status, Script: v.Script, Secret: v.Field("q") != "", Body: body,
 	}
-}
-
-// messages are the error texts that pages show to users, for errors that carry no text of their own.
-var messages = web.Messages{Codes: map[string]string{
-	"scope_missing":        "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
-	"auth_missing":         "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
-	"not_authorized":       "This belongs to another account",
-	"insufficient_balance": "Your balance is too low",
-	"expiry_invalid":       "Invalid expiry: enter a duration such as 7 days or 12h",
-	"expiry_not_future":    "The expiry must be in the future",
-	"never_needs_key":      "This server requires an expiry",
-	"email_taken":          "Another account already uses this email address",
-	"key_limit_reached":    "The account has reached its limit of keys. Revoke one first",
-	"owned_limit_reached":  "The account has reached its limit of pastes or links. Delete some first",
-	"idempotency_conflict": "This reference was already used for a different amount or account. A reference is used only once, even after a reversal",
-	"max_cost_exceeded":    "The price has increased, so nothing was charged. Reload the page to see the new price",
-	"content_blocked":      "This content was taken down",
-	"bucket_exists":        "This bucket name is taken by another account. Choose a different name",
-	"bucket_owned":         "You already own a bucket with this name",
-	"bucket_not_empty":     "The bucket is not empty. Delete its objects and their old versions first",
-	"bucket_state":         "Object lock requires versioning: enable versioning first, and do not suspend it afterwards",
-	"object_locked":        "This version is locked. It cannot be deleted before its retention date, and that date can only be extended",
-	"acls_disabled":        "The bucket's ownership control disables ACLs, so only a bucket policy can make it public",
-	"public_blocked":       "The bucket's public access block does not allow this",
-	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
-	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",
-	"account_deleted":      "This account is being deleted, or has been deleted",
-	"handed_over":          "This cluster was handed over to its standby",
-	"no_leader":            "The cluster has no quorum",
-}, Kinds: map[storage.Kind]string{
-	storage.KindInvalid:         "The form contains an invalid value",
-	storage.KindUnauthenticated: "Your session has expired. Please log in again",
-	storage.KindPayment:         "Your balance is too low",
-	storage.KindForbidden:       "You do not have permission to do this",
-	storage.KindNotFound:        "This page or item does not exist. It may have expired or been deleted",
-	storage.KindGone:            "This item has expired or been deleted",
-	storage.KindConflict:        "This item was changed by another request. Review it and try again",
-	storage.KindPrecondition:    "This item was changed by another request. Review it and try again",
-	storage.KindTooLarge:        "The content is too large",
-	storage.KindRateLimited:     "Too many requests",
-	storage.KindUnavailable:     "The node is temporarily unavailable",
-	storage.KindUnknown:         "The change may have been applied. Check before you try again",
-	storage.KindFull:            "There is not enough storage space",
-}}
-
-// ExplainFormError returns the HTTP status and the user-facing message for a form that failed with err. After a
-// temporary failure, the message also states whether the form may have taken effect.
-func ExplainFormError(err error) (status int, message string) {
-	status, message = ExplainError(err)
-	if storage.KindOf(err) == storage.KindUnavailable {
-		message += ". Nothing was changed. Try again in a moment"
-	}
-	return status, message
-}
-
-// ExplainError returns the HTTP status and the user-facing message for an error. It hides the details of internal
-// errors.
-func ExplainError(err error) (status int, message string) {
-	if errors.Is(err, web.ErrMethodNotAllowed) {
-		return http.StatusMethodNotAllowed, "This page does not accept this request method"
-	}
-	e, ok := errors.AsType[*storage.Error](err)
-	if status = web.StatusForError(err); !ok || status == http.StatusInternalServerError {
-		return http.StatusInternalServerError, "The request failed. The node's log has the details"
-	}
-	if status == http.StatusUnauthorized {
-		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form
-	}
-	if maximum, _ := e.Details["max_bytes"].(int64); maximum > 0 && e.Kind == storage.KindTooLarge {
-		return status, "Too large: " + site.FormatSize(maximum) + " is the limit"
-	}
-	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
-		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want
-	}
-	return status, cmp.Or(messages.MessageFor(e), http.StatusText(status))
 }

@@ -1,0 +1,87 @@
+package forms
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/web"
+	"ringbin/storage"
+)
+
+// messages are the error texts that pages show to users, for errors that carry no text of their own.
+var messages = web.Messages{Codes: map[string]string{
+	"scope_missing":        "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
+	"auth_missing":         "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
+	"not_authorized":       "This belongs to another account",
+	"insufficient_balance": "Your balance is too low",
+	"expiry_invalid":       "Invalid expiry: enter a duration such as 7 days or 12h",
+	"expiry_not_future":    "The expiry must be in the future",
+	"never_needs_key":      "This server requires an expiry",
+	"email_taken":          "Another account already uses this email address",
+	"key_limit_reached":    "The account has reached its limit of keys. Revoke one first",
+	"owned_limit_reached":  "The account has reached its limit of pastes or links. Delete some first",
+	"idempotency_conflict": "This reference was already used for a different amount or account. A reference is used only once, even after a reversal",
+	"max_cost_exceeded":    "The price has increased, so nothing was charged. Reload the page to see the new price",
+	"content_blocked":      "This content was taken down",
+	"bucket_exists":        "This bucket name is taken by another account. Choose a different name",
+	"bucket_owned":         "You already own a bucket with this name",
+	"bucket_not_empty":     "The bucket is not empty. Delete its objects and their old versions first",
+	"bucket_state":         "Object lock requires versioning: enable versioning first, and do not suspend it afterwards",
+	"object_locked":        "This version is locked. It cannot be deleted before its retention date, and that date can only be extended",
+	"acls_disabled":        "The bucket's ownership control disables ACLs, so only a bucket policy can make it public",
+	"public_blocked":       "The bucket's public access block does not allow this",
+	"retain_until":         "The retention date must be in the future, and within the longest lock period that this server allows",
+	"upgrade_unfinished":   "This feature is not available until all nodes have been upgraded",
+	"account_deleted":      "This account is being deleted, or has been deleted",
+	"handed_over":          "This cluster was handed over to its standby",
+	"no_leader":            "The cluster has no quorum",
+}, Kinds: map[storage.Kind]string{
+	storage.KindInvalid:         "The form contains an invalid value",
+	storage.KindUnauthenticated: "Your session has expired. Please log in again",
+	storage.KindPayment:         "Your balance is too low",
+	storage.KindForbidden:       "You do not have permission to do this",
+	storage.KindNotFound:        "This page or item does not exist. It may have expired or been deleted",
+	storage.KindGone:            "This item has expired or been deleted",
+	storage.KindConflict:        "This item was changed by another request. Review it and try again",
+	storage.KindPrecondition:    "This item was changed by another request. Review it and try again",
+	storage.KindTooLarge:        "The content is too large",
+	storage.KindRateLimited:     "Too many requests",
+	storage.KindUnavailable:     "The node is temporarily unavailable",
+	storage.KindUnknown:         "The change may have been applied. Check before you try again",
+	storage.KindFull:            "There is not enough storage space",
+}}
+
+// ExplainFormError returns the HTTP status and the user-facing message for a form that failed with err. After a
+// temporary failure, the message also states whether the form may have taken effect.
+func ExplainFormError(err error) (status int, message string) {
+	status, message = ExplainError(err)
+	if storage.KindOf(err) == storage.KindUnavailable {
+		message += ". Nothing was changed. Try again in a moment"
+	}
+	return status, message
+}
+
+// ExplainError returns the HTTP status and the user-facing message for an error. It hides the details of internal
+// errors.
+func ExplainError(err error) (status int, message string) {
+	if errors.Is(err, web.ErrMethodNotAllowed) {
+		return http.StatusMethodNotAllowed, "This page does not accept this request method"
+	}
+	e, ok := errors.AsType[*storage.Error](err)
+	if status = web.StatusForError(err); !ok || status == http.StatusInternalServerError {
+		return http.StatusInternalServerError, "The request failed. The node's log has the details"
+	}
+	if status == http.StatusUnauthorized {
+		status = http.StatusForbidden // 401 needs WWW-Authenticate, but pages take credentials from a form
+	}
+	if maximum, _ := e.Details["max_bytes"].(int64); maximum > 0 && e.Kind == storage.KindTooLarge {
+		return status, "Too large: " + site.FormatSize(maximum) + " is the limit"
+	}
+	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
+		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want
+	}
+	return status, cmp.Or(messages.MessageFor(e), http.StatusText(status))
+}

@@ -1,0 +1,16 @@
+package forms
+
+import "ringbin/api/site"
+
+// Done ends the handler of a form that has changed something. The page at [Visit.Next] shows the message, which the
+// handler words from the result of its work, and not from the request.
+func (v *Visit) Done(message string) error {
+	v.outcome = site.Outcome{Message: message}
+	return nil
+}
+
+// Unchanged ends the handler of a form that had no effect. The message says why.
+func (v *Visit) Unchanged(message string) error {
+	v.outcome = site.Outcome{Message: message, Unchanged: true}
+	return nil
+}
