@@ -51,6 +51,19 @@ type UpdateToken struct {
 	Name          *string   `cbor:"2,keyasint,omitempty"`
 	Scopes        *[]string `cbor:"3,keyasint,omitempty"`
 	RatePerMinute *int64    `cbor:"4,keyasint,omitempty"` // 0: no limit
+	// IfScopes are the scopes from which the sender has derived Scopes. If it is not empty and the token has others by
+	// now, the command is refused with [CodeScopesChanged], so that it restores no scope that was removed in between.
+	IfScopes []string `cbor:"5,keyasint,omitempty"`
+}
+
+// CodeScopesChanged is the error code for an [UpdateToken] whose IfScopes are outdated.
+const CodeScopesChanged = "scopes_changed"
+
+func (c UpdateToken) requiredLevel() Level {
+	if len(c.IfScopes) > 0 {
+		return Level8
+	}
+	return LevelReleased
 }
 
 // RevokeToken revokes a token; applying it returns a [Key]. Revoking it again changes
@@ -99,6 +112,8 @@ func (t *tx) updateToken(h Header, c UpdateToken) Key {
 	t.requireAdmin(h)
 	k, ok := readToken(t, c.Number)
 	refuseMissingIf(!ok || k.Revoked != 0)
+	refuseIf(len(c.IfScopes) > 0 && !slices.Equal(c.IfScopes, k.Scopes), storage.KindPrecondition, CodeScopesChanged)
+
 	had := slices.Contains(k.Scopes, TokenAdmin)
 	assignIfSet(&k.Name, c.Name)
 	assignIfSet(&k.Scopes, c.Scopes)
@@ -203,6 +218,19 @@ func (f *FSM) Tokens(account string, revoked bool, after int64, limit int) (toke
 		})
 	})
 	return tokens, more, err
+}
+
+// CountTokens returns the number of tokens on all pages of [FSM.Tokens].
+func (f *FSM) CountTokens(account string, revoked bool) (n int64, err error) {
+	err = f.viewSnapshot("CountTokens", func(r table.Reader) {
+		forEachToken(r, account, 0, func(k Key) bool {
+			if k.Revoked == 0 || revoked {
+				n++
+			}
+			return true
+		})
+	})
+	return n, err
 }
 
 // forEachToken calls the callback for each of an account's tokens whose number is greater than

@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 
@@ -138,4 +139,27 @@ func (l *idList) syncWithIterator(ok bool) {
 		k := l.it.Key()
 		l.id = string(k[l.prefix : len(k)-1])
 	}
+}
+
+// ListBinsIn calls `each` for every bin of an account that is in a collection, or in any or none if `collection` is "".
+// It reads only the index, and leaves out extra-large (XL) bins. The bins of each collection come newest first.
+func (f *FSM) ListBinsIn(account, collection string, each func(Listed)) error {
+	ofAccount := key(tableBinsOf).str(account)
+	prefix := ofAccount
+	if collection != "" {
+		prefix = collectionBinsPrefix(account, collection)
+	}
+
+	return f.view("ListBinsIn", func(r table.Reader) {
+		it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
+		defer table.Close(it)
+
+		for ok := it.Last(); ok; ok = it.Prev() {
+			row := it.Key()
+			in, id, _ := bytes.Cut(row[len(ofAccount):len(row)-1], []byte{0})
+			if string(in) != xlBins {
+				each(Listed{ID: id})
+			}
+		}
+	})
 }

@@ -91,7 +91,7 @@ const (
 	// It also changes:
 	//
 	//   - accounts: [KeysModeMail] replaces keys_mode off, key links obey the rules of login links, a visitor's account
-	//     may get a quota, and no key gets a revoked secret again;
+	//     may get a quota, no key gets a revoked secret again, and [UpdateToken].IfScopes;
 	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], and no rule depends on a bucket's level
 	//     or lets an old key publish;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], and a cost limit in [CommitUpload];

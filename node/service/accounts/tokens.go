@@ -63,6 +63,7 @@ type TokenPatch struct {
 	Name          *string
 	Scopes        *[]string
 	RatePerMinute *int64
+	IfScopes      []string // as in [meta.UpdateToken]; not checked while the cluster is below Level8
 }
 
 // TokenQuery selects the tokens of a list.
@@ -169,6 +170,22 @@ func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, 
 	return key, secret, err
 }
 
+// Token returns an up-to-date token, even a revoked one, to a caller who may revoke it. It returns the same errors as
+// [Service.RevokeToken].
+func (s *Service) Token(ctx context.Context, c Caller, number int64) (meta.Key, error) {
+	const op = "accounts.Token"
+	all, err := managesAllTokens(op, c, meta.TokenWrite)
+	if err != nil {
+		return meta.Key{}, err
+	}
+
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "token_not_found"}
+	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Key, bool, error) {
+		k, found, err := s.state.Applied.Token(number)
+		return k, found && (all || k.Account == c.Account), err
+	})
+}
+
 // EditToken changes a token that is not revoked. It returns KindForbidden
 // (scope_missing) unless the caller is the operator or an administrator. It returns
 // KindNotFound (token_not_found) if there is no such token.
@@ -187,7 +204,12 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 	if p.Scopes != nil && *p.Scopes == nil {
 		p.Scopes = &[]string{} // to UpdateToken, nil would mean no change
 	}
-	k, err := state.Submit[meta.Key](ctx, s.state, c, meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute})
+
+	cmd := meta.UpdateToken{Number: number, Name: p.Name, Scopes: p.Scopes, RatePerMinute: p.RatePerMinute}
+	if s.state.Applied.Level() >= meta.Level8 {
+		cmd.IfScopes = p.IfScopes
+	}
+	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if err != nil {
 		return meta.Key{}, refineNotFoundCode(op, "token_not_found", err)
 	}
@@ -242,15 +264,9 @@ func (s *Service) CreatedTokens(c Caller, token meta.Key) ([]meta.Key, error) {
 // right.
 func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Page[meta.Key], error) {
 	const op = "accounts.Tokens"
-	all, err := managesAllTokens(op, c, meta.TokenRead)
+	q, err := q.limitTo(op, c)
 	if err != nil {
 		return state.Page[meta.Key]{}, err
-	}
-	if !all && q.Account != "" && q.Account != c.Account {
-		return state.Page[meta.Key]{}, TokenScopeError(op, meta.TokenAdmin)
-	}
-	if !all {
-		q.Account = c.Account
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return state.Page[meta.Key]{}, err
@@ -275,6 +291,29 @@ func (s *Service) Tokens(ctx context.Context, c Caller, q TokenQuery) (state.Pag
 		page.Next = strconv.FormatInt(tokens[len(tokens)-1].Number, 10)
 	}
 	return page, nil
+}
+
+// CountTokens returns the number of tokens on all pages of [Service.Tokens].
+func (s *Service) CountTokens(c Caller, q TokenQuery) (int64, error) {
+	q, err := q.limitTo("accounts.CountTokens", c)
+	if err != nil {
+		return 0, err
+	}
+	return s.state.Applied.CountTokens(q.Account, q.Revoked)
+}
+
+// limitTo narrows a query to the tokens that the caller may see, and refuses one for another account's.
+func (q TokenQuery) limitTo(op string, c Caller) (TokenQuery, error) {
+	all, err := managesAllTokens(op, c, meta.TokenRead)
+	if err != nil || all {
+		return q, err
+	}
+	if q.Account != "" && q.Account != c.Account {
+		return q, TokenScopeError(op, meta.TokenAdmin)
+	}
+
+	q.Account = c.Account
+	return q, nil
 }
 
 // parseTokenCursor parses a cursor, which is the number of the last token on the previous page. It

@@ -114,6 +114,9 @@ type BinVersion struct {
 // Size returns the length of the record in bytes.
 func (v BinVersion) Size() int64 { return v.cid.Size() }
 
+// IsTakenDown reports whether the operator has taken the record down.
+func (v BinVersion) IsTakenDown() bool { return v.blocked }
+
 // CreateBin stores a record and makes a bin for it in the caller's account. It returns
 // KindForbidden (not_authorized) if the caller lacks the right to create bins. Other
 // error codes are collection_not_found and schema_changed.
