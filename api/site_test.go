@@ -370,19 +370,24 @@ func TestFormsKeepWhatWasTyped(t *testing.T) {
 		t.Fatalf("%d %v %s", made.status, made.header, made.body)
 	}
 	page := "/dashboard/bins/" + bin
-	if a := d.post(page, `do=save&revision=1&record={"a":2}`, cookie); a.status != http.StatusSeeOther {
+	update := func(shown, record string) response {
+		form := url.Values{"do": {"update"}, "name": {"settings"}, "record": {record}, "was_record": {site.Fingerprint(shown)}}
+		return d.post(page, form.Encode(), cookie)
+	}
+	const first, second = "{\n  \"a\": 1\n}", "{\n  \"a\": 2\n}"
+	if a := update(first, `{"a":2}`); a.status != http.StatusSeeOther {
 		t.Fatalf("save: %d %s", a.status, a.body)
 	}
-	lost := d.post(page, `do=save&revision=1&record={"mine":3}`, cookie)
-	for _, want := range []string{"changed while you were editing", "&#34;a&#34;: 2", "{&#34;mine&#34;:3}", `name="revision" value="2"`} {
+	lost := update(first, `{"mine":3}`)
+	for _, want := range []string{"changed after you opened", "&#34;a&#34;: 2", "{&#34;mine&#34;:3}", string(site.ShownText("record", second))} {
 		if !strings.Contains(lost.body, want) {
 			t.Errorf("after a lost race, the page (%d) lacks %q", lost.status, want)
 		}
 	}
-	if a := d.post(page, `do=save&revision=2&record={"mine":3}`, cookie); a.status != http.StatusSeeOther {
+	if a := update(second, `{"mine":3}`); a.status != http.StatusSeeOther {
 		t.Errorf("the second time: %d %s", a.status, a.body)
 	}
-	if a := d.post(page, `do=save&revision=3&record={broken`, cookie); a.status != http.StatusBadRequest || !strings.Contains(a.body, "{broken") || strings.Contains(a.body, "changed while you were editing") {
+	if a := update("{\n  \"mine\": 3\n}", `{broken`); a.status != http.StatusBadRequest || !strings.Contains(a.body, "{broken") || strings.Contains(a.body, "changed after you opened") {
 		t.Errorf("wrong JSON: %d", a.status)
 	}
 }

@@ -13,10 +13,11 @@ import (
 
 // SaveBinForUser stores a record that a logged-in user submitted on a web page, with the same rules and
 // error messages as the API. If b.ID is empty, it creates a bin with b.Name and b.Private.
-// Otherwise it updates the bin b.ID, provided that the bin's revision is still b.Revision.
-func (d *Dialect) SaveBinForUser(r *http.Request, user accounts.Caller, b meta.Bin, text []byte) (meta.Bin, error) {
+// Otherwise it updates the bin b.ID, provided that the bin's revision is still b.Revision, and
+// asks for a new version if keepsVersion is set.
+func (d *Dialect) SaveBinForUser(r *http.Request, user accounts.Caller, b meta.Bin, text []byte, keepsVersion bool) (meta.Bin, error) {
 	c := &call{s: d.s, r: r, caller: user, settings: d.s.Settings().JSONBin}
-	saved, err := c.saveBin(b, text)
+	saved, err := c.saveBin(b, text, keepsVersion)
 	e, ok := errors.AsType[*storage.Error](err)
 	if !ok || e.Text != "" || e.Kind == storage.KindUnavailable || e.Kind == storage.KindUnknown {
 		return saved, err
@@ -26,7 +27,7 @@ func (d *Dialect) SaveBinForUser(r *http.Request, user accounts.Caller, b meta.B
 	return saved, &explained
 }
 
-func (c *call) saveBin(b meta.Bin, text []byte) (meta.Bin, error) {
+func (c *call) saveBin(b meta.Bin, text []byte, keepsVersion bool) (meta.Bin, error) {
 	record, err := compactRecord(text, blankBin, c.settings.AllowBlank)
 	switch {
 	case err != nil:
@@ -48,7 +49,8 @@ func (c *call) saveBin(b meta.Bin, text []byte) (meta.Bin, error) {
 		return b, &storage.Error{Op: "jsonbin.saveBin", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
 	}
 	updated, err := validateAndWrite(c, stored.Collection, stored.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
-		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, b.ID, bins.BinUpdate{Record: record, Schema: used, IfMatch: &bins.IfMatch{Revisions: []uint64{b.Revision}}})
+		update := bins.BinUpdate{Record: record, Versioning: &keepsVersion, Schema: used, IfMatch: &bins.IfMatch{Revisions: []uint64{b.Revision}}}
+		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, b.ID, update)
 	})
 	return updated.Bin, err
 }

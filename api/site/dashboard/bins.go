@@ -1,17 +1,13 @@
 package dashboard
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
-	"unicode/utf8"
+	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/api/web/rawjson"
 	"ringbin/node/errcode"
-	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/node/service/undo"
@@ -19,56 +15,97 @@ import (
 	"ringbin/storage/meta"
 )
 
-// collectionsMax is the maximum number of collections on the page that lists JSON bins. The page
-// shows the newest bins of each collection.
-const collectionsMax = 50
+// The sizes of the pages of lists.
+const (
+	binsPerPage        = 50
+	collectionsPerPage = 20
+	binVersionsPerPage = 20
+)
 
-type shelf struct {
-	Name string // name of the collection; "": the bins that are in no collection
-	Bins []item
+type binsPage struct {
+	Collection  meta.Collection // the one that is listed; zero: all bins are
+	Bins        forms.List[item]
+	Collections forms.List[meta.Collection]
+	PublicUse   string // see publicUse
 }
 
-// binsByCollection returns the caller's newest bins, by collection.
-func (d *Dashboard) binsByCollection(v *forms.Visit) ([]shelf, error) {
+func (d *Dashboard) showBins(v *forms.Visit) (err error) {
 	ctx := v.R.Context()
-	collections, err := d.s.Bins.Collections(ctx, v.Caller)
-	if err != nil {
-		return nil, err
-	}
-	all := []shelf{}
-	for _, c := range append([]meta.Collection{{}}, collections[:min(len(collections), collectionsMax)]...) {
-		found, err := d.s.Bins.BinsOfCollection(ctx, v.Caller, bins.CollectionBins{Collection: c.ID})
-		if err != nil {
-			return nil, err
-		}
-		if len(found) > 0 {
-			all = append(all, shelf{c.Name, toItems(v, found, binItem)})
+	page := binsPage{PublicUse: d.publicUse()}
+	if id := v.Field("collection"); id != "" {
+		if page.Collection, err = d.s.Bins.Collection(ctx, v.Caller, id); err != nil {
+			return err
 		}
 	}
-	return all, nil
-}
 
-func (d *Dashboard) allBins(v *forms.Visit) (all []item, err error) {
-	shelves, err := d.binsByCollection(v)
-	for _, s := range shelves {
-		all = append(all, s.Bins...)
-	}
-	return all, err
-}
-
-func (d *Dashboard) showBins(v *forms.Visit) error {
-	shelves, err := d.binsByCollection(v)
+	at := v.Position("", binsPerPage)
+	found, total, err := d.s.Bins.List(ctx, v.Caller, page.Collection.ID, int(at.Page), at.Size)
 	if err != nil {
 		return err
 	}
-	return v.Show("bins", "JSON", shelves)
+	page.Bins = forms.NumberedList(at, toItems(v, found, binItem), at.Skip()+at.Size < total, int64(total))
+
+	collections, err := d.s.Bins.Collections(ctx, v.Caller)
+	if err != nil {
+		return err
+	}
+	page.Collections = forms.PageOf(v.Position("collections", collectionsPerPage), collections)
+
+	return v.Show("bins", "JSON", page)
+}
+
+// publicUse words what a client without a key can do with a public bin.
+func (d *Dashboard) publicUse() string {
+	if d.s.Settings().JSONBin.PublicUpdate {
+		return "read and overwrite"
+	}
+	return "read"
+}
+
+// accessTerm says who can read and write a bin through its link.
+func (d *Dashboard) accessTerm(b meta.Bin) forms.Term {
+	statement := "This bin is private: reading and writing through its link require one of your JSON keys"
+	if !b.Private {
+		statement = "This bin is public: anyone with its link can " + d.publicUse() + " it, without a key"
+	}
+	if !b.Private && !d.s.Settings().JSONBin.PublicUpdate {
+		statement += ". Writing requires one of your JSON keys"
+	}
+	return forms.Term{Name: "access", Statement: statement}
 }
 
 func (d *Dashboard) createBin(v *forms.Visit) error {
+	if err := v.Check(v.AccountTerms()); err != nil {
+		return err
+	}
 	record := []byte(v.Field("record"))
-	made, err := d.s.SaveBin(v.R, v.Caller, meta.Bin{Name: v.Field("name"), Private: v.Field("private") != ""}, record)
+	if err := checkSyntax(record); err != nil {
+		return err
+	}
+
+	made, err := d.s.SaveBin(v.R, v.Caller, meta.Bin{Name: strings.TrimSpace(v.Field("name")), Private: v.Field("private") != ""}, record, false)
+	if err != nil {
+		return err
+	}
+
 	v.Next = "/dashboard/bins/" + made.ID
-	return withErrorPosition(record, err)
+	if made.Private {
+		return v.Done("Created a private bin")
+	}
+	return v.Done("Created a public bin")
+}
+
+// readOwnBin returns a version of the bin that the URL names. A bin of another account counts as missing.
+func (d *Dashboard) readOwnBin(v *forms.Visit, number int64) (bins.BinVersion, error) {
+	const op = "dashboard.readOwnBin"
+	version, err := d.s.Bins.BinVersion(v.R.Context(), v.Params.ByName("id"), number)
+	if err != nil {
+		return version, err
+	}
+	if !v.Caller.OwnsBin(version.Bin) {
+		return version, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.BinNotFound}
+	}
+	return version, accounts.RequirePermission(op, v.Caller, accounts.UseBins)
 }
 
 // binPage is the editor of a bin.
@@ -76,114 +113,111 @@ type binPage struct {
 	item
 
 	ID, Label string // Label is the bin's name, or "" if it has none
-	Revision  uint64
-	Stored    string // the latest record
-	// Typed is the record that the visitor tried to save. Lost reports that somebody else has
-	// changed the bin since the visitor opened the page. The page then shows both Typed and Stored.
-	Typed string
-	Lost  bool
+	Stored    string // the current record
+	// Lost reports that the visitor's record was refused, and that the bin's has changed since the visitor opened the
+	// page. The page then shows both.
+	Lost       bool
+	Access     forms.Terms
+	PublicUse  string // see publicUse
+	CannotKeep string // see whyNoVersion
+
+	Older    int64 // number of versions before the current one
+	Versions forms.List[bins.BinVersion]
+	Clearing forms.Terms
 }
 
 func (d *Dashboard) showBin(v *forms.Visit) error {
-	ctx := v.R.Context()
-	version, err := d.s.Bins.BinVersion(ctx, v.Params.ByName("id"), meta.Latest)
-	if err == nil && !v.Caller.OwnsBin(version.Bin) {
-		err = &storage.Error{Op: "dashboard.showBin", Kind: storage.KindNotFound, Code: errcode.BinNotFound}
+	if v.Field("version") != "" {
+		return d.showBinVersion(v)
 	}
-	if err == nil {
-		err = accounts.RequirePermission("dashboard.showBin", v.Caller, accounts.UseBins)
-	}
+	current, err := d.readOwnBin(v, meta.Latest)
 	if err != nil {
 		return err
 	}
-	release, err := fairshare.Reserve(ctx, "dashboard.showBin", editorMemory(version.Size()))
+
+	b := current.Bin
+	page := binPage{
+		item: binItem(v, b), ID: b.ID, Label: b.Name, Access: forms.Terms{d.accessTerm(b)}, PublicUse: d.publicUse(),
+		CannotKeep: d.whyNoVersion(b), Older: b.Versions, Clearing: clearingTerms(b),
+	}
+	page.Size = current.Size()
+
+	at := v.Position("", binVersionsPerPage)
+	older, err := d.s.Bins.Versions(v.Caller, b, 1+at.Skip(), at.Size)
 	if err != nil {
 		return err
 	}
-	defer release()
-	record, err := d.s.Bins.BinRecord(ctx, version)
+	page.Versions = forms.NumberedList(at, older, int64(at.Skip()+at.Size) < b.Versions, b.Versions)
+
+	return d.withRecordText(v, current, func(text string) error {
+		page.Stored = text
+		page.Lost = v.Wrong != "" && v.Field("do") == "update" && isRecordInConflict(v, text)
+		return v.Show("bin", page.Name, page)
+	})
+}
+
+// isRecordInConflict reports whether both the visitor and another request have changed a record, which is `current` now.
+func isRecordInConflict(v *forms.Visit, current string) bool {
+	shown := v.Field(site.ShownPrefix + "record")
+	return shown != "" && shown != site.Fingerprint(current) && v.FieldOr("update", "record", current) != current
+}
+
+// binVersionPage shows one version of a bin.
+type binVersionPage struct {
+	item
+
+	Version   int64
+	IsCurrent bool
+	Record    string
+}
+
+func (d *Dashboard) showBinVersion(v *forms.Visit) error {
+	number, err := v.IntField("version", 0)
 	if err != nil {
 		return err
 	}
-	page := binPage{item: binItem(v, version.Bin), ID: version.Bin.ID, Label: version.Bin.Name, Revision: version.Bin.Revision, Stored: formatRecord(record)}
+	version, err := d.readOwnBin(v, number)
+	if err != nil {
+		return err
+	}
+
+	page := binVersionPage{item: binItem(v, version.Bin), Version: version.Version, IsCurrent: version.Version == version.Bin.Versions}
 	page.Size = version.Size()
-	page.Typed = v.FieldOr("save", "record", page.Stored)
-	page.Lost = v.Wrong != "" && v.Field("do") == "save" && v.Field("revision") != "" && v.Field("revision") != strconv.FormatUint(page.Revision, 10)
-	return v.Show("bin", page.Name, page)
+	return d.withRecordText(v, version, func(text string) error {
+		page.Record = text
+		return v.Show("binversion", fmt.Sprintf("%s, version %d", page.Name, page.Version), page)
+	})
 }
 
-// indentationMax is how many bytes of indentation the editor may add to a record.
-const indentationMax = 4 << 20
-
-// editorMemory returns the memory for a record of size bytes, and for two copies with indentation.
-func editorMemory(size int64) int64 { return 3*size + 2*min(size*size/2, indentationMax) }
-
-// formatRecord indents a record, unless that would add more than indentationMax. Indentation can make a deeply
-// nested record a thousand times as large.
-func formatRecord(record []byte) string {
-	const indent = "  "
-	added, depth := 0, 0
-	for at := 0; at < len(record) && added <= indentationMax; at++ {
-		switch record[at] {
-		case '"':
-			at = rawjson.ValueEnd(record, at) - 1
-			continue
-		case '{', '[':
-			depth++
-		case '}', ']':
-			depth--
-		case ',':
-		default:
-			continue
-		}
-		added += 1 + depth*len(indent) // a new line
-	}
-	var shown bytes.Buffer
-	if added > indentationMax || json.Indent(&shown, record, "", indent) != nil {
-		return string(record)
-	}
-	return shown.String()
-}
-
-func (d *Dashboard) saveBin(v *forms.Visit) error {
-	revision, err := v.IntField("revision", 0)
-	if err != nil {
-		return err
-	}
-	record := []byte(v.Field("record"))
-	_, err = d.s.SaveBin(v.R, v.Caller, meta.Bin{ID: v.Params.ByName("id"), Revision: uint64(revision)}, record)
-	return withErrorPosition(record, err)
-}
-
-// withErrorPosition improves the error of a failed save. If err is not nil and record is malformed JSON, it
-// returns an error that gives the line and column of the syntax error. Otherwise it returns err.
-func withErrorPosition(record []byte, err error) error {
-	if err == nil {
-		return nil
-	}
-	fault, bad := errors.AsType[*json.SyntaxError](json.Unmarshal(record, new(json.RawMessage)))
-	if !bad {
-		return err
-	}
-	before := record[:max(0, fault.Offset-1)]
-	line := bytes.Count(before, []byte("\n"))
-	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:])
-	return &storage.Error{Op: "dashboard.withErrorPosition", Kind: storage.KindInvalid, Text: fmt.Sprintf("Invalid JSON at line %d, column %d: %v", line+1, column+1, fault)}
-}
-
-// updateBinNameAndPrivacy changes the name and the privacy of a bin.
-func (d *Dashboard) updateBinNameAndPrivacy(v *forms.Visit) error {
-	ctx, id := v.R.Context(), v.Params.ByName("id")
-	b, err := d.s.Bins.SetBinPrivacy(ctx, v.Caller, id, v.Field("private") != "", nil)
-	if name := v.Field("name"); err == nil && name != "" && name != b.Name {
-		_, err = d.s.Bins.RenameBin(ctx, v.Caller, id, name, nil)
-	}
-	return err
+// clearingTerms are the terms of the form that deletes a bin's old versions.
+func clearingTerms(b meta.Bin) forms.Terms {
+	return forms.Terms{{
+		Name:      "versions",
+		Statement: site.Pluralize(b.Versions, "old version", "old versions") + " will be deleted, and the current record becomes version 0",
+		Basis:     strconv.FormatUint(b.Clearings, 10),
+	}}
 }
 
 func (d *Dashboard) clearVersions(v *forms.Visit) error {
-	_, err := d.s.Bins.ClearVersions(v.R.Context(), v.Caller, v.Params.ByName("id"), true, nil)
-	return err
+	current, err := d.readOwnBin(v, meta.Latest)
+	if err != nil {
+		return err
+	}
+	b := current.Bin
+	if b.Versions == 0 {
+		return v.Unchanged("This bin has no old versions, so nothing was deleted")
+	}
+	if err := v.Check(clearingTerms(b)); err != nil {
+		return err
+	}
+
+	cleared, err := d.s.Bins.ClearVersions(v.R.Context(), v.Caller, b.ID, true, &bins.IfMatch{Revisions: []uint64{b.Revision}})
+	if err != nil {
+		return err
+	}
+
+	v.Next = "/dashboard/bins/" + b.ID
+	return v.Done("Deleted " + site.Pluralize(cleared.Versions, "old version", "old versions"))
 }
 
 func (d *Dashboard) deleteBin(v *forms.Visit) error {

@@ -39,8 +39,8 @@ type APIs struct {
 	// Redirect changes the target of a short link.
 	Redirect func(r *http.Request, c accounts.Caller, id, destination, title string) error
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
-	// still have the revision b.Revision.
-	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte) (meta.Bin, error)
+	// still have the revision b.Revision, and keeps its previous record as a version if keepsVersion is set.
+	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte, keepsVersion bool) (meta.Bin, error)
 	// Upload handles an S3 request that uploads an object or a part of one. On success it writes
 	// the response. On failure it returns an error and leaves the response to the caller.
 	Upload func(w http.ResponseWriter, r *http.Request, c accounts.Caller, bucket, key string) error
@@ -100,7 +100,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/links/:id", Show: d.showLink, Do: map[string]func(*forms.Visit) error{"keep": d.changeLinkExpiry, "lead": d.changeDestination, "delete": d.deleteLink}},
 		{Pattern: site.DashboardPath + "/bins", Show: d.showBins, Max: record, Do: map[string]func(*forms.Visit) error{"create": d.createBin}},
 		{Pattern: site.DashboardPath + "/bins/:id", Show: d.showBin, Max: record, Do: map[string]func(*forms.Visit) error{
-			"save": d.saveBin, "change": d.updateBinNameAndPrivacy, "clear": d.clearVersions, "delete": d.deleteBin,
+			"update": d.updateBin, "clear": d.clearVersions, "delete": d.deleteBin,
 		}},
 		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
 		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.uploadToBucket, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{

@@ -134,12 +134,12 @@ func linkItem(v *forms.Visit, l meta.Link) item {
 }
 
 func binItem(v *forms.Visit, b meta.Bin) item {
-	uses := "no versions"
+	uses := "no old versions"
 	if b.Versions > 0 {
-		uses = site.Pluralize(b.Versions, "version", "versions")
+		uses = site.Pluralize(b.Versions, "old version", "old versions")
 	}
 	return item{
-		Kind: kindBin, What: "JSON bin", Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID), More: "/dashboard/bins/" + b.ID,
+		Kind: kindBin, What: "JSON bin", Name: cmp.Or(b.Name, "Bin "+b.ID), Link: v.URL("/v3/b/" + b.ID + "/latest"), More: "/dashboard/bins/" + b.ID,
 		Uses: uses, Private: b.Private, Created: b.Created,
 	}
 }

@@ -10,36 +10,10 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
-
-// credentialsMax is how many keys and logins the pages list.
-const credentialsMax = 1000
-
-// listCredentials lists the caller's keys of all APIs, each followed by the web logins that were opened with it.
-func (d *Dashboard) listCredentials(v *forms.Visit) ([]accounts.Credential, error) {
-	read := func() ([]accounts.Credential, error) { return d.readCredentials(v) }
-	return lists.Read(v.R.Context(), read, func(c accounts.Credential) int { return len(c.Name) + len(describeKey(c)) })
-}
-
-func (d *Dashboard) readCredentials(v *forms.Visit) (all []accounts.Credential, err error) {
-	for cursor := ""; len(all) < credentialsMax; {
-		page, err := d.s.Accounts.Credentials(v.R.Context(), v.Caller, v.Caller.Account, state.PageMax, cursor)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, page.Items...)
-		if cursor = page.Next; cursor == "" {
-			break
-		}
-	}
-	return all, nil
-}
-
-func isLogin(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }
 
 // describeKey describes a key for people: its purpose, its scopes and buckets, and last the API that accepts it.
 func describeKey(c accounts.Credential) string {
@@ -69,18 +43,20 @@ type keyChoice struct{ API, Name, Uses, Term string } // Term is its name in the
 var keyChoices = []keyChoice{
 	{accounts.APIPaste69, "Pastes and links", "for curl and screenshot tools such as ShareX", "Paste69 key"},
 	{meta.APIS3, "Buckets", "for restic, rclone and other S3 clients", "S3 access key"},
-	{"access", "JSON", "to read and update your bins", "JSONBin access key"},
+	{"access", "JSON", "to read your bins, or also to update them", "JSONBin access key"},
 	{accounts.APIJSONBin, "All JSON", "to create and delete bins as well", "JSONBin master key"},
 	{accounts.APIPasteWizard, "Secret pastes", "for password-protected and burn-after-read pastes", "PasteWizard token"},
 	{accounts.APIHashBin, "Full access", "for the ringbin command and this dashboard; can create other keys", "HashBin key"},
 }
 
 type keysPage struct {
-	NewSecret string // a key that was just created; no other page ever shows it
-	Keys      []keyRow
-	Manages   bool // the visitor may manage the account's keys
-	Choices   []keyChoice
-	API       string // the API of the key in NewSecret, and the choice that is preselected
+	NewSecret        string // a key that was just created; no other page ever shows it
+	Keys             forms.List[keyRow]
+	ByLink           bool // the visitor logged in with a one-time link
+	HasFullAccessKey bool
+	Manages          bool // the visitor may manage the account's keys
+	Choices          []keyChoice
+	API              string // the API of the key in NewSecret, and the choice that is preselected
 }
 
 // SelectedKind returns the kind of key that is preselected in the form for new keys.
@@ -91,15 +67,8 @@ func (p keysPage) SelectedKind() string {
 	return p.Choices[0].API
 }
 
-// ByLink reports whether the visitor logged in with a one-time link.
-func (p keysPage) ByLink() bool {
-	return slices.ContainsFunc(p.Keys, func(k keyRow) bool { return k.Own && k.Kind == accounts.KindLoginLink })
-}
-
 // NeedsFirstKey reports whether the visitor's full access will expire with the session.
-func (p keysPage) NeedsFirstKey() bool {
-	return p.ByLink() && !slices.ContainsFunc(p.Keys, func(k keyRow) bool { return k.Kind == accounts.KindHashBinKey })
-}
+func (p keysPage) NeedsFirstKey() bool { return p.ByLink && !p.HasFullAccessKey }
 
 // S3Key splits the S3 key that was just created into its access key id and its secret.
 func (p keysPage) S3Key() []string {
@@ -141,15 +110,8 @@ func (d *Dashboard) showKeys(v *forms.Visit) error {
 		slices.Reverse(page.Choices[:2])
 	}
 	if page.Manages {
-		all, err := d.listCredentials(v)
-		if err != nil {
+		if err := d.addKeys(v, &page); err != nil {
 			return err
-		}
-		for _, c := range slices.DeleteFunc(all, isLogin) {
-			page.Keys = append(page.Keys, keyRow{c, c.ID == v.Caller.Key})
-		}
-		if slices.ContainsFunc(page.Keys, keyRow.IsMaster) { // an account can have only one
-			page.Choices = slices.DeleteFunc(page.Choices, func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
 		}
 	}
 	if page.NewSecret = site.TakeNewKeyCookie(v.W, v.R); page.NewSecret != "" {
@@ -158,9 +120,30 @@ func (d *Dashboard) showKeys(v *forms.Visit) error {
 	return v.Show("keys", "Keys", page)
 }
 
+// addKeys adds a page of keys, and what depends on the keys of all pages.
+func (d *Dashboard) addKeys(v *forms.Visit, page *keysPage) (err error) {
+	has := map[accounts.KeyKind]bool{}
+	page.Keys, err = d.pageOfCredentials(v, v.Position("", credentialsPerPage), func(c accounts.Credential) bool {
+		has[c.Kind] = true
+		if c.ID == v.Caller.Key {
+			page.ByLink = c.Kind == accounts.KindLoginLink
+		}
+		return isKey(c)
+	})
+
+	page.HasFullAccessKey = has[accounts.KindHashBinKey]
+	if has[accounts.KindMasterKey] { // an account can have only one
+		page.Choices = slices.DeleteFunc(page.Choices, func(c keyChoice) bool { return c.API == accounts.APIJSONBin })
+	}
+	return err
+}
+
 // createKey makes a key, which the next page shows once.
 func (d *Dashboard) createKey(v *forms.Visit) error {
 	ctx, name := v.R.Context(), v.Field("name")
+	if err := v.Check(v.AccountTerms()); err != nil {
+		return err
+	}
 	if err := checkKeyOptions(v); err != nil {
 		return err
 	}
@@ -172,9 +155,8 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	case accounts.APIJSONBin:
 		secret, err = d.createMasterKey(v)
 	case "access":
-		var made accounts.AccessKey
-		made, err = d.s.Accounts.CreateAccessKey(ctx, v.Caller, name, []string{meta.ScopeRead, meta.ScopeUpdate})
-		secret = made.Key
+		rights := strings.Split(cmp.Or(v.Field("json_permissions"), defaultJSONPermissions), ",")
+		_, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, accounts.NewKey{API: accounts.APIJSONBinAccess, Name: name, Scopes: rights})
 	default:
 		k := accounts.NewKey{API: api, Name: name}
 		if k.Buckets, err = parsePlaces(v.Field("buckets")); err != nil {
@@ -200,10 +182,12 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 			secret = made.ID + " " + secret // clients of S3 need both
 		}
 	}
-	if err == nil {
-		redirectWithNewKey(v, v.Field("api"), secret)
+	if err != nil {
+		return err
 	}
-	return err
+
+	redirectWithNewKey(v, v.Field("api"), secret)
+	return v.Done("Created the key" + quoteName(strings.TrimSpace(name)))
 }
 
 // parsePlaces reads the buckets and folders to which a key is limited, one on each line, because a folder's name may have
@@ -225,6 +209,9 @@ func parsePlaces(text string) ([]string, error) {
 	return places, nil
 }
 
+// defaultJSONPermissions are those of a new JSONBin access key, as the form sends them.
+const defaultJSONPermissions = meta.ScopeRead + "," + meta.ScopeUpdate
+
 // checkKeyOptions rejects restrictions that the chosen kind of key does not support, so that none is dropped silently.
 func checkKeyOptions(v *forms.Visit) error {
 	api := v.Field("api")
@@ -232,6 +219,8 @@ func checkKeyOptions(v *forms.Visit) error {
 	switch {
 	case api != meta.APIS3 && s3Only:
 		return invalidFormError("The S3 options apply only to keys for buckets: choose “Buckets”, or reset these options", nil)
+	case api != "access" && cmp.Or(v.Field("json_permissions"), defaultJSONPermissions) != defaultJSONPermissions:
+		return invalidFormError("The JSON permissions apply only to keys of the type “JSON”: choose that type, or reset the permissions", nil)
 	case v.Field("days") != "" && (api == accounts.APIPasteWizard || api == accounts.APIJSONBin || api == "access"):
 		return invalidFormError("Keys for JSON and secret pastes cannot expire: set “Expires after” to “Default”", nil)
 	}
@@ -254,17 +243,21 @@ func (d *Dashboard) createMasterKey(v *forms.Visit) (secret string, err error) {
 	return d.s.Accounts.RotateMasterKey(v.R.Context(), v.Caller, v.Field("name"))
 }
 
-// findKey returns a key or login of the caller's account.
+// findKey returns the valid key or login that the URL names.
 func (d *Dashboard) findKey(v *forms.Visit) (accounts.Credential, error) {
-	all, err := d.listCredentials(v)
-	if err != nil {
-		return accounts.Credential{}, err
+	c, found, err := d.findCredential(v, v.Params.ByName("id"))
+	if err == nil && !found {
+		err = state.NotFoundError("dashboard.findKey")
 	}
-	i := slices.IndexFunc(all, func(c accounts.Credential) bool { return c.ID == v.Params.ByName("id") })
-	if i < 0 {
-		return accounts.Credential{}, state.NotFoundError("dashboard.findKey")
+	return c, err
+}
+
+// quoteName returns a space and the name of a key in quotes, or "" if the key has no name.
+func quoteName(name string) string {
+	if name == "" {
+		return ""
 	}
-	return all[i], nil
+	return " “" + name + "”"
 }
 
 // showKey shows the page of one key, where the user can rename or revoke it.
@@ -287,8 +280,24 @@ func (d *Dashboard) showKey(v *forms.Visit) error {
 }
 
 func (d *Dashboard) renameKey(v *forms.Visit) error {
+	c, err := d.findKey(v)
+	if err != nil {
+		return err
+	}
+
+	name, edits := strings.TrimSpace(v.Field("name")), v.Edits()
 	v.Next = "/dashboard/keys"
-	return d.s.Accounts.RenameKey(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("name"))
+	if !edits.Has("name", "The name", c.Name) || name == c.Name {
+		return v.Unchanged("Nothing was saved, because the key" + quoteName(c.Name) + " got no new name")
+	}
+	if err := edits.Err(); err != nil {
+		return err
+	}
+
+	if err := d.s.Accounts.RenameKey(v.R.Context(), v.Caller, v.Caller.Account, c.ID, name); err != nil {
+		return err
+	}
+	return v.Done("Renamed the key" + quoteName(c.Name) + " to" + quoteName(name))
 }
 
 // rotateMasterKey replaces the account's master key by a new one. The next page shows the new secret, only that one
@@ -306,32 +315,67 @@ func (d *Dashboard) rotateMasterKey(v *forms.Visit) error {
 		return err
 	}
 	redirectWithNewKey(v, accounts.APIJSONBin, secret)
-	return nil
+	return v.Done("Replaced the master key" + quoteName(old.Name) + ". The old one no longer works")
 }
 
 type revokedPage struct {
 	accounts.Revocation
 
-	Left []keyRow
+	Outcome site.Outcome
+	Left    []keyRow
 }
 
 // revokeKey revokes a key. If keys that were created with it still work, or it may have changed the settings of buckets, it
 // shows a page that lists them.
 func (d *Dashboard) revokeKey(v *forms.Visit) error {
-	v.Next = "/dashboard/keys"
+	c, wasValid, err := d.findCredential(v, v.Params.ByName("id"))
+	if err != nil {
+		return err
+	}
 	r, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, v.Params.ByName("id"), v.Field("created") != "")
-	if err != nil || r.ID == v.Caller.Key {
+	if err != nil {
 		return err
 	}
 
-	page := revokedPage{Revocation: r}
-	if !r.CreatedRevoked || r.More {
+	outcome := describeRevocation(c, wasValid, r)
+	if r.ID == v.Caller.Key || r.ID == accounts.LoginID(site.LoginCookie(v.R)) {
+		v.Next = "/login"
+		return v.Done(outcome.Message)
+	}
+
+	page := revokedPage{Revocation: r, Outcome: outcome}
+	if !r.CreatedRevoked {
 		for _, c := range r.Created {
 			page.Left = append(page.Left, keyRow{Credential: c})
 		}
 	}
-	if len(page.Left)+len(r.Review)+len(r.KeysToReview) == 0 {
-		return nil
+	if len(page.Left)+len(r.Review)+len(r.KeysToReview) > 0 || r.More {
+		return v.Show("revoked", "Key revoked", page)
 	}
-	return v.Show("revoked", "Key revoked", page)
+
+	v.Next = "/dashboard/keys"
+	if outcome.Unchanged {
+		return v.Unchanged(outcome.Message)
+	}
+	return v.Done(outcome.Message)
+}
+
+// describeRevocation words what the revocation of a key or login has done. If it was not valid before, c is zero.
+func describeRevocation(c accounts.Credential, wasValid bool, r accounts.Revocation) site.Outcome {
+	outcome := site.Outcome{Message: "Revoked the key" + quoteName(c.Name)}
+	switch {
+	case !wasValid:
+		outcome = site.Outcome{Message: "This key had already expired or been revoked", Unchanged: true}
+	case isLogin(c):
+		outcome.Message = "Revoked the session"
+	}
+
+	if r.CreatedRevoked && len(r.Created) > 0 {
+		outcome.Message += ". Revoked " + site.Pluralize(int64(len(r.Created)), "key that was", "keys that were") + " created with it"
+		outcome.Unchanged = false
+	}
+	if r.More {
+		outcome.Message += ". Some keys that were created with it are still valid"
+	}
+	return outcome
 }

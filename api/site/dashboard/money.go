@@ -1,9 +1,6 @@
 package dashboard
 
 import (
-	"slices"
-
-	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -76,51 +73,4 @@ func (d *Dashboard) samplePrices() (all []price) {
 		all = append(all, p)
 	}
 	return all
-}
-
-type accountPage struct {
-	meta.Account
-
-	Logins  []accounts.Credential
-	Own     string // id of the visitor's login
-	Manages bool
-}
-
-func (d *Dashboard) showAccount(v *forms.Visit) error {
-	a, err := d.s.Accounts.Account(v.R.Context(), v.Caller)
-	if err != nil {
-		return err
-	}
-	page := accountPage{Account: a, Own: accounts.LoginID(site.LoginCookie(v.R)), Manages: v.Caller.ManagesKeys(a.ID)}
-	if page.Manages {
-		all, err := d.listCredentials(v)
-		if err != nil {
-			return err
-		}
-		page.Logins = slices.DeleteFunc(all, func(c accounts.Credential) bool { return !isLogin(c) })
-	}
-	return v.Show("account", "Account", page)
-}
-
-// revokeLogins ends one login, or all of them.
-func (d *Dashboard) revokeLogins(v *forms.Visit) error {
-	revoked := v.Fields("login")
-	if v.Field("all") != "" {
-		all, err := d.listCredentials(v)
-		if err != nil {
-			return err
-		}
-		revoked = nil
-		for _, c := range all {
-			if isLogin(c) {
-				revoked = append(revoked, c.ID)
-			}
-		}
-	}
-	for _, id := range revoked {
-		if _, err := d.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Caller.Account, id, false); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -88,14 +88,11 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 		}
 	}
 	if page.ManagesKeys {
-		keys, err := d.listCredentials(v)
+		keys, err := d.pageOfCredentials(v, forms.Position{Page: 1, Size: keysShown}, isKey)
 		if err != nil {
 			return err
 		}
-		keys = slices.DeleteFunc(keys, isLogin)
-		for _, c := range keys[:min(keysShown, len(keys))] {
-			page.Keys = append(page.Keys, keyRow{Credential: c})
-		}
+		page.Keys = keys.Items
 	}
 	return v.Show("overview", "Dashboard", page)
 }
@@ -139,11 +136,11 @@ func (d *Dashboard) addItems(v *forms.Visit, page *overviewPage) error {
 	}
 	fresh.items, fresh.totals[kindUpload] = append(fresh.items, uploads...), len(uploads)
 	if v.Caller.May(accounts.UseBins) {
-		found, err := d.allBins(v)
+		found, total, err := d.s.Bins.List(v.R.Context(), v.Caller, "", 1, latestMax)
 		if err != nil {
 			return err
 		}
-		fresh.items, fresh.totals[kindBin] = append(fresh.items, found...), len(found)
+		fresh.items, fresh.totals[kindBin] = append(fresh.items, toItems(v, found, binItem)...), total
 	}
 	page.Latest = newestItems(fresh.items, latestMax)
 	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)

@@ -161,25 +161,31 @@ func (p *Pages) redeemLink(w http.ResponseWriter, r *http.Request, _ httprouter.
 	return site.Redirect(w, http.StatusSeeOther, p.siteAddress(r).Prefix+next)
 }
 
-// readField returns a field of a form that a page of this site has sent.
+// readField returns one field of [Pages.readForm].
 func (p *Pages) readField(r *http.Request, name string) (string, error) {
-	const op = "logins.readField"
+	form, err := p.readForm(r)
+	return strings.TrimSpace(form.Get(name)), err
+}
+
+// readForm returns the fields of a form that a page of this site has sent.
+func (p *Pages) readForm(r *http.Request) (url.Values, error) {
+	const op = "logins.readForm"
 	at := p.siteAddress(r)
 	if at.Untrusted {
-		return "", &storage.Error{Op: op, Kind: storage.KindForbidden, Code: codePlainHTTP}
+		return nil, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: codePlainHTTP}
 	}
 	if err := at.CheckForm(r); err != nil {
-		return "", err
+		return nil, err
 	}
 
 	body, release, err := web.ReadBody(r, linkFormMax, web.OneCopy)
 	defer release()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	form, err := url.ParseQuery(string(body))
 	if err != nil {
-		return "", storage.Invalid(op, errcode.InvalidBody, "form", "URL-encoded")
+		return nil, storage.Invalid(op, errcode.InvalidBody, "form", "URL-encoded")
 	}
-	return strings.TrimSpace(form.Get(name)), nil
+	return form, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/site"
+	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
@@ -56,12 +57,12 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 	}
 	p := &Pages{s: s, logins: site.Logins{Accounts: s.Accounts}, pages: parsed, after: map[accounts.Purpose]After{
 		accounts.AsUser: afterUser, accounts.AsOperator: afterOperator,
-		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys#saved" },
+		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys" },
 	}}
 	p.Router = web.NewRouter("logins", p.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
 	p.Handle(http.MethodGet, userPath, web.NoBody, p.loginHandler(accounts.AsUser))
 	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.loginHandler(accounts.AsOperator))
-	p.Handle(http.MethodPost, connectPath, web.NoBody, p.startLinkingIdentity)
+	p.Handle(http.MethodPost, connectPath, web.FixedLimit(linkFormMax), p.startLinkingIdentity)
 	p.Handle(http.MethodGet, callbackPath, web.NoBody, p.finishLogin)
 	p.addLinkRoutes()
 	return p
@@ -109,13 +110,18 @@ func (p *Pages) requestedPage(r *http.Request, purpose accounts.Purpose) string 
 // startLinkingIdentity starts linking the user's account to an identity at the provider. The account page sends
 // it as a form, not a link, so that other sites can't trigger it.
 func (p *Pages) startLinkingIdentity(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	if err := p.siteAddress(r).CheckForm(r); err != nil {
+	form, err := p.readForm(r)
+	if err != nil {
 		return err
 	}
 	c, err := p.logins.CurrentUser(r.Context(), r)
 	if err != nil {
 		return err
 	}
+	if err := forms.AccountTerms(c, p.logins.HeaderInfo(c)).Check(form); err != nil && c.Account != "" {
+		return p.showLoginError(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
+	}
+
 	location, err := p.beginLogin(w, r, c, accounts.ToConnect, p.after[accounts.ToConnect](""))
 	if err != nil {
 		return p.showLoginError(w, r, accounts.Ticket{Purpose: accounts.ToConnect}, err)
@@ -168,6 +174,8 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	case accounts.AsUser:
 		site.CookiesFor(w, r).SetLogin(cookie)
 	case accounts.ToConnect: // the user keeps the current session
+		connected := "The " + p.s.Accounts.ProviderName(t.Purpose) + " login of " + who + " is connected to this account"
+		site.CookiesFor(w, r).SetOutcome(t.To, site.Outcome{Message: connected})
 	}
 	return site.Redirect(w, http.StatusSeeOther, next)
 }
