@@ -150,6 +150,7 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		return err
 	}
 	o.Limit = filesPerPage
+	o.SearchIDs = strings.Contains(o.Search, "/") // such as "Tax 2026/return"
 	if o.Sort != "size" && o.Sort != "modified" {
 		o.Sort = ""
 	}

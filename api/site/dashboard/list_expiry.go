@@ -2,9 +2,9 @@ package dashboard
 
 import (
 	"slices"
-	"strings"
 
 	"ringbin/api/site/forms"
+	"ringbin/node/search"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
@@ -17,9 +17,9 @@ const byExpiry = "expires_at"
 // uploadSearchMax is how many uploads one request searches in the order of their expiry.
 const uploadSearchMax = 10_000
 
-// listUploadsByExpiry returns the uploads after a cursor whose names contain `search`, including those that have just
+// listUploadsByExpiry returns the uploads after a cursor whose names contain `text`, including those that have just
 // expired. It stops once it has at least `wanted` or has read uploadSearchMax, and returns the cursor of the rest.
-func (d *Dashboard) listUploadsByExpiry(v *forms.Visit, search, cursor string, wanted int) (found []item, next string, err error) {
+func (d *Dashboard) listUploadsByExpiry(v *forms.Visit, text, cursor string, wanted int) (found []item, next string, err error) {
 	ctx, limit := v.R.Context(), min(wanted, state.PageMax)
 	found, err = lists.Read(ctx, func() ([]item, error) {
 		var all []item
@@ -29,7 +29,7 @@ func (d *Dashboard) listUploadsByExpiry(v *forms.Visit, search, cursor string, w
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, keepMatches(toItems(v, page.Items, d.uploadItemWithDeadline), search)...)
+			all = append(all, keepMatches(toItems(v, page.Items, d.uploadItemWithDeadline), text)...)
 			next = page.Next
 			if next == "" || len(all) >= wanted {
 				break
@@ -51,10 +51,10 @@ func (d *Dashboard) uploadItemWithDeadline(v *forms.Visit, r meta.Reference) ite
 	return t
 }
 
-// keepMatches removes the items whose names do not contain a text, in any case.
-func keepMatches(all []item, search string) []item {
-	search = strings.ToLower(search)
-	return slices.DeleteFunc(all, func(t item) bool { return !strings.Contains(strings.ToLower(t.Name), search) })
+// keepMatches removes the items whose names do not contain a text.
+func keepMatches(all []item, text string) []item {
+	query := search.For(text)
+	return slices.DeleteFunc(all, func(t item) bool { return !query.Matches(t.Name) })
 }
 
 // hasExpiredUploads reports whether the list by expiry begins with uploads that the other lists omit.

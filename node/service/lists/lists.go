@@ -3,12 +3,12 @@
 package lists
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
 
 	"ringbin/node/fairshare"
+	"ringbin/node/search"
 	"ringbin/storage/meta"
 )
 
@@ -19,7 +19,8 @@ type Order struct {
 	Page, Limit int // Page counts from 1
 	Sort        string
 	Reverse     bool
-	Search      string // only entries with this text in their name, in any case; "": all
+	Search      string // only entries with this text in their name, see [search.Query]; "": all
+	SearchIDs   bool   // look for Search in the entries' ids instead; the id of an S3 object is its whole path
 }
 
 // pageMax caps the page number that a client asks for. No list has that many pages.
@@ -46,7 +47,8 @@ func filenameSortKey(l meta.Listed) (int64, []byte) { return 0, l.Filename }
 // first, and drops those that sort after the page.
 type selection struct {
 	key         SortKey // nil: created_at
-	search      []byte  // in lower case
+	query       search.Query
+	searchIDs   bool
 	reverse     bool
 	skip        int64 // entries before the page; only for a list that is sorted already
 	first, last int64 // positions of the page in the sorted list; last is exclusive
@@ -71,7 +73,7 @@ func (e listed) memory() int64 { return int64(selectedMemory + len(e.id) + len(e
 func newSelection(o Order, sorts map[string]SortKey, m *fairshare.Meter) *selection {
 	limit := int64(max(o.Limit, 1))
 	first := int64(min(max(o.Page, 1), pageMax)-1) * limit
-	s := &selection{key: sorts[o.Sort], search: bytes.ToLower([]byte(o.Search)), reverse: o.Reverse, first: first, last: first + limit, meter: m}
+	s := &selection{key: sorts[o.Sort], query: search.For(o.Search), searchIDs: o.SearchIDs, reverse: o.Reverse, first: first, last: first + limit, meter: m}
 	if s.key == nil && !s.reverse {
 		s.skip, s.first, s.last = first, 0, limit
 	}
@@ -90,9 +92,19 @@ func (s *selection) compare(a, b listed) int {
 	return cmp.Or(by, cmp.Compare(a.at, b.at))
 }
 
+func (s *selection) matches(l meta.Listed) bool {
+	switch {
+	case s.query.IsEmpty():
+		return true
+	case s.searchIDs:
+		return s.query.Matches(string(l.ID))
+	}
+	return s.query.Matches(string(l.Filename))
+}
+
 // add offers the list's next entry to the selection, which drops it if it can't be on the requested page.
 func (s *selection) add(l meta.Listed) {
-	if len(s.search) > 0 && !bytes.Contains(bytes.ToLower(l.Filename), s.search) {
+	if !s.matches(l) {
 		return
 	}
 	e := listed{at: s.total}
