@@ -104,7 +104,7 @@ func TestZipOnPages(t *testing.T) {
 	b.put("2026/other", "not ticked")
 	a := b.post(b.page+"?folder=2026/", url.Values{"do": {"zip"}, "pick": {"2026/Größe.txt", "2026/day 1/", "2026/deleted"}}.Encode(), b.cookie)
 	z, err := zip.NewReader(strings.NewReader(a.body), int64(len(a.body)))
-	if err != nil || a.header.Get("Content-Disposition") != "attachment; filename=2026.zip" {
+	if err != nil || a.header.Get("Content-Disposition") != `attachment; filename="2026.zip"; filename*=UTF-8''2026.zip` {
 		t.Fatalf("%d %v %v", a.status, a.header, err)
 	}
 	for _, f := range z.File {
@@ -217,7 +217,7 @@ func TestNamesOfDownloads(t *testing.T) {
 	for _, key := range []string{"c/visits.csv", "c/x.tgz"} {
 		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: key, Header: meta.ObjectHeader{ContentEncoding: "gzip"}}, "x")
 	}
-	if got := b.get(b.page+"/object?key=c/visits.csv", b.cookie).header.Get("Content-Disposition"); got != "attachment; filename=visits.csv.gz" {
+	if got := b.get(b.page+"/object?key=c/visits.csv", b.cookie).header.Get("Content-Disposition"); got != `attachment; filename="visits.csv.gz"; filename*=UTF-8''visits.csv.gz` {
 		t.Errorf("Content-Disposition: %s", got)
 	}
 	a := b.post(b.page, url.Values{"do": {"zip"}, "pick": {"c/", "c/x.tgz", "c/"}}.Encode(), b.cookie)

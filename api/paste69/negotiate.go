@@ -30,7 +30,7 @@ func negotiateFormat(r *http.Request) form {
 		return formBytes
 	case acceptsType(accepted, contentType):
 		return formContent
-	case acceptsHTML(accepted):
+	case isBrowser(r):
 		return formView
 	case prefersJSON(accepted):
 		return formMetadata
@@ -49,15 +49,11 @@ func wantsPreview(r *http.Request, mediaType string) bool {
 // neither JSON nor HTML.
 func wantsPlainLink(r *http.Request) bool {
 	accepted := web.ParseAccept(r.Header)
-	return acceptsType(accepted, "text/plain") && !acceptsType(accepted, "application/json") && !acceptsHTML(accepted)
+	return acceptsType(accepted, "text/plain") && !acceptsType(accepted, "application/json") && !isBrowser(r)
 }
 
 // isBrowser reports whether the Accept header names HTML explicitly, not only by a wildcard.
-func isBrowser(r *http.Request) bool { return acceptsHTML(web.ParseAccept(r.Header)) }
-
-func acceptsHTML(accepted []web.MediaRange) bool {
-	return acceptsType(accepted, "text/html") || acceptsType(accepted, "application/xhtml+xml")
-}
+func isBrowser(r *http.Request) bool { return web.AcceptsHTML(r.Header) }
 
 func acceptsType(accepted []web.MediaRange, mediaType string) bool {
 	return slices.ContainsFunc(accepted, func(m web.MediaRange) bool { return m.Type == mediaType && m.Q > 0 })

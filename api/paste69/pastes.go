@@ -2,7 +2,6 @@ package paste69
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -287,7 +286,7 @@ func (c *call) downloadPaste() error {
 	if err != nil {
 		return err
 	}
-	c.w.Header().Set("Content-Disposition", attachmentDisposition(p.Filename))
+	c.w.Header().Set("Content-Disposition", web.AttachmentDisposition(p.Filename))
 	return c.sendPasteContent(p)
 }
 
@@ -331,36 +330,6 @@ func (c *call) pasteContentType(p meta.Paste) string {
 		return mediaType + "; charset=" + p.Charset
 	}
 	return mediaType
-}
-
-// attachmentDisposition returns the Content-Disposition of a download. It has the file name twice: in ASCII for old
-// clients, and in percent-encoded UTF-8.
-func attachmentDisposition(filename string) string {
-	var plain, exact strings.Builder
-	for _, r := range filename {
-		switch {
-		case r == '"' || r == '\\':
-			plain.WriteRune('\\')
-			plain.WriteRune(r)
-		case r < ' ' || r > '~':
-			plain.WriteByte('_')
-		default:
-			plain.WriteRune(r)
-		}
-	}
-	for i := range len(filename) {
-		if b := filename[i]; isAttrChar(b) {
-			exact.WriteByte(b)
-		} else {
-			fmt.Fprintf(&exact, "%%%02X", b)
-		}
-	}
-	return `attachment; filename="` + plain.String() + `"; filename*=UTF-8''` + exact.String()
-}
-
-// isAttrChar reports whether a byte is an attr-char of RFC 5987, which needs no escape.
-func isAttrChar(b byte) bool {
-	return b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || strings.IndexByte("!#$&+-.^_`|~", b) >= 0
 }
 
 func (c *call) setPasteExpiry() error {

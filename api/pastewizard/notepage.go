@@ -2,7 +2,6 @@ package pastewizard
 
 import (
 	"cmp"
-	"mime"
 	"net/http"
 	"strconv"
 	"strings"
@@ -212,7 +211,7 @@ func (v *visit) sendText(view *notes.NoteView, download bool) error {
 		if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == '/' || r == '\\' }) {
 			name = view.Note.Hash + ".txt"
 		}
-		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+		h.Set("Content-Disposition", web.AttachmentDisposition(name))
 	}
 	v.W.WriteHeader(http.StatusOK)
 	_, _ = v.W.Write(view.Content) // fails only if the connection is broken

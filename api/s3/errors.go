@@ -226,6 +226,12 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		w.WriteHeader(response.status)
 		return
 	}
+	if isOpenedInBrowser(r) && d.showDeadLink(w, r, response, err) == nil {
+		return
+	}
+	if mayBeLink(r) {
+		h.Add("Vary", "Accept")
+	}
 	if r.URL.Path == "/" && isSTS(r) {
 		writeXML(w, response.status, stsErrorBody{Type: "Sender", Code: response.code, Message: response.text, RequestID: h.Get("X-Request-Id")})
 		return

@@ -123,6 +123,9 @@ func (c *call) getObject() error {
 		return err
 	}
 	defer func() { _ = content.Close() }() // only read, and Read has already returned all errors that matter
+	if o.Header.ContentType, err = c.contentTypeForLink(o, content); err != nil {
+		return err
+	}
 	h := c.w.Header()
 	if o.Size == 0 && c.isUnconditionalSingleRange() {
 		h.Set("Content-Range", "bytes */0")

@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -32,6 +33,13 @@ func ParseAccept(h http.Header) []MediaRange {
 		all = append(all, MediaRange{mediaType, parseQValue(params)})
 	}
 	return all
+}
+
+// AcceptsHTML reports whether the client asks for a page, as a browser does when it follows a link.
+func AcceptsHTML(h http.Header) bool {
+	return slices.ContainsFunc(ParseAccept(h), func(m MediaRange) bool {
+		return m.Q > 0 && (m.Type == "text/html" || m.Type == "application/xhtml+xml")
+	})
 }
 
 // parseQValue returns the q parameter of an Accept entry, scaled to the range 0 to 1000. It returns 1000 if q is

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"io"
 	"maps"
-	"mime"
 	"net/http"
 	"net/url"
 	"path"
@@ -24,7 +23,7 @@ import (
 )
 
 // previewMax is how many bytes of a text the page of a file shows.
-const previewMax = 64 << 10
+const previewMax = naming.PreviewMax
 
 // filePreview is the page of a file in a bucket.
 type filePreview struct {
@@ -245,7 +244,7 @@ func (d *Dashboard) sendObject(v *forms.Visit) error {
 		mediaType, _ := web.MediaType(o.Header.ContentType) // the type that previewKind checked, without any that follow it
 		h.Set("Content-Type", mediaType)
 	} else {
-		h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": downloadName(baseName(o.Key), o.Header.ContentEncoding)}))
+		h.Set("Content-Disposition", web.AttachmentDisposition(downloadName(baseName(o.Key), o.Header.ContentEncoding)))
 	}
 	web.SetContentPolicy(h, web.OnSite)
 	h.Set("X-Content-Type-Options", "nosniff")

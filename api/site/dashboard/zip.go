@@ -6,7 +6,6 @@ import (
 	"compress/flate"
 	"fmt"
 	"io"
-	"mime"
 	"net/http"
 	"strings"
 	"time"
@@ -56,7 +55,7 @@ func (d *Dashboard) zipSelected(v *forms.Visit) error {
 	name := cmp.Or(strings.Trim(baseName(requestedFolder(v)), "/"), v.Params.ByName("name")) + ".zip"
 	h := v.W.Header()
 	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	h.Set("Content-Disposition", web.AttachmentDisposition(name))
 	h.Set("Cache-Control", site.CacheSecret)
 	web.SetContentPolicy(h, web.OnSite)
 	if err := d.writeZip(v, entries); err != nil { // cut the connection, so that the client can't mistake a partial ZIP file for a complete one

@@ -76,9 +76,13 @@ func ToUTF8(text []byte, declared string) []byte {
 	if plain := fields.StripBOM(text); !bytes.Equal(plain, text) {
 		return decode(plain, charsetUTF8)
 	}
+	return decode(text, displayCharset(text, declared))
+}
+
+func displayCharset(text []byte, declared string) string {
 	var read UTF8
 	read.Write(text)
-	return decode(text, cmp.Or(chooseCharset(&read, text, declared), charsetDefault))
+	return cmp.Or(chooseCharset(&read, text, declared), charsetDefault)
 }
 
 // decode converts text from a known charset to UTF-8.
@@ -94,9 +98,24 @@ func decode(text []byte, label string) []byte {
 	return bytes.TrimSuffix(decoded, []byte("\uFFFD"))
 }
 
+// PreviewMax is how many bytes at the start of a file decide how it is shown.
+const PreviewMax = 64 << 10
+
 // Preview returns the start of a file as UTF-8, or nil if the file is not text. `declared` is its charset, or "", and
 // `truncated` is true if the file is longer than `start`.
 func Preview(start []byte, declared string, truncated bool) []byte {
+	text, _ := preview(start, declared, truncated)
+	return text
+}
+
+// PreviewCharset returns the charset from which [Preview] converts, or "" if the file is not text. A byte order mark
+// overrules it, as in browsers.
+func PreviewCharset(start []byte, declared string, truncated bool) string {
+	_, label := preview(start, declared, truncated)
+	return label
+}
+
+func preview(start []byte, declared string, truncated bool) (text []byte, label string) {
 	var read UTF8
 	read.Write(start)
 	if truncated {
@@ -104,15 +123,15 @@ func Preview(start []byte, declared string, truncated bool) []byte {
 	}
 	switch e := DetectEncoding(&read, start, declared); {
 	case len(start) == 0:
-		return nil
+		return nil, ""
 	case e.UTF8:
-		return ToUTF8(start, charsetUTF8)
+		return ToUTF8(start, charsetUTF8), charsetUTF8
 	case e.Charset != "", sniffMediaType(start, false).text:
 		if text := ToUTF8(start, e.Charset); bytes.IndexByte(text, 0) < 0 {
-			return text
+			return text, displayCharset(start, e.Charset)
 		}
 	}
-	return nil
+	return nil, ""
 }
 
 // UTF8 checks how much of a stream is valid UTF-8. The zero value is ready for use.
