@@ -131,13 +131,13 @@ func newPublicHandler(s *node.Service) *root {
 		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isAmazonForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object, indexable: true}, // early, because buckets may have any name
 		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                                            // files may have any name, too
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError, indexable: true},
-		{has: matchByPath(operator.IsPage), serve: identifyOperator(s, operators.ServeHTTP), fail: operators.WriteError, anonymous: "operator"},
+		{has: matchByPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
 		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
 		{has: matchByPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
 		{has: dashboard.IsNewPasteForm, serve: desk.ServeNewPasteForm, fail: desk.WriteError},
 		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, names: namesItems(bins.ItemsAt), anonymous: accounts.APIJSONBin, keys: true},
 		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, names: note, anonymous: accounts.APIPasteWizard, keys: true},
-		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: identifyOperator(s, wizard.ServePage), fail: wizard.WritePageError, names: note, anonymous: accounts.APIPasteWizard},
+		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: wizard.ServePage, fail: wizard.WritePageError, names: note, anonymous: accounts.APIPasteWizard},
 		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: shared.names, indexable: true},
 		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, names: namesItems(pastes.ItemsAt), preflights: accounts.APIPaste69},
 		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, names: content, preflights: accounts.APIHashBin},

@@ -21,7 +21,7 @@ var bulkRoutes = []string{"/api/admin/accounts/:id/items", "/api/admin/cluster/l
 const bulkRecordedEvery = 10 * time.Minute
 
 // history records each write of the operator in the cluster's events, whichever route, page or port it came through.
-// A new route is recorded unless its handler sets [web.Record].Unchanged.
+// It also records what an administrator account does with tokens. A new route is recorded unless its handler sets [web.Record].Unchanged.
 type history struct {
 	s *node.Service
 
@@ -35,9 +35,12 @@ func (h *history) record(r *http.Request, rec *web.Record, status int) {
 	}
 	trail := audit.From(r.Context())
 	who, isAPI := trail.Identity(), strings.HasPrefix(rec.Route, "/api/admin/")
-	if who.Account != audit.Operator || !isAPI && !strings.HasPrefix(rec.Route, site.OperatorPath) {
+	byOperator := who.Account == audit.Operator && (isAPI || strings.HasPrefix(rec.Route, site.OperatorPath))
+	byAdministrator := who.Administrator && trail.HasInitiator()
+	if !byOperator && !byAdministrator {
 		return
 	}
+
 	succeeded := isAPI && status < http.StatusMultipleChoices || status == http.StatusSeeOther // a page redirects after a change
 	changes, covered := trail.Changes()
 	text := strings.Join(changes, "; ")
@@ -50,13 +53,10 @@ func (h *history) record(r *http.Request, rec *web.Record, status int) {
 			return
 		}
 	case text != "":
-	case covered || !succeeded:
+	case covered || !succeeded || byAdministrator:
 		return
 	default:
 		text = request
-	}
-	if who.Person != "" {
-		text = who.Person + ": " + text
 	}
 	node.RecordOperatorChange(r.Context(), h.s, text)
 }

@@ -32,9 +32,9 @@ func TestHistoryHasEveryWriteOfTheOperator(t *testing.T) {
 	account := "/accounts/" + o.account
 	for _, c := range []struct{ request, body, want string }{
 		{"POST " + account + "/apikeys", `{"name":"taken"}`, `account="` + o.account + `" name="taken"`},
-		{"PATCH " + account, `{"disabled":true}`, "update account " + o.account + " disabled=true"},
+		{"PATCH " + account, `{"disabled":true}`, ""}, // it has an event of its own
 		{"POST /cluster/repair", "", "POST /api/admin/cluster/repair"},
-		{"PATCH /settings", `{"quota_bytes":5000000}`, ""}, // it has an event of its own
+		{"PATCH /settings", `{"quota_bytes":5000000}`, ""}, // so has this
 		{"POST /settings/plan", `{"quota_bytes":1}`, ""},
 		{"DELETE /buckets/missing", "", ""},
 	} {

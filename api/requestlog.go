@@ -12,7 +12,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/audit"
@@ -182,18 +181,4 @@ func nameForLog(name string) string {
 		return name[:meta.ObjectKeyMax] + "..."
 	}
 	return name
-}
-
-// identifyOperator wraps pages, and names the operator's login in the log lines of those below /admin.
-func identifyOperator(s *node.Service, pages http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasPrefix(r.URL.Path, site.OperatorPath) {
-			pages(w, r)
-			return
-		}
-		if c, expires := (site.Logins{Accounts: s.Accounts}).CurrentOperator(r); c.Operator {
-			defer audit.From(r.Context()).Identify(accounts.OperatorIdentity(expires)) // last, in case the browser also has a user's login
-		}
-		pages(w, r)
-	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"ringbin/node/audit"
@@ -36,7 +37,49 @@ var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.Co
 type Event struct {
 	meta.Activity
 
-	Account string // name of the account, for a deposit or a reversal
+	// Owner is the id of the account that the event is about: the Subject itself, or the owner of a key.
+	Owner string
+	// Names has the present names of the accounts that the event mentions, by id.
+	Names map[string]string
+}
+
+// AccountName returns the name of an account that the event mentions, or its id if it has none.
+func (e Event) AccountName(id string) string { return cmp.Or(e.Names[id], id) }
+
+// newEvent looks up the accounts that an entry mentions.
+func (s *Service) newEvent(a meta.Activity) (Event, error) {
+	e := Event{Activity: a, Names: map[string]string{}}
+	switch a.Kind {
+	case meta.ActivityDeposit, meta.ActivityReversal, meta.ActivityAccountChanged:
+		e.Owner = a.Subject
+	case meta.ActivityKeyChanged:
+		key, _, err := s.n.fsm.Key(a.Subject)
+		if err != nil {
+			return e, err
+		}
+		e.Owner = key.Account
+	}
+
+	mentioned := []string{e.Owner, a.By.Account}
+	for _, edit := range a.Edits {
+		if member, isAccess := strings.CutPrefix(edit.Name, meta.EditAccessOf); isAccess {
+			mentioned = append(mentioned, member)
+		} else if edit.Name == meta.EditOwner {
+			mentioned = append(mentioned, edit.Old, edit.New)
+		}
+	}
+
+	for _, id := range mentioned {
+		if id == "" {
+			continue
+		}
+		account, _, err := s.n.fsm.Account(id)
+		if err != nil {
+			return e, err
+		}
+		e.Names[id] = cmp.Or(account.Name, account.Email)
+	}
+	return e, nil
 }
 
 // Events returns a page of the last 90 days' events, the newest first. Only the operator may call it. It reads
@@ -55,13 +98,9 @@ func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor
 		return page, err
 	}
 	for _, a := range all {
-		e := Event{Activity: a}
-		if a.Kind == meta.ActivityDeposit || a.Kind == meta.ActivityReversal {
-			account, _, err := s.n.fsm.Account(a.Subject)
-			if err != nil {
-				return page, err
-			}
-			e.Account = cmp.Or(account.Name, account.Email, a.Subject)
+		e, err := s.newEvent(a)
+		if err != nil {
+			return page, err
 		}
 		page.Items = append(page.Items, e)
 	}

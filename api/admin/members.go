@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -20,20 +21,37 @@ import (
 var plainSpaces = strings.NewReplacer("\u00a0", " ", "\u202f", " ")
 
 func (d *dialect) listClusterEvents(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	type change struct {
+		Name   string `json:"name"`
+		Old    string `json:"old"`
+		New    string `json:"new"`
+		Secret bool   `json:"secret"`
+	}
 	type event struct {
-		At      string `json:"at"`
-		Kind    string `json:"kind"`
-		What    string `json:"what"` // one sentence
-		More    string `json:"more"`
-		Subject string `json:"subject"`
-		Text    string `json:"text"`
-		Amount  int64  `json:"amount"`
+		At      string   `json:"at"`
+		Kind    string   `json:"kind"`
+		What    string   `json:"what"` // one sentence
+		More    string   `json:"more"`
+		Subject string   `json:"subject"`
+		Text    string   `json:"text"`
+		Amount  int64    `json:"amount"`
+		By      string   `json:"by"`
+		Changes []change `json:"changes"`
 	}
 	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[node.Event], error) {
 		return d.s.Events(r.Context(), c, limit, at)
 	}, func(e node.Event) event {
 		words := site.DescribeEvent(e)
-		return event{rest.FormatTime(e.Date), e.Kind, plainSpaces.Replace(words.What), plainSpaces.Replace(words.More), e.Subject, e.Text, e.Amount}
+		changes := make([]change, len(e.Edits))
+		for i, edit := range e.Edits {
+			changes[i] = change(edit)
+		}
+		return event{
+			At: rest.FormatTime(e.Date), Kind: e.Kind, Subject: e.Subject, Text: e.Text, Amount: e.Amount, Changes: changes,
+			What: plainSpaces.Replace(words.What),
+			More: plainSpaces.Replace(cmp.Or(words.More, strings.Join(site.DescribeEdits(e), "; "))),
+			By:   site.DescribeInitiator(e),
+		}
 	})
 	if err != nil {
 		return err

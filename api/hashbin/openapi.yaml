@@ -5984,7 +5984,7 @@ components:
           type: array
           items:
             type: object
-            required: [at, kind, what, more, subject, text, amount]
+            required: [at, kind, what, more, subject, text, amount, by, changes]
             additionalProperties: false
             properties:
               at: {type: string, format: date-time}
@@ -5994,6 +5994,18 @@ components:
               subject: {type: string, description: "The name of a node or item, an account id, or a health code"}
               text: {type: string, description: "Reason, reference of a deposit, or names of settings"}
               amount: {type: integer, format: int64, description: "A deposit in cents, or a duration in milliseconds"}
+              by: {type: string, description: "Who caused it, such as the admin token or a person; empty for the cluster itself"}
+              changes:
+                type: array
+                items:
+                  type: object
+                  required: [name, old, new, secret]
+                  additionalProperties: false
+                  properties:
+                    name: {type: string}
+                    old: {type: string}
+                    new: {type: string}
+                    secret: {type: boolean, description: "The values were not recorded"}
         next_cursor: {type: string, nullable: true}
     Recorded:
       type: object

@@ -76,21 +76,35 @@ func describePaymentEvent(e node.Event) EventWords {
 		more += ", with the payment token " + e.Token
 	}
 	if e.Kind == "deposit_reversal" {
-		return EventWords{FormatMoney(e.Amount) + " of a deposit reversed for " + e.Account, more, "warn"}
+		return EventWords{FormatMoney(e.Amount) + " of a deposit reversed for " + e.AccountName(e.Subject), more, "warn"}
 	}
-	return EventWords{FormatMoney(e.Amount) + " deposited for " + e.Account, more, ""}
+	return EventWords{FormatMoney(e.Amount) + " deposited for " + e.AccountName(e.Subject), more, ""}
 }
 
 func describeOperatorEvent(e node.Event) EventWords {
 	switch e.Kind {
 	case "settings":
+		if len(e.Edits) > 0 { // they name the settings
+			return EventWords{"Settings were changed", "", ""}
+		}
 		return EventWords{"Settings were changed", e.Text, ""}
+	case "account_changed":
+		return EventWords{"The account " + cmp.Or(e.Text, e.Subject) + " was changed", "", ""}
+	case "key_changed":
+		return EventWords{"The key “" + e.Text + "” of " + cmp.Or(e.AccountName(e.Owner), "an unknown account") + " was changed", "", ""}
+	case "bucket_changed":
+		return EventWords{"The bucket " + e.Subject + " was changed", "", ""}
+	case "event_target_changed":
+		return EventWords{"The event target " + e.Subject + " was set", "", ""}
 	case "backup":
 		if e.Text != "" {
 			return EventWords{"A backup was finished", "through " + e.Subject + ", in " + e.Text, ""}
 		}
 		return EventWords{"A backup was finished", "through " + e.Subject, ""}
 	case "operator_change":
+		if e.By.Account != "" {
+			return EventWords{"An administrator made a change", e.Text, ""}
+		}
 		return EventWords{"The operator made a change", e.Text, ""}
 	case "operator_login":
 		if e.Text != "" {

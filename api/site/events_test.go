@@ -45,7 +45,7 @@ func TestTellEvent(t *testing.T) {
 		{meta.Activity{Kind: meta.ActivityProblem, Subject: "newer"}, EventWords{"Health reports newer", "", "bad"}},
 		{meta.Activity{Kind: "newer_kind", Subject: "x"}, EventWords{"newer kind", "x", ""}},
 	} {
-		if got := DescribeEvent(node.Event{Activity: c.event, Account: "Ann"}); got != c.want {
+		if got := DescribeEvent(node.Event{Activity: c.event, Names: map[string]string{"": "Ann"}}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.event, got, c.want)
 		}
 	}

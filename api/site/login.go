@@ -106,7 +106,7 @@ func (l Logins) CurrentOperator(r *http.Request) (c accounts.Caller, expires int
 	if cookie == "" {
 		return accounts.Caller{}, 0
 	}
-	c, expires, err := l.Accounts.OperatorLogin(cookie)
+	c, expires, err := l.Accounts.OperatorLogin(r.Context(), cookie)
 	if err != nil {
 		return accounts.Caller{}, 0
 	}

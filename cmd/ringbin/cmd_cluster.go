@@ -188,13 +188,22 @@ func printCoding(w io.Writer, c node.CodingStatus) {
 
 // event is an entry of the cluster's event history, as the API returns it.
 type event struct {
-	At      time.Time `json:"at"`
-	Kind    string    `json:"kind"`
-	What    string    `json:"what"`
-	More    string    `json:"more,omitempty"`
-	Subject string    `json:"subject,omitempty"`
-	Text    string    `json:"text,omitempty"`
-	Amount  int64     `json:"amount,omitempty"`
+	At      time.Time     `json:"at"`
+	Kind    string        `json:"kind"`
+	What    string        `json:"what"`
+	More    string        `json:"more,omitempty"`
+	Subject string        `json:"subject,omitempty"`
+	Text    string        `json:"text,omitempty"`
+	Amount  int64         `json:"amount,omitempty"`
+	By      string        `json:"by,omitempty"`
+	Changes []eventChange `json:"changes,omitempty"`
+}
+
+type eventChange struct {
+	Name   string `json:"name"`
+	Old    string `json:"old"`
+	New    string `json:"new"`
+	Secret bool   `json:"secret,omitempty"`
 }
 
 func clusterEventsCommand() *cobra.Command {
@@ -203,8 +212,9 @@ func clusterEventsCommand() *cobra.Command {
 		Long: `Show the cluster's activity log in chronological order.
 
 The log records node outages, leader changes, missing replicas, abuse reports,
-takedowns, deposits, changes to settings, backups and operator logins. Events
-are kept for 90 days, up to 1000 of each kind.`,
+takedowns, deposits, changes to settings, backups and operator logins. A change
+shows who made it, and its old and new values except for secrets. Events are
+kept for 90 days, up to 1000 of each kind.`,
 	}
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
@@ -213,7 +223,9 @@ are kept for 90 days, up to 1000 of each kind.`,
 			return err
 		}
 		slices.Reverse(all)
-		return printList(cmd, all, "TIME\tWHAT\tMORE", func(e event) []any { return []any{e.At.Format(time.RFC3339), escapeCell(e.What), escapeCell(e.More)} })
+		return printList(cmd, all, "TIME\tWHAT\tMORE\tBY", func(e event) []any {
+			return []any{e.At.Format(time.RFC3339), escapeCell(e.What), escapeCell(e.More), escapeCell(e.By)}
+		})
 	})
 	return cmd
 }

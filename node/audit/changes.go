@@ -33,7 +33,8 @@ func (t *Trail) Changes() (changes []string, covered bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.commands {
-		if c.result.Replayed || writesOwnEvent(c.body) {
+		isLogged := writesOwnEvent(c.body) || t.hasInitiator && meta.LogsEdits(c.body)
+		if c.result.Replayed || isLogged {
 			covered = true
 		} else if text := c.describe(); text != "" {
 			changes = append(changes, text)

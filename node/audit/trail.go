@@ -14,6 +14,8 @@ type Identity struct {
 	Via       string // ViaPresigned or ViaForm, if the sender need not hold the key
 	Temporary string // the name of the temporary credentials of Key
 	Person    string // the operator's name at the OpenID Connect provider
+
+	Administrator bool // the account has that role
 }
 
 // Values of Identity.Account and Identity.Key for the operator, whose credentials have no records.
@@ -104,6 +106,7 @@ type Trail struct {
 	mu            sync.Mutex
 	who           Identity
 	authenticated bool
+	hasInitiator  bool // see [Trail.Initiator]
 	targets       []Target
 	latest        map[subject]int // index in targets
 	omitted       int

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"reflect"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -26,6 +24,11 @@ type Activity struct {
 	Text    string `cbor:"6,keyasint,omitempty"`
 	Amount  int64  `cbor:"7,keyasint,omitempty"`
 	Token   string `cbor:"8,keyasint,omitempty"` // as in [Entry]
+
+	// The fields below are set from Level8 on.
+
+	By    Initiator `cbor:"9,keyasint,omitzero"` // zero for events of the cluster itself, and of visitors
+	Edits []Edit    `cbor:"10,keyasint,omitempty"`
 }
 
 // Kinds of [Activity]. They are stored, and clients see them.
@@ -55,6 +58,13 @@ const (
 	ActivityAccountDeleting = "account_deleting"
 	ActivityAccountRestored = "account_restored"
 	ActivityAccountDeleted  = "account_deleted"
+
+	// These kinds have Edits, like ActivitySettings. From Level8 on.
+
+	ActivityAccountChanged = "account_changed"      // Subject: id of the account; Text: its email address or name
+	ActivityKeyChanged     = "key_changed"          // Subject: id of the key; Text: its name
+	ActivityBucketChanged  = "bucket_changed"       // Subject: name of the bucket
+	ActivityTargetChanged  = "event_target_changed" // Subject: name of the event target
 )
 
 // Limits of the event log.
@@ -154,6 +164,9 @@ func (t *tx) appendActivity(a Activity) {
 	a.Number, a.Date = t.nextPublicNumber(singleActivityNumber), t.now.Date
 	a.Slot = t.incrementCounter(singleActivityNumber+"-"+a.Kind) % ActivityMax
 	a.Subject, a.Text = truncateActivityText(a.Subject), truncateActivityText(a.Text)
+	if t.initiator != nil {
+		a.By = *t.initiator
+	}
 	activities.put(t, a)
 }
 
@@ -228,23 +241,6 @@ func (t *tx) observeCluster(_ Header, c ObserveCluster) none {
 
 func (c Condition) hasSameCodeAndNode(other Condition) bool {
 	return c.Code == other.Code && c.Node == other.Node
-}
-
-// logSettingsChange logs an event with the names of the changed settings. It omits the values, which may be secret.
-func (t *tx) logSettingsChange(was, now *Settings) {
-	values := map[string]reflect.Value{}
-	forEachSetting("", reflect.ValueOf(was).Elem(), func(name string, v reflect.Value) { values[name] = v })
-	var changed []string
-	forEachSetting("", reflect.ValueOf(now).Elem(), func(name string, v reflect.Value) {
-		empty := v.Kind() == reflect.Slice && v.Len()+values[name].Len() == 0 // nil equals empty
-		if !empty && !reflect.DeepEqual(v.Interface(), values[name].Interface()) {
-			changed = append(changed, name)
-		}
-	})
-	slices.Sort(changed) // all versions of ringbin must write the same text, however they order settings
-	if len(changed) > 0 {
-		t.appendActivity(Activity{Kind: ActivitySettings, Text: strings.Join(changed, ", ")})
-	}
 }
 
 // Activities returns a page of the event log, newest first, without the entries that have expired at

@@ -65,7 +65,7 @@ func (t *tx) executeCommand(d decoded) Result {
 	var replay bool
 	var value any
 	t.actor, t.sender = d.header.Actor, Client{}
-	t.restoring = false
+	t.restoring, t.initiator = false, d.header.Initiator
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)
 		if known, replay = t.replayIdempotent(d); replay {
@@ -76,7 +76,7 @@ func (t *tx) executeCommand(d decoded) Result {
 		}
 		t.checkNotHandedOver(d.body)
 		t.checkIdempotencyQuota(d.header)
-		value = d.spec.apply(t, d.header, d.body)
+		value = t.applyAndLogEdits(d)
 	})
 	if err == nil {
 		if replay {

@@ -54,6 +54,9 @@ func ValidateCommand(command []byte) (Level, error) {
 	if err != nil {
 		return 0, &storage.Error{Op: "meta.ValidateCommand", Kind: storage.KindInvalid, Text: "The request holds text that is not UTF-8", Err: err}
 	}
+	if d.header.Initiator != nil {
+		return max(Level8, d.spec.requiredLevel(d.body)), nil
+	}
 	if d.header.Temporary != nil || d.header.Facts != nil {
 		return max(Level6, d.spec.requiredLevel(d.body)), nil
 	}

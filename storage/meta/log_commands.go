@@ -37,6 +37,8 @@ type Header struct {
 
 	Temporary *Temporary    `cbor:"5,keyasint,omitempty"`
 	Facts     *access.Facts `cbor:"6,keyasint,omitempty"` // see [CodeFactsNeeded]
+
+	Initiator *Initiator `cbor:"7,keyasint,omitempty"` // from Level8 on
 }
 
 // Command is one change of the replicated metadata: a value of a type that log_types.go lists. The

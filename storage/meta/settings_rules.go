@@ -21,6 +21,7 @@ type settingRule struct {
 	choices          []string               // the valid values of a text; nil: any
 	level            Level                  // the setting is stored from this feature level on
 	wrong            func(*Settings) string // if the setting is invalid, describes valid values; nil: check the range
+	secret           bool                   // the event log omits its values; frozen like the range
 	text             string                 // what it does
 	counts           string                 // what a number without a unit counts, for messages
 	expected         string                 // describes the valid values in messages, if the fields above do not say enough

@@ -19,6 +19,8 @@ type tx struct {
 	newest Level  // the highest level that this program knows
 	stored Counts // the counts as last written to the database
 
+	initiator *Initiator // of the command that is being applied; may be nil
+
 	restoring bool // the command restores a displaced record; see [tx.requireRecord]
 
 	watcher *Restrictions // nil except in a temporary replay; see [Restrictions.Watch]

@@ -19,6 +19,8 @@ type event struct {
 	More, Class string // as in [site.EventWords]
 	Record      string // the exact text of a change, with its ids
 	Date        int64
+	By          string // who caused it; "": the cluster, a visitor, or unknown
+	Edits       []string
 }
 
 // sentence is text of which some parts are links.
@@ -124,11 +126,20 @@ func (n *narrator) member(idOrName string) sentence { return n.link(audit.Member
 func (n *narrator) describe(e node.Event) event {
 	words := site.DescribeEvent(e)
 	shown := event{Sentence: plain(words.What), More: words.More, Class: words.Class, Date: e.Date}
+	shown.By, shown.Edits = site.DescribeInitiator(e), site.DescribeEdits(e)
 
 	marked := e
 	switch e.Kind {
 	case meta.ActivityChange:
-		shown.Sentence, shown.More, shown.Record = n.describeChanges(e.Text), "", e.Text
+		shown.Sentence, shown.More, shown.Record = n.describeChanges(e.By, e.Text), "", e.Text
+	case meta.ActivityAccountChanged:
+		shown.Sentence = say("The account %s was changed", n.link(audit.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
+	case meta.ActivityKeyChanged:
+		if e.Owner != "" {
+			shown.Sentence = say("The key “%s” of %s was changed", plain(e.Text), n.account(e.Owner))
+		}
+	case meta.ActivityBucketChanged:
+		shown.Sentence = say("The bucket %s was changed", n.bucket(e.Subject))
 	case meta.ActivityAway, meta.ActivityBack, meta.ActivityJoined, meta.ActivityLeader, meta.ActivityDriveOut, meta.ActivityDriveBack:
 		if e.Subject != "" {
 			marked.Subject = placeholder

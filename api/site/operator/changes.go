@@ -46,12 +46,15 @@ func parseChanges(text string) (all []change, rest string) {
 	}
 }
 
-func (n *narrator) describeChanges(text string) sentence {
+func (n *narrator) describeChanges(by meta.Initiator, text string) sentence {
 	start := changesStart.FindStringSubmatchIndex(text)
 	if start == nil {
 		return plain("The operator made a change: " + text)
 	}
-	actor := plain(cmp.Or(text[:start[0]], "The operator"))
+	actor := plain(cmp.Or(by.Person, text[:start[0]], "The operator"))
+	if by.Account != "" {
+		actor = n.account(by.Account)
+	}
 	text = text[start[2]:]
 
 	if method, _, _ := strings.Cut(text, " /"); method == strings.ToUpper(method) {

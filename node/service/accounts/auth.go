@@ -3,7 +3,6 @@ package accounts
 import (
 	"context"
 	"crypto/sha256"
-	"strconv"
 	"strings"
 
 	"ringbin/cluster"
@@ -212,18 +211,13 @@ func (s *Service) AccountOf(ctx context.Context, secret string) string {
 func (s *Service) admitKey(ctx context.Context, op string, key meta.Key, session string) (meta.Account, error) {
 	account, err := s.accountOfUsableKey(op, key)
 	who := keyIdentity(key, err)
-	who.Session = session
+	who.Session, who.Administrator = session, account.Admin
 	audit.From(ctx).Identify(who)
 	return account, err
 }
 
 func keyIdentity(key meta.Key, rejection error) audit.Identity {
 	return audit.Identity{Account: key.Account, Key: key.ID, Failure: audit.ErrorCode(rejection)}
-}
-
-// OperatorIdentity names the operator's login in logs. The login has no record, so its expiry identifies it.
-func OperatorIdentity(expires int64) audit.Identity {
-	return audit.Identity{Account: audit.Operator, Key: audit.AdminSession, Session: "admin_" + strconv.FormatInt(expires, 10)}
 }
 
 // accountOfUsableKey returns the account of a key. It returns KindUnauthenticated if the key was

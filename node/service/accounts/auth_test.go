@@ -158,14 +158,14 @@ func TestLoginLifetime(t *testing.T) {
 	r.setNow(start)
 	_, secret := r.key(APIHashBin)
 	_, user := r.login(secret)
-	admin, err := r.s.newOperatorCookie()
+	admin, err := r.s.newOperatorCookie("olga@example.com")
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	for life, check := range map[time.Duration]func() error{
 		sessionLife:  func() error { return statetest.ErrorOf(r.s.Session(t.Context(), user)) },
-		OperatorLife: func() error { return statetest.ErrorOf3(r.s.OperatorLogin(admin)) },
+		OperatorLife: func() error { return statetest.ErrorOf3(r.s.OperatorLogin(t.Context(), admin)) },
 	} {
 		for age, want := range map[time.Duration]string{
 			life - time.Millisecond:           "",
@@ -180,7 +180,7 @@ func TestLoginLifetime(t *testing.T) {
 
 	r.setNow(start)
 	r.replaceSecret()
-	statetest.ExpectCode(t, "after a new secret", statetest.ErrorOf3(r.s.OperatorLogin(admin)), "session_invalid")
+	statetest.ExpectCode(t, "after a new secret", statetest.ErrorOf3(r.s.OperatorLogin(t.Context(), admin)), "session_invalid")
 	statetest.ExpectCode(t, "logout", r.s.CloseSession(t.Context(), user), "")
 	statetest.ExpectCode(t, "after the logout", statetest.ErrorOf(r.s.Session(t.Context(), user)), "session_invalid")
 }

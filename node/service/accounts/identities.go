@@ -170,13 +170,13 @@ func (s *Service) admitOperator(ctx context.Context, person openid.Person) (cook
 	if !person.HasRole(s.provider.OperatorRole) {
 		return "", "", s.roleMissingError(person, s.provider.OperatorRole)
 	}
-	cookie, err = s.newOperatorCookie()
-	if _, expires, invalid := s.OperatorLogin(cookie); invalid == nil {
-		operator := OperatorIdentity(expires)
-		operator.Person = displayName(person)
-		audit.From(ctx).Identify(operator)
+
+	who = displayName(person)
+	if cookie, err = s.newOperatorCookie(who); err != nil {
+		return "", "", err
 	}
-	return cookie, displayName(person), err
+	_, _, err = s.OperatorLogin(ctx, cookie) // names the person in the request's log line
+	return cookie, who, err
 }
 
 // lacksRequiredRoleData reports whether a login must fail because the person's roles could not be fetched. The admin

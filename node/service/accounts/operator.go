@@ -7,10 +7,12 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
 	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
@@ -172,24 +174,28 @@ const operatorLogins cluster.SealInfo = "ringbin/accounts/operator-logins/v1"
 // OpenOperatorLogin checks the operator's token and returns the value of a new login cookie. It
 // returns the errors of [Service.AuthenticateOperator].
 //
-// The cookie is the login's expiry time, signed with a key that every node derives from the
-// cluster's secret. So any node accepts it without a stored record. Replacing the secret
+// The cookie is the login's expiry time and person, signed with a key that every node derives from
+// the cluster's secret. So any node accepts it without a stored record. Replacing the secret
 // invalidates it. A single cookie can't be revoked, which is why it lasts only for OperatorLife.
 func (s *Service) OpenOperatorLogin(ctx context.Context, token string) (cookie string, err error) {
 	if _, err := s.AuthenticateOperator(ctx, token); err != nil {
 		return "", err
 	}
-	return s.newOperatorCookie()
+	return s.newOperatorCookie("")
 }
 
-// newOperatorCookie returns a new login cookie for the operator.
-func (s *Service) newOperatorCookie() (string, error) {
+// newOperatorCookie returns a new login cookie for the operator. `person` is "" for a login with the token.
+func (s *Service) newOperatorCookie(person string) (string, error) {
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {
 		return "", err
 	}
-	end := binary.BigEndian.AppendUint64(nil, uint64(s.state.Now()+OperatorLife.Milliseconds()))
-	return base64.RawURLEncoding.EncodeToString(append(end, computeHMAC(keys[0].Key, end)...)), nil
+
+	login := binary.BigEndian.AppendUint64(nil, uint64(s.state.Now()+OperatorLife.Milliseconds()))
+	if s.state.Applied.Level() >= meta.Level8 { // an older member would reject the longer cookie
+		login = append(login, person...)
+	}
+	return base64.RawURLEncoding.EncodeToString(append(login, computeHMAC(keys[0].Key, login)...)), nil
 }
 
 func computeHMAC(key, text []byte) []byte {
@@ -198,25 +204,33 @@ func computeHMAC(key, text []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// OperatorLogin checks the cookie of an operator's login. It returns the operator as a Caller,
+// OperatorLogin checks the cookie of an operator's login, and names it in the request's trail. It returns the operator as a Caller,
 // and the login's expiry in Unix milliseconds. It returns KindUnauthenticated
 // (session_invalid) if the cookie is not valid or the login is over.
-func (s *Service) OperatorLogin(cookie string) (c Caller, expires int64, err error) {
+func (s *Service) OperatorLogin(ctx context.Context, cookie string) (c Caller, expires int64, err error) {
 	invalid := UnauthenticatedError("accounts.OperatorLogin", "session_invalid")
 	const expiryBytes = 8
 	raw, malformed := base64.RawURLEncoding.DecodeString(cookie)
-	if malformed != nil || len(raw) != expiryBytes+sha256.Size {
+	if malformed != nil || len(raw) < expiryBytes+sha256.Size {
 		return Caller{}, 0, invalid
 	}
 	keys, err := s.trust.SealKeys("", operatorLogins)
 	if err != nil {
 		return Caller{}, 0, err
 	}
-	expires = int64(binary.BigEndian.Uint64(raw))
+
+	login, signature := raw[:len(raw)-sha256.Size], raw[len(raw)-sha256.Size:]
+	expires = int64(binary.BigEndian.Uint64(login))
 	for _, key := range keys {
-		if hmac.Equal(raw[expiryBytes:], computeHMAC(key.Key, raw[:expiryBytes])) && s.isLoginValid(expires, OperatorLife) {
+		if hmac.Equal(signature, computeHMAC(key.Key, login)) && s.isLoginValid(expires, OperatorLife) {
+			audit.From(ctx).Identify(operatorIdentity(expires, string(login[expiryBytes:])))
 			return Caller{Operator: true}, expires, nil
 		}
 	}
 	return Caller{}, 0, invalid
+}
+
+// operatorIdentity names the operator's login in logs. The login has no record, so its expiry identifies it.
+func operatorIdentity(expires int64, person string) audit.Identity {
+	return audit.Identity{Account: audit.Operator, Key: audit.AdminSession, Session: "admin_" + strconv.FormatInt(expires, 10), Person: person}
 }

@@ -39,6 +39,10 @@ func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *me
 	}
 
 	h := meta.Header{Actor: a.Actor(), Idem: idem}
+	if s.Applied.Level() >= meta.Level8 {
+		h.Initiator = audit.From(ctx).Initiator(cmd)
+	}
+
 	var facts access.Facts
 	if c, ok := a.(client); ok {
 		h.Temporary, facts = c.ForPolicies()
