@@ -31,6 +31,8 @@ type Entry struct {
 	Token string `cbor:"20,keyasint,omitempty"`
 	// RequestedCents is what a reversal asked for, which exceeds AmountCents if the balance was lower.
 	RequestedCents int64 `cbor:"21,keyasint,omitempty"`
+	// Renewal marks an extension that an automatic renewal made. From Level8 on.
+	Renewal bool `cbor:"22,keyasint,omitempty"`
 }
 
 // Kinds of entries. Clients see these names in the history of their account.

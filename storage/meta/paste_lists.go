@@ -18,9 +18,9 @@ import (
 
 // lists declares the local index that is used to list pastes, notes, short links and uploads, and by [liveKeys].
 var lists = &table.Derived{
-	What: "the index for lists of pastes, notes, short links, keys and uploads", Format: 4, // format 2 added notes, 3 keys, 4 uploads
+	What: "the index for lists of pastes, notes, short links, keys and uploads", Format: 5, // format 2 added notes, 3 keys, 4 uploads, 5 counters
 	Tables: []byte{tablePastes, tableNotes, tableLinks, tableKeys, tableLapsed}, Row: listIndexRow,
-	Ranges: expiringKeys, Key: uploadListKeyOf,
+	Ranges: expiringKeys, Key: uploadListKeyOf, Counters: accountCounters,
 }
 
 // listedBytes is the size of a value in the index that lists pastes, notes and links, not counting the file name.
@@ -114,11 +114,11 @@ func (f *FSM) scanList(op string, prefix []byte, now int64, each func(Listed), f
 	return f.viewSnapshot(op, func(r table.Reader) {
 		takenDown := takedownChecksums(r)
 		table.Scan(r, prefix, func(k, v []byte) bool {
-			if len(k) <= len(prefix)+2*8 || len(v) < listedBytes {
+			if len(v) < listedBytes {
 				table.AbortDamaged("key %x", k)
 			}
 			number := func(i int) int64 { return int64(binary.BigEndian.Uint64(v[8*i:])) }
-			l := Listed{ID: k[len(prefix)+2*8 : len(k)-1], Expires: number(0), Size: number(1), Uses: number(2), Filename: v[listedBytes:]}
+			l := Listed{ID: listedID(k, prefix), Expires: number(0), Size: number(1), Uses: number(2), Filename: v[listedBytes:]}
 			if l.Expires <= now {
 				return true
 			}
@@ -134,6 +134,14 @@ func (f *FSM) scanList(op string, prefix []byte, now int64, each func(Listed), f
 			return true
 		})
 	})
+}
+
+// listedID returns the id in a key of the list index.
+func listedID(k, prefix []byte) []byte {
+	if len(k) <= len(prefix)+2*8 {
+		table.AbortDamaged("key %x", k)
+	}
+	return k[len(prefix)+2*8 : len(k)-1]
 }
 
 // takedownChecksums returns a map with one key, a checksum from takedownChecksum, for each CID or link target that was
@@ -174,11 +182,14 @@ func (c *check) checkListIndex() {
 		})
 	}
 	got := -1 // do not count the one row whose key is the bare prefix
-	table.Scan(c.r, table.DerivedPrefix, func(_, _ []byte) bool {
+	table.ScanRange(c.r, table.DerivedPrefix, table.CounterPrefix, func(_, _ []byte) bool {
 		got++
 		return true
 	})
 	if got != want {
 		c.reportProblem("the index for lists has %d entries, want %d", got, want)
+	}
+	if !lists.Counters.MatchRecords(c.r) {
+		c.reportProblem("the counters in the index for lists do not match the records")
 	}
 }

@@ -326,7 +326,7 @@ func (e Entry) toHistoryEntry(account string) HistoryEntry {
 	if e.Debit == customerLedgerAccount(account) {
 		amount = -amount
 	}
-	return HistoryEntry{ID: e.ID, Type: e.Kind, AmountCents: amount, BalanceAfterCents: e.Balance, CID: e.CID, Created: e.Time}
+	return HistoryEntry{ID: e.ID, Type: e.Kind, AmountCents: amount, BalanceAfterCents: e.Balance, CID: e.CID, Created: e.Time, Days: e.Days, Renewal: e.Renewal}
 }
 
 // Blobs returns up to limit stored blobs that are still in use by an unexpired upload, paste or

@@ -138,6 +138,8 @@ type HistoryEntry struct {
 	BalanceAfterCents int64
 	CID               *storage.CID
 	Created           int64
+	Days              int64 // that were paid for
+	Renewal           bool  // see [Entry]
 }
 
 // Node is one entry in the replicated list of the cluster's members.

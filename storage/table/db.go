@@ -235,6 +235,9 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 	if err := Try(t.flushRows); err != nil {
 		return hash, err
 	}
+	if err := Try(t.updateCounters); err != nil {
+		return hash, err
+	}
 	b := pebbledb.UnwrapBatch(t.b)
 	err = errors.Join(b.Set(appliedKey, at.encode(), nil), b.Set(hashesKey, t.hashes.encode(), nil), d.opts.Derived.markUpToDate(t.b, at))
 	if err == nil {

@@ -27,6 +27,8 @@ type Derived struct {
 	Ranges []KeyRange
 	// Key returns the index key for a key in one of the Ranges, or nil if it is not indexed. No two keys have the same.
 	Key func(key []byte) []byte
+
+	Counters Counters
 }
 
 // KeyRange is the keys that are at least From, and less than To.
@@ -132,6 +134,8 @@ func (d *Derived) rebuildIfStale(db pebbledb.DB, logger *slog.Logger) error {
 			return
 		}
 		abortIfUnreadable(db.DeleteRange(DerivedPrefix, PrefixEnd(DerivedPrefix), pebble.NoSync))
+		d.Counters.rebuild(db)
+
 		b := db.NewBatch()
 		defer func() { _ = b.Close() }()
 		d.forEachRow(r, func(k, v []byte) {

@@ -24,6 +24,7 @@ type Tx struct {
 	hashes    *hashes           // hashes of the tables, including the rows that are in b
 	memtables *memtableFilter   // shared with the DB
 	derived   *Derived
+	counted   map[string]rowChange // changed rows of the tables in derived.Counters
 	gaps      batchGaps
 
 	known      map[string]*row
@@ -348,6 +349,7 @@ func (t *Tx) flushRow(r *row) error {
 	if err := t.derived.applyRowChange(t.b, r); err != nil {
 		return err
 	}
+	t.trackCountedRow(r)
 	l := &t.hashes[r.key[0]]
 	var sum lanes
 	t.pair = append(t.pair[:0], r.key...)

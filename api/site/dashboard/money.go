@@ -18,7 +18,7 @@ type moneyPage struct {
 
 	Entries []meta.HistoryEntry
 	Cursor  string // of the next page; "": there is none
-	Months  []accounts.Month
+	Months  []meta.Month
 	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
 	Prices  []price // nil: billing is off
 
@@ -47,13 +47,11 @@ func (d *Dashboard) showBalance(v *forms.Visit) error {
 	}
 	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.samplePrices()}
 	page.PaymentLink = accounts.PaymentLink(d.s.Settings(), v.Caller.Account)
-	months, more, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore, movementsMax)
+	months, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore)
 	if err != nil {
 		return err
 	}
-	if page.Months = months; more {
-		page.Cut = movementsMax
-	}
+	page.Months = months
 	return v.Show("money", "Billing", page)
 }
 

@@ -163,7 +163,7 @@ func (d *Dashboard) addItems(v *forms.Visit, page *overviewPage) error {
 // spentThisMonth returns what the account has spent this month, in cents. The result `more` is true if the
 // sum is incomplete, because the month has more than movementsMax ledger entries.
 func (d *Dashboard) spentThisMonth(v *forms.Visit) (cents int64, more bool, err error) {
-	months, more, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0, movementsMax)
+	months, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0)
 	if len(months) > 0 {
 		cents = months[0].Spent
 	}

@@ -2,7 +2,6 @@ package accounts
 
 import (
 	"context"
-	"time"
 
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
@@ -45,54 +44,14 @@ func (s *Service) History(ctx context.Context, c Caller, limit int, cursor strin
 	})
 }
 
-// Month is what an account deposited and spent in a calendar month, in cents. A reversal reduces Deposited in the
-// month of the reversal, which can make it negative.
-type Month struct {
-	Start            int64 // of the month in UTC, in Unix milliseconds
-	Deposited, Spent int64
-}
-
-// startOfMonth returns the start of the month in which a time lies, in Unix milliseconds and UTC.
-func startOfMonth(millis int64) int64 {
-	year, month, _ := time.UnixMilli(millis).UTC().Date()
-	return time.Date(year, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
-}
-
 // Months returns the monthly deposits and spending of the caller's account, newest first. It covers the
-// current month and `before` earlier months, but reads at most `limit` ledger entries. If that limit
-// cuts the ledger short, `more` is true, and the sums of the oldest month returned may be too low.
-func (s *Service) Months(ctx context.Context, c Caller, before, limit int) (all []Month, more bool, err error) {
+// current month and `before` earlier months.
+func (s *Service) Months(ctx context.Context, c Caller, before int) ([]meta.Month, error) {
 	if err := RequirePermission("accounts.Months", c, Spend); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	first := time.UnixMilli(startOfMonth(s.state.ClusterTime())).UTC().AddDate(0, -before, 0).UnixMilli()
-	for cursor := ""; ; {
-		page, next, err := s.state.Applied.LedgerHistory(c.Account, cursor, state.PageMax)
-		if err != nil {
-			return nil, false, err
-		}
-		for _, e := range page {
-			start := startOfMonth(e.Created)
-			if start < first {
-				return all, false, nil
-			}
-			if limit--; limit < 0 {
-				return all, true, nil
-			}
-			if len(all) == 0 || all[len(all)-1].Start != start {
-				all = append(all, Month{Start: start})
-			}
-			if m := &all[len(all)-1]; e.AmountCents > 0 || e.Type == meta.EntryReversal {
-				m.Deposited += e.AmountCents
-			} else {
-				m.Spent -= e.AmountCents
-			}
-		}
-		if cursor = next; cursor == "" {
-			return all, false, nil
-		}
-	}
+	return s.state.Applied.AccountMonths(c.Account, s.state.ClusterTime(), before)
 }

@@ -11,7 +11,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// TestMonths adds up more movements than a page of the history has, within several limits.
+// TestMonths adds up more movements than a page of the history has.
 func TestMonths(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.Level2)
@@ -31,23 +31,15 @@ func TestMonths(t *testing.T) {
 			}
 		}
 	}
-	all := []Month{{start(time.March), 3 * perMonth, 0}, {start(time.February), 2 * perMonth, 0}, {start(time.January), perMonth, 0}}
-	for _, tt := range []struct {
-		before, limit int
-		want          []Month
-		more          bool
-	}{
-		{0, 10_000, all[:1], false},
-		{1, 10_000, all[:2], false},
-		{11, 10_000, all, false},
-		{11, 3 * perMonth, all, false},
-		{0, perMonth, all[:1], false},
-		{0, perMonth - 1, []Month{{start(time.March), 3 * (perMonth - 1), 0}}, true},
-		{11, perMonth + 1, []Month{all[0], {start(time.February), 2, 0}}, true},
-	} {
-		got, more, err := r.s.Months(t.Context(), r.with(secret), tt.before, tt.limit)
-		if err != nil || more != tt.more || !slices.Equal(got, tt.want) {
-			t.Errorf("%d months before, %d movements: %v, %t, %v; want %v, %t", tt.before, tt.limit, got, more, err, tt.want, tt.more)
+	all := []meta.Month{
+		{Start: start(time.March), Deposited: 3 * perMonth},
+		{Start: start(time.February), Deposited: 2 * perMonth},
+		{Start: start(time.January), Deposited: perMonth},
+	}
+	for before, want := range map[int][]meta.Month{0: all[:1], 1: all[:2], 11: all} {
+		got, err := r.s.Months(t.Context(), r.with(secret), before)
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%d months before: %v, %v; want %v", before, got, err, want)
 		}
 	}
 }

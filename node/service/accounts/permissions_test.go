@@ -112,7 +112,7 @@ func TestOperationsCheckTheirCaller(t *testing.T) {
 		"Keys":                 {statetest.ErrorOf(s.Keys(ctx, limited, meta.APIS3)), "auth_invalid"},
 		"Balance":              {statetest.ErrorOf(s.Balance(ctx, limited)), "scope_missing"},
 		"History":              {statetest.ErrorOf(s.History(ctx, limited, 1, "")), "scope_missing"},
-		"Months":               {statetest.ErrorOf3(s.Months(ctx, limited, 1, 1)), "scope_missing"},
+		"Months":               {statetest.ErrorOf(s.Months(ctx, limited, 1)), "scope_missing"},
 		"EditToken":            {statetest.ErrorOf(s.EditToken(ctx, limited, 1, TokenPatch{})), "scope_missing"},
 		"AccountByNumber":      {statetest.ErrorOf(s.AccountByNumber(ctx, limited, 1)), "scope_missing"},
 		"RotateMasterKey":      {statetest.ErrorOf(s.RotateMasterKey(ctx, limited, "")), "auth_missing"},
