@@ -82,6 +82,20 @@ func (r *Ring) Protects(p int, s Scheme) bool {
 	return len(places) > 0
 }
 
+// HasEnoughOf reports whether the owners in r hold enough of a form for a new reference: a write quorum of replicas, or
+// as many shards as reproduce the content.
+func (r *Ring) HasEnoughOf(form Form, holds func(owner RingNode, blob CID) bool) bool {
+	held := 0
+	for _, name := range form.Blobs() {
+		held += r.CountOwners(name, func(o RingNode) bool { return holds(o, name) })
+	}
+
+	if form.Scheme.IsCoded() {
+		return held >= form.Scheme.Data()
+	}
+	return held >= r.WriteQuorum(form.Content)
+}
+
 // validateShards is the part of [Ring.Validate] for Shards.
 func (r *Ring) validateShards() error {
 	if len(r.Shards) != 0 && len(r.Shards) != Partitions {

@@ -341,8 +341,8 @@ func TestSimCodedObjectsAreCopied(t *testing.T) {
 		if err == nil {
 			_, err = s3.CompleteMultipartUpload(ctx, "films", "c", id, []minio.CompletePart{part}, minio.PutObjectOptions{})
 		}
-		if err != nil {
-			c.t.Fatal(err)
+		if err != nil || c.Shards(first) == nil {
+			c.t.Fatalf("UploadPartCopy failed, or has decoded its source: %v", err)
 		}
 		c.passGracePeriods(2)
 		k.wants(c.t, c.Cluster, 2, "films", "b", bytes.Join(parts, nil))

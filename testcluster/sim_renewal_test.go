@@ -274,8 +274,12 @@ func TestSimLateExtensionOfCodedContent(t *testing.T) {
 		s.depositFiveCents()
 		s.send(http.MethodPost, uploadPath(extended)+"/extend", `{"days":30}`, http.StatusOK)
 		s.expect("after the extension", 3, extended, renewed)
-		c.Code(storage.Scheme42)
-		s.expect("after coding it again", 3, extended, renewed)
+		if c.Shards(storage.SumCID(extended)) == nil || c.Shards(storage.SumCID(renewed)) == nil {
+			t.Error("the content has lost its shards")
+		}
+
+		c.passGracePeriods(2)
+		s.expect("after garbage collection", 3, extended, renewed)
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 //
 //   - [SetForm] changes it in any direction, with fresh receipts for the new form in both rings.
 //   - An upload makes it replicas. It has fresh receipts for them, and must not rest on shards that may be damaged.
-//     Commands without receipts, such as [CopyObject], leave the form alone.
+//     Commands without receipts, such as [CopyObject], leave the form alone. So do those with [ShardReceipts].
 //   - A restore makes it replicas for all content, because a backup has no shards. It raises codingRecord.Restores.
 
 // shardRecord describes the most recent shards of some content. It is zero if the content was never coded.
@@ -135,6 +135,35 @@ func (t *tx) setForm(_ Header, c SetForm) none {
 	}
 	t.changeForm(c.CID, &b, shards)
 	return none{}
+}
+
+// ShardReceipts returns the receipts for a command that gives coded content a reference, and keeps its shards. The first
+// of them confirms nothing. It names the content for [SummarizeEntry], because a shard's name has only a part of the CID.
+func ShardReceipts(content storage.CID, ofShards []storage.Receipt) []storage.Receipt {
+	return append([]storage.Receipt{{CID: content}}, ofShards...)
+}
+
+// areShardsConfirmed reports whether the content is coded, and [ShardReceipts] prove that its owners in each ring can
+// reproduce it. A Condemn removes the shards from the record, and [storage.Standing.Fate] covers all other erasures.
+//
+// Unlike [SetForm], it does not need all shards, because no other form is given up. With a node down, the content is
+// then as safe as all other coded content, and repair rebuilds what is missing once it has a reference.
+func (t *tx) areShardsConfirmed(cid storage.CID, receipts []storage.Receipt, b blobRecord) bool {
+	isWellFormed := len(receipts) > 0 && len(receipts) <= receiptsMax && receipts[0].CID == cid
+	if !isWellFormed || !b.scheme(t.cache.restores).IsCoded() || t.cache.ring == nil {
+		return false
+	}
+
+	form, condemned := t.cache.formOf(cid, b), t.lastCondemnation(b)
+	hasConfirmed := func(o storage.RingNode, shard storage.CID) bool {
+		return slices.ContainsFunc(receipts, func(r storage.Receipt) bool {
+			return r.Node == o.ID && t.provesCopy(r, shard, condemned)
+		})
+	}
+	if !t.cache.ring.HasEnoughOf(form, hasConfirmed) {
+		return false
+	}
+	return t.cache.next == nil || t.cache.next.HasEnoughOf(form, hasConfirmed)
 }
 
 // makeReplicated makes replicas the form of content. The caller has checked their receipts.

@@ -174,11 +174,16 @@ func (b blobRecord) uploadExpiry(r table.Reader, cid storage.CID, now int64) (ex
 
 // requireContentAllowed checks whether content may get a new reference. It refuses content that
 // is taken down. It also refuses content if the receipts do not prove that enough nodes
-// have synced it to disk. Those replicas become the content's form. It returns the record
-// of the content; known is false if there is none.
+// have synced it to disk. Receipts for replicas make those the content's form. It returns
+// the record of the content; known is false if there is none.
 func (t *tx) requireContentAllowed(cid storage.CID, receipts []storage.Receipt) (b blobRecord, known bool) {
 	b, known = readBlobRecord(t, cid)
 	refuseIf(b.Blocked, storage.KindForbidden, "content_blocked")
+	if t.level() >= Level8 && t.areShardsConfirmed(cid, receipts, b) {
+		t.committed = append(t.committed, b.Shards.names(cid)...) // so that owners rebuild those that they lack
+		return b, known
+	}
+
 	t.checkReceipts(cid, receipts, b)
 	t.makeReplicated(cid, &b)
 	return b, known
@@ -196,10 +201,10 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	if len(receipts) > receiptsMax {
 		table.AbortOnError(setRefusalOp(opCheckReceipts, invalidParameterError("receipts", "too many")))
 	}
-	floor, _ := table.Get[uint64](t, singletonKey(singleFloor))
+	condemned := t.lastCondemnation(b)
 	good := map[storage.NodeID]bool{}
 	for _, r := range receipts {
-		if t.provesCopy(r, cid, max(b.Condemned, floor)) {
+		if t.provesCopy(r, cid, condemned) {
 			good[r.Node] = true
 		}
 	}
@@ -217,6 +222,12 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 			enough(ring.CountOwners(cid, func(o storage.RingNode) bool { return good[o.ID] }), ring.WriteQuorum(cid))
 		}
 	}
+}
+
+// lastCondemnation returns the log index of the last command that may have allowed the erasure of some content.
+func (t *tx) lastCondemnation(b blobRecord) uint64 {
+	floor, _ := table.Get[uint64](t, singletonKey(singleFloor))
+	return max(b.Condemned, floor)
 }
 
 // provesCopy reports whether a receipt shows that a member still stores cid. `condemned` is the log index of the last

@@ -58,6 +58,8 @@ import (
 // form in both rings, like a commit. A shard has no other owner that could vouch for it, so p is moved only after
 // every new owner of one of its shards has reported. If cur has no places for p's shards, no content of p can be coded.
 // A next ring without places is accepted only while no content is coded, and no content can be coded while it exists.
+// Deleted content is not moved, so its new reference needs [ShardReceipts] in both rings. Owners that gave none then
+// count as having lost their shard.
 
 // PartitionSet is a set of partitions. Partition p is bit p%8 of byte p/8, the
 // lowest bit first. An empty set may have no bytes.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/time/rate"
 
@@ -118,6 +119,10 @@ func (r *Replicator) Fetch(ctx context.Context, cid storage.CID) bool {
 	if cid.Inline() || !r.owns(cid) {
 		return false
 	}
+	if cid.IsShard() {
+		return r.fetchShard(ctx, cid) == nil
+	}
+
 	select {
 	case r.pulls.fetches <- struct{}{}:
 		defer func() { <-r.pulls.fetches }()
@@ -125,4 +130,33 @@ func (r *Replicator) Fetch(ctx context.Context, cid storage.CID) bool {
 		return false
 	}
 	return r.pullFromOwners(ctx, cid) == nil
+}
+
+// fetchShard also looks beyond the owners, because a ring change leaves the shards of deleted content where they were.
+// It waits for its turn, because the caller's only alternative is to store the whole content again as replicas.
+func (r *Replicator) fetchShard(ctx context.Context, shard storage.CID) error {
+	if err := r.pulls.awaitFetchSlot(ctx); err != nil {
+		return err
+	}
+	defer func() { <-r.pulls.fetches }()
+
+	l := &missingCopy{cid: shard}
+	if err := r.locateSources(ctx, []*missingCopy{l}); err != nil {
+		return err
+	}
+	return r.pullFromAny(ctx, l)
+}
+
+// awaitFetchSlot reports progress while it waits. The fetches before it have timeouts of their own.
+func (p *pulls) awaitFetchSlot(ctx context.Context) error {
+	for {
+		select {
+		case p.fetches <- struct{}{}:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(time.Second):
+			progress.Report(ctx)
+		}
+	}
 }

@@ -50,7 +50,7 @@ func NewDrive(size int64) *Drive {
 
 // Clone returns a drive with the same size and files, and without faults.
 func (d *Drive) Clone() *Drive {
-	clone := NewDrive(d.size)
+	clone := NewDrive(d.Size())
 	d.mu.Lock()
 	clone.mem = d.mem
 	d.mu.Unlock()
@@ -59,7 +59,18 @@ func (d *Drive) Clone() *Drive {
 }
 
 // Size returns the size of the drive in bytes.
-func (d *Drive) Size() int64 { return d.size }
+func (d *Drive) Size() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.size
+}
+
+// Resize changes the drive's size, and keeps its files.
+func (d *Drive) Resize(size int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.size = size
+}
 
 // Faults returns the drive's current faults.
 func (d *Drive) Faults() DriveFaults {

@@ -26,6 +26,10 @@ type storedContent struct {
 	CID      storage.CID
 	receipts []storage.Receipt
 	again    bodySource
+
+	// keepsShards is set if no client has sent the bytes, so that coded content may stay coded. An upload must not
+	// rest on shards, which may have no redundancy left.
+	keepsShards bool
 }
 
 // Commit takes an upload slot, stores a body on its owner nodes, and proposes the command that `with` builds to
@@ -82,9 +86,9 @@ func (k Known) size() int64 { return k.CID.Size() }
 
 func (k Known) store(ctx context.Context, s *Service, c Claim) (*storedContent, func(), error) {
 	return s.storeWithinQuota(ctx, c, k.CID.Size(), func() (stored *storedContent, err error) {
-		stored = &storedContent{CID: k.CID, again: k.Open}
+		stored = &storedContent{CID: k.CID, again: k.Open, keepsShards: true}
 		if !k.CID.Inline() {
-			stored.receipts, err = s.renewReceipts(ctx, k.CID, k.Open)
+			stored.receipts, err = s.renewReceipts(ctx, stored)
 		}
 		return stored, err
 	})
@@ -127,7 +131,7 @@ func proposeForStoredContent[T any](
 				return r, false, err
 			}
 		}
-		if content.receipts, err = s.renewReceipts(ctx, content.CID, content.again); err != nil {
+		if content.receipts, err = s.renewReceipts(ctx, content); err != nil {
 			return r, false, err
 		}
 	}

@@ -144,7 +144,7 @@ func (r Retention) checkConditions(ctx context.Context, c accounts.Caller, cmd m
 // unconfirmed returns content without receipts. They are collected only if Apply asks for them, as it does for an
 // expired upload that has passed all other checks.
 func (r Retention) unconfirmed(cid storage.CID) *storedContent {
-	return &storedContent{CID: cid, again: r.s.replicaSource(cid)}
+	return &storedContent{CID: cid, again: r.s.replicaSource(cid), keepsShards: true}
 }
 
 // SetRenewal has the caller's upload renewed from the balance, for `days` each time, or revokes that if days is 0. It

@@ -13,8 +13,8 @@ import (
 // ErrLost is the cause of an error of [Retention.Revive] if every node reports that it lacks the content.
 var ErrLost = errors.New("no node has the content")
 
-// Revive proposes a command that refers to deleted content again. It asks the owners for receipts, and copies the content
-// to them only if too few have it, as after a ring change or if it is erasure-coded. The command checks the quota.
+// Revive proposes a command that refers to deleted content again. It asks the owners of its replicas or shards for
+// receipts, and copies the content to them only if too few have it, as after a ring change. The command checks the quota.
 func (r Retention) Revive(ctx context.Context, c accounts.Caller, cid storage.CID, with func([]storage.Receipt) meta.Command) error {
 	if cid.Inline() {
 		return r.s.state.RunCommandFor(ctx, c, with(nil))
@@ -28,7 +28,7 @@ func (r Retention) Revive(ctx context.Context, c accounts.Caller, cid storage.CI
 	defer release()
 
 	stored := r.unconfirmed(cid)
-	stored.receipts, err = r.s.renewReceipts(ctx, cid, stored.again)
+	stored.receipts, err = r.s.renewReceipts(ctx, stored)
 	if err == nil {
 		_, _, err = proposeForStoredContent[any](ctx, r.s, c, stored, nil, with)
 	}

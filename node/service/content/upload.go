@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringbin/node/errcode"
@@ -393,126 +392,6 @@ type bodySource func(ctx context.Context) (io.ReadCloser, error)
 // streamed uploads: their body is not spooled, and the client does not send it again.
 func (s *Service) replicaSource(cid storage.CID) bodySource {
 	return func(ctx context.Context) (io.ReadCloser, error) { return s.replicas.Open(ctx, cid, 0, -1) }
-}
-
-// renewReceipts returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
-// If too few of these nodes have it, because copies were erased or the hash ring has changed, renewReceipts
-// sends the bytes again.
-func (s *Service) renewReceipts(ctx context.Context, cid storage.CID, again bodySource) ([]storage.Receipt, error) {
-	receipts := s.CollectReceipts(ctx, cid)
-	if s.hasWriteQuorum(cid, receipts) {
-		return receipts, nil
-	}
-	body, err := again(ctx)
-	if err != nil {
-		return nil, &storage.Error{Op: "content.renewReceipts", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Err: err}
-	}
-	receipts, err = s.replicas.Put(ctx, cid, body)
-	return receipts, errors.Join(err, body.Close())
-}
-
-// spareReceiptWait is the least time for which the owners beyond a write quorum may still confirm their copies.
-const spareReceiptWait = 100 * time.Millisecond
-
-// CollectReceipts asks each node that should store the content whether it has a copy, and returns the confirmations.
-// While content is being rebalanced, it asks the nodes of both the current and the next hash ring. Once it has a write
-// quorum, it waits for the others only for as long again, so that a slow owner delays no copy.
-func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) (receipts []storage.Receipt) {
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-
-	owners := s.ownersOf(cid)
-	replies := make(chan *storage.Receipt, len(owners)) // nil: no receipt
-	for _, id := range owners {
-		asking.Go(func() {
-			if r, held, err := s.confirmAt(ctx, id, cid); err == nil && held {
-				replies <- &r
-				return
-			}
-			replies <- nil
-		})
-	}
-
-	began := time.Now()
-	var enough <-chan time.Time
-	for range owners {
-		select {
-		case r := <-replies:
-			if r != nil {
-				receipts = append(receipts, *r)
-			}
-		case <-enough:
-			return receipts
-		}
-		if enough == nil && s.hasWriteQuorum(cid, receipts) {
-			enough = time.After(max(time.Since(began), spareReceiptWait))
-		}
-	}
-	return receipts
-}
-
-// ownersOf returns the owners of some content in both rings.
-func (s *Service) ownersOf(cid storage.CID) (owners []storage.NodeID) {
-	cur, next := s.state.Applied.Ring()
-	for _, ring := range []*storage.Ring{cur, next} {
-		if ring == nil {
-			continue
-		}
-		for _, o := range ring.OwnersOf(cid) {
-			if !slices.Contains(owners, o.ID) {
-				owners = append(owners, o.ID)
-			}
-		}
-	}
-	return owners
-}
-
-// ProtectFromCollection keeps uploaded content from being garbage-collected before a metadata record refers to it.
-// Until stop is called, it periodically asks the nodes that store the content to confirm their copies. This is needed
-// when a client is slow to send the form fields that follow the content.
-func (s *Service) ProtectFromCollection(ctx context.Context, cid storage.CID) (stop func()) {
-	if cid.Inline() {
-		return func() {}
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		timer := time.NewTicker(time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4)
-		defer timer.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-timer.C:
-				s.CollectReceipts(ctx, cid)
-			}
-		}
-	}()
-	return func() {
-		cancel()
-		<-done
-	}
-}
-
-// hasWriteQuorum reports whether the receipts show that a write quorum of nodes stores the content. While content
-// is being rebalanced, a quorum is needed in both the current and the next hash ring.
-func (s *Service) hasWriteQuorum(cid storage.CID, receipts []storage.Receipt) bool {
-	cur, next := s.state.Applied.Ring()
-	for _, ring := range []*storage.Ring{cur, next} {
-		if ring == nil {
-			continue
-		}
-		got := ring.CountOwners(cid, func(o storage.RingNode) bool {
-			return slices.ContainsFunc(receipts, func(r storage.Receipt) bool { return r.Node == o.ID && r.Incarnation == o.Incarnation })
-		})
-		if got < ring.WriteQuorum(cid) {
-			return false
-		}
-	}
-	return cur != nil
 }
 
 // isGenericType reports whether a content type is missing, or is one that clients send for any content.
