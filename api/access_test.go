@@ -86,8 +86,8 @@ func (d accessDesk) says(text string, parts ...string) {
 
 func (d accessDesk) savePolicy(status int, page, text string) response {
 	d.t.Helper()
-	was := regexp.MustCompile(`name="was" value="(\w+)"`).FindStringSubmatch(d.get(page, d.cookie).body)[1]
-	return d.fill(status, page, "do", "policy", "was", was, "policy", text)
+	was := regexp.MustCompile(`name="was_policy" value="([\w-]+)"`).FindStringSubmatch(d.get(page, d.cookie).body)[1]
+	return d.fill(status, page, "do", "policy", "was_policy", was, "policy", text)
 }
 
 func (d accessDesk) assume(with credentials.Value, policy string) credentials.Value {
@@ -173,7 +173,7 @@ func TestTotalDenyLeavesOnlyThePolicy(t *testing.T) {
 		}
 	}
 	d.says(d.savePolicy(http.StatusBadRequest, d.page+"/policy", "\n"+policyOf(denyAll)).body, "Statement 1, from line 2: Principal: is missing", "photos*")
-	d.fill(http.StatusConflict, d.page+"/policy", "do", "policy", "was", "other")
+	d.fill(http.StatusConflict, d.page+"/policy", "do", "policy", "was_policy", "other")
 	d.savePolicy(http.StatusSeeOther, d.page+"/policy", "")
 	d.says(d.signed(d.owner, "GET /photos?versions", "").body, before)
 	d.says(request(t, http.MethodGet, link, "").body, "classified")

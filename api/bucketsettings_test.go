@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/s3"
+	"ringbin/api/site"
 	"ringbin/node"
 	"ringbin/storage"
 )
@@ -133,11 +134,11 @@ func TestLifecycleFormsKeepOtherRules(t *testing.T) {
 	b.fill(http.StatusSeeOther, links[0], "do", "save", "id", "logs", "prefix", " ab", "days", " 60 ") // as a browser sends the prefix
 	want(expiryRule("new", "n/", 5), expiryRule("logs", " a&#xA;b", 60), versions)
 
-	stale := b.fill(http.StatusConflict, links[0], "do", "save", "id", "logs", "days", "77")
-	if b.wantText(stale, "changed or deleted after you opened the page"); !strings.Contains(stale.body, `value="77"`) {
+	stale := b.fill(http.StatusConflict, links[0], "do", "save", "id", "logs", "days", "77", "was_days", site.Fingerprint("30"))
+	if b.wantText(stale, "was changed to “60” after you opened this page"); !strings.Contains(stale.body, `value="77"`) {
 		t.Errorf("the input is lost: %s", stale.body)
 	}
-	b.fill(http.StatusConflict, links[0], "do", "delete")
+	b.fill(http.StatusConflict, links[0], "do", "delete", "term_rule", "older")
 	for message, fields := range map[string][]string{
 		"“Expire objects after” must be":           {"days", "0"},
 		"“Delete old versions after” must be":      {"old_days", "0", "old_kept", "3"},
@@ -291,10 +292,10 @@ func TestPagesShowEffectiveQuota(t *testing.T) {
 	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "50"), "with a unit")
 	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "300 KiB")
 	b.shows(b.page, "44 KiB available of this bucket’s 300 KiB quota")
-	b.wantText(b.fill(http.StatusConflict, settings, "do", "quota", "quota", "1GiB", "was", ""), "The quota was set to 300 KiB after you opened the page")
-	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "1GiB", "was", "300KiB")
+	b.wantText(b.fill(http.StatusConflict, settings, "do", "quota", "quota", "1GiB", "was_quota", site.Fingerprint("")), "The quota was changed to “300KiB” after you opened this page")
+	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "1GiB", "was_quota", site.Fingerprint("300KiB"))
 	b.shows(b.page, "768 KiB available of your account’s")
-	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "", "was", "1GiB")
+	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "", "was_quota", site.Fingerprint("1GiB"))
 
 	b.setSettings(`{"free_quota_bytes":0}`)
 	b.shows("/dashboard", "no quota")

@@ -114,7 +114,7 @@ func TestUndeleteOfFolder(t *testing.T) {
 	}
 	b.shows(b.page+"/versions", "docs/ deleted folder Undelete")
 
-	b.fill(http.StatusSeeOther, b.page+"/versions", "do", "undelete", "key", "docs%2F")
+	b.openForm(b.page+"/undelete?folder=docs/", "undelete").send("Undeleted 2 files")
 	b.has("docs/a", "new")
 	b.has("docs/old/b", "new")
 	b.has("docs2", "")

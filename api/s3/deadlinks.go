@@ -11,7 +11,7 @@ import (
 // showDeadLink responds to a browser with a page instead of S3's XML. The page does not name a logged-in visitor,
 // because the CORS rules of the bucket may let other sites read it.
 func (d *Dialect) showDeadLink(w http.ResponseWriter, r *http.Request, response errorResponse, err error) error {
-	problem := site.Problem{Status: response.status, Message: deadLinkMessage(response, err)}
+	problem := site.Problem{Status: response.status, Message: deadLinkMessage(r, response, err)}
 	if c := (call{s: d.s, r: r}); !c.isAtSiteAddress() {
 		return site.ShowUnframedError(w, problem)
 	}
@@ -22,7 +22,7 @@ func (d *Dialect) showDeadLink(w http.ResponseWriter, r *http.Request, response 
 }
 
 // deadLinkMessage words an error for somebody who has only the link. It tells no more than the XML does.
-func deadLinkMessage(response errorResponse, err error) string {
+func deadLinkMessage(r *http.Request, response errorResponse, err error) string {
 	const askAgain = "Ask the person who shared it for a new link"
 	code := storage.CodeOf(err)
 	switch {
@@ -30,7 +30,7 @@ func deadLinkMessage(response errorResponse, err error) string {
 		return response.text + ". " + askAgain
 	case code == accounts.CodeTokenExpired:
 		return "The URL has expired. " + askAgain
-	case code == codeMismatch || code == codeURLParameter:
+	case code == codeMismatch || code == codeURLParameter || code == codeUnsigned && IsSigned(r):
 		return "This link is incomplete or was altered. Check that you copied all of it"
 	case response.status == http.StatusNotFound:
 		return "This file does not exist. It may have been renamed or deleted"

@@ -32,8 +32,23 @@ function uploads(form) {
   const list = byID("sending"), sum = byID("sum"), picker = form.elements.file, replace = form.elements.replace;
   const waiting = [];
   let running = 0, stored = 0, total = 0;
+  const files = {stored: 0, total: 0}; // without empty folders
 
-  const tell = (text) => { sum.textContent = text || stored + " of " + total + (total === 1 ? " file uploaded" : " files uploaded"); };
+  const isFile = (item) => !item.name.endsWith("/");
+  const tell = (text) => { sum.textContent = text || files.stored + " of " + files.total + (files.total === 1 ? " file uploaded" : " files uploaded"); };
+
+  // showList loads the list anew, and the new page repeats the count. A reload would send a refused form again.
+  function showList() {
+    const page = location.pathname + location.search;
+    try { if (files.total > 0) sessionStorage.setItem("uploaded " + page, sum.textContent); } catch { /* storage may be off */ }
+    location.replace(page);
+  }
+
+  try {
+    const key = "uploaded " + location.pathname + location.search;
+    sum.textContent = sessionStorage.getItem(key);
+    sessionStorage.removeItem(key);
+  } catch { /* storage may be off */ }
 
   function once(item, method, query, body) {
     return new Promise((done) => {
@@ -115,6 +130,7 @@ function uploads(form) {
       if (item.file.size > partsFrom) await sendParts(item);
       else await send(item, "PUT", {}, item.file);
       stored++;
+      if (isFile(item)) files.stored++;
       item.row.remove();
     } catch (err) {
       if (item.stopped && item.upload) {
@@ -143,7 +159,7 @@ function uploads(form) {
       tell();
     }
     if (--running > 0) return;
-    if (stored === total) location.reload();
+    if (stored === total) showList();
     else if (stored > 0) {
       const link = make("a", "", "Refresh the list");
       link.href = location.href;
@@ -154,6 +170,7 @@ function uploads(form) {
   function add(all) {
     form.parentElement.open = false; // it would cover the progress
     total += all.length;
+    files.total += all.filter(isFile).length;
     for (const one of all) {
       waiting.push({...one, id: Date.now() + "-" + Math.random()});
       work();

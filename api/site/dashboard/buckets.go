@@ -5,13 +5,12 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web/policy"
-	"ringbin/node/fairshare"
-	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
@@ -52,8 +51,11 @@ func (d *Dashboard) listBuckets(v *forms.Visit) ([]bucket, error) {
 
 func (d *Dashboard) createBucket(v *forms.Visit) error {
 	b, err := d.s.Objects.CreateBucket(v.R.Context(), v.Caller, objects.NewBucket{Name: strings.TrimSpace(v.Field("name"))})
+	if err != nil {
+		return err
+	}
 	v.Next = bucketPath(b.Name)
-	return err
+	return v.Done("Created the bucket " + b.Name)
 }
 
 func bucketPath(name string) string { return site.DashboardPath + "/buckets/" + url.PathEscape(name) }
@@ -139,44 +141,6 @@ func newFolderView(v *forms.Visit, page, bucket, prefix string, prefixes []strin
 	return p
 }
 
-// markSharedFolders fills in the fields of p that show which folders the bucket policy makes public.
-func (p *folderPage) markSharedFolders(v *forms.Visit) {
-	p.Listed = p.Allows("", meta.ActionList, p.Folder)
-	for _, g := range p.Grants {
-		if g.Account != "" || g.Acts&meta.ActionGet == 0 {
-			continue
-		}
-		if g.Exact || g.Pattern {
-			p.SharedFiles = append(p.SharedFiles, g.Prefix)
-			continue
-		}
-		if strings.HasPrefix(p.Folder, g.Prefix) && len(g.Prefix) >= len(p.Shared) {
-			p.IsPublished, p.Shared = true, g.Prefix
-		}
-		if g.Prefix != "" {
-			p.SharedFolders = append(p.SharedFolders, folder{g.Prefix, v.Path(folderPath(bucketPath(p.Name), g.Prefix))})
-		}
-	}
-}
-
-// exposedScanMax is how many objects a folder's page reads to find public ones.
-const exposedScanMax = 1000
-
-// countPublicObjects counts the public objects in and below a folder that is not public itself. An object's own ACL
-// overrides that of its bucket, so the bucket's settings alone don't tell whether the folder is private.
-func (d *Dashboard) countPublicObjects(v *forms.Visit, b meta.Bucket, p *folderPage) error {
-	defer fairshare.Mark(v.R.Context())()
-	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: p.Folder, Limit: exposedScanMax, Brief: true})
-	for _, o := range found.Objects {
-		if d.s.Objects.IsOpen(b, o) {
-			p.Exposed++
-			p.FirstExposed = cmp.Or(p.FirstExposed, o.Key)
-		}
-	}
-	p.Unchecked = found.More
-	return err
-}
-
 // unshareFolders revokes all that the bucket's policy grants in the folders among `names`. Otherwise the next folder
 // of such a name would be shared in the same way.
 func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
@@ -191,41 +155,36 @@ func (d *Dashboard) unshareFolders(v *forms.Visit, names []string) error {
 	if !b.IsOwn() {
 		return checkNotShared(b.Bucket, folders)
 	}
-	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
+	_, err = d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
 		return policy.RevokeFolders(b, text, folders)
 	})
+	return err
 }
 
-// publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public. If
-// the node knows no address at which they are served, it returns s3://BUCKET/KEY.
-func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
-	if !d.s.Objects.CanPublish() {
-		return ""
+// Identity ties a form to this bucket, and not to a later one with its name.
+func (b bucket) Identity() forms.Terms {
+	return forms.Terms{{Name: "bucket", Statement: "The bucket " + b.Name + " was created on " + site.FormatDate(b.Created), Basis: strconv.FormatInt(b.Number, 10)}}
+}
+
+// enterShownBucket returns the bucket of a form, unless it is another one than the form's page showed.
+func (d *Dashboard) enterShownBucket(v *forms.Visit) (bucket, error) {
+	reached, err := d.enterBucket(v)
+	if err != nil {
+		return bucket{}, err
 	}
-	return cmp.Or(v.PublicObjectURL(d.s.Service, bucket, name), abuse.ItemPath(meta.ObjectItem(bucket, name, "")))
-}
-
-func (d *Dashboard) makeBucketPublic(v *forms.Visit) error {
-	return d.s.Objects.SetPublic(v.R.Context(), v.Caller, v.Params.ByName("name"), true)
-}
-
-func (d *Dashboard) makeBucketPrivate(v *forms.Visit) error {
-	return d.s.Objects.SetPublic(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
-}
-
-func (d *Dashboard) shareFolder(v *forms.Visit) error {
-	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
-		return policy.ShareFolder(b, text, v.Field("folder"))
-	})
-}
-
-func (d *Dashboard) unshareFolder(v *forms.Visit) error {
-	return d.editPolicy(v, func(b meta.Bucket, text []byte) (objects.Policy, error) {
-		return policy.UnshareFolder(b, text, v.Field("shared"))
-	})
+	b := d.describeReached(reached)
+	return b, v.Check(b.Identity())
 }
 
 func (d *Dashboard) deleteBucket(v *forms.Visit) error {
+	b, err := d.enterShownBucket(v)
+	if err != nil {
+		return err
+	}
+
+	if err := d.s.Objects.DeleteBucket(v.R.Context(), v.Caller, b.Name); err != nil {
+		return err
+	}
 	v.Next = site.DashboardPath + "/buckets"
-	return d.s.Objects.DeleteBucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
+	return v.Done("Deleted the bucket " + b.Name)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
@@ -58,8 +59,10 @@ func (d *Dashboard) storeFormFiles(v *forms.Visit) error {
 		return storage.Invalid("dashboard.storeFormFiles", "invalid_parameter", "file", "a file")
 	case refused > 0 && stored+refused > 1:
 		return prefixError(fmt.Sprintf("Only %d of %d files were uploaded", stored, stored+refused), first)
+	case refused > 0:
+		return first
 	}
-	return first
+	return v.Done("Uploaded " + site.Pluralize(int64(stored), "file", "files") + " to " + v.Params.ByName("name") + "/" + requestedFolder(v))
 }
 
 // prefixError returns err with the prefix "name: " in its message for users.

@@ -24,9 +24,18 @@ var corsFields = []formField{
 
 // corsPage is the form for one CORS rule.
 type corsPage struct {
-	Bucket string
-	Rule   s3.CORSRule
+	Bucket       string
+	Stored, Rule s3.CORSRule // Rule has the user's edits
 }
+
+// corsRuleName stands in for an id, which CORS rules need not have.
+func corsRuleName(r s3.CORSRule) string { return r.ID + "\n" + strings.Join(r.Origins, "\n") }
+
+// Terms are those of the form that deletes the rule.
+func (p corsPage) Terms() forms.Terms { return ruleTerms(p.Stored) }
+
+// StoredID returns the rule's name as its field shows it.
+func (p corsPage) StoredID() string { return withoutLineBreaks(p.Stored.ID) }
 
 // MethodOptions returns a checkbox for each method that a rule can allow.
 func (p corsPage) MethodOptions() (all []forms.Option) {
@@ -45,7 +54,7 @@ func (d *Dashboard) readCORSRules(v *forms.Visit) (rules []s3.CORSRule, text []b
 	return rules, text, err
 }
 
-func (d *Dashboard) writeCORSRules(v *forms.Visit, old []byte, rules []s3.CORSRule) (err error) {
+func (d *Dashboard) writeCORSRules(v *forms.Visit, old []byte, rules []s3.CORSRule, outcome string) (err error) {
 	var text []byte
 	if len(rules) > 0 {
 		if text, err = s3.EncodeCORS(rules); err != nil {
@@ -53,8 +62,11 @@ func (d *Dashboard) writeCORSRules(v *forms.Visit, old []byte, rules []s3.CORSRu
 		}
 	}
 	name := v.Params.ByName("name")
+	if err := d.s.Objects.ReplaceText(v.R.Context(), v.Caller, name, meta.TextCORS, old, text); err != nil {
+		return err
+	}
 	v.Next = settingsPath(name)
-	return d.s.Objects.ReplaceText(v.R.Context(), v.Caller, name, meta.TextCORS, old, text)
+	return v.Done(outcome)
 }
 
 func (d *Dashboard) showCORSRule(v *forms.Visit) error {
@@ -62,14 +74,15 @@ func (d *Dashboard) showCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	rule, _, err := findRule(v, rules)
+	stored, _, err := findRule(v, rules, corsRuleName)
+	rule := stored
 	switch {
 	case v.Wrong != "" && v.Field("do") == "save":
 		rule = editedCORSRule(v, rule)
 	case v.Wrong == "" && err != nil:
 		return err
 	}
-	return v.Show("cors", "CORS rule", corsPage{v.Params.ByName("name"), rule})
+	return v.Show("cors", "CORS rule", corsPage{v.Params.ByName("name"), stored, rule})
 }
 
 func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
@@ -80,11 +93,14 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	old, at, err := findRule(v, rules)
+	old, at, err := findRule(v, rules, corsRuleName)
 	if err != nil {
 		return err
 	}
 	rule := editedCORSRule(v, old)
+	if err := v.Edits().Err(); err != nil {
+		return err
+	}
 	for _, entry := range rule.Origins {
 		if !slices.Contains(old.Origins, entry) && !origin.IsWellFormed(entry) {
 			return invalidFormError(fmt.Sprintf("“Allowed origins” contains %.100q, which no browser sends. Enter only the scheme and host, such as https://app.example", entry), nil)
@@ -95,8 +111,11 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 		return invalidFormError("“Allowed origins” must contain at least one origin, such as https://app.example", nil)
 	case len(rule.Methods) == 0:
 		return invalidFormError("“Allowed methods” must include at least one method", nil)
+	case hashOf(rule) == hashOf(old):
+		v.Next = settingsPath(v.Params.ByName("name"))
+		return v.Unchanged("The CORS rule was not changed")
 	}
-	return d.writeCORSRules(v, stored, withRule(rules, at, rule))
+	return d.writeCORSRules(v, stored, withRule(rules, at, rule), "Saved the CORS rule for "+strings.Join(rule.Origins, ", "))
 }
 
 // jsonPunctuation matches what surrounds an entry that was copied from a JSON list. An IPv6 address keeps its bracket.
@@ -107,18 +126,22 @@ func (d *Dashboard) deleteCORSRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	_, at, err := findRule(v, rules)
+	rule, at, err := findRuleToDelete(v, rules, corsRuleName)
 	if err != nil {
 		return err
 	}
-	return d.writeCORSRules(v, stored, withoutRule(rules, at))
+	return d.writeCORSRules(v, stored, withoutRule(rules, at), "Deleted the CORS rule for "+strings.Join(rule.Origins, ", "))
 }
 
 // editedCORSRule returns the rule in the form. The fields that the user has not edited are exactly those of `old`.
 func editedCORSRule(v *forms.Visit, old s3.CORSRule) s3.CORSRule {
 	r := s3.CORSRule{
-		ID: editedText(v, "id", old.ID), Origins: editedList(v, "origins", old.Origins), Methods: v.Fields("methods"),
-		Headers: editedList(v, "headers", old.Headers), Exposed: editedList(v, "exposed", old.Exposed), MaxAge: strings.TrimSpace(v.Field("max_age")),
+		ID:      editedText(v, "id", "“Name”", old.ID),
+		Origins: editedList(v, "origins", "“Allowed origins”", old.Origins),
+		Methods: v.Edits().Ticks("methods", old.Methods),
+		Headers: editedList(v, "headers", "“Allowed request headers”", old.Headers),
+		Exposed: editedList(v, "exposed", "“Exposed response headers”", old.Exposed),
+		MaxAge:  strings.TrimSpace(editedText(v, "max_age", "“Preflight cache time”", old.MaxAge)),
 	}
 	if !slices.Equal(r.Origins, old.Origins) {
 		for i, entry := range r.Origins {
@@ -133,7 +156,11 @@ func editedCORSRule(v *forms.Visit, old s3.CORSRule) s3.CORSRule {
 }
 
 // editedList returns the entries of a text area that was prefilled with `stored`, which it returns if nothing was edited.
-func editedList(v *forms.Visit, name string, stored []string) []string {
+func editedList(v *forms.Visit, name, label string, stored []string) []string {
+	if !v.Edits().Has(name, label, strings.Join(stored, "\n")) {
+		return stored
+	}
+
 	split := func(text string) []string {
 		return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	}

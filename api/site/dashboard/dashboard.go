@@ -116,8 +116,10 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/buckets/:name/cors", Show: d.showCORSRule, Do: map[string]func(*forms.Visit) error{"save": d.saveCORSRule, "delete": d.deleteCORSRule}},
 		{Pattern: site.DashboardPath + "/buckets/:name/policy", Show: d.showBucketPolicy, Do: map[string]func(*forms.Visit) error{"policy": d.saveBucketPolicy}},
 		{Pattern: site.DashboardPath + "/buckets/:name/versions", Show: d.showVersions, Do: map[string]func(*forms.Visit) error{
-			"restore": d.restoreVersion, "undelete": d.removeDeleteMarkers, "erase": d.eraseVersion, "lock": d.lockVersion,
+			"restore": d.restoreVersion, "undelete": d.undeleteFile, "erase": d.eraseVersion, "lock": d.lockVersion,
 		}},
+		{Pattern: site.DashboardPath + "/buckets/:name/undelete", Show: d.showUndelete, Do: map[string]func(*forms.Visit) error{"undelete": d.undeleteFolder}},
+		{Pattern: site.DashboardPath + "/buckets/:name/erase", Show: d.showErase, Do: map[string]func(*forms.Visit) error{"erase": d.eraseOldVersions}},
 		{Pattern: site.DashboardPath + "/buckets/:name/file", Show: d.showBucketFile, Do: map[string]func(*forms.Visit) error{
 			"link": d.createPresignedLink, "rename": d.renameBucketFile, "drop": d.deleteBucketFile,
 		}},

@@ -3,9 +3,9 @@ package dashboard
 import (
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/objects"
@@ -22,13 +22,13 @@ type folderPage struct {
 	folderView
 	controls
 
-	Rows    []row
+	forms.List[row]
+
 	Columns []column
 	Search  string
-	Next    string // path of the next page; "": there is none
-	Total   int64  // number of entries that match; set only for a search or a custom order
-	Cut     bool   // the search stopped before it had read all names
-	Closed  bool   // a guest may not list the folder
+	Total   int64 // number of entries that match; set only for a search or a custom order
+	Cut     bool  // the search stopped before it had read all names
+	Closed  bool  // a guest may not list the folder
 
 	Space freeSpace
 
@@ -41,9 +41,8 @@ type folderPage struct {
 	SharedFolders []folder // all shared folders of the bucket
 	SharedFiles   []string // keys and patterns that the policy makes public
 
-	Exposed      int64  // number of public objects found in a folder that is not public
-	FirstExposed string // key of the first of them
-	Unchecked    bool   // the folder has more objects than were checked
+	Survey folderSurvey // for the owner
+	Files  int64        // in the whole bucket, or [site.Uncounted]
 }
 
 // IsReadableByAll reports whether everybody can read the folder.
@@ -149,7 +148,8 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 	if err := checkPrefixLength("folder", prefix); err != nil {
 		return err
 	}
-	o.Limit = filesPerPage
+	at := v.Position("", filesPerPage)
+	o.Page, o.Limit = int(at.Page), at.Size
 	o.SearchIDs = strings.Contains(o.Search, "/") // such as "Tax 2026/return"
 	if o.Sort != "size" && o.Sort != "modified" {
 		o.Sort = ""
@@ -161,77 +161,105 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		Open:    d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "", controls: controlsIn(v, reached, prefix),
 	}
 	page.Public = page.Public && !b.Block.Has(meta.IgnorePublicACLs)
-	entries, err := d.listFolderPage(v, b.Name, prefix, o, &page)
+	entries, err := d.listFolderPage(v, at, o, &page)
 	if page.Closed = reached.Role == objects.RolePolicy && storage.KindOf(err) == storage.KindForbidden; page.Closed {
-		entries = listableFolders(v, b, prefix)
+		entries.Items = listableFolders(v, b, prefix)
 	} else if err != nil {
 		return err
 	}
 	ticked := selectedNames(v)
-	for _, e := range entries {
+	for _, e := range entries.Items {
 		r := d.newFileRow(v, b, prefix, e)
 		r.Ticked = v.Wrong != "" && slices.Contains(ticked, e.Key)
-		page.Rows = append(page.Rows, r)
+		page.Items = append(page.Items, r)
 	}
+	page.Pager = entries.Pager
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}
 	if err := d.markPublicAccess(v, b, &page); err != nil {
 		return err
 	}
+	if page.Files, err = d.countFiles(v, &page); err != nil {
+		return err
+	}
 	v.Script = "bucket.js"
 	return v.Show("bucket", b.Name, &page)
 }
 
-func (d *Dashboard) markPublicAccess(v *forms.Visit, b meta.Bucket, page *folderPage) error {
+func (d *Dashboard) markPublicAccess(v *forms.Visit, b meta.Bucket, page *folderPage) (err error) {
 	if page.Open != "" && !b.Block.Has(meta.RestrictPublicBuckets) {
 		page.markSharedFolders(v)
 	}
 	if page.Open == "" || page.Blocked || page.IsReadableByAll() || !page.IsOwn() {
 		return nil
 	}
-	return d.countPublicObjects(v, b, page)
+	page.Survey, err = d.surveyFolder(v, b, page.Folder)
+	return err
+}
+
+// countFiles returns the number of files in the page's bucket. The bucket's own counter includes the placeholders of
+// folders, so the result is [site.Uncounted] for a bucket that is too large to list.
+func (d *Dashboard) countFiles(v *forms.Visit, page *folderPage) (int64, error) {
+	if !page.HasSize() || page.Objects > surveyedMax {
+		return site.Uncounted, nil
+	}
+	if page.Folder == "" && page.Survey.Files.Count > 0 {
+		return page.Survey.Files.Count, nil
+	}
+
+	survey, err := d.surveyFolder(v, page.Bucket, "")
+	if storage.KindOf(err) == storage.KindForbidden || survey.Unchecked {
+		return site.Uncounted, nil
+	}
+	return survey.Files.Count, err
 }
 
 // listFolderPage returns the files and subfolders for one page of a folder listing. In the default order, by name,
 // it reads only that page from the index. Any other order scans the whole folder, and a search its subfolders too.
-func (d *Dashboard) listFolderPage(v *forms.Visit, bucket, prefix string, o lists.Order, page *folderPage) (all []objects.Entry, err error) {
+func (d *Dashboard) listFolderPage(v *forms.Visit, at forms.Position, o lists.Order, page *folderPage) (forms.List[objects.Entry], error) {
 	if o.Sort != "" || o.Reverse || o.Search != "" {
-		search := d.s.Objects.Search
-		if o.Search != "" {
-			search = d.s.Objects.SearchTree
-		}
-		all, total, cut, err := search(v.R.Context(), v.Caller, bucket, prefix, o)
-		page.Total, page.Cut = int64(total), cut
-		if o.Page*o.Limit < total {
-			page.Next = nextPageURL(v, "page", strconv.Itoa(o.Page+1))
-		}
-		return all, err
+		return d.searchFolder(v, at, o, page)
 	}
-	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: bucket, Prefix: prefix, Delimiter: "/", After: v.Field("after"), Limit: o.Limit, Brief: true})
+
+	found, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: page.Name, Prefix: page.Folder, Delimiter: "/", After: at.Cursor, Limit: at.Size, Brief: true})
 	if err != nil {
-		return nil, err
+		return forms.List[objects.Entry]{}, err
 	}
+
+	var all []objects.Entry
 	for _, below := range found.Prefixes {
-		all = append(all, objects.Entry{Object: objects.Object{Bucket: bucket, Key: below}})
+		all = append(all, objects.Entry{Object: objects.Object{Bucket: page.Name, Key: below}})
 	}
 	for _, o := range found.Objects {
-		if o.Key != prefix { // skip the placeholder object of the folder itself
+		if o.Key != page.Folder { // skip the placeholder object of the folder itself
 			all = append(all, objects.Entry{Object: o})
 		}
 	}
+
+	next := ""
 	if found.More {
-		page.Next = nextPageURL(v, "after", found.Last)
+		next = found.Last
 	}
-	return all, nil
+	return forms.NewList(at, all, next, site.Uncounted), nil // folders have no counters
 }
 
-// nextPageURL returns the link to the next page: the current URL, with the query parameter `name` set
-// to value. All other parameters keep their exact values, including leading and trailing spaces.
-func nextPageURL(v *forms.Visit, name, value string) string {
-	query := v.R.URL.Query()
-	query.Set(name, value)
-	return v.Path(v.R.URL.Path) + "?" + query.Encode()
+func (d *Dashboard) searchFolder(v *forms.Visit, at forms.Position, o lists.Order, page *folderPage) (forms.List[objects.Entry], error) {
+	search := d.s.Objects.Search
+	if o.Search != "" {
+		search = d.s.Objects.SearchTree
+	}
+	all, found, isCut, err := search(v.R.Context(), v.Caller, page.Name, page.Folder, o)
+	if err != nil {
+		return forms.List[objects.Entry]{}, err
+	}
+	page.Total, page.Cut = int64(found), isCut
+
+	total := page.Total
+	if isCut {
+		total = site.Uncounted
+	}
+	return forms.NumberedList(at, all, at.Skip()+at.Size < found, total), nil
 }
 
 func (d *Dashboard) newFileRow(v *forms.Visit, b meta.Bucket, prefix string, e objects.Entry) row {

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"errors"
 	"fmt"
+	"html/template"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,8 @@ var lifecycleFields = []formField{
 	{"upload_days", "AbortIncompleteMultipartUpload/DaysAfterInitiation", "Abort incomplete uploads after"},
 	{"upload_days", "UploadDays", "Abort incomplete uploads after"},
 }
+
+func lifecycleRuleName(r meta.ExpiryRule) string { return r.ID }
 
 // lifecycleRule adds methods for the templates to a rule.
 type lifecycleRule struct{ meta.ExpiryRule }
@@ -81,8 +84,22 @@ func (r lifecycleRule) Actions() (all []string) {
 type lifecyclePage struct {
 	bucket
 
-	Fields       s3.LifecycleFields
-	Confirmation *ruleConfirmation // nil: the page asks for none
+	Stored       lifecycleRule
+	Fields       s3.LifecycleFields // the stored rule, with the user's edits
+	Confirmation *ruleConfirmation  // nil: the page asks for none
+}
+
+// Terms are those of the form that deletes the rule.
+func (p lifecyclePage) Terms() forms.Terms { return ruleTerms(p.Stored.ExpiryRule) }
+
+// Shown returns the hidden inputs that carry the stored rule.
+func (p lifecyclePage) Shown(v *forms.Visit) template.HTML {
+	stored := s3.NewLifecycleFields(p.Stored.ExpiryRule)
+	inputs := site.ShownTick("markers", stored.Markers) + site.ShownTick("disabled", stored.Disabled)
+	for _, f := range lifecycleTexts(&stored) {
+		inputs += v.Shown("save", f.name, withoutLineBreaks(*f.text))
+	}
+	return inputs
 }
 
 // TagRows returns the rule's tags, and empty rows for two more.
@@ -104,8 +121,8 @@ func (d *Dashboard) showLifecycleRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	rule, _, err := findRule(v, b.Rules)
-	page := lifecyclePage{bucket: d.describeBucket(b), Fields: s3.NewLifecycleFields(rule)}
+	rule, _, err := findRule(v, b.Rules, lifecycleRuleName)
+	page := lifecyclePage{bucket: d.describeBucket(b), Stored: lifecycleRule{rule}, Fields: s3.NewLifecycleFields(rule)}
 	switch {
 	case v.Wrong != "" && v.Field("do") == "save":
 		page.Fields = editedLifecycleFields(v, rule)
@@ -115,60 +132,119 @@ func (d *Dashboard) showLifecycleRule(v *forms.Visit) error {
 	return v.Show("lifecycle", "Lifecycle rule", page)
 }
 
-func editedLifecycleFields(v *forms.Visit, old meta.ExpiryRule) s3.LifecycleFields {
-	number := func(name string) string { return strings.TrimSpace(v.Field(name)) }
-	var tags []meta.Tag
-	for i := range meta.RuleTagsMax {
-		if tag := (meta.Tag{Key: v.Field("tag_key" + strconv.Itoa(i)), Value: v.Field("tag_value" + strconv.Itoa(i))}); tag != (meta.Tag{}) {
-			tags = append(tags, tag)
-		}
-	}
-	return s3.LifecycleFields{
-		ID: editedText(v, "id", old.ID), Prefix: editedText(v, "prefix", old.Prefix), Tags: tags, Greater: number("greater"), Less: number("less"),
-		Date: number("date"), Days: number("days"), OldDays: number("old_days"), OldKept: number("old_kept"), UploadDays: number("upload_days"),
-		Markers: v.Field("markers") != "", Disabled: v.Field("disabled") != "",
-	}
+// lifecycleText is a text field of the form, and its place in a rule.
+type lifecycleText struct {
+	name, label string
+	text        *string
 }
 
-// editedLifecycleRules returns the bucket, the rule in the form, and all rules of the bucket once that one is saved.
-func (d *Dashboard) editedLifecycleRules(v *forms.Visit) (b meta.Bucket, rule meta.ExpiryRule, all []meta.ExpiryRule, err error) {
-	if b, err = d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name")); err != nil {
-		return b, rule, nil, err
+// lifecycleTexts returns the text fields of f. It pads f.Tags to the number of tags that a rule can have.
+func lifecycleTexts(f *s3.LifecycleFields) []lifecycleText {
+	all := []lifecycleText{
+		{"id", "“Name”", &f.ID},
+		{"prefix", "“Prefix”", &f.Prefix},
+		{"greater", "“Larger than”", &f.Greater},
+		{"less", "“Smaller than”", &f.Less},
+		{"date", "“Expire objects on”", &f.Date},
+		{"days", "“Expire objects after”", &f.Days},
+		{"old_days", "“Delete old versions after”", &f.OldDays},
+		{"old_kept", "“Old versions to keep”", &f.OldKept},
+		{"upload_days", "“Abort incomplete uploads after”", &f.UploadDays},
 	}
-	old, at, err := findRule(v, b.Rules)
+
+	f.Tags = slices.Concat(f.Tags, make([]meta.Tag, meta.RuleTagsMax-len(f.Tags)))
+	for i := range f.Tags {
+		number := strconv.Itoa(i)
+		all = append(all, lifecycleText{"tag_key" + number, "A tag key", &f.Tags[i].Key}, lifecycleText{"tag_value" + number, "A tag value", &f.Tags[i].Value})
+	}
+	return all
+}
+
+// editedLifecycleFields returns the fields of the rule `old` with the form's edits.
+func editedLifecycleFields(v *forms.Visit, old meta.ExpiryRule) s3.LifecycleFields {
+	f := s3.NewLifecycleFields(old)
+	for _, field := range lifecycleTexts(&f) {
+		*field.text = editedText(v, field.name, field.label, *field.text)
+	}
+
+	for _, number := range []*string{&f.Greater, &f.Less, &f.Date, &f.Days, &f.OldDays, &f.OldKept, &f.UploadDays} {
+		*number = strings.TrimSpace(*number)
+	}
+	f.Tags = slices.DeleteFunc(f.Tags, func(tag meta.Tag) bool { return tag == meta.Tag{} })
+	if len(f.Tags) == 0 {
+		f.Tags = nil
+	}
+
+	f.Markers = v.Edits().Tick("markers", f.Markers)
+	f.Disabled = v.Edits().Tick("disabled", f.Disabled)
+	return f
+}
+
+// lifecycleEdit is a bucket's rule before and after the form's edits.
+type lifecycleEdit struct {
+	bucket    meta.Bucket
+	old, rule meta.ExpiryRule
+	fields    s3.LifecycleFields
+	all       []meta.ExpiryRule // the bucket's rules once this one is saved
+}
+
+func (d *Dashboard) readLifecycleEdit(v *forms.Visit) (e lifecycleEdit, err error) {
+	if e.bucket, err = d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name")); err != nil {
+		return e, err
+	}
+	old, at, err := findRule(v, e.bucket.Rules, lifecycleRuleName)
 	if err != nil {
-		return b, rule, nil, err
+		return e, err
 	}
-	if rule, err = editedLifecycleFields(v, old).Parse(old); err != nil {
-		return b, rule, nil, explainLifecycleError(err)
+
+	e.old, e.fields = old, editedLifecycleFields(v, old)
+	if err := v.Edits().Err(); err != nil {
+		return e, err
 	}
-	all = withRule(b.Rules, at, rule)
-	return b, rule, all, explainLifecycleError(s3.CheckRuleIDs(all))
+	if e.rule, err = e.fields.Parse(old); err != nil {
+		return e, explainLifecycleError(err)
+	}
+	e.all = withRule(e.bucket.Rules, at, e.rule)
+	return e, explainLifecycleError(s3.CheckRuleIDs(e.all))
+}
+
+// token identifies what the edited rule does. It omits the ID, which may be generated anew for each submission.
+func (e lifecycleEdit) token() string {
+	e.rule.ID = ""
+	return hashOf(e.rule)
 }
 
 func (d *Dashboard) saveLifecycleRule(v *forms.Visit) error {
 	if err := checkXMLText(v, lifecycleFields); err != nil {
 		return err
 	}
-	b, rule, all, err := d.editedLifecycleRules(v)
+	e, err := d.readLifecycleEdit(v)
 	if err != nil {
 		return err
 	}
-	rule.ID = "" // it may be generated anew for each submission
-	if token := fingerprint(rule); v.Field("confirm") != token {
-		effect, err := d.predictRuleEffect(v, b, rule)
+	if hashOf(e.fields) == hashOf(s3.NewLifecycleFields(e.old)) {
+		v.Next = settingsPath(e.bucket.Name)
+		return v.Unchanged("The lifecycle rule " + e.old.ID + " was not changed")
+	}
+
+	if token := e.token(); v.Field("confirm") != token {
+		effect, err := d.predictRuleEffect(v, e.bucket, e.rule)
 		if err != nil {
 			return err
 		}
 		if effect.DeletesData() {
-			page := lifecyclePage{d.describeBucket(b), editedLifecycleFields(v, meta.ExpiryRule{}), &ruleConfirmation{effect, lifecycleRule{rule}, token}}
+			page := lifecyclePage{d.describeBucket(e.bucket), lifecycleRule{e.old}, e.fields, &ruleConfirmation{effect, lifecycleRule{e.rule}, token}}
 			return v.Show("lifecycle", "Confirm the lifecycle rule", page)
 		}
-		if b, _, all, err = d.editedLifecycleRules(v); err != nil { // the other rules may have changed during the scan
+
+		if e, err = d.readLifecycleEdit(v); err != nil { // the other rules may have changed during the scan
 			return err
 		}
+		if e.token() != token {
+			return &storage.Error{Op: "dashboard.saveLifecycleRule", Kind: storage.KindConflict}
+		}
 	}
-	return d.writeLifecycleRules(v, b.Rules, all)
+	return d.writeLifecycleRules(v, e.bucket, e.all, "Saved the lifecycle rule "+e.rule.ID)
 }
 
 func (d *Dashboard) deleteLifecycleRule(v *forms.Visit) error {
@@ -176,17 +252,19 @@ func (d *Dashboard) deleteLifecycleRule(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	_, at, err := findRule(v, b.Rules)
+	rule, at, err := findRuleToDelete(v, b.Rules, lifecycleRuleName)
 	if err != nil {
 		return err
 	}
-	return d.writeLifecycleRules(v, b.Rules, withoutRule(b.Rules, at))
+	return d.writeLifecycleRules(v, b, withoutRule(b.Rules, at), "Deleted the lifecycle rule "+rule.ID)
 }
 
-func (d *Dashboard) writeLifecycleRules(v *forms.Visit, old, rules []meta.ExpiryRule) error {
-	name := v.Params.ByName("name")
-	v.Next = settingsPath(name)
-	return explainLifecycleError(d.s.Objects.ReplaceRules(v.R.Context(), v.Caller, name, old, rules))
+func (d *Dashboard) writeLifecycleRules(v *forms.Visit, b meta.Bucket, rules []meta.ExpiryRule, outcome string) error {
+	if err := d.s.Objects.ReplaceRules(v.R.Context(), v.Caller, b.Name, b.Rules, rules); err != nil {
+		return explainLifecycleError(err)
+	}
+	v.Next = settingsPath(b.Name)
+	return v.Done(outcome)
 }
 
 // explainLifecycleError rewords an error about the XML of a rule in the terms of the form.

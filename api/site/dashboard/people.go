@@ -69,6 +69,27 @@ func checkNotShared(b meta.Bucket, folders []string) error {
 	return nil
 }
 
+// MemberTerms keeps an older page from changing the role of a member who was removed since. `who` is an account's id,
+// or a group as in [objects.Share].
+func (p settingsPage) MemberTerms(who string) forms.Terms { return memberTerms(p.People, who) }
+
+func memberTerms(people []objects.Participant, who string) forms.Terms {
+	statement := "This person or group is not a member any more"
+	if member, found := findMember(people, who); found {
+		statement = member.Who() + " is a member"
+	}
+	return forms.Terms{{Name: "member", Statement: statement}}
+}
+
+func findMember(people []objects.Participant, who string) (objects.Participant, bool) {
+	for _, p := range people {
+		if isMember := p.Role != objects.RoleOwner && p.Role != objects.RolePolicy; isMember && (p.ID == who || p.Who() == who) {
+			return p, true
+		}
+	}
+	return objects.Participant{}, false
+}
+
 // addMembers gives a role to the people in the field "who", which may be a list.
 func (d *Dashboard) addMembers(v *forms.Visit) error {
 	role := map[string]meta.MemberRole{"read": meta.Reader, "write": meta.Writer}[v.Field("role")]
@@ -79,14 +100,82 @@ func (d *Dashboard) addMembers(v *forms.Visit) error {
 	if role == meta.NoRole || len(changes) == 0 {
 		return invalidFormError("Enter an email address or group:NAME, and choose the access", nil)
 	}
-	return objects.Share(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"), changes)
+
+	b, err := d.enterShownBucket(v)
+	if err != nil {
+		return err
+	}
+	before, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, b.Name)
+	if err != nil {
+		return err
+	}
+	if err := v.Check(memberTerms(before, v.Field("who"))); err != nil {
+		return err
+	}
+
+	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, b.Name, changes); err != nil {
+		return err
+	}
+	return d.reportNewRoles(v, b.Name, role, before)
+}
+
+// reportNewRoles ends a form with the names of the members who have got a role that they did not have before.
+func (d *Dashboard) reportNewRoles(v *forms.Visit, bucket string, role meta.MemberRole, before []objects.Participant) error {
+	rights := "read " + bucket
+	if role == meta.Writer {
+		rights = "read, upload and delete files in " + bucket
+	}
+
+	after, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, bucket)
+	if err != nil {
+		return v.Done("The members that you named can " + rights) //nolint:nilerr // the change was made
+	}
+
+	var changed []string
+	for _, p := range after {
+		if was, _ := findMember(before, p.Who()); p.Role == role.String() && was.Role != p.Role {
+			changed = append(changed, p.Who())
+		}
+	}
+	if len(changed) == 0 {
+		return v.Unchanged("The members that you named could already " + rights)
+	}
+	return v.Done(strings.Join(changed, ", ") + " can now " + rights)
 }
 
 func (d *Dashboard) removeMember(v *forms.Visit) error {
-	return objects.Share(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"), []objects.MemberChange{{Who: v.Field("who")}})
+	name, who := v.Params.ByName("name"), v.Field("who")
+	people, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, name)
+	if err != nil {
+		return err
+	}
+	if member, found := findMember(people, who); found {
+		who = member.Who()
+	}
+
+	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, name, []objects.MemberChange{{Who: v.Field("who")}}); err != nil {
+		return err
+	}
+
+	outcome := "Removed " + who + " from the members of " + name
+	mayGiveAccess := func(p objects.Participant) bool {
+		return p.Role == objects.RolePolicy || p.Group != "" && p.Who() != who
+	}
+	if slices.ContainsFunc(people, mayGiveAccess) {
+		outcome += ". Any access through a group or the bucket policy remains"
+	}
+	return v.Done(outcome)
 }
 
 func (d *Dashboard) leaveBucket(v *forms.Visit) error {
+	name := v.Params.ByName("name")
+	if err := objects.Leave(v.R.Context(), d.s.Objects, v.Caller, name); err != nil {
+		return err
+	}
+
 	v.Next = site.DashboardPath + "/buckets"
-	return objects.Leave(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
+	if _, err := d.enterBucket(v); err == nil {
+		return v.Done("You have left " + name + ", but a group or its policy still gives you access")
+	}
+	return v.Done("You have left " + name)
 }

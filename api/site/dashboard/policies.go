@@ -9,7 +9,6 @@ import (
 	"ringbin/api/web/policy"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -22,18 +21,6 @@ type policyForm struct {
 
 // Warnings returns what can never match in the stored policy.
 func (p policyForm) Warnings() []string { return policy.Warnings([]byte(p.Text), p.Bucket) }
-
-// Fingerprint lets the form notice that the policy has changed since the page was opened.
-func (p policyForm) Fingerprint() string { return fingerprint(p.Text) }
-
-func checkPolicyUnchanged(v *forms.Visit, stored string) error {
-	if v.Field("was") == fingerprint(stored) {
-		return nil
-	}
-	return &storage.Error{
-		Op: "dashboard.checkPolicyUnchanged", Kind: storage.KindConflict, Text: "The policy was changed after you opened the page. To replace it with your text, save again",
-	}
-}
 
 // typedPolicy returns the field "policy", or nil if it is blank.
 func typedPolicy(v *forms.Visit) []byte {
@@ -59,25 +46,46 @@ func (d *Dashboard) showBucketPolicy(v *forms.Visit) error {
 }
 
 func (d *Dashboard) saveBucketPolicy(v *forms.Visit) error {
-	return policy.Describe(d.editPolicy(v, func(b meta.Bucket, stored []byte) (p objects.Policy, err error) {
-		if text := typedPolicy(v); text != nil {
-			p, err = policy.ForBucket(text, b.Name)
+	edits, typed := v.Edits(), typedPolicy(v)
+	changed, err := d.editPolicy(v, func(b meta.Bucket, stored []byte) (p objects.Policy, err error) {
+		if !edits.Has("policy", "The policy", string(stored)) {
+			return objects.Policy{Text: stored, Grants: b.Grants}, nil
 		}
-		return policy.OnAnyHost(p, nil), cmp.Or(checkPolicyUnchanged(v, string(stored)), err)
-	}))
+		if typed != nil {
+			p, err = policy.ForBucket(typed, b.Name)
+		}
+		return policy.OnAnyHost(p, nil), cmp.Or(edits.Err(), err)
+	})
+
+	name := v.Params.ByName("name")
+	switch {
+	case err != nil:
+		return policy.Describe(err)
+	case !changed:
+		return v.Unchanged("The policy was not changed")
+	case typed == nil:
+		return v.Done("Removed the policy of " + name)
+	}
+
+	if b, err := d.enterBucket(v); err == nil && d.describeReached(b).IsPublic {
+		return v.Done("Saved the policy of " + name + ". The bucket allows public access")
+	}
+	return v.Done("Saved the policy of " + name)
 }
 
 // editPolicy changes a bucket's policy. It fails on a concurrent change, which could otherwise lose a Deny.
-func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []byte) (objects.Policy, error)) error {
+func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []byte) (objects.Policy, error)) (changed bool, err error) {
 	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
 	if err != nil {
-		return err
+		return false, err
 	}
 	p, err := edit(b, text)
 	if err != nil || slices.Equal(p.Text, text) && slices.Equal(p.Grants, b.Grants) {
-		return err
+		return false, err
 	}
-	return objects.ReplacePolicy(v.R.Context(), d.s.Objects, v.Caller, b.Name, p, &text)
+
+	err = objects.ReplacePolicy(v.R.Context(), d.s.Objects, v.Caller, b.Name, p, &text)
+	return err == nil, err
 }
 
 func (d *Dashboard) readKeyPolicy(v *forms.Visit) (form policyForm, err error) {
@@ -94,7 +102,11 @@ func (d *Dashboard) saveKeyPolicy(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := checkPolicyUnchanged(v, stored.Text); err != nil {
+	edits := v.Edits()
+	if !edits.Has("policy", "The policy", stored.Text) {
+		return v.Unchanged("The policy was not changed")
+	}
+	if err := edits.Err(); err != nil {
 		return err
 	}
 
@@ -102,5 +114,15 @@ func (d *Dashboard) saveKeyPolicy(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return accounts.SetKeyPolicy(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"), p)
+	if p == nil && stored.Text == "" || p != nil && p.Text == stored.Text {
+		return v.Unchanged("The policy was not changed")
+	}
+
+	if err := accounts.SetKeyPolicy(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"), p); err != nil {
+		return err
+	}
+	if p == nil {
+		return v.Done("Removed the key’s policy")
+	}
+	return v.Done("Saved the key’s policy")
 }

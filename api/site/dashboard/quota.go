@@ -5,7 +5,6 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/quantity"
 )
@@ -36,27 +35,46 @@ func (d *Dashboard) bucketFreeSpace(v *forms.Visit, b meta.Bucket) (least freeSp
 // QuotaText returns the bucket's exact quota as the form accepts it, or "" if it has none.
 func (b bucket) QuotaText() string { return site.FormatQuota(b.QuotaBytes) }
 
-// setBucketQuota saves the field "quota". The field "was" is the quota that the page showed.
 func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
-	const op = "dashboard.setBucketQuota"
-	var size int64
-	if text := strings.TrimSpace(v.Field("quota")); text != "" {
-		var err error
-		if size, err = quantity.ParseSize(text); err != nil || size < 0 || size > 0 && strings.Trim(text, "0123456789") == "" {
-			return invalidFormError("“Quota” must be a size with a unit, such as 500MiB or 1.5TB, or empty for no quota", err)
-		}
-	}
 	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
 	}
-	if v.Field("was") != site.FormatQuota(b.QuotaBytes) && !b.QuotaByOperator {
-		now := "removed"
-		if b.QuotaBytes != 0 {
-			now = "set to " + site.FormatSize(b.QuotaBytes)
-		}
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "The quota was " + now + " after you opened the page. To replace it with your value, save again"}
+	edits := v.Edits()
+	if !edits.Has("quota", "The quota", site.FormatQuota(b.QuotaBytes)) {
+		return v.Unchanged("The quota was not changed")
 	}
-	_, err = d.s.Objects.SetQuota(v.R.Context(), v.Caller, b.Name, size)
-	return err
+	size, err := parseQuota(v.Field("quota"))
+	if err != nil {
+		return err
+	}
+	if err := edits.Err(); err != nil && !b.QuotaByOperator { // the service refuses that, with a better message
+		return err
+	}
+
+	after, err := d.s.Objects.SetQuota(v.R.Context(), v.Caller, b.Name, size)
+	switch {
+	case err != nil:
+		return err
+	case after.QuotaBytes == b.QuotaBytes:
+		return v.Unchanged("The quota was not changed")
+	case after.QuotaBytes == 0:
+		return v.Done("Removed the quota of " + b.Name)
+	}
+	return v.Done("Set the quota of " + b.Name + " to " + site.FormatSize(after.QuotaBytes))
+}
+
+// parseQuota returns 0 for an empty text.
+func parseQuota(text string) (int64, error) {
+	text = strings.TrimSpace(text)
+	if text == "" {
+		return 0, nil
+	}
+
+	size, err := quantity.ParseSize(text)
+	lacksUnit := size > 0 && strings.Trim(text, "0123456789") == ""
+	if err != nil || size < 0 || lacksUnit {
+		return 0, invalidFormError("“Quota” must be a size with a unit, such as 500MiB or 1.5TB, or empty for no quota", err)
+	}
+	return size, nil
 }

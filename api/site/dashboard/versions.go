@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
@@ -20,12 +20,12 @@ type versionsPage struct {
 	folderView
 	controls
 
-	File string // the file whose versions are listed; "": all files in the folder
-	Rows []version
-	More string // path of the next page; "": there is none
+	forms.List[version]
+
+	Scope versionScope
 
 	Recent  changeList
-	Deleted map[string]string // the form value of each subfolder that has only deleted files, by its name
+	Deleted map[string]string // the path that undeletes each subfolder that has only deleted files, by its name
 }
 
 // version is a row in the list of versions: a version of a file, or an S3 delete marker.
@@ -33,79 +33,87 @@ type version struct {
 	objects.Object
 
 	Name           string // without the folder
-	Path           string // URL path that downloads this version
+	Path, Bytes    string // URL paths that preview and download this version
 	Latest, Marker bool
 	Hides          bool // it is a delete marker, and removing it brings the file back
-	Locked         bool
+	Locked, Public bool // Public: anyone can read it while it is the current version
 }
 
 // FormValue returns the object key, percent-encoded for use as a form value.
-func (v version) FormValue() string { return encodedName(v.Key) }
+func (o version) FormValue() string { return encodedName(o.Key) }
+
+// Label names the version in a sentence.
+func (o version) Label() string { return o.Key + " from " + site.FormatDate(o.Modified) }
+
+// Terms keeps an older page from deleting a version that has become the current one.
+func (o version) Terms() forms.Terms {
+	statement := o.Label() + " is an old version"
+	if o.Latest {
+		statement = o.Label() + " is the current version"
+	}
+	return forms.Terms{{Name: "version", Statement: statement, Basis: o.ETag}}
+}
+
+// LockTerms carries the date of the version's lock.
+func (o version) LockTerms() forms.Terms {
+	return forms.Terms{{Name: "lock", Statement: "The version’s retention date is " + cmp.Or(o.LockEndDate(), "not set")}}
+}
+
+func isLocked(l meta.ObjectLock, now int64) bool {
+	return l.Hold || l.Mode != meta.LockNone && l.Until > now
+}
 
 // NeedsKey reports whether the version is encrypted with a client's key.
-func (v version) NeedsKey() bool { return needsClientKey(v.Object) }
+func (o version) NeedsKey() bool { return needsClientKey(o.Object) }
 
 // IsComplianceLocked reports whether the version's object lock is in compliance mode, in which nobody can end the lock
 // early.
-func (v version) IsComplianceLocked() bool { return v.Traits.Lock.Mode == meta.LockCompliance }
+func (o version) IsComplianceLocked() bool { return o.Traits.Lock.Mode == meta.LockCompliance }
 
 // LockEndDate returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a
 // lock.
-func (v version) LockEndDate() string {
-	if v.Traits.Lock.Mode == meta.LockNone {
+func (o version) LockEndDate() string {
+	if o.Traits.Lock.Mode == meta.LockNone {
 		return ""
 	}
-	return time.UnixMilli(v.Traits.Lock.Until).UTC().Format(time.DateOnly)
+	return time.UnixMilli(o.Traits.Lock.Until).UTC().Format(time.DateOnly)
 }
 
 func versionsPath(bucket string) string { return bucketPath(bucket) + "/versions" }
 
 func (d *Dashboard) showVersions(v *forms.Visit) error {
-	ctx := v.R.Context()
 	b, err := d.enterBucket(v)
 	if err != nil {
 		return err
 	}
-	page := versionsPage{bucket: d.describeReached(b), File: v.Field("file")}
-	list := objects.VersionList{Bucket: b.Name, Prefix: page.File, AfterKey: v.Field("after"), AfterVersion: v.Field("after_version"), Limit: perPage, Brief: true}
-	if page.File == "" {
-		list.Prefix, list.Delimiter = v.Field("folder"), "/"
-	}
-	if err := checkPrefixLength("file", page.File); err != nil {
-		return err
-	}
-	if err := checkPrefixLength("folder", list.Prefix); err != nil {
-		return err
-	}
-	found, err := d.s.Objects.Versions(ctx, v.Caller, list)
+	scope, err := requestedVersionScope(v)
 	if err != nil {
 		return err
 	}
-	folder := list.Prefix[:strings.LastIndexByte(list.Prefix, '/')+1]
-	page.controls = controlsIn(v, b, list.Prefix)
-	page.folderView = newFolderView(v, versionsPath(b.Name), b.Name, folder, found.Prefixes)
-	for i, o := range found.Versions {
-		if page.File != "" && o.Key != page.File { // another file, whose name only begins with page.File
-			found.More = false
-			break
-		}
-		l := o.Traits.Lock
-		row := version{Object: o.Object, Name: cmp.Or(strings.TrimPrefix(o.Key, folder), "the folder itself"), Latest: o.Latest, Marker: o.Marker}
-		row.Path = v.Path(bucketPath(b.Name)+"/object") + "?" + url.Values{"key": {o.Key}, "version": {o.Version}}.Encode()
-		row.Locked = l.Hold || l.Mode != meta.LockNone && l.Until > v.Now
-		row.Hides = o.Marker && o.Latest && (i+1 < len(found.Versions) && found.Versions[i+1].Key == o.Key || i+1 == len(found.Versions) && found.More)
-		page.Rows = append(page.Rows, row)
+	prefix := scope.prefix()
+	folder := prefix[:strings.LastIndexByte(prefix, '/')+1]
+
+	at := v.Position("", perPage)
+	list := objects.VersionList{Bucket: b.Name, Prefix: prefix, Limit: at.Size, Brief: true}
+	list.AfterVersion, list.AfterKey, _ = strings.Cut(at.Cursor, "/") // no version id has a slash
+	if scope.File == "" {
+		list.Delimiter = "/"
 	}
-	if found.More {
-		query := v.R.URL.Query()
-		query.Set("after", found.LastKey)
-		query.Set("after_version", found.Last)
-		page.More = v.Path(v.R.URL.Path) + "?" + query.Encode()
+	found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, list)
+	if err != nil {
+		return err
 	}
 
-	recent := undo.Selection{Place: undo.Objects, Bucket: b.Name, Prefix: list.Prefix}
-	if page.File != "" {
-		recent.Prefix, recent.Name = "", page.File
+	page := versionsPage{
+		bucket: d.describeReached(b), Scope: scope, controls: controlsIn(v, b, prefix),
+		folderView: newFolderView(v, versionsPath(b.Name), b.Name, folder, found.Prefixes),
+	}
+	rows, next := d.versionRows(v, &page, found)
+	page.List = forms.NewList(at, rows, next, site.Uncounted) // files and folders have no counters
+
+	recent := undo.Selection{Place: undo.Objects, Bucket: b.Name, Prefix: prefix}
+	if scope.File != "" {
+		recent.Prefix, recent.Name = "", scope.File
 	}
 	if page.Recent, err = d.listChanges(v, recent); err != nil {
 		return err
@@ -114,6 +122,30 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 		return err
 	}
 	return v.Show("versions", "Deleted files", page)
+}
+
+// versionRows returns the rows of a page, and the cursor of the next one.
+func (d *Dashboard) versionRows(v *forms.Visit, page *versionsPage, found objects.VersionListing) (rows []version, next string) {
+	own := v.Path(bucketPath(page.Name))
+	for i, o := range found.Versions {
+		if page.Scope.File != "" && o.Key != page.Scope.File { // another file, whose name only begins with this one's
+			return rows, ""
+		}
+
+		isLastRow := i+1 == len(found.Versions)
+		mayHaveOlder := isLastRow && found.More || !isLastRow && found.Versions[i+1].Key == o.Key
+		query := url.Values{"key": {o.Key}, "version": {o.Version}}.Encode()
+		rows = append(rows, version{
+			Object: o.Object, Name: cmp.Or(strings.TrimPrefix(o.Key, page.Folder), "the folder itself"), Path: own + "/file?" + query, Bytes: own + "/object?" + query,
+			Latest: o.Latest, Marker: o.Marker, Hides: o.Marker && o.Latest && mayHaveOlder,
+			Locked: isLocked(o.Traits.Lock, v.Now), Public: !o.Marker && d.s.Objects.IsOpen(page.Bucket, o.Object),
+		})
+	}
+
+	if found.More {
+		next = found.Last + "/" + found.LastKey
+	}
+	return rows, next
 }
 
 // findDeletedFolders returns the value of [versionsPage].Deleted. `subfolders` have versions or delete markers.
@@ -129,152 +161,8 @@ func (d *Dashboard) findDeletedFolders(v *forms.Visit, b objects.Reached, folder
 		case err != nil:
 			return nil, err
 		case len(left.Objects) == 0 && !left.More:
-			gone[strings.TrimPrefix(prefix, folder)] = encodedName(prefix)
+			gone[strings.TrimPrefix(prefix, folder)] = v.Path(versionScope{Bucket: b.Name, Folder: prefix}.PathOf("undelete"))
 		}
 	}
 	return gone, nil
-}
-
-// versionFromForm returns the bucket, key and version id of the object version that the submitted form refers to.
-func versionFromForm(v *forms.Visit) (objects.Name, error) {
-	n := objects.Name{Bucket: v.Params.ByName("name"), Key: decodedName(v.Field("key")), Version: v.Field("version")}
-	if !meta.IsVersionID(n.Version) {
-		return n, storage.Invalid("dashboard.versionFromForm", "invalid_parameter", "version", "a version ID")
-	}
-	return n, nil
-}
-
-// restoreVersion makes an old version the newest one. It refuses unless versioning is enabled,
-// because the current version would be lost.
-func (d *Dashboard) restoreVersion(v *forms.Visit) error {
-	ctx := v.R.Context()
-	n, err := versionFromForm(v)
-	if err != nil {
-		return err
-	}
-	b, err := d.enterBucket(v)
-	if err != nil {
-		return err
-	}
-	if b.Versioning != meta.VersionsEnabled {
-		return &storage.Error{
-			Op: "dashboard.restoreVersion", Kind: storage.KindConflict, Text: "Restoring would permanently overwrite the current version. Enable versioning in the bucket's settings first",
-		}
-	}
-	old, err := d.s.Objects.Object(ctx, v.Caller, n)
-	if err != nil {
-		return err
-	}
-	to := objects.Write{Bucket: n.Bucket, Key: n.Key, KeepTags: true, KeepACL: true, Traits: old.Traits.ACL()}
-	to.AsStored = old.Encryption != meta.Unencrypted // a plain version gets the encryption that the bucket requires now
-	_, err = d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: n}, to, false)
-	return err
-}
-
-// removeDeleteMarkers removes the delete markers that hide a file, or all files of a folder. A file has several if it
-// was deleted more than once. The form of a file, which may be a folder's placeholder, names a version.
-func (d *Dashboard) removeDeleteMarkers(v *forms.Visit) error {
-	key := decodedName(v.Field("key"))
-	walk := markerWalk{key: key, isFolder: strings.HasSuffix(key, "/") && v.Field("version") == ""}
-	list := objects.VersionList{Bucket: v.Params.ByName("name"), Prefix: key, Limit: markersPerPage, Brief: true}
-
-	for more := true; more; {
-		release := fairshare.Mark(v.R.Context())
-		found, err := d.s.Objects.Versions(v.R.Context(), v.Caller, list)
-		if err == nil {
-			err = d.deleteVersions(v, list.Bucket, walk.hidingMarkers(found.Versions))
-		}
-		release()
-		if err != nil {
-			return err
-		}
-		list.AfterKey, list.AfterVersion = found.LastKey, found.Last
-		more = found.More && (walk.isFolder || walk.hidden == key)
-	}
-	return nil
-}
-
-const markersPerPage = 1000
-
-// markerWalk finds delete markers in the pages of a list of versions.
-type markerWalk struct {
-	key      string
-	isFolder bool
-
-	last   string // name of the previous version
-	hidden string // the same, if that version and all newer ones of its name are markers
-}
-
-func (w *markerWalk) hidingMarkers(page []objects.Version) (markers []meta.ObjectDeletion) {
-	for _, o := range page {
-		isOnTop := o.Key != w.last || o.Key == w.hidden
-		w.last, w.hidden = o.Key, ""
-		if o.Marker && isOnTop && (w.isFolder || o.Key == w.key) {
-			markers = append(markers, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
-			w.hidden = o.Key
-		}
-	}
-	return markers
-}
-
-func (d *Dashboard) deleteVersions(v *forms.Visit, bucket string, all []meta.ObjectDeletion) error {
-	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, bucket, all, objects.Condition{})
-	if err != nil {
-		return err
-	}
-	for _, r := range results {
-		if r.Err != nil {
-			return r.Err
-		}
-	}
-	return nil
-}
-
-// eraseVersion deletes a version for good.
-func (d *Dashboard) eraseVersion(v *forms.Visit) error {
-	n, err := versionFromForm(v)
-	if err != nil {
-		return err
-	}
-	erased, err := d.s.Objects.Delete(v.R.Context(), v.Caller, n, objects.Condition{})
-	if err != nil || erased.Marker {
-		return err
-	}
-	return explainUnforgotten(d.s.Undo.ForgetErased(v.R.Context(), v.Caller, n.Bucket, n.Key))
-}
-
-// lockVersion sets an S3 object lock on a version. The lock lasts through the date in the form field "until" (UTC).
-func (d *Dashboard) lockVersion(v *forms.Visit) error {
-	n, err := versionFromForm(v)
-	if err != nil {
-		return err
-	}
-	day, err := time.Parse(time.DateOnly, strings.TrimSpace(v.Field("until")))
-	if err != nil {
-		return storage.Invalid("dashboard.lockVersion", "invalid_parameter", "until", "a date such as 2027-01-31")
-	}
-	l := meta.ObjectLock{Mode: meta.LockGovernance, Until: day.AddDate(0, 0, 1).Add(-time.Second).UnixMilli()}
-	if v.Field("final") != "" {
-		l.Mode = meta.LockCompliance
-	}
-	_, err = d.s.Objects.Update(v.R.Context(), v.Caller, n, objects.Change{Retention: &l})
-	return err
-}
-
-func (d *Dashboard) enableVersioning(v *forms.Visit) error {
-	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), true)
-}
-
-func (d *Dashboard) suspendVersioning(v *forms.Visit) error {
-	return d.s.Objects.SetVersioning(v.R.Context(), v.Caller, v.Params.ByName("name"), false)
-}
-
-// enableObjectLock turns on object lock for a bucket. If it is on already, enableObjectLock does nothing. Turning
-// it on again would erase a default retention that a client has set since the page was shown.
-func (d *Dashboard) enableObjectLock(v *forms.Visit) error {
-	b, err := d.s.Objects.Bucket(v.R.Context(), v.Caller, v.Params.ByName("name"))
-	if err != nil || b.Lock.On {
-		return err
-	}
-	return d.s.Objects.SetLock(v.R.Context(), v.Caller, b.Name, meta.BucketLock{})
 }
