@@ -22,7 +22,7 @@ func TestOperatorsMorning(t *testing.T) {
 		t.Fatalf("a paste: %d %s", a.status, a.body)
 	}
 	report := abuse.NewReport{Link: made.Data.URL, Reason: "not theirs"}
-	if err := d.n.Service().Abuse.Report(t.Context(), netip.MustParseAddr("192.0.2.1"), report); err != nil {
+	if _, err := d.n.Service().Abuse.Report(t.Context(), netip.MustParseAddr("192.0.2.1"), report); err != nil {
 		t.Fatal(err)
 	}
 	cookie := d.asOperator()

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/node/service/abuse"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // reportPath is the page on which anybody can report abuse. It accepts links to the content of all
@@ -13,7 +14,8 @@ const reportPath = "/report"
 
 // reportPage is the form for a report of abuse.
 type reportPage struct {
-	Sent  bool   // the report was sent: the page shows thanks and no form
+	Sent  bool // the report was sent: the page shows thanks and no form
+	Added meta.ReportAdded
 	Wrong string // why the last report was refused; "" at first
 
 	Link, Reason, Contact          string // values to show in the form
@@ -31,6 +33,7 @@ func newReportPage(r abuse.NewReport) reportPage {
 const (
 	noReports    = "Page not found"
 	nothingThere = "There is nothing under this link. It may already have been removed"
+	reportIsFull = "This was not added, because the earlier report from your network has no room for it. That report is still open. Shorten your text, and send it again"
 )
 
 // requireReportSupport returns a not-found error until every node in the cluster runs a version that supports abuse
@@ -63,14 +66,16 @@ func (v *visit) submitReport() error {
 	if in.err != nil {
 		return in.err
 	}
-	err = v.service().Abuse.Report(v.R.Context(), v.clientAddr(), r)
+	added, err := v.service().Abuse.Report(v.R.Context(), v.clientAddr(), r)
 	if err == nil {
-		return v.render("report", "Thank you", reportPage{Sent: true})
+		return v.render("report", "Thank you", reportPage{Sent: true, Added: added})
 	}
 	page := newReportPage(r)
 	switch e, _ := errors.AsType[*storage.Error](err); {
 	case storage.KindOf(err) == storage.KindNotFound:
 		page.Wrong = nothingThere
+	case storage.CodeOf(err) == meta.CodeReportTooLong:
+		page.Wrong = reportIsFull
 	case storage.KindOf(err) == storage.KindInvalid && e.Field != "":
 		want, _ := e.Details[e.Field].(string)
 		page.Wrong = "The " + e.Field + " must be " + want

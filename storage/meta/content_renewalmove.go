@@ -56,6 +56,10 @@ func (t *tx) putFilenameWithRenewal(account, name string, f filenameRecord, firs
 
 	holder, isRenewed := findRenewedHolder(t, account, name, f.CID)
 	former = t.putFilename(account, name, f, first)
+	if former != nil {
+		overwritten, _ := findOwnUpload(t, account, *former)
+		t.rememberOverwrittenFilename(account, name, overwritten, f.CID)
+	}
 
 	var days int
 	switch {

@@ -94,6 +94,8 @@ const (
 	//     may get a quota, no key gets a revoked secret again, and [UpdateToken].IfScopes;
 	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], and no rule depends on a bucket's level
 	//     or lets an old key publish;
+	//   - abuse reports: they return with a restored item, and a second one by the same person extends the first;
+	//   - overwrites: undo keeps that of an upload's filename, and none that changes nothing;
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], and a cost limit in [CommitUpload];
 	//   - undo: a bucket keeps its Deny statements, an object that was not public stays private, and an upload gets no renewal.

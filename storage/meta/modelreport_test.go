@@ -75,7 +75,7 @@ func (m *model) addReport(c AddReport) modelResult {
 	if after > 0 && len(r.Reports) >= int(after) && (r.Dismissed == 0 || r.Content != cid) {
 		r.Hidden = true
 	}
-	return modelResult{value: none{}}
+	return modelResult{value: ReportAdded{}}
 }
 
 func (m *model) dismissReports(c DismissReports) modelResult {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"ringbin/storage"
 	"ringbin/storage/table"
@@ -21,6 +22,8 @@ type Reported struct {
 	// the CID that the item had then. New reports do not hide the item as long as its CID stays the same.
 	Dismissed int64       `cbor:"4,keyasint,omitempty"`
 	Content   storage.CID `cbor:"5,keyasint"`
+
+	Kept *keptReports `cbor:"6,keyasint,omitempty"` // from Level8 on
 }
 
 // Report is one visitor's abuse report about a paste, link or other [Item].
@@ -31,16 +34,24 @@ type Report struct {
 	Contact string   `cbor:"4,keyasint,omitempty"`
 }
 
-// AddReport adds a visitor's report that an item is abuse. It replaces an earlier
-// report by the same person. If visitors cannot see the item, the command is refused
-// with not_found. A presigned URL opens a private S3 object, so for objects the proposer
-// checks that. Applying it returns nothing.
+// AddReport adds a visitor's report that an item is abuse. It extends an earlier report by the same person, and
+// replaces it below Level8. If visitors cannot see the item, the command is refused with not_found. A presigned URL opens
+// a private S3 object, so for objects the proposer checks that. Applying it returns a [ReportAdded].
 type AddReport struct {
 	Item    Item     `cbor:"1,keyasint"`
 	From    [16]byte `cbor:"2,keyasint"` // keyed hash of the item and the client's address; detects repeated reports
 	Reason  string   `cbor:"3,keyasint"`
 	Contact string   `cbor:"4,keyasint,omitempty"`
 }
+
+// ReportAdded is the result of [AddReport]. It is zero for a person's first report of an item, and below Level8.
+type ReportAdded struct {
+	Extended bool `cbor:"1,keyasint,omitempty"` // the person's earlier report has got the new text
+	Repeated bool `cbor:"2,keyasint,omitempty"` // the earlier report had all of it already
+}
+
+// CodeReportTooLong is the error code for an addition that does not fit into a person's earlier report.
+const CodeReportTooLong = "report_too_long"
 
 // DismissReports removes the reports of items, because the operator has decided to
 // leave the items online. Applying it returns an int64: the number of items that had
@@ -66,6 +77,8 @@ const (
 
 	reportReasonMax  = 4000 // bytes, for 1000 characters
 	reportContactMax = 800  // bytes, for 200 characters
+	// reportGrowthMax is by which factor additions may make a report longer than one submission.
+	reportGrowthMax = 2
 )
 
 func (i Item) reportKey() []byte {
@@ -89,7 +102,7 @@ func (c AddReport) check() {
 	refuseInvalidIf(len(c.Contact) > reportContactMax, "contact", "at most 800 bytes")
 }
 
-func (t *tx) addReport(_ Header, c AddReport) none {
+func (t *tx) addReport(_ Header, c AddReport) ReportAdded {
 	c.check()
 	s, ok := readItemDetails(t, c.Item, t.now.Date)
 	refuseMissingIf(!ok || s.Item != c.Item || s.Private && !c.Item.isObject() || s.Blocked)
@@ -101,9 +114,7 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 		t.appendActivity(Activity{Kind: ActivityReported, Subject: s.Title()})
 	}
 	r.Item = c.Item
-	r.Reports = slices.DeleteFunc(r.Reports, func(old Report) bool { return old.From == c.From })
-	r.Reports = append(r.Reports, Report{From: c.From, Time: t.now.Date, Reason: c.Reason, Contact: c.Contact})
-	r.Reports = r.Reports[max(0, len(r.Reports)-ReportersMax):]
+	added := r.add(Report{From: c.From, Time: t.now.Date, Reason: c.Reason, Contact: c.Contact}, t.level())
 	after, decided := t.cache.settings.HideAfterReports, r.Dismissed != 0 && r.Content == s.CID
 	// Reports never hide a private object: its presigned URLs read it as the owner.
 	if after > 0 && int64(len(r.Reports)) >= after && !decided && !s.Private && !r.Hidden && t.counts.Hidden < HiddenMax {
@@ -111,7 +122,52 @@ func (t *tx) addReport(_ Header, c AddReport) none {
 		t.counts.Hidden++
 	}
 	table.Put(t, c.Item.reportKey(), r)
-	return none{}
+	return added
+}
+
+// add adds a report to the open ones, which have one entry for each person.
+func (r *Reported) add(next Report, level Level) ReportAdded {
+	at := indexOfReporter(r.Reports, next.From)
+	if at >= 0 && level >= Level8 {
+		earlier := r.Reports[at]
+		extended, fits := earlier.extendedBy(next)
+		refuseIf(!fits, storage.KindConflict, CodeReportTooLong)
+		r.Reports[at] = extended
+		return ReportAdded{Extended: extended != earlier, Repeated: extended == earlier}
+	}
+
+	if at >= 0 {
+		r.Reports = slices.Delete(r.Reports, at, at+1)
+	}
+	r.Reports = append(r.Reports, next)
+	r.Reports = r.Reports[max(0, len(r.Reports)-ReportersMax):]
+	return ReportAdded{}
+}
+
+func indexOfReporter(reports []Report, from [16]byte) int {
+	return slices.IndexFunc(reports, func(r Report) bool { return r.From == from })
+}
+
+// extendedBy returns a report with the texts of a later one by the same person, or unchanged if they do not fit.
+func (r Report) extendedBy(later Report) (extended Report, fits bool) {
+	extended = r
+	extended.Reason = appendNew(r.Reason, "\n\n", later.Reason)
+	extended.Contact = appendNew(r.Contact, ", ", later.Contact)
+	if len(extended.Reason) > reportGrowthMax*reportReasonMax || len(extended.Contact) > reportGrowthMax*reportContactMax {
+		return r, false
+	}
+	return extended, true
+}
+
+// appendNew appends a part to a text, unless the text has that part already.
+func appendNew(text, separator, part string) string {
+	switch {
+	case text == "":
+		return part
+	case part == "" || strings.Contains(separator+text+separator, separator+part+separator):
+		return text
+	}
+	return text + separator + part
 }
 
 // shouldHideReportedItem reports whether a reported item is hidden from visitors.
@@ -120,8 +176,12 @@ func (s Settings) shouldHideReportedItem(r Reported) bool { return r.Hidden && s
 func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 	refuseInvalidIf(len(c.Items) > DismissMax, "items", "at most 200")
 	var dismissed int64
+	mayKeep := c.Gone && t.mayKeepReports()
 	for _, i := range c.Items {
 		r, ok := table.Get[Reported](t, i.reportKey())
+		if ok {
+			r, ok = t.dropDueReports(r)
+		}
 		if !ok {
 			continue
 		}
@@ -140,10 +200,14 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 		if r.Hidden {
 			t.counts.Hidden--
 		}
-		if gone {
-			t.Del(i.reportKey())
-		} else {
+
+		switch {
+		case !gone:
 			table.Put(t, i.reportKey(), Reported{Item: i, Dismissed: t.now.Date, Content: s.CID})
+		case !shown && mayKeep:
+			t.keepReports(r)
+		default:
+			t.Del(i.reportKey())
 		}
 	}
 	return dismissed
@@ -191,19 +255,25 @@ func (f *FSM) IsHidden(i Item) (bool, error) {
 }
 
 // StaleReports returns up to [DismissMax] reported items that are deleted, expired or taken down at the
-// time `now`, in Unix milliseconds. The leader removes their reports.
+// time `now`, in Unix milliseconds, or whose kept reports are due. The leader removes their reports, or sets them aside.
 func (f *FSM) StaleReports(now int64) (gone []Item, err error) {
+	settings, running := f.Settings(), f.Times().Running
 	err = f.viewSnapshot("StaleReports", func(r table.Reader) {
 		idBytes := 0
 		table.Scan(r, []byte{tableReports}, func(k, v []byte) bool {
-			i := table.Decode[Reported](k, v).Item
-			if s, ok := readItemDetails(r, i, now); !ok || s.Blocked {
-				gone, idBytes = append(gone, i), idBytes+len(i.ID)
+			reported := table.Decode[Reported](k, v)
+			if reported.Kept.areDue(&settings, running) || !reported.isOnlyKept() && isGone(r, reported.Item, now) {
+				gone, idBytes = append(gone, reported.Item), idBytes+len(reported.Item.ID)
 			}
 			return len(gone) < DismissMax && idBytes < CommandMax/2 // they must fit into one command
 		})
 	})
 	return gone, err
+}
+
+func isGone(r table.Reader, i Item, now int64) bool {
+	s, shown := readItemDetails(r, i, now)
+	return !shown || s.Blocked
 }
 
 // checkReports checks the counters of reported and hidden items.

@@ -7,11 +7,13 @@ import (
 	"ringbin/storage/table"
 )
 
-// displacedUpload is a deleted HashBin upload, or one of its filenames. The row's name is the filename, or else the CID.
+// displacedUpload is a deleted HashBin upload, or a filename that it has lost. The row's name is the filename, or else the CID.
 type displacedUpload struct {
 	CID     storage.CID `cbor:"1,keyasint"`
 	Ref     refRecord   `cbor:"2,keyasint"` // without its filenames
 	Unnamed bool        `cbor:"3,keyasint,omitempty"`
+	// Next is the content that took the filename, or nil after a deletion. From Level8 on.
+	Next *storage.CID `cbor:"4,keyasint,omitempty"`
 }
 
 // displacedFilenamesMax is how many filenames are kept of an upload that is deleted with all of them.
@@ -23,41 +25,50 @@ func (t *tx) remembersDeletionFor(owner string) bool {
 	return t.cache.settings.Undo && owner != anonymous && t.actor.Account == owner
 }
 
-// isReported reports whether an item has an open report. Restoring it could bring it back after the report was closed
-// because the item was gone.
-func (t *tx) isReported(i Item) bool { return table.Has(t, i.reportKey()) }
+// itemRule decides which deleted items undo keeps, for Apply and for [FSM.ItemOutlook].
+type itemRule struct {
+	level  Level
+	counts Counts
+	now    int64
+}
 
-func (t *tx) isBinReported(b Bin) bool {
-	if t.counts.Reports+t.counts.Hidden == 0 {
+func (rule itemRule) keeps(r table.Reader, d displaced) bool {
+	switch {
+	case d.Note != nil && d.Note.Burn: // its key must not outlive it
+		return false
+	case d.Note != nil && (!d.Note.HasContent() || d.Note.Expired(rule.now)):
+		return false
+	case d.Bin != nil && d.Bin.BaseTaken:
 		return false
 	}
-	versions := key(tableReports).byte(byte(ItemBin)).raw([]byte(b.ID + "/"))
-	return t.isReported(Item{ItemXLBin, b.ID}) || hasRows(t, versions, 1)
+	return rule.level >= Level8 || !rule.isReported(r, d)
+}
+
+// isReported reports whether a paste, a note or a bin has a report. Below Level8, that could not return with it.
+func (rule itemRule) isReported(r table.Reader, d displaced) bool {
+	switch {
+	case d.Paste != nil:
+		return table.Has(r, Item{ItemPaste, d.Paste.ID}.reportKey())
+	case d.Note != nil:
+		return table.Has(r, Item{ItemNote, d.Note.Hash}.reportKey())
+	case d.Bin != nil && rule.counts.Reports+rule.counts.Hidden > 0:
+		return table.Has(r, Item{ItemXLBin, d.Bin.ID}.reportKey()) || hasRows(r, binReportsPrefix(d.Bin.ID), 1)
+	}
+	return false
 }
 
 func (t *tx) rememberItem(owner string, kind PlaceKind, name string, d displaced) {
-	t.remember(change{owner: owner, place: place{kind: kind}, name: name, what: wasDeleted}, d)
-}
-
-func (t *tx) rememberPaste(p Paste) {
-	if t.remembersDeletionFor(p.Account) && !t.isReported(Item{ItemPaste, p.ID}) {
-		t.rememberItem(p.Account, InPastes, p.ID, displaced{Paste: &p})
+	rule := itemRule{level: t.level(), counts: t.counts, now: t.now.Date}
+	if t.remembersDeletionFor(owner) && rule.keeps(t, d) {
+		t.remember(change{owner: owner, place: place{kind: kind}, name: name, what: wasDeleted}, d)
 	}
 }
 
-// rememberNote keeps no note that burns, because its key must not outlive it.
-func (t *tx) rememberNote(n Note) {
-	canReturn := n.HasContent() && !n.Burn && !n.Expired(t.now.Date)
-	if canReturn && t.remembersDeletionFor(n.Account) && !t.isReported(Item{ItemNote, n.Hash}) {
-		t.rememberItem(n.Account, InNotes, n.Hash, displaced{Note: &n})
-	}
-}
+func (t *tx) rememberPaste(p Paste) { t.rememberItem(p.Account, InPastes, p.ID, displaced{Paste: &p}) }
 
-func (t *tx) rememberBin(b Bin) {
-	if !b.BaseTaken && t.remembersDeletionFor(b.Account) && !t.isBinReported(b) {
-		t.rememberItem(b.Account, InBins, b.ID, displaced{Bin: &b})
-	}
-}
+func (t *tx) rememberNote(n Note) { t.rememberItem(n.Account, InNotes, n.Hash, displaced{Note: &n}) }
+
+func (t *tx) rememberBin(b Bin) { t.rememberItem(b.Account, InBins, b.ID, displaced{Bin: &b}) }
 
 // rememberUpload keeps one filename of an upload, or the whole upload if filename is "".
 func (t *tx) rememberUpload(u ownUpload, filename string) {
@@ -70,7 +81,7 @@ func (t *tx) rememberUpload(u ownUpload, filename string) {
 	if filename == "" {
 		names = filenamesIn(t, u.ref.Filenames, displacedFilenamesMax+1)
 	}
-	ref := refRecord{Uploaded: u.ref.Uploaded, Expires: u.ref.Expires, Class: u.ref.Class, ContentType: u.blob.contentTypeOf(u.ref), Renewal: u.ref.Renewal}
+	ref := u.displacedRef()
 	for _, name := range names[:min(len(names), displacedFilenamesMax)] {
 		t.rememberItem(owner, InUploads, name, displaced{Upload: &displacedUpload{CID: u.id.cid, Ref: ref}})
 	}
@@ -85,12 +96,18 @@ func (t *tx) rememberUpload(u ownUpload, filename string) {
 	}
 }
 
+// displacedRef returns what a displaced record keeps of an upload's reference.
+func (u ownUpload) displacedRef() refRecord {
+	return refRecord{Uploaded: u.ref.Uploaded, Expires: u.ref.Expires, Class: u.ref.Class, ContentType: u.blob.contentTypeOf(u.ref), Renewal: u.ref.Renewal}
+}
+
 // RestoreItem brings back a deleted upload, paste, note or bin at its address, with its expiry and protection, and
 // charges nothing. Applying it returns an [ItemRestored].
 type RestoreItem struct {
 	Record   RecordID          `cbor:"1,keyasint"`
 	Receipts []storage.Receipt `cbor:"2,keyasint,omitempty"`
-	// Replaces is the upload that has the filename now, and may lose it. nil: the filename must be free.
+	// Replaces is the upload that has the filename now, and may lose it, or else the later upload of the same content
+	// whose expiry may move. nil: there must be neither.
 	Replaces *storage.CID `cbor:"3,keyasint,omitempty"`
 }
 
@@ -106,8 +123,9 @@ func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
 	s := t.requireRecord(h, c.Record)
 	cid, isItem := s.itemContent()
 	refuseIf(!isItem, storage.KindNotFound, CodeNotRestorable)
-	refuseIf(s.hasExpired(t.now.Date, t.level()), storage.KindGone, CodeExpiredMeanwhile)
+	refuseIf(s.isPastExpiry(t, t.now.Date, t.level()), storage.KindGone, CodeExpiredMeanwhile)
 	owner := t.requireLiveAccount(s.id.group.owner)
+	t.reopenReports(s.reportedItems(t)...)
 
 	if s.Upload != nil {
 		t.restoreUpload(owner.ID, s, c)
@@ -193,6 +211,9 @@ func (t *tx) restoreUpload(account string, s storedRecord, c RestoreItem) {
 	a := t.mustGetOwner(account)
 	content, known := t.requireContentAllowed(cid, c.Receipts)
 	live := held && old.isServedAt(t.now.Date)
+	if live && s.Upload.outlasts(old) && t.level() >= Level8 {
+		requirePrecondition(c.Replaces != nil)
+	}
 	next := s.Upload.restoredRef(old, live, t.level())
 	if !held {
 		t.requireWithinQuota(a, cid, next.Class != classPaid, nil)

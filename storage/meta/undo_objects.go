@@ -18,7 +18,7 @@ type displacedObject struct {
 	// all, so that deleting the version is final.
 	IsVersion bool `cbor:"2,keyasint,omitempty"`
 
-	// NextETag and NextModified identify the object that overwrote it. Any other object of the name is newer work.
+	// NextETag and NextModified describe the object that overwrote it. Other content under the name is newer work.
 	NextETag     string `cbor:"3,keyasint,omitempty"`
 	NextModified int64  `cbor:"4,keyasint,omitempty"`
 
@@ -36,6 +36,9 @@ func (b *Bucket) copiesHistory(isImport bool) bool { return isImport && b.Versio
 // operator removes stays gone, here and in all other places.
 func (t *tx) rememberOverwritten(b *Bucket, old, replaced *Object, next Object) {
 	if old == nil || t.actor.Account == "" || b.copiesHistory(next.Origin.ID != "") {
+		return
+	}
+	if t.level() >= Level8 && next.repeats(*old) { // its record would hide the change before it
 		return
 	}
 	d := displacedObject{Was: *old, IsVersion: old != replaced, NextETag: next.ETag, NextModified: next.Modified}
@@ -112,10 +115,9 @@ func (d displacedObject) wasCurrentAt(r table.Reader, b Bucket, name string, at 
 	return !isSuperseded
 }
 
-// wrote reports whether o is the object that overwrote the record.
-func (d displacedObject) wrote(o Object) bool {
-	return d.NextETag == o.ETag && d.NextModified == o.Modified
-}
+// wrote reports whether o has the content that overwrote the record. Its date says nothing, because an unchanged upload
+// leaves no record.
+func (d displacedObject) wrote(o Object) bool { return d.NextETag == o.ETag }
 
 // restoredProperties returns the tags and the ACL of an object that is restored. Access does not return with the data,
 // so a public ACL is dropped. The lock belonged to the old version.
@@ -130,9 +132,23 @@ func (o Object) restoredProperties(staysPrivate bool) ObjectProperties {
 // isRestorationOf reports whether restoring `old` in place of o would change nothing.
 func (o Object) isRestorationOf(old Object) bool {
 	sameBytes := o.ETag == old.ETag && o.Size == old.Size && o.CID == old.CID && o.Encryption.Equal(old.Encryption)
+	return sameBytes && o.hasPropertiesOf(old)
+}
+
+// repeats reports whether o is an unchanged upload of `old`. An upload has its own parts and its own ciphertext, so only
+// the digests can show that for those. With a client's key, there are none.
+func (o Object) repeats(old Object) bool {
+	sameDigests := o.ETag == old.ETag && o.Size == old.Size && o.Encryption.Mode == old.Encryption.Mode
+	hasOwnCID := o.Encryption.Mode == WithClusterKey
+	sameBytes := sameDigests && o.Encryption.Mode != WithClientKey && (hasOwnCID || o.CID == old.CID)
+	return sameBytes && o.hasPropertiesOf(old)
+}
+
+// hasPropertiesOf reports whether o has everything but the content that would return with `old`.
+func (o Object) hasPropertiesOf(old Object) bool {
 	sameTags := slices.Equal(o.Traits.Tags, old.Traits.Tags)
 	lostPrivacy := old.Traits.Access == AccessPrivate && o.Traits.Access != AccessPrivate
-	return sameBytes && sameTags && !lostPrivacy && o.Header.equal(old.Header)
+	return sameTags && !lostPrivacy && o.Header.equal(old.Header)
 }
 
 func (h ObjectHeader) equal(o ObjectHeader) bool {
@@ -226,6 +242,8 @@ type RestoreObject struct {
 
 func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	s, b := t.requireObjectRecord(h, c.Record, c.Bucket)
+	t.reopenReports(ObjectItem(b.Name, s.id.name, ""), ObjectItem(b.Name, s.id.name, VersionNull))
+
 	o := s.Object.Was
 	switch {
 	case s.Object.IsVersion:

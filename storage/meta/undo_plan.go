@@ -227,19 +227,13 @@ func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {
 	switch {
 	case record.Upload != nil && record.isUploadBack(s.r, now):
 		p.Prospect = Unchanged
-	case record.hasExpired(now, LevelNewest):
+	case record.isPastExpiry(s.r, now, LevelNewest):
 		p.Prospect = ExpiredMeanwhile
 	case p.Prospect != Restorable:
 	case record.Bin != nil:
 		p.Prospect = partsProspect(s.r, record.displaced)
 	case record.Upload != nil:
-		present, _ := findOwnUpload(s.r, s.owner, p.Content)
-		p.LosesRenewal = record.Upload.Ref.Renewal.Days != 0 && present.ref.Renewal.Days == 0
-
-		holder := uploadWithFilename(s.r, s.owner, record.filename(), now)
-		if holder != nil && *holder != p.Content {
-			p.Prospect, p.Replaces, p.FilenameFrom = Newer, true, holder
-		}
+		record.planUpload(p, s.r, now)
 	}
 }
 

@@ -598,7 +598,7 @@ func TestGoldenUndo(t *testing.T) {
 		Since:  testStart,
 		Object: &displacedObject{Object{ETag: "e", CID: cid}, true, "f", testStart, 0},
 		Bucket: &displacedBucket{300, burst, VersionsEnabled, 70_000, true, BucketEncryption{ByDefault: true}, BlockPublic, gib, nil, false, false},
-		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true},
+		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true, nil},
 		Paste:  &Paste{ID: "p", CID: cid}, Note: &Note{Hash: "n", CID: cid}, Bin: &Bin{ID: "b", Base: cid},
 	})
 	goldenRecord(t, "undo-log", undoLog{"acc_1", 300, 70_000, testStart, testStart + 1})

@@ -112,32 +112,33 @@ type NewReport struct {
 // returns KindInvalid with the name of that field. Report returns KindNotFound
 // (not_found) if the link shows nothing that the public may see. It returns
 // KindRateLimited (rate_limited) if too many reports came from this network. It returns
-// KindUnavailable (reports_full) if too many other reports wait for the operator.
-func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) error {
+// KindUnavailable (reports_full) if too many other reports wait for the operator. A later report from the same network
+// extends the first, or returns KindConflict ([meta.CodeReportTooLong]) if that is full.
+func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) (added meta.ReportAdded, err error) {
 	const op = "abuse.Report"
 	network := reporterNetwork(from)
 	if err := s.o.Limits.Admit(limits.RateReports, accounts.Caller{}, network); err != nil {
-		return err
+		return added, err
 	}
 	reason, err := normalizeText(op, "reason", r.Reason, 1, ReasonMax)
 	if err != nil {
-		return err
+		return added, err
 	}
 	contact, err := normalizeText(op, "contact", r.Contact, 0, ContactMax)
 	if err != nil {
-		return err
+		return added, err
 	}
 	details, err := s.findReportable(ctx, op, r.Link, false)
 	if err != nil {
-		return err
+		return added, err
 	}
 	key, err := s.o.ReporterKey()
 	if err != nil {
-		return err
+		return added, err
 	}
 	mac := hmac.New(sha256.New, key)
 	_, _ = mac.Write([]byte(ItemPath(details.Item) + " " + network.String())) // never fails
-	return s.o.State.RunCommandFor(ctx, accounts.Caller{}, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
+	return state.Submit[meta.ReportAdded](ctx, s.o.State, accounts.Caller{}, meta.AddReport{Item: details.Item, From: [16]byte(mac.Sum(nil)), Reason: reason, Contact: contact})
 }
 
 // normalizeText returns user input with CRLF converted to LF and surrounding space trimmed. It returns

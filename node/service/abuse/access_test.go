@@ -61,7 +61,7 @@ func TestWhatALinkReaches(t *testing.T) {
 		s := New(Options{State: st, Limits: limits.New(st, nil, nil), ReporterKey: func() ([]byte, error) { return []byte("key"), nil }})
 		s.SetLinkReader(func(context.Context, string) Names { return row.names })
 
-		err := s.Report(t.Context(), netip.MustParseAddr("192.0.2.1"), NewReport{Reason: "spam"})
+		_, err := s.Report(t.Context(), netip.MustParseAddr("192.0.2.1"), NewReport{Reason: "spam"})
 		statetest.ExpectCode(t, name+", for a visitor", err, row.visitor)
 		statetest.ExpectCode(t, name+", for the operator", statetest.ErrorOf(s.resolveLink(t.Context(), "test", "", true)), row.operator)
 	}
