@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/site"
+	"ringbin/api/site/deletion"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
@@ -14,6 +15,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
+	"ringbin/node/service/undo"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -50,7 +52,10 @@ func (v *visit) showNote() error {
 	case err != nil:
 		return err
 	case n.Burn:
-		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name, Ready: v.shareLinkCard(n)}, "Burn After Read paste"
+		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name}, "Burn After Read paste"
+		if page.Ready, err = v.shareLinkCard(n); err != nil {
+			return err
+		}
 		if page.Ready != nil {
 			title = page.Ready.Title
 		}
@@ -103,16 +108,22 @@ func (v *visit) submitNoteForm() error {
 
 // shareLinkCard returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
 // the author, or if the paste is neither burn-after-reading nor protected by a password.
-func (v *visit) shareLinkCard(n meta.Note) *site.Ready {
+func (v *visit) shareLinkCard(n meta.Note) (*site.Ready, error) {
 	if n.Account != v.Caller.Account || !n.Burn && n.Password == "" {
-		return nil
+		return nil, nil
 	}
+	outlook, err := v.service().Undo.ItemOutlook(v.R.Context(), v.Caller, undo.Notes, n.Hash)
+	if err != nil {
+		return nil, err
+	}
+
 	at := v.Site
 	card := &site.Ready{
 		Encrypted: n.Title == encrypted.Name, // judged by the title, since reading the content could burn the note
-		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: at.Path(site.DashboardPath + "/files/note/" + n.Hash),
+		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: deletion.ForItem(cmp.Or(n.Title, "Paste "+n.Hash), outlook).Form(v.Visit, "delete"),
 		Files: at.Path(site.DashboardPath + "/files"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
 	}
+	card.Delete.Action = at.Path(site.DashboardPath + "/files/note/" + n.Hash)
 	if n.Burn {
 		card.Advice = "Send it to one person. The text is shown once, then erased."
 		card.Facts = append(card.Facts, "Deleted after the first view")
@@ -124,7 +135,7 @@ func (v *visit) shareLinkCard(n meta.Note) *site.Ready {
 		card.Advice = ""
 		card.Facts = append(card.Facts, "Only you can read it, when logged in")
 	}
-	return card
+	return card, nil
 }
 
 // isPasswordError reports whether a note was refused because its password is missing
@@ -179,7 +190,9 @@ func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 		Burned: view.Note.Burn, Language: view.Note.Language, Created: view.Note.Created, Expires: view.Note.Expires, Views: view.Views,
 	}
 	if !n.Burn {
-		page.Ready = v.shareLinkCard(n)
+		if page.Ready, err = v.shareLinkCard(n); err != nil {
+			return err
+		}
 		page.Editable = n.Account == v.Caller.Account && v.Caller.May(accounts.Change)
 	}
 	if view.Note.Privacy != meta.PrivacyPublic {

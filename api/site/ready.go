@@ -15,9 +15,9 @@ type Ready struct {
 	Advice  string // what to do with the link; may be empty
 	Link    string // absolute URL
 	Facts   []string
-	Burns   bool   // the first reader erases it
-	Expires int64  // Unix milliseconds; 0: never
-	Delete  string // action of the card's delete form; "": the page has its own delete form
+	Burns   bool        // the first reader erases it
+	Expires int64       // Unix milliseconds; 0: never
+	Delete  *DeleteForm // nil: the page has its own delete form
 	// Encrypted is true for a paste that was encrypted in the browser. The server does not know the key, so Link
 	// lacks it. If the page's own URL contains the key, the page's JavaScript appends it to the link.
 	Encrypted bool

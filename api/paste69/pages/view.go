@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"ringbin/api/site"
+	"ringbin/api/site/deletion"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web/encrypted"
 )
@@ -142,8 +143,9 @@ func (page Paste) Link() string { return page.URL(page.routePath("/")) }
 func (page Paste) ReadyCard() site.Ready {
 	route := "/delete/" + page.ID + "/" + page.DeleteKey
 	card := site.Ready{
-		Title: "Your paste is ready", Link: page.Link(), Delete: page.Path(route), Home: page.Path("/"),
+		Title: "Your paste is ready", Link: page.Link(), Home: page.Path("/"),
 		Facts: []string{"Anyone with the link can read it"}, Expires: page.Expires,
+		Delete: deletion.FinalForm(deletion.Quote(page.Filename), page.Path(route)), // undo keeps nothing that a delete link removes
 	}
 	if encrypted.IsEncrypted(page.Text) {
 		card.Encrypted, card.Facts[0] = true, "Only the complete link opens it, and a lost link cannot be recovered"

@@ -19,7 +19,8 @@ import (
 type filePage struct {
 	item
 
-	Editor string // path of the page that edits a note's text; "": there is none
+	Editor string           // path of the page that edits a note's text; "": there is none
+	Delete *site.DeleteForm // nil: there is nothing left to delete
 
 	// These are only for uploads.
 	Offer   *retentionOffer
@@ -38,17 +39,14 @@ type extension struct {
 var extensionDays = []int{30, 90, 360}
 
 func (d *Dashboard) showItem(v *forms.Visit) error {
-	ctx, id := v.R.Context(), v.Params.ByName("id")
+	id := v.Params.ByName("id")
 	switch v.Params.ByName("kind") {
 	case kindPaste:
-		p, err := d.s.Pastes.Paste(ctx, v.Caller, id)
-		if err == nil && p.Account != v.Caller.Account {
-			err = state.NotFoundError("dashboard.showItem")
-		}
+		p, err := d.findOwnPaste(v, id)
 		if err != nil {
 			return err
 		}
-		return v.Show("file", p.Filename, filePage{item: pasteItem(v, p)})
+		return d.showFilePage(v, filePage{item: pasteItem(v, p)})
 	case kindNote:
 		n, err := d.findOwnNote(v, id)
 		if err != nil {
@@ -59,11 +57,57 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		if !n.Burn && n.Title != encrypted.Name && v.Caller.May(accounts.Change) {
 			page.Editor = shown.More + "/edit"
 		}
-		return v.Show("file", shown.Name, page)
+		return d.showFilePage(v, page)
 	case kindUpload:
 		return d.showUpload(v)
 	}
 	return state.NotFoundError("dashboard.showItem")
+}
+
+// showFilePage adds the delete form to the page of the paste, note or upload in the path, and shows it.
+func (d *Dashboard) showFilePage(v *forms.Visit, page filePage) error {
+	if hasEnded := page.Expired && page.RenewDays == 0; hasEnded {
+		return v.Show("file", page.Name, page)
+	}
+
+	var err error
+	if page.Delete, err = d.itemDeleteForm(v, fileInPath(v, page.Name)); err != nil {
+		return err
+	}
+	return v.Show("file", page.Name, page)
+}
+
+var placesOfFiles = map[string]undo.Place{kindPaste: undo.Pastes, kindNote: undo.Notes, kindUpload: undo.Uploads}
+
+func fileInPath(v *forms.Visit, name string) ownItem {
+	return ownItem{place: placesOfFiles[v.Params.ByName("kind")], id: v.Params.ByName("id"), name: name}
+}
+
+// findOwnFile returns the paste, note or upload in the path.
+func (d *Dashboard) findOwnFile(v *forms.Visit) (item, error) {
+	id := v.Params.ByName("id")
+	switch v.Params.ByName("kind") {
+	case kindPaste:
+		p, err := d.findOwnPaste(v, id)
+		return pasteItem(v, p), err
+	case kindNote:
+		n, err := d.findOwnNote(v, id)
+		return noteItem(v, n), err
+	case kindUpload:
+		if cid, err := storage.ParseCID(id); err == nil {
+			r, err := d.s.Content.Retention().Upload(v.R.Context(), v.Caller, cid)
+			return uploadItem(v, r), err
+		}
+	}
+	return item{}, state.NotFoundError("dashboard.findOwnFile")
+}
+
+func (d *Dashboard) findOwnPaste(v *forms.Visit, id string) (meta.Paste, error) {
+	p, err := d.s.Pastes.Paste(v.R.Context(), v.Caller, id)
+	if err == nil && p.Account != v.Caller.Account {
+		err = state.NotFoundError("dashboard.findOwnPaste")
+	}
+	return p, err
 }
 
 // findOwnNote finds a note of the caller's account. The note's password is not required.
@@ -77,28 +121,49 @@ func (d *Dashboard) findOwnNote(v *forms.Visit, hash string) (meta.Note, error) 
 
 // changeFileExpiry changes the expiry of the paste, note or upload in the path.
 func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
-	ctx, id := v.R.Context(), v.Params.ByName("id")
 	if v.Params.ByName("kind") == kindUpload {
 		return d.extendUpload(v)
 	}
-	if v.Params.ByName("kind") == kindPaste {
-		e, err := chosenExpiry(v, func() (int64, error) {
-			p, err := d.s.Pastes.Paste(ctx, v.Caller, id)
-			return p.Expires, err
-		})
-		if err == nil && e != nil {
-			_, err = d.s.Pastes.SetPasteExpiry(ctx, v.Caller, id, "", *e)
-		}
+	file, err := d.findOwnFile(v)
+	if err != nil {
 		return err
 	}
-	e, err := chosenExpiry(v, func() (int64, error) {
-		n, err := d.findOwnNote(v, id)
-		return n.Expires, err
-	})
-	if err == nil && e != nil {
-		_, err = d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: toNoteExpiry(*e)})
+
+	e, err := chosenExpiry(v, func() (int64, error) { return file.Expires, nil })
+	if err != nil {
+		return err
 	}
-	return err
+	if e == nil {
+		return v.Unchanged("No new expiry was selected, so nothing was changed")
+	}
+
+	expires, err := d.setFileExpiry(v, file.Kind, *e)
+	if err != nil {
+		return err
+	}
+	return reportExpiry(v, file.Expires, expires)
+}
+
+// setFileExpiry returns the new expiry of the paste or note in the path.
+func (d *Dashboard) setFileExpiry(v *forms.Visit, kind string, e pastes.Expiry) (int64, error) {
+	ctx, id := v.R.Context(), v.Params.ByName("id")
+	if kind == kindPaste {
+		p, err := d.s.Pastes.SetPasteExpiry(ctx, v.Caller, id, "", e)
+		return p.Expires, err
+	}
+	n, err := d.s.Notes.EditNote(ctx, v.Caller, id, notes.NoteEdit{Expiry: toNoteExpiry(e)})
+	return n.Expires, err
+}
+
+// reportExpiry sets the outcome of a change of expiry. Its times are in Unix milliseconds, or 0 for never.
+func reportExpiry(v *forms.Visit, before, after int64) error {
+	switch {
+	case after == 0 && before == 0:
+		return v.Unchanged("It already had no expiry, so nothing was changed")
+	case after == 0:
+		return v.Done("It is now kept until you delete it")
+	}
+	return v.Done("It now expires on " + site.FormatDate(after))
 }
 
 // chosenExpiry returns the new expiry that the user chose for an item, or nil if the user chose
@@ -140,29 +205,36 @@ func toNoteExpiry(e pastes.Expiry) notes.NoteExpiry {
 }
 
 func (d *Dashboard) deleteFile(v *forms.Visit) error {
-	id := v.Params.ByName("id")
-	v.Next = "/dashboard/files"
-	place, err := d.deleteItem(v, v.Params.ByName("kind"), id)
+	file, err := d.findOwnFile(v)
 	if err != nil {
 		return err
 	}
-	return d.forgetIfAsked(v, undo.Selection{Place: place, Name: id})
+	target := fileInPath(v, file.Name)
+	accepted, err := d.acceptItemDeletion(v, target)
+	if err != nil {
+		return err
+	}
+
+	if err := d.removeFile(v, file.Kind, target.id); err != nil {
+		return err
+	}
+	v.Next = "/dashboard/files"
+	return d.finishItemDeletion(v, accepted, target)
 }
 
-// deleteItem deletes a paste, a note or an upload, and returns where undo finds it.
-func (d *Dashboard) deleteItem(v *forms.Visit, kind, id string) (undo.Place, error) {
+func (d *Dashboard) removeFile(v *forms.Visit, kind, id string) error {
 	ctx := v.R.Context()
 	switch kind {
 	case kindPaste:
-		return undo.Pastes, d.s.Pastes.DeletePaste(ctx, v.Caller, id, "")
+		return d.s.Pastes.DeletePaste(ctx, v.Caller, id, "")
 	case kindNote:
-		return undo.Notes, d.s.Notes.DeleteNote(ctx, v.Caller, id)
-	case kindUpload:
-		cid, err := storage.ParseCID(id)
-		if err == nil {
-			_, _, err = d.s.Content.Delete(ctx, v.Caller, cid, nil)
-		}
-		return undo.Uploads, err
+		return d.s.Notes.DeleteNote(ctx, v.Caller, id)
 	}
-	return "", state.NotFoundError("dashboard.deleteItem")
+
+	cid, err := storage.ParseCID(id)
+	if err != nil {
+		return err
+	}
+	_, _, err = d.s.Content.Delete(ctx, v.Caller, cid, nil)
+	return err
 }

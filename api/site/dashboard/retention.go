@@ -175,7 +175,7 @@ func (d *Dashboard) showUpload(v *forms.Visit) error {
 	r := offer.Uploads[0]
 	page := filePage{item: d.uploadItemWithDeadline(v, r), Offer: offer, Folders: foldersAbove(r.Filename)}
 	page.Ready = site.Ready{Link: page.Link, Facts: []string{"Anyone with the link can read it"}, Expires: r.Expires}
-	return v.Show("file", page.Name, page)
+	return d.showFilePage(v, page)
 }
 
 // extendUpload has an action of its own, because nodes before version 1.4.0 accept "keep" without checking the offer.

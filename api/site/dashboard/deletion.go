@@ -1,0 +1,94 @@
+package dashboard
+
+import (
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/site/deletion"
+	"ringbin/api/site/forms"
+	"ringbin/node/service/objects"
+	"ringbin/node/service/undo"
+	"ringbin/storage"
+)
+
+// A page and its handler build the same promise. The handler then accepts the form, deletes, and finishes:
+//
+//	accepted, err := promise.Accept(v)
+//	...delete...
+//	return d.finishItemDeletion(v, accepted, target)
+
+// ownItem identifies an upload, a paste, a note or a bin of the user.
+type ownItem struct {
+	place    undo.Place
+	id, name string
+}
+
+func (d *Dashboard) promiseForItem(v *forms.Visit, t ownItem) (deletion.Promise, error) {
+	outlook, err := d.s.Undo.ItemOutlook(v.R.Context(), v.Caller, t.place, t.id)
+	return deletion.ForItem(t.name, outlook), err
+}
+
+func (d *Dashboard) itemDeleteForm(v *forms.Visit, t ownItem) (*site.DeleteForm, error) {
+	promise, err := d.promiseForItem(v, t)
+	return promise.Form(v, "delete"), err
+}
+
+func (d *Dashboard) acceptItemDeletion(v *forms.Visit, t ownItem) (deletion.Accepted, error) {
+	promise, err := d.promiseForItem(v, t)
+	if err != nil {
+		return deletion.Accepted{}, err
+	}
+	return promise.Accept(v)
+}
+
+// finishItemDeletion keeps the promise for an item that was deleted, and sets the outcome.
+func (d *Dashboard) finishItemDeletion(v *forms.Visit, accepted deletion.Accepted, t ownItem) error {
+	if accepted.MustErase {
+		if _, err := d.s.Undo.Erase(v.R.Context(), v.Caller, undo.Selection{Place: t.place, Name: t.id}); err != nil {
+			return unerasedError(err)
+		}
+	}
+	return v.Done(accepted.Outcome(accepted.Subject(), 0, v.Now))
+}
+
+// promiseForFiles returns the promise for the file `scope`, or for a selection in that folder.
+func (d *Dashboard) promiseForFiles(v *forms.Visit, b objects.Reached, scope, subject string) deletion.Promise {
+	return deletion.Promise{Outlook: d.s.Undo.ObjectOutlook(v.Caller, b.Bucket, scope), Subject: subject, List: "Deleted files"}
+}
+
+// acceptFileDeletion is [deletion.Promise.Accept] for files and folders, each of which may have rights of its own.
+func (d *Dashboard) acceptFileDeletion(v *forms.Visit, b objects.Reached, promise deletion.Promise, names []string) (deletion.Accepted, error) {
+	for _, name := range names {
+		promise.MayErase = promise.MayErase && d.s.Undo.ObjectOutlook(v.Caller, b.Bucket, name).MayErase
+	}
+	return promise.Accept(v)
+}
+
+// finishFileDeletion keeps the promise for files and folders that were deleted, and sets the outcome. `deleted` words
+// the result, such as "3 files".
+func (d *Dashboard) finishFileDeletion(v *forms.Visit, accepted deletion.Accepted, names []string, deleted string) error {
+	if !accepted.MustErase {
+		return v.Done(accepted.Outcome(deleted, 0, v.Now))
+	}
+
+	var versions int64
+	for _, name := range names {
+		q := undo.Selection{Place: undo.Objects, Bucket: v.Params.ByName("name"), Name: name}
+		if strings.HasSuffix(name, "/") {
+			q.Name, q.Prefix = "", name
+		}
+
+		erased, err := d.s.Undo.Erase(v.R.Context(), v.Caller, q)
+		if err != nil {
+			return unerasedError(err)
+		}
+		versions += erased
+	}
+	return v.Done(accepted.Outcome(deleted, versions, v.Now))
+}
+
+func unerasedError(err error) error {
+	_, cause := forms.ExplainError(err)
+	text := "It was deleted, but not yet permanently: " + cause + ". To finish, find it among the recent changes"
+	return &storage.Error{Op: "dashboard.unerasedError", Kind: storage.KindConflict, Text: text, Err: err}
+}
