@@ -5183,7 +5183,7 @@ components:
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
-        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
+        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000, or enough for all that the account has owned"}
         medium_blobs_on_drives: {type: boolean, description: "Nodes with drives move blobs above 64 KiB there"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}
@@ -5221,7 +5221,7 @@ components:
         email_login: {type: string, enum: ["off", login, signup], description: Whether visitors can log in and sign up by a mailed link}
         expiry_digest: {type: boolean, description: Users are warned by email of expiring uploads and keys}
         undo: {type: boolean, description: Users can undo deletions and overwrites during the deletion grace period}
-        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000"}
+        undo_records_max: {type: integer, format: int64, minimum: 0, maximum: 100000000, description: "Deleted and overwritten items that undo remembers per account; 0: 1000000, or enough for all that the account has owned"}
         medium_blobs_on_drives: {type: boolean, description: "Nodes with drives move blobs above 64 KiB there"}
         keys_max: {type: integer, format: int64, minimum: 0, maximum: 5000, description: "Valid keys per account and API; 0: 25"}
         erasure_coding: {type: string, enum: ["off", "4+2", "3+3"], description: "The scheme with which old content of 2 MiB and more is stored as six shards instead of replicas"}

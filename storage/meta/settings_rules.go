@@ -161,7 +161,7 @@ var settingRules = []settingRule{
 	{name: "email_login", choices: emailLoginChoices, level: Level7, wrong: checkEmailLogin, text: "Let visitors request a login link by email, which gives full access to the account with that address: login opens existing accounts, and signup also creates new ones. Needs a mail server. Invitations work regardless."},
 	{name: "medium_blobs_on_drives", level: Level7, text: "On nodes with drives, move blobs above 64 KiB there in the background. Otherwise, those below 512 KiB stay in the data directory. Turning it off moves nothing back."},
 	{name: "undo", level: Level7, text: "Let users undo deletions and overwrites for as long as deletion_grace_seconds keeps the bytes. It stores no additional content."},
-	{name: "undo_records_max", maximum: undoRecordsCeiling, level: Level7, counts: "records", text: "Maximum number of deleted and overwritten items that undo remembers per account. Above it, the oldest are forgotten. 0: 1000000."},
+	{name: "undo_records_max", maximum: undoRecordsCeiling, level: Level7, counts: "records", text: "Maximum number of deleted and overwritten items that undo remembers per account. Above it, the oldest are forgotten. A small quota lowers it. 0: 1000000, or enough for all that the account has owned."},
 }
 
 // Limits of settings.

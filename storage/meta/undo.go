@@ -11,7 +11,7 @@ import (
 // While the setting undo is on, a command that deletes or overwrites an item keeps the displaced record for the
 // deletion grace period, during which the bytes are kept anyway.
 //
-// A displaced record holds no reference and counts toward no quota. It neither delays erasure nor proves that the
+// A displaced record holds no reference, and counts only toward [tx.undoLimit]. It neither delays erasure nor proves that the
 // bytes exist, so it is restored like any new write: with receipts, and with the permissions and quotas of that moment.
 //
 // Each displacement writes one row. An account's rows are sorted by time slot, so the oldest are dropped without an
@@ -53,19 +53,8 @@ const (
 	wasErased      displacement = 'e' // a version was deleted by its id; see [BucketUndo]
 )
 
-// Limits of an account's displaced records.
-const (
-	undoRecordsDefault = 1_000_000
-	undoRecordsCeiling = 100_000_000
-	// undoOverrun is by which factor an account may exceed its cap until sweeps have dropped its oldest records.
-	undoOverrun = 2
-)
-
 // undoSlotMillis is the length of a time slot. Groups of adjacent slots are listed as one change.
 const undoSlotMillis = 10_000
-
-// undoRecordsMax returns the cap on the cost of an account's displaced records.
-func (s Settings) undoRecordsMax() int64 { return cmp.Or(s.UndoRecordsMax, undoRecordsDefault) }
 
 // changeGroup identifies the rows of one author in one place and time slot.
 type changeGroup struct {
@@ -179,6 +168,8 @@ type undoLog struct {
 	Due      int64  `cbor:"4,keyasint"` // settled date of the next sweep
 	// IncompleteUntil is the time of the newest change that the cap has dropped, or 0.
 	IncompleteUntil int64 `cbor:"5,keyasint,omitempty"`
+	// PeakItems is the most items that the account has had at a displacement. From Level8 on.
+	PeakItems int64 `cbor:"6,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache. See [table.Plain].
@@ -203,20 +194,20 @@ type change struct {
 
 // remember keeps a displaced record. It never refuses the command.
 func (t *tx) remember(c change, d displaced) {
-	settings := &t.cache.settings
 	log, found := undoLogs.Get(t, c.owner)
 	scheduled := log.Due
 	if !found {
-		log = undoLog{Account: c.owner, Due: t.now.Settled + settings.deletionGraceMillis()}
+		log = undoLog{Account: c.owner, Due: t.now.Settled + t.cache.settings.deletionGraceMillis()}
 	}
 
-	if log.Cost < undoOverrun*settings.undoRecordsMax() {
-		log.Sequence++
-		log.Cost += t.addDisplaced(c, log.Sequence, d)
+	limit := t.undoLimit(&log)
+	row := t.newDisplacedRow(c, log.Sequence+1, d)
+	if t.makeUndoRoom(&log, row.cost(d), limit) {
+		t.addDisplaced(&log, row, d)
 	} else {
 		log.IncompleteUntil = max(log.IncompleteUntil, t.now.Date)
 	}
-	if log.Cost > settings.undoRecordsMax() {
+	if log.Cost > limit {
 		log.Due = min(log.Due, t.now.Settled)
 	}
 
@@ -227,8 +218,7 @@ func (t *tx) remember(c change, d displaced) {
 	undoLogs.Set(t, log)
 }
 
-// addDisplaced writes a row, and returns its cost.
-func (t *tx) addDisplaced(c change, sequence uint64, d displaced) int64 {
+func (t *tx) newDisplacedRow(c change, sequence uint64, d displaced) displacedRow {
 	author := Author{Account: t.actor.Account, Key: t.actor.Key, Undo: t.restoring}
 	id := displacedID{
 		group:    changeGroup{owner: c.owner, slot: t.now.Date / undoSlotMillis, place: c.place, author: author},
@@ -238,11 +228,15 @@ func (t *tx) addDisplaced(c change, sequence uint64, d displaced) int64 {
 	d.Since = t.now.Running
 	value, err := table.Marshal(d)
 	table.AbortOnError(err)
+	return displacedRow{id.key(), value}
+}
 
-	row := displacedRow{id.key(), value}
+// addDisplaced writes a row, and adds it to the log, which the caller stores.
+func (t *tx) addDisplaced(log *undoLog, row displacedRow, d displaced) {
 	t.Add(row.key, row.value)
 	t.retainPartList(d)
-	return row.cost(d)
+	log.Sequence++
+	log.Cost += row.cost(d)
 }
 
 // dropDisplaced removes a row that must exist, and subtracts it from the log, which the caller stores.
@@ -270,40 +264,6 @@ func (t *tx) putUndoLog(log undoLog) {
 		return
 	}
 	undoLogs.Set(t, log)
-}
-
-// sweepUndoLog drops up to limit of an account's oldest records, as far as they are above the cap or their grace
-// period is over. It returns the work done.
-func (t *tx) sweepUndoLog(account string, limit int) (work int) {
-	settings := &t.cache.settings
-	log := undoLogs.MustGet(t, account)
-	log.Due = t.now.Settled
-
-	for _, row := range oldestDisplaced(t, account, limit) {
-		d := row.decode()
-		graceLeft := d.Since + settings.deletionGraceMillis() - t.now.Running
-		if graceLeft > 0 && log.Cost <= settings.undoRecordsMax() {
-			log.Due += graceLeft
-			break
-		}
-		if graceLeft > 0 {
-			_, order := splitRowOrder(row.key)
-			log.IncompleteUntil = max(log.IncompleteUntil, order.time)
-		}
-		t.dropDisplaced(&log, row, d)
-		work++
-	}
-
-	t.putUndoLog(log)
-	return max(work, 1)
-}
-
-func oldestDisplaced(r table.Reader, account string, limit int) (rows []displacedRow) {
-	table.Scan(r, displacedPrefix(account), func(k, v []byte) bool {
-		rows = append(rows, displacedRow{bytes.Clone(k), bytes.Clone(v)})
-		return len(rows) < limit
-	})
-	return rows
 }
 
 func (s *purgeStep) removeDisplaced() (done bool) {

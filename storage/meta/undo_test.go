@@ -601,7 +601,7 @@ func TestGoldenUndo(t *testing.T) {
 		Upload: &displacedUpload{cid, refRecord{Uploaded: testStart, Expires: never}, true, nil},
 		Paste:  &Paste{ID: "p", CID: cid}, Note: &Note{Hash: "n", CID: cid}, Bin: &Bin{ID: "b", Base: cid},
 	})
-	goldenRecord(t, "undo-log", undoLog{"acc_1", 300, 70_000, testStart, testStart + 1})
+	goldenRecord(t, "undo-log", undoLog{"acc_1", 300, 70_000, testStart, testStart + 1, 0})
 	goldenRecord(t, "undo-part-list", partList{300, testStart})
 	goldenRecord(t, "undo-bucket", Bucket{Undo: BucketUndo{true, 300, burst, burst, 0}})
 	goldenRecord(t, "undo-bucket-returned", BucketUndo{Returned: testStart})
