@@ -94,8 +94,8 @@ func (d *Dashboard) publicNote(b meta.Bucket, o objects.Object) string {
 	return ""
 }
 
-// deletion is the files of a folder that were deleted together. S3 has no record of that, so only the times tell.
-type deletion struct {
+// deletedGroup is the files of a folder that were deleted together. S3 has no record of that, so only the times tell.
+type deletedGroup struct {
 	period
 
 	Files, Public namedFiles
@@ -110,7 +110,7 @@ func (p period) contains(at int64) bool { return p.From <= at && at <= p.To }
 // FormValue returns the value of the period's checkbox.
 func (p period) FormValue() string { return fmt.Sprintf("%d-%d", p.From, p.To) }
 
-func (g *deletion) add(o objects.Object, isPublic bool) {
+func (g *deletedGroup) add(o objects.Object, isPublic bool) {
 	if isPlaceholder(o) {
 		g.Folders++
 		return
@@ -122,13 +122,13 @@ func (g *deletion) add(o objects.Object, isPublic bool) {
 }
 
 // groupTimes returns the periods in which files were deleted without a pause, the latest first.
-func groupTimes(times []int64) (all []deletion) {
+func groupTimes(times []int64) (all []deletedGroup) {
 	slices.SortFunc(times, func(a, b int64) int { return cmp.Compare(b, a) })
 	for _, at := range times {
 		if n := len(all); n > 0 && all[n-1].From-at <= deletionPauseMax {
 			all[n-1].From = at
 		} else {
-			all = append(all, deletion{period: period{at, at}})
+			all = append(all, deletedGroup{period: period{at, at}})
 		}
 	}
 	return all
@@ -139,7 +139,7 @@ type undeletePage struct {
 	versionScope
 	walkEnd
 
-	Deletions []deletion
+	Deletions []deletedGroup
 	Earlier   int64 // deletions that are not shown
 	IsOwn     bool
 }
@@ -179,7 +179,7 @@ func (d *Dashboard) planUndelete(v *forms.Visit) (*undeletePage, meta.Bucket, er
 	page.Earlier = int64(len(all) - len(page.Deletions))
 
 	page.walkEnd, err = d.walkHiddenFiles(v, page.versionScope, func(f hiddenFile) bool {
-		if i := slices.IndexFunc(page.Deletions, func(g deletion) bool { return g.contains(f.deleted) }); i >= 0 {
+		if i := slices.IndexFunc(page.Deletions, func(g deletedGroup) bool { return g.contains(f.deleted) }); i >= 0 {
 			page.Deletions[i].add(f.Object, d.s.Objects.IsOpen(b.Bucket, f.Object))
 		}
 		return true
@@ -251,7 +251,7 @@ func (d *Dashboard) undeleteFolder(v *forms.Visit) error {
 	return v.Done(back.describeReturn(page.Place()))
 }
 
-func (g *deletion) describeReturn(place string) string {
+func (g *deletedGroup) describeReturn(place string) string {
 	if g.Files.Count == 0 {
 		return "Undeleted " + site.Pluralize(g.Folders, "empty folder", "empty folders") + " in " + place
 	}
@@ -264,7 +264,7 @@ func (g *deletion) describeReturn(place string) string {
 }
 
 // undeleteDuring brings back the files that were deleted in one of the periods. It returns those that are back.
-func (d *Dashboard) undeleteDuring(v *forms.Visit, b meta.Bucket, s versionScope, periods []period) (back deletion, end walkEnd, err error) {
+func (d *Dashboard) undeleteDuring(v *forms.Visit, b meta.Bucket, s versionScope, periods []period) (back deletedGroup, end walkEnd, err error) {
 	var batch []hiddenFile
 	var markers int
 	var deleteErr error
@@ -289,7 +289,7 @@ func (d *Dashboard) undeleteDuring(v *forms.Visit, b meta.Bucket, s versionScope
 }
 
 // undeleteBatch removes the markers of files, and adds those to `back` that have none left.
-func (d *Dashboard) undeleteBatch(v *forms.Visit, b meta.Bucket, files []hiddenFile, back *deletion) error {
+func (d *Dashboard) undeleteBatch(v *forms.Visit, b meta.Bucket, files []hiddenFile, back *deletedGroup) error {
 	var markers []meta.ObjectDeletion
 	for _, f := range files {
 		markers = append(markers, f.markers...)
