@@ -196,7 +196,10 @@ func TestKeysPage(t *testing.T) {
 	var made struct{ OK bool }
 	call(w.t, w.c.Client(0, token), http.MethodPost, "/api/v1/paste_create.php", `{"content":"x"}`, &made)
 	w.wantPage("kept", 200, "from a page", "!pw_")(w.open(1, "/api_keys.php"))
-	w.wantPage("revoked", 200, "!from a page")(w.click(`tbody tr:last-child button`))
+	if err := chromedp.Do(w.ctx, chromedp.Click(chromedp.CSS("tbody tr:last-child summary"))); err != nil {
+		t.Fatal(err)
+	}
+	w.wantPage("revoked", 200, "Revoked token 2, “from a page”", "1 active token")(w.click(`tbody tr:last-child button`))
 	w.wantPage("with revoked ones", 200, "from a page", "revoked")(w.open(0, "/api_keys.php?revoked=1"))
 	a, err := w.c.Client(1, token).Do(http.MethodGet, "/api/v1/paste.php?hash=none", nil, http.NoBody)
 	if err != nil || a.Status != http.StatusUnauthorized {

@@ -6,17 +6,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"ringbin/api/site"
 	"ringbin/api/site/highlight"
 	"ringbin/api/site/markdown"
 	"ringbin/api/web/encrypted"
-	"ringbin/node/service/requestlog"
-	"ringbin/storage/meta"
 )
 
 //go:embed templates
@@ -81,78 +76,11 @@ func (p loginPage) Onward() string {
 	return "?" + url.Values{"to": {p.To}}.Encode()
 }
 
-// scopeBoxes are checkboxes, one for each scope in All.
-type scopeBoxes struct{ All, ticked []string }
-
-// Has reports whether the box of a scope is ticked.
-func (b scopeBoxes) Has(scope string) bool { return slices.Contains(b.ticked, scope) }
-
-// tokenRow is a token in a list.
-type tokenRow struct {
-	meta.Key
-
-	User     int64 // number of the account; 0 if it is gone
-	UserName string
-	Creator  string // the key that created it, in words; "" if that is not known
-}
-
-// Scopes returns the token's scopes as text.
-func (t tokenRow) Scopes() string { return strings.Join(t.Key.Scopes, ", ") }
-
-// RateLimitText returns the token's limit of requests per minute as text.
-func (t tokenRow) RateLimitText() string {
-	if t.RatePerMinute == 0 {
-		return "unlimited"
-	}
-	return strconv.FormatInt(t.RatePerMinute, 10)
-}
-
-// ScopeBoxes returns the checkboxes with which an administrator edits the token's scopes.
-func (t tokenRow) ScopeBoxes() scopeBoxes { return scopeBoxes{adminScopes, t.Key.Scopes} }
-
-// Scopes that users and administrators can give to tokens.
-var (
-	userScopes  = []string{meta.TokenRead, meta.TokenWrite}
-	adminScopes = []string{meta.TokenRead, meta.TokenWrite, meta.TokenAdmin}
-)
-
-// tokensPage lists the user's own tokens or, for administrators, those of any
-// account.
-type tokensPage struct {
-	NewSecret    string // a token that was just created; no other page ever shows it
-	Tokens       []tokenRow
-	Revoked      bool   // the list includes revoked tokens
-	Next         string // route of the next page; "" on the last one
-	Other        string // route of the same list with Revoked toggled
-	User         string // number of the account that the list is limited to; "" for all
-	Back         string // URL query of this page, so that a form can redirect back to it
-	DefaultLimit int64  // requests per minute
-	New          scopeBoxes
-}
-
-// revokedPage is shown after an API token is revoked. It lists the still valid tokens that were created with it.
-type revokedPage struct {
-	Number int64 // of the revoked token
-	Left   []tokenRow
-	Back   string // route of the token list, where tokens can be revoked
-}
-
-// logsPage lists requests of the API.
-type logsPage struct {
-	Wrong   string // why the filters were refused; "": they were not
-	Filters []filter
-	Logs    []requestlog.Found
-	Missing []string // names of nodes that did not answer
-	Next    string   // route of the next page; "" on the last one
-}
-
-// filter is one field of the search form above the logs.
-type filter struct{ Name, Label, Value, Example string }
-
 // newPages parses the templates.
 func newPages(code *highlight.Highlighter) (*pages, error) {
 	parsed, err := site.ParseTemplates(pageFiles, "shared.html", template.FuncMap{
 		"day": func(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateOnly) },
+		"utc": formatTime,
 	})
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/html"
 
 	"ringbin/api/site"
+	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/requestlog"
@@ -33,11 +34,16 @@ type samplePage struct {
 }
 
 func sampleTokens() []tokenRow {
-	return []tokenRow{
+	rows := []tokenRow{
 		{Key: meta.Key{Number: 7, Name: "ci", Scopes: userScopes, RatePerMinute: 60, Created: sampleTime, LastUsed: sampleTime}, User: 123, UserName: "John Doe", Creator: "token 6"},
 		{Key: meta.Key{Number: 8, Name: evil, Scopes: adminScopes, Created: sampleTime}, User: 4_000_000_000, UserName: evil, Creator: "key " + evil},
 		{Key: meta.Key{Number: 9, Name: "old", Scopes: userScopes[:1], RatePerMinute: 1_000_000, Created: sampleTime, Revoked: sampleTime}},
 	}
+	for i := range rows {
+		rows[i].Editor = newEditor(rows[i].Key)
+	}
+	rows[1].Editor.IsRefused = true // opens the editor
+	return rows
 }
 
 // sampleReady has no paths: those depend on the site.
@@ -63,6 +69,8 @@ func samplePages(tb testing.TB) []samplePage {
 		}}
 	}
 	soon := sampleTime + 600_000
+	tokens := forms.List[tokenRow]{Items: sampleTokens(), Pager: site.Pager{Page: 2, Total: 53}}
+	ownToken, anyToken := tokenInput{Offered: userScopes, Ticked: userScopes}, tokenInput{Name: evil, Offered: adminScopes, Ticked: userScopes}
 	filters := logFilters(fields{"endpoint": textValue(evil), "status": textValue("200")})
 	return []samplePage{
 		{"problem", func(p *pages, w http.ResponseWriter, r *http.Request, at site.Site) error {
@@ -79,16 +87,17 @@ func samplePages(tb testing.TB) []samplePage {
 		plain("report", "report", http.StatusOK, newReportPage(abuse.NewReport{Link: evil, Reason: evil, Contact: evil})),
 		plain("report-wrong", "report", http.StatusNotFound, reportPage{Wrong: nothingThere, Link: "https://paste.example/u/abc123", ReasonMax: 9}),
 		plain("report-sent", "report", http.StatusOK, reportPage{Sent: true}),
-		plain("keys", "keys", http.StatusOK, tokensPage{NewSecret: "pw_" + strings.Repeat("aZ0", 14) + "x", Tokens: sampleTokens(), Next: keysPath + "?cursor=9", Other: keysPath, Revoked: true, New: scopeBoxes{userScopes, userScopes}}),
-		plain("keys-none", "keys", http.StatusOK, tokensPage{Other: keysPath + "?revoked=1", New: scopeBoxes{userScopes, userScopes}}),
+		plain("keys", "keys", http.StatusOK, tokensPage{NewSecret: "pw_" + strings.Repeat("aZ0", 14) + "x", Tokens: tokens, Revoked: true, New: ownToken}),
+		plain("keys-none", "keys", http.StatusOK, tokensPage{New: ownToken}),
 		plain("revoked", "revoked", http.StatusOK, revokedPage{Number: 6, Left: sampleTokens(), Back: tokensPath + "?user_id=123"}),
 		plain("tokens", "tokens", http.StatusOK, tokensPage{
-			Tokens: sampleTokens(), Next: tokensPath + "?cursor=9", User: "123", Back: "?user_id=123", DefaultLimit: 60, New: scopeBoxes{adminScopes, userScopes},
+			Tokens: tokens, User: "123", Back: "?user_id=123", DefaultLimit: 60, New: anyToken, Wrong: evil,
 		}),
-		plain("logs", "logs", http.StatusOK, logsPage{Filters: filters, Missing: []string{"n3", evil}, Next: logsPath + "?cursor=x", Logs: []requestlog.Found{
+		plain("adminscope", "adminscope", http.StatusOK, adminScopePage{Token: evil, Statement: evil, Hidden: site.HiddenField("name", evil), Back: tokensPath}),
+		plain("logs", "logs", http.StatusOK, logsPage{Filters: filters, Missing: []string{"n3", evil}, Logs: forms.List[requestlog.Found]{Items: []requestlog.Found{
 			{Time: sampleTime, Token: 7, User: 123, UserName: evil, Endpoint: "paste.php", Status: 200, Addr: "203.0.113.9", Node: "n2"},
 			{Time: sampleTime, Token: 8, Endpoint: "unknown", Status: 404, Addr: "2001:db8:1234:5678:9abc:def0:1234:5678", Node: "n1"},
-		}}),
+		}}}),
 		plain("logs-none", "logs", http.StatusOK, logsPage{Filters: filters}),
 		note("note", notePage{Privacy: "unlisted", Language: "go", Owner: "John Doe", Created: sampleTime, Expires: soon, Views: 42}, string(own)),
 		note("note-password", notePage{Privacy: "unlisted", Language: "go", Owner: "John Doe", Created: sampleTime, Ready: sampleReady}, "package secret\n"),

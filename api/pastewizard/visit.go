@@ -39,8 +39,8 @@ func pageRoutes() []pageRoute {
 		{"/s/:code", loginOptional, (*visit).redirectShortCode, nil},
 		{loginPath, loginIgnored, (*visit).showLogin, (*visit).login},
 		{logoutPath, loginIgnored, nil, (*visit).logout},
-		{keysPath, loginRequired, (*visit).showKeys, (*visit).submitKeysForm},
-		{tokensPath, adminRequired, (*visit).showTokens, (*visit).submitAdminTokensForm},
+		{keysPath, loginRequired, (*visit).showTokens, (*visit).submitTokenForm},
+		{tokensPath, adminRequired, (*visit).showTokens, (*visit).submitTokenForm},
 		{logsPath, adminRequired, (*visit).showLogs, nil},
 		{reportPath, loginIgnored, (*visit).showReport, (*visit).submitReport},
 	}

@@ -24,12 +24,12 @@ func TestAfterLogin(t *testing.T) {
 	}
 }
 
-func TestTokensQuery(t *testing.T) {
+func TestListQuery(t *testing.T) {
 	t.Parallel()
 	for asked, want := range map[string]string{
 		"": "", "user_id=7&revoked=1&cursor=9": "?cursor=9&revoked=1&user_id=7", "other=1": "", "user_id=a%26b": "?user_id=a%26b",
 	} {
-		if got := tokensQuery(parseForm(asked)); got != want {
+		if got := querySuffix(listQuery(asked)); got != want {
 			t.Errorf("%q: %q, want %q", asked, got, want)
 		}
 	}

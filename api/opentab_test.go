@@ -1,0 +1,118 @@
+package api
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/html"
+
+	"ringbin/testcluster/browser"
+)
+
+// openTab is a page that stays open in a browser without scripts, so that its forms can be sent later.
+type openTab struct {
+	response
+
+	d            *desk
+	path, cookie string
+}
+
+func (d *desk) openTab(path, cookie string) openTab {
+	return openTab{d.get(path, cookie), d, path, cookie}
+}
+
+// shows checks the page's status and text, see [desk.wantText].
+func (p openTab) shows(status int, parts ...string) openTab {
+	p.d.t.Helper()
+	if p.status != status {
+		p.d.t.Errorf("%s: status %d, want %d", p.path, p.status, status)
+	}
+	p.d.wantText(p.response, parts...)
+	return p
+}
+
+func (p openTab) elements() []*html.Node {
+	p.d.t.Helper()
+	document, err := html.Parse(strings.NewReader(p.body))
+	if err != nil {
+		p.d.t.Fatal(err)
+	}
+	return browser.Elements(document)
+}
+
+// follow opens the last link with this text.
+func (p openTab) follow(text string) openTab {
+	p.d.t.Helper()
+	for _, n := range slices.Backward(p.elements()) {
+		if n.Data == "a" && browser.InnerText(n) == text {
+			return p.d.openTab(browser.Attr(n, "href"), p.cookie)
+		}
+	}
+	p.d.t.Fatalf("%s has no link %q: %s", p.path, text, p.body)
+	return p
+}
+
+// press sends the form of the last button whose label begins with `label`, and follows the redirect. `edits` are pairs of
+// a field and its value; "" clears a checkbox.
+func (p openTab) press(label string, edits ...string) openTab {
+	p.d.t.Helper()
+	for _, button := range slices.Backward(p.elements()) {
+		if button.Data != "button" || !strings.HasPrefix(browser.InnerText(button), label) {
+			continue
+		}
+		form := button
+		for form.Data != "form" {
+			form = form.Parent
+		}
+
+		values := valuesOfForm(form)
+		if name := browser.Attr(button, "name"); name != "" {
+			values.Set(name, browser.Attr(button, "value"))
+		}
+		for pair := range slices.Chunk(edits, 2) {
+			values.Set(pair[0], pair[1])
+		}
+		return p.send(cmp.Or(browser.Attr(form, "action"), p.path), values)
+	}
+	p.d.t.Fatalf("%s has no button %q: %s", p.path, label, p.body)
+	return p
+}
+
+func (p openTab) send(path string, values url.Values) openTab {
+	a := p.d.post(path, values.Encode(), p.cookie)
+	if a.status != http.StatusSeeOther {
+		return openTab{a, p.d, path, p.cookie}
+	}
+
+	cookies := p.cookie
+	for _, set := range a.header.Values("Set-Cookie") {
+		pair, _, _ := strings.Cut(set, ";")
+		cookies += "; " + pair
+	}
+	next := p.d.openTab(a.header.Get("Location"), cookies)
+	next.cookie = p.cookie
+	return next
+}
+
+// valuesOfForm returns what a browser sends for a form that the user has not touched.
+func valuesOfForm(form *html.Node) url.Values {
+	values := url.Values{}
+	for _, n := range browser.Elements(form) {
+		has := func(key string) bool {
+			return slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key })
+		}
+		name, kind := browser.Attr(n, "name"), browser.Attr(n, "type")
+		switch {
+		case n.Data == "textarea" && name != "":
+			values.Add(name, strings.ReplaceAll(browser.InnerText(n), "\n", "\r\n"))
+		case n.Data == "option" && (has("selected") || !values.Has(browser.Attr(n.Parent, "name"))):
+			values.Set(browser.Attr(n.Parent, "name"), browser.Attr(n, "value"))
+		case n.Data == "input" && (has("checked") || kind != "checkbox" && kind != "radio"):
+			values.Add(name, browser.Attr(n, "value"))
+		}
+	}
+	return values
+}
