@@ -37,7 +37,7 @@ func TestBinFormAppliesOnlyItsEdits(t *testing.T) {
 
 	private.press("Save", "name", "", "private", "", "record", "{broken").shows(http.StatusBadRequest, "Invalid JSON at line 1", "{broken")
 	wantBin(t, older, http.StatusUnauthorized, "")
-	private.press("Save", "name", "", "private", "").shows(http.StatusOK, "Removed the name. The bin is now public", "!third")
+	private.press("Save", "name", "", "private", "").shows(http.StatusOK, "Removed the name. The bin is now public", "Bin "+path.Base(older.path))
 
 	// The page that showed a private bin must not publish what is typed into it.
 	warned := private.press("Save", "record", `{"secret":1}`).shows(http.StatusConflict, "This bin is public", `{"secret":1}`)
@@ -121,7 +121,7 @@ func TestJSONKeyCanBeReadOnly(t *testing.T) {
 	secret := html.UnescapeString(regexp.MustCompile(`id="token">([^<]+)`).FindStringSubmatch(made.body)[1])
 	read := request(t, http.MethodGet, bin, "", "X-Access-Key", secret)
 	written := request(t, http.MethodPut, bin, `{"a":2}`, "X-Access-Key", secret, "Content-Type", "application/json")
-	if read.status != http.StatusOK || written.status != http.StatusUnauthorized {
+	if read.status != http.StatusOK || written.status != http.StatusForbidden {
 		t.Errorf("GET %d, PUT %d", read.status, written.status)
 	}
 }

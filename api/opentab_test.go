@@ -60,7 +60,7 @@ func (p openTab) follow(text string) openTab {
 func (p openTab) press(label string, edits ...string) openTab {
 	p.d.t.Helper()
 	for _, button := range slices.Backward(p.elements()) {
-		if button.Data != "button" || !strings.HasPrefix(browser.InnerText(button), label) {
+		if button.Data != "button" || !strings.HasPrefix(strings.Join(strings.Fields(browser.InnerText(button)), " "), label) {
 			continue
 		}
 		form := button
