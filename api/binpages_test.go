@@ -9,6 +9,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"ringbin/testcluster/browser"
+	"ringbin/testcluster/testenv"
 )
 
 // wantBin reads the current record of the bin on a page, without a key.
@@ -124,4 +129,18 @@ func TestJSONKeyCanBeReadOnly(t *testing.T) {
 	if read.status != http.StatusOK || written.status != http.StatusForbidden {
 		t.Errorf("GET %d, PUT %d", read.status, written.status)
 	}
+}
+
+func TestBinAndTokenPagesInBrowser(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newReader(t)
+	request(t, http.MethodPost, r.base+"/v3/c", "", "X-Master-Key", r.keys["master"], "X-Collection-Name", "a collection with a long name")
+	bin := r.openTab("/dashboard/bins", r.login("hashbin")).press("Create bin", "name", "settings", "private", "").press("Save", "record", `{"v":2}`).path
+
+	r.logIn()
+	r.open(bin)
+	r.do("rename the bin", chromedp.SendKeys("#name", "-2\r"))
+	r.until("only the name is saved", `document.querySelector("#outcome")?.textContent.startsWith("Renamed the bin")`)
+	inspectPages(t, r, browser.Screens, []string{"/dashboard/bins", bin, bin + "?version=0", "/dashboard/keys?api=access", "/dashboard/account", "/api_keys.php"})
 }

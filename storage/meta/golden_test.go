@@ -301,6 +301,7 @@ var laterFields = map[string]Command{
 	"CommitUpload.TypeDeclared":              CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, ContentType: "text/css", EntryID: "txn_3", TypeDeclared: true},
 	"Extend.CostMax":                         Extend{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", CostMax: new(int64(0))},
 	"Extend.IfExpires":                       Extend{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_3", IfExpires: testStart},
+	"UpdateToken.IfScopes":                   UpdateToken{Number: 300, Scopes: new([]string{TokenAdmin}), IfScopes: []string{TokenRead}},
 	"Extend.Receipts":                        Extend{Account: "acc_1", CID: sized(100, 'x'), Days: 30, EntryID: "txn_3", Receipts: new(goldenLateReceipts())},
 	"DeleteReference.Filename":               DeleteReference{Account: "acc_1", CID: sized(5, 'x'), Filename: "trip/Änn.txt"},
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
