@@ -106,3 +106,24 @@ func (d *Dashboard) enableObjectLock(v *forms.Visit) error {
 	}
 	return v.Done("Enabled object lock for " + b.Name + ". No version is locked until you lock it")
 }
+
+func (d *Dashboard) switchBucketUndo(v *forms.Visit) error {
+	b, err := d.enterShownBucket(v)
+	if err != nil {
+		return err
+	}
+
+	on := v.Field("do") == "undo-on"
+	if err := d.s.Undo.SetForBucket(v.R.Context(), v.Caller, b.Name, on); err != nil {
+		return err
+	}
+	switch {
+	case on && b.Undo.Off:
+		return v.Done("Turned on undo for " + b.Name)
+	case on:
+		return v.Unchanged("Undo was on already")
+	case b.Undo.Off:
+		return v.Unchanged("Undo was off already")
+	}
+	return v.Done("Turned off undo for " + b.Name + ". Its earlier changes are final")
+}

@@ -246,10 +246,6 @@ func (d *Dashboard) forgetChange(v *forms.Visit) error {
 	return err
 }
 
-func (d *Dashboard) switchBucketUndo(v *forms.Visit) error {
-	return d.s.Undo.SetForBucket(v.R.Context(), v.Caller, v.Params.ByName("name"), v.Field("do") == "undo-on")
-}
-
 func wantsPermanentDeletion(v *forms.Visit) bool { return v.Field("permanently") != "" }
 
 // checkPermanentDeletion refuses a permanent deletion of files that would not be permanent.
