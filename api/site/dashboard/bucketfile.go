@@ -40,6 +40,7 @@ type filePreview struct {
 	Truncated bool   // the page has only the start of a text
 	Versions  string // path of the old versions; "": there are none
 	IsOwn     bool
+	IsVersion bool // the page shows a version by its id, and has no forms
 
 	KeepsVersions, HasVersions bool // of the bucket
 
@@ -56,7 +57,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	if err != nil {
 		return err
 	}
-	n := objects.Name{Bucket: b.Name, Key: v.R.URL.Query().Get("key")}
+	n := objects.Name{Bucket: b.Name, Key: v.R.URL.Query().Get("key"), Version: v.R.URL.Query().Get("version")}
 	o, content, err := d.s.Objects.Open(ctx, v.Caller, n)
 	if err == nil {
 		defer func() { _ = content.Close() }() // only read
@@ -86,10 +87,12 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	}
 	page.controls, page.KeepsVersions = controlsIn(v, b, o.Key), b.Versioning == meta.VersionsEnabled
 	page.HasVersions = b.Versioning != meta.VersionsNever
-	if page.neighbors, err = d.findNeighbors(v, n); err != nil {
+	if n.Version != "" {
+		page.selectVersion(n.Version)
+	} else if page.neighbors, err = d.findNeighbors(v, n); err != nil {
 		return err
 	}
-	if b.Versioning != meta.VersionsNever && page.MayListVersions {
+	if (page.HasVersions || page.UndoMillis > 0) && page.MayListVersions {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
 	if d.s.Objects.IsOpen(b.Bucket, o) {

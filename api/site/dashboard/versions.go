@@ -166,3 +166,11 @@ func (d *Dashboard) findDeletedFolders(v *forms.Visit, b objects.Reached, folder
 	}
 	return gone, nil
 }
+
+// selectVersion makes a file's page show one version. Its forms would act on the current one, so it offers none.
+func (p *filePreview) selectVersion(id string) {
+	query := "&" + url.Values{"version": {id}}.Encode()
+	p.Bytes += query
+	p.Shown += query
+	p.IsVersion, p.MayUpload, p.MayDelete = true, false, false
+}
