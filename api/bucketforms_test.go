@@ -125,7 +125,7 @@ func TestOlderBucketPagesRevertNothing(t *testing.T) {
 	b.openForm(b.page+"?folder=docs/", "share").send("Made docs/ public")
 	quota.send("of its 1 GiB quota")
 	policy.send("photos/docs/*")
-	policy.send("The policy was changed after you opened this page", "policy", "{}")
+	policy.send("Nothing was saved. The policy was changed", "policy", "{}")
 
 	b.operator("/api/admin/accounts", `{"email":"bob@example.com","name":"Bob"}`)
 	b.openForm(settings, "add").send("can now read", "who", "bob@example.com", "role", "read")

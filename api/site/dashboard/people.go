@@ -149,15 +149,16 @@ func (d *Dashboard) removeMember(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if member, found := findMember(people, who); found {
-		who = member.Who()
+	member, found := findMember(people, who)
+	if !found {
+		return v.Unchanged("This person or group is not a member of " + name + " any more")
 	}
 
-	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, name, []objects.MemberChange{{Who: v.Field("who")}}); err != nil {
+	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, name, []objects.MemberChange{{Who: who}}); err != nil {
 		return err
 	}
 
-	outcome := "Removed " + who + " from the members of " + name
+	outcome := "Removed " + member.Who() + " from the members of " + name
 	mayGiveAccess := func(p objects.Participant) bool {
 		return p.Role == objects.RolePolicy || p.Group != "" && p.Who() != who
 	}
