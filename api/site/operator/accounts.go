@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/node/search"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
@@ -42,7 +43,7 @@ type accountsPage struct {
 }
 
 func (p *Pages) showAccounts(v *forms.Visit) error {
-	found, err := p.searchAccounts(v, strings.ToLower(strings.TrimSpace(v.Field("q"))), v.Field("cursor"))
+	found, err := p.searchAccounts(v, strings.TrimSpace(v.Field("q")), v.Field("cursor"))
 	if err != nil {
 		return err
 	}
@@ -55,13 +56,14 @@ func (p *Pages) showAccounts(v *forms.Visit) error {
 	return v.Show("accounts", "Accounts", page)
 }
 
-// searchAccounts returns the account whose email address is `search`, or else a page of those that contain that text.
-func (p *Pages) searchAccounts(v *forms.Visit, search, cursor string) (matches state.Page[meta.Account], err error) {
-	if strings.Contains(search, "@") { // the index finds it among any number of accounts
-		if exact, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, search, 1, ""); err != nil || len(exact.Items) > 0 {
+// searchAccounts returns the account whose email address is `text`, or else a page of those that contain that text.
+func (p *Pages) searchAccounts(v *forms.Visit, text, cursor string) (matches state.Page[meta.Account], err error) {
+	if strings.Contains(text, "@") { // the index finds it among any number of accounts
+		if exact, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, text, 1, ""); err != nil || len(exact.Items) > 0 {
 			return exact, err
 		}
 	}
+	query := search.For(text)
 	matches.Next = cursor
 	for scanned := 0; scanned < accountsMax; {
 		found, err := p.s.Accounts.Accounts(v.R.Context(), v.Caller, "", state.PageMax, matches.Next)
@@ -70,11 +72,11 @@ func (p *Pages) searchAccounts(v *forms.Visit, search, cursor string) (matches s
 		}
 		scanned += state.PageMax
 		for _, a := range found.Items {
-			if strings.Contains(strings.ToLower(a.Name+" "+a.Email+" "+a.UnverifiedEmail+" "+a.ID), search) {
+			if query.Matches(a.Name + " " + a.Email + " " + a.UnverifiedEmail + " " + a.ID) {
 				matches.Items = append(matches.Items, a)
 			}
 		}
-		if matches.Next = found.Next; matches.Next == "" || search == "" || len(matches.Items) >= state.PageMax {
+		if matches.Next = found.Next; matches.Next == "" || query.IsEmpty() || len(matches.Items) >= state.PageMax {
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/node"
+	"ringbin/node/search"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -85,9 +86,9 @@ type settingsPage struct {
 }
 
 func (p *Pages) showSettings(v *forms.Visit) error {
-	page, search := settingsPage{}, strings.ToLower(strings.TrimSpace(v.Field("q")))
+	page, query := settingsPage{}, search.For(v.Field("q"))
 	for _, s := range allSettings(v, p.s.Settings(), p.s.DefaultSettings()) {
-		if !strings.Contains(strings.ToLower(s.Name+" "+s.Text), search) {
+		if !query.Matches(s.Name + " " + s.Text) {
 			continue
 		}
 		name, rest, found := strings.Cut(s.Name, ".")
@@ -97,7 +98,7 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 		i := slices.IndexFunc(page.Groups, func(g group) bool { return g.Name == name })
 		if i < 0 {
 			i = len(page.Groups)
-			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || search != ""})
+			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || !query.IsEmpty()})
 		}
 		page.Groups[i].Open = page.Groups[i].Open || s.isEdited() // after an error, keep edited groups expanded
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
