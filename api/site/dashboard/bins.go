@@ -124,6 +124,7 @@ type binPage struct {
 	Older    int64 // number of versions before the current one
 	Versions forms.List[bins.BinVersion]
 	Clearing forms.Terms
+	Delete   *site.DeleteForm
 }
 
 func (d *Dashboard) showBin(v *forms.Visit) error {
@@ -141,6 +142,9 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 		CannotKeep: d.whyNoVersion(b), Older: b.Versions, Clearing: clearingTerms(b),
 	}
 	page.Size = current.Size()
+	if page.Delete, err = d.itemDeleteForm(v, ownItem{undo.Bins, b.ID, page.Name}); err != nil {
+		return err
+	}
 
 	at := v.Position("", binVersionsPerPage)
 	older, err := d.s.Bins.Versions(v.Caller, b, 1+at.Skip(), at.Size)
@@ -221,10 +225,19 @@ func (d *Dashboard) clearVersions(v *forms.Visit) error {
 }
 
 func (d *Dashboard) deleteBin(v *forms.Visit) error {
-	v.Next = "/dashboard/bins"
-	b, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, v.Params.ByName("id"), nil)
+	current, err := d.readOwnBin(v, meta.Latest)
 	if err != nil {
 		return err
 	}
-	return d.forgetIfAsked(v, undo.Selection{Place: undo.Bins, Name: b.ID})
+	target := ownItem{undo.Bins, current.Bin.ID, binItem(v, current.Bin).Name}
+	accepted, err := d.acceptItemDeletion(v, target)
+	if err != nil {
+		return err
+	}
+
+	if _, err := d.s.Bins.DeleteBin(v.R.Context(), v.Caller, target.id, nil); err != nil {
+		return err
+	}
+	v.Next = "/dashboard/bins"
+	return d.finishItemDeletion(v, accepted, target)
 }
