@@ -107,8 +107,8 @@ func TestPresignedObjectsCanBeReported(t *testing.T) {
 		}
 	}
 	r.expectReported(name)
-	if page := r.get("/admin/takedowns", r.asOperator()).body; strings.Contains(page, "X-Amz-") || !strings.Contains(page, "ringbin admin reports show") {
-		t.Errorf("the operator's page must keep no signature, and explain the preview: %s", page)
+	if page := r.get("/admin/takedowns", r.asOperator()).body; strings.Contains(page, "X-Amz-") || !strings.Contains(page, "Preview the content") {
+		t.Errorf("the operator's page must keep no signature, and offer a preview: %s", page)
 	}
 	expectGet(t, link, http.StatusOK, "SECRET")
 	r.takeDown(name, true)

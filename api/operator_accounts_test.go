@@ -89,7 +89,7 @@ func TestOperatorManagesBuckets(t *testing.T) {
 	d := newDesk(t)
 	d.fillBuckets()
 	operator := d.asOperator()
-	d.awaitTexts("/admin/buckets", operator, "photos public ann@example.com 2 2 KiB none", "vault private locked ann@example.com", "!Next page")
+	d.awaitTexts("/admin/buckets", operator, "photos public ann@example.com 2 2 KiB none", "vault private locked ann@example.com", "!Next")
 	for _, c := range []struct {
 		typed  string
 		status int
@@ -121,8 +121,8 @@ func TestOperatorManagesBuckets(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d.awaitTexts("/admin/buckets", operator, "bob-00 private bob@example.com", "photos", "!vault", "Next page")
-	d.awaitTexts(regexp.MustCompile(`/admin/buckets\?cursor=[^"]+`).FindString(d.get("/admin/buckets", operator).body), operator, "vault", "!photos", "!Next page")
+	d.awaitTexts("/admin/buckets", operator, "bob-00 private bob@example.com", "photos", "!vault", "101 in total Next")
+	d.awaitTexts(regexp.MustCompile(`/admin/buckets\?cursor=[^"&]+`).FindString(d.get("/admin/buckets", operator).body), operator, "vault", "!photos", "!Next")
 }
 
 // A deletion needs confirmation and can be undone. After the grace period it keeps locked versions, and can only be stopped.
@@ -207,7 +207,7 @@ func TestOperatorManagesAccountInBrowser(t *testing.T) {
 		sees("account", "2 KiB of 200 GiB")
 		r.do("ask to delete it", chromedp.Click(`a[href$="/delete"]`))
 		sees("delete", "is not refunded")
-		r.do("confirm", chromedp.SendKeys("#typed", "ann@example.com\r"))
+		r.do("confirm", chromedp.SendKeys("#typed", "ann@example.com\r"), chromedp.Click(`button[value="delete"]`))
 		sees("scheduled", "scheduled for deletion")
 		r.do("undo", chromedp.Click(`button[value="undo"]`), chromedp.WaitVisible("#quota"))
 	}

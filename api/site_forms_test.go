@@ -68,21 +68,6 @@ func TestRefusedFormKeepsChoices(t *testing.T) {
 	}
 }
 
-// Saving an old page of an account changes only what the operator edited on it.
-func TestOldAccountPageKeepsLaterChanges(t *testing.T) {
-	t.Parallel()
-	d := newDesk(t)
-	page := "/admin/accounts/" + d.account
-	d.post(page, "do=change&name=Ann&disabled=1", d.asOperator())
-	d.post(page, "do=change&name=Ann&was_name=Ann&quota=1.5TB&was_quota=&was_disabled=&was_admin=", d.asOperator())
-	body := d.get(page, d.asOperator()).body
-	for _, want := range []string{`name="disabled" value="1" checked`, `name="was_disabled" value="1"`, `name="was_quota" value="1500GB"`} {
-		if !strings.Contains(body, want) {
-			t.Errorf("without %s: %s", want, body)
-		}
-	}
-}
-
 // A form that changes how long something is kept changes nothing unless somebody chooses a time.
 func TestKeptAsItIs(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,30 +85,41 @@ func (s *Service) newEvent(a meta.Activity) (Event, error) {
 
 // Events returns a page of the last 90 days' events, the newest first. Only the operator may call it. It reads
 // this node's metadata without catching up, because the operator needs the events most when there is no majority.
-func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor string) (page state.Page[Event], err error) {
+func (s *Service) Events(_ context.Context, c accounts.Caller, limit int, cursor string) (state.Page[Event], error) {
+	page, _, err := s.CountedEvents(c, limit, cursor)
+	return page, err
+}
+
+// CountedEvents is like [Service.Events], and also returns the number of all events.
+func (s *Service) CountedEvents(c accounts.Caller, limit int, cursor string) (page state.Page[Event], total int64, err error) {
 	const op = "node.Events"
 	if err := accounts.RequireOperator(op, c); err != nil {
-		return page, err
+		return page, 0, err
 	}
 	before, wrong := strconv.ParseInt(cmp.Or(cursor, "0"), 10, 64)
 	if wrong != nil {
-		return page, storage.Invalid(op, "invalid_parameter", "cursor", "the cursor from the previous page")
+		return page, 0, storage.Invalid(op, "invalid_parameter", "cursor", "the cursor from the previous page")
 	}
-	all, more, err := s.n.fsm.Activities(before, min(limit, state.PageMax), s.Now())
+
+	all, _, err := s.n.fsm.Activities(0, math.MaxInt, s.Now()) // meta.ActivityMax limits them
 	if err != nil {
-		return page, err
+		return page, 0, err
 	}
-	for _, a := range all {
+	total = int64(len(all))
+
+	older := slices.DeleteFunc(all, func(a meta.Activity) bool { return before != 0 && a.Number >= before })
+	if limit = max(1, min(limit, state.PageMax)); len(older) > limit {
+		older = older[:limit]
+		page.Next = strconv.FormatInt(older[limit-1].Number, 10)
+	}
+	for _, a := range older {
 		e, err := s.newEvent(a)
 		if err != nil {
-			return page, err
+			return page, 0, err
 		}
 		page.Items = append(page.Items, e)
 	}
-	if more {
-		page.Next = strconv.FormatInt(all[len(all)-1].Number, 10)
-	}
-	return page, nil
+	return page, total, nil
 }
 
 // CurrentName returns the name of an account, bucket or member that an event mentions, or "" if it no longer exists.

@@ -34,6 +34,8 @@ type linkSite struct {
 	cookie string
 
 	location string // of the last response
+
+	newCookie string // the first that the last response set
 }
 
 var loginLinkIn = regexp.MustCompile(`(https?://files\.example)/login/link\?token=([0-9a-f]{64})`)
@@ -91,6 +93,7 @@ func (s *linkSite) expect(request, body string, status int, part string, header 
 	}
 
 	s.location = resp.Header.Get("Location")
+	s.newCookie, _, _ = strings.Cut(resp.Header.Get("Set-Cookie"), ";")
 	if cookie := resp.Header.Get("Set-Cookie"); cookie != "" && strings.Contains(path, "/login") {
 		s.cookie, _, _ = strings.Cut(cookie, ";")
 	}
@@ -209,7 +212,9 @@ func TestOperatorsLoginLinkRecoversAnAccount(t *testing.T) {
 	}
 
 	s.expect("POST /admin/login", "token="+s.n.AdminToken(), http.StatusSeeOther, "")
-	token := s.tokenIn(s.expect("POST /admin/accounts/"+kate.ID, "do=invite", http.StatusOK, ""))
+	s.expect("POST /admin/accounts/"+kate.ID, "do=invite", http.StatusSeeOther, "")
+	token := s.tokenIn(s.expect("GET "+s.location, "", http.StatusOK, "", "Cookie", s.cookie+"; "+s.newCookie))
+	s.expect("GET /admin/accounts/"+kate.ID, "", http.StatusOK, "") // a reload leaves the link valid
 	s.expect("POST /login/link", "token="+token, http.StatusSeeOther, "")
 	s.expect("POST /dashboard/keys/"+lost.ID, "do=revoke&created=1", http.StatusSeeOther, "")
 

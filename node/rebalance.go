@@ -41,14 +41,37 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 	}
 	if next != nil {
 		m.To, m.Obstacle = next.Version, n.view.Coding(statuses).DescribeRebalanceObstacles(next)
+		m.Moved, _ = n.fsm.MovedPartitions() // after an error the node halts
 	} else {
 		m.Obstacle = n.view.Coding(statuses).HeldRing()
+	}
+	if c.Held {
+		m.Paused = n.countPausedMoves()
 	}
 	for _, st := range statuses {
 		m.Blobs += st.MoveBlobs
 		m.Bytes += st.MoveBytes
 	}
 	return m
+}
+
+// countPausedMoves returns how many partitions the leader's next ring would move, or 0 if it cannot plan one.
+func (n *Node) countPausedMoves() (moves int) {
+	q, next, err := requestedRing(n.view)
+	if err != nil || next != nil || q.cur == nil || !q.needsRing() {
+		return 0
+	}
+	planned, err := q.compute()
+	if err != nil {
+		return 0
+	}
+
+	for p := range storage.Partitions {
+		if !q.cur.SameOwners(planned, p) {
+			moves++
+		}
+	}
+	return moves
 }
 
 // issueOwnReceipt returns this node's confirmation (a receipt) that it stores a blob that the hash ring assigns to it.

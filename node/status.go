@@ -113,6 +113,10 @@ type MoveStatus struct {
 	Bytes int64  `json:"bytes_left"`
 	// Obstacle explains why the change does not advance or, if To is 0, why the leader holds the next one.
 	Obstacle string `json:"obstacle,omitempty"`
+
+	// These count partitions, for the operator's page.
+	Moved  int `json:"-"` // handed over by the running change
+	Paused int `json:"-"` // would move if the operator ended the pause
 }
 
 // ClusterStatus asks every member for its status. It lets idle drives sleep, and so does not notice their loss.

@@ -70,7 +70,7 @@ func TestSimLocateDuringRebalance(t *testing.T) {
 		}
 		c.wantStored("during the rebalance", count, size)
 		pages := &codedRig{driveRig: c}
-		pages.mustShow("/admin", nil, `<progress id="rebalance"`, "growing to 768", "shrinking to 768", `class="moving"`)
+		pages.mustShow("/admin", nil, `<progress id="rebalance"`, "of 768 partitions have moved", "growing to 768", "shrinking to 768", `class="moving"`)
 
 		c.WaitFor("its end", func() bool { return !isRebalancing() })
 		c.WaitConverged()

@@ -53,11 +53,12 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 	if err != nil {
 		return err
 	}
-	details, err := d.s.Abuse.Block(r.Context(), c, of, rest.ValueOr(block, true), rest.ValueOr(reason, ""))
+	decision, err := d.s.Abuse.Block(r.Context(), c, of, rest.ValueOr(block, true), rest.ValueOr(reason, ""))
 	if err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, renderItemDetails(details))
+	web.RecordOf(r).Unchanged = !decision.Recorded
+	return rest.RespondJSON(w, http.StatusOK, renderItemDetails(decision.ItemDetails))
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.
@@ -135,7 +136,7 @@ func (d *dialect) dismissReports(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	details, err := d.s.Abuse.Dismiss(r.Context(), c, link)
+	details, err := d.s.Abuse.Dismiss(r.Context(), c, link, "")
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func DescribeEvent(e node.Event) EventWords {
 	case "reported":
 		return EventWords{about("%s was reported as abuse"), "", "warn"}
 	case "report_dismissed":
-		return EventWords{about("%s stays online"), "reports dismissed", ""}
+		return EventWords{about("%s stays online"), strings.TrimSuffix("reports dismissed: "+e.Text, ": "), ""}
 	case "takedown":
 		return EventWords{about("%s was taken down"), e.Text, ""}
 	case "allowed_again":
@@ -94,6 +94,8 @@ func describeOperatorEvent(e node.Event) EventWords {
 		return EventWords{"The key “" + e.Text + "” of " + cmp.Or(e.AccountName(e.Owner), "an unknown account") + " was changed", "", ""}
 	case "bucket_changed":
 		return EventWords{"The bucket " + e.Subject + " was changed", "", ""}
+	case "node_changed":
+		return EventWords{"The node " + e.Subject + " was changed", "", ""}
 	case "event_target_changed":
 		return EventWords{"The event target " + e.Subject + " was set", "", ""}
 	case "backup":

@@ -76,7 +76,9 @@ func FormatMoney(cents int64) string {
 }
 
 // FormatDuration formats a duration, given in milliseconds, as approximate text such as "3 days".
-func FormatDuration(ms int64) string { return formatApproximate(ms, "a moment", "%s") }
+func FormatDuration(ms int64) string {
+	return formatApproximate(ms, Pluralize(max(1, ms/1000), "second", "seconds"), "%s")
+}
 
 // formatApproximate formats a duration as approximate text such as "3 days", and inserts it into the format string
 // `form`. For less than a minute it returns the argument `now`, a text such as "just now".

@@ -20,6 +20,9 @@ const (
 	counterClicks    byte = 'c' // day: clicks on the short links that exist
 	counterExpiring  byte = 'x' // expiry, table, id: 1 for each paste, note and short link that expires
 	counterBins      byte = 'b' // id: 1 for each bin, whatever its collection
+
+	counterDeposits    byte = 'p' // deposits
+	counterEachDeposit byte = 'P' // log index, id of the entry: 1 for each deposit
 )
 
 var accountCounters = table.Counters{
@@ -84,6 +87,7 @@ func countLedgerEntry(e Entry, add table.AddToCounter) {
 		account = strings.TrimPrefix(e.Debit, customerLedgerAccount(""))
 	}
 	add(counterKey(counterEntries, account), 1)
+	countDeposit(account, e, add)
 
 	month := startOfMonth(e.Time).UnixMilli()
 	switch {

@@ -41,7 +41,7 @@ const (
 	ActivityProblem   = "problem"          // Subject: code of the health problem; Amount: its count
 	ActivitySolved    = "problem_solved"   // Subject: code of the health problem; Amount: its duration in ms
 	ActivityReported  = "reported"         // Subject: name of what somebody has reported as abuse
-	ActivityDismissed = "report_dismissed" // Subject: name of what stays online
+	ActivityDismissed = "report_dismissed" // Subject: name of what stays online; Text: the reason
 	ActivityTakedown  = "takedown"         // Subject: name of what was taken down; Text: the reason
 	ActivityAllowed   = "allowed_again"    // Subject: name of what was allowed again; Text: the reason
 	ActivityDeposit   = "deposit"          // Subject: id of the account; Text: the reference; Amount: cents
@@ -64,6 +64,7 @@ const (
 	ActivityAccountChanged = "account_changed"      // Subject: id of the account; Text: its email address or name
 	ActivityKeyChanged     = "key_changed"          // Subject: id of the key; Text: its name
 	ActivityBucketChanged  = "bucket_changed"       // Subject: name of the bucket
+	ActivityNodeChanged    = "node_changed"         // Subject: name of the member
 	ActivityTargetChanged  = "event_target_changed" // Subject: name of the event target
 )
 

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"ringbin/storage"
 )
 
 // Initiator is the operator or the administrator account behind a command. It grants nothing: Apply only copies it
@@ -38,7 +40,7 @@ const (
 // editsMax limits the edits in one entry. It exceeds the number of settings.
 const editsMax = 250
 
-// property is a value of an account, a key, a bucket, an event target or the settings, as the event log records it.
+// property is a value of an account, a key, a bucket, an event target, a member or the settings.
 type property struct {
 	text   string
 	secret bool
@@ -53,7 +55,7 @@ type subjectState struct {
 // LogsEdits reports whether Apply records all that a command does, provided that it has an [Initiator].
 func LogsEdits(c Command) bool {
 	switch c.(type) {
-	case UpdateAccount, UpdateToken, RenameKey, GrantScopes, SetBucketQuota, TransferBucket, SetMembers, SetWebhook:
+	case UpdateAccount, UpdateToken, RenameKey, GrantScopes, SetBucketQuota, TransferBucket, SetMembers, SetWebhook, DrainNode:
 		return true
 	}
 	return false
@@ -98,6 +100,8 @@ func (t *tx) readSubjects(command Command) []subjectState {
 		return []subjectState{t.bucketState(c.Bucket)}
 	case SetWebhook:
 		return []subjectState{t.webhookState(c.Name)}
+	case DrainNode:
+		return []subjectState{t.memberState(c.ID)}
 	}
 	return nil
 }
@@ -141,6 +145,14 @@ func (t *tx) webhookState(name string) subjectState {
 		"token":      {text: string(w.Sealed), secret: true},
 		"accounts":   {text: strings.Join(w.Accounts, ", ")},
 		"overtaking": {text: strconv.FormatBool(w.Overtaking)},
+	}}
+}
+
+func (t *tx) memberState(id storage.NodeID) subjectState {
+	_, isDraining := t.cache.draining[id]
+	return subjectState{kind: ActivityNodeChanged, id: t.cache.nodes[id].Name, properties: map[string]property{
+		"draining":           {text: strconv.FormatBool(isDraining)},
+		"rebalancing_paused": {text: strconv.FormatBool(t.cache.ringStatus.Held)}, // a drain ends a pause
 	}}
 }
 

@@ -64,20 +64,25 @@ type Takedown struct {
 func (f *FSM) Takedowns(cursor string, limit int) (page []Takedown, next string, err error) {
 	err = f.view("Takedowns", func(r table.Reader) {
 		page, next = readPage(r, []byte{tableTakedowns}, cursor, limit, rowExistsFunc(r), func(k, v []byte) (Takedown, bool) {
-			if len(k) < 1+8 {
-				table.AbortDamaged("key %x", k)
-			}
-			rec := table.Decode[takedown](k, v)
-			t := Takedown{Target: rec.Target, Name: rec.Name, Block: rec.Block, Reason: rec.Reason, Time: rec.Time, Index: binary.BigEndian.Uint64(k[1:])}
-			if t.Target != "" {
-				return t, true
-			}
-			var err error
-			if t.CID, err = storage.CIDFromBinary(k[1+8:]); err != nil {
-				table.AbortDamaged("%w", err)
-			}
-			return t, true
+			return decodeTakedown(k, v), true
 		})
 	})
 	return page, next, err
+}
+
+func decodeTakedown(k, v []byte) Takedown {
+	if len(k) < 1+8 {
+		table.AbortDamaged("key %x", k)
+	}
+	rec := table.Decode[takedown](k, v)
+	t := Takedown{Target: rec.Target, Name: rec.Name, Block: rec.Block, Reason: rec.Reason, Time: rec.Time, Index: binary.BigEndian.Uint64(k[1:])}
+	if t.Target != "" {
+		return t
+	}
+
+	var err error
+	if t.CID, err = storage.CIDFromBinary(k[1+8:]); err != nil {
+		table.AbortDamaged("%w", err)
+	}
+	return t
 }

@@ -293,6 +293,7 @@ var laterFields = map[string]Command{
 	"SetSettings.Patch.TermsURL":             SetSettings{Patch: SettingsPatch{TermsURL: new("https://example.org/terms")}},
 	"Deposit.Token":                          Deposit{EntryID: "txn_2", Account: "acc_1", AmountCents: 5000, Reference: "wire 17", Token: [32]byte{1}},
 	"BlockContent.Name":                      BlockContent{CID: sized(5, 'x'), Block: true, Reason: "reported", Name: "guard.go"},
+	"DismissReports.Reason":                  DismissReports{Items: []Item{{Kind: ItemPaste, ID: "abc12345"}}, Reason: "satire"},
 	"RecordActivity.Who":                     RecordActivity{Kind: ActivityLogin, Node: "n1", Who: "ann@example.org"},
 	"RecordActivity.Target":                  RecordActivity{Kind: ActivityBackup, Node: "n1", Target: "s3:https://s3.example/backups"},
 	"RecordActivity.Change":                  RecordActivity{Kind: ActivityChange, Node: "n1", Change: "delete bucket photos"},

@@ -59,6 +59,8 @@ const CodeReportTooLong = "report_too_long"
 type DismissReports struct {
 	Items []Item `cbor:"1,keyasint"`           // at most [DismissMax]
 	Gone  bool   `cbor:"2,keyasint,omitempty"` // dismiss only items that are gone or taken down; skip all others
+
+	Reason string `cbor:"3,keyasint,omitempty"` // the operator's, for the event log; from Level8 on
 }
 
 // Limits of abuse reports.
@@ -194,7 +196,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 			t.counts.Reports--
 			dismissed++
 			if !gone {
-				t.appendActivity(Activity{Kind: ActivityDismissed, Subject: s.Title()})
+				t.appendActivity(Activity{Kind: ActivityDismissed, Subject: s.Title(), Text: c.Reason})
 			}
 		}
 		if r.Hidden {

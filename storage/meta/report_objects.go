@@ -49,6 +49,9 @@ func (c AddReport) requiredLevel() Level {
 }
 
 func (c DismissReports) requiredLevel() Level {
+	if c.Reason != "" {
+		return Level8
+	}
 	if slices.ContainsFunc(c.Items, Item.isObject) {
 		return Level5
 	}

@@ -1,6 +1,9 @@
 package forms
 
-import "ringbin/api/site"
+import (
+	"ringbin/api/site"
+	"ringbin/api/web"
+)
 
 // Done ends the handler of a form that has changed something. The page at [Visit.Next] shows the message, which the
 // handler words from the result of its work, and not from the request.
@@ -12,5 +15,6 @@ func (v *Visit) Done(message string) error {
 // Unchanged ends the handler of a form that had no effect. The message says why.
 func (v *Visit) Unchanged(message string) error {
 	v.outcome = site.Outcome{Message: message, Unchanged: true}
+	web.RecordOf(v.R).Unchanged = true
 	return nil
 }

@@ -12,12 +12,14 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
 // accountsMax is how many accounts one search request scans at most.
 const accountsMax = 10_000
+
+// bucketsPerAccountPage is the page size of both lists of buckets on an account's page.
+const bucketsPerAccountPage = 50
 
 // accountRow is an account with the quotas that are in effect for it.
 type accountRow struct {
@@ -36,23 +38,35 @@ func (p *Pages) findAccount(v *forms.Visit) (meta.Account, error) {
 }
 
 type accountsPage struct {
-	Accounts []accountRow
+	Accounts forms.List[accountRow]
 	Billing  bool
 	Balances int64
-	Cursor   string // of the next page; "": there is none
 }
 
 func (p *Pages) showAccounts(v *forms.Visit) error {
-	found, err := p.searchAccounts(v, strings.TrimSpace(v.Field("q")), v.Field("cursor"))
+	at, text := v.Position("", state.PageMax), strings.TrimSpace(v.Field("q"))
+	found, err := p.searchAccounts(v, text, at.Cursor)
 	if err != nil {
 		return err
 	}
+	counts, err := p.s.RecordCounts(v.Caller)
+	if err != nil {
+		return err
+	}
+
 	settings := p.s.Settings()
-	page := accountsPage{Billing: settings.PriceCentsPerGiB > 0, Cursor: found.Next}
-	for _, a := range found.Items {
-		page.Accounts = append(page.Accounts, accountRow{a, settings.Rooms(a)})
+	page := accountsPage{Billing: settings.PriceCentsPerGiB > 0}
+	rows := make([]accountRow, len(found.Items))
+	for i, a := range found.Items {
+		rows[i] = accountRow{a, settings.Rooms(a)}
 		page.Balances += a.BalanceCents
 	}
+
+	total := counts.Accounts
+	if text != "" {
+		total = site.Uncounted
+	}
+	page.Accounts = forms.NewList(at, rows, found.Next, total)
 	return v.Show("accounts", "Accounts", page)
 }
 
@@ -63,6 +77,7 @@ func (p *Pages) searchAccounts(v *forms.Visit, text, cursor string) (matches sta
 			return exact, err
 		}
 	}
+
 	query := search.For(text)
 	matches.Next = cursor
 	for scanned := 0; scanned < accountsMax; {
@@ -85,8 +100,11 @@ func (p *Pages) searchAccounts(v *forms.Visit, text, cursor string) (matches sta
 
 func (p *Pages) createAccount(v *forms.Visit) error {
 	a, _, err := p.s.Accounts.CreateAccount(v.R.Context(), v.Caller, accounts.NewAccount{Email: strings.TrimSpace(v.Field("email")), Name: v.Field("name")}, nil)
+	if err != nil {
+		return err
+	}
 	v.Next = accountPath(a)
-	return err
+	return v.Done("Created the account " + a.Email)
 }
 
 type accountPage struct {
@@ -94,15 +112,21 @@ type accountPage struct {
 
 	Billing   bool
 	Defaults  []meta.Quota // what applies if the account has no quota of its own
-	Buckets   []bucketRow
-	Reach     objects.Reach // without its own buckets
-	Remaining contents      // only while the account is being deleted
+	Reach     objects.Reach
+	Remaining contents // only while the account is being deleted
 	CanMail   bool
 
-	NewID, NewSecret string // a key that was just created; no other page ever shows it. Only S3 keys have NewID
-	Keys             []accounts.Credential
-	Cursor           string // of the next page of keys; "": there is none
+	Buckets  forms.List[bucketRow]
+	Access   forms.List[objects.Reached] // to the buckets of other accounts
+	Keys     forms.List[accounts.Credential]
+	Deposits forms.List[meta.PastDeposit]
+
+	// A key or a login link that was just created; no other page ever shows it. Only S3 keys have NewID.
+	NewID, NewSecret, NewLink string
 }
+
+// AllPastes counts the account's pastes, including the secret ones.
+func (page accountPage) AllPastes() int64 { return page.Pastes + page.Notes }
 
 func (p *Pages) showAccount(v *forms.Visit) error {
 	a, err := p.findAccount(v)
@@ -114,101 +138,53 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 	case a.IsDeleted():
 		return v.Show("deleted", "Deleted account", a)
 	}
+
 	a.Deletion = p.s.Accounts.Deletion(a)
 	settings := p.s.Settings()
 	page := accountPage{accountRow: accountRow{a, settings.Rooms(a)}, Billing: settings.PriceCentsPerGiB > 0, Defaults: settings.Rooms(meta.Account{ID: a.ID})}
-	keys, err := p.s.Accounts.Credentials(v.R.Context(), v.Caller, a.ID, state.PageMax, v.Field("cursor"))
-	if err != nil {
-		return err
-	}
-	page.Keys, page.Cursor = slices.DeleteFunc(keys.Items, func(c accounts.Credential) bool { return c.Kind == accounts.KindLogin }), keys.Next
 	page.CanMail = a.Email != "" && p.s.Accounts.CanMail()
-	buckets, err := p.listBuckets(v, a.ID, "")
-	if err != nil {
+	if err := p.addAccountLists(v, &page); err != nil {
 		return err
 	}
-	if page.Reach, err = objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, a.ID); err != nil {
-		return err
-	}
-	page.Buckets, page.Reach.Buckets = buckets.Buckets, slices.DeleteFunc(page.Reach.Buckets, objects.Reached.IsOwn)
 	if a.IsBeingDeleted() {
 		if page.Remaining, err = p.countContents(v, a); err != nil {
 			return err
 		}
 	}
-	if page.NewSecret = site.TakeNewKeyCookie(v.W, v.R); page.NewSecret == "" {
+
+	secret := site.TakeNewKeyCookie(v.W, v.R)
+	id, s3Secret, isS3 := strings.Cut(secret, " ")
+	switch {
+	case secret == "":
 		return v.Show("account", accountName(a), page)
-	}
-	if id, secret, isS3 := strings.Cut(page.NewSecret, " "); isS3 {
-		page.NewID, page.NewSecret = id, secret
+	case strings.Contains(secret, "://"):
+		page.NewLink = secret
+	case isS3:
+		page.NewID, page.NewSecret = id, s3Secret
+	default:
+		page.NewSecret = secret
 	}
 	return v.ShowSecret("account", accountName(a), page)
 }
 
-// keyPurpose returns what a kind of key is for, with the name of its API.
-func keyPurpose(kind accounts.KeyKind) string {
-	use, api := site.DescribeKeyKind(kind)
-	return api + ": " + use
-}
-
-// deposit credits the account. The field "reference" makes it idempotent, so a form that is sent twice counts once.
-func (p *Pages) deposit(v *forms.Visit) error {
-	cents, err := v.CentsField("amount")
-	if err == nil {
-		_, _, err = p.s.Accounts.Deposit(v.R.Context(), v.Caller, v.Params.ByName("id"), cents, v.Field("reference"), nil)
-	}
-	return err
-}
-
-// changeAccount saves only the fields that were edited, so that an old page cannot undo a later change, such as
-// disabling the account.
-func (p *Pages) changeAccount(v *forms.Visit) error {
-	quota, err := parseQuota(v)
+func (p *Pages) addAccountLists(v *forms.Visit, page *accountPage) error {
+	keys, err := p.validKeys(v, page.ID)
 	if err != nil {
 		return err
 	}
-	patch := accounts.AccountPatch{
-		Name: ifEdited(v, "name", v.Field("name")), QuotaBytes: ifEdited(v, "quota", quota),
-		Disabled: ifEdited(v, "disabled", v.Field("disabled") != ""), Admin: ifEdited(v, "admin", v.Field("admin") != ""),
-	}
-	if email := strings.TrimSpace(v.Field("email")); email != "" {
-		patch.Email = ifEdited(v, "email", email)
-	}
-	_, err = p.s.Accounts.UpdateAccount(v.R.Context(), v.Caller, v.Params.ByName("id"), patch)
-	return err
-}
+	page.Keys = forms.PageOf(v.Position("keys", keysPerPage), keys)
 
-// ifEdited returns nil if a field still has the text that the page showed, which is in the field was_NAME.
-func ifEdited[T any](v *forms.Visit, name string, value T) *T {
-	if was := v.Fields("was_" + name); len(was) > 0 && was[0] == v.Field(name) {
-		return nil
+	owned, err := p.listBuckets(v, page.ID, "")
+	if err != nil {
+		return err
 	}
-	return &value
-}
+	page.Buckets = forms.PageOf(v.Position("buckets", bucketsPerAccountPage), owned.Items)
 
-func (p *Pages) createKey(v *forms.Visit) error {
-	k := accounts.NewKey{API: v.Field("api"), Name: v.Field("name")}
-	if k.API == accounts.APIJSONBin {
-		if has, err := p.s.Accounts.HasMasterKey(v.Params.ByName("id")); err != nil || has {
-			return cmp.Or(err, error(&storage.Error{
-				Op: "operator.createKey", Kind: storage.KindConflict, Text: "The account already has a master key. To replace it, revoke it first",
-			}))
-		}
+	if page.Reach, err = objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, page.ID); err != nil {
+		return err
 	}
-	made, secret, err := p.s.Accounts.CreateKey(v.R.Context(), v.Caller, v.Params.ByName("id"), k)
-	if k.API == meta.APIS3 {
-		secret = made.ID + " " + secret // clients of S3 need both
-	}
-	if err == nil {
-		site.CookiesFor(v.W, v.R).SetNewKey(v.R.URL.Path, secret)
-	}
-	return err
-}
+	page.Access = forms.PageOf(v.Position("access", bucketsPerAccountPage), slices.DeleteFunc(page.Reach.Buckets, objects.Reached.IsOwn))
 
-func (p *Pages) revokeKey(v *forms.Visit) error {
-	if v.Field("sure") == "" {
-		return &storage.Error{Op: "operator.revokeKey", Kind: storage.KindInvalid, Text: "Nothing was revoked. Confirm the revocation first"}
-	}
-	_, err := p.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, v.Params.ByName("id"), v.Field("key"), false)
+	page.Deposits, err = p.listDeposits(v, page.ID)
 	return err
 }

@@ -67,21 +67,17 @@ func enumerate(parts []sentence) (s sentence) {
 	return s
 }
 
-type activityPage struct {
-	Events []event
-	Cursor string // of the next page; "": there is none
-}
-
 func (p *Pages) showActivity(v *forms.Visit) error {
-	all, err := p.s.Events(v.R.Context(), v.Caller, state.PageMax, v.Field("cursor"))
+	at := v.Position("", state.PageMax)
+	found, total, err := p.s.CountedEvents(v.Caller, at.Size, at.Cursor)
 	if err != nil {
 		return err
 	}
-	events, err := p.describeEvents(v, all.Items)
+	events, err := p.describeEvents(v, found.Items)
 	if err != nil {
 		return err
 	}
-	return v.Show("activity", "Activity", activityPage{events, all.Next})
+	return v.Show("activity", "Activity", forms.NewList(at, events, found.Next, total))
 }
 
 func (p *Pages) describeEvents(v *forms.Visit, all []node.Event) ([]event, error) {
@@ -140,7 +136,7 @@ func (n *narrator) describe(e node.Event) event {
 		}
 	case meta.ActivityBucketChanged:
 		shown.Sentence = say("The bucket %s was changed", n.bucket(e.Subject))
-	case meta.ActivityAway, meta.ActivityBack, meta.ActivityJoined, meta.ActivityLeader, meta.ActivityDriveOut, meta.ActivityDriveBack:
+	case meta.ActivityAway, meta.ActivityBack, meta.ActivityJoined, meta.ActivityLeader, meta.ActivityDriveOut, meta.ActivityDriveBack, meta.ActivityNodeChanged:
 		if e.Subject != "" {
 			marked.Subject = placeholder
 			shown.Sentence = fill(site.DescribeEvent(marked).What, n.member(e.Subject))
@@ -155,7 +151,7 @@ func (n *narrator) describe(e node.Event) event {
 		shown.Sentence = fill(site.DescribeEvent(marked).What, n.link(audit.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
 		shown.More, shown.Record = strings.TrimPrefix(strings.TrimPrefix(words.More, e.Subject), ", "), e.Subject
 	case meta.ActivityReported, meta.ActivityDismissed, meta.ActivityTakedown, meta.ActivityAllowed:
-		shown.Sentence[0].Link = n.at.Path(site.OperatorPath + "/takedowns")
+		shown.Sentence[0].Link = n.at.Path(takedownsPath)
 	case meta.ActivitySettings:
 		shown.Sentence[0].Link = n.at.Path(site.OperatorPath + "/settings")
 	}

@@ -1,11 +1,8 @@
 package operator
 
 import (
-	"net/http"
 	"slices"
-	"strings"
 
-	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node"
 	"ringbin/node/health"
@@ -42,6 +39,7 @@ type certificate struct {
 func (c clusterPage) OtherCount() int64 { return int64(len(c.Others)) }
 func (c clusterPage) Need64() int64     { return int64(c.Need) }
 func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
+func (c clusterPage) Paused64() int64   { return int64(c.Move.Paused) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
 // newClusterPage builds the cluster page from the members' status reports and this node's findings.
@@ -62,7 +60,7 @@ func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 		}
 		page.Missing, page.Lost, page.Corrupt = page.Missing+m.Missing, page.Lost+m.Lost, page.Corrupt+m.Corrupt
 	}
-	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s.Nodes)
+	page.Need, page.Away = voters/2+1, estimateOfflineReplicas(s)
 	page.Verdict, page.Waiting, page.Others = arrangeNotices(s.Findings, now)
 	return page
 }
@@ -92,21 +90,20 @@ func (c clusterPage) Down(id string) health.DownMember {
 	return health.DownMember{}
 }
 
-// estimateOfflineReplicas estimates how many blob replicas are on nodes that are down. It multiplies the number of
-// partitions on those nodes by the average number of blobs per partition on the live nodes.
-func estimateOfflineReplicas(nodes []node.MemberStatus) int64 {
-	var copies, partitions, away int64
-	for _, m := range nodes {
-		if m.Alive {
-			copies, partitions = copies+m.Blobs, partitions+int64(m.Partitions)
-		} else {
-			away += int64(m.Partitions)
-		}
-	}
-	if partitions == 0 {
+// estimateOfflineReplicas estimates how many replicas are on nodes that are down, from their share of the ring. It
+// uses the cluster's count of content, because the nodes' own counts include leftover copies.
+func estimateOfflineReplicas(s node.ClusterStatus) int64 {
+	if s.Stored == nil {
 		return 0
 	}
-	return (away*copies + partitions - 1) / partitions
+
+	var partitions int64
+	for _, m := range s.Nodes {
+		if !m.Alive {
+			partitions += int64(m.Partitions)
+		}
+	}
+	return (partitions*s.Stored.Contents + storage.Partitions - 1) / storage.Partitions
 }
 
 func (p *Pages) showCluster(v *forms.Visit) error {
@@ -130,81 +127,31 @@ func (p *Pages) showCluster(v *forms.Visit) error {
 const eventsShown = 10
 
 func (p *Pages) pauseRebalance(v *forms.Visit) error {
-	return p.s.HoldMoves(v.R.Context(), v.Caller, true)
+	before, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+	if err != nil {
+		return err
+	}
+	if err := p.s.HoldMoves(v.R.Context(), v.Caller, true); err != nil { // also if it is paused: this node may lag
+		return err
+	}
+
+	if before.Move.Held {
+		return v.Unchanged("Rebalancing was already paused")
+	}
+	return v.Done("Paused rebalancing. Replicas that have already moved stay on their new nodes")
 }
 
 func (p *Pages) resumeRebalance(v *forms.Visit) error {
-	return p.s.HoldMoves(v.R.Context(), v.Caller, false)
-}
-
-// findMember returns the cluster member that the URL path names, and the data of the cluster page. Only a form needs
-// the leader to confirm the name, so a member's page opens without a quorum.
-func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
-	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
-	if err != nil {
-		return m, page, err
-	}
-	name := v.Params.ByName("name")
-	if i := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.Name == name }); i >= 0 && v.R.Method != http.MethodPost {
-		return s.Nodes[i], newClusterPage(s, v.Now), nil
-	}
-	id, err := p.s.MemberID(v.R.Context(), v.Caller, name)
-	if err != nil {
-		return m, page, err
-	}
-	for _, m := range s.Nodes {
-		if m.ID == string(id) {
-			return m, newClusterPage(s, v.Now), nil
-		}
-	}
-	return m, page, &storage.Error{Op: "operator.findMember", Kind: storage.KindNotFound}
-}
-
-type memberPage struct {
-	node.MemberStatus
-
-	Cluster clusterPage
-}
-
-func (p *Pages) showMember(v *forms.Visit) error {
-	m, page, err := p.findMember(v)
+	before, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	return v.Show("member", m.Name, memberPage{m, page})
-}
-
-func (p *Pages) drainMember(v *forms.Visit) error {
-	m, _, err := p.findMember(v)
-	if err == nil {
-		_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), v.Field("force") != "")
-	}
-	if loss, ok := node.LossOfForcedLeave(err); ok {
-		text := toSentence(loss) + " To drain it anyway, select the checkbox below"
-		return &storage.Error{Op: "operator.drainMember", Kind: storage.KindConflict, Text: text, Err: err}
-	}
-	v.Next = site.OperatorPath
-	return err
-}
-
-func (p *Pages) abortLeave(v *forms.Visit) error {
-	m, _, err := p.findMember(v)
-	if err == nil {
-		err = p.s.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID))
-	}
-	v.Next = site.OperatorPath
-	return err
-}
-
-// removeMember removes a dead member, if the operator has confirmed by typing its name.
-func (p *Pages) removeMember(v *forms.Visit) error {
-	m, _, err := p.findMember(v)
-	if err != nil {
+	if err := p.s.HoldMoves(v.R.Context(), v.Caller, false); err != nil {
 		return err
 	}
-	if strings.TrimSpace(v.Field("typed")) != m.Name {
-		return &storage.Error{Op: "operator.removeMember", Kind: storage.KindInvalid, Text: "Type the name " + m.Name + " to remove this node"}
+
+	if !before.Move.Held {
+		return v.Unchanged("Rebalancing was not paused")
 	}
-	v.Next = site.OperatorPath
-	return p.s.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID))
+	return v.Done("Resumed rebalancing")
 }

@@ -82,25 +82,44 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 		return &storage.Error{Op: "operator.deleteAccount", Kind: storage.KindInvalid, Text: "Nothing was deleted. Type " + want + " to confirm"}
 	}
 	v.Next = accountPath(a)
-	_, err = p.s.Accounts.Delete(v.R.Context(), v.Caller, a.ID)
-	return err
+	if a.Deletion.Requested != 0 {
+		return v.Unchanged("Nothing was changed, because the deletion of this account had already been requested")
+	}
+
+	if a, err = p.s.Accounts.Delete(v.R.Context(), v.Caller, a.ID); err != nil {
+		return err
+	}
+	return v.Done("Disabled " + accountName(a) + ", and scheduled its deletion")
 }
 
 // undoDeletion restores an account completely, and fails if its grace period has run out since the page was shown.
 func (p *Pages) undoDeletion(v *forms.Visit) error {
-	_, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), false)
+	a, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), false)
 	if storage.CodeOf(err) == meta.CodeRemovalStarted { // the service's text names a command
 		return &storage.Error{
 			Op: "operator.undoDeletion", Kind: storage.KindConflict, Err: err,
 			Text: "The grace period is over, so the account cannot be restored completely. You can still stop the deletion and keep what remains",
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return v.Done("Restored " + accountName(a) + " with all of its data" + stillDisabled(a))
 }
 
 func (p *Pages) stopDeletion(v *forms.Visit) error {
-	_, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), true)
-	return err
+	a, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), true)
+	if err != nil {
+		return err
+	}
+	return v.Done("Stopped the deletion of " + accountName(a) + ", which keeps the data that remained" + stillDisabled(a))
+}
+
+func stillDisabled(restored meta.Account) string {
+	if restored.Disabled {
+		return ". It is disabled, as it was before the deletion"
+	}
+	return ""
 }
 
 func formatGrace(seconds int64) string {

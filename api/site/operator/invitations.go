@@ -6,12 +6,18 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// invite shows or mails a login link for the account.
+// invite mails a login link for the account, or shows it after a redirect, so that a reload does not replace it.
 func (p *Pages) invite(v *forms.Visit) error {
 	wanted := accounts.NewInvitation{Account: v.Params.ByName("id"), Mail: v.Field("mail") != "", SiteURL: site.InvitationSite(v.R, p.s)}
 	made, err := p.s.Accounts.Invite(v.R.Context(), v.Caller, wanted)
 	if err != nil {
 		return err
 	}
-	return v.ShowSecret("invitation", "Login link", made)
+
+	validity := ". It works once, until " + site.FormatDate(made.Expires) + ". Earlier invitations to this account no longer work"
+	if made.Link == "" {
+		return v.Done("Mailed a login link to " + made.Account.Email + validity)
+	}
+	site.CookiesFor(v.W, v.R).SetNewKey(v.R.URL.Path, made.Link)
+	return v.Done("Created a login link for " + accountName(made.Account) + validity)
 }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 type notice struct {
 	Class   string // CSS class: "", "warn" or "bad"
 	What    string // one sentence
-	Detail  string // the reason's text, unchanged, because it may begin with a name or end in a command
+	Detail  string // the reason's text; not made a sentence, because it may begin with a name or end in a command
 	Meaning string
 	Do      string
 	Page    taskPage
@@ -23,7 +24,7 @@ type notice struct {
 type taskPage struct{ Path, Button string }
 
 var taskPages = map[string]taskPage{
-	health.CodeReports:   {site.OperatorPath + "/takedowns", "Review"},
+	health.CodeReports:   {takedownsPath, "Review"},
 	health.CodeUnlimited: {site.OperatorPath + "/settings", "Settings"},
 }
 
@@ -44,9 +45,15 @@ func arrangeNotices(findings []health.Finding, now int64) (verdict notice, waiti
 	return verdict, waiting, others
 }
 
+// forOutputOnly matches what only the output of commands needs: references to other findings by their codes, which the
+// page does not show, and the ids after the names of members.
+var forOutputOnly = regexp.MustCompile(`[,;] see [a-z]+(?:_[a-z]+)+|(\()id [^,() ]+, `)
+
+func forPage(text string) string { return forOutputOnly.ReplaceAllString(text, "$1") }
+
 func newNotice(f health.Finding, now int64) notice {
 	what, meaning, _ := strings.Cut(f.Meaning, ". ")
-	n := notice{Class: "warn", What: toSentence(what), Detail: f.Text, Meaning: meaning, Do: f.Do, Page: taskPages[f.Code]}
+	n := notice{Class: "warn", What: toSentence(what), Detail: forPage(f.Text), Meaning: meaning, Do: forPage(f.Do), Page: taskPages[f.Code]}
 	if f.Severity.Critical() {
 		n.Class = "bad"
 	}

@@ -62,8 +62,8 @@ func New(s *node.Service) *Pages {
 		{Pattern: bucketsPath, Show: p.showBuckets},
 		{Pattern: bucketsPath + "/:name", Show: p.showBucket, Do: do{"quota": p.setBucketQuota}},
 		{Pattern: site.OperatorPath + "/activity", Show: p.showActivity},
-		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "apply": p.applySettings}},
-		{Pattern: site.OperatorPath + "/takedowns", Show: p.showTakedowns, Do: do{"block": p.takeDownByURL, "allow": p.undoTakedownByURL, "dismiss": p.dismissReports}},
+		{Pattern: site.OperatorPath + "/settings", Show: p.showSettings, Do: do{"review": p.reviewSettings, "edit": p.showSettings, "apply": p.applySettings}},
+		{Pattern: takedownsPath, Show: p.showTakedowns, Do: do{"block": p.takeDownByURL, "allow": p.undoTakedownByURL, "dismiss": p.dismissReports}},
 	})
 	return p
 }
@@ -139,11 +139,11 @@ func (p *Pages) login(v *forms.Visit) error {
 	p.s.RecordLogin(v.R.Context(), "")
 	site.CookiesFor(v.W, v.R).SetOperator(cookie, accounts.OperatorLife)
 	v.Next, web.RecordOf(v.R).Unchanged = PathAfterLogin(v.Field("to")), true
-	return nil
+	return v.Done("You are logged in as the operator")
 }
 
 func (p *Pages) logout(v *forms.Visit) error {
 	site.CookiesFor(v.W, v.R).SetOperator("", 0)
 	v.Next, web.RecordOf(v.R).Unchanged = loginPath, true
-	return nil
+	return v.Done("You are logged out")
 }

@@ -52,29 +52,42 @@ func TestNotices(t *testing.T) {
 		if v.Class != c.class || !strings.Contains(v.What+" "+v.Detail, c.verdict) || waiting.String() != c.waiting || len(page.Others) != c.others {
 			t.Errorf("%s: the verdict is %+v, %q waits, and %d clear by themselves", name, v, waiting.String(), len(page.Others))
 		}
-		if v.Class != "" && v.Do != findings[0].Do {
+		if v.Class != "" && v.Do != forPage(findings[0].Do) {
 			t.Errorf("%s: the page advises %q, and health %q", name, v.Do, findings[0].Do)
 		}
 	}
 }
 
-// Copies on a node that does not answer are counted by those on the others.
+// The replicas on a node that does not answer follow from its share, whatever leftover copies the others have.
 func TestCopiesOutOfReach(t *testing.T) {
 	t.Parallel()
-	member := func(alive bool, partitions int, blobs int64) node.MemberStatus {
-		return node.MemberStatus{Alive: alive, Partitions: partitions, Blobs: blobs}
+	member := func(alive bool, partitions int) node.MemberStatus {
+		return node.MemberStatus{Alive: alive, Partitions: partitions, Blobs: 5000}
 	}
 	for _, c := range []struct {
 		nodes []node.MemberStatus
 		want  int64
 	}{
-		{[]node.MemberStatus{member(true, 1024, 1), member(true, 1024, 1), member(false, 1024, 0)}, 1},
-		{[]node.MemberStatus{member(true, 1024, 1), member(true, 1024, 1)}, 0},
-		{[]node.MemberStatus{member(true, 600, 300), member(true, 600, 300), member(false, 300, 0), member(false, 0, 0)}, 150},
-		{[]node.MemberStatus{member(false, 1024, 0)}, 0},
+		{[]node.MemberStatus{member(true, 1024), member(true, 1024), member(false, 1024)}, 400},
+		{[]node.MemberStatus{member(true, 1024), member(true, 1024)}, 0},
+		{[]node.MemberStatus{member(true, 768), member(true, 768), member(false, 512), member(false, 0)}, 200},
 	} {
-		if got := estimateOfflineReplicas(c.nodes); got != c.want {
+		status := node.ClusterStatus{Nodes: c.nodes, Stored: &node.StoredStatus{ContentTally: node.ContentTally{Contents: 400}}}
+		if got := estimateOfflineReplicas(status); got != c.want {
 			t.Errorf("%+v: %d copies are out of reach, want %d", c.nodes, got, c.want)
+		}
+	}
+}
+
+func TestNoticesHaveNoCodesOrIDs(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"Members cannot be replaced; see no_leader.":           "Members cannot be replaced.",
+		"Bring back the voters, see node_down. Then wait.":     "Bring back the voters. Then wait.",
+		"n3 (id f00d, 10.0.0.3:7000) since noon; see the logs": "n3 (10.0.0.3:7000) since noon; see the logs",
+	} {
+		if got := forPage(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

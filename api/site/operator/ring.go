@@ -8,7 +8,8 @@ import (
 // ringView is the drawing of the ring on the cluster page.
 type ringView struct {
 	Partitions int64
-	InPlace    int64 // partitions that the running rebalance has handed over or does not move
+	Moved      int64 // partitions that the running rebalance has handed over
+	Moving     int64 // Moved and those that are left
 	Shares     []ringShare
 }
 
@@ -26,7 +27,7 @@ type ringShare struct {
 }
 
 func newRingView(s node.ClusterStatus) ringView {
-	view := ringView{Partitions: storage.Partitions, InPlace: int64(storage.Partitions - s.Move.Left)}
+	view := ringView{Partitions: storage.Partitions, Moved: int64(s.Move.Moved), Moving: int64(s.Move.Moved + s.Move.Left)}
 	for _, m := range s.Nodes {
 		now := int64(m.Partitions)
 		target := now

@@ -10,14 +10,14 @@ import (
 func TestRingShares(t *testing.T) {
 	t.Parallel()
 	s := node.ClusterStatus{
-		Move:  node.MoveStatus{To: 2, Left: 24},
+		Move:  node.MoveStatus{To: 2, Left: 24, Moved: 6},
 		Nodes: []node.MemberStatus{{Partitions: 614}, {Partitions: 256, Next: 768}},
 	}
 	want := []ringShare{
 		{Partitions: 614, Percent: 60, Target: 0, Solid: 0, Reach: 614},
 		{Partitions: 256, Percent: 25, Target: 768, Solid: 256, Reach: 768},
 	}
-	if got := newRingView(s); !slices.Equal(got.Shares, want) || got.InPlace != 1000 {
+	if got := newRingView(s); !slices.Equal(got.Shares, want) || got.Moved != 6 || got.Moving != 30 {
 		t.Errorf("during a rebalance: %+v", got)
 	}
 

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"html/template"
+	"net/url"
 	"slices"
 	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node"
 	"ringbin/node/search"
@@ -23,10 +26,17 @@ type setting struct {
 	Changed bool   // the current value is not the default
 	Reset   bool   // the visitor asked for the default
 	Typed   string // the text in the input field; equals Current until the visitor edits it
+
+	Shown template.HTML // the hidden input beside Typed, see [forms.Edits]
 }
 
-// isEdited reports whether the form changes the setting. A rounded size that was not edited keeps its exact value.
-func (s setting) isEdited() bool { return s.Reset || strings.TrimSpace(s.Typed) != s.Current }
+func (s setting) field() string { return "set." + s.Name }
+
+// differs reports whether the form holds something else than the current value. A rounded size that was not edited
+// keeps its exact value.
+func (s setting) differs() bool {
+	return s.Reset && s.Changed || strings.TrimSpace(s.Typed) != s.Current
+}
 
 // Label returns one of the setting's values as the page shows it outside an input field.
 func (s setting) Label(value string) string {
@@ -63,20 +73,42 @@ func (g group) CountChanged() (n int) {
 // Count returns the number of settings.
 func (g group) Count() int64 { return int64(len(g.Settings)) }
 
-// allSettings returns every setting with the form's input for it, in the order of the reference documentation.
+// allSettings returns every setting with the visitor's edit of it, in the order of the reference documentation. A
+// form has only some settings after a search, and in a review.
 func allSettings(v *forms.Visit, current, defaults meta.Settings) (all []setting) {
 	for _, info := range meta.DescribeSettings() {
 		value, initial := info.Value(current), info.Value(defaults)
 		row := setting{SettingInfo: info, Changed: !bytes.Equal(value, initial), Reset: v.Field("reset."+info.Name) != ""}
 		row.Current, _ = info.Format(value)
 		row.Initial, _ = info.Format(initial)
-		row.Typed = row.Current
-		if sent := v.Fields("set." + info.Name); len(sent) > 0 {
-			row.Typed = sent[0]
+
+		row.Typed, row.Shown = row.Current, site.ShownText(row.field(), row.Current)
+		if len(v.Fields(row.field())) > 0 {
+			row.Typed, row.Shown = v.Edits().Text(row.field(), row.Current), v.Edits().Shown(row.field(), row.Current)
 		}
 		all = append(all, row)
 	}
 	return all
+}
+
+// checkConflicts returns an error if one of the edited settings has changed since the page was shown. A reset counts
+// as an edit to the default value.
+func checkConflicts(v *forms.Visit, edited []setting) error {
+	fields := url.Values{}
+	all := forms.NewEdits(fields)
+	for _, s := range edited {
+		fields.Set(s.field(), s.Typed)
+		if s.Reset {
+			fields.Set(s.field(), s.Initial)
+		} else {
+			v.Edits().Has(s.field(), s.Name, s.Current) // lets the visitor overwrite a conflict once it was reported
+		}
+		if shown := site.ShownPrefix + s.field(); v.Field(shown) != "" {
+			fields.Set(shown, v.Field(shown))
+		}
+		all.Has(s.field(), s.Name, s.Current)
+	}
+	return all.Err()
 }
 
 type settingsPage struct {
@@ -100,20 +132,21 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 			i = len(page.Groups)
 			page.Groups = append(page.Groups, group{Name: name, Open: name == "cluster" || !query.IsEmpty()})
 		}
-		page.Groups[i].Open = page.Groups[i].Open || s.isEdited() // after an error, keep edited groups expanded
+		page.Groups[i].Open = page.Groups[i].Open || s.differs() // after an error, keep edited groups expanded
 		page.Groups[i].Settings = append(page.Groups[i].Settings, s)
 	}
 	return v.Show("settings", "Settings", page)
 }
 
-// changedSettings returns the settings that the form changes.
+// changedSettings returns the settings that the form changes, which may be none.
 func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.SettingsPatch, err error) {
 	const op = "operator.changedSettings"
 	current, defaults := p.s.Settings(), p.s.DefaultSettings()
-	changed = slices.DeleteFunc(allSettings(v, current, defaults), func(s setting) bool { return !s.isEdited() })
-	if len(changed) == 0 {
-		return nil, patch, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "No setting was changed"}
+	changed = slices.DeleteFunc(allSettings(v, current, defaults), func(s setting) bool { return !s.differs() })
+	if err := checkConflicts(v, changed); err != nil {
+		return nil, patch, err
 	}
+
 	for _, s := range changed {
 		value, err := s.Parse(s.Typed)
 		if s.Reset {
@@ -138,6 +171,10 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	if len(changes) == 0 {
+		return v.Unchanged(noEdits)
+	}
+
 	plan, err := p.s.PlanSettings(v.R.Context(), v.Caller, patch)
 	if err != nil {
 		return explainSettingError(err)
@@ -146,16 +183,36 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 }
 
 func (p *Pages) applySettings(v *forms.Visit) error {
-	_, patch, err := p.changedSettings(v)
+	before := p.s.Settings()
+	changes, patch, err := p.changedSettings(v)
 	if err != nil {
 		return err
 	}
-	shortensGrace := patch.DeletionGraceSeconds != nil && *patch.DeletionGraceSeconds < p.s.Settings().DeletionGraceSeconds
+	if len(changes) == 0 {
+		return v.Unchanged(noEdits)
+	}
+
+	shortensGrace := patch.DeletionGraceSeconds != nil && *patch.DeletionGraceSeconds < before.DeletionGraceSeconds
 	if shortensGrace && v.Field("final") == "" { // the review did not show what becomes final
 		return p.reviewSettings(v)
 	}
-	_, err = p.s.SetSettings(v.R.Context(), v.Caller, patch)
-	return explainSettingError(err)
+
+	after, err := p.s.SetSettings(v.R.Context(), v.Caller, patch)
+	if err != nil {
+		return explainSettingError(err)
+	}
+
+	var results []string
+	for _, s := range changes {
+		if value := s.Value(after); !bytes.Equal(value, s.Value(before)) {
+			text, _ := s.Format(value)
+			results = append(results, s.Name+" from "+s.Label(s.Current)+" to "+s.Label(text))
+		}
+	}
+	if len(results) == 0 {
+		return v.Unchanged(noEdits)
+	}
+	return v.Done("Changed " + strings.Join(results, "; "))
 }
 
 // explainSettingError gives the error for an invalid value a message with the setting's name and range.

@@ -243,6 +243,7 @@ func (mon *Monitor) CurrentHealth() health.Health {
 	mon.mu.Lock()
 	defer mon.mu.Unlock()
 	reasons = append(reasons, mon.margins...)
+	reasons = append(reasons, health.AbuseReportReasons(mon.view.FSM.RecordCounts().Reports)...) // a decision shows immediately
 	health.NameStandbys(reasons, followers)
 	since := make(map[string]time.Time, len(reasons))
 	now := time.Now()

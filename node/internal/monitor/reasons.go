@@ -77,7 +77,6 @@ func (mon *Monitor) collectHealthReasons(
 		time.Now())...)
 	reasons = append(reasons, health.WrongLinkReasons(mon.wrongLinks.Load(), time.Now())...)
 	reasons = append(reasons, mon.downloadedPageReasons()...)
-	reasons = append(reasons, health.AbuseReportReasons(mon.view.FSM.RecordCounts().Reports)...)
 
 	if seen, last, err := mon.view.FSM.LastObservation(); err == nil { // after an error the node halts
 		reasons = append(reasons, health.BackupReasons(seen.Since, last, mon.clock.NowForExpiry())...)

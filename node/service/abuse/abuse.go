@@ -49,46 +49,6 @@ func New(o Options) *Service {
 	return &Service{o: o, readLink: func(context.Context, string) Names { return Names{} }}
 }
 
-// Block takes down the item that a link points to, or allows it again if `block` is false. While the item is
-// blocked, no node serves or accepts its bytes or, for a short link, its destination. Taking an item down requires
-// a reason and closes its abuse reports. Only the operator may call Block. It returns KindNotFound
-// (not_found) if the link points to nothing, and KindInvalid if it points to several things. A CID can be blocked
-// even if no such content is stored.
-func (s *Service) Block(ctx context.Context, c accounts.Caller, link string, block bool, reason string) (meta.ItemDetails, error) {
-	const op = "abuse.Block"
-	if err := accounts.RequireOperator(op, c); err != nil {
-		return meta.ItemDetails{}, err
-	}
-	t, err := s.resolveLink(ctx, op, link, true)
-	if err != nil {
-		return meta.ItemDetails{}, err
-	}
-	details := t.ItemDetails
-	if details.Target == "" {
-		_, err = s.o.Content.BlockContent(ctx, c, details.CID, details.Title(), block, reason)
-	} else {
-		err = s.blockDestination(ctx, op, details.Target, block, reason)
-	}
-	if err != nil {
-		return meta.ItemDetails{}, err
-	}
-	details.Item, details.Blocked = t.takedownItem(), block
-	if _, waits, err := s.o.State.Applied.ReportsOf(t.Item); err != nil || !block || !waits {
-		return details, err
-	}
-	return details, s.o.State.RunCommand(ctx, meta.DismissReports{Items: []meta.Item{t.Item}})
-}
-
-func (s *Service) blockDestination(ctx context.Context, op, destination string, block bool, reason string) error {
-	if block || reason != "" {
-		var err error
-		if reason, err = accounts.ValidateText(op, "reason", reason, ReasonMax); err != nil {
-			return err
-		}
-	}
-	return s.o.State.RunCommand(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
-}
-
 // findReportable is like resolveLink, but returns KindNotFound for a CID without content, which can have no reports.
 func (s *Service) findReportable(ctx context.Context, op, link string, operator bool) (meta.ItemDetails, error) {
 	t, err := s.resolveLink(ctx, op, link, operator)
@@ -194,17 +154,21 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 }
 
 // Dismiss closes the abuse reports about the item that a link points to, without taking the item
-// down. It returns KindNotFound (not_found) if the item has no open reports.
-func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link string) (meta.ItemDetails, error) {
+// down. The reason is optional. It returns KindNotFound (not_found) if the item has no open reports.
+func (s *Service) Dismiss(ctx context.Context, c accounts.Caller, link, reason string) (meta.ItemDetails, error) {
 	const op = "abuse.Dismiss"
 	if err := accounts.RequireOperator(op, c); err != nil {
+		return meta.ItemDetails{}, err
+	}
+	reason, err := normalizeText(op, "reason", reason, 0, ReasonMax)
+	if err != nil {
 		return meta.ItemDetails{}, err
 	}
 	details, err := s.findReportable(ctx, op, link, true)
 	if err != nil {
 		return meta.ItemDetails{}, err
 	}
-	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{details.Item}})
+	n, err := state.Submit[int64](ctx, s.o.State, c, meta.DismissReports{Items: []meta.Item{details.Item}, Reason: reason})
 	if err == nil && n == 0 {
 		err = state.NotFoundError(op)
 	}

@@ -72,10 +72,14 @@ func TestOnlyTheOperatorDecides(t *testing.T) {
 	s := New(Options{})
 	c := accounts.Caller{Account: "a", Scopes: accounts.TokenScopesOf([]string{meta.TokenAdmin})}
 	for name, err := range map[string]error{
-		"Block":     statetest.ErrorOf(s.Block(t.Context(), c, "link", true, "spam")),
-		"Dismiss":   statetest.ErrorOf(s.Dismiss(t.Context(), c, "link")),
-		"Reports":   statetest.ErrorOf(s.Reports(t.Context(), c, 1, "")),
-		"ReportsOf": statetest.ErrorOf(s.ReportsOf(t.Context(), c, "link")),
+		"Block":            statetest.ErrorOf(s.Block(t.Context(), c, "link", true, "spam")),
+		"Dismiss":          statetest.ErrorOf(s.Dismiss(t.Context(), c, "link", "")),
+		"AllowDestination": statetest.ErrorOf(s.AllowDestination(t.Context(), c, "https://example.org/", "")),
+		"Describe":         statetest.ErrorOf(s.Describe(t.Context(), c, "link")),
+		"ReadReported":     statetest.ErrorOf(s.ReadReported(t.Context(), c, "link", 1)),
+		"RecentTakedowns":  statetest.ErrorOf3(s.RecentTakedowns(t.Context(), c, 1, "")),
+		"Reports":          statetest.ErrorOf(s.Reports(t.Context(), c, 1, "")),
+		"ReportsOf":        statetest.ErrorOf(s.ReportsOf(t.Context(), c, "link")),
 	} {
 		statetest.ExpectCode(t, name, err, "auth_invalid")
 	}

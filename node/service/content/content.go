@@ -391,6 +391,13 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 			return meta.BlockResult{}, err
 		}
 	}
+	if name == "" { // keep the name of an earlier takedown, for the history
+		last, err := s.state.Applied.LastTakedown(cid, "")
+		if err != nil {
+			return meta.BlockResult{}, err
+		}
+		name = last.Name
+	}
 	if s.state.Applied.Level() < meta.Level3 {
 		name = ""
 	}

@@ -1,0 +1,73 @@
+package operator
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/site/forms"
+	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+const depositsPerPage = 20
+
+func (p *Pages) listDeposits(v *forms.Visit, account string) (forms.List[meta.PastDeposit], error) {
+	at := v.Position("deposits", depositsPerPage)
+	found, total, err := p.s.Accounts.Deposits(v.R.Context(), v.Caller, account, at.Size, at.Cursor)
+	return forms.NewList(at, found.Items, found.Next, total), err
+}
+
+// parseAmount reads the field "amount" in cents.
+func parseAmount(v *forms.Visit) (int64, error) {
+	cents, err := v.CentsField("amount")
+	if err == nil && cents < 1 {
+		return 0, storage.Invalid("operator.parseAmount", "invalid_parameter", "amount", "at least $0.01")
+	}
+	return cents, err
+}
+
+// deposit credits the account. The field "reference" makes it idempotent, so a form that is sent twice counts once.
+func (p *Pages) deposit(v *forms.Visit) error {
+	cents, err := parseAmount(v)
+	if err != nil {
+		return err
+	}
+
+	got, repeated, err := p.s.Accounts.Deposit(v.R.Context(), v.Caller, v.Params.ByName("id"), cents, v.Field("reference"), nil)
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Field == "amount_cents" { // its text is for programs
+		return &storage.Error{Op: "operator.deposit", Kind: storage.KindInvalid, Text: "The amount is too large for an account's balance. Enter a smaller one", Err: err}
+	}
+	if err != nil {
+		return err
+	}
+
+	if repeated {
+		return v.Unchanged(got.Reference + " was used before; nothing was credited")
+	}
+	return v.Done(fmt.Sprintf("Deposited %s as %s. The balance is %s", site.FormatMoney(got.AmountCents), got.Reference, site.FormatMoney(got.BalanceAfterCents)))
+}
+
+func (p *Pages) reverseDeposit(v *forms.Visit) error {
+	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), UpToBalance: v.Field("up_to_balance") != ""}
+	if strings.TrimSpace(v.Field("amount")) != "" {
+		cents, err := parseAmount(v)
+		if err != nil {
+			return err
+		}
+		r.AmountCents = &cents
+	}
+
+	got, repeated, err := p.s.Accounts.ReverseDeposit(v.R.Context(), v.Caller, r, nil)
+	if err != nil {
+		return err
+	}
+
+	if repeated {
+		return v.Unchanged(got.Reference + " was already reversed; nothing more was taken back")
+	}
+	return v.Done(fmt.Sprintf("Took back %s of the %s deposited as %s. The balance is %s",
+		site.FormatMoney(got.AmountCents), site.FormatMoney(got.DepositCents), got.Reference, site.FormatMoney(got.BalanceAfterCents)))
+}

@@ -1,0 +1,127 @@
+package operator
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"ringbin/api/site"
+	"ringbin/api/site/forms"
+	"ringbin/node"
+	"ringbin/storage"
+)
+
+// findMember returns the cluster member that the URL path names, and the data of the cluster page. Only a form needs
+// the leader to confirm the name, so a member's page opens without a quorum.
+func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
+	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+	if err != nil {
+		return m, page, err
+	}
+	name := v.Params.ByName("name")
+	if i := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.Name == name }); i >= 0 && v.R.Method != http.MethodPost {
+		return s.Nodes[i], newClusterPage(s, v.Now), nil
+	}
+	id, err := p.s.MemberID(v.R.Context(), v.Caller, name)
+	if err != nil {
+		return m, page, err
+	}
+	for _, m := range s.Nodes {
+		if m.ID == string(id) {
+			return m, newClusterPage(s, v.Now), nil
+		}
+	}
+	return m, page, &storage.Error{Op: "operator.findMember", Kind: storage.KindNotFound}
+}
+
+type memberPage struct {
+	node.MemberStatus
+
+	Cluster clusterPage
+}
+
+func (p *Pages) showMember(v *forms.Visit) error {
+	m, page, err := p.findMember(v)
+	if err != nil {
+		return err
+	}
+	return v.Show("member", m.Name, memberPage{m, page})
+}
+
+// Terms say that a change of the members ends a pause, so that an older page cannot end one unannounced.
+func (c clusterPage) Terms() forms.Terms {
+	if !c.Move.Held {
+		return forms.Terms{{Name: "pause", Statement: "Rebalancing is not paused"}}
+	}
+	return forms.Terms{{Name: "pause", Statement: "Rebalancing is paused, and this change ends the pause"}}
+}
+
+// memberChanged ends the handler of a form that has changed the members.
+func memberChanged(v *forms.Visit, before clusterPage, message string) error {
+	v.Next = site.OperatorPath
+	if before.Move.Held {
+		message += ". This has ended the pause of rebalancing"
+	}
+	return v.Done(message)
+}
+
+func (p *Pages) drainMember(v *forms.Visit) error {
+	m, cluster, err := p.findMember(v)
+	if err != nil {
+		return err
+	}
+	if err := v.Check(cluster.Terms()); err != nil {
+		return err
+	}
+	force := v.Field("force") != ""
+	if m.Leaving && !force {
+		return v.Unchanged(m.Name + " is already draining")
+	}
+
+	_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), force)
+	if loss, ok := node.LossOfForcedLeave(err); ok {
+		text := toSentence(loss) + " To drain it anyway, select the checkbox below"
+		return &storage.Error{Op: "operator.drainMember", Kind: storage.KindConflict, Text: text, Err: err}
+	}
+	if err != nil {
+		return err
+	}
+	return memberChanged(v, cluster, "Started to drain "+m.Name)
+}
+
+func (p *Pages) abortLeave(v *forms.Visit) error {
+	m, cluster, err := p.findMember(v)
+	if err != nil {
+		return err
+	}
+	if err := v.Check(cluster.Terms()); err != nil {
+		return err
+	}
+	if err := p.s.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil { // in any case: this node may lag
+		return err
+	}
+
+	if !m.Leaving {
+		return v.Unchanged(m.Name + " was not draining")
+	}
+	return memberChanged(v, cluster, "Canceled the drain of "+m.Name)
+}
+
+// removeMember removes a dead member, if the operator has confirmed by typing its name.
+func (p *Pages) removeMember(v *forms.Visit) error {
+	m, cluster, err := p.findMember(v)
+	if err != nil {
+		return err
+	}
+	if strings.TrimSpace(v.Field("typed")) != m.Name {
+		return &storage.Error{Op: "operator.removeMember", Kind: storage.KindInvalid, Text: "Type the name " + m.Name + " to remove this node"}
+	}
+	if err := v.Check(cluster.Terms()); err != nil {
+		return err
+	}
+
+	if err := p.s.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil {
+		return err
+	}
+	return memberChanged(v, cluster, "Removed "+m.Name+" from the cluster")
+}

@@ -1,0 +1,162 @@
+package operator
+
+import (
+	"cmp"
+	"net/url"
+
+	"ringbin/api/site/forms"
+	"ringbin/api/web/naming"
+	"ringbin/node/service/abuse"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+const (
+	reportsPerPage = 25
+	previewMax     = 16 << 10 // bytes
+)
+
+// report is an item with its open reports.
+type report struct {
+	meta.Waiting
+
+	Link  string          // names the item in forms
+	URL   string          // where the operator can view the item; "": nowhere
+	Owner accounts.Person // zero if it is anonymous, or an upload, which several accounts can share
+
+	// These are set only on the item's own page.
+	Preview   string // the beginning of a text
+	IsCut     bool
+	NoPreview string // why a reported item has none
+}
+
+func (p *Pages) newReport(v *forms.Visit, w meta.Waiting) report {
+	r := report{Waiting: w, Link: abuse.ItemPath(w.Item), URL: p.viewURL(v, w)}
+	if w.Shown.Account != "" {
+		r.Owner = accounts.PersonOf(p.s.Accounts, w.Shown.Account)
+	}
+	return r
+}
+
+// Title names the item.
+func (r report) Title() string { return cmp.Or(r.Shown.Name, r.Shown.Target, r.Link) }
+
+// IsUpload reports whether the item is content that is served by its CID.
+func (r report) IsUpload() bool { return r.Item.Kind == meta.ItemContent }
+
+// Terms tie a decision to the content that the operator has seen, because owners can replace it.
+func (r report) Terms() forms.Terms {
+	return forms.Terms{{Name: "content", Statement: "The item has other content or another destination", Basis: r.Shown.CID.String() + r.Shown.Target}}
+}
+
+// viewURL returns the URL at which a browser shows a reported item. A private or hidden S3 object has none.
+func (p *Pages) viewURL(v *forms.Visit, w meta.Waiting) string {
+	if w.Item.Kind != meta.ItemObject {
+		return v.Path(abuse.ItemPath(w.Item))
+	}
+	bucket, key, version := w.Item.Object()
+	link := v.PublicObjectURL(p.s, bucket, key)
+	switch {
+	case link == "" || w.Shown.Private || w.Hidden:
+		return ""
+	case version != "":
+		return link + "?" + url.Values{"versionId": {version}}.Encode()
+	}
+	return link
+}
+
+func (p *Pages) listReports(v *forms.Visit) (forms.List[report], error) {
+	at := v.Position("reports", reportsPerPage)
+	waiting, err := p.s.Abuse.Reports(v.R.Context(), v.Caller, at.Size, at.Cursor)
+	if err != nil {
+		return forms.List[report]{}, err
+	}
+
+	rows := make([]report, len(waiting.Items))
+	for i, w := range waiting.Items {
+		rows[i] = p.newReport(v, w)
+	}
+	counts, err := p.s.RecordCounts(v.Caller)
+	return forms.NewList(at, rows, waiting.Next, counts.Reports), err
+}
+
+// reviewItem describes the item at a link. Only a reported item gets a preview, so that the page is no way to read
+// whatever users have protected.
+func (p *Pages) reviewItem(v *forms.Visit, link string) (report, error) {
+	w, err := p.s.Abuse.Describe(v.R.Context(), v.Caller, link)
+	if err != nil {
+		return report{}, err
+	}
+	r := p.newReport(v, w)
+	if len(w.Reports) == 0 || w.Shown.Target != "" || w.Shown.Blocked {
+		return r, nil
+	}
+
+	head, err := p.readReported(v, r)
+	r.IsCut = len(head) == previewMax
+	r.Preview = string(naming.Preview(head, "", r.IsCut))
+	if err != nil {
+		_, r.NoPreview = forms.ExplainError(err)
+	} else if r.Preview == "" {
+		r.NoPreview = "The content is not text, or it is encrypted"
+	}
+	return r, nil
+}
+
+func (p *Pages) readReported(v *forms.Visit, r report) ([]byte, error) {
+	if r.Item.Kind == meta.ItemObject {
+		var name objects.Name
+		name.Bucket, name.Key, name.Version = r.Item.Object()
+		mode, head, err := p.s.Objects.ReviewEncrypted(v.R.Context(), v.Caller, name, previewMax)
+		if isEncrypted := mode == meta.WithClusterKey || mode == meta.WithClientKey; isEncrypted || err != nil {
+			return head, err
+		}
+	}
+	return p.s.Abuse.ReadReported(v.R.Context(), v.Caller, r.Link, previewMax)
+}
+
+// checkReviewedItem returns the item of a form, unless its content differs from what the page was about.
+func (p *Pages) checkReviewedItem(v *forms.Visit) (report, error) {
+	w, err := p.s.Abuse.Describe(v.R.Context(), v.Caller, v.Field("link"))
+	if err != nil {
+		return report{}, explainMissingItem(err)
+	}
+	r := p.newReport(v, w)
+	return r, v.Check(r.Terms())
+}
+
+func (p *Pages) dismissReports(v *forms.Visit) error {
+	item, err := p.checkReviewedItem(v)
+	if err == nil {
+		_, err = p.s.Abuse.Dismiss(v.R.Context(), v.Caller, v.Field("link"), typedReason(v))
+	}
+
+	v.Next = takedownsPath
+	if storage.KindOf(err) == storage.KindNotFound {
+		return v.Unchanged("Nothing was dismissed, because " + v.Field("link") + " has no open reports")
+	}
+	if err != nil {
+		return err
+	}
+	return v.Done("Dismissed the reports of “" + item.Title() + "”. It stays online")
+}
+
+// card is the data of the template "report", which both the list and an item's page use.
+type card struct {
+	report
+
+	Visit *forms.Visit
+}
+
+// Card prepares the item for the template "report".
+func (r report) Card(v *forms.Visit) card { return card{r, v} }
+
+// Reason returns what the operator had typed into this item's form, if that was refused or led to this page.
+func (c card) Reason() string {
+	if c.Visit.Field("link") == c.Link || c.Visit.R.URL.Query().Has("link") {
+		return c.Visit.Field("reason")
+	}
+	return ""
+}
