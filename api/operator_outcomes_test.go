@@ -66,7 +66,7 @@ func guardsIn(page response) string {
 func (c console) report(link string, reporter int) {
 	c.t.Helper()
 	from := netip.AddrFrom4([4]byte{192, 0, 2, byte(reporter)})
-	if err := c.n.Service().Abuse.Report(c.t.Context(), from, abuse.NewReport{Link: link, Reason: "spam"}); err != nil {
+	if _, err := c.n.Service().Abuse.Report(c.t.Context(), from, abuse.NewReport{Link: link, Reason: "spam"}); err != nil {
 		c.t.Fatal(err)
 	}
 }
