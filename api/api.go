@@ -117,7 +117,8 @@ func newPublicHandler(s *node.Service) *root {
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})
 	desk := dashboard.New(s, dashboard.APIs{
-		CreatePaste: pastes.CreatePasteFromForm, Shorten: pastes.ShortenForUser, Redirect: pastes.UpdateLinkForUser, SaveBin: bins.SaveBinForUser,
+		CreatePaste: pastes.CreatePasteFromForm, ShowPasteForm: pastes.ShowRefusedForm,
+		Shorten: pastes.ShortenForUser, Redirect: pastes.UpdateLinkForUser, SaveBin: bins.SaveBinForUser,
 		Upload: buckets.ServeDashboardUpload, StoreFile: buckets.StoreFile, SignedURL: buckets.PresignURL,
 	})
 	operators, domain := operator.New(s), s.Config().S3Domain

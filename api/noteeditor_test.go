@@ -3,6 +3,7 @@ package api
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +28,9 @@ func (d *desk) newNote(fields map[string]string) (page, editor string) {
 func TestOwnerEditsAPaste(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
-	revisionOf := func(editor string) string { return b.find(b.get(editor, b.cookie), `name="revision" value="(\d+)"`) }
+	formOf := func(editor string) []string {
+		return slices.Clip(append(b.hiddenOf(b.get(editor, b.cookie), `value="save"`), "do", "save"))
+	}
 
 	for _, tt := range []struct{ stored, typed, want string }{
 		{"a\nb", "a\r\nc", "a\nc"},
@@ -35,7 +38,7 @@ func TestOwnerEditsAPaste(t *testing.T) {
 		{"a\r\nb\nc\r", "a\r\nb\r\nc\r\n", "a\r\nb\nc\r"},
 	} {
 		page, editor := b.newNote(map[string]string{"content": tt.stored})
-		b.fill(http.StatusSeeOther, editor, "do", "save", "revision", revisionOf(editor), "title", "new", "content", tt.typed)
+		b.fill(http.StatusSeeOther, editor, append(formOf(editor), "title", "new", "content", tt.typed)...)
 		if got := b.get(page+"?raw=1", "").body; got != tt.want {
 			t.Errorf("%q became %q, want %q", tt.stored, got, tt.want)
 		}
@@ -50,11 +53,11 @@ func TestOwnerEditsAPaste(t *testing.T) {
 		return n.Expires, n.Password
 	}
 	expires, password := read()
-	old := revisionOf(editor)
-	b.wantText(b.fill(http.StatusBadRequest, editor, "do", "save", "revision", old, "title", strings.Repeat("x", 256), "content", "typed"), "too long", "typed")
-	b.fill(http.StatusBadRequest, editor, "do", "save", "revision", old, "content", "")
-	b.fill(http.StatusSeeOther, editor, "do", "save", "revision", old, "content", "second")
-	b.wantText(b.fill(http.StatusConflict, editor, "do", "save", "revision", old, "content", "third"), "was changed while", "second", "third")
+	old := formOf(editor)
+	b.wantText(b.fill(http.StatusBadRequest, editor, append(old, "title", strings.Repeat("x", 256), "content", "typed")...), "too long", "typed")
+	b.fill(http.StatusBadRequest, editor, append(old, "content", "")...)
+	b.fill(http.StatusSeeOther, editor, append(old, "content", "second")...)
+	b.wantText(b.fill(http.StatusConflict, editor, append(old, "content", "third")...), "The text was changed after", "second", "third")
 	b.shows(page, "second", "Views 1")
 	if e, p := read(); e != expires || p != password || e == 0 {
 		t.Errorf("the edit changed the expiry from %d to %d, or the password", expires, e)

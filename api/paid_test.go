@@ -86,7 +86,7 @@ func TestPaidUploadByForm(t *testing.T) {
 			continue
 		}
 		link := d.base + "/" + storage.SumCID([]byte(tt.file)).String()
-		if page := d.get(a.header.Get("Location"), ann); !strings.Contains(page.body, ">"+link+"</code>") || request(t, http.MethodGet, link, "").body != tt.file {
+		if page := d.get(a.header.Get("Location"), ann); !strings.Contains(page.body, ">"+link+"?filename=film.bin</code>") || request(t, http.MethodGet, link, "").body != tt.file {
 			t.Errorf("%s: the link is missing, or leads elsewhere: %s", tt.name, page.body)
 		}
 		if list := d.get("/dashboard/files", ann); !strings.Contains(list.body, ">film.bin<") {

@@ -106,8 +106,9 @@ func TestProtectionInEdit(t *testing.T) {
 func TestSecretAfterSessionExpired(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
+	terms := d.hiddenOf(d.get("/", d.login("hashbin")), `id="compose"`)
 	for _, protection := range [][2]string{{"password", "tulip-42"}, {"burn", "1"}, {"private", "true"}} {
-		a := d.compose("__Host-ringbin=over", "content", "door code <4711>", protection[0], protection[1])
+		a := d.compose("__Host-ringbin=over", append(terms, "content", "door code <4711>", protection[0], protection[1])...)
 		if a.status != http.StatusForbidden || strings.Contains(a.body, "tulip-42") {
 			t.Errorf("%s: %d %s", protection[0], a.status, a.body)
 		}

@@ -30,17 +30,12 @@ func (d *desk) uploadNamed(name, text string, months int) string {
 // retentionForm returns the fields of a form for 30 days, as its page has them now.
 func (b bucketDesk) retentionForm(path, do string) []string {
 	b.t.Helper()
-	page := b.get(path, b.cookie).body
-	offer := regexp.MustCompile(`name="offer" value="(\w+)"`).FindStringSubmatch(page)
-	if offer == nil || !strings.Contains(page, `value="`+do+`"`) {
-		b.t.Fatalf("%s has no form %q: %s", path, do, page)
-	}
-	return []string{"do", do, "days", "30", "offer", offer[1]}
+	return append(b.hiddenOf(b.get(path, b.cookie), `value="`+do+`"`), "do", do, "days", "30")
 }
 
 // targetOfLink returns the target of the link with a text, or "".
 func targetOfLink(a response, text string) string {
-	m := regexp.MustCompile(`href="([^"]+)">` + text + `<`).FindStringSubmatch(a.body)
+	m := regexp.MustCompile(`href="([^"]+)"[^>]*>` + text + `<`).FindStringSubmatch(a.body)
 	if m == nil {
 		return ""
 	}
@@ -72,7 +67,7 @@ func TestListsByExpiryCoverAllUploads(t *testing.T) {
 				names[m[1]] = true
 				rows++
 			}
-			path = targetOfLink(page, "Later")
+			path = targetOfLink(page, "Next")
 		}
 		if rows != want || len(names) != want {
 			t.Errorf("%s: %d rows with %d names, want %d", list, rows, len(names), want)
@@ -99,10 +94,10 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 		form := b.retentionForm(path, "extend")
 		var clicks sync.WaitGroup
 		for range 4 {
-			clicks.Go(func() { b.post(path, "do=extend&days=30&offer="+form[5], b.cookie) })
+			clicks.Go(func() { b.post(path, encodePairs(form), b.cookie) })
 		}
 		clicks.Wait()
-		b.wantText(b.fill(http.StatusConflict, path, form...), "already sent")
+		b.wantText(b.fill(http.StatusConflict, path, form...), "may have been sent already")
 	}
 	b.shows(folder, "balance is $12.42")
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/naming"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -54,11 +57,27 @@ func (d *dialect) serveContent(w http.ResponseWriter, r *http.Request, cid stora
 		h.Set("Content-Type", contentTypeForExtension(ext[strings.LastIndexByte(ext, '.')+1:], c.ContentType))
 		name += "." + ext
 	}
-	if r.URL.RawQuery != "" && r.URL.Query().Get("download") == "true" {
-		h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	if r.URL.RawQuery != "" {
+		setDisposition(h, r.URL.Query(), name)
 	}
 	web.SetContentPolicy(h, web.OnSite)
 	return web.ServeContent(w, r, c, time.Time{})
+}
+
+// setDisposition applies the parameters "download" and "filename". It ignores a filename that no upload can have, and
+// uses `name` without one.
+func setDisposition(h http.Header, query url.Values, name string) {
+	filename, isDownload := query.Get("filename"), query.Get("download") == "true"
+	isNamed := filename != "" && content.CheckFilename(filename) == nil
+
+	switch {
+	case isNamed && isDownload:
+		h.Set("Content-Disposition", web.AttachmentDisposition(path.Base(filename)))
+	case isNamed:
+		h.Set("Content-Disposition", "inline"+strings.TrimPrefix(web.AttachmentDisposition(path.Base(filename)), "attachment"))
+	case isDownload:
+		h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	}
 }
 
 func (d *dialect) getMetadata(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {

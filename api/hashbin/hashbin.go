@@ -31,7 +31,7 @@ type dialect struct {
 // that belong to no other API. It also answers requests for unknown paths.
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
-	rt := NewRouter(s)
+	rt := web.NewRouter(accounts.APIHashBin, d.writeErrorOrPage, d.servePreflight)
 	d.addAccountRoutes(rt)
 	d.addUndoRoutes(rt)
 	d.addContentRoutes(rt)
@@ -83,10 +83,10 @@ func (d *dialect) addContentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPut, "/api/content/:cid/renewal", web.SmallBody, d.requireKey(d.chooseRenewal))
 	rt.Handle(http.MethodDelete, "/api/content/:cid/renewal", web.NoBody, d.requireKey(d.revokeRenewal))
 	rt.Handle(http.MethodDelete, "/api/content/:cid", web.NoBody, d.requireKey(d.deleteContent))
-	rt.Handle(http.MethodGet, "/api/content/:cid", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContent)))
+	rt.Handle(http.MethodGet, contentPattern, web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContent)))
 	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getMetadata)))
 	rt.Handle(http.MethodGet, "/api/content/:cid/exists", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.checkExists)))
-	rt.Handle(http.MethodGet, "/:file", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContentAtRoot)))
+	rt.Handle(http.MethodGet, contentAtRootPattern, web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContentAtRoot)))
 }
 
 func (d *dialect) uploadLimit() web.BodyLimit {

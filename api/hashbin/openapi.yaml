@@ -1159,6 +1159,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/cid'
         - $ref: '#/components/parameters/download'
+        - $ref: '#/components/parameters/saveAs'
         - $ref: '#/components/parameters/range'
         - $ref: '#/components/parameters/ifNoneMatch'
         - $ref: '#/components/parameters/ifMatch'
@@ -1206,6 +1207,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/cid'
         - $ref: '#/components/parameters/download'
+        - $ref: '#/components/parameters/saveAs'
         - $ref: '#/components/parameters/range'
         - $ref: '#/components/parameters/ifNoneMatch'
         - $ref: '#/components/parameters/ifMatch'
@@ -1464,6 +1466,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/file'
         - $ref: '#/components/parameters/download'
+        - $ref: '#/components/parameters/saveAs'
         - $ref: '#/components/parameters/range'
         - $ref: '#/components/parameters/ifNoneMatch'
         - $ref: '#/components/parameters/ifMatch'
@@ -1509,6 +1512,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/file'
         - $ref: '#/components/parameters/download'
+        - $ref: '#/components/parameters/saveAs'
         - $ref: '#/components/parameters/range'
         - $ref: '#/components/parameters/ifNoneMatch'
         - $ref: '#/components/parameters/ifMatch'
@@ -4145,6 +4149,7 @@ components:
     retentionDays: {name: X-Retention-Days, in: header, description: "Required in the documented form", schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "The same key and request are executed and charged once, for 7 days", schema: {type: string, minLength: 1, maxLength: 255}}
     download: {name: download, in: query, description: "true: respond with Content-Disposition attachment", schema: {type: string}}
+    saveAs: {name: filename, in: query, description: "The name in Content-Disposition, under which a browser saves the content (extension)", schema: {type: string}}
     range: {name: Range, in: header, schema: {type: string}}
     ifNoneMatch: {name: If-None-Match, in: header, schema: {type: string}}
     ifMatch: {name: If-Match, in: header, schema: {type: string}}

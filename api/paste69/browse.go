@@ -33,6 +33,10 @@ func pageRoutes() []route {
 // siteData returns the data about the request that every page needs.
 func (d *Dialect) siteData(r *http.Request) pages.Site {
 	user, _ := d.logins().CurrentUser(r.Context(), r) // on an error, a public page just lacks the user's name
+	return d.siteDataFor(r, user)
+}
+
+func (d *Dialect) siteDataFor(r *http.Request, user accounts.Caller) pages.Site {
 	return pages.Site{
 		Base: d.baseURL(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact,
 		Offer: site.OfferOf(d.s.Settings()), Visitor: d.logins().HeaderInfo(user),
@@ -43,38 +47,11 @@ func (d *Dialect) logins() site.Logins { return site.Logins{Accounts: d.s.Accoun
 
 func (c *call) siteData() pages.Site { return c.d.siteData(c.r) }
 
-func (d *Dialect) retentionLimits() pages.Retention {
-	p := d.s.Settings().Paste69
+func retentionOf(p meta.Paste69Settings) pages.Retention {
 	return pages.Retention{
 		AnonymousMinDays: p.AnonymousMinDays, AnonymousMaxDays: p.AnonymousMaxDays,
 		KeyMinDays: p.KeyMinDays, KeyMaxDays: p.KeyMaxDays, Reference: p.RetentionReference,
 	}
-}
-
-func (c *call) serveFrontPage() error {
-	settings := c.service().Settings()
-	p := settings.Paste69
-	user, err := c.d.logins().CurrentUser(c.r.Context(), c.r)
-	if err != nil {
-		return err
-	}
-	may := user.Account != "" && user.May(accounts.Change)
-	page := pages.Front{
-		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
-		User: may, Never: p.RetentionNever == "anyone" || p.RetentionNever == "key" && may, Copies: int64(settings.Copies),
-		Billing: settings.PriceCentsPerGiB > 0,
-	}
-	if may && user.May(accounts.Spend) && settings.MaxUploadBytes > p.MaxUploadKey {
-		a, err := c.service().Accounts.ByID(user.Account)
-		if err != nil {
-			return err
-		}
-		page.Paid = &pages.Paid{Max: settings.MaxUploadBytes, CentsPerGiB: settings.PriceCentsPerGiB, Balance: a.BalanceCents}
-	}
-	if id := c.r.URL.Query().Get("from"); id != "" && page.CanPaste() {
-		return c.serveDuplicateForm(page, user, id)
-	}
-	return c.d.pages.Show(c.w, c.r, page)
 }
 
 // serveDuplicateForm shows the front page with the text of a paste in its form.
@@ -112,7 +89,7 @@ func (c *call) docsPage() pages.Docs {
 	settings := c.service().Settings()
 	p := settings.Paste69
 	return pages.Docs{
-		Site: c.siteData(), Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
+		Site: c.siteData(), Retention: retentionOf(p), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 		KeysMode: c.service().Accounts.KeysMode(), FetchUploads: p.FetchUploads,
 		Never: p.RetentionNever == "anyone" || p.RetentionNever == "key", Billing: settings.PriceCentsPerGiB > 0,
 	}
@@ -122,7 +99,7 @@ func (c *call) serveStatsPage() error {
 	p, n := c.service().Settings().Paste69, c.service().Pastes.Stats()
 	return c.d.pages.Show(c.w, c.r, pages.Stats{
 		Site: c.siteData(), Pastes: n.Pastes, Links: n.Links,
-		Retention: c.d.retentionLimits(), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
+		Retention: retentionOf(p), MaxUpload: p.MaxUpload, MaxUploadKey: p.MaxUploadKey, Anonymous: p.AnonymousUploads,
 	})
 }
 

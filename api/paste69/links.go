@@ -108,22 +108,28 @@ func (c *call) updateLink() error {
 	return c.sendSuccess(u, "")
 }
 
-// UpdateLinkForUser changes the destination and the title of a short link, for the user who is logged in.
-func (d *Dialect) UpdateLinkForUser(r *http.Request, user accounts.Caller, id, destination, title string) error {
+// UpdateLinkForUser changes the destination and the title of a short link, for the user who is logged in. A nil argument
+// leaves its field unchanged.
+func (d *Dialect) UpdateLinkForUser(r *http.Request, user accounts.Caller, id string, destination, title *string) (meta.Link, error) {
 	c := &call{d: d, r: r, caller: user}
 	if err := c.checkRateLimit(limits.RateWrites); err != nil {
-		return err
+		return meta.Link{}, err
 	}
-	destination, err := weburl.Normalize(destination)
-	if err == nil {
-		err = c.rejectOwnShortLink(destination)
+
+	if destination != nil {
+		normalized, err := weburl.Normalize(*destination)
+		if err == nil {
+			err = c.rejectOwnShortLink(normalized)
+		}
+		if err != nil {
+			return meta.Link{}, err
+		}
+		destination = &normalized
 	}
-	if err != nil {
-		return err
+	if title != nil {
+		title = new(naming.CleanTitle(*title))
 	}
-	title = naming.CleanTitle(title)
-	_, err = d.s.Pastes.UpdateLink(r.Context(), user, id, "", &destination, &title)
-	return err
+	return d.s.Pastes.UpdateLink(r.Context(), user, id, "", destination, title)
 }
 
 // followLink redirects to the destination of a short link. It counts the click without waiting for the

@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +25,7 @@ type clicks struct {
 }
 
 func (c *call) serveLinkStats() error {
-	from, to, err := parseDayRange(c.r.URL.Query(), c.now())
+	from, to, err := parseDayRange(c.dayRangeQuery(), c.now())
 	if err != nil {
 		return err
 	}
@@ -43,6 +44,17 @@ func (c *call) serveLinkStats() error {
 	u := c.newResponse()
 	addClickFields(u, k)
 	return c.sendSuccess(u, "")
+}
+
+// dayRangeQuery returns the request's query. For a browser it swaps reversed dates, which the page's form shows.
+func (c *call) dayRangeQuery() url.Values {
+	q := c.r.URL.Query()
+	start, end := q.Get("start_date"), q.Get("end_date")
+	if isReversed := end != "" && start > end; isReversed && isBrowser(c.r) {
+		q.Set("start_date", end)
+		q.Set("end_date", start)
+	}
+	return q
 }
 
 // summarizeClicks sums a link's daily statistics into totals and rankings.

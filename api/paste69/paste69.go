@@ -16,6 +16,7 @@ import (
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
+	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
@@ -154,7 +155,12 @@ func (d *Dialect) addRoute(rt route) {
 		if link := linkWithKeyFragment(r); link != "" && rt.html {
 			return site.Redirect(w, http.StatusFound, link)
 		}
-		if err := c.authenticateAndAdmit(rt.who, rt.rate); err != nil {
+
+		err := c.authenticateAndAdmit(rt.who, rt.rate)
+		if needsLogin := storage.CodeOf(err) == errcode.AuthMissing && c.unsure == nil; needsLogin && rt.html && isBrowser(r) {
+			return site.Redirect(w, http.StatusSeeOther, d.siteData(r).Path("/login?"+url.Values{"to": {r.URL.RequestURI()}}.Encode()))
+		}
+		if err != nil {
 			return err
 		}
 		return rt.do(c)

@@ -2,7 +2,9 @@ package pastewizard
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -52,7 +54,7 @@ func (v *visit) showNote() error {
 	case err != nil:
 		return err
 	case n.Burn:
-		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: n.Title == encrypted.Name}, "Burn After Read paste"
+		page, title := warningPage{Hash: hash, Expires: n.Expires, Encrypted: v.isEncrypted(n)}, "Burn After Read paste"
 		if page.Ready, err = v.shareLinkCard(n); err != nil {
 			return err
 		}
@@ -103,7 +105,17 @@ func (v *visit) submitNoteForm() error {
 	if unlock != "" {
 		v.setUnlockCookie(hash, unlock)
 	}
-	return v.redirect(http.StatusSeeOther, "/p/"+hash)
+	return v.redirect(http.StatusSeeOther, routeWithView(hash, v.R.URL.Query()))
+}
+
+// routeWithView returns the route of a note, with those parameters of a query that select how it is shown.
+func routeWithView(hash string, query url.Values) string {
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return name != "view" && name != "raw" && name != "download" })
+	return (&url.URL{Path: "/p/" + hash, RawQuery: query.Encode()}).String()
+}
+
+func (v *visit) isEncrypted(n meta.Note) bool {
+	return site.IsEncryptedNote(v.R.Context(), v.service(), n)
 }
 
 // shareLinkCard returns the box that shows an author the link for sharing a paste. It returns nil if the visitor is not
@@ -119,7 +131,7 @@ func (v *visit) shareLinkCard(n meta.Note) (*site.Ready, error) {
 
 	at := v.Site
 	card := &site.Ready{
-		Encrypted: n.Title == encrypted.Name, // judged by the title, since reading the content could burn the note
+		Encrypted: v.isEncrypted(n),
 		Title:     "Your secret link is ready", Link: at.URL("/p/" + n.Hash), Delete: deletion.ForItem(cmp.Or(n.Title, "Paste "+n.Hash), outlook).Form(v.Visit, "delete"),
 		Files: at.Path(site.DashboardPath + "/files"), Home: at.Path("/"), Burns: n.Burn, Expires: n.Expires,
 	}
@@ -197,9 +209,6 @@ func (v *visit) readAndShowNote(reader notes.NoteReader, n meta.Note) error {
 	}
 	if view.Note.Privacy != meta.PrivacyPublic {
 		page.Privacy = privacyName(view.Note.Privacy)
-	}
-	if view.Owner != nil {
-		page.Owner = view.Owner.Name
 	}
 	title := cmp.Or(view.Note.Title, "Paste "+view.Note.Hash)
 	f := v.NewPage("note", title, nil)

@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
-	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
@@ -68,7 +67,7 @@ func (v *visit) sendReply(hash string, in *input) error {
 		return err
 	}
 	writeJSON(v.W, http.StatusOK, noteInfo{
-		Hash: n.Hash, Title: n.Title, Burn: n.Burn, Password: n.Password != "", Encrypted: n.Title == encrypted.Name, Private: n.Privacy == meta.PrivacyPrivate,
+		Hash: n.Hash, Title: n.Title, Burn: n.Burn, Password: n.Password != "", Encrypted: v.isEncrypted(n), Private: n.Privacy == meta.PrivacyPrivate,
 		Own: n.Account == reader.Caller.Account, CreatedAt: formatTime(n.Created), ExpireAt: formatTimeOrNull(n.Expires), Views: n.Views,
 	})
 	return nil

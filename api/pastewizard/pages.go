@@ -53,8 +53,7 @@ type notePage struct {
 	Editable         bool          // the visitor is the author, and may change it
 	Privacy          string        // "" for a public note
 	Language         string
-	Owner            string // display name; "" if the account is gone
-	Created, Expires int64  // Unix milliseconds; Expires 0: never
+	Created, Expires int64 // Unix milliseconds; Expires 0: never
 	Views            int64
 	Ready            *site.Ready // for the author of a note with a password; otherwise nil
 }

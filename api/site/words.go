@@ -27,7 +27,7 @@ func templateFuncs() template.FuncMap {
 		},
 		"day":     func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2 Jan 2006") },
 		"since":   func(now, then int64) string { return formatApproximate(now-then, "just now", "%s ago") },
-		"until":   func(now, then int64) string { return formatApproximate(then-now, "any moment", "in %s") },
+		"until":   func(now, then int64) string { return formatApproximate(roundToUnit(then-now), "any moment", "in %s") },
 		"soon":    func(now, then int64) bool { return then != 0 && then-now < 7*24*time.Hour.Milliseconds() },
 		"title":   errorTitle,
 		"qr":      qrCode,
@@ -100,6 +100,21 @@ func formatApproximate(ms int64, now, form string) string {
 		}
 	}
 	return now
+}
+
+// roundToUnit rounds a remaining time to the days or hours in which it is shown, so that what was just kept for 90 days
+// does not expire "in 89 days".
+func roundToUnit(ms int64) int64 {
+	const day = 24 * time.Hour
+	switch length := time.Duration(ms) * time.Millisecond; {
+	case length >= 2*day:
+		return length.Round(day).Milliseconds()
+	case length >= 2*time.Hour:
+		return length.Round(time.Hour).Milliseconds()
+	case length >= time.Minute:
+		return length.Round(time.Minute).Milliseconds()
+	}
+	return ms
 }
 
 // isCurrentTab reports whether a navigation link points to the current page, `route`, or to the section that contains

@@ -63,6 +63,38 @@ func TestCountersFollowTheRecords(t *testing.T) {
 	w.sound(t)
 }
 
+func TestNewestItems(t *testing.T) {
+	t.Parallel()
+	w := newCluster(t)
+	var newestBin string
+	for n := range byte(3) {
+		w.passTime(1000)
+		w.must(w.paste(fmt.Sprint("p", n), "ann", sized(5, n)))
+		newestBin = mustBe[Bin](w, w.newBin(n+1)).ID
+	}
+
+	got, err := w.f.NewestItems("ann", w.now, 2)
+	equal(t, "error", err, nil)
+	equal(t, "numbers", []int{len(got.Pastes), len(got.Bins), len(got.Links)}, []int{2, 2, 0})
+	equal(t, "the first", []string{got.Pastes[0].ID, got.Bins[0].ID}, []string{"p2", newestBin})
+}
+
+func TestLedgerMarksRenewalsFromLevel8(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[Level]bool{Level7: false, Level8: true} {
+		w := newCluster(t)
+		w.must(w.raise(level))
+		w.uploadWithRenewal(sized(100, 1))
+		w.passTime(29*dayMillis + 1000)
+		w.renewDue()
+
+		entries, _, err := w.f.LedgerHistory("ann", "", 1)
+		equal(t, "error", err, nil)
+		equal(t, "kind", entries[0].Type, kindExtension)
+		equal(t, "marked", entries[0].Renewal, want)
+	}
+}
+
 func TestCheckFindsFalseCounters(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)

@@ -79,9 +79,13 @@ func CheckCostLimit(cost int64, limit *int64) error {
 	return nil
 }
 
-// extend adds days to an upload, and charges for them. Renewals use it too.
 func (t *tx) extend(h Header, c Extend) ExtendResult {
 	requireOwnAccount(h, c.Account)
+	return t.extendUpload(c, false)
+}
+
+// extendUpload adds days to an upload, and charges for them.
+func (t *tx) extendUpload(c Extend, isRenewal bool) ExtendResult {
 	u, found := findOwnUpload(t, c.Account, c.CID)
 	refuseMissingIf(!found || u.isWithdrawn())
 	refuseMissingIf(u.hasExpired(t.now.Date) && t.level() < Level7)
@@ -107,6 +111,7 @@ func (t *tx) extend(h Header, c Extend) ExtendResult {
 		lapsedUploads.Delete(t, lapsedID(c.Account, c.CID))
 	}
 	entry := Entry{ID: c.EntryID, Kind: kindExtension, AmountCents: cost, CID: &c.CID, Days: int64(c.Days)}
+	entry.Renewal = isRenewal && t.level() >= Level8
 	t.addReference(&a, u.id, u.blob, true, refOrNil(!u.lapsed, u.ref), next, entry)
 	return ExtendResult{CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Expires: next.Expires, Days: c.Days}
 }

@@ -188,6 +188,6 @@ func (t *tx) tryRenewal(u ownUpload, c RetryRenewal) {
 	case t.priceCents(a, u.id.cid, days) > a.BalanceCents:
 		t.putRenewal(u, renewal{Days: days, State: renewalUnpaid})
 	default:
-		t.extend(Header{}, Extend{Account: a.ID, CID: u.id.cid, Days: days, EntryID: c.EntryID, Receipts: &c.Receipts})
+		t.extendUpload(Extend{Account: a.ID, CID: u.id.cid, Days: days, EntryID: c.EntryID, Receipts: &c.Receipts}, true)
 	}
 }

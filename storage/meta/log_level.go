@@ -97,7 +97,7 @@ const (
 	//   - abuse reports: they return with a restored item, and a second one by the same person extends the first;
 	//   - overwrites: undo keeps that of an upload's filename, and none that changes nothing;
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
-	//   - uploads: a renewal follows its filename, [KeepLostUpload], and a cost limit in [CommitUpload];
+	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, and a cost limit in [CommitUpload];
 	//   - content: a new reference with [ShardReceipts] keeps the shards, and undo's limit follows the quota;
 	//   - undo: a bucket keeps its Deny statements, an object that was not public stays private, and an upload gets no renewal.
 	Level8 Level = 8

@@ -8,9 +8,11 @@ import (
 	"embed"
 	"html/template"
 	"net/http"
+	"strconv"
 
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
+	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
 	"ringbin/api/site/markdown"
 )
@@ -46,6 +48,9 @@ type Front struct {
 	Copies                  int64
 	Paid                    *Paid  // nil: the visitor can't pay for uploads
 	Draft                   *Draft // nil: the form is empty
+
+	Terms        forms.Terms // of the form for new pastes
+	AccountTerms forms.Terms // of the form for short links
 }
 
 // Paid holds the limit and price for files that are too large for a paste. They become HashBin uploads,
@@ -56,10 +61,38 @@ type Paid struct {
 	Balance     int64 // cents
 }
 
-// Draft is the content that pre-fills the form when a visitor duplicates a paste.
+// Draft is the content that pre-fills the form when a visitor duplicates a paste, or after the form was refused.
 type Draft struct {
-	Filename, Text string
-	Private        bool
+	Filename, Text, Extension, ExpiresIn string
+	Private, Burn                        bool
+	HasPassword                          bool   // the visitor must type it again
+	Wrong                                string // why the form was refused, or ""
+}
+
+// Input returns what pre-fills the form.
+func (page Front) Input() Draft {
+	if page.Draft == nil {
+		return Draft{}
+	}
+	return *page.Draft
+}
+
+// Periods returns the choices of "Expires after", without those that no paste of this visitor can have.
+func (page Front) Periods() []forms.Option {
+	all := []forms.Option{{Label: "Maximum"}, {Value: "1h", Label: "1 hour"}}
+	for _, days := range []int64{1, 7, 30, 90} {
+		if days <= page.MaxRetentionDays() {
+			all = append(all, forms.Option{Value: strconv.FormatInt(days, 10) + "d", Label: site.Pluralize(days, "day", "days")})
+		}
+	}
+	if page.Never {
+		all = append(all, forms.Option{Value: "never", Label: "Never"})
+	}
+
+	for i := 1; i < len(all); i++ {
+		all[i].Chosen = all[i].Value == page.Input().ExpiresIn
+	}
+	return all
 }
 
 // CanPaste reports whether the visitor may make pastes.
@@ -180,11 +213,22 @@ func (page LinkStats) ShortURL() string { return page.URL("/u/" + page.ID) }
 type TopList struct {
 	Title string
 	Rows  []Tally
+	Empty string // why there are no rows
 }
 
 // TopLists returns the top lists of the page.
 func (page LinkStats) TopLists() []TopList {
-	return []TopList{{"Referrers", page.Referrers}, {"Countries", page.Countries}, {"Browsers", page.Browsers}}
+	all := []TopList{
+		{"Referrers", page.Referrers, "No click came with a referrer"},
+		{"Countries", page.Countries, "No country is known. The server needs a GeoIP database to record them"},
+		{"Browsers", page.Browsers, "No click named its browser"},
+	}
+	if page.Views == 0 {
+		for i := range all {
+			all[i].Empty = "No clicks in this period"
+		}
+	}
+	return all
 }
 
 // Stats is the page for GET /stats. It is public, so it shows nothing that is counted after deduplication: such a
@@ -263,7 +307,11 @@ func (p *Pages) ShowError(w http.ResponseWriter, r *http.Request, at Site, statu
 
 func (page Front) sitePage() site.Page {
 	empty := page.Draft == nil // a draft may be private
-	return site.Page{Name: "front", Open: empty, Index: empty, Sends: true, Site: page.Site, Body: page}
+	framed := site.Page{Name: "front", Open: empty, Index: empty, Script: "compose.js", Site: page.Site, Body: page}
+	if page.Input().Wrong != "" {
+		framed.Status = http.StatusConflict
+	}
+	return framed
 }
 
 func (page Paste) sitePage() site.Page {

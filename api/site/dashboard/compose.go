@@ -52,12 +52,19 @@ func (d *Dashboard) createPasteFromForm(w http.ResponseWriter, r *http.Request) 
 	if err != nil {
 		return err
 	}
-	if user.Account == "" {
-		return d.createAnonymousPaste(w, r)
+
+	err = d.checkPasteTerms(r, user)
+	haveChanged := storage.KindOf(err) == storage.KindConflict || storage.KindOf(err) == storage.KindUnauthenticated
+	if haveChanged && !forms.WantsJSON(r) { // the page's script keeps the form itself
+		return d.showRefusedPaste(w, r, user, err)
 	}
+	if err != nil {
+		return err
+	}
+
 	// The page's script marks a plain paste with note=0. Otherwise the body is read twice, first to find a password
 	// or burn after reading, because these options may come after the text.
-	if r.URL.Query().Get("note") == "0" {
+	if user.Account == "" || r.URL.Query().Get("note") == "0" {
 		return d.s.CreatePaste(w, r, user)
 	}
 	if err := fields.RejectProtections(r); err != nil {

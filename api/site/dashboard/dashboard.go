@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
 	"ringbin/api/site/forms"
@@ -35,9 +36,11 @@ type services struct {
 type APIs struct {
 	// CreatePaste makes a paste from the form for new pastes, and answers the request.
 	CreatePaste func(w http.ResponseWriter, r *http.Request, c accounts.Caller) error
-	Shorten     func(r *http.Request, c accounts.Caller, destination, title, customID, expiresIn string) (meta.Link, error)
-	// Redirect changes the target of a short link.
-	Redirect func(r *http.Request, c accounts.Caller, id, destination, title string) error
+	// ShowPasteForm responds with the form for new pastes, after it was refused.
+	ShowPasteForm func(w http.ResponseWriter, r *http.Request, c accounts.Caller, refused pages.Draft) error
+	Shorten       func(r *http.Request, c accounts.Caller, destination, title, customID, expiresIn string) (meta.Link, error)
+	// Redirect changes the destination and the title of a short link, unless they are nil.
+	Redirect func(r *http.Request, c accounts.Caller, id string, destination, title *string) (meta.Link, error)
 	// SaveBin stores a record that somebody typed, in a new bin if b.ID is empty. An existing bin must
 	// still have the revision b.Revision, and keeps its previous record as a version if keepsVersion is set.
 	SaveBin func(r *http.Request, c accounts.Caller, b meta.Bin, record []byte, keepsVersion bool) (meta.Bin, error)

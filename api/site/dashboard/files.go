@@ -5,7 +5,6 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/api/web/encrypted"
 	"ringbin/api/web/expiry"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/notes"
@@ -21,6 +20,8 @@ type filePage struct {
 
 	Editor string           // path of the page that edits a note's text; "": there is none
 	Delete *site.DeleteForm // nil: there is nothing left to delete
+
+	Encrypted bool // the link lacks the key
 
 	// These are only for uploads.
 	Offer   *retentionOffer
@@ -46,15 +47,15 @@ func (d *Dashboard) showItem(v *forms.Visit) error {
 		if err != nil {
 			return err
 		}
-		return d.showFilePage(v, filePage{item: pasteItem(v, p)})
+		return d.showFilePage(v, filePage{item: pasteItem(v, p), Encrypted: site.IsEncryptedPaste(v.R.Context(), d.s.Service, p)})
 	case kindNote:
 		n, err := d.findOwnNote(v, id)
 		if err != nil {
 			return err
 		}
 		shown := noteItem(v, n)
-		page := filePage{item: shown}
-		if !n.Burn && n.Title != encrypted.Name && v.Caller.May(accounts.Change) {
+		page := filePage{item: shown, Encrypted: site.IsEncryptedNote(v.R.Context(), d.s.Service, n)}
+		if !n.Burn && !page.Encrypted && v.Caller.May(accounts.Change) {
 			page.Editor = shown.More + "/edit"
 		}
 		return d.showFilePage(v, page)

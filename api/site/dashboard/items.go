@@ -2,15 +2,18 @@ package dashboard
 
 import (
 	"cmp"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
+	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -46,6 +49,13 @@ func (t item) Action() string {
 		return "Extend"
 	}
 	return "Edit"
+}
+
+// IsShareable reports whether a list may offer the link for copying. That of an encrypted paste would lack its key,
+// and a list can tell such a paste only by its name.
+func (t item) IsShareable() bool {
+	mayBeEncrypted := (t.Kind == kindPaste || t.Kind == kindNote) && t.Name == encrypted.Name
+	return t.Link != "" && !mayBeEncrypted
 }
 
 // Badge returns the short label, such as "LINK" or "PDF", that shows the item's type in a list.
@@ -113,7 +123,7 @@ func uploadItem(v *forms.Visit, r meta.Reference) item {
 	cid := r.CID.String()
 	unnamed := cmp.Or(r.ContentType, "content") + " " + cid[:min(len(cid), 10)] + "…"
 	t := item{
-		Kind: kindUpload, What: "upload", Name: cmp.Or(r.Filename, unnamed), Link: v.URL("/" + cid),
+		Kind: kindUpload, What: "upload", Name: cmp.Or(r.Filename, unnamed), Link: uploadLink(v, r.CID, r.Filename),
 		More: "/dashboard/files/upload/" + cid, Size: r.CID.Size(), Created: r.Uploaded, Expires: r.Expires,
 		RenewDays: r.RenewDays, Unpaid: r.RenewalUnpaid, Expired: r.Expired,
 	}
@@ -124,6 +134,16 @@ func uploadItem(v *forms.Visit, r meta.Reference) item {
 		t.Folder = uploadFolderPath(folder)
 	}
 	return t
+}
+
+// uploadLink returns the URL to share. It carries the name to save the file under, because the node tells no reader
+// what an owner has named the content.
+func uploadLink(v *forms.Visit, cid storage.CID, filename string) string {
+	link := v.URL("/" + cid.String())
+	if filename == "" {
+		return link
+	}
+	return link + "?" + url.Values{"filename": {path.Base(filename)}}.Encode()
 }
 
 func linkItem(v *forms.Visit, l meta.Link) item {
@@ -153,58 +173,28 @@ func toItems[T any](v *forms.Visit, items []T, of func(*forms.Visit, T) item) []
 	return all
 }
 
-// kept holds the first page of each of an account's lists (pastes, notes and so on), and each list's total length.
-type kept struct {
-	items  []item
-	totals map[string]int
+// accountItems converts items of several kinds.
+func accountItems(v *forms.Visit, all meta.AccountItems) []item {
+	return slices.Concat(toItems(v, all.Pastes, pasteItem), toItems(v, all.Links, linkItem), toItems(v, all.Notes, noteItem), toItems(v, all.Bins, binItem))
 }
 
-// listPastesAndLinks lists the pastes, notes and short links that the caller may see.
-func (d *Dashboard) listPastesAndLinks(v *forms.Visit, order lists.Order) (k kept, err error) {
-	ctx, c := v.R.Context(), v.Caller
-	k.totals = map[string]int{}
-	add := func(kind string, all []item, total int) {
-		k.items, k.totals[kind] = append(k.items, all...), total
-	}
-	if c.May(accounts.See) {
-		p, n, err := d.s.Pastes.List(ctx, c, order)
-		if err != nil {
-			return k, err
-		}
-		add(kindPaste, toItems(v, p, pasteItem), n)
-		l, n, err := d.s.Pastes.Links(ctx, c, order)
-		if err != nil {
-			return k, err
-		}
-		add(kindLink, toItems(v, l, linkItem), n)
-		o, n, err := d.s.Notes.List(ctx, c, order)
-		if err != nil {
-			return k, err
-		}
-		add(kindNote, toItems(v, o, noteItem), n)
-	}
-	return k, nil
-}
-
-// uploadsMax is how many of an account's newest uploads are loaded for the overview page and for
-// the combined list of pastes, notes and uploads, unless it is sorted by expiry.
+// uploadsMax is how many of an account's newest uploads are searched, or sorted by anything but their age and expiry.
 const uploadsMax = 1000
 
-// listUploads returns the caller's uploads, the newest first. The result `more` is true if the list was
-// cut off at uploadsMax.
-func (d *Dashboard) listUploads(v *forms.Visit) (all []item, more bool, err error) {
+// listUploads returns at least `wanted` of the caller's newest uploads, or all. `more` reports that it has omitted some.
+func (d *Dashboard) listUploads(v *forms.Visit, wanted int) (all []item, more bool, err error) {
 	if !v.Caller.May(accounts.Spend) {
 		return nil, false, nil
 	}
 	all, err = lists.Read(v.R.Context(), func() (all []item, err error) {
-		all, more, err = d.readUploads(v)
+		all, more, err = d.readUploads(v, wanted)
 		return all, err
 	}, func(i item) int { return len(i.Name) })
 	return all, more, err
 }
 
-func (d *Dashboard) readUploads(v *forms.Visit) (all []item, more bool, err error) {
-	for cursor := ""; len(all) < uploadsMax; {
+func (d *Dashboard) readUploads(v *forms.Visit, wanted int) (all []item, more bool, err error) {
+	for cursor := ""; len(all) < wanted; {
 		page, err := d.s.Content.References(v.R.Context(), v.Caller, state.PageMax, cursor)
 		if err != nil {
 			return nil, false, err

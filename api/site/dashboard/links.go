@@ -5,19 +5,19 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/chart"
+	"ringbin/api/site/deletion"
 	"ringbin/api/site/forms"
 	"ringbin/node/fairshare"
 	"ringbin/storage/meta"
 )
 
 func (d *Dashboard) showLinks(v *forms.Visit) error {
-	o := parseOrder(v)
-	found, total, err := d.s.Pastes.Links(v.R.Context(), v.Caller, o)
+	found, total, err := d.s.Pastes.Links(v.R.Context(), v.Caller, parseOrder(v))
 	if err != nil {
 		return err
 	}
-	page := linksPage{filesPage: filesPage{Kind: kindLink, Sort: o.Sort}}
-	page.setPaging(o, total)
+
+	var all []linkRow
 	recent := chart.Range{To: int32(v.Now / dayMillis)}
 	recent.From = recent.To - sparkDays + 1
 	for _, l := range found {
@@ -25,19 +25,13 @@ func (d *Dashboard) showLinks(v *forms.Visit) error {
 		if row.Days.Days, err = d.dailyClicks(v, l, recent); err != nil {
 			return err
 		}
-		page.Links = append(page.Links, row)
+		all = append(all, row)
 	}
-	return v.Show("links", "Links", page)
+	return v.Show("links", "Links", countedList(v, all, total))
 }
 
 // sparkDays is how many days the sparkline of clicks covers, in each row of the list of links.
 const sparkDays = 14
-
-type linksPage struct {
-	filesPage
-
-	Links []linkRow
-}
 
 type linkRow struct {
 	meta.Link
@@ -71,9 +65,16 @@ func (d *Dashboard) dailyClicks(v *forms.Visit, l meta.Link, r chart.Range) (day
 }
 
 func (d *Dashboard) shorten(v *forms.Visit) error {
+	if err := v.Check(v.AccountTerms()); err != nil {
+		return err
+	}
 	l, err := d.s.Shorten(v.R, v.Caller, v.Field("target"), v.Field("title"), strings.TrimSpace(v.Field("ending")), v.Field("expires_in"))
+	if err != nil {
+		return err
+	}
+
 	v.Next = "/dashboard/links/" + l.ID
-	return err
+	return v.Done("Created " + describeLink(v, l.ID))
 }
 
 type linkPage struct {
@@ -81,6 +82,7 @@ type linkPage struct {
 
 	Target, Title, ID string
 	Ready             site.Ready
+	Delete            *site.DeleteForm
 }
 
 func (d *Dashboard) showLink(v *forms.Visit) error {
@@ -90,27 +92,77 @@ func (d *Dashboard) showLink(v *forms.Visit) error {
 	}
 	shown := linkItem(v, l)
 	card := site.Ready{Link: shown.Link, Facts: []string{"Anyone can follow it"}, Expires: l.Expires}
-	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card})
+	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card, deletion.FinalForm(describeLink(v, l.ID), "")})
 }
 
-// changeDestination changes the target of a short link.
+// changeDestination changes the destination and the title of a short link, as far as the user has edited them.
 func (d *Dashboard) changeDestination(v *forms.Visit) error {
-	return d.s.Redirect(v.R, v.Caller, v.Params.ByName("id"), v.Field("target"), v.Field("title"))
+	was, err := d.s.Pastes.OwnLink(v.R.Context(), v.Caller, v.Params.ByName("id"))
+	if err != nil {
+		return err
+	}
+
+	var destination, title *string
+	edits := v.Edits()
+	if edits.Has("target", "The destination", was.Target) {
+		destination = new(v.Field("target"))
+	}
+	if edits.Has("title", "The title", was.Title) {
+		title = new(v.Field("title"))
+	}
+	if err := edits.Err(); err != nil {
+		return err
+	}
+
+	l := was
+	if destination != nil || title != nil {
+		if l, err = d.s.Redirect(v.R, v.Caller, was.ID, destination, title); err != nil {
+			return err
+		}
+	}
+
+	switch {
+	case l.Target != was.Target && l.Title != was.Title:
+		return v.Done("Saved the title. The link now leads to " + l.Target)
+	case l.Target != was.Target:
+		return v.Done("The link now leads to " + l.Target)
+	case l.Title != was.Title:
+		return v.Done("Saved the title")
+	}
+	return v.Unchanged("Nothing was changed, because you entered no new destination or title")
 }
 
 func (d *Dashboard) changeLinkExpiry(v *forms.Visit) error {
-	ctx, id := v.R.Context(), v.Params.ByName("id")
-	e, err := chosenExpiry(v, func() (int64, error) {
-		l, err := d.s.Pastes.OwnLink(ctx, v.Caller, id)
-		return l.Expires, err
-	})
-	if err == nil && e != nil {
-		_, err = d.s.Pastes.SetLinkExpiry(ctx, v.Caller, id, "", *e)
+	was, err := d.s.Pastes.OwnLink(v.R.Context(), v.Caller, v.Params.ByName("id"))
+	if err != nil {
+		return err
 	}
-	return err
+
+	e, err := chosenExpiry(v, func() (int64, error) { return was.Expires, nil })
+	if err != nil {
+		return err
+	}
+	if e == nil {
+		return v.Unchanged("No new expiry was selected, so nothing was changed")
+	}
+
+	l, err := d.s.Pastes.SetLinkExpiry(v.R.Context(), v.Caller, was.ID, "", *e)
+	if err != nil {
+		return err
+	}
+	return reportExpiry(v, was.Expires, l.Expires)
 }
 
 func (d *Dashboard) deleteLink(v *forms.Visit) error {
+	id := v.Params.ByName("id")
+	if err := d.s.Pastes.DeleteLink(v.R.Context(), v.Caller, id, ""); err != nil {
+		return err
+	}
+
 	v.Next = "/dashboard/links"
-	return d.s.Pastes.DeleteLink(v.R.Context(), v.Caller, v.Params.ByName("id"), "")
+	return v.Done("Deleted " + describeLink(v, id) + " permanently")
+}
+
+func describeLink(v *forms.Visit, id string) string {
+	return "the short link " + withoutScheme(v.URL("/u/"+id))
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
@@ -20,130 +20,159 @@ const perPage = 50
 const mixedPagesMax = 40
 
 type filesPage struct {
+	forms.List[item]
+
 	Kind       string // "": all kinds
 	Sort       string
-	Items      []item
-	Total      int
-	Page       int
-	Next, Last int    // numbers of the next and the previous page; 0: there is none
-	Cursor     string // of the next page of uploads; "": there is none
-	Deeper     bool   // the mixed list ends here, but the lists of single kinds have more items
-	UploadsCut int64  // if only the newest uploads were searched and sorted, their number; else 0
-	SearchCut  bool   // the search in the order of expiry has not reached the last upload
-	HasExpired bool   // this list omits uploads that have expired and can still be extended
+	Deeper     bool  // the mixed list ends here, but the lists of single kinds have more items
+	UploadsCut int64 // if only the newest uploads were searched and sorted, their number; else 0
+	SearchCut  bool  // the search in the order of expiry has not reached the last upload
+	HasExpired bool  // this list omits uploads that have expired and can still be extended
 }
 
 // parseOrder reads a list's page number, sort order and search text from the URL.
 func parseOrder(v *forms.Visit) lists.Order {
-	page, err := strconv.Atoi(v.Field("page"))
-	if err != nil {
-		page = 1
-	}
-	o := lists.Order{Page: max(1, page), Limit: perPage, Sort: v.Field("sort"), Search: strings.TrimSpace(v.Field("q"))}
+	o := lists.Order{Page: int(v.Position("", perPage).Page), Limit: perPage, Sort: v.Field("sort"), Search: strings.TrimSpace(v.Field("q"))}
 	o.Reverse = o.Sort == "size" || o.Sort == "views" || o.Sort == "clicks" // the largest first
 	return o
 }
 
-// setPaging sets the pagination fields: the total number of items, and the current, previous and next page numbers.
-func (p *filesPage) setPaging(o lists.Order, total int) {
-	p.Total, p.Page = total, o.Page
-	if o.Page*o.Limit < total {
-		p.Next = o.Page + 1
-	}
-	p.Last = o.Page - 1
+// countedList returns the requested page of a list whose total a service has counted.
+func countedList[T any](v *forms.Visit, items []T, total int) forms.List[T] {
+	at := v.Position("", perPage)
+	return forms.NumberedList(at, items, at.Skip()+at.Size < total, int64(total))
 }
 
 // showFiles lists pastes, notes and uploads, together or by kind.
 func (d *Dashboard) showFiles(v *forms.Visit) error {
-	ctx, o := v.R.Context(), parseOrder(v)
+	o := parseOrder(v)
 	if lists.Pastes[o.Sort] == nil {
 		o.Sort, o.Reverse = "", false
 	}
-	page := filesPage{Kind: v.Field("kind"), Sort: o.Sort}
-	switch {
-	case page.Kind == kindPaste:
-		found, total, err := d.s.Pastes.List(ctx, v.Caller, o)
-		if err != nil {
-			return err
-		}
-		page.Items = toItems(v, found, pasteItem)
-		page.setPaging(o, total)
-	case page.Kind == kindNote:
-		found, total, err := d.s.Notes.List(ctx, v.Caller, o)
-		if err != nil {
-			return err
-		}
-		page.Items = toItems(v, found, noteItem)
-		page.setPaging(o, total)
-	case page.Kind == kindUpload && o.Sort == "" && o.Search == "":
-		found, err := d.s.Content.References(ctx, v.Caller, perPage, v.Field("cursor"))
-		if err != nil {
-			return err
-		}
-		page.Items, page.Cursor = toItems(v, found.Items, uploadItem), found.Next
-	case page.Kind == kindUpload && o.Sort == byExpiry:
-		found, next, err := d.listUploadsByExpiry(v, o.Search, v.Field("cursor"), perPage)
-		if err != nil {
-			return err
-		}
-		page.Items, page.Cursor = found, next
-	default:
-		if err := d.fillSortedPage(v, o, &page); err != nil {
-			return err
-		}
+	hasExpired, err := d.hasExpiredUploads(v)
+	if err != nil {
+		return err
 	}
 
-	if showsUploads := page.Kind == "" || page.Kind == kindUpload; showsUploads && o.Sort != byExpiry {
-		var err error
-		if page.HasExpired, err = d.hasExpiredUploads(v); err != nil {
-			return err
-		}
+	page := filesPage{Kind: v.Field("kind"), Sort: o.Sort}
+	if err := d.fillFilesPage(v, o, &page); err != nil {
+		return err
+	}
+
+	showsUploads := page.Kind == "" || page.Kind == kindUpload
+	switch {
+	case !showsUploads || !hasExpired:
+	case o.Sort == byExpiry:
+		page.Pager.Total = site.Uncounted // no counter has the expired uploads
+	default:
+		page.HasExpired = true
 	}
 	return v.Show("files", "Files and pastes", page)
+}
+
+func (d *Dashboard) fillFilesPage(v *forms.Visit, o lists.Order, page *filesPage) error {
+	isIndexed := o.Sort == byExpiry || o.Sort == "" && o.Search == ""
+	switch {
+	case page.Kind == kindPaste:
+		found, total, err := d.s.Pastes.List(v.R.Context(), v.Caller, o)
+		page.List = countedList(v, toItems(v, found, pasteItem), total)
+		return err
+	case page.Kind == kindNote:
+		found, total, err := d.s.Notes.List(v.R.Context(), v.Caller, o)
+		page.List = countedList(v, toItems(v, found, noteItem), total)
+		return err
+	case page.Kind == kindUpload && isIndexed:
+		return d.fillUploadsPage(v, o, page)
+	}
+	return d.fillSortedPage(v, o, page)
+}
+
+// fillUploadsPage fills one page of the uploads in the order of their age or their expiry.
+func (d *Dashboard) fillUploadsPage(v *forms.Visit, o lists.Order, page *filesPage) error {
+	at := v.Position("", perPage)
+	total, err := d.countUploads(v, o)
+	if err != nil {
+		return err
+	}
+
+	if o.Sort == byExpiry {
+		found, next, err := d.listUploadsByExpiry(v, o.Search, at.Cursor, at.Size)
+		page.List = forms.NewList(at, found, next, total)
+		return err
+	}
+	found, err := d.s.Content.References(v.R.Context(), v.Caller, at.Size, at.Cursor)
+	page.List = forms.NewList(at, toItems(v, found.Items, uploadItem), found.Next, total)
+	return err
+}
+
+// countUploads returns the number of the uploads in a list, or [site.Uncounted] for a search.
+func (d *Dashboard) countUploads(v *forms.Visit, o lists.Order) (int64, error) {
+	if o.Search != "" {
+		return site.Uncounted, nil
+	}
+	totals, err := d.s.Accounts.Totals(v.R.Context(), v.Caller)
+	return totals.Uploads, err
 }
 
 // fillSortedPage fills one page of a list that must be sorted in memory, because no index provides its order. That
 // applies to the combined list of pastes, notes and uploads, and to searched or sorted lists of uploads.
 func (d *Dashboard) fillSortedPage(v *forms.Visit, o lists.Order, page *filesPage) error {
-	o.Page = min(o.Page, mixedPagesMax)
-	uploads, err := d.sortedUploads(v, o, page)
+	at := v.Position("", perPage)
+	at.Page = min(at.Page, mixedPagesMax)
+	o.Page = int(at.Page)
+
+	uploads, isPart, err := d.sortedUploads(v, o, page)
 	if err != nil {
 		return err
 	}
-	kinds, total := [][]item{uploads}, len(uploads)
+	kinds, found := [][]item{uploads}, len(uploads)
 	if page.Kind == kindUpload {
 		err = accounts.RequirePermission("dashboard.fillSortedPage", v.Caller, accounts.Spend)
 	} else {
 		page.Kind = ""
-		kinds, total, err = d.listsToMerge(v, o, uploads)
+		kinds, found, err = d.listsToMerge(v, o, uploads)
 	}
 	if err != nil {
 		return err
 	}
-	all := mergeSorted(kinds, itemComparator(o.Sort), o.Page*o.Limit)
-	page.Items = all[min(len(all), (o.Page-1)*o.Limit):]
-	if page.setPaging(o, total); page.Next > mixedPagesMax {
-		page.Next, page.Deeper = 0, true
+
+	total := int64(found)
+	if isPart {
+		if total, err = d.countUploads(v, o); err != nil {
+			return err
+		}
+		if total != site.Uncounted {
+			total += int64(found - len(uploads))
+		}
 	}
+
+	all := mergeSorted(kinds, itemComparator(o.Sort), o.Page*o.Limit)
+	hasMore := o.Page*o.Limit < found
+	page.Deeper = hasMore && at.Page == mixedPagesMax
+	page.List = forms.NumberedList(at, all[min(len(all), at.Skip()):], hasMore && !page.Deeper, total)
 	return nil
 }
 
-// sortedUploads returns the matching uploads in the list's order, and notes on the page if it could not search all.
-func (d *Dashboard) sortedUploads(v *forms.Visit, o lists.Order, page *filesPage) ([]item, error) {
+// sortedUploads returns the matching uploads in the list's order, at least as far as the requested page needs them.
+// isPart reports that there may be more. It notes on the page if the list can never show those.
+func (d *Dashboard) sortedUploads(v *forms.Visit, o lists.Order, page *filesPage) (uploads []item, isPart bool, err error) {
+	wanted := o.Page*o.Limit + 1 // one more shows that there is a next page
 	if o.Sort == byExpiry && v.Caller.May(accounts.Spend) {
-		wanted := o.Page*o.Limit + 1 // one more shows that there is a next page
 		uploads, next, err := d.listUploadsByExpiry(v, o.Search, "", wanted)
 		page.SearchCut = next != "" && len(uploads) < wanted
-		return uploads, err
+		return uploads, next != "", err
+	}
+	if o.Sort == "" && o.Search == "" {
+		return d.listUploads(v, wanted)
 	}
 
-	uploads, more, err := d.listUploads(v)
-	if more {
+	uploads, isPart, err = d.listUploads(v, uploadsMax)
+	if isPart {
 		page.UploadsCut = int64(len(uploads))
 	}
 	uploads = keepMatches(uploads, o.Search)
 	slices.SortStableFunc(uploads, itemComparator(o.Sort))
-	return uploads, err
+	return uploads, isPart, err
 }
 
 // listsToMerge returns three lists for the caller to merge: the user's pastes, the user's notes, and the given uploads.

@@ -3,23 +3,18 @@ package dashboard
 import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// The billing page adds up one year of ledger entries (movements), but at most movementsMax of them.
-const (
-	monthsBefore = 11 // months before the current one, which is also included
-	movementsMax = 10_000
-)
+// monthsBefore is how many months the billing page adds up before the current one.
+const monthsBefore = 11
 
 type moneyPage struct {
 	accounts.Balance
 
-	Entries []meta.HistoryEntry
-	Cursor  string // of the next page; "": there is none
+	History forms.List[transaction]
 	Months  []meta.Month
-	Cut     int64   // if Months omits ledger entries, the number that it includes; else 0
 	Prices  []price // nil: billing is off
 
 	PaymentLink string // "": the operator has no payment page
@@ -30,9 +25,19 @@ type price struct {
 	Cents [3]int64 // the price for each period in extensionDays
 }
 
-// EntryLabel returns the label for a kind of ledger entry.
-func (moneyPage) EntryLabel(kind string) string {
-	return map[string]string{"deposit": "Deposit", meta.EntryReversal: "Deposit reversed", "upload_payment": "Upload", "cid_extension": "Extension"}[kind]
+// transaction is a row of the billing history.
+type transaction struct {
+	meta.HistoryEntry
+
+	Upload *item // what was paid for; nil: nothing, or the account no longer has it
+}
+
+// Label names the kind of a transaction.
+func (t transaction) Label() string {
+	if t.Renewal {
+		return "Automatic renewal"
+	}
+	return map[string]string{"deposit": "Deposit", meta.EntryReversal: "Deposit reversed", "upload_payment": "Upload", "cid_extension": "Extension"}[t.Type]
 }
 
 func (d *Dashboard) showBalance(v *forms.Visit) error {
@@ -41,18 +46,51 @@ func (d *Dashboard) showBalance(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	entries, err := d.s.Accounts.History(ctx, v.Caller, state.PageMax, v.Field("cursor"))
-	if err != nil {
+
+	page := moneyPage{Balance: balance, Prices: d.samplePrices(), PaymentLink: accounts.PaymentLink(d.s.Settings(), v.Caller.Account)}
+	if page.History, err = d.listTransactions(v); err != nil {
 		return err
 	}
-	page := moneyPage{Balance: balance, Entries: entries.Items, Cursor: entries.Next, Prices: d.samplePrices()}
-	page.PaymentLink = accounts.PaymentLink(d.s.Settings(), v.Caller.Account)
-	months, err := d.s.Accounts.Months(ctx, v.Caller, monthsBefore)
-	if err != nil {
+	if page.Months, err = d.s.Accounts.Months(ctx, v.Caller, monthsBefore); err != nil {
 		return err
 	}
-	page.Months = months
 	return v.Show("money", "Billing", page)
+}
+
+func (d *Dashboard) listTransactions(v *forms.Visit) (list forms.List[transaction], err error) {
+	ctx, at := v.R.Context(), v.Position("", perPage)
+	totals, err := d.s.Accounts.Totals(ctx, v.Caller)
+	if err != nil {
+		return list, err
+	}
+	entries, err := d.s.Accounts.History(ctx, v.Caller, at.Size, at.Cursor)
+	if err != nil {
+		return list, err
+	}
+
+	all := make([]transaction, len(entries.Items))
+	for i, e := range entries.Items {
+		all[i].HistoryEntry = e
+		if all[i].Upload, err = d.findPaidUpload(v, e); err != nil {
+			return list, err
+		}
+	}
+	return forms.NewList(at, all, entries.Next, totals.LedgerEntries), nil
+}
+
+// findPaidUpload returns the upload that a ledger entry has paid for, or nil.
+func (d *Dashboard) findPaidUpload(v *forms.Visit, e meta.HistoryEntry) (*item, error) {
+	if e.CID == nil {
+		return nil, nil
+	}
+	r, err := d.s.Content.Retention().Upload(v.R.Context(), v.Caller, *e.CID)
+	if storage.KindOf(err) == storage.KindNotFound {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return new(uploadItem(v, r)), nil
 }
 
 // isBillingOn reports whether uploads cost money.

@@ -3,10 +3,12 @@ package dashboard
 import (
 	"bytes"
 	"cmp"
+	"net/url"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web/encrypted"
 	"ringbin/node/fairshare"
@@ -21,10 +23,9 @@ const noteTitleMax = 255
 // noteEditorPage edits the title and the text of a note.
 type noteEditorPage struct {
 	Name, Hash, Title string
-	Revision          uint64
 	Stored            string
 	Typed             string // what the visitor tried to save; at first, Stored
-	Lost              bool   // the note has changed since the visitor opened the page, which then shows both texts
+	Lost              bool   // both the visitor and another request have changed the text, so the page shows both
 }
 
 // openEditableNote returns the note in the path, unless a text field would damage its content. The caller closes it.
@@ -44,7 +45,7 @@ func (d *Dashboard) openEditableNote(v *forms.Visit) (*notes.NoteView, error) {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "This paste is encrypted or contains binary data, so it cannot be edited in the browser"}
 	}
 
-	const copies = 2 // for the page, or for converting line ends
+	const copies = 3 // for the page, for converting line ends, and for comparing the texts
 	if _, err := fairshare.Reserve(v.R.Context(), op, copies*int64(len(view.Content)+len(v.Field("content")))); err != nil {
 		view.Close()
 		return nil, err
@@ -60,10 +61,23 @@ func (d *Dashboard) showNoteEditor(v *forms.Visit) error {
 	defer view.Close()
 
 	n := view.Note
-	page := noteEditorPage{Name: cmp.Or(n.Title, "Paste "+n.Hash), Hash: n.Hash, Title: n.Title, Revision: n.Revision, Stored: string(view.Content)}
+	page := noteEditorPage{Name: cmp.Or(n.Title, "Paste "+n.Hash), Hash: n.Hash, Title: n.Title, Stored: string(view.Content)}
 	page.Typed = v.FieldOr("save", "content", page.Stored)
-	page.Lost = v.Wrong != "" && v.Field("revision") != strconv.FormatUint(n.Revision, 10)
+	if v.Wrong != "" {
+		page.Lost = isInConflict(v, "content", page.Stored)
+	}
 	return v.ShowSecret("noteeditor", "Edit "+page.Name, page)
+}
+
+// isInConflict reports whether both the user and another request have changed a field. It leaves the visit's edits as
+// they are, which must record only a conflict that was reported.
+func isInConflict(v *forms.Visit, name, current string) bool {
+	shown := site.ShownPrefix + name
+	if v.Fields(shown) == nil {
+		return false
+	}
+	edits := forms.NewEdits(url.Values{name: v.Fields(name), shown: v.Fields(shown)})
+	return edits.Has(name, name, current) && edits.Err() != nil
 }
 
 func (d *Dashboard) saveNote(v *forms.Visit) error {
@@ -74,10 +88,6 @@ func (d *Dashboard) saveNote(v *forms.Visit) error {
 	}
 	defer view.Close()
 
-	revision, err := v.IntField("revision", 0)
-	if err != nil {
-		return err
-	}
 	title, typed := v.Field("title"), v.Field("content")
 	switch {
 	case typed == "":
@@ -88,22 +98,37 @@ func (d *Dashboard) saveNote(v *forms.Visit) error {
 		return invalidFormError("The title is too long: the limit is "+strconv.Itoa(noteTitleMax)+" characters", nil)
 	}
 
-	edit := notes.NoteEdit{Title: &title, Content: editedContent(string(view.Content), typed), Revision: uint64(revision)}
+	// The revision is the one that the edits were compared with.
+	stored, edit, edits := string(view.Content), notes.NoteEdit{Revision: view.Note.Revision}, v.Edits()
+	var saved []string
+	if edits.Has("title", "The title", view.Note.Title) {
+		edit.Title = &title
+		saved = append(saved, "the title")
+	}
+	if edits.Has("content", "The text", stored) {
+		edit.Content = editedContent(stored, typed)
+		saved = append(saved, "the text")
+	}
+	if err := edits.Err(); err != nil {
+		return err
+	}
+
 	v.Next = "/p/" + view.Note.Hash
-	_, err = d.s.Notes.EditNote(v.R.Context(), v.Caller, view.Note.Hash, edit)
-	return err
+	if len(saved) == 0 {
+		return v.Unchanged("Nothing was saved, because you changed neither the title nor the text")
+	}
+	if _, err := d.s.Notes.EditNote(v.R.Context(), v.Caller, view.Note.Hash, edit); err != nil {
+		return err
+	}
+	return v.Done("Saved " + strings.Join(saved, " and "))
 }
 
 var toLineFeeds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// editedContent returns the content to store, or nil if the text is unchanged. Browsers send every line end as CRLF,
-// so that is kept only for a text that used it throughout.
+// editedContent returns the content to store. Browsers send every line end as CRLF, so that is kept only for a text
+// that used it throughout.
 func editedContent(stored, typed string) *[]byte {
 	text := toLineFeeds.Replace(typed)
-	if text == toLineFeeds.Replace(stored) {
-		return nil
-	}
-
 	lines := strings.Count(stored, "\n")
 	if usesCRLF := lines > 0 && strings.Count(stored, "\r\n") == lines; usesCRLF {
 		text = strings.ReplaceAll(text, "\n", "\r\n")

@@ -10,20 +10,15 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/lists"
 	"ringbin/storage/meta"
 )
 
 const (
-	latestMax   = 6
-	expiringMax = 5
-	// expiringCounted is how many pastes, notes and links (each) the overview reads to count those that expire soon.
-	expiringCounted = 100
-	dayMillis       = 24 * 60 * 60 * 1000
-	weekMillis      = 7 * dayMillis
-	clickDays       = 30
-	// clickedMax is how many short links the overview's click chart includes. It takes the most clicked ones.
-	clickedMax   = 100
+	latestMax    = 6
+	expiringMax  = 5
+	dayMillis    = 24 * 60 * 60 * 1000
+	weekMillis   = 7 * dayMillis
+	clickDays    = 30
 	keysShown    = 5
 	bucketsShown = 5
 )
@@ -33,7 +28,6 @@ type overviewPage struct {
 	Money         bool // the page shows the balance
 	Balance       int64
 	Spent         int64 // this month
-	SpentMore     bool  // Spent covers only some of the month's ledger entries
 	Stored        int64
 	Old           int64 // bytes of Stored that are old versions of files in buckets
 	Quotas        []meta.Quota
@@ -42,16 +36,16 @@ type overviewPage struct {
 	BucketCount   int64
 	Objects       int64 // in all buckets
 	Count         int64
-	CountMore     bool   // Count is too low, because not all uploads were read
 	Kept          string // the number of items of each kind, such as "3 pastes, 1 link"
 	Latest        []item
 	Warnings      *warningsCard // nil: there are none
 	Expiring      []item
+	ExpiringRest  int64 // items that Expiring omits
 	ExpiringTotal int64
 	ExpiringMore  bool // ExpiringTotal may be too low: more items may expire soon
 	Clicks        chart.Range
 	ClickSum      int64
-	Links         int
+	Links         int64
 	Keys          []keyRow
 	ManagesKeys   bool
 }
@@ -73,12 +67,15 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 	if err := d.addItems(v, &page); err != nil {
 		return err
 	}
+	if err := d.addExpiringItems(v, &page); err != nil {
+		return err
+	}
 	if err := d.addWarnings(v, &page); err != nil {
 		return err
 	}
 	if page.Money = v.Caller.May(accounts.Spend) && (page.Billing || a.BalanceCents != 0); page.Money {
 		page.Balance = a.BalanceCents
-		if page.Spent, page.SpentMore, err = d.spentThisMonth(v); err != nil {
+		if page.Spent, err = d.spentThisMonth(v); err != nil {
 			return err
 		}
 	}
@@ -120,93 +117,88 @@ func (d *Dashboard) addBuckets(v *forms.Visit, page *overviewPage) error {
 	return err
 }
 
-// addItems adds the account's pastes, links, uploads and bins to the overview.
+// addItems adds the numbers of the account's pastes, uploads, links and bins to the overview, and the newest of them.
 func (d *Dashboard) addItems(v *forms.Visit, page *overviewPage) error {
-	fresh, err := d.listPastesAndLinks(v, lists.Order{Limit: latestMax})
+	ctx := v.R.Context()
+	totals, err := d.s.Accounts.Totals(ctx, v.Caller)
 	if err != nil {
 		return err
 	}
-	soon, err := d.listPastesAndLinks(v, lists.Order{Limit: expiringCounted, Sort: "expires_at"})
+	page.Count, page.Kept = summarizeTotals(totals)
+	page.Links = totals.Links
+
+	newest, err := d.s.Accounts.NewestItems(ctx, v.Caller, latestMax)
 	if err != nil {
 		return err
 	}
-	uploads, more, err := d.listUploads(v)
-	if err != nil {
-		return err
-	}
-	fresh.items, fresh.totals[kindUpload] = append(fresh.items, uploads...), len(uploads)
-	if v.Caller.May(accounts.UseBins) {
-		found, total, err := d.s.Bins.List(v.R.Context(), v.Caller, "", 1, latestMax)
+	all := accountItems(v, newest)
+	if v.Caller.May(accounts.Spend) {
+		uploads, err := d.s.Content.References(ctx, v.Caller, latestMax, "")
 		if err != nil {
 			return err
 		}
-		fresh.items, fresh.totals[kindBin] = append(fresh.items, toItems(v, found, binItem)...), total
+		all = append(all, toItems(v, uploads.Items, uploadItem)...)
 	}
-	page.Latest = newestItems(fresh.items, latestMax)
-	page.Count, page.Kept, page.Links = summarizeCounts(fresh.totals)
-
-	expiring := itemsExpiringBy(soon.items, v.Now+weekMillis)
-	page.ExpiringTotal += int64(len(expiring))
-	page.CountMore = more
-	byKind := map[string]int{}
-	for _, t := range expiring {
-		byKind[t.Kind]++
-	}
-	for kind, n := range byKind {
-		page.ExpiringMore = page.ExpiringMore || n == expiringCounted && soon.totals[kind] > n
-	}
-	expiring = itemsExpiringBy(append(expiring, page.Expiring...), v.Now+weekMillis)
-	page.Expiring = expiring[:min(expiringMax, len(expiring))]
+	page.Latest = newestItems(all, latestMax)
 	return nil
 }
 
-// spentThisMonth returns what the account has spent this month, in cents. The result `more` is true if the
-// sum is incomplete, because the month has more than movementsMax ledger entries.
-func (d *Dashboard) spentThisMonth(v *forms.Visit) (cents int64, more bool, err error) {
-	months, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0)
-	if len(months) > 0 {
-		cents = months[0].Spent
+// addExpiringItems merges the pastes and links that expire within a week with the objects that addBuckets has found.
+func (d *Dashboard) addExpiringItems(v *forms.Visit, page *overviewPage) error {
+	until := v.Now + weekMillis
+	if v.Caller.May(accounts.See) {
+		first, total, err := d.s.Accounts.ExpiringItems(v.R.Context(), v.Caller, until, expiringMax)
+		if err != nil {
+			return err
+		}
+		page.Expiring = append(accountItems(v, first), page.Expiring...)
+		page.ExpiringTotal += total
 	}
-	return cents, more, err
+
+	all := itemsExpiringBy(page.Expiring, until)
+	page.Expiring = all[:min(expiringMax, len(all))]
+	page.ExpiringRest = page.ExpiringTotal - int64(len(page.Expiring))
+	return nil
 }
 
-// summarizeCounts returns the number of all items, a summary such as "3 pastes, 1 link", and the number of links.
-func summarizeCounts(totals map[string]int) (all int64, words string, links int) {
+// spentThisMonth returns what the account has spent this month, in cents.
+func (d *Dashboard) spentThisMonth(v *forms.Visit) (int64, error) {
+	months, err := d.s.Accounts.Months(v.R.Context(), v.Caller, 0)
+	if len(months) == 0 {
+		return 0, err
+	}
+	return months[0].Spent, err
+}
+
+// summarizeTotals returns the number of all items, and a summary such as "3 pastes, 1 link".
+func summarizeTotals(totals meta.AccountTotals) (all int64, words string) {
 	var parts []string
-	totals[kindPaste] += totals[kindNote] // the pages call notes "pastes", too
-	for _, kind := range []struct{ name, one, many string }{
-		{kindPaste, "paste", "pastes"}, {kindUpload, "upload", "uploads"}, {kindLink, "link", "links"}, {kindBin, "bin", "bins"},
+	for _, kind := range []struct {
+		count     int64
+		one, many string
+	}{
+		{totals.Pastes + totals.Notes, "paste", "pastes"}, // the pages call notes "pastes", too
+		{totals.Uploads, "upload", "uploads"},
+		{totals.Links, "link", "links"},
+		{totals.Bins, "bin", "bins"},
 	} {
-		if n := totals[kind.name]; n > 0 {
-			all += int64(n)
-			parts = append(parts, site.Pluralize(int64(n), kind.one, kind.many))
+		if kind.count > 0 {
+			all += kind.count
+			parts = append(parts, site.Pluralize(kind.count, kind.one, kind.many))
 		}
 	}
-	return all, strings.Join(parts, ", "), totals[kindLink]
+	return all, strings.Join(parts, ", ")
 }
 
-// sumClicks adds up the clicks on the caller's short links by day.
+// sumClicks returns the clicks on all of the caller's short links, by day and in total.
 func (d *Dashboard) sumClicks(v *forms.Visit) (r chart.Range, sum int64, err error) {
 	r.To = int32(v.Now / dayMillis)
 	r.From = r.To - clickDays + 1
-	links, _, err := d.s.Pastes.Links(v.R.Context(), v.Caller, lists.Order{Limit: clickedMax, Sort: "clicks", Reverse: true})
-	if err != nil {
-		return r, 0, err
+	clicks, err := d.s.Accounts.Clicks(v.R.Context(), v.Caller, r.From, r.To)
+
+	for i, n := range clicks {
+		r.Days = append(r.Days, chart.Day{Day: r.From + int32(i), Number: n})
+		sum += n
 	}
-	days := make([]chart.Day, clickDays)
-	for i := range days {
-		days[i].Day = r.From + int32(i)
-	}
-	for _, l := range links {
-		clicked, err := d.dailyClicks(v, l, r)
-		if err != nil {
-			return r, 0, err
-		}
-		for _, day := range clicked {
-			days[day.Day-r.From].Number += day.Number
-			sum += day.Number
-		}
-	}
-	r.Days = days
-	return r, sum, nil
+	return r, sum, err
 }

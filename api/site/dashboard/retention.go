@@ -2,10 +2,11 @@ package dashboard
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
+	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
@@ -25,6 +26,7 @@ type retentionOffer struct {
 	Lapsed       int64 // how many have expired without renewal, and must be extended before they can have it
 	Bytes        int64
 	monthlyPrice int64 // cents per GiB
+	account      forms.Terms
 }
 
 func (d *Dashboard) newRetentionOffer(v *forms.Visit, uploads ...meta.Reference) (*retentionOffer, error) {
@@ -33,7 +35,7 @@ func (d *Dashboard) newRetentionOffer(v *forms.Visit, uploads ...meta.Reference)
 		return nil, err
 	}
 
-	o := &retentionOffer{Balance: account.BalanceCents, monthlyPrice: d.s.Settings().PriceCentsPerGiB}
+	o := &retentionOffer{Balance: account.BalanceCents, monthlyPrice: d.s.Settings().PriceCentsPerGiB, account: v.AccountTerms()}
 	seen := map[storage.CID]bool{}
 	for _, r := range uploads {
 		if seen[r.CID] {
@@ -73,6 +75,27 @@ func (o *retentionOffer) Extensions() (all []extension) {
 	return all
 }
 
+// RenewalPeriods is like Extensions, and adds the present period of renewal if it is another one.
+func (o *retentionOffer) RenewalPeriods() []extension {
+	all := o.Extensions()
+	if days, err := strconv.Atoi(o.RenewalPeriod()); err == nil && !slices.Contains(extensionDays, days) {
+		all = append(all, extension{days, o.totalCents(days)})
+	}
+	return all
+}
+
+// RenewalPeriod returns the days for which all the uploads are renewed, or else their state in words.
+func (o *retentionOffer) RenewalPeriod() string {
+	if o.Renewing == 0 {
+		return "off"
+	}
+	days := o.Uploads[0].RenewDays
+	if slices.ContainsFunc(o.Uploads, func(r meta.Reference) bool { return r.RenewDays != days }) {
+		return fmt.Sprintf("on for %d of %d uploads", o.Renewing, o.Count())
+	}
+	return strconv.Itoa(days)
+}
+
 func (o *retentionOffer) totalCents(days int) (cents int64) {
 	for _, r := range o.Uploads {
 		cents += meta.PriceCents(r.CID.Size(), days, o.monthlyPrice)
@@ -80,23 +103,47 @@ func (o *retentionOffer) totalCents(days int) (cents int64) {
 	return cents
 }
 
-// Fingerprint identifies the price, the uploads and their expiries. A form sends it back, so it pays only for what its
-// page showed, and is void once it has extended anything.
-func (o *retentionOffer) Fingerprint() string {
-	h := sha256.New()
-	_, _ = fmt.Fprintln(h, o.monthlyPrice) // a hash never fails
-	for _, r := range o.Uploads {
-		_, _ = fmt.Fprintln(h, r.CID, r.Expires)
+// ExtensionTerms include the uploads' expiries, so a form is void once it has extended anything.
+func (o *retentionOffer) ExtensionTerms() forms.Terms {
+	const hint = "This form may have been sent already: "
+	statement := hint + "no upload is selected"
+	switch {
+	case o.Count() == 1:
+		statement = hint + "the upload's expiry is " + site.FormatDate(o.Uploads[0].Expires)
+	case o.Count() > 1:
+		statement = hint + "the earliest expiry of the " + site.FormatCount(o.Count()) + " uploads is " + site.FormatDate(o.Uploads[0].Expires)
 	}
-	return hex.EncodeToString(h.Sum(nil))
+
+	var basis strings.Builder
+	for _, r := range o.Uploads {
+		_, _ = fmt.Fprintln(&basis, r.CID, r.Expires) // never fails
+	}
+	return o.termsFor(statement, basis.String())
 }
 
-// acceptedDays returns the period that a form has chosen, unless the form belongs to another offer.
-func (o *retentionOffer) acceptedDays(v *forms.Visit) (int, error) {
-	const op = "dashboard.acceptedDays"
-	if shown := v.Field("offer"); shown != "" && shown != o.Fingerprint() { // the form of earlier releases lacks the field
-		return 0, staleOfferError(op)
+// RenewalTerms include the uploads, so a form renews none that its page did not show.
+func (o *retentionOffer) RenewalTerms() forms.Terms {
+	cids := make([]string, len(o.Uploads))
+	for i, r := range o.Uploads {
+		cids[i] = r.CID.String()
 	}
+	slices.Sort(cids) // an extension changes the order of the uploads
+
+	statement := "This concerns " + site.Pluralize(o.Count(), "upload", "uploads") + " of " + site.FormatSize(o.Bytes)
+	return o.termsFor(statement, strings.Join(cids, " "))
+}
+
+func (o *retentionOffer) termsFor(uploads, basis string) forms.Terms {
+	return append(slices.Clone(o.account), forms.PriceTerm(o.monthlyPrice), forms.Term{Name: "uploads", Statement: uploads, Basis: basis})
+}
+
+// acceptedDays returns the period that a form has chosen, unless its terms have changed.
+func acceptedDays(v *forms.Visit, terms forms.Terms) (int, error) {
+	const op = "dashboard.acceptedDays"
+	if err := v.Check(terms); err != nil {
+		return 0, err
+	}
+
 	days, err := v.IntField("days", 0)
 	if err != nil {
 		return 0, err
@@ -110,16 +157,9 @@ func (o *retentionOffer) acceptedDays(v *forms.Visit) (int, error) {
 // extensionDaysMax is the last whole month within 100 years.
 const extensionDaysMax = 36_480
 
-func staleOfferError(op string) error {
-	return &storage.Error{
-		Op: op, Kind: storage.KindConflict,
-		Text: "This form was already sent, or the price or the files have changed. Nothing more was charged. Check the expiry below before you try again",
-	}
-}
-
 // extensionDaysOf returns the days by which a form extends the uploads, if the balance covers them all.
 func (o *retentionOffer) extensionDaysOf(v *forms.Visit) (int, error) {
-	days, err := o.acceptedDays(v)
+	days, err := acceptedDays(v, o.ExtensionTerms())
 	if err != nil {
 		return 0, err
 	}
@@ -132,26 +172,57 @@ func (o *retentionOffer) extensionDaysOf(v *forms.Visit) (int, error) {
 	return days, nil
 }
 
-// renewalDaysOf returns the period of renewal that a form asks for, or 0 if it turns renewal off.
-func (o *retentionOffer) renewalDaysOf(v *forms.Visit) (int, error) {
+// renewalDaysOf returns the period of renewal that a form asks for, or 0 if it turns renewal off. isNew is false if
+// that would change nothing, or if the user has left the period as the page showed it.
+func (o *retentionOffer) renewalDaysOf(v *forms.Visit) (days int, isNew bool, err error) {
 	if v.Field("do") == "unrenew" {
-		return 0, nil
+		return 0, o.Renewing > 0, nil
 	}
 	if o.Lapsed > 0 {
-		return 0, &storage.Error{Op: "dashboard.renewalDaysOf", Kind: storage.KindConflict, Text: "Extend what has expired before you turn renewal on"}
+		return 0, false, &storage.Error{Op: "dashboard.renewalDaysOf", Kind: storage.KindConflict, Text: "Extend what has expired before you turn renewal on"}
 	}
-	return o.acceptedDays(v)
+	if days, err = acceptedDays(v, o.RenewalTerms()); err != nil {
+		return 0, false, err
+	}
+
+	edits := v.Edits()
+	isNew = edits.Has("days", "Automatic renewal", o.RenewalPeriod())
+	return days, isNew, edits.Err()
 }
 
-// extendAsOffered extends one upload, unless its price has risen or its expiry has changed. It returns the charge.
-func (d *Dashboard) extendAsOffered(ctx context.Context, v *forms.Visit, o *retentionOffer, r meta.Reference, days int) (int64, error) {
+// unchangedRenewal words the outcome of a form that has left renewal as it was.
+func (o *retentionOffer) unchangedRenewal() string {
+	if o.Renewing == 0 {
+		return "Nothing was changed. Automatic renewal is off"
+	}
+	return "Nothing was changed, because you chose no new period"
+}
+
+// describeRenewal words the outcome of a form that has set the renewal of `what`.
+func describeRenewal(what string, days int) string {
+	if days == 0 {
+		return "Turned off the automatic renewal of " + what
+	}
+	return fmt.Sprintf("Turned on the automatic renewal of %s, every %d days", what, days)
+}
+
+// describeCharge returns the words that end a message about something that was paid for.
+func describeCharge(cents int64) string {
+	if cents == 0 {
+		return ""
+	}
+	return " for " + site.FormatMoney(cents)
+}
+
+// extendAsOffered extends one upload, unless its price has risen or its expiry has changed.
+func (d *Dashboard) extendAsOffered(ctx context.Context, v *forms.Visit, o *retentionOffer, r meta.Reference, days int) (meta.ExtendResult, error) {
 	cents := meta.PriceCents(r.CID.Size(), days, o.monthlyPrice)
 	e := content.Extension{CID: r.CID, Days: days, CostMax: &cents, IfExpires: r.Expires}
 	result, _, err := d.s.Content.Retention().Extend(ctx, v.Caller, e)
 	if refusal, ok := errors.AsType[*storage.Error](err); ok && refusal.Field == "days" {
-		return 0, storage.Invalid("dashboard.extendAsOffered", "invalid_parameter", "days", "fewer, because an expiry is at most 36500 days ahead")
+		return result, storage.Invalid("dashboard.extendAsOffered", "invalid_parameter", "days", "fewer, because an expiry is at most 36500 days ahead")
 	}
-	return result.CostCents, err
+	return result, err
 }
 
 // offerForUpload returns the offer for the upload in the path.
@@ -189,11 +260,17 @@ func (d *Dashboard) extendUpload(v *forms.Visit) error {
 		return err
 	}
 
-	_, err = d.extendAsOffered(v.R.Context(), v, offer, offer.Uploads[0], days)
+	result, err := d.extendAsOffered(v.R.Context(), v, offer, offer.Uploads[0], days)
 	if storage.CodeOf(err) == "expiry_changed" {
-		return staleOfferError("dashboard.extendUpload")
+		return &storage.Error{
+			Op: "dashboard.extendUpload", Kind: storage.KindConflict,
+			Text: "This form may have been sent already: another request has just extended the upload. Nothing more was charged",
+		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return v.Done(fmt.Sprintf("Extended by %d days%s, until %s", result.Days, describeCharge(result.CostCents), site.FormatDate(result.Expires)))
 }
 
 func (d *Dashboard) switchUploadRenewal(v *forms.Visit) error {
@@ -201,10 +278,17 @@ func (d *Dashboard) switchUploadRenewal(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	days, err := offer.renewalDaysOf(v)
+	days, isNew, err := offer.renewalDaysOf(v)
 	if err != nil {
 		return err
 	}
-	_, err = d.s.Content.Retention().SetRenewal(v.R.Context(), v.Caller, offer.Uploads[0].CID, days)
-	return err
+	if !isNew {
+		return v.Unchanged(offer.unchangedRenewal())
+	}
+
+	r, err := d.s.Content.Retention().SetRenewal(v.R.Context(), v.Caller, offer.Uploads[0].CID, days)
+	if err != nil {
+		return err
+	}
+	return v.Done(describeRenewal("this upload", r.RenewDays))
 }

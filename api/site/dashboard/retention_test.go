@@ -7,8 +7,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// A form may charge only while its fingerprint is the offer's.
-func TestOfferFingerprint(t *testing.T) {
+// A form may charge only while its terms are the offer's.
+func TestExtensionTerms(t *testing.T) {
 	t.Parallel()
 	newOffer := func() *retentionOffer {
 		upload := meta.Reference{CID: storage.SumCID([]byte("shown")), Expires: 1000}
@@ -30,7 +30,7 @@ func TestOfferFingerprint(t *testing.T) {
 		offer := newOffer()
 		row.change(offer)
 
-		if got := offer.Fingerprint() == newOffer().Fingerprint(); got != row.mayCharge {
+		if got := offer.ExtensionTerms().Fields() == newOffer().ExtensionTerms().Fields(); got != row.mayCharge {
 			t.Errorf("%s: the form may charge: %t", name, got)
 		}
 	}

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -48,7 +49,7 @@ func foldersAbove(name string) (all []uploadFolder) {
 }
 
 type uploadFolderPage struct {
-	filesPage
+	forms.List[item]
 
 	Folders []uploadFolder
 	Offer   *retentionOffer
@@ -60,13 +61,12 @@ func (d *Dashboard) showUploadFolder(v *forms.Visit) error {
 		return err
 	}
 
-	order := parseOrder(v)
-	order.Page = min(order.Page, max(len(selected)-1, 0)/perPage+1)
-	shown := selected[(order.Page-1)*perPage : min(order.Page*perPage, len(selected))]
+	at := v.Position("", perPage)
+	at.Page = min(at.Page, int64(max(len(selected)-1, 0)/perPage+1))
+	shown := forms.PageOf(at, selected)
 
 	page := uploadFolderPage{Folders: foldersAbove(strings.TrimSuffix(v.Field("name"), "/")), Offer: offer}
-	page.Sort, page.Items = byExpiry, toItems(v, shown, d.uploadItemWithDeadline)
-	page.setPaging(order, len(selected))
+	page.Items, page.Pager = toItems(v, shown.Items, d.uploadItemWithDeadline), shown.Pager
 	return v.Show("uploadfolder", v.Field("name"), page)
 }
 
@@ -127,14 +127,17 @@ func (d *Dashboard) extendUploadFolder(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	if offer.Count() == 0 {
+		return v.Unchanged("Nothing was extended, because no file in this folder expires before then")
+	}
 
 	ctx, cancel := folderChangeContext(v)
 	defer cancel()
 	change := &folderChange{Offer: offer, Folder: uploadFolderPath(v.Field("name"))}
 	for _, round := range expiry.Rounds(offer.Uploads, days, func(r meta.Reference) time.Time { return time.UnixMilli(r.Expires) }) {
 		err = change.apply(ctx, round.Uploads, func(r meta.Reference) error {
-			cents, err := d.extendAsOffered(ctx, v, offer, r, days)
-			change.Cents.Add(cents)
+			result, err := d.extendAsOffered(ctx, v, offer, r, days)
+			change.Cents.Add(result.CostCents)
 			return err
 		})
 		if err != nil {
@@ -142,7 +145,7 @@ func (d *Dashboard) extendUploadFolder(v *forms.Visit) error {
 			break
 		}
 	}
-	return change.respond(v, err)
+	return change.respond(v, err, fmt.Sprintf("Extended %s by %d days%s", change.countDone(), days, describeCharge(change.Cents.Load())))
 }
 
 func (d *Dashboard) switchFolderRenewal(v *forms.Visit) error {
@@ -150,9 +153,12 @@ func (d *Dashboard) switchFolderRenewal(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	days, err := offer.renewalDaysOf(v)
+	days, isNew, err := offer.renewalDaysOf(v)
 	if err != nil {
 		return err
+	}
+	if !isNew || offer.Count() == 0 {
+		return v.Unchanged(offer.unchangedRenewal())
 	}
 
 	ctx, cancel := folderChangeContext(v)
@@ -165,7 +171,7 @@ func (d *Dashboard) switchFolderRenewal(v *forms.Visit) error {
 		_, err := d.s.Content.Retention().SetRenewal(ctx, v.Caller, r.CID, days)
 		return err
 	})
-	return change.respond(v, err)
+	return change.respond(v, err, describeRenewal(change.countDone(), days))
 }
 
 // folderChangeContext outlasts the browser's connection. A double click closes that of the first request, which must
@@ -212,11 +218,13 @@ func concernsOneUpload(err error) bool {
 	return storage.KindOf(err) == storage.KindNotFound || code == "expiry_changed" || code == errcode.NotEnoughReplicas
 }
 
-// respond leads back to the folder, or reports a partial result on a page that needs no quorum.
-func (c *folderChange) respond(v *forms.Visit, err error) error {
+func (c *folderChange) countDone() string { return site.Pluralize(c.Done.Load(), "upload", "uploads") }
+
+// respond leads back to the folder with the message `done`, or reports a partial result on a page that needs no quorum.
+func (c *folderChange) respond(v *forms.Visit, err error, done string) error {
 	if err == nil && c.Skipped.Load() == 0 {
 		v.Next = c.Folder
-		return nil
+		return v.Done(done)
 	}
 	if err != nil {
 		web.RecordOf(v.R).Err = err

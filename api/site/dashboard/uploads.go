@@ -1,11 +1,15 @@
 package dashboard
 
 import (
+	"cmp"
 	"io"
+	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 
+	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
@@ -13,20 +17,33 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // uploadPage has the form for a paid upload, and the prices.
 type uploadPage struct {
 	Max    int64 // bytes
 	Days   []int
+	Chosen string  // the days of a refused form
 	Prices []price // nil: billing is off
+	Terms  forms.Terms
+}
+
+func uploadTerms(v *forms.Visit, centsPerGiB int64) forms.Terms {
+	return append(v.AccountTerms(), forms.PriceTerm(centsPerGiB))
 }
 
 func (d *Dashboard) showUploadForm(v *forms.Visit) error {
 	if err := accounts.RequirePermission("dashboard.showUploadForm", v.Caller, accounts.Spend); err != nil {
 		return err
 	}
-	return v.Show("upload", "Upload a large file", uploadPage{Max: d.s.Settings().MaxUploadBytes, Days: extensionDays, Prices: d.samplePrices()})
+
+	settings := d.s.Settings()
+	v.Offer = site.OfferOf(settings) // the price on the page is the one in its terms
+	return v.Show("upload", "Upload a large file", uploadPage{
+		Max: settings.MaxUploadBytes, Days: extensionDays, Chosen: v.R.PostForm.Get("days"),
+		Prices: d.samplePrices(), Terms: uploadTerms(v, settings.PriceCentsPerGiB),
+	})
 }
 
 // storeUpload stores the file of a form as a paid upload. The request comes from the upload page,
@@ -36,29 +53,60 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if u.Days == extensionDaysMax { // the default without billing, which may have been turned on since the page was shown
+	centsPerGiB := d.s.Settings().PriceCentsPerGiB
+	if err := uploadTerms(v, centsPerGiB).Check(v.R.PostForm); err != nil {
+		return err
+	}
+	if u.Days == extensionDaysMax { // offered only without billing
 		u.CostMax = new(int64)
 	}
 	if content.CheckFilename(file.Filename) == nil { // an invalid name is dropped, and does not fail the upload
 		u.Filename = file.Filename
 	}
-	made, _, err := d.s.Content.Put(v.R.Context(), v.Caller, u, file.Value, web.UploadType(file.ContentType))
+
+	made, replayed, err := d.storeAtPrice(v, u, file, centsPerGiB)
 	if err != nil {
 		return err
 	}
 	v.Next = "/dashboard/files/upload/" + made.CID.String()
-	if !forms.WantsJSON(v.R) {
-		return nil
+	if forms.WantsJSON(v.R) {
+		body := map[string]any{"success": true, "url": uploadLink(v, made.CID, u.Filename), "page": v.Path(v.Next), "balance": made.BalanceCents}
+		v.Next = ""
+		v.W.Header().Set("Cache-Control", "no-store")
+		return web.WriteJSON(v.W, http.StatusOK, body)
 	}
-	body := map[string]any{"success": true, "url": v.URL("/" + made.CID.String()), "page": v.Path(v.Next), "balance": made.BalanceCents}
-	v.Next = ""
-	v.W.Header().Set("Cache-Control", "no-store")
-	return web.WriteJSON(v.W, http.StatusOK, body)
+
+	name, until := cmp.Or(made.Filename, "the file"), ". It is kept until "+site.FormatDate(made.Expires)
+	switch {
+	case replayed:
+		return v.Unchanged("This form was sent before, so nothing more was charged")
+	case made.Existing:
+		return v.Done("Uploaded " + name + " again" + describeCharge(made.CostCents) + until)
+	}
+	return v.Done("Uploaded " + name + describeCharge(made.CostCents) + until)
 }
 
-// readUpload parses an upload form and stops at the file part, which it returns unread. The page's
-// script adds two fields. "cents" is the price that the user saw, and caps the cost. "call" is an
-// idempotency key, so that a retry after a lost response is not charged again.
+// storeAtPrice stores a file, unless it costs more than at the given price, which can rise while the file is sent.
+func (d *Dashboard) storeAtPrice(v *forms.Visit, u content.Upload, file *fields.Field, centsPerGiB int64) (made meta.UploadResult, replayed bool, err error) {
+	ctx := v.R.Context()
+	in, err := d.s.Content.Begin(ctx, v.Caller, u)
+	if err != nil {
+		return made, false, err
+	}
+	defer in.Close()
+
+	body := &io.LimitedReader{R: file.Value, N: math.MaxInt64}
+	if err := in.Read(ctx, body); err != nil {
+		return made, false, err
+	}
+	size := math.MaxInt64 - body.N
+	in.LimitCost(new(meta.PriceCents(size, u.Days, centsPerGiB)))
+	return in.Commit(ctx, u.Days, web.UploadType(file.ContentType))
+}
+
+// readUpload parses an upload form and stops at the file part, which it returns unread. It leaves the terms and the
+// days in r.PostForm. The page's script adds two fields. "cents" is the price that the user saw, and caps the cost.
+// "call" is an idempotency key, so that a retry after a lost response is not charged again.
 func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
 	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
@@ -66,6 +114,7 @@ func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err erro
 		return u, nil, fields.ClientError(err)
 	}
 	u.ContentLength = -1
+	r.PostForm = url.Values{}
 	for {
 		f, err := parts.Next()
 		switch {
@@ -79,11 +128,14 @@ func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err erro
 			f.Value = io.MultiReader(f.Value, uploadFormEnd{parts})
 			return u, f, nil
 		}
-		if err := readUploadOption(f, &u); err != nil {
+		if err := readUploadOption(f, &u, r.PostForm); err != nil {
 			return u, nil, err
 		}
 	}
 }
+
+// uploadOptions are the fields of an upload form that must precede its file.
+var uploadOptions = []string{"days", "cents", "call", site.TermPrefix + "account", site.TermPrefix + "price"}
 
 // uploadFormEnd is an empty reader that follows the file of an upload form. It fails the upload before the account is
 // charged if the rest of the form has a file or an option, which would be lost.
@@ -100,7 +152,7 @@ func (e uploadFormEnd) Read([]byte) (int, error) {
 			return 0, fields.ClientError(err)
 		case f.HoldsFile():
 			return 0, invalidFormError("The form has more than one file. Upload each of them separately", nil)
-		case slices.Contains([]string{"days", "cents", "call"}, f.Name):
+		case slices.Contains(uploadOptions, f.Name):
 			return 0, storage.Invalid("dashboard.Read", "invalid_parameter", f.Name, "sent before the file")
 		}
 		if err := f.RejectProtection(); err != nil {
@@ -113,7 +165,7 @@ func isOfferedRetention(days int) bool {
 	return days == extensionDaysMax || slices.Contains(extensionDays, days)
 }
 
-func readUploadOption(f *fields.Field, u *content.Upload) error {
+func readUploadOption(f *fields.Field, u *content.Upload, form url.Values) error {
 	const op = "dashboard.readUploadOption"
 	text, err := f.Text()
 	if err != nil {
@@ -122,6 +174,10 @@ func readUploadOption(f *fields.Field, u *content.Upload) error {
 	if fields.RequestsProtection(f.Name, text) {
 		return fields.UnsupportedProtectionError(f.Name)
 	}
+	if slices.Contains(uploadOptions, f.Name) {
+		form.Set(f.Name, text)
+	}
+
 	n, wrong := strconv.ParseInt(text, 10, 64)
 	switch f.Name {
 	case "days":

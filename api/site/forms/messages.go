@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"ringbin/api/site"
 	"ringbin/api/web"
+	"ringbin/node/errcode"
 	"ringbin/storage"
 )
 
@@ -79,6 +81,9 @@ func ExplainError(err error) (status int, message string) {
 	}
 	if maximum, _ := e.Details["max_bytes"].(int64); maximum > 0 && e.Kind == storage.KindTooLarge {
 		return status, "Too large: " + site.FormatSize(maximum) + " is the limit"
+	}
+	if hours, _ := e.Details["max_hours"].(int64); e.Code == errcode.ExpiryTooLong {
+		return status, "A paste of this size is kept for at most " + site.FormatDuration(hours*time.Hour.Milliseconds()) + ". Choose a shorter period"
 	}
 	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
 		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want
