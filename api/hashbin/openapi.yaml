@@ -5455,6 +5455,25 @@ components:
         replace_newer: {type: boolean, description: Also restore the names that were written again after the change}
         as: {type: string, description: Another name for a deleted bucket}
         cursor: {type: string}
+        only: {type: array, maxItems: 1000, items: {type: string}, description: "Restore only the items with these ids from a dry run, and skip those whose content or access has changed since"}
+        through: {type: string, description: "From apply; ends the search for the items in only"}
+    UndoItem:
+      type: object
+      required: [id, name, size, records]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        name: {type: string}
+        title: {type: string, description: "Of a paste or a bin, whose name is its ID"}
+        size: {type: integer, format: int64}
+        reason: {type: string, description: "Why it is not restored: unchanged, or as in skipped"}
+        text: {type: string}
+        overwritten: {type: boolean, description: "The change overwrote it, and did not delete it"}
+        records: {type: integer, format: int64, description: "How often the selected changes displaced the name; a list of changes for that name has each"}
+        versioned: {type: boolean, description: The bucket keeps it as an old version}
+        replaces: {type: boolean, description: Restoring it displaces what the name has}
+        public: {type: boolean, description: Anonymous clients can read it once it is restored}
+        no_longer_public: {type: boolean, description: "It was public, and returns private"}
     Change:
       type: object
       required: [place, since, until, time, deleted, overwritten, who]
@@ -5472,6 +5491,7 @@ components:
         overwritten: {type: integer, format: int64}
         example: {type: string, description: "One of the names, or its title"}
         folder: {type: string, description: The innermost folder that contains all names}
+        size: {type: integer, format: int64, description: "Of the displaced content, if one file is selected by its name"}
         who: {type: string}
         restrictions:
           type: object
@@ -5499,7 +5519,7 @@ components:
         privacy: {type: string, enum: [was_private, deleted_not_private], description: "If one object is selected by its name: a displaced object had a private ACL, or none had and the last one was deleted"}
     UndoStep:
       type: object
-      required: [restored, bytes, replaced, were_public, unchanged, buckets, skipped, next]
+      required: [restored, bytes, replaced, were_public, unchanged, buckets, items, skipped, next]
       additionalProperties: false
       properties:
         restored: {type: integer, format: int64}
@@ -5507,12 +5527,19 @@ components:
         replaced: {type: integer, format: int64, description: "Of those restored, how many displaced what the name had"}
         replaced_names: {type: array, maxItems: 10, items: {type: string}, description: The first of those}
         were_public: {type: integer, format: int64, description: "Of those restored, how many lost a public ACL"}
+        public: {type: integer, format: int64, description: "Of those restored, how many anonymous clients can read"}
+        no_longer_public: {type: integer, format: int64, description: "Of those restored, how many were public, and return private"}
+        missing: {type: integer, format: int64, description: "Items in only that are already restored, or that undo no longer remembers"}
         stay_private: {type: integer, format: int64, description: "Of those restored, how many got a private ACL, because they are not known to have been public or a later object of their name was private"}
         without_renewal: {type: integer, format: int64, description: "Of those restored, how many lost their renewal"}
         denies_known: {type: integer, format: int64, description: "Of the buckets, how many return with all Deny statements that they had. Those of the others are unknown"}
         restrictions: {type: array, items: {type: string}, description: "What returns with a deleted bucket, in words"}
         unchanged: {type: integer, format: int64}
         buckets: {type: integer, format: int64}
+        items: {type: array, maxItems: 1000, items: {$ref: '#/components/schemas/UndoItem'}, description: All names of this step}
+        apply:
+          description: "Of a dry run, from cluster level 8 on: the request that restores exactly what this step lists as restored"
+          allOf: [{$ref: '#/components/schemas/UndoRequest'}]
         skipped:
           type: array
           items:
@@ -5521,7 +5548,7 @@ components:
             additionalProperties: false
             properties:
               name: {type: string}
-              reason: {type: string, description: "newer, erased, lost, taken_down, version_deleted, expired, would_publish, or an error code"}
+              reason: {type: string, description: "newer, erased, lost, taken_down, version_deleted, expired, would_publish, changed, or an error code"}
               text: {type: string}
         next:
           nullable: true

@@ -85,8 +85,9 @@ func (d *dialect) undoChanges(w http.ResponseWriter, r *http.Request, _ httprout
 	request := undo.Request{
 		DryRun: rest.ValueOr(in.BoolMember("dry_run"), false), ReplaceNewer: rest.ValueOr(in.BoolMember("replace_newer"), false),
 		As: rest.ValueOr(in.StringMember("as"), ""), Cursor: rest.ValueOr(in.StringMember("cursor"), ""),
+		Only: rest.ValueOr(in.StringListMember("only"), nil), Through: rest.ValueOr(in.StringMember("through"), ""),
 	}
-	request.Selection, err = selectionInBody("hashbin.undoChanges", in, "dry_run", "replace_newer", "as", "cursor")
+	request.Selection, err = selectionInBody("hashbin.undoChanges", in, "dry_run", "replace_newer", "as", "cursor", "only", "through")
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,7 @@
 package main
 
 import (
-	"net/url"
-	"path"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -31,13 +30,14 @@ type undoOptions struct {
 
 func undoCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "undo [WHAT]", Short: "List recent deletions and overwrites, or undo them", Args: checkUndoOperands,
+		Use: "undo [WHAT...]", Short: "List recent deletions and overwrites, or undo them", Args: checkUndoOperands,
 		Long: `List what was recently deleted or overwritten. With --last or --since, restore it in place:
 the command shows its plan, and asks before it changes anything.
 
-WHAT is a bucket, BUCKET/FOLDER/ or BUCKET/FILE, a file, folder or CID of your uploads, or
-the link or ID of a paste or bin. Begin it with s3:// to select only a bucket. Without WHAT,
-the command covers your whole account.
+WHAT is a bucket, BUCKET/FOLDER/ or BUCKET/FILE, also as a URL or with an rclone remote; a
+file, folder, CID or link of your uploads; or the link or ID of a paste or bin. Begin it with
+s3:// to select only a bucket. Give several names to restore only those. Without WHAT, the
+command covers your whole account. For a single file, the list shows each of its states.
 
 With --since, each name gets back what it had at that time. Undo deletes nothing, and skips
 the names that were written again after their first change. If it is interrupted, repeat it.
@@ -53,7 +53,7 @@ that were overwritten up to --until.`,
 	o.addSecretFlags("with which --from-backup reads encrypted objects")
 
 	f := cmd.Flags()
-	f.BoolVar(&o.last, "last", false, "undo the latest change that was not itself an undo")
+	f.BoolVar(&o.last, "last", false, "undo the latest change of each WHAT that was not itself an undo")
 	f.StringVar(&o.since, "since", "", `undo the changes from this time on, such as 20m or "today 14:03 UTC"`)
 	f.StringVar(&o.until, "until", "", "leave out the changes after this time")
 	f.BoolVar(&o.replaceNewer, "replace-newer", false, "also restore the names that were written again after the change")
@@ -73,7 +73,7 @@ func checkUndoOperands(cmd *cobra.Command, args []string) error {
 	if flagText(cmd, "from-backup") == nodesTarget {
 		return cobra.MaximumNArgs(2)(cmd, args)
 	}
-	return cobra.MaximumNArgs(1)(cmd, args)
+	return nil
 }
 
 func (o *undoOptions) run(args []string) error {
@@ -84,30 +84,65 @@ func (o *undoOptions) run(args []string) error {
 	if o.cmd.Flags().Changed("from-backup") {
 		return o.undoFromBackup(args, period)
 	}
-	sought, err := undoSelections(args, period)
-	if err != nil {
-		return err
+	if len(args) == 0 {
+		return o.runFor([]undoOperand{{sought: []undo.Selection{period}}})
 	}
+
+	operands := make([]undoOperand, len(args))
+	for i, what := range args {
+		operands[i].text = what
+		if operands[i].sought, err = undoSelections(what, o.urls, period); err != nil {
+			return err
+		}
+	}
+	return o.runFor(operands)
+}
+
+// undoOperand is a WHAT with all that it can stand for.
+type undoOperand struct {
+	text   string // "": the whole account
+	sought []undo.Selection
+}
+
+// runFor does nothing unless each operand has a change to act on.
+func (o *undoOptions) runFor(operands []undoOperand) error {
 	c, err := o.accountClient()
 	if err != nil {
 		return err
 	}
 
-	found, err := findChanges(o.cmd.Context(), c, sought)
-	if err != nil {
-		return err
-	}
-	found.warnIfIncomplete(o.cmd)
-	if !o.selectsChanges() {
-		return o.printChanges(found)
+	all := newFoundChanges()
+	var requests []undo.Request
+	for _, what := range operands {
+		found, err := findChanges(o.cmd.Context(), c, what.sought)
+		if err != nil {
+			return err
+		}
+		if o.last {
+			found.keepLatest()
+		}
+
+		isAbsent := len(found.Changes.Changes) == 0
+		switch {
+		case isAbsent && o.selectsChanges():
+			found.warnIfIncomplete(o.cmd)
+			return exitcode.Attach(exitcode.NotFound, errors.New("found no such change"+o.explainAbsence(c, what, found)))
+		case isAbsent:
+			printNotice(o.cmd, "no recent changes%s", o.explainAbsence(c, what, found))
+		case o.selectsChanges():
+			if requests, err = o.addRequests(requests, found.places); err != nil {
+				return err
+			}
+		}
+		all.merge(found)
 	}
 
-	requests, err := o.requestsFor(found)
-	if err != nil {
-		return err
-	}
-	if o.forget {
-		return o.forgetChanges(c, found, requests)
+	all.warnIfIncomplete(o.cmd)
+	switch {
+	case !o.selectsChanges():
+		return o.printChanges(all)
+	case o.forget:
+		return o.forgetChanges(c, all, requests)
 	}
 	return o.undoChanges(c, requests)
 }
@@ -136,7 +171,7 @@ func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err erro
 	if given("allow-lost-secret") && !given("from-backup") {
 		return period, exitcode.Usagef("allow-lost-secret: needs --from-backup")
 	}
-	if given("as") && (len(args) == 0 || !meta.IsBucketName(o.as)) {
+	if given("as") && (len(args) != 1 || !meta.IsBucketName(o.as)) {
 		return period, exitcode.Usagef("as: expected 3 to 63 lowercase letters, digits, dots and hyphens, and the deleted bucket as WHAT")
 	}
 
@@ -158,103 +193,32 @@ func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err erro
 	return period, nil
 }
 
-// undoSelections returns everything that an operand can stand for. The plan shows which of them have changes.
-func undoSelections(args []string, period undo.Selection) ([]undo.Selection, error) {
-	if len(args) == 0 {
-		return []undo.Selection{period}, nil
-	}
-	what := args[0]
-	if what == "" {
-		return nil, exitcode.Usagef("WHAT: is empty; leave it out to select your whole account")
-	}
-	if address, isS3 := strings.CutPrefix(what, "s3://"); isS3 {
-		all := bucketSelections(address, period)
-		if len(all) == 0 {
-			return nil, exitcode.Usagef("WHAT: expected s3://BUCKET or s3://BUCKET/PATH, with the name of a bucket such as photos")
-		}
-		return all, nil
-	}
-
-	if link, err := url.Parse(what); err == nil && (link.Scheme == "http" || link.Scheme == "https") {
-		id, _, _ := strings.Cut(path.Base(strings.TrimSuffix(link.Path, "/latest")), ".")
-		return itemSelections(id, period, undo.Uploads, undo.Pastes, undo.Notes, undo.Bins), nil
-	}
-
-	uploads := period
-	uploads.Place = undo.Uploads
-	all := append(bucketSelections(what, period), fileOrFolder(uploads, uploadName(what))...)
-	if !strings.Contains(what, "/") {
-		all = append(all, itemSelections(what, period, undo.Pastes, undo.Notes, undo.Bins)...)
-	}
-	return all, nil
-}
-
-// uploadName removes what a shell's completion puts before a name. A dot stands for all files.
-func uploadName(what string) string {
-	if what == "." {
-		return ""
-	}
-	return strings.TrimPrefix(what, "./")
-}
-
-func bucketSelections(address string, q undo.Selection) []undo.Selection {
-	bucket, name, _ := strings.Cut(address, "/")
-	if !meta.IsBucketName(bucket) {
-		return nil
-	}
-
-	var deleted []undo.Selection
-	if name == "" {
-		deleted = itemSelections(bucket, q, undo.Buckets)
-	}
-	q.Place, q.Bucket = undo.Objects, bucket
-	return append(deleted, fileOrFolder(q, name)...)
-}
-
-// fileOrFolder narrows a selection to a file, unless the name ends with a slash, and to a folder. See [isFolderOfFile].
-func fileOrFolder(q undo.Selection, name string) []undo.Selection {
-	file, folder := q, q
-	if name == "" || strings.HasSuffix(name, "/") {
-		folder.Prefix = name
-		return []undo.Selection{folder}
-	}
-	file.Name, folder.Prefix = name, name+"/"
-	return []undo.Selection{file, folder}
-}
-
-// isFolderOfFile reports whether q selects the folder that has the name of a file. The user then means the file, if it has changes.
-func isFolderOfFile(q, file undo.Selection) bool {
-	return q.Place == file.Place && q.Bucket == file.Bucket && file.Name != "" && q.Prefix == file.Name+"/"
-}
-
-func itemSelections(id string, q undo.Selection, places ...undo.Place) (all []undo.Selection) {
-	for _, place := range places {
-		q.Place, q.Name = place, id
-		all = append(all, q)
-	}
-	return all
-}
-
-// requestsFor returns the requests that undo the changes which were found.
-func (o *undoOptions) requestsFor(found foundChanges) (all []undo.Request, err error) {
-	selections := found.places
-	if o.last {
-		selections = []undo.Selection{found.latest().Selection}
-	}
-	if len(selections) == 0 || selections[0].Place == undo.Everywhere {
-		return nil, found.nothingToUndoError()
-	}
-
-	isBucket := func(q undo.Selection) bool { return q.Place == undo.Buckets }
+// addRequests adds the requests that undo the selections, so that no name is planned twice for the same period.
+func (o *undoOptions) addRequests(all []undo.Request, selections []undo.Selection) ([]undo.Request, error) {
 	if o.as != "" {
 		// What happened in the bucket that has the name now is not part of the mistake.
-		selections = slices.DeleteFunc(selections, func(q undo.Selection) bool { return !isBucket(q) })
+		selections = slices.DeleteFunc(slices.Clone(selections), func(q undo.Selection) bool { return q.Place != undo.Buckets })
 	}
 	if len(selections) == 0 {
 		return nil, exitcode.Usagef("as: applies only to a deleted bucket, and the selected changes include none")
 	}
+
 	for _, q := range selections {
+		if slices.ContainsFunc(all, func(r undo.Request) bool { return covers(r.Selection, q) }) {
+			continue
+		}
+		all = slices.DeleteFunc(all, func(r undo.Request) bool { return covers(q, r.Selection) })
 		all = append(all, undo.Request{Selection: q, ReplaceNewer: o.replaceNewer, As: o.as})
 	}
 	return all, nil
+}
+
+// covers reports whether a selection has all the records of another.
+func covers(wide, narrow undo.Selection) bool {
+	samePlace := wide.Place == narrow.Place && wide.Bucket == narrow.Bucket
+	samePeriod := wide.Since.Equal(narrow.Since) && wide.Until.Equal(narrow.Until) && wide.By == narrow.By
+	if wide.Name != "" {
+		return samePlace && samePeriod && wide.Name == narrow.Name
+	}
+	return samePlace && samePeriod && strings.HasPrefix(narrow.Prefix+narrow.Name, wide.Prefix)
 }

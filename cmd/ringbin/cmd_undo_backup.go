@@ -89,7 +89,8 @@ func explainOutOfReach(flag string, err error) error {
 func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOptions, period undo.Selection) error {
 	q := undo.Selection{Place: undo.Objects, Bucket: in.Bucket, Prefix: in.Path}
 	outcomeOf := func(step undo.Step, dryRun bool) undoOutcome {
-		u := undoOutcome{DryRun: dryRun, Places: []string{describeSelection(q)}, Skipped: []undo.Skipped{}, fromBackup: true}
+		u := newUndoOutcome(dryRun)
+		u.Places, u.fromBackup = []string{describeSelection(q)}, true
 		u.add(q, step)
 		return u
 	}

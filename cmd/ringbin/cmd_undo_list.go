@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node/service/undo"
 	"ringbin/storage/quantity"
 )
@@ -45,13 +43,16 @@ func formatExactTime(t time.Time) string {
 type foundChanges struct {
 	undo.Changes
 
-	places        []undo.Selection // cover all changes, also those that are not listed
-	offBucket     string           // the bucket for which undo is off
-	missingBucket string
+	places    []undo.Selection // cover all changes, also those that are not listed
+	offBucket string           // the bucket for which undo is off
 }
 
-func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection) (found foundChanges, err error) {
-	found.Changes.Changes = []undo.Change{}
+func newFoundChanges() foundChanges {
+	return foundChanges{Changes: undo.Changes{Changes: []undo.Change{}}}
+}
+
+func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection) (foundChanges, error) {
+	found := newFoundChanges()
 	for _, q := range sought {
 		if slices.ContainsFunc(found.places, func(file undo.Selection) bool { return isFolderOfFile(q, file) }) {
 			continue
@@ -59,8 +60,7 @@ func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection)
 
 		list, err := fetchChanges(ctx, c, q)
 		if q.Place == undo.Objects && hasStatus(err, http.StatusNotFound) {
-			found.missingBucket = q.Bucket
-			continue
+			continue // the account has no such bucket
 		}
 		if hasStatus(err, http.StatusNotFound) {
 			return found, fmt.Errorf("the node is older than version 1.4.0, which added undo: %w", err)
@@ -74,21 +74,26 @@ func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection)
 			return found, err
 		}
 	}
-	slices.SortStableFunc(found.Changes.Changes, func(a, b undo.Change) int { return b.Until.Compare(a.Until) })
+	found.sort()
 	return found, nil
 }
 
 func (f *foundChanges) add(q undo.Selection, list undo.Changes) {
+	f.addList(list)
+	f.addPlaces(q, list)
+	if list.Off != "" {
+		f.offBucket = q.Bucket
+	}
+}
+
+func (f *foundChanges) addList(list undo.Changes) {
 	f.Changes.Changes = append(f.Changes.Changes, list.Changes...)
 	f.More = f.More || list.More
 	f.KeptSeconds = list.KeptSeconds
-	if list.Off != "" {
-		f.Off, f.offBucket = list.Off, q.Bucket
-	}
+	f.Off = cmp.Or(list.Off, f.Off)
 	if list.IncompleteUntil.After(f.IncompleteUntil) {
 		f.IncompleteUntil = list.IncompleteUntil
 	}
-	f.addPlaces(q, list)
 }
 
 func (f *foundChanges) addPlaces(q undo.Selection, list undo.Changes) {
@@ -117,15 +122,23 @@ func (f *foundChanges) addOlderPlaces(ctx context.Context, c *client.Client, q u
 	return nil
 }
 
-// latest returns the change that --last selects, or the zero value. It is never an undo, so that repeating the command
-// resumes it.
-func (f *foundChanges) latest() undo.Change {
-	for _, change := range f.Changes.Changes {
-		if !change.IsUndo() {
-			return change
-		}
+// keepLatest keeps the change that --last selects, if any. It is never an undo, so that repeating the command resumes it.
+func (f *foundChanges) keepLatest() {
+	all := f.Changes.Changes
+	f.Changes.Changes, f.places, f.More = nil, nil, false
+	if at := slices.IndexFunc(all, func(c undo.Change) bool { return !c.IsUndo() }); at >= 0 {
+		f.Changes.Changes, f.places = all[at:at+1], []undo.Selection{all[at].Selection}
 	}
-	return undo.Change{}
+}
+
+// merge adds the list of another operand.
+func (f *foundChanges) merge(other foundChanges) {
+	f.addList(other.Changes)
+	f.sort()
+}
+
+func (f *foundChanges) sort() {
+	slices.SortStableFunc(f.Changes.Changes, func(a, b undo.Change) int { return b.Until.Compare(a.Until) })
 }
 
 func (f *foundChanges) warnIfIncomplete(cmd *cobra.Command) {
@@ -134,19 +147,20 @@ func (f *foundChanges) warnIfIncomplete(cmd *cobra.Command) {
 	}
 }
 
-func (f *foundChanges) explainAbsence() string {
+// explainAbsence returns the rest of a message about an operand without changes, after it has shown the nearest ones.
+func (o *undoOptions) explainAbsence(c *client.Client, what undoOperand, f foundChanges) string {
+	text := ". "
+	if shown, _ := cutDecryptionKey(what.text); shown != "" {
+		text = fmt.Sprintf(" for %q. ", shown)
+	}
 	if f.Off != "" {
-		return undo.ExplainOff(f.Off, f.offBucket)
+		return text + undo.ExplainOff(f.Off, f.offBucket)
 	}
-	text := "Undo remembers changes for " + describeKept(f.KeptSeconds)
-	if f.missingBucket != "" {
-		return text + fmt.Sprintf(". You have no bucket %s; \"ringbin undo\" without WHAT lists the deleted ones", f.missingBucket)
+	if what.text != "" && o.printNearest(c, what.text) {
+		return text + `Repeat the command with a name from the list above; "ringbin undo" without WHAT lists all changes`
 	}
-	return text + ". For a bucket, the operator can undo older ones with --from-backup"
-}
 
-func (f *foundChanges) nothingToUndoError() error {
-	return exitcode.Attach(exitcode.NotFound, errors.New("found no such change. "+f.explainAbsence()))
+	return text + "Undo remembers changes for " + describeKept(f.KeptSeconds) + ". For a bucket, the operator can undo older ones with --from-backup"
 }
 
 func describeKept(seconds int64) string {
@@ -163,16 +177,33 @@ func (o *undoOptions) printChanges(found foundChanges) error {
 
 	switch {
 	case len(changes) == 0:
-		printNotice(o.cmd, "no recent changes. %s", found.explainAbsence())
 	case found.More:
 		printNotice(o.cmd, "there are older changes, which --until lists. To undo, add --last or --since TIME")
+	case isHistory(changes):
+		printNotice(o.cmd, "to undo the latest change, add --last. To get back what an earlier one displaced, add --since TIME --replace-newer")
 	default:
 		printNotice(o.cmd, "to undo, add --last or --since TIME")
 	}
 	return err
 }
 
+// isHistory reports whether the changes are several of one file.
+func isHistory(changes []undo.Change) bool {
+	first := changes[0]
+	isOfOtherFile := func(c undo.Change) bool {
+		return c.Place != first.Place || c.Bucket != first.Bucket || c.Name != first.Name
+	}
+	isFile := first.Name != "" && (first.Place == undo.Objects || first.Place == undo.Uploads)
+	return len(changes) > 1 && isFile && !slices.ContainsFunc(changes, isOfOtherFile)
+}
+
 func printChangeTable(w io.Writer, changes []undo.Change) {
+	if isHistory(changes) { // two of them can be in the same second
+		printTable(w, "TIME\tCHANGE\tSIZE BEFORE\tWHERE\tBY", changes, func(c undo.Change) []any {
+			return []any{formatExactTime(c.Time), c.Summary(), formatBytes(c.Size), describePlace(c.Selection, c.Subject()), c.Who}
+		})
+		return
+	}
 	printTable(w, "TIME\tLASTED\tCHANGE\tWHERE\tBY", changes, func(c undo.Change) []any {
 		return []any{formatMoment(c.Time), c.Until.Sub(c.Since).Round(time.Second), c.Summary(), describePlace(c.Selection, c.Subject()), c.Who}
 	})

@@ -5,54 +5,34 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/dustin/go-humanize"
-	"github.com/dustin/go-humanize/english"
 
 	"ringbin/api/client"
 	"ringbin/node/service/undo"
 )
 
-// undoOutcome is the plan or the result of "ringbin undo".
-type undoOutcome struct {
-	undo.Tally
-
-	DryRun  bool           `json:"dry_run"`
-	Places  []string       `json:"places"`
-	Skipped []undo.Skipped `json:"skipped"`
-
-	ReplacedNames undo.Examples `json:"replaced_names,omitempty"`
-	Restrictions  []string      `json:"restrictions,omitempty"`
-
-	fromBackup bool // undo may be off, so what it replaces may be gone
-}
-
 // stepCopyBytes is what a node may have to copy in one step: a blob of the default maximum size, if it is erasure-coded.
 const stepCopyBytes = 5 << 30
 
-// skippedInPlan is how many skipped names a question shows. The result has all of them.
-const skippedInPlan = 10
-
 func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) error {
-	plan, err := o.runSteps(c, requests, nil)
+	plan, err := o.makePlan(c, requests)
 	if err != nil {
 		return err
 	}
 	hasWork := plan.Restored+plan.Buckets > 0
 	if o.dryRun || !hasWork {
 		plan.DryRun = o.dryRun
-		return errors.Join(printResult(o.cmd, plan, plan.print), plan.skippedError())
+		return errors.Join(printResult(o.cmd, plan.undoOutcome, plan.print), plan.skippedError())
 	}
 
-	if err := o.confirmPlan(plan); err != nil {
+	if err := o.confirmPlan(plan.undoOutcome); err != nil {
 		return err
 	}
 
 	bar := o.progress()
 	restoring := bar.newTask("restoring", plan.Bytes)
-	result, err := o.runSteps(c, requests, restoring)
+	result, err := o.carryOut(c, plan, restoring)
 	bar.hide()
 	if err != nil {
 		err = fmt.Errorf("the undo stopped, and may have restored more than it lists; to resume it, %s: %w", o.resumeAdvice(requests[0]), err)
@@ -79,25 +59,68 @@ func (o *undoOptions) resumeAdvice(r undo.Request) string {
 	return "repeat the command with --since " + formatExactTime(r.Since)
 }
 
-// runSteps sends the requests and their continuations. Without a task, it only plans.
-func (o *undoOptions) runSteps(c *client.Client, requests []undo.Request, restoring *task) (undoOutcome, error) {
-	total := undoOutcome{DryRun: restoring == nil, Skipped: []undo.Skipped{}}
-	for _, first := range requests {
-		total.Places = append(total.Places, describeSelection(first.Selection))
-		first.DryRun = total.DryRun
-		for next := &first; next != nil; {
-			var step undo.Step
-			if err := c.CallCopying(o.cmd.Context(), "/api/undo", stepCopyBytes, next, &step); err != nil {
-				return total, adviseOtherName(err)
+// undoPlan is the outcome of a dry run, with the requests that carry it out.
+type undoPlan struct {
+	undoOutcome
+
+	work []undo.Request
+	// isExact is set if work restores just the items of the plan, and so skips nothing that the plan has skipped. Otherwise,
+	// as during an upgrade, work selects the changes again.
+	isExact bool
+}
+
+func (o *undoOptions) makePlan(c *client.Client, requests []undo.Request) (undoPlan, error) {
+	plan := undoPlan{undoOutcome: newUndoOutcome(true), isExact: true}
+	for _, r := range requests {
+		plan.Places = append(plan.Places, describeSelection(r.Selection))
+		r.DryRun = true
+		for next := &r; next != nil; {
+			step, err := o.takeStep(c, *next)
+			if err != nil {
+				return plan, err
 			}
-			total.add(next.Selection, step)
-			if restoring != nil {
-				restoring.addProgress(step.Bytes, 0)
+			plan.add(next.ItemPlace(), step)
+			next = step.Next
+
+			if step.Apply != nil {
+				plan.work = append(plan.work, *step.Apply)
+			} else if step.Restored+step.Buckets > 0 {
+				plan.isExact = false
 			}
+		}
+	}
+
+	if !plan.isExact {
+		plan.work = requests
+	}
+	return plan, nil
+}
+
+// carryOut returns what was restored, also after an error.
+func (o *undoOptions) carryOut(c *client.Client, plan undoPlan, restoring *task) (undoOutcome, error) {
+	result := newUndoOutcome(false)
+	result.Places = plan.Places
+	if plan.isExact {
+		result.Unchanged, result.Skipped = plan.Unchanged, plan.Skipped
+	}
+
+	for _, r := range plan.work {
+		for next := &r; next != nil; {
+			step, err := o.takeStep(c, *next)
+			if err != nil {
+				return result, err
+			}
+			result.add(next.ItemPlace(), step)
+			restoring.addProgress(step.Bytes, 0)
 			next = step.Next
 		}
 	}
-	return total, nil
+	return result, nil
+}
+
+func (o *undoOptions) takeStep(c *client.Client, r undo.Request) (step undo.Step, err error) {
+	err = c.CallCopying(o.cmd.Context(), "/api/undo", stepCopyBytes, r, &step)
+	return step, adviseOtherName(err)
 }
 
 func adviseOtherName(err error) error {
@@ -107,106 +130,7 @@ func adviseOtherName(err error) error {
 	return err
 }
 
-func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
-	u.Add(step.Tally)
-	u.Restrictions = append(u.Restrictions, step.Restrictions...)
-	for _, name := range step.ReplacedNames {
-		u.ReplacedNames.Add(describePlace(q, name))
-	}
-	for _, s := range step.Skipped {
-		s.Name = describePlace(q, s.Name)
-		u.Skipped = append(u.Skipped, s)
-	}
-}
-
-func (u *undoOutcome) printPlan(w io.Writer) {
-	printFields(w, append([][2]string{{"undo in", sanitizeForTerminal(strings.Join(u.Places, ", "))}}, u.fields()...))
-	u.printReplaced(w)
-	printSkipped(w, u.Skipped[:min(len(u.Skipped), skippedInPlan)])
-}
-
-func (u *undoOutcome) print(w io.Writer) {
-	printFields(w, u.fields())
-	if u.DryRun {
-		u.printReplaced(w)
-	}
-	printSkipped(w, u.Skipped)
-}
-
-func (u *undoOutcome) printReplaced(w io.Writer) {
-	for _, name := range u.ReplacedNames {
-		_, _ = fmt.Fprintln(w, "replaces", sanitizeForTerminal(name))
-	}
-	if more := u.Replaced - int64(len(u.ReplacedNames)); more > 0 {
-		_, _ = fmt.Fprintln(w, "replaces", humanize.Comma(more), "more")
-	}
-}
-
-func (u *undoOutcome) fields() (fields [][2]string) {
-	add := func(label string, n int64, text string) {
-		if n > 0 {
-			fields = append(fields, [2]string{label, humanize.Comma(n) + text})
-		}
-	}
-	restored, replaced := "restored", "replaced"
-	if u.DryRun {
-		restored, replaced = "to restore", "to replace"
-	}
-
-	size := ""
-	if u.Bytes > 0 {
-		size = " (" + formatBytes(u.Bytes) + ")"
-	}
-	count := humanize.Comma(u.Restored)
-	if u.DryRun && u.Buckets > 0 { // the plan of a deleted bucket counts deletions, and a name can have several
-		count = "up to " + count
-	}
-	fields = append(fields, [2]string{restored, count + size})
-	if unknown := u.DeniesUnknown(); unknown > 0 {
-		add("deleted buckets", u.Buckets, "; a bucket returns private, and without members or rules")
-		add("Deny statements unknown", unknown, `; a bucket that was deleted below cluster level 8 returns without its policy. `+
-			`Your keys regain what it denied them, until you set it again with "ringbin bucket policy"`)
-	} else {
-		add("deleted buckets", u.Buckets, "; a bucket returns private, and without members, Allow statements or rules")
-	}
-	for _, restriction := range u.Restrictions {
-		fields = append(fields, [2]string{"bucket keeps", sanitizeForTerminal(restriction)})
-	}
-	if u.fromBackup {
-		add(replaced, u.Replaced, "")
-	} else {
-		add(replaced, u.Replaced, "; this can be undone too")
-	}
-	add("without public ACL", u.WerePublic, "; access does not return with the data")
-	add("kept private", u.StayPrivate, "; they are not known to have been public, or a later object of the same name was private")
-	add("without renewal", u.WithoutRenewal, `; to renew them, choose that again with "ringbin extend"`)
-	add("already as before", u.Unchanged, "")
-	add("skipped", int64(len(u.Skipped)), "")
-	return fields
-}
-
-func printSkipped(w io.Writer, all []undo.Skipped) {
-	for _, s := range all {
-		_, _ = fmt.Fprintf(w, "skipped %s: %s\n", sanitizeForTerminal(s.Name), sanitizeForTerminal(s.Text))
-	}
-}
-
-// skippedError makes a command fail that could not do all that it was asked.
-func (u *undoOutcome) skippedError() error {
-	if len(u.Skipped) == 0 || u.DryRun {
-		return nil
-	}
-	text := english.Plural(len(u.Skipped), "name was", "names were") + " not restored"
-	if slices.ContainsFunc(u.Skipped, undo.Skipped.IsNewer) {
-		text += ". To replace what was written after the change, add --replace-newer"
-	}
-	return errors.New(text)
-}
-
 func (o *undoOptions) forgetChanges(c *client.Client, found foundChanges, requests []undo.Request) error {
-	if o.last {
-		found.Changes.Changes, found.More = []undo.Change{found.latest()}, false
-	}
 	if o.dryRun {
 		return printResult(o.cmd, found.Changes, func(w io.Writer) { printChangeTable(w, found.Changes.Changes) })
 	}

@@ -94,7 +94,7 @@ func TestUndoCommand(t *testing.T) {
 	h.undo(exitcode.Usage, "photos --forget", "needs --last or --since")
 	h.undo(exitcode.Usage, "photos --last --since 20m", "last: cannot be combined with --since")
 	h.undo(exitcode.Usage, "photos --last --allow-lost-secret", "needs --from-backup")
-	h.undo(exitcode.OK, "phtos", "You have no bucket phtos")
+	h.undo(exitcode.OK, "phtos", `no recent changes for "phtos"`, "the latest changes of your account")
 	h.operate("settings", "set", "undo=false")
 	h.undo(exitcode.NotFound, "photos --last", "Undo is off on this server")
 }

@@ -96,6 +96,7 @@ const (
 	//     or lets an old key publish;
 	//   - abuse reports: they return with a restored item, and a second one by the same person extends the first;
 	//   - overwrites: undo keeps that of an upload's filename, and none that changes nothing;
+	//   - restored buckets: [BucketUndo].DeletedAs;
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, and a cost limit in [CommitUpload];
 	//   - content: a new reference with [ShardReceipts] keeps the shards, and undo's limit follows the quota;

@@ -20,6 +20,15 @@ type BucketUndo struct {
 	Emptied  Burst `cbor:"4,keyasint,omitzero"` // the deletions that preceded the bucket's own, if it was restored
 	// Returned is when the bucket was restored with Deny statements, or 0. From Level8 on.
 	Returned int64 `cbor:"5,keyasint,omitempty"`
+	// DeletedAs is the name under which a restored bucket was deleted. From Level8 on.
+	DeletedAs string `cbor:"6,keyasint,omitempty"`
+}
+
+// IsRestorationOf reports whether undo has made the bucket from a deleted one of this name. Below Level8, that is known
+// only of a bucket that has kept its name.
+func (b Bucket) IsRestorationOf(name string) bool {
+	hasInheritedRecords := b.Undo.Scope != 0 && b.Undo.Scope < b.Number
+	return hasInheritedRecords && cmp.Or(b.Undo.DeletedAs, b.Name) == name
 }
 
 // Burst is a series of deletions without a long pause. Its times are in Unix milliseconds, and inclusive.
@@ -137,6 +146,9 @@ func (t *tx) restoreBucket(h Header, c RestoreBucket) Bucket {
 
 	b := t.createBucket(h, CreateBucket{Name: c.Name, Account: s.id.group.owner})
 	b.Undo = BucketUndo{Scope: old.Scope, Emptied: old.Emptied}
+	if t.level() >= Level8 {
+		b.Undo.DeletedAs = s.id.name
+	}
 	b.Versioning = old.Versioning
 	b.Sequence = old.Sequence
 	b.Lock.On = old.Locks

@@ -18,6 +18,7 @@ type Change struct {
 
 	Example string // one of the names
 	Folder  string // the longest prefix that all names have in common
+	Size    int64  // of the displaced content, if the selection is one file
 
 	Restrictions BucketRestrictions // with InBuckets
 }
@@ -80,7 +81,7 @@ func (l *changeList) add(g changeGroup, it *table.Iterator) bool {
 	case g.place.kind == InBuckets:
 		l.addBuckets(g, it)
 		return true
-	case g.place.kind == InBucket && l.selector.Exact:
+	case l.selector.isOneFile():
 		l.addHistory(g, it)
 		return true
 	}
@@ -126,14 +127,31 @@ func (l *changeList) addBuckets(g changeGroup, it *table.Iterator) {
 	})
 }
 
-// addHistory lists each record of a single object as a change of its own, so that each of them can be restored.
+// isOneFile reports whether the selection is a single name that can be overwritten.
+func (s *selector) isOneFile() bool {
+	return s.Exact && (s.Kind == InBucket || s.Kind == InUploads && s.content == nil)
+}
+
+// addHistory lists each record of a single file as a change of its own, so that each of them can be restored.
 func (l *changeList) addHistory(g changeGroup, it *table.Iterator) {
 	l.selector.eachRow(g, it, "", func(name []byte, o rowOrder) bool {
-		c := Change{Kind: InBucket, Bucket: l.selector.Bucket, By: g.author, Since: o.time, Example: string(name), Folder: string(name)}
+		c := Change{Kind: g.place.kind, Bucket: l.selector.Bucket, By: g.author, Since: o.time, Example: string(name), Folder: string(name)}
+		c.Size = l.selector.sizeOf(table.Decode[displaced](it.Key(), it.Value()))
 		c.count(o)
 		l.begin(g, c)
 		return true
 	})
+}
+
+// sizeOf returns the size of a record of the one selected file, or 0 if its version was deleted.
+func (s *selector) sizeOf(d displaced) int64 {
+	if cid, isItem := d.itemContent(); isItem {
+		return cid.Size()
+	}
+	if o := d.Object.object(s.r, *s.known[s.only], s.Prefix); o != nil {
+		return o.Size
+	}
+	return 0
 }
 
 func (l *changeList) sum(g changeGroup, it *table.Iterator) Change {
@@ -169,6 +187,24 @@ func (c *Change) join(older Change) {
 	c.Deleted += older.Deleted
 	c.Overwritten += older.Overwritten
 	c.Folder = c.Folder[:commonPrefixLength(c.Folder, []byte(older.Folder))]
+}
+
+// DeletedNoteHash returns the hash of the client's deleted note that has `id` as its hash or as the code of its short
+// link. Without such a note, it returns id.
+func (f *FSM) DeletedNoteHash(c Client, id string) (hash string, err error) {
+	err = f.viewSnapshot("DeletedNoteHash", func(r table.Reader) {
+		s, _ := newSelector(r, c, Selection{Kind: InNotes})
+		s.eachGroup(nil, func(g changeGroup, it *table.Iterator) bool {
+			s.eachRow(g, it, "", func(name []byte, _ rowOrder) bool {
+				if string(name) == id || table.Decode[displaced](it.Key(), it.Value()).Note.Code == id {
+					hash = string(name)
+				}
+				return hash == ""
+			})
+			return hash == ""
+		})
+	})
+	return cmp.Or(hash, id), err
 }
 
 func commonPrefixLength(a string, b []byte) (n int) {

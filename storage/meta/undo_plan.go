@@ -32,6 +32,14 @@ type Restoration struct {
 	Size     int64
 	Prospect Prospect
 
+	Title       string // of an item whose name is an id; may be empty
+	Overwritten bool   // the record was overwritten, and not deleted
+	Records     int64  // how many the selection has of the name
+	IsVersion   bool   // the bucket keeps the object as an old version
+
+	WasReadable bool // by anonymous clients, when it was displaced
+	IsReadable  bool // by anonymous clients, once it is restored
+
 	Replaces  bool // the name is in use, and what it has now would be displaced in turn
 	WasPublic bool // the object had a public ACL, which does not return
 	// StaysPrivate is set if the object was not private, but a later object of its name was, or the bucket's ACL would
@@ -88,14 +96,30 @@ func (f *FSM) Restorations(c Client, q Selection, after string, limit int, now i
 			parts += next.Parts
 		}
 		s.keepLaterPrivacy(page.Restorations, after)
+		s.markReadableObjects(page.Restorations)
 	})
 	return page, err
+}
+
+// markReadableObjects sets IsReadable, once it is decided which objects stay private.
+func (s *selector) markReadableObjects(page []Restoration) {
+	if s.Kind != InBucket {
+		return
+	}
+	for i, p := range page {
+		var acl ObjectProperties
+		if p.wasPrivate || p.StaysPrivate {
+			acl.Access = AccessPrivate
+		}
+		page[i].IsReadable = s.known[s.only].audienceOf(p.Name, acl) > audienceNone
+	}
 }
 
 // history has the first and the last selected row of a name.
 type history struct {
 	name        string
 	first, last historyRow
+	rows        int64
 }
 
 type historyRow struct {
@@ -118,7 +142,7 @@ func (s *selector) histories(after string, limit int) (all []history) {
 				all[at].add(row)
 				return true
 			}
-			all = slices.Insert(all, at, history{name: string(name), first: row, last: row})
+			all = slices.Insert(all, at, history{name: string(name), first: row, last: row, rows: 1})
 			all = all[:min(len(all), limit)]
 			return true
 		})
@@ -128,6 +152,7 @@ func (s *selector) histories(after string, limit int) (all []history) {
 }
 
 func (h *history) add(row historyRow) {
+	h.rows++
 	if row.isBefore(h.first.rowOrder) {
 		h.first = row
 	}
@@ -157,7 +182,7 @@ func (s *selector) plan(h history, now int64) Restoration {
 		h.first = h.last
 	}
 	record := s.read(h.first)
-	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name}
+	p := Restoration{Record: recordIDOf(s.owner, h.first.key), Name: h.name, Title: record.title(), Overwritten: h.first.what == wasOverwritten, Records: h.rows}
 
 	switch {
 	case record.Object != nil:
@@ -167,8 +192,21 @@ func (s *selector) plan(h history, now int64) Restoration {
 		p.Restrictions = record.Bucket.restrictions()
 	default:
 		s.planItem(&p, record, now)
+		p.WasReadable = record.isReadableByLink()
+		p.IsReadable = p.WasReadable
 	}
 	return p
+}
+
+// isReadableByLink reports whether an item's address is enough to read it. An item returns with its protection.
+func (d displaced) isReadableByLink() bool {
+	switch {
+	case d.Note != nil:
+		return d.Note.Privacy != PrivacyPrivate && d.Note.Password == ""
+	case d.Bin != nil:
+		return !d.Bin.Private
+	}
+	return true
 }
 
 // planObject fills p. `last` is the latest selected displacement of the name.
@@ -181,6 +219,8 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	}
 	p.Size, p.WasPublic = old.Size, old.Traits.Access == AccessPublic
 	p.modified, p.wasPrivate = old.Modified, old.Traits.Access == AccessPrivate
+	p.IsVersion = record.Object.IsVersion
+	p.WasReadable = record.Object.knownAudience(*old) > audienceNone
 
 	current := currentVersion(s.r, b, p.Name)
 	p.Replaces = current != nil && !b.isObjectExpired(*current, now)

@@ -95,7 +95,9 @@ func (s *selector) keepLaterPrivacy(page []Restoration, after string) {
 
 	b := *s.known[s.only]
 	last := page[len(page)-1].Name
-	later, _ := newSelector(s.r, clientOfAccount(b.Account), Selection{Kind: InBucket, Bucket: b.Name, Prefix: s.Prefix, Exact: s.Exact, Since: s.Since})
+	byAllAuthors := s.Selection
+	byAllAuthors.Until, byAllAuthors.By = 0, nil
+	later, _ := newSelector(s.r, clientOfAccount(b.Account), byAllAuthors)
 	later.eachGroup(nil, func(g changeGroup, it *table.Iterator) bool {
 		visit := func(name []byte, _ rowOrder) bool {
 			p := open[string(name)]

@@ -13,6 +13,9 @@ import (
 type Selection struct {
 	Kind   PlaceKind // 0: all places of the client's own account, which only [FSM.Changes] accepts
 	Bucket string    // with InBucket
+	// Deleted is the record of a deleted bucket, or nil. The selection then reads that bucket as it would return under
+	// the name Bucket.
+	Deleted *RecordID
 
 	Prefix string // of the names
 	Exact  bool   // Prefix is a whole name; a CID also selects all filenames of that upload
@@ -50,7 +53,7 @@ func newSelector(r table.Reader, c Client, q Selection) (s *selector, found bool
 			s.content = &cid
 		}
 	case InBucket:
-		b, found := buckets.Get(r, q.Bucket)
+		b, found := q.findBucket(r)
 		if !found {
 			return nil, false
 		}
@@ -62,6 +65,19 @@ func newSelector(r table.Reader, c Client, q Selection) (s *selector, found bool
 		}
 	}
 	return s, true
+}
+
+func (q Selection) findBucket(r table.Reader) (b Bucket, found bool) {
+	if q.Deleted == nil {
+		return buckets.Get(r, q.Bucket)
+	}
+
+	record, found := findRecord(r, *q.Deleted)
+	if !found || record.Bucket == nil {
+		return Bucket{}, false
+	}
+	// No bucket has the number 0, so this one is empty.
+	return Bucket{Name: q.Bucket, Account: q.Deleted.Owner, Undo: BucketUndo{Scope: record.Bucket.Scope, Emptied: record.Bucket.Emptied}}, true
 }
 
 // eachGroup visits the selected groups that sort before the key `before`, the newest first, until visit returns

@@ -105,9 +105,14 @@ func (r *Replicator) FindLost(ctx context.Context, cids []storage.CID) (map[stor
 	return r.findLost(ctx, cids, r.isReferenced)
 }
 
+// FindUnreadable is like [Replicator.FindLost] for contents that need not be referenced.
+func (r *Replicator) FindUnreadable(ctx context.Context, cids []storage.CID) (map[storage.CID][]storage.NodeID, error) {
+	return r.findLost(ctx, cids, func(storage.CID) bool { return true })
+}
+
 // IsLost reports whether all nodes have answered that they cannot restore a content, which need not be referenced.
 func (r *Replicator) IsLost(ctx context.Context, cid storage.CID) (bool, error) {
-	lost, err := r.findLost(ctx, []storage.CID{cid}, func(storage.CID) bool { return true })
+	lost, err := r.FindUnreadable(ctx, []storage.CID{cid})
 	silent, unreadable := lost[cid]
 	return unreadable && len(silent) == 0, err
 }

@@ -22,6 +22,7 @@ type Change struct {
 	Overwritten int64     `json:"overwritten"`
 	Example     string    `json:"example,omitempty"` // one of the names, or its title
 	Folder      string    `json:"folder,omitempty"`  // the innermost folder that contains all names
+	Size        int64     `json:"size,omitempty"`    // of the displaced content, if one file is selected by its name
 	Who         string    `json:"who"`               // in words, such as `key "laptop"`
 
 	Restrictions *BucketRestrictions `json:"restrictions,omitempty"` // of a deleted bucket that is selected by its name
@@ -67,14 +68,21 @@ type Changes struct {
 	Privacy meta.NamePrivacy `json:"privacy,omitempty"`
 }
 
-// changesMax is the length of a list of changes.
-const changesMax = 50
+// ChangesMax is the length of a list of changes.
+const ChangesMax = 50
 
 // Changes lists the selected changes that the caller may undo.
 func (s *Service) Changes(ctx context.Context, c accounts.Caller, q Selection) (Changes, error) {
 	selected, err := s.admit(ctx, "undo.Changes", c, q)
 	if err != nil {
 		return Changes{}, err
+	}
+
+	if q.Place == Notes && q.Name != "" {
+		if q.Name, err = s.state.Applied.DeletedNoteHash(c.Client(), q.Name); err != nil {
+			return Changes{}, err
+		}
+		selected.Prefix = q.Name
 	}
 
 	settings := s.state.Settings()
@@ -92,7 +100,7 @@ func (s *Service) Changes(ctx context.Context, c accounts.Caller, q Selection) (
 		list.Off = codeOffInCluster
 	}
 
-	page, err := s.state.Applied.Changes(c.Client(), selected, changesMax)
+	page, err := s.state.Applied.Changes(c.Client(), selected, ChangesMax)
 	if err != nil {
 		return Changes{}, err
 	}
@@ -125,7 +133,7 @@ func timeOf(millis int64) time.Time { return time.UnixMilli(millis).UTC() }
 func (s *Service) describe(c accounts.Caller, q Selection, m meta.Change) Change {
 	change := Change{
 		Selection: Selection{Place: placeOf(m.Kind), Bucket: m.Bucket, Prefix: q.Prefix, Name: q.Name, Since: timeOf(m.Since), Until: timeOf(m.Until), By: formatAuthor(m.By)},
-		Time:      timeOf(m.Since), Deleted: m.Deleted, Overwritten: m.Overwritten, Example: m.Example, Who: s.describeAuthor(c, m.By),
+		Time:      timeOf(m.Since), Deleted: m.Deleted, Overwritten: m.Overwritten, Example: m.Example, Size: m.Size, Who: s.describeAuthor(c, m.By),
 		Folder: m.Folder[:strings.LastIndexByte(m.Folder, '/')+1],
 	}
 	if m.Kind == meta.InBuckets {

@@ -104,8 +104,7 @@ func (s *Service) fitToLevel(bucket string, page []meta.Restoration) error {
 	b, _, err := s.state.Applied.Bucket(bucket)
 
 	for i, p := range page {
-		mayReturn := p.Prospect == meta.Restorable || p.Prospect == meta.Newer
-		if p.StaysPrivate && b.Public && mayReturn {
+		if p.StaysPrivate && b.Public && mayReturn(p) {
 			page[i].Prospect = awaitsUpgrade
 		}
 		page[i].StaysPrivate = false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,6 +24,11 @@ type Request struct {
 	ReplaceNewer bool   `json:"replace_newer,omitempty"` // also restore names that were written again after the change
 	As           string `json:"as,omitempty"`            // with Buckets: another name for the bucket
 	Cursor       string `json:"cursor,omitempty"`
+
+	// Only has the ids of items from a dry run. The undo then restores no others, and skips an item whose name was written
+	// or whose audience has changed since. nil: all names are restored.
+	Only    []string `json:"only,omitzero"`
+	Through string   `json:"through,omitempty"` // like Cursor, the last name to consider
 }
 
 // Tally counts what was restored, or what a dry run would restore.
@@ -33,6 +39,10 @@ type Tally struct {
 	WerePublic int64 `json:"were_public"` // of those restored, how many lost a public ACL
 	Unchanged  int64 `json:"unchanged"`   // names that have the old item already
 	Buckets    int64 `json:"buckets"`     // deleted buckets that were created again
+
+	Public         int64 `json:"public,omitempty"`           // of those restored, how many anonymous clients can read
+	NoLongerPublic int64 `json:"no_longer_public,omitempty"` // of those restored, how many they could read, and cannot
+	Missing        int64 `json:"missing,omitempty"`          // ids in [Request].Only whose records are gone
 
 	StayPrivate    int64 `json:"stay_private,omitempty"`    // of those restored, how many got a private ACL
 	WithoutRenewal int64 `json:"without_renewal,omitempty"` // of those restored, how many lost their renewal
@@ -51,6 +61,9 @@ func (t *Tally) Add(o Tally) {
 	t.WerePublic += o.WerePublic
 	t.Unchanged += o.Unchanged
 	t.Buckets += o.Buckets
+	t.Public += o.Public
+	t.NoLongerPublic += o.NoLongerPublic
+	t.Missing += o.Missing
 	t.StayPrivate += o.StayPrivate
 	t.WithoutRenewal += o.WithoutRenewal
 	t.DeniesKnown += o.DeniesKnown
@@ -70,10 +83,12 @@ func (s Skipped) IsNewer() bool { return s.Reason == string(meta.Newer) }
 type Step struct {
 	Tally
 
+	Items         []Item    `json:"items"` // all names of the step, sorted
 	ReplacedNames Examples  `json:"replaced_names,omitempty"`
 	Restrictions  []string  `json:"restrictions,omitempty"` // what returns with a deleted bucket, in words
 	Skipped       []Skipped `json:"skipped"`
-	Next          *Request  `json:"next"` // nil: the undo is complete
+	Next          *Request  `json:"next"`            // nil: the undo is complete
+	Apply         *Request  `json:"apply,omitempty"` // of a dry run; see [Service.applying]
 }
 
 // Examples are the first names of a longer list.
@@ -101,6 +116,7 @@ var explanations = map[meta.Prospect]string{
 	meta.VersionDeleted:   "its version was deleted permanently",
 	meta.ExpiredMeanwhile: "it has expired since",
 	meta.WouldPublish:     "the bucket's policy would publish it, and it is not known to have been public: repeat the undo while no public Allow covers its name",
+	changedSincePlan:      "its content or its access has changed since the plan was made: review the plan again",
 	awaitsUpgrade:         "it would become public again: repeat the undo once all nodes are upgraded, or while the bucket is private",
 }
 
@@ -114,59 +130,105 @@ func (s *Service) Step(ctx context.Context, c accounts.Caller, r Request) (Step,
 	if err != nil {
 		return Step{}, err
 	}
-	after, err := r.check(op)
-	if err != nil {
+	if err := r.check(op); err != nil {
 		return Step{}, err
 	}
 	if err := s.requireOn(ctx, c, r.Selection); err != nil {
 		return Step{}, err
 	}
 
-	now := s.state.ClusterTime()
 	if r.Until.IsZero() { // so that later steps leave out what happens meanwhile
-		r.Until, selected.Until = timeOf(max(now, selected.Since)), max(now, selected.Since)
+		selected.Until = max(s.state.ClusterTime(), selected.Since)
+		r.Until = timeOf(selected.Until)
 	}
 	if r.Place == Buckets {
 		return s.restoreBucket(ctx, c, r, selected)
 	}
+	return restorer{s, c, r}.step(ctx, selected)
+}
 
-	page, err := s.state.Applied.Restorations(c.Client(), selected, after, stepNames, now)
+func (r restorer) step(ctx context.Context, selected meta.Selection) (Step, error) {
+	page, err := r.readPage(selected)
 	if err != nil {
 		return Step{}, err
 	}
-	if err := s.fitToLevel(r.Bucket, page.Restorations); err != nil {
-		return Step{}, err
+	chosen := choose(page.Restorations, r.request.Only)
+
+	run := r.restoreAll
+	if r.request.DryRun {
+		run = r.predictAll
 	}
-	outcomes, err := restorer{s, c, r}.restoreAll(ctx, page.Restorations)
+	outcomes, err := run(ctx, chosen)
 	if err != nil {
 		return Step{}, err
 	}
 
-	step := summarize(page.Restorations, outcomes)
-	if page.More || len(outcomes) < len(page.Restorations) {
-		r.Cursor = base64.RawURLEncoding.EncodeToString([]byte(page.Restorations[len(outcomes)-1].Name))
-		step.Next = &r
+	step := summarize(chosen, outcomes)
+	if r.request.DryRun {
+		step.Apply = r.applying(r.request, step)
+	}
+
+	next := r.request
+	next.Only = withoutItems(next.Only, step.Items)
+	hasFoundAll := next.Only != nil && len(next.Only) == 0
+	switch {
+	case len(outcomes) < len(chosen):
+		next.Cursor = cursorOf(chosen[len(outcomes)-1].Name)
+		step.Next = &next
+	case page.More && !hasFoundAll:
+		next.Cursor = cursorOf(page.Restorations[len(page.Restorations)-1].Name)
+		step.Next = &next
+	default:
+		step.Missing = int64(len(next.Only))
 	}
 	return step, nil
 }
 
-// check returns the name after which the step begins.
-func (r Request) check(op string) (after string, err error) {
+// readPage returns the next names between the request's two cursors.
+func (r restorer) readPage(selected meta.Selection) (meta.RestorationPage, error) {
+	after, _ := parseCursor(r.request.Cursor) // both are checked
+	last, _ := parseCursor(r.request.Through)
+	page, err := r.state.Applied.Restorations(r.caller.Client(), selected, after, stepNames, r.state.ClusterTime())
+	if err != nil {
+		return page, err
+	}
+
+	beyond := slices.IndexFunc(page.Restorations, func(p meta.Restoration) bool { return p.Name > last })
+	if last != "" && beyond >= 0 {
+		page = meta.RestorationPage{Restorations: page.Restorations[:beyond]}
+	}
+	return page, r.fitToLevel(r.request.Bucket, page.Restorations)
+}
+
+func cursorOf(name string) string { return base64.RawURLEncoding.EncodeToString([]byte(name)) }
+
+func parseCursor(cursor string) (name string, ok bool) {
+	decoded, err := base64.RawURLEncoding.DecodeString(cursor)
+	return string(decoded), err == nil && isName(string(decoded))
+}
+
+func (r Request) check(op string) error {
 	if err := requirePlace(op, r.Selection); err != nil {
-		return "", err
+		return err
 	}
-	name, err := base64.RawURLEncoding.DecodeString(r.Cursor)
+
+	_, isCursor := parseCursor(r.Cursor)
+	_, isThrough := parseCursor(r.Through)
 	switch {
-	case err != nil || !isName(string(name)):
-		return "", storage.Invalid(op, errcode.InvalidParameter, "cursor", "the value from the previous response")
+	case !isCursor:
+		return storage.Invalid(op, errcode.InvalidParameter, "cursor", "the value from the previous response")
+	case !isThrough:
+		return storage.Invalid(op, errcode.InvalidParameter, "through", "the value from the previous response")
+	case len(r.Only) > stepNames:
+		return storage.Invalid(op, errcode.InvalidParameter, "only", fmt.Sprintf("at most %d ids of items", stepNames))
 	case r.Since.IsZero():
-		return "", storage.Invalid(op, errcode.InvalidParameter, "since", "required: the time of the first change to undo")
+		return storage.Invalid(op, errcode.InvalidParameter, "since", "required: the time of the first change to undo")
 	case r.Place == Buckets && r.Name == "":
-		return "", storage.Invalid(op, errcode.InvalidParameter, "name", "required: the name of the deleted bucket")
+		return storage.Invalid(op, errcode.InvalidParameter, "name", "required: the name of the deleted bucket")
 	case r.As != "" && (r.Place != Buckets || !meta.IsBucketName(r.As)):
-		return "", storage.Invalid(op, errcode.InvalidParameter, "as", "only for a deleted bucket: 3 to 63 lowercase letters, digits, dots and hyphens")
+		return storage.Invalid(op, errcode.InvalidParameter, "as", "only for a deleted bucket: 3 to 63 lowercase letters, digits, dots and hyphens")
 	}
-	return string(name), nil
+	return nil
 }
 
 func (s *Service) requireOn(ctx context.Context, c accounts.Caller, q Selection) error {
@@ -201,34 +263,38 @@ func (r restorer) restoreAll(ctx context.Context, all []meta.Restoration) ([]out
 		if i > 0 && time.Since(began) > stepTime {
 			return outcomes[:i], workers.Wait()
 		}
-		isWanted := planned.Prospect == meta.Restorable || planned.Prospect == meta.Newer && r.request.ReplaceNewer
-		switch {
-		case !isWanted:
+		if !r.wants(planned) {
 			outcomes[i] = outcomeOf(planned.Prospect)
-		case !r.request.DryRun:
-			workers.Go(func() (err error) {
-				outcomes[i], err = classify(r.restore(ctx, planned))
-				return err
-			})
+			continue
 		}
+		workers.Go(func() (err error) {
+			outcomes[i], err = classify(r.restore(ctx, planned))
+			return err
+		})
 	}
 	return outcomes, workers.Wait()
 }
 
+func (r restorer) wants(p meta.Restoration) bool {
+	return p.Prospect == meta.Restorable || p.Prospect == meta.Newer && r.request.ReplaceNewer
+}
+
 func summarize(all []meta.Restoration, outcomes []outcome) Step {
-	step := Step{Skipped: []Skipped{}}
+	step := Step{Items: []Item{}, Skipped: []Skipped{}}
 	for i, o := range outcomes {
-		planned := all[i]
-		switch o.reason {
-		case "":
-			step.Add(tallyOf(planned))
-			if planned.Replaces {
-				step.ReplacedNames.Add(planned.Name)
+		item := itemOf(all[i], o)
+		step.Items = append(step.Items, item)
+
+		switch {
+		case item.IsRestored():
+			step.Add(tallyOf(all[i]))
+			if item.Replaces {
+				step.ReplacedNames.Add(item.Name)
 			}
-		case string(meta.Unchanged):
+		case item.IsUnchanged():
 			step.Unchanged++
 		default:
-			step.Skipped = append(step.Skipped, Skipped{Name: planned.Name, Reason: o.reason, Text: o.text})
+			step.Skipped = append(step.Skipped, Skipped{Name: item.Name, Reason: o.reason, Text: o.text})
 		}
 	}
 	return step
@@ -242,6 +308,12 @@ func tallyOf(restored meta.Restoration) Tally {
 	if restored.WasPublic {
 		t.WerePublic = 1
 	}
+	if restored.IsReadable {
+		t.Public = 1
+	}
+	if restored.WasReadable && !restored.IsReadable {
+		t.NoLongerPublic = 1
+	}
 	if restored.StaysPrivate {
 		t.StayPrivate = 1
 	}
@@ -250,57 +322,3 @@ func tallyOf(restored meta.Restoration) Tally {
 	}
 	return t
 }
-
-// restoreBucket creates a deleted bucket again. The next step is the first for its objects. A dry run can only count the
-// deletions that emptied the bucket, because its objects are judged against the new one.
-func (s *Service) restoreBucket(ctx context.Context, c accounts.Caller, r Request, selected meta.Selection) (Step, error) {
-	const op = "undo.restoreBucket"
-	page, err := s.state.Applied.Restorations(c.Client(), selected, "", 1, s.state.ClusterTime())
-	if err != nil {
-		return Step{}, err
-	}
-	name := r.Name
-	if r.As != "" {
-		name = r.As
-	}
-	existing, isTaken, err := s.state.Applied.Bucket(name)
-	if err != nil {
-		return Step{}, err
-	}
-
-	step := Step{Skipped: []Skipped{}}
-	next := Request{Selection: Selection{Place: Objects, Bucket: name, Since: r.Since, Until: r.Until}, DryRun: r.DryRun, ReplaceNewer: r.ReplaceNewer}
-	isDeleted := len(page.Restorations) > 0
-	switch {
-	case !isDeleted && isTaken && existing.Account == c.Account: // an earlier attempt has restored it
-		step.Next = &next
-		return step, nil
-	case !isDeleted:
-		return Step{}, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NoSuchBucket, Text: fmt.Sprintf("You deleted no bucket %s in that period", r.Name)}
-	case isTaken:
-		return Step{}, &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: CodeNameTaken, Details: map[string]any{"reason": CodeNameTaken},
-			Text: fmt.Sprintf("Another bucket has the name %s now, so choose a different name for the restored one", name),
-		}
-	}
-
-	deleted := page.Restorations[0]
-	cmd, err := s.restoreBucketCommand(c.Account, deleted, name)
-	if err != nil {
-		return Step{}, err
-	}
-
-	step.Buckets, step.Restrictions = 1, describeRestrictions(deleted.Restrictions)
-	if deleted.Restrictions.KnowsDenies {
-		step.DeniesKnown = 1
-	}
-	if r.DryRun {
-		step.Restored = deleted.Emptied.Count
-		return step, nil
-	}
-	step.Next = &next
-	return step, s.state.RunCommandFor(ctx, c, cmd)
-}
-
-// CodeNameTaken is the error code for a deleted bucket whose name another bucket has.
-const CodeNameTaken = "bucket_name_taken"

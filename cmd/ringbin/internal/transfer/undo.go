@@ -166,6 +166,7 @@ func removeLock(h http.Header) {
 type restoration struct {
 	old, after, now version
 
+	isPublic     bool     // after its restoration
 	wasPublic    bool     // and is not after its restoration
 	staysPrivate bool     // the same in a public bucket, because of what became of its name
 	losses       []string // of the copy
@@ -188,7 +189,20 @@ func (r restoration) tally() undo.Tally {
 	if r.staysPrivate {
 		t.StayPrivate = 1
 	}
+	if r.isPublic {
+		t.Public = 1
+	}
+	if r.item().NoLongerPublic {
+		t.NoLongerPublic = 1
+	}
 	return t
+}
+
+func (r restoration) item() undo.Item {
+	return undo.Item{
+		Name: r.old.Key, Size: r.old.Size, Records: 1, Replaces: r.now.exists(),
+		Public: r.isPublic, NoLongerPublic: !r.isPublic && (r.wasPublic || r.staysPrivate),
+	}
 }
 
 // Outcomes of a name other than its restoration.
@@ -213,6 +227,7 @@ func (t *undoTally) add(r restoration, err error) error {
 		return fmt.Errorf("more than %d objects have changed: undo one folder at a time", entriesMax)
 	case err == nil:
 		t.step.Add(r.tally())
+		t.step.Items = append(t.step.Items, r.item())
 		t.restored = append(t.restored, r)
 		if r.now.exists() {
 			t.step.ReplacedNames.Add(r.old.Key)
@@ -232,6 +247,7 @@ func (t *undoTally) add(r restoration, err error) error {
 // total may be called once all work has ended.
 func (t *undoTally) total() undo.Step {
 	slices.SortFunc(t.step.Skipped, func(a, b undo.Skipped) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(t.step.Items, func(a, b undo.Item) int { return cmp.Compare(a.Name, b.Name) })
 	return t.step
 }
 
@@ -276,7 +292,9 @@ func (u *bucketUndo) judge(ctx context.Context, r *restoration) error {
 		return err
 	}
 
-	if staysPublic := b.readsACLs.Load() && old.headers[aclHeader] != "private"; staysPublic {
+	staysPublic := b.readsACLs.Load() && old.headers[aclHeader] != "private"
+	r.isPublic = staysPublic || u.livePolicy.PolicyPublishesMore(&meta.Bucket{}, r.old.Key)
+	if staysPublic {
 		return nil
 	}
 	acl, err := b.server.readACL(ctx, r.old)
