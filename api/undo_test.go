@@ -33,12 +33,12 @@ func TestUndoOfFolderOnPages(t *testing.T) {
 	b.shows(b.page+"/versions?folder=docs/old/", "1 deleted · photos/docs/old/b")
 
 	plan := b.undoLink(b.page + "/versions")
-	b.shows(plan, "2 items", "will be restored", "docs/c Because it was written again")
+	b.shows(plan, "2 items", "can be restored", "docs/c It was written again")
 	b.has("docs/a", "")
-	b.wantText(b.fill(http.StatusOK, plan, "do", "undo"), "Restored", "2 items")
+	b.openForm(plan, "undo").send("Restored 2 items")
 	b.has("docs/old/b", "text of docs/old/b")
 	b.has("docs/c", "new work")
-	b.fill(http.StatusOK, plan, "do", "undo", "replace_newer", "1")
+	b.openForm(plan, "undo").send("Restored docs/c", "item", b.itemID(plan, "docs/c"))
 	b.has("docs/c", "text of docs/c")
 
 	guest, _ := b.asGuest()
@@ -54,11 +54,11 @@ func TestPermanentDeletionOnPages(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.filePage("secret2"), "do", "drop")
 	b.fill(http.StatusSeeOther, b.filePage("secret"), "do", "drop", "permanently", "1")
 	b.shows(b.page+"/versions", "1 deleted · photos/secret2", "!overwritten ·")
-	b.fill(http.StatusSeeOther, b.undoLink(b.page+"/versions"), "do", "forget")
+	b.openForm(b.undoLink(b.page+"/versions")+"&view=erase", "forget").send("Permanently deleted 1 item")
 
 	upload := b.uploadNamed("a.txt", strings.Repeat("upload ", 100), 1)
 	b.fill(http.StatusSeeOther, upload, "do", "delete")
-	b.fill(http.StatusOK, b.undoLink("/dashboard/undo"), "do", "undo")
+	b.openForm(b.undoLink("/dashboard/undo"), "undo").send("Restored a.txt")
 	b.fill(http.StatusSeeOther, upload, "do", "delete", "permanently", "1")
 	b.shows("/dashboard/undo", "Nothing was deleted")
 
@@ -86,7 +86,8 @@ func TestUndoOfBucketOnPages(t *testing.T) {
 	b.fill(http.StatusSeeOther, "/dashboard/buckets", "do", "create", "name", "photos")
 	b.shows(plan, "needs a different name")
 	b.fill(http.StatusConflict, plan, "do", "undo", "as", "photos")
-	b.wantText(b.fill(http.StatusOK, plan, "do", "undo", "as", "photos-old"), "The bucket is back", "1 item")
+	b.shows(plan+"&as=photos-old", "comes back as photos-old", "a Deleted")
+	b.openForm(plan+"&as=photos-old", "undo").send("Restored the bucket photos-old with 1 item")
 	b.page += "-old"
 	b.has("a", "text")
 }
@@ -98,7 +99,7 @@ func TestUndoPageSaysThatDeniesAreUnknown(t *testing.T) {
 	plan := b.undoLink("/dashboard/buckets")
 
 	b.shows(plan, "Its Deny statements are unknown", "no members or rules")
-	b.wantText(b.fill(http.StatusOK, plan, "do", "undo"), "The bucket is back", "Its Deny statements are unknown")
+	b.openForm(plan, "undo").send("Restored the bucket photos with 0 items. Its Deny statements are unknown")
 }
 
 func TestUndeleteOfFolder(t *testing.T) {
@@ -134,7 +135,7 @@ func TestUndoInBrowser(t *testing.T) {
 		const undoButton = `a[aria-label^="Undo: "]`
 		r.step("deleted-files-"+screen.Name, chromedp.Click("#deleted-files"), chromedp.WaitVisible(undoButton))
 		r.step("undo-plan-"+screen.Name, chromedp.Click(undoButton), chromedp.WaitVisible("[value=undo]"))
-		r.step("undo-done-"+screen.Name, chromedp.Click("[value=undo]"), chromedp.WaitVisible("main a.main"))
+		r.step("undo-done-"+screen.Name, chromedp.Click("[value=undo]"), chromedp.WaitVisible("#deleted-files"))
 		for i := range 30 {
 			b.has(fmt.Sprintf("project/summer trip/IMG_2026_%04d.txt", i), fmt.Sprint("picture ", i))
 		}

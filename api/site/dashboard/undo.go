@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -18,8 +17,10 @@ const undoPath = site.DashboardPath + "/undo"
 
 // changeList is a list of recent changes on a page.
 type changeList struct {
-	Rows       []changeRow
-	Older      string // path of the next page; "": there is none
+	Rows  []changeRow
+	Pager site.Pager
+
+	Of         string // the file or place of a page that lists only its changes
 	Off        string // why changes are final; "": they are not
 	KeptMillis int64
 	Incomplete int64 // changes up to this time may be missing; 0: none are
@@ -31,13 +32,15 @@ type changeRow struct {
 	What  string // such as "412 deleted, 3 overwritten"
 	Where string
 	Who   string
+	Size  int64  // of what a single file had before; 0: unknown
 	Plan  string // path of the page that undoes it
 }
 
-// listChanges lists the selected changes, from the time in the field "older" back.
+// listChanges returns a page of the selected changes. A cursor is the time at which its page ends.
 func (d *Dashboard) listChanges(v *forms.Visit, q undo.Selection) (changeList, error) {
+	at := v.Position("changes", undo.ChangesMax)
 	var err error
-	if q.Until, err = timeField(v, "older"); err != nil {
+	if q.Until, err = timeField(v, "changes_cursor"); err != nil {
 		return changeList{}, err
 	}
 	found, err := d.s.Undo.Changes(v.R.Context(), v.Caller, q)
@@ -49,17 +52,28 @@ func (d *Dashboard) listChanges(v *forms.Visit, q undo.Selection) (changeList, e
 	if found.Off != "" {
 		list.Off = undo.ExplainOff(found.Off, q.Bucket)
 	}
-	if found.More {
-		list.Older = v.URLWithParam("older", found.OlderUntil.UnixMilli())
-	}
 	if !found.IncompleteUntil.IsZero() {
 		list.Incomplete = found.IncompleteUntil.UnixMilli()
 	}
 	for _, c := range found.Changes {
-		plan := v.Path(undoPath) + "?" + selectionQuery(narrowToFolder(c)).Encode()
-		list.Rows = append(list.Rows, changeRow{Time: c.Time.UnixMilli(), What: c.Summary(), Where: describePlace(c.Selection, c.Subject()), Who: c.Who, Plan: plan})
+		list.Rows = append(list.Rows, changeRow{
+			Time: c.Time.UnixMilli(), What: c.Summary(), Where: describePlace(c.Selection, c.Subject()), Who: c.Who, Size: c.Size,
+			Plan: pathOfChanges(v, narrowToFolder(c)),
+		})
 	}
+
+	var older string
+	if found.More {
+		older = formatMillis(found.OlderUntil)
+	}
+	// Changes are joined from their records, so counting them would read all records of the account.
+	list.Pager = forms.NewList(at, list.Rows, older, site.Uncounted).Pager
 	return list, nil
+}
+
+// pathOfChanges returns the path of a selection's plan or, if the selection has no period, of its list of changes.
+func pathOfChanges(v *forms.Visit, q undo.Selection) string {
+	return v.Path(undoPath) + "?" + selectionQuery(q).Encode()
 }
 
 // narrowToFolder selects the same records as the change, so that its plan names the place that its line does.
@@ -89,7 +103,7 @@ func describePlace(q undo.Selection, name string) string {
 func selectionQuery(q undo.Selection) url.Values {
 	query := url.Values{
 		"place": {string(q.Place)}, "bucket": {q.Bucket}, "prefix": {q.Prefix}, "name": {q.Name}, "by": {q.By},
-		"since": {strconv.FormatInt(q.Since.UnixMilli(), 10)}, "until": {strconv.FormatInt(q.Until.UnixMilli(), 10)},
+		"since": {formatMillis(q.Since)}, "until": {formatMillis(q.Until)},
 	}
 	for name, values := range query {
 		if values[0] == "" {
@@ -97,6 +111,13 @@ func selectionQuery(q undo.Selection) url.Values {
 		}
 	}
 	return query
+}
+
+func formatMillis(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return strconv.FormatInt(t.UnixMilli(), 10)
 }
 
 // requestedChange is the inverse of selectionQuery.
@@ -118,109 +139,24 @@ func timeField(v *forms.Visit, name string) (time.Time, error) {
 	return time.UnixMilli(millis), nil
 }
 
-// undoPage is the plan of an undo, or its result.
-type undoPage struct {
-	undo.Tally
-
-	Where    string
-	Since    int64
-	Back     string // path of the restored files
-	IsBucket bool
-	IsDone   bool
-	Paused   bool // the page has stopped at undoneMax names, and there are more
-
-	NameTaken bool // another bucket has the name of the deleted one
-	Newer     int64
-	Failed    int64
-	Skipped   []undo.Skipped // the first skippedShown
-	Unlisted  int64          // the other skipped names
-
-	Restrictions  []string // of a deleted bucket
-	ReplacedNames undo.Examples
-}
-
-// Limits of an undo in the browser.
-const (
-	undoneMax    = deletedMax // names that one request plans or restores
-	skippedShown = 100
-)
-
-// showUndo shows the plan for a change, or else lists the changes of the whole account.
+// showUndo shows the plan for a change, or else lists the changes of a file or of the whole account.
 func (d *Dashboard) showUndo(v *forms.Visit) error {
-	if v.Field("place") == "" {
-		list, err := d.listChanges(v, undo.Selection{})
-		if err != nil {
-			return err
-		}
-		return v.Show("changes", "Recently deleted", list)
-	}
-
 	q, err := requestedChange(v)
 	if err != nil {
 		return err
 	}
-	page, err := d.runUndo(v, undo.Request{Selection: q, DryRun: true})
-	page.NameTaken = storage.CodeOf(err) == undo.CodeNameTaken
-	if err != nil && !page.NameTaken {
-		return err
+	if !q.Since.IsZero() {
+		return d.showPlan(v)
 	}
-	return v.Show("undo", "Undo", page)
-}
 
-func (d *Dashboard) undoChange(v *forms.Visit) error {
-	q, err := requestedChange(v)
+	list, err := d.listChanges(v, q)
 	if err != nil {
 		return err
 	}
-	page, err := d.runUndo(v, undo.Request{Selection: q, ReplaceNewer: v.Field("replace_newer") != "", As: strings.TrimSpace(v.Field("as"))})
-	if err != nil {
-		return partialFailureError("restored", int(page.Restored), err)
+	if q.Place != undo.Everywhere {
+		list.Of = describePlace(q, q.Prefix+q.Name)
 	}
-	page.IsDone = true
-	return v.Show("undo", "Undo", page)
-}
-
-// runUndo takes the steps of a request. Names that are back already do not count toward the limit, so sending the form
-// again continues a long undo.
-func (d *Dashboard) runUndo(v *forms.Visit, r undo.Request) (undoPage, error) {
-	page := undoPage{
-		Where: describePlace(r.Selection, cmp.Or(r.Name, r.Prefix)), Since: r.Since.UnixMilli(), Back: v.Path(pathOfPlace(r.Selection)), IsBucket: r.Place == undo.Buckets,
-	}
-	for next := &r; next != nil; {
-		page.Paused = page.Restored >= undoneMax
-		if page.Paused {
-			break
-		}
-		step, err := d.s.Undo.Step(v.R.Context(), v.Caller, *next)
-		if err != nil {
-			return page, err
-		}
-		page.add(step)
-		page.Back = v.Path(pathOfPlace(next.Selection))
-		if page.IsBucket && next.Bucket != "" {
-			page.Where = next.Bucket // it may have a new name
-		}
-		next = step.Next
-	}
-	return page, nil
-}
-
-func (p *undoPage) add(step undo.Step) {
-	p.Add(step.Tally)
-	p.Restrictions = append(p.Restrictions, step.Restrictions...)
-	p.ReplacedNames.Add(step.ReplacedNames...)
-	for _, s := range step.Skipped {
-		if s.IsNewer() {
-			p.Newer++
-		} else {
-			p.Failed++
-		}
-		if len(p.Skipped) < skippedShown {
-			p.Skipped = append(p.Skipped, s)
-		} else {
-			p.Unlisted++
-		}
-	}
+	return v.Show("changes", "Recently deleted", list)
 }
 
 // pathOfPlace returns the page that lists the items of a selection.
@@ -234,16 +170,6 @@ func pathOfPlace(q undo.Selection) string {
 		return site.DashboardPath + "/bins"
 	}
 	return site.DashboardPath + "/files"
-}
-
-func (d *Dashboard) forgetChange(v *forms.Visit) error {
-	q, err := requestedChange(v)
-	if err != nil {
-		return err
-	}
-	v.Next = pathOfPlace(q)
-	_, err = d.s.Undo.Forget(v.R.Context(), v.Caller, q)
-	return err
 }
 
 func wantsPermanentDeletion(v *forms.Visit) bool { return v.Field("permanently") != "" }
