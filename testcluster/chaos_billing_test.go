@@ -20,7 +20,7 @@ const (
 	billingMonthsExtra = 10 // for a run in which something has not happened yet
 )
 
-// TestChaosBilling renews, extends and reverses during the faults of TestChaos. It needs a cluster of its own, because
+// TestChaosBilling renews, extends, reverses and undoes during the faults of TestChaos. It needs a cluster of its own, because
 // it skips months, which would expire the uploads of that test and invalidate its S3 signatures.
 func TestChaosBilling(t *testing.T) {
 	length := billingLength(t)
@@ -100,6 +100,7 @@ func (run *billingRun) missing() (names []string) {
 	for name, count := range map[string]*atomic.Int64{
 		"renewal": &b.Renewals, "renewal after a late deposit": &b.LateRenewals, "late extension": &b.Extensions,
 		"extension after the erasure": &b.TooLate, "reversal": &b.Reversals, "retry": &b.Retried,
+		"undo": &b.Undos, "undo after a revocation": &b.UndosAfterRevocation, "undo after a renewal": &b.UndosOfRenewed,
 	} {
 		if count.Load() == 0 {
 			names = append(names, name)
@@ -154,6 +155,8 @@ func (run *billingRun) printSummary(t *testing.T, faults int) {
 	line := func(name string, x, y int64) { text += fmt.Sprintf("  %-46s %d, %d\n", name, x, y) }
 	line("renewals on time, after a late deposit", b.Renewals.Load(), b.LateRenewals.Load())
 	line("late extensions, refused after the erasure", b.Extensions.Load(), b.TooLate.Load())
+	line("undos of uploads, after a revoked renewal", b.Undos.Load(), b.UndosAfterRevocation.Load())
+	line("undos just after a renewal, just before", b.UndosOfRenewed.Load(), b.UndosOfExpired.Load())
 	line("reversals, ledger entries checked", b.Reversals.Load(), int64(audit.Entries))
 	line("unknown outcomes, retried elsewhere", b.Unknown.Load(), b.Retried.Load())
 	line("double charges, lost charges", int64(audit.DoubleCharges), int64(audit.LostCharges))

@@ -25,9 +25,10 @@ const (
 	billingPause = 300 * time.Millisecond // between two operations of a client
 	subscribers  = 3
 	debtors      = 4
+	undoers      = 2
 )
 
-// Billing is a workload of renewals, late extensions and reversals. Its test divides the run into months, each of
+// Billing is a workload of renewals, late extensions, reversals and undos. Its test divides the run into months, each of
 // which makes every upload expire or renew exactly once. All charges go into the journal, for [Auditor.CheckLedger].
 type Billing struct {
 	*Clients
@@ -37,6 +38,11 @@ type Billing struct {
 	Extensions   atomic.Int64 // of expired uploads
 	TooLate      atomic.Int64 // extensions that were refused because of the erasure
 	Reversals    atomic.Int64
+
+	Undos                atomic.Int64 // of uploads that had a renewal
+	UndosAfterRevocation atomic.Int64 // of a filename, after its upload's renewal was revoked
+	UndosOfRenewed       atomic.Int64 // of a deletion that came just after the renewal
+	UndosOfExpired       atomic.Int64 // of a deletion that came just before it, which restore nothing
 
 	// These fields change only while the clients are paused.
 	payers []*payer
@@ -52,11 +58,13 @@ func StartBilling(tb testing.TB, c Cluster, factory *client.Factory, seed uint64
 	b := &Billing{Clients: newClients(tb, runningNodes{c}, factory, p)}
 
 	defer b.Pause()() // each payer must know its client before its first turn
-	for i := range subscribers + debtors {
+	for i := range subscribers + debtors + undoers {
 		who := &payer{b: b}
-		turn := who.actAsDebtor
+		turn := who.actAsUndoer
 		if i < subscribers {
 			turn = who.actAsSubscriber
+		} else if i < subscribers+debtors {
+			turn = who.actAsDebtor
 		}
 		who.worker = b.startClient(func(*worker) error { return turn() })
 		b.payers = append(b.payers, who)

@@ -42,9 +42,9 @@ type paidUpload struct {
 func (u *paidUpload) path() string { return "/api/content/" + u.cid.String() }
 
 // send repeats a request under one Idempotency-Key until a node decides it.
-func (p *payer) send(key, method, path, body string) (client.Answer, int, error) {
+func (cl *worker) send(key, method, path, body string) (client.Answer, int, error) {
 	header := map[string]string{"Idempotency-Key": rand.Text()}
-	return p.retryUntilFinal(key, func(c *client.Client) (client.Answer, error) {
+	return cl.retryUntilFinal(key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(method, path, header, strings.NewReader(body))
 	})
 }
@@ -74,9 +74,13 @@ func (p *payer) addUpload(size int) (*paidUpload, error) {
 	if err := p.upload(content, retentionDays); err != nil {
 		return nil, err
 	}
-	u := &paidUpload{cid: storage.SumCID(content), owner: p.me, uploadedIn: p.b.month, paidIn: p.b.month, delay: randomDuration(p.r, BillingMonth)}
+	u := p.newPaidUpload(content)
 	p.uploads = append(p.uploads, u)
 	return u, nil
+}
+
+func (p *payer) newPaidUpload(content []byte) *paidUpload {
+	return &paidUpload{cid: storage.SumCID(content), owner: p.me, uploadedIn: p.b.month, paidIn: p.b.month, delay: randomDuration(p.r, BillingMonth)}
 }
 
 // actAsSubscriber lets uploads expire, extends them late, and then has them renewed. In between, it reverses deposits.

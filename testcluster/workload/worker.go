@@ -220,13 +220,21 @@ func (cl *worker) uploadSize() int {
 }
 
 // upload uploads content and records what it cost.
-func (cl *worker) upload(content []byte, days int) error {
+func (cl *worker) upload(content []byte, days int) error { return cl.uploadAs(content, days, "") }
+
+// uploadAs is like upload, with a filename that needs no escaping, or "".
+func (cl *worker) uploadAs(content []byte, days int, filename string) error {
+	path := "/api/content"
+	if filename != "" {
+		path += "?filename=" + filename
+	}
+
 	cid, idem, call := storage.SumCID(content), cryptorand.Text(), cl.w.History.Now()
 	charge := history.Operation{Object: history.AccountObject(cl.me.id), Client: cl.id, What: "charge", Call: call}
 	put := history.Operation{Object: history.ReferenceObject(cl.me.id, cid), Client: cl.id, What: "put", Call: call}
 	var u client.Upload
 	a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
-		return c.Do(http.MethodPost, "/api/content", map[string]string{
+		return c.Do(http.MethodPost, path, map[string]string{
 			"X-Content-Hash": cid.String(), "X-Retention-Days": strconv.Itoa(days),
 			"Content-Type": "application/octet-stream", "Idempotency-Key": idem,
 		}, bytes.NewReader(content))
@@ -359,9 +367,7 @@ func (cl *worker) uploadOrDeleteFixedContent() error {
 		return cl.upload(content, longDays)
 	}
 	cid, idem := storage.SumCID(content), cryptorand.Text()
-	cl.w.mu.Lock()
-	cl.w.deleted[cid] = true
-	cl.w.mu.Unlock()
+	cl.w.setDeleted(cid, true)
 	o := history.Operation{Object: history.ReferenceObject(cl.me.id, cid), Client: cl.id, What: "delete", Call: cl.w.History.Now()}
 	a, i, err := cl.retryUntilFinal(cl.me.key, func(c *client.Client) (client.Answer, error) {
 		return c.Do(http.MethodDelete, "/api/content/"+cid.String(), map[string]string{"Idempotency-Key": idem}, nil)

@@ -404,6 +404,12 @@ func (w *Clients) Deleted() map[storage.CID]bool {
 	return maps.Clone(w.deleted)
 }
 
+func (w *Clients) setDeleted(cid storage.CID, deleted bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.deleted[cid] = deleted
+}
+
 // Buckets returns the S3 buckets that the clients have used. The clients must have stopped.
 func (w *Clients) Buckets() []*Bucket {
 	w.mu.Lock()
