@@ -11,8 +11,8 @@ import (
 const (
 	undoRecordsDefault = 1_000_000
 	undoRecordsCeiling = 100_000_000
-	// undoCostPerItem is the most that a record costs for each item that its original counted as. A quota charges an
-	// object for its name and headers, and the record has that name twice, and fixed fields of less than a KiB.
+	// undoCostPerItem is what records may cost for each item that a quota allows. A record adds less than a KiB to what
+	// its original was charged for, so deleting everything costs at most two. The third is for what an undo displaces.
 	undoCostPerItem = 3
 	// undoOverrun is by which factor records that make no room may exceed the limit until sweeps have dropped the oldest.
 	undoOverrun = 2
