@@ -36,9 +36,26 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 		}
 		return
 	}
+	if c, ok := cmd.(meta.MoveObjects); ok {
+		t.addMoves(c, res, err)
+		return
+	}
 	if target := targetOf(cmd, res); target.Kind != "" && (target.Bucket != "" || target.ID != "") {
 		target.Error, target.Setting = ErrorCode(err), settingOf(cmd)
 		t.addChangesOfAccess(target, changesOfAccess(cmd, res))
+	}
+}
+
+// addMoves records each move as a copy and a deletion, so that a search for either name finds it.
+func (t *Trail) addMoves(c meta.MoveObjects, res meta.Result, err error) {
+	done, _ := res.Value.(meta.ObjectsMoved)
+	for i, m := range c.Moves {
+		if !m.HasObject() || slices.Contains(done.Skipped, int64(i)) {
+			continue
+		}
+		from := Name{Bucket: c.Bucket, Key: m.From}
+		t.Add(Target{Action: Copy, Kind: Object, Name: Name{Bucket: c.Bucket, Key: m.To}, Source: from, Error: ErrorCode(err)})
+		t.Add(Target{Action: Delete, Kind: Object, Name: from, Error: ErrorCode(err)})
 	}
 }
 

@@ -52,6 +52,7 @@ func goldenObjectCommands() []Command {
 		BeginUpload{ID: "upload1", Bucket: "photos", Key: "film", Header: header},
 		PutPart{Upload: "upload1", Number: 300, CID: cid, ETag: match.ETag, Checksum: sum, Receipts: receipts},
 		DropParts{Upload: "upload1", Numbers: []int64{1, 300}},
+		MoveObjects{Bucket: "photos", Moves: []ObjectMove{{From: "a", To: "b", ETag: match.ETag, Modified: testStart, Records: [][]byte{{1, 2}}}}, MayPublish: true},
 		ProtectUpload{Upload: "upload1", Private: true, Encryption: goldenEncryption()},
 		CompleteUpload{Upload: "upload1", Revision: 300, Parts: 3, Size: 1 << 30, ETag: match.ETag + "-3", Checksum: sum, Match: match},
 		AbortUpload{Upload: "upload1"},

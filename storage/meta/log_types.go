@@ -160,6 +160,7 @@ var specs = indexSpecsByType(
 	defineCommand(224, "RestoreBinVersion", (*tx).restoreBinVersion).withMinLevel(Level7),
 	defineCommand(225, "ForgetDisplaced", (*tx).forgetDisplaced).withMinLevel(Level7),
 	defineCommand(226, "SetBucketUndo", (*tx).setBucketUndo).withMinLevel(Level7),
+	defineCommand(234, "MoveObjects", (*tx).moveObjects).withMinLevel(Level8),
 	defineCommand(242, "ProtectUpload", (*tx).protectUpload).withMinLevel(Level8),
 )
 

@@ -104,6 +104,7 @@ func (r *Restrictions) Keep(newest *FSM) ([]Correction, error) {
 			a.keepBuckets() // first, because it can add an account
 			a.warnOfLostPayments()
 			a.keepObjects()
+			a.keepMoves()
 			a.keepAccounts()
 			a.keepIdentities()
 			a.keepKeys()

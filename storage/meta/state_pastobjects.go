@@ -76,7 +76,9 @@ func (o observation) observeObjectRow(k, v []byte) {
 	switch id, isCompared := o.entryOfRow(k); {
 	case !isCompared:
 	case k[0] == tableObjects:
-		o.observeCurrent(id, table.Decode[Object](k, v))
+		later := table.Decode[Object](k, v)
+		o.observeCurrent(id, later)
+		o.observeMove(id, later)
 	default:
 		o.observeNoncurrent(id, table.Decode[Object](k, v))
 	}
@@ -96,6 +98,7 @@ func (o observation) observeObjectRecord(record displacedID, d displacedObject) 
 		o.observeNoncurrent(id, d.Was)
 	default:
 		o.observeCurrent(id, d.Was)
+		o.observeMove(id, d.Was)
 	}
 	if record.what == wasDeleted {
 		o.observeDeletion(id)

@@ -32,6 +32,8 @@ type Restrictions struct {
 	bucketOfPlace  map[ownedPlace]int64
 	bucketOfNumber map[int64]int64 // valid only for the buckets of the last observed state
 
+	origins map[bucketEntry]bucketEntry // the past names of the public objects that were moved
+
 	// These are the items that undo can bring back in the past state.
 	undoableNames map[bucketEntry]bool
 	undoableNotes map[string]Note
@@ -43,6 +45,7 @@ type Restrictions struct {
 	versions  map[objectVersion]ObjectProperties // the ACL of the same content
 	names     map[bucketEntry]ObjectProperties   // the ACL of the current version, whatever its content
 	closed    map[bucketEntry]map[string]bool    // the undoable names that became private, with the ETags that were reopened
+	moved     map[bucketEntry]laterPlace
 	notes     map[string]Note
 	bins      map[string]Bin
 	hidden    map[Item]Reported
@@ -82,6 +85,8 @@ func (f *FSM) NewRestrictions(scope PastScope) (*Restrictions, error) {
 		versions:       map[objectVersion]ObjectProperties{},
 		names:          map[bucketEntry]ObjectProperties{},
 		closed:         map[bucketEntry]map[string]bool{},
+		moved:          map[bucketEntry]laterPlace{},
+		origins:        map[bucketEntry]bucketEntry{},
 		notes:          map[string]Note{},
 		bins:           map[string]Bin{},
 		hidden:         map[Item]Reported{},

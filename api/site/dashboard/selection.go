@@ -161,31 +161,20 @@ func (d *Dashboard) moveSelected(v *forms.Visit) error {
 
 // moveNames moves the selected files and folders to the targets from [planMove].
 func (d *Dashboard) moveNames(v *forms.Visit, selected []string, targets map[string]string) error {
-	found, more, err := d.selectedFiles(v, selected, objects.MovedMax)
-	if err != nil {
-		return err
-	}
-	if more {
-		return invalidMoveError(fmt.Sprintf("A move is limited to %s files: select fewer, or use an S3 client", site.FormatCount(objects.MovedMax)))
-	}
 	names := slices.Sorted(maps.Keys(targets))
-	rename := func(key string) string {
-		for _, name := range names {
-			if key == name || strings.HasSuffix(name, "/") && strings.HasPrefix(key, name) {
-				return targets[name] + strings.TrimPrefix(key, name)
-			}
-		}
-		return key
+	m := objects.Move{Bucket: v.Params.ByName("name"), MayPublish: true}
+	for _, name := range names {
+		m.Renames = append(m.Renames, meta.Rename{From: name, To: targets[name]})
 	}
-	if err := d.s.Objects.CheckMove(v.Caller, found, rename); err != nil { // a rejected move must not revoke a share
+	if _, err := d.s.Objects.CheckMove(v.R.Context(), v.Caller, m); err != nil { // a rejected move must not revoke a share
 		return explainNameError(err)
 	}
 	if err := d.unshareFolders(v, names); err != nil {
 		return err
 	}
-	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, found, rename)
+	moved, err := d.s.Objects.Move(v.R.Context(), v.Caller, m)
 	preserveErr := d.preserveEmptiedSharedFolders(v, names) // a partial failure can empty a folder too
-	return cmp.Or(partialFailureError("moved", moved, err), preserveErr)
+	return cmp.Or(partialFailureError("moved", int(moved.Files), err), preserveErr)
 }
 
 // planMove maps the names that a move changes to their new names. A destination `to` that is empty or ends with

@@ -3,7 +3,6 @@ package objects
 import (
 	"context"
 	"slices"
-	"strings"
 	"testing"
 
 	"ringbin/node/internal/statetest"
@@ -355,6 +354,7 @@ func TestUploadIsWritable(t *testing.T) {
 func TestMayMove(t *testing.T) {
 	t.Parallel()
 	s, _, owner := newService(t)
+	statetest.ExpectCode(t, "put", put(t, s, owner, "one", "old", "x"), "")
 	onlyOldName := denying(access.PutTagging)
 	onlyOldName[0].Resources = []string{"one/old"}
 
@@ -371,48 +371,10 @@ func TestMayMove(t *testing.T) {
 		"no deletion":          {owner, denying(access.DeleteObject), false},
 	} {
 		setPolicy(t, s, row.policy)
-		err := s.CheckMove(row.c, []Object{{Bucket: "one", Key: "old"}}, strings.ToUpper)
+		_, err := s.CheckMove(t.Context(), row.c, Move{Bucket: "one", Renames: []meta.Rename{{From: "old", To: "OLD"}}})
 		if (err == nil) != row.want {
 			t.Errorf("%s: %v", name, err)
 		}
-	}
-}
-
-func TestAreCopies(t *testing.T) {
-	t.Parallel()
-	if !areCopies(meta.Object{Key: "old"}, meta.Object{Key: "new", Modified: 1}) {
-		t.Error("the name or the time makes a difference")
-	}
-	for name, other := range map[string]meta.Object{
-		"content":    {CID: storage.SumCID([]byte("x"))},
-		"parts":      {Upload: "u"},
-		"encryption": {Encryption: meta.Encryption{Mode: meta.WithClientKey}},
-		"ACL":        {Traits: noACL},
-		"tags":       {Traits: meta.ObjectProperties{Tags: []meta.Tag{{Key: "a"}}}},
-		"header":     {Header: meta.ObjectHeader{ContentType: "text/plain"}},
-	} {
-		if areCopies(meta.Object{}, other) {
-			t.Errorf("a difference in the %s is ignored", name)
-		}
-	}
-}
-
-func TestMoveDeletesOnlyWhatItHasCopied(t *testing.T) {
-	t.Parallel()
-	s, _, owner := newService(t)
-	for name, row := range map[string]struct {
-		source, target, moved, read string
-	}{
-		"an interrupted move": {"x", "x", "", "no_such_key"},
-		"another target":      {"x", "y", "name_taken", ""},
-		"a replaced source":   {"y", "y", "precondition_failed", ""},
-	} {
-		statetest.ExpectCode(t, name, put(t, s, owner, "one", "k", row.source), "")
-		statetest.ExpectCode(t, name, put(t, s, owner, "one", "K", row.target), "")
-
-		_, err := s.Move(t.Context(), owner, []Object{{Bucket: "one", Key: "k", ETag: etag("x")}}, strings.ToUpper)
-		statetest.ExpectCode(t, name, err, row.moved)
-		statetest.ExpectCode(t, name, statetest.ErrorOf(s.Object(t.Context(), owner, Name{Bucket: "one", Key: "k"})), row.read)
 	}
 }
 

@@ -110,13 +110,6 @@ func TestCopyOfPrivateObjectStaysPrivate(t *testing.T) {
 		want("a restored version without an ACL", r.copy(open, Write{Key: "k"}, false), false)
 		want("a restored version that was public", r.copy(open, Write{Key: "k", KeepACL: true, Traits: public}, false), false)
 		want("on request", r.copy("", Write{Key: "asked", Traits: public}, false), true)
-
-		r.setACL(meta.AccessPublic)
-		listed := r.object("k")
-		r.setACL(meta.AccessPrivate)
-		_, err := r.s.Move(t.Context(), r.c, []Object{listed}, func(string) string { return "moved" })
-		r.check(err)
-		want("a move that was planned while it was public", r.object("moved"), false)
 	}
 }
 

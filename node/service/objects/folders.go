@@ -2,12 +2,8 @@ package objects
 
 import (
 	"context"
-	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
@@ -21,11 +17,9 @@ import (
 // Folders are not stored. They exist only in the lists that users see. A folder is a common prefix
 // of object names that ends with a slash.
 
-// Limits of searching and renaming many objects at once.
+// Limits of a search.
 const (
 	SearchedMax = 100_000 // names that one search reads
-	MovedMax    = 1000    // objects that are renamed at a time
-	movesAtOnce = 8
 
 	searchedFoldersMax = 10_000 // subfolders that one search opens, each with a read of its own
 )
@@ -237,131 +231,4 @@ func withoutTagsAndHeaders(o Object) Object {
 	o.Header = meta.ObjectHeader{ContentEncoding: strings.Clone(encoding[:min(len(encoding), encodingMax)])}
 	o.Traits.Tags = nil
 	return o
-}
-
-// CheckMove returns the error that would stop a part of [Service.Move] now: a missing permission, an invalid key, or
-// KindConflict (name_taken).
-func (s *Service) CheckMove(c accounts.Caller, all []Object, rename func(key string) string) error {
-	const op = "objects.CheckMove"
-	sources, targets := map[string]bool{}, map[string]bool{}
-	for _, o := range all {
-		sources[o.Key] = true
-	}
-	for _, o := range all {
-		key := rename(o.Key)
-		if key == o.Key {
-			continue
-		}
-		if sources[key] || targets[key] {
-			return nameTakenError(key)
-		}
-		targets[key] = true
-		if err := s.checkMayMove(op, c, o, key); err != nil {
-			return err
-		}
-		if err := checkObjectKey(op, key); err != nil {
-			return err
-		}
-		if _, err := s.isAlreadyCopied(o, key); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *Service) checkMayMove(op string, c accounts.Caller, o Object, key string) error {
-	b, _, err := s.state.Applied.Bucket(o.Bucket)
-	if err != nil {
-		return err
-	}
-	if b.Policy.DeniesOnlyFirst(o.Bucket+"/"+o.Key, o.Bucket+"/"+key) {
-		return &storage.Error{
-			Op: op, Kind: storage.KindConflict,
-			Text: "A Deny in the bucket policy protects " + o.Key + ", but not its new name. Change the policy first",
-		}
-	}
-
-	from := access.To(access.Remove, o.Bucket, o.Key)
-	if err := s.authorizer.requireCredentials(op, c, from); err != nil {
-		return err
-	}
-
-	to := access.To(access.PutObject, o.Bucket, key).With(o.Encryption.ForPolicies())
-	if err := s.authorizer.checkAccess(op, c, b, to); err != nil {
-		return err
-	}
-
-	read := s.authorizer.decide(c.Client(), b, o.Traits, from.For(access.GetObject))
-	if err := refusalError(op, c, read); err != nil {
-		return err
-	}
-	return s.authorizer.checkAccess(op, c, b, from.For(access.DeleteObject))
-}
-
-// Move renames objects within their bucket, and returns how many it renamed. The function `rename` maps an old key to
-// the new one, which must be unused. Old versions stay under the old keys. Move is not atomic: call
-// [Service.CheckMove] first, and after an error call Move again for the rest.
-func (s *Service) Move(ctx context.Context, c accounts.Caller, all []Object, rename func(key string) string) (moved int, err error) {
-	var group errgroup.Group // one that fails does not stop the others
-	var count atomic.Int64
-	group.SetLimit(movesAtOnce)
-	for _, o := range all {
-		key := rename(o.Key)
-		if key == o.Key {
-			continue
-		}
-		group.Go(func() error {
-			err := s.moveObject(ctx, c, o, key)
-			if err == nil {
-				count.Add(1)
-			}
-			return err
-		})
-	}
-	err = group.Wait()
-	return int(count.Load()), err
-}
-
-// moveObject copies an object and deletes the old one, unless somebody has replaced it in the meantime.
-func (s *Service) moveObject(ctx context.Context, c accounts.Caller, o Object, key string) error {
-	to := Write{Bucket: o.Bucket, Key: key, KeepTags: true, KeepACL: true, AsStored: true, Traits: o.Traits.ACL(), Condition: Condition{Absent: true}}
-	_, err := s.Copy(ctx, c, Source{Name: Name{Bucket: o.Bucket, Key: o.Key}, Match: meta.ObjectMatch{ETag: o.ETag}}, to, false)
-	if storage.KindOf(err) == storage.KindPrecondition {
-		if copied, findErr := s.isAlreadyCopied(o, key); copied || findErr != nil {
-			err = findErr
-		}
-	}
-	if err == nil {
-		_, err = s.Delete(ctx, c, Name{Bucket: o.Bucket, Key: o.Key}, Condition{ETag: o.ETag})
-	}
-	return err
-}
-
-// isAlreadyCopied reports whether `key` already holds a copy of o, as after an interrupted move. Any other object
-// there gives KindConflict (name_taken).
-func (s *Service) isAlreadyCopied(o Object, key string) (found bool, err error) {
-	now := s.state.ClusterTime()
-	to, err := s.state.Applied.Object(o.Bucket, key, "", now)
-	if err != nil || !to.Found {
-		return false, err
-	}
-	from, err := s.state.Applied.Object(o.Bucket, o.Key, "", now)
-	if err != nil {
-		return false, err
-	}
-	if !from.Found || !areCopies(from.Object, to.Object) {
-		return false, nameTakenError(key)
-	}
-	return true, nil
-}
-
-// areCopies reports whether two objects have the same content, headers, tags and ACL, so that deleting one loses nothing.
-func areCopies(a, b meta.Object) bool {
-	sameContent := a.CID == b.CID && a.Upload == b.Upload && a.Encryption.Equal(b.Encryption)
-	sameProperties := a.Traits.Access == b.Traits.Access && slices.Equal(a.Traits.Tags, b.Traits.Tags)
-	return sameContent && sameProperties && reflect.DeepEqual(a.Header, b.Header)
-}
-
-func nameTakenError(key string) error {
-	return &storage.Error{Op: "objects.nameTakenError", Kind: storage.KindConflict, Code: "name_taken", Text: "A file named " + key + " already exists"}
 }

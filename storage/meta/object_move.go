@@ -1,0 +1,282 @@
+package meta
+
+import (
+	"slices"
+	"strings"
+
+	"ringbin/storage"
+	"ringbin/storage/access"
+	"ringbin/storage/table"
+)
+
+// A move gives the current version of an object another name in its bucket. The object keeps its content, headers, tags,
+// ACL and data key, none of which depends on the name. Its abuse reports and its displaced records follow it.
+//
+// Like any write to a name, a move sets the time of modification. Otherwise a lifecycle rule of the new name could expire
+// the object immediately, and clients that synchronize by date would miss it.
+//
+// Old versions stay under the old name, behind a delete marker.
+
+// MoveObjects moves objects within a bucket. It overwrites nothing, and checks no quota, because it stores no further
+// content. If one move is refused, all are. Applying it returns an [ObjectsMoved].
+type MoveObjects struct {
+	Bucket string       `cbor:"1,keyasint"`
+	Moves  []ObjectMove `cbor:"2,keyasint"`
+	// MayPublish lets an object reach more anonymous clients under its new name.
+	MayPublish bool `cbor:"3,keyasint,omitempty"`
+}
+
+// ObjectMove is the move of one object, as [FSM.PlanMoves] has read it.
+type ObjectMove struct {
+	From string `cbor:"1,keyasint"`
+	To   string `cbor:"2,keyasint"`
+
+	// ETag and Modified identify the object, so that Records is complete. If ETag is empty, only Records move.
+	ETag     string `cbor:"3,keyasint,omitempty"`
+	Modified int64  `cbor:"4,keyasint,omitempty"`
+	// Records has the [RecordID].Row of displaced records of the name From.
+	Records [][]byte `cbor:"5,keyasint,omitempty"`
+}
+
+// HasObject reports whether m moves an object, and not only displaced records.
+func (m ObjectMove) HasObject() bool { return m.ETag != "" }
+
+// ObjectsMoved is the result of [MoveObjects].
+type ObjectsMoved struct {
+	Count MoveCount `cbor:"1,keyasint,omitzero"`
+	// Skipped has the positions of the moves whose object was deleted or replaced after the proposer had read it.
+	Skipped []int64 `cbor:"2,keyasint,omitempty"`
+}
+
+// MoveCount sums up the effects of moves.
+type MoveCount struct {
+	Files   int64 `cbor:"1,keyasint,omitempty"`
+	Folders int64 `cbor:"2,keyasint,omitempty"` // placeholders, which the other fields do not count
+
+	Public       int64 `cbor:"3,keyasint,omitempty"` // files that anonymous clients can read under the new name
+	Published    int64 `cbor:"4,keyasint,omitempty"` // those of them that fewer could read under the old name
+	Expiring     int64 `cbor:"5,keyasint,omitempty"` // files that a lifecycle rule expires, which did not apply before
+	WithVersions int64 `cbor:"6,keyasint,omitempty"` // files whose old versions stay under the old name
+}
+
+// Add adds other to c.
+func (c *MoveCount) Add(other MoveCount) {
+	c.Files += other.Files
+	c.Folders += other.Folders
+	c.Public += other.Public
+	c.Published += other.Published
+	c.Expiring += other.Expiring
+	c.WithVersions += other.WithVersions
+}
+
+// MovesMax is the most moves in one command. Other commands wait while a node applies it.
+const MovesMax = 100
+
+// Error codes of [MoveObjects]. The detail "key" has the name that caused the refusal.
+const (
+	CodeNameTaken     = "name_taken"
+	CodeLocked        = codeLocked
+	CodeLeavesDeny    = "leaves_deny"    // a Deny statement names the object, but not its new name
+	CodeErasesVersion = "erases_version" // a lifecycle rule of the new name would do what the client may not
+	CodeWouldPublish  = "would_publish"  // see [MoveObjects].MayPublish
+)
+
+func refuseNameIf(is bool, kind storage.Kind, code, name string) {
+	if is {
+		refuse(kind, code, map[string]any{"key": name})
+	}
+}
+
+// mover has the rules of a move, which both the plan and Apply check.
+type mover struct {
+	r       table.Reader
+	client  Client
+	bucket  Bucket
+	date    int64
+	settled int64
+}
+
+// checkNames refuses a client that may not take an object from one name and put it under another.
+func (m *mover) checkNames(o Object, to string) {
+	b := &m.bucket
+	checkObjectKey(to)
+	refuseInvalidIf(to == o.Key, "to", "another name")
+
+	from := access.To(access.GetObject, b.Name, o.Key)
+	put := access.To(access.PutObject, b.Name, to).With(o.Encryption.Mode.ForPolicies())
+	for _, d := range []access.Decision{
+		m.client.DecideRead(b, o, from),
+		m.client.Decide(b, from.For(access.DeleteObject)),
+		m.client.Decide(nil, from.For(access.Remove)),
+		m.client.Decide(b, put),
+		m.client.DecideProperties(b, put, ObjectProperties{Tags: o.Traits.Tags, Access: o.Traits.Access}),
+	} {
+		if !d.Allowed {
+			refuse(storage.KindForbidden, codeDenied, d.Details())
+		}
+	}
+
+	leavesDeny := b.Policy.DeniesOnlyFirst(b.Name+"/"+o.Key, b.Name+"/"+to)
+	refuseNameIf(leavesDeny, storage.KindConflict, CodeLeavesDeny, o.Key)
+}
+
+// check refuses the move of a current version, or returns its effects.
+func (m *mover) check(o Object, to string) MoveCount {
+	b := &m.bucket
+	m.checkNames(o, to)
+	table.AbortOnError(m.client.Rights.checkScopes(b.Name, o.Traits.ACL(), false))
+	refuseNameIf(o.Traits.Lock.isInForce(m.settled), storage.KindConflict, CodeLocked, o.Key)
+
+	moved := o
+	moved.Key, moved.Modified = to, m.date
+	gainsErasure := b.Versioning != VersionsNever && b.hasRuleOnlyFor(moved, o, ExpiryRule.erasesVersions)
+	refuseNameIf(gainsErasure && !m.client.mayEraseVersions(b, o.Key), storage.KindConflict, CodeErasesVersion, to)
+
+	if o.isPlaceholder() && strings.HasSuffix(to, "/") { // folders of one name merge
+		return MoveCount{Folders: 1}
+	}
+	refuseNameIf(m.isTaken(to), storage.KindConflict, CodeNameTaken, to)
+
+	audience := b.audienceOf(to, o.Traits)
+	return MoveCount{
+		Files:        1,
+		Public:       countIf(audience > audienceNone),
+		Published:    countIf(audience > b.audienceOf(o.Key, o.Traits)),
+		Expiring:     countIf(b.hasRuleOnlyFor(moved, o, ExpiryRule.expiresObjects)),
+		WithVersions: countIf(newestNoncurrent(m.r, *b, o.Key) != nil),
+	}
+}
+
+func (m *mover) isTaken(name string) bool {
+	o := currentVersion(m.r, m.bucket, name)
+	return o != nil && !m.bucket.isObjectExpired(*o, m.date)
+}
+
+func countIf(is bool) int64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// isPlaceholder reports whether o only makes its folder appear in listings.
+func (o Object) isPlaceholder() bool { return o.Size == 0 && strings.HasSuffix(o.Key, "/") }
+
+func (r ExpiryRule) expiresObjects() bool { return r.Days+r.Date > 0 }
+
+func (r ExpiryRule) erasesVersions() bool { return r.OldDays+r.OldKept > 0 }
+
+// hasRuleOnlyFor reports whether a lifecycle rule of some kind applies to o, but not to other.
+func (b *Bucket) hasRuleOnlyFor(o, other Object, isOfKind func(ExpiryRule) bool) bool {
+	return slices.ContainsFunc(b.Rules, func(r ExpiryRule) bool { return isOfKind(r) && r.Selects(o) && !r.Selects(other) })
+}
+
+// requireNoTransfer refuses moves while the account that is charged for an object depends on its name.
+func (b *Bucket) requireNoTransfer() {
+	refuseIf(b.Transfer != nil, storage.KindConflict, CodeTransferRunning)
+}
+
+func (t *tx) moveObjects(h Header, c MoveObjects) (done ObjectsMoved) {
+	refuseInvalidIf(len(c.Moves) > MovesMax, "moves", "at most 100")
+	b := t.requireBucketAccess(h, access.To(access.Enter, c.Bucket, ""))
+	b.requireNoTransfer()
+	rules := mover{r: t, client: t.client(h), bucket: b, date: t.now.Date, settled: t.now.Settled}
+
+	for i, m := range c.Moves {
+		checkObjectKey(m.From)
+		if !m.HasObject() {
+			rules.checkNames(Object{Key: m.From}, m.To)
+			t.moveDisplaced(b, m)
+			continue
+		}
+
+		o := t.objectUnlessExpired(b, currentVersion(t, b, m.From))
+		if o == nil || o.ETag != m.ETag || o.Modified != m.Modified {
+			rules.checkNames(Object{Key: m.From}, m.To) // the result must not reveal an object
+			done.Skipped = append(done.Skipped, int64(i))
+			continue
+		}
+
+		count := rules.check(*o, m.To)
+		refuseNameIf(count.Published > 0 && !c.MayPublish, storage.KindConflict, CodeWouldPublish, m.To)
+		done.Count.Add(count)
+
+		t.moveDisplaced(b, m)
+		t.moveObject(t.requireBucket(c.Bucket), *o, m.To)
+	}
+	return done
+}
+
+// moveObject moves a current version. The content gets its new reference before it loses the old one.
+func (t *tx) moveObject(b Bucket, source Object, to string) {
+	earlierKey := t.vacateName(&b, source)
+
+	old := currentVersion(t, b, to)
+	if mergesFolders := t.objectUnlessExpired(b, old) != nil; mergesFolders {
+		t.putBucket(b)
+		t.releaseVersionContent(b, source)
+		return
+	}
+
+	o := source
+	o.Key, o.Modified, o.Origin, o.EarlierKey = to, t.now.Date, ObjectOrigin{}, earlierKey
+	if earlierKey == to {
+		o.EarlierKey = ""
+	}
+	if b.audienceOf(source.Key, source.Traits) > audienceNone {
+		o.WasPublic = PublicName{Key: source.Key, Until: t.now.Date}
+	}
+	o.References = t.metadataQuotaCost(o)
+
+	replaced := old // it has expired
+	if b.Versioning != VersionsNever {
+		replaced = nil
+		o.Sequence = nextCounterValue(t, b.Sequence)
+		o.Null = b.Versioning == VersionsSuspended && source.isNullVersion() && nullVersion(t, b, to, old) == nil
+	}
+
+	t.queueObjectEvents(b, o, EventCopy)
+	t.writeObject(b, old, replaced, o, Call{}, func(was *heldContent) { t.shareContent(b, o, was) })
+	t.releaseVersionContent(b, source)
+	t.moveObjectReports(b, source, o)
+}
+
+// vacateName removes the row of a current version, and returns the [Object].EarlierKey for its new name. The caller must
+// release the version's content, and store b.
+func (t *tx) vacateName(b *Bucket, o Object) (earlierKey string) {
+	t.uncountCurrentVersion(b, o)
+	t.Del(b.objectKey(o.Key))
+	t.queueObjectEvents(*b, o, EventDelete)
+
+	newest := newestNoncurrent(t, *b, o.Key)
+	if newest == nil {
+		return o.EarlierKey
+	}
+	if newest.Marker {
+		if o.EarlierKey != "" {
+			newest.EarlierKey = o.EarlierKey
+			table.Put(t, versionKey(b.Number, o.Key, newest.Sequence), *newest)
+		}
+		return o.Key
+	}
+
+	// The marker has an id even while versioning is suspended, because the id null would replace a version.
+	marker := Object{
+		Key: o.Key, Modified: t.now.Date, Marker: true, Sequence: nextCounterValue(t, b.Sequence),
+		References: quotaCostOfText(len(o.Key)), EarlierKey: o.EarlierKey,
+	}
+	t.putNoncurrentVersion(b, marker)
+	t.chargeVersion(*b, &marker, marker.References)
+	t.queueObjectEvents(*b, marker, EventMarker)
+	return o.Key
+}
+
+// shareContent gives o a reference to content that another version holds, and removes the reference `was` unless it is nil.
+func (t *tx) shareContent(b Bucket, o Object, was *heldContent) {
+	if o.Upload != "" {
+		t.retainUpload(o.Upload, was)
+		return
+	}
+	content, known := readBlobRecord(t, o.CID)
+	t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
+}
