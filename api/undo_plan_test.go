@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 // itemID returns the value of the checkbox of a name on a plan.
@@ -101,6 +102,7 @@ func TestUndoPageRestoresOneOfThreeItems(t *testing.T) {
 
 	plan := b.undoLink("/dashboard/undo")
 	b.shows(plan, "3 items will be public")
+	b.openForm(b.linkTo(plan, "Clear the selection"), "undo").send("no item was selected")
 	b.openForm(plan, "undo").send("Restored b.txt. 1 item is public", "item", b.itemID(plan, "b.txt"))
 	for name, want := range map[string]int{"a.txt": http.StatusNotFound, "b.txt": http.StatusOK, "c.txt": http.StatusNotFound} {
 		if got := b.get(pages[name], b.cookie).status; got != want {
@@ -177,6 +179,25 @@ func TestUndoPageErasesTheVersionsThatItNames(t *testing.T) {
 	b.fill(http.StatusSeeOther, erase, "do", "forget", "pages", "all")
 	if ids := b.ids("spared"); len(ids) != 1 {
 		t.Errorf("the versions are %q, want only the delete marker", ids)
+	}
+}
+
+func TestUndoPageErasesChangeOfManyFiles(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	for i := range 1001 { // more than one step
+		b.put(fmt.Sprintf("docs/%04d", i), "text")
+	}
+	b.put("kept", "old")
+	b.put("kept", "new")
+	b.drop("docs/")
+
+	erase := b.linkTo(b.undoLink(b.page+"/versions?folder=docs/"), "Delete permanently")
+	b.openForm(erase, "forget").send("Permanently deleted 1,001 items from the recent changes in photos/docs/, including 1,001 old versions")
+	if ids := b.ids("kept"); len(ids) != 2 {
+		t.Errorf("a file outside the folder has the versions %q", ids)
 	}
 }
 

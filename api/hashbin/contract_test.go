@@ -43,6 +43,9 @@ func TestDocument(t *testing.T) {
 		"Change.bucket", "Change.prefix", "Change.name", "Change.by", "Change.example", "Change.folder",
 		"Changes.older_until", "Changes.off", "Changes.incomplete_until", "UndoStep.replaced_names",
 		"Change.restrictions", "Changes.privacy", "UndoStep.stay_private", "UndoStep.without_renewal", "UndoStep.restrictions", "UndoStep.denies_known",
+		"UndoRequest.only", "UndoRequest.through", "UndoStep.apply", "UndoStep.missing", "UndoStep.public", "UndoStep.no_longer_public", "Change.size",
+		"UndoItem.title", "UndoItem.reason", "UndoItem.text", "UndoItem.overwritten", "UndoItem.versioned", "UndoItem.replaces",
+		"UndoItem.public", "UndoItem.no_longer_public",
 	}
 	for member := range dialect.OpenAPI(t).Components.Schemas["MovedItem"].Value.Properties {
 		optional = append(optional, "MovedItem."+member) // each kind has other members

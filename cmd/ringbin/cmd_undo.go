@@ -138,10 +138,16 @@ func (o *undoOptions) runFor(operands []undoOperand) error {
 	}
 
 	all.warnIfIncomplete(o.cmd)
-	switch {
-	case !o.selectsChanges():
+	if !o.selectsChanges() {
 		return o.printChanges(all)
-	case o.forget:
+	}
+
+	for i := range requests {
+		if requests[i].Until.IsZero() { // so that the answer to a question covers no later change
+			requests[i].Until = all.Changes.Changes[0].Until
+		}
+	}
+	if o.forget {
 		return o.forgetChanges(c, all, requests)
 	}
 	return o.undoChanges(c, requests)

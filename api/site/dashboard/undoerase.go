@@ -21,7 +21,7 @@ func (d *Dashboard) mayErase(v *forms.Visit, r undo.Request, plan *undoPlan) (bo
 		return plan.Buckets > 0 || plan.NameTaken, nil
 	case undo.Objects:
 		b, err := objects.Enter(v.R.Context(), d.s.Objects, v.Caller, r.Bucket)
-		return err == nil && plan.items > 0 && controlsIn(v, b, r.Prefix+r.Name).MayErase, err
+		return err == nil && plan.items > 0 && d.s.Undo.ObjectOutlook(v.Caller, b.Bucket, r.Prefix+r.Name).MayErase, err
 	}
 	return plan.items > 0, nil
 }
@@ -39,7 +39,7 @@ func showErasure(v *forms.Visit, plan *undoPlan, mayErase bool) error {
 	switch {
 	case mayErase:
 	case plan.items > 0 && v.Field("place") == string(undo.Objects):
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "You may not delete files permanently in this bucket. Ask its owner"}
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "You may not delete files permanently in this bucket, or it has object lock"}
 	default:
 		return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: "Undo no longer remembers this change"}
 	}
@@ -48,7 +48,7 @@ func showErasure(v *forms.Visit, plan *undoPlan, mayErase bool) error {
 		isLikelySave := row.Overwritten && plan.hasDeletions
 		plan.List.Items[i].Ticked = !row.IsUnchanged() && !isLikelySave
 	}
-	plan.keepTicks(v, "forget")
+	plan.adjustTicks(v, "forget")
 
 	page := undoErasePage{undoPlan: plan, IsBucket: v.Field("place") == string(undo.Buckets), Plan: v.URLWithParam("view", "plan")}
 	return v.Show("undoerase", "Delete permanently", page)

@@ -39,6 +39,7 @@ type undoPlan struct {
 	List   forms.List[planRow]
 	Groups [groupCount]planGroup
 	Erase  string // path of the page that deletes the items permanently; "": the visitor may not
+	Untick string // path of this page without ticks; "": it has at most one
 
 	items        int64
 	hasDeletions bool
@@ -138,7 +139,7 @@ func (d *Dashboard) showPlan(v *forms.Visit) error {
 		plan.Erase = v.URLWithParam("view", eraseView)
 	}
 	plan.tickDefaults(r.Name != "")
-	plan.keepTicks(v, "undo")
+	plan.adjustTicks(v, "undo")
 	return v.Show("undo", "Undo", plan)
 }
 
@@ -249,19 +250,29 @@ func (p *undoPlan) tickDefaults(isOneName bool) {
 	}
 }
 
-// keepTicks shows the ticks of a form that was refused.
-func (p *undoPlan) keepTicks(v *forms.Visit, do string) {
-	if v.Wrong == "" || v.Field("do") != do {
-		return
-	}
-	if choosesAllPages(v) {
+// adjustTicks replaces the default ticks with those of a form that was refused. The rows of a long plan begin without
+// ticks, because it has another form for all items.
+func (p *undoPlan) adjustTicks(v *forms.Visit, do string) {
+	wasRefused := v.Wrong != "" && v.Field("do") == do
+	if wasRefused && choosesAllPages(v) {
 		for i, g := range p.Groups {
 			p.Groups[i].Ticked = v.Field(g.Name) != ""
 		}
-		return
 	}
-	for i, row := range p.List.Items {
-		p.List.Items[i].Ticked = slices.Contains(v.Fields("item"), row.ID)
+
+	keepsDefaults := !wasRefused && !p.List.Pager.IsPart() && v.Field("ticks") != "none"
+	ticked := 0
+	for i := range p.List.Items {
+		row := &p.List.Items[i]
+		if !keepsDefaults {
+			row.Ticked = slices.Contains(v.Fields("item"), row.ID)
+		}
+		if row.Ticked {
+			ticked++
+		}
+	}
+	if ticked > 1 {
+		p.Untick = v.URLWithParam("ticks", "none")
 	}
 }
 
