@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/node/openid"
 	"ringbin/testcluster/wait"
 )
 
@@ -121,4 +122,19 @@ func TestAPILogShowsTimesThatItsFilterTakes(t *testing.T) {
 
 	filter := url.Values{"from": {shown[1]}, "to": {at.Add(time.Second).Format(time.DateTime)}}
 	d.openTab("/admin/api_logs?"+filter.Encode(), cookie).shows(http.StatusOK, "paste.php 404")
+}
+
+func TestConnectingALoginNamesItsAccountAndResult(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t, openid.Config{})
+	bob := o.operator("/api/admin/accounts", `{"email":"bob@example.com","name":"Bob"}`)["id"]
+	o.keys["bob"] = o.operator("/api/admin/accounts/"+bob+"/apikeys", `{"name":"k"}`)["key"]
+	cookie := o.login("hashbin")
+
+	page := o.openTab("/dashboard/account", cookie)
+	page.cookie = o.login("bob")
+	page.press("Connect Acme account").shows(http.StatusConflict, "You are logged in as Bob")
+
+	page.cookie = cookie
+	page.after(o.connect(cookie, cookie, claims{"sub": "4711"})).shows(http.StatusOK, "The Acme login of 4711 is connected to this account")
 }

@@ -86,7 +86,11 @@ func (p openTab) send(path string, values url.Values) openTab {
 	if a.status != http.StatusSeeOther {
 		return openTab{a, p.d, path, p.cookie}
 	}
+	return p.after(a)
+}
 
+// after follows a redirect, with the cookies that it sets.
+func (p openTab) after(a response) openTab {
 	cookies := p.cookie
 	for _, set := range a.header.Values("Set-Cookie") {
 		pair, _, _ := strings.Cut(set, ";")

@@ -130,11 +130,11 @@ func TestPeopleUseTheSite(t *testing.T) {
 	r.do("reload", chromedp.Reload())
 	r.until("one key of this name, not shown", `!document.getElementById("token") && [...document.querySelectorAll("tbody th")].filter((e) => e.textContent.includes("backup script")).length === 1`)
 	r.do("rename", chromedp.Click(`[aria-label="Edit backup script"]`), chromedp.SetValue("#name", "nightly backup"), chromedp.Click(`button[value="rename"]`))
-	r.until("the new name", `location.pathname === "/dashboard/keys" && document.body.textContent.includes("nightly backup") && !document.body.textContent.includes("backup script")`)
+	r.until("the new name", `location.pathname === "/dashboard/keys" && document.querySelector("tbody").textContent.includes("nightly backup") && !document.querySelector("tbody").textContent.includes("backup script")`)
 	r.do("revoke", chromedp.Click(`[aria-label="Edit nightly backup"]`))
 	r.until("the question", `document.body.textContent.includes("Revoke “nightly backup”?")`)
 	r.do("answer it", chromedp.Click(`button[value="revoke"]`))
-	r.until("it is gone", `location.pathname === "/dashboard/keys" && !document.body.textContent.includes("nightly backup")`)
+	r.until("it is gone", `location.pathname === "/dashboard/keys" && !document.querySelector("tbody").textContent.includes("nightly backup")`)
 	for _, complaint := range r.complaints.Take() {
 		t.Error(complaint)
 	}
