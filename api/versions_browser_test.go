@@ -47,8 +47,9 @@ func manageVersions(r *reader) {
 	r.step("lock", versions, chromedp.Click(`tbody tr:last-child summary`), chromedp.WaitVisible("#until1"))
 	r.eval(`document.getElementById("until1").value = "` + time.Now().AddDate(0, 0, 3).Format(time.DateOnly) + `"`)
 	r.do("press Enter in the date", chromedp.Focus("#until1"), chromedp.KeyEvent("\r"))
-	r.step("erase-one", chromedp.Click(`tbody tr:last-child summary.risky`), chromedp.WaitVisible(`tbody tr:last-child [value=erase]`))
+	r.step("after-enter")
 	b.shows(b.page+"/versions", "!locked until")
+	r.step("erase-one", versions, chromedp.Click(`tbody tr:last-child summary.risky`), chromedp.WaitVisible(`tbody tr:last-child [value=erase]`))
 
 	r.step("version", chromedp.Click(`tbody tr:last-child th a`), chromedp.WaitVisible("#code"))
 	r.step("undelete", versions, chromedp.Click(`[aria-label="Undelete Tax 2026/"]`), chromedp.WaitVisible(`[name=deletion]`))
