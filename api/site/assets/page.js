@@ -137,6 +137,7 @@ document.querySelectorAll("form[method=post]:not(#compose)").forEach((form) => {
   let probe; // the icon, while it loads
   notice.setAttribute("role", "alert");
   form.addEventListener("submit", (event) => {
+    if (event.submitter?.formMethod === "dialog") return; // the button that keeps Enter from sending the form
     if (form.dataset.sent === "now") {
       form.dataset.sent = Date.now();
       return;
