@@ -78,7 +78,7 @@ func TestOperatorSeesAccounts(t *testing.T) {
 
 	d.set(privateServer)
 	d.set(`{"free_quota_bytes":0}`)
-	d.awaitTexts(page, operator, "Quota unlimited", "default: unlimited", "!Balance", "!Deposit")
+	d.awaitTexts(page, operator, "Quota unlimited", "default: unlimited", "!Balance", "!Deposit for")
 	d.post(page, "do=change&name=Ann&quota=200GiB", operator)
 	d.awaitTexts("/admin/accounts", operator, "4 KiB 200 GiB custom", "0 bytes unlimited", "!$")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"testing"
 	"time"
@@ -71,6 +72,11 @@ func TestSimLocateDuringRebalance(t *testing.T) {
 		c.wantStored("during the rebalance", count, size)
 		pages := &codedRig{driveRig: c}
 		pages.mustShow("/admin", nil, `<progress id="rebalance"`, "of 768 partitions have moved", "growing to 768", "shrinking to 768", `class="moving"`)
+
+		pages.mustShow("/admin", url.Values{"do": {"hold"}})
+		pages.mustShow("/admin", nil, "partitions</dd><dd>left to move, paused")
+		pages.mustShow("/admin", url.Values{"do": {"release"}})
+		c.WaitFor("the resumed rebalance", isRebalancing)
 
 		c.WaitFor("its end", func() bool { return !isRebalancing() })
 		c.WaitConverged()

@@ -58,7 +58,12 @@ func (d *dialect) takeDown(w http.ResponseWriter, r *http.Request, _ httprouter.
 		return err
 	}
 	web.RecordOf(r).Unchanged = !decision.Recorded
-	return rest.RespondJSON(w, http.StatusOK, renderItemDetails(decision.ItemDetails))
+	return rest.RespondJSON(w, http.StatusOK, struct {
+		detailsJSON
+
+		Unchanged   bool `json:"unchanged,omitempty"`
+		ContentGone bool `json:"content_gone,omitempty"`
+	}{renderItemDetails(decision.ItemDetails), !decision.Recorded, decision.Now.Gone})
 }
 
 // listReports lists the links that were reported for abuse and wait for the operator's decision.

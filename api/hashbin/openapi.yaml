@@ -5125,6 +5125,8 @@ components:
         expires: {type: string, format: date-time, nullable: true}
         private: {type: boolean}
         blocked: {type: boolean}
+        unchanged: {type: boolean, description: "Only after a takedown or an undo that had no effect"}
+        content_gone: {type: boolean, description: "Only after a takedown or an undo, if the content was erased or never stored"}
     Reports:
       type: object
       required: [reported, next_cursor]

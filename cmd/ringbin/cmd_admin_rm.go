@@ -70,7 +70,7 @@ erased unless an object lock protects it, and its owners are not refunded. Use
 --undo within that period to restore it. Once it is erased, --undo only allows
 it to be uploaded again. Short links can be restored at any time.
 
-Every takedown and undo is recorded. Use --list to show the history.`,
+Use --list to show the history of takedowns and undos.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	o := addOperatorFlags(cmd)
@@ -98,15 +98,32 @@ Every takedown and undo is recorded. Use --list to show the history.`,
 			Block  bool   `json:"block"`
 			Reason string `json:"reason,omitempty"`
 		}{args[0], !undo, reason}
-		return printResponse(cmd, c, http.MethodPost, "/api/admin/takedowns", in, func(w io.Writer, s itemDetails) {
-			if s.Blocked {
-				_, _ = fmt.Fprintln(w, "taken down:", s)
-			} else {
-				_, _ = fmt.Fprintln(w, "allowed again:", s)
-			}
-		})
+		return printResponse(cmd, c, http.MethodPost, "/api/admin/takedowns", in, printDecision)
 	}
 	return cmd
+}
+
+// decision is the API's response to a takedown or its undo.
+type decision struct {
+	itemDetails
+
+	Unchanged   bool `json:"unchanged,omitempty"`
+	ContentGone bool `json:"content_gone,omitempty"`
+}
+
+func printDecision(w io.Writer, d decision) {
+	result := "allowed again:"
+	switch {
+	case d.Blocked && d.Unchanged:
+		result = "already taken down:"
+	case d.Blocked:
+		result = "taken down:"
+	case d.Unchanged:
+		result = "nothing to undo, because it is not taken down:"
+	case d.ContentGone:
+		result = "nothing was restored, because the content is gone; new uploads are allowed again:"
+	}
+	_, _ = fmt.Fprintln(w, result, d.itemDetails)
 }
 
 func listTakedowns(cmd *cobra.Command, c *client.Client) error {
