@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"slices"
 
 	"ringbin/storage/table"
@@ -100,6 +101,20 @@ func (t *tx) reopenReports(items ...Item) {
 		}
 		table.Put(t, i.reportKey(), r)
 	}
+}
+
+// reopenObjectReports is [tx.reopenReports] for an object. One that returns with its bucket can get another bucket name
+// and another version id, so it takes over the reports of its former addresses.
+func (t *tx) reopenObjectReports(b Bucket, s storedRecord) {
+	current, null := ObjectItem(b.Name, s.id.name, ""), ObjectItem(b.Name, s.id.name, VersionNull)
+	if returnsWithBucket := b.Undo.DeletedAs != "" && s.id.time <= b.Undo.Emptied.Until; returnsWithBucket {
+		for _, version := range []string{"", cmp.Or(b.VersionID(s.Object.Was), VersionNull)} {
+			if former := ObjectItem(b.Undo.DeletedAs, s.id.name, version); former != current && former != null {
+				t.copyKeptReports(former, current, isGone(t, former, t.now.Date))
+			}
+		}
+	}
+	t.reopenReports(current, null)
 }
 
 // reportedItems returns the items under which visitors may have reported an upload, a paste, a note or a bin.

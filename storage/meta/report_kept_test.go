@@ -97,6 +97,17 @@ func TestReportsReturnWithTheirItem(t *testing.T) {
 	}
 }
 
+func TestReportsReturnWithARenamedBucket(t *testing.T) {
+	t.Parallel()
+	w, _, before := newReportedDeletion(t, "object")
+	w.mustAs(asAnn, DeleteBucket{Name: "one"})
+	w.mustAs(asAnn, RestoreBucket{Record: w.onlyRestoration(asAnn, Selection{Kind: InBuckets}).Record, Name: "two"})
+
+	equal(t, "restored", w.undo(asAnn, Selection{Kind: InBucket, Bucket: "two"}), 1)
+	equal(t, "reports", w.openReports(ObjectItem("two", "o", "")).Reports, before.Reports)
+	w.sound(t)
+}
+
 func TestKeptReportsEndWithTheGracePeriod(t *testing.T) {
 	t.Parallel()
 	w, r, _ := newReportedDeletion(t, "upload")

@@ -242,7 +242,7 @@ type RestoreObject struct {
 
 func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	s, b := t.requireObjectRecord(h, c.Record, c.Bucket)
-	t.reopenReports(ObjectItem(b.Name, s.id.name, ""), ObjectItem(b.Name, s.id.name, VersionNull))
+	t.reopenObjectReports(b, s)
 
 	o := s.Object.Was
 	switch {
