@@ -116,7 +116,7 @@ func TestPeopleUseTheSite(t *testing.T) {
 		document.body.dispatchEvent(new DragEvent("drop", {dataTransfer: data, bubbles: true, cancelable: true}));
 		document.getElementById("compose").requestSubmit();
 	})()`)
-	r.until("three links", `document.querySelectorAll("#files a").length === 3`)
+	r.until("three links", `document.querySelectorAll("#files a:not(.later a)").length === 3`)
 	r.until("no fault", `document.getElementById("wrong").hidden`)
 
 	const isDark = `getComputedStyle(document.body).backgroundColor === "rgb(19, 21, 23)"`
@@ -160,7 +160,7 @@ func TestDroppedFilesKeepTheirNames(t *testing.T) {
 	}
 	const name, other, secret = "Maße & Größe.txt", "photo of a cat.bin", "my secret.txt"
 	drop("", name, other)
-	r.until("two links", `document.querySelectorAll("#files a").length === 2`)
+	r.until("two links", `document.querySelectorAll("#files a:not(.later a)").length === 2`)
 	drop("open sesame", secret)
 	r.until("the page of the note", `location.pathname.startsWith("/p/")`)
 	for _, tt := range []struct{ kind, search, found, not string }{

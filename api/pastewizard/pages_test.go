@@ -104,7 +104,7 @@ func samplePages(tb testing.TB) []samplePage {
 		note("note-encrypted", notePage{Burned: true, Created: sampleTime, Views: 1}, "ringbin-encrypted:1:lkF7"),
 		note("note-burned", notePage{Burned: true, Language: "php", Created: sampleTime, Views: 1}, "<?php\necho \"Hello\";\n"),
 		note("note-prose", notePage{Language: "markdown", Created: sampleTime, Views: 1}, "# Title\n\n- [x] done\n- [ ] open\n"),
-		note("note-evil", notePage{Privacy: "private", Language: "html", Owner: evil, Created: sampleTime, Views: 1}, evil+"\n"+evil),
+		note("note-evil", notePage{Privacy: "private", Language: "html", Created: sampleTime, Views: 1}, evil+"\n"+evil),
 	}
 }
 
