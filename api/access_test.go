@@ -187,7 +187,7 @@ func TestDenyOfOneFolder(t *testing.T) {
 	}
 	deny("GetObject", `,"Condition":{"StringEquals":{"aws:PrincipalAccount":"anonymous"}}`)
 	d.expect(http.StatusForbidden, credentials.Value{}, "GET /photos/a/secret", "")
-	d.says(d.fill(http.StatusConflict, d.page, "do", "move", "pick", "a/", "to", "b").body, "but not its new name", "has further statements")
+	d.says(d.fill(http.StatusConflict, d.page, "do", "move", "pick", "a/", "to", "/b").body, "but not its new name", "has further statements")
 	deny("GetObject", "")
 	d.says(d.fill(http.StatusForbidden, d.page, "do", "zip", "pick", "a/").body, "denies reading it")
 	deny("GetObjectLegalHold", "")

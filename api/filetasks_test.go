@@ -38,17 +38,20 @@ func TestNewNameStaysInItsFolder(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
 	for _, tt := range []struct{ file, pick, to, want string }{
-		{"docs/a", "docs/a", "b", "docs/b"},
-		{"docs/old/a", "docs/old/", "new", "docs/new/a"},
+		{"docs/a", "docs/a", "b.txt", "docs/b.txt"},
 		{"docs/c", "docs/c", "/c", "c"},
-		{"docs/d", "docs/d", "other/e", "other/e"},
-		{"docs/f", "docs/f", "", "f"},
+		{"docs/d", "docs/d", "/other/e", "other/e"},
+		{"docs/f", "docs/f", "/", "f"},
 	} {
 		b.put(tt.file, "text")
 		b.fill(http.StatusSeeOther, b.page+"?q=found+by+a+search", "do", "move", "pick", tt.pick, "to", tt.to)
 		b.has(tt.want, "text")
 		b.has(tt.file, "")
 	}
+
+	b.put("docs/old/a", "text")
+	b.confirm(http.StatusSeeOther, b.page, b.fill(http.StatusOK, b.page, "do", "move", "pick", "docs/old/", "to", "new"), "Rename")
+	b.has("docs/new/a", "text")
 }
 
 func TestSearchIncludesSubfolders(t *testing.T) {
@@ -95,7 +98,7 @@ func TestFilePageRenamesAndDeletes(t *testing.T) {
 	b.fill(http.StatusBadRequest, b.filePage("docs/a"), "do", "rename", "name", "")
 	leadsTo(b.filePage(renamed), b.fill(http.StatusSeeOther, b.filePage("docs/a"), "do", "rename", "name", "50% <b>"))
 	b.has(renamed, "text of docs/a")
-	b.fill(http.StatusNotFound, b.filePage("docs/a"), "do", "rename", "name", "again")
+	b.wantOutcome(b.fill(http.StatusSeeOther, b.filePage("docs/a"), "do", "rename", "name", "again"), "Nothing was renamed")
 
 	reader, _ := b.asGuest()
 	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "add", "role", "read", "who", "ben@example.com")
@@ -159,16 +162,21 @@ func TestFormsForSelectedFilesOpenOnScreen(t *testing.T) {
 	t.Parallel()
 	r, _, folder := newPhotoReader(t)
 	for _, screen := range []browser.Screen{browser.Screens[0], browser.Screens[2]} {
-		for _, action := range []string{"move", "drop"} {
+		for _, action := range []string{"move", "review"} {
 			r.do("open the folder", browser.Emulate(screen), chromedp.Navigate(r.base+folder))
 			button := `document.querySelector(".picked [value=` + action + `]")`
 			r.eval(`document.querySelector("[name=pick]").checked = true`)
-			r.eval(button + `.closest("details").open = true`)
+			r.eval(button + `.closest("details")?.setAttribute("open", "")`)
 
 			if r.eval(button+`.getBoundingClientRect().bottom <= innerHeight`) != "true" {
 				t.Errorf("%s: the button for %q is below the screen", screen.Name, action)
 			}
 			r.step("selected-" + action + "-" + screen.Name)
+		}
+
+		r.step("selected-drop-"+screen.Name, chromedp.Click(`[value="review"]`), chromedp.WaitVisible(`[value="drop"]`))
+		if r.eval(`document.querySelector("[value=drop]").getBoundingClientRect().bottom <= innerHeight && document.body.scrollWidth <= innerWidth`) != "true" {
+			t.Errorf("%s: the confirmation does not fit on the screen", screen.Name)
 		}
 	}
 }

@@ -82,8 +82,8 @@ func TestMoveOnPages(t *testing.T) {
 	b.fill(http.StatusBadRequest, b.page, "do", "move", "pick", "first day/", "to", "first day/c/")
 	b.fill(http.StatusBadRequest, b.page, "do", "move", "to", "2025/")
 	several := url.Values{"do": {"move"}, "pick": {"top", "B.txt"}, "to": {"one name"}}
-	if a := b.post(b.page, several.Encode(), b.cookie); a.status != http.StatusBadRequest {
-		t.Errorf("two files with one name: %d", a.status)
+	if a := b.post(b.page, several.Encode(), b.cookie); !strings.Contains(a.body, "Move into the new folder") || strings.Contains(a.body, "Rename to") {
+		t.Errorf("two files with one name: %s", a.body)
 	}
 	several.Set("do", "drop")
 	if a := b.post(b.page, several.Encode(), b.cookie); a.status != http.StatusSeeOther {
@@ -124,23 +124,23 @@ func TestZipOnPages(t *testing.T) {
 	b.fill(http.StatusBadRequest, b.page, "do", "zip")
 }
 
-// A move with a collision changes nothing, even if only the headers of the two files differ.
+// A move with a collision changes nothing, even if the two files are equal.
 func TestMoveIsCheckedFirst(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
 	for _, name := range []string{"inbox/1", "inbox/2", "inbox/3", "done/2"} {
 		b.put(name, "same")
 	}
-	b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: "inbox/2", Header: meta.ObjectHeader{Meta: map[string]string{"by": "ann"}}}, "same")
 	b.fill(http.StatusSeeOther, b.page+"?folder=inbox/", "do", "share")
-	b.fill(http.StatusConflict, b.page, "do", "move", "pick", "inbox/", "to", "done")
-	b.fill(http.StatusBadRequest, b.page, "do", "move", "pick", "inbox/", "to", strings.Repeat("x", meta.ObjectKeyMax-1))
+	merge := b.fill(http.StatusOK, b.page, "do", "move", "pick", "inbox/", "to", "done")
+	b.confirm(http.StatusConflict, b.page, merge, "Merge")
+	b.fill(http.StatusBadRequest, b.page, "do", "move", "pick", "inbox/", "to", "/"+strings.Repeat("x", meta.ObjectKeyMax-1))
 	b.lists("?folder=inbox/", "inbox/1", "inbox/2", "inbox/3")
 	if a := b.get(b.page+"?folder=inbox/", b.cookie); !strings.Contains(a.body, "Stop sharing inbox/") {
 		t.Errorf("a rejected move revoked the share: %s", a.body)
 	}
-	b.put("inbox/2", "same") // now done/2 is a copy, as after an interrupted move
-	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "inbox/", "to", "done")
+	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "inbox/2")
+	b.confirm(http.StatusSeeOther, b.page, merge, "Merge")
 	b.lists("", "done/")
 }
 
@@ -153,7 +153,7 @@ func TestShareIsRevokedWithItsFolder(t *testing.T) {
 		b.fill(http.StatusSeeOther, b.page, "do", "share", "folder", folder)
 	}
 	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "party/")
-	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "trip/", "to", "holiday")
+	b.fill(http.StatusSeeOther, b.page, "do", "move", "pick", "trip/", "to", "/holiday")
 	got, err := b.n.Service().Objects.Bucket(t.Context(), b.caller(b.cookie), "photos")
 	if err != nil || len(got.Grants) != 1 || got.Grants[0].Prefix != "trips/" {
 		t.Errorf("grants: %+v, %v", got.Grants, err)

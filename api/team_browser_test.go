@@ -133,7 +133,7 @@ func (r teamRoom) work() {
 
 	r.enter("reader")
 	r.sees("file", teamPage+"/file?key=plan.txt", "the text of plan.txt")
-	r.sees("reader", teamPage, "read only", "work.txt", "!Upload", "!Delete selected")
+	r.sees("reader", teamPage, "read only", "work.txt", "!Upload", "!Delete…")
 	r.cannot(erase, deletion, " do=folder&name=new")
 	r.submit(chromedp.Click("details.card summary"), chromedp.Click("[value=leave]"))
 	r.sees("left", teamPage, "!plan.txt")

@@ -26,7 +26,7 @@ func TestUndoOfFolderOnPages(t *testing.T) {
 	for _, key := range []string{"docs/a", "docs/old/b", "docs/c", "other"} {
 		b.put(key, "text of "+key)
 	}
-	b.shows(b.page, "You can undo this for")
+	b.wantText(b.fill(http.StatusOK, b.page, "do", "review", "pick", "docs/"), "You can undo this for")
 	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "docs/")
 	b.put("docs/c", "new work")
 	b.shows(b.page+"/versions", "3 deleted · photos/docs/", "!Old versions")

@@ -61,7 +61,7 @@ func TestPeopleUploadFiles(t *testing.T) {
 		t.Errorf("the link gives %d %s", a.status, a.body)
 	}
 	r.open(b.page + "?folder=2026/")
-	r.do("tick all and delete", chromedp.Click("#all"), chromedp.Click(`.picked summary.risky`), chromedp.Click(`[value="drop"]`))
+	r.do("tick all and delete", chromedp.Click("#all"), chromedp.Click(`[value="review"]`), chromedp.Click(`[value="drop"]`))
 	r.until("nothing", `document.querySelector("main").textContent.includes("No files yet")`)
 	for _, complaint := range r.complaints.Take() {
 		if !strings.Contains(complaint, "412") { // the refusal

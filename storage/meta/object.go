@@ -44,8 +44,8 @@ type Object struct {
 	Encryption Encryption `cbor:"16,keyasint,omitzero"`
 
 	// Only [MoveObjects] sets these.
-	EarlierKey string     `cbor:"17,keyasint,omitempty"` // the name under which old versions have stayed
-	WasPublic  PublicName `cbor:"18,keyasint,omitzero"`
+	Earlier   EarlierName `cbor:"17,keyasint,omitzero"`
+	WasPublic PublicName  `cbor:"18,keyasint,omitzero"`
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
@@ -412,7 +412,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
 	o := source
 	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, t.propertiesOfCopy(c, source), 0, false, ObjectOrigin{}
-	o.EarlierKey, o.WasPublic = "", PublicName{}
+	o.Earlier, o.WasPublic = EarlierName{}, PublicName{}
 	if c.Header != nil {
 		o.Header = *c.Header
 	}

@@ -69,6 +69,12 @@ func (c *MoveCount) Add(other MoveCount) {
 	c.WithVersions += other.WithVersions
 }
 
+// EarlierName is the name under which a move has left the old versions of an object.
+type EarlierName struct {
+	Key    string `cbor:"1,keyasint"`
+	Marker int64  `cbor:"2,keyasint"` // Sequence of the delete marker above them
+}
+
 // MovesMax is the most moves in one command. Other commands wait while a node applies it.
 const MovesMax = 100
 
@@ -143,7 +149,7 @@ func (m *mover) check(o Object, to string) MoveCount {
 		Public:       countIf(audience > audienceNone),
 		Published:    countIf(audience > b.audienceOf(o.Key, o.Traits)),
 		Expiring:     countIf(b.hasRuleOnlyFor(moved, o, ExpiryRule.expiresObjects)),
-		WithVersions: countIf(newestNoncurrent(m.r, *b, o.Key) != nil),
+		WithVersions: countIf(b.hasOldVersionsOf(m.r, o)),
 	}
 }
 
@@ -209,7 +215,7 @@ func (t *tx) moveObjects(h Header, c MoveObjects) (done ObjectsMoved) {
 
 // moveObject moves a current version. The content gets its new reference before it loses the old one.
 func (t *tx) moveObject(b Bucket, source Object, to string) {
-	earlierKey := t.vacateName(&b, source)
+	earlier := t.vacateName(&b, source)
 
 	old := currentVersion(t, b, to)
 	if mergesFolders := t.objectUnlessExpired(b, old) != nil; mergesFolders {
@@ -219,9 +225,9 @@ func (t *tx) moveObject(b Bucket, source Object, to string) {
 	}
 
 	o := source
-	o.Key, o.Modified, o.Origin, o.EarlierKey = to, t.now.Date, ObjectOrigin{}, earlierKey
-	if earlierKey == to {
-		o.EarlierKey = ""
+	o.Key, o.Modified, o.Origin, o.Earlier = to, t.now.Date, ObjectOrigin{}, earlier
+	if earlier.Key == to && old == nil {
+		o.Earlier = t.rejoinVersions(&b, earlier)
 	}
 	if b.audienceOf(source.Key, source.Traits) > audienceNone {
 		o.WasPublic = PublicName{Key: source.Key, Until: t.now.Date}
@@ -241,34 +247,57 @@ func (t *tx) moveObject(b Bucket, source Object, to string) {
 	t.moveObjectReports(b, source, o)
 }
 
-// vacateName removes the row of a current version, and returns the [Object].EarlierKey for its new name. The caller must
+// vacateName removes the row of a current version, and returns the [Object].Earlier for its new name. The caller must
 // release the version's content, and store b.
-func (t *tx) vacateName(b *Bucket, o Object) (earlierKey string) {
+func (t *tx) vacateName(b *Bucket, o Object) EarlierName {
 	t.uncountCurrentVersion(b, o)
 	t.Del(b.objectKey(o.Key))
 	t.queueObjectEvents(*b, o, EventDelete)
-
-	newest := newestNoncurrent(t, *b, o.Key)
-	if newest == nil {
-		return o.EarlierKey
-	}
-	if newest.Marker {
-		if o.EarlierKey != "" {
-			newest.EarlierKey = o.EarlierKey
-			table.Put(t, versionKey(b.Number, o.Key, newest.Sequence), *newest)
-		}
-		return o.Key
+	if !b.hasOldVersionsOf(t, o) {
+		return o.Earlier
 	}
 
 	// The marker has an id even while versioning is suspended, because the id null would replace a version.
 	marker := Object{
 		Key: o.Key, Modified: t.now.Date, Marker: true, Sequence: nextCounterValue(t, b.Sequence),
-		References: quotaCostOfText(len(o.Key)), EarlierKey: o.EarlierKey,
+		References: quotaCostOfText(len(o.Key)), Earlier: o.Earlier,
 	}
 	t.putNoncurrentVersion(b, marker)
 	t.chargeVersion(*b, &marker, marker.References)
 	t.queueObjectEvents(*b, marker, EventMarker)
-	return o.Key
+	return EarlierName{Key: o.Key, Marker: marker.Sequence}
+}
+
+// hasOldVersionsOf reports whether the name of a current version has older ones of the same file. Those below a delete marker
+// are of a deleted file, unless o has brought that back.
+func (b *Bucket) hasOldVersionsOf(r table.Reader, o Object) (has bool) {
+	if b.Versions == 0 {
+		return false
+	}
+	markers := 0
+	table.Scan(r, noncurrentVersionsPrefix(b.Number).str(o.Key), func(k, v []byte) bool {
+		older := decodeNoncurrentVersion(k, v)
+		if older.Marker {
+			markers++
+			return markers < uncoveredMax
+		}
+		has = markers == 0 || older.ETag == o.ETag
+		return false
+	})
+	return has
+}
+
+// rejoinVersions removes the marker that a move has left, because the object is about to return to that name. It returns the
+// object's [Object].Earlier. The caller must store b.
+func (t *tx) rejoinVersions(b *Bucket, earlier EarlierName) EarlierName {
+	marker := newestNoncurrent(t, *b, earlier.Key)
+	if marker == nil || marker.Sequence != earlier.Marker {
+		return earlier
+	}
+	t.removeNoncurrentVersion(b, *marker)
+	t.releaseVersionContent(*b, *marker)
+	t.queueObjectEvents(*b, *marker, EventDelete)
+	return marker.Earlier
 }
 
 // shareContent gives o a reference to content that another version holds, and removes the reference `was` unless it is nil.

@@ -195,15 +195,17 @@ func TestMoveLeavesOldVersions(t *testing.T) {
 
 		equal(t, "count", w.move("a", "b"), MoveCount{Files: 1, WithVersions: 1})
 		equal(t, "versions", w.versionNames(), "-a a b -b b")
-		equal(t, "earlier key", w.current("b").EarlierKey, "a")
+		equal(t, "earlier key", w.current("b").Earlier.Key, "a")
 		equal(t, "undo", w.prospects(asAnn, inOne), "b newer")
 
 		w.move("b", "c")
 		w.move("c", "d")
 		equal(t, "versions", w.versionNames(), "-a a -b b d")
-		equal(t, "earlier key", w.current("d").EarlierKey, "b")
-		marker, _ := w.f.Object("one", "b", "", w.now)
-		equal(t, "earlier key of the marker", marker.Object.EarlierKey, "a")
+		equal(t, "earlier key", w.current("d").Earlier.Key, "a")
+
+		w.move("d", "a")
+		equal(t, "after moving back", w.versionNames(), "a a -b b")
+		equal(t, "earlier name", w.current("a").Earlier, EarlierName{})
 		w.sound(t)
 	}
 }
@@ -333,6 +335,6 @@ func TestPastObjectGetsTheACLOfItsLaterName(t *testing.T) {
 
 func TestGoldenMovedObject(t *testing.T) {
 	t.Parallel()
-	goldenRecord(t, "moved-object", Object{ETag: "e", CID: sized(5, 'x'), EarlierKey: "a", WasPublic: PublicName{Key: "www/a", Until: testStart}})
+	goldenRecord(t, "moved-object", Object{ETag: "e", CID: sized(5, 'x'), Earlier: EarlierName{Key: "a", Marker: 300}, WasPublic: PublicName{Key: "www/a", Until: testStart}})
 	goldenRecord(t, "objects-moved", ObjectsMoved{Count: MoveCount{1, 2, 3, 4, 5, 6}, Skipped: []int64{7}})
 }

@@ -118,7 +118,8 @@ func (f *FSM) objectFilter(r table.Reader, b Bucket, detail ListDetail, budget B
 		default:
 			o.Taken = isTakenDown(r, o.CID)
 		}
-		return budget.accepts(len(o.Key) + len(o.Origin.ID) + MetadataBytes(o.Header, o.Traits.Tags))
+		names := len(o.Key) + len(o.Earlier.Key) + len(o.WasPublic.Key)
+		return budget.accepts(names + len(o.Origin.ID) + MetadataBytes(o.Header, o.Traits.Tags))
 	}
 }
 

@@ -42,7 +42,8 @@ type filePreview struct {
 	IsOwn     bool
 	IsVersion bool // the page shows a version by its id, and has no forms
 
-	KeepsVersions, HasVersions bool // of the bucket
+	EarlierPath string // of the old versions under an earlier name; "": there are none, or the visitor may not list them
+	DeleteForm  *site.DeleteForm
 
 	Public string // public URL of the file; "": it has none
 	Signed string // a presigned URL that was just created
@@ -85,14 +86,17 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}
-	page.controls, page.KeepsVersions = controlsIn(v, b, o.Key), b.Versioning == meta.VersionsEnabled
-	page.HasVersions = b.Versioning != meta.VersionsNever
+	page.controls = controlsIn(v, b, o.Key)
+	page.DeleteForm = d.promiseForFile(v, b, o).Form(v, "drop")
+	if controlsIn(v, b, o.Earlier.Key).MayListVersions {
+		page.EarlierPath = earlierVersionsPath(o)
+	}
 	if n.Version != "" {
 		page.selectVersion(n.Version)
 	} else if page.neighbors, err = d.findNeighbors(v, n); err != nil {
 		return err
 	}
-	if (page.HasVersions || page.UndoMillis > 0) && page.MayListVersions {
+	if (b.Versioning != meta.VersionsNever || page.UndoMillis > 0) && page.MayListVersions {
 		page.Versions = v.Path(versionsPath(b.Name) + "?" + url.Values{"file": {o.Key}}.Encode())
 	}
 	if d.s.Objects.IsOpen(b.Bucket, o) {
@@ -118,35 +122,11 @@ func (d *Dashboard) findPageFile(v *forms.Visit) (objects.Object, error) {
 	return d.s.Objects.Object(v.R.Context(), v.Caller, objects.Name{Bucket: v.Params.ByName("name"), Key: key})
 }
 
-func (d *Dashboard) renameBucketFile(v *forms.Visit) error {
-	o, err := d.findPageFile(v)
-	if err != nil {
-		return err
-	}
-	if v.Field("name") == "" {
-		return invalidFormError("Enter the file’s new name", nil)
-	}
-
-	names := []string{o.Key}
-	targets, err := planMove(names, v.Field("name"))
-	if err != nil {
-		return err
-	}
-
-	if renamed, changes := targets[o.Key]; changes {
-		v.Next = bucketFilePath(o.Bucket, renamed)
-	}
-	return d.moveNames(v, names, targets)
-}
-
-func (d *Dashboard) deleteBucketFile(v *forms.Visit) error {
-	o, err := d.findPageFile(v)
-	if err != nil {
-		return err
-	}
-
-	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key))
-	return d.deleteNames(v, []string{o.Key})
+// leaveMissingFile ends a form whose file is gone, and opens the file's folder.
+func leaveMissingFile(v *forms.Visit, outcome string) error {
+	key := v.R.URL.Query().Get("key")
+	v.Next = folderPath(bucketPath(v.Params.ByName("name")), parentFolder(key))
+	return v.Unchanged(outcome + ". " + describeMissing([]string{key}))
 }
 
 // needsClientKey reports whether an object is encrypted with a client's key (SSE-C), so that no page can read it.

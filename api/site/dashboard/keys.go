@@ -159,7 +159,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		_, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, accounts.NewKey{API: accounts.APIJSONBinAccess, Name: name, Scopes: rights})
 	default:
 		k := accounts.NewKey{API: api, Name: name}
-		if k.Buckets, err = parsePlaces(v.Field("buckets")); err != nil {
+		if k.Buckets, err = d.parseKeyLimits(v); err != nil {
 			return err
 		}
 		if text := v.Field("days"); text != "" {
@@ -188,25 +188,6 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 
 	redirectWithNewKey(v, v.Field("api"), secret)
 	return v.Done("Created the key" + quoteName(strings.TrimSpace(name)))
-}
-
-// parsePlaces reads the buckets and folders to which a key is limited, one on each line, because a folder's name may have
-// spaces and commas. A folder must end with a slash: "papers/web" would also open "papers/web-private/".
-func parsePlaces(text string) ([]string, error) {
-	var places []string
-	for line := range strings.Lines(text) {
-		place := strings.TrimSpace(line)
-		if place == "" {
-			continue
-		}
-
-		isFolder := strings.Contains(place, "/")
-		if isFolder && !strings.HasSuffix(place, "/") {
-			return nil, invalidFormError("“"+place+"” is neither a bucket nor a folder: write one on each line, and end a folder with a slash", nil)
-		}
-		places = append(places, place)
-	}
-	return places, nil
 }
 
 // defaultJSONPermissions are those of a new JSONBin access key, as the form sends them.

@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -170,52 +169,6 @@ func pathOfPlace(q undo.Selection) string {
 		return site.DashboardPath + "/bins"
 	}
 	return site.DashboardPath + "/files"
-}
-
-func wantsPermanentDeletion(v *forms.Visit) bool { return v.Field("permanently") != "" }
-
-// checkPermanentDeletion refuses a permanent deletion of files that would not be permanent.
-func (d *Dashboard) checkPermanentDeletion(v *forms.Visit, names []string) error {
-	const op = "dashboard.checkPermanentDeletion"
-	if !wantsPermanentDeletion(v) {
-		return nil
-	}
-	b, err := d.enterBucket(v)
-	if err != nil {
-		return err
-	}
-
-	mayNotErase := func(name string) bool { return !controlsIn(v, b, name).MayErase }
-	switch {
-	case d.describeReached(b).HasVersions():
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "This bucket has versions, so nothing was deleted. Delete the files, and then each version under “Deleted files”"}
-	case slices.ContainsFunc(names, mayNotErase):
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "You may not delete files permanently in this bucket, so nothing was deleted"}
-	}
-	return nil
-}
-
-// forgetNamesIfAsked is like [Dashboard.forgetIfAsked] for files and folders of the page's bucket.
-func (d *Dashboard) forgetNamesIfAsked(v *forms.Visit, names []string) error {
-	for _, name := range names {
-		q := undo.Selection{Place: undo.Objects, Bucket: v.Params.ByName("name"), Name: name}
-		if strings.HasSuffix(name, "/") {
-			q.Name, q.Prefix = "", name
-		}
-		if err := d.forgetIfAsked(v, q); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// forgetIfAsked makes a deletion final, with all earlier changes of its names, if the form asks for that.
-func (d *Dashboard) forgetIfAsked(v *forms.Visit, q undo.Selection) error {
-	if !wantsPermanentDeletion(v) {
-		return nil
-	}
-	_, err := d.s.Undo.Forget(v.R.Context(), v.Caller, q)
-	return explainUnforgotten(err)
 }
 
 func explainUnforgotten(err error) error {

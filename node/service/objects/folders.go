@@ -170,7 +170,7 @@ func SelectedMemory(limit int) int64 { return int64(limit+listMax) * (entryMemor
 // whether there are further ones. The caller reserves the memory, see [SelectedMemory].
 func (s *Service) Selected(ctx context.Context, c accounts.Caller, bucket string, names []string, limit int) (all []Object, more bool, err error) {
 	ctx = state.WithOneBarrier(fairshare.WithoutReservation(ctx))
-	for _, name := range withoutNestedNames(names) {
+	for _, name := range WithoutNestedNames(names) {
 		if !strings.HasSuffix(name, "/") {
 			o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: name})
 			if storage.KindOf(err) == storage.KindNotFound { // it was deleted in the meantime
@@ -211,9 +211,9 @@ func (s *Service) appendFolderObjects(ctx context.Context, c accounts.Caller, al
 	return all, nil
 }
 
-// withoutNestedNames returns the names in order, without duplicates and without those inside a folder that is also
+// WithoutNestedNames returns the names in order, without duplicates and without those inside a folder that is also
 // named.
-func withoutNestedNames(names []string) []string {
+func WithoutNestedNames(names []string) []string {
 	var kept []string
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		if n := len(kept); n == 0 || !strings.HasSuffix(kept[n-1], "/") || !strings.HasPrefix(name, kept[n-1]) {

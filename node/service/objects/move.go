@@ -34,6 +34,20 @@ type Moved struct {
 	More    bool     // only from [Service.CheckMove]: there are further files, which it has not checked
 }
 
+// Earlier says where a move has left the old versions of an object. Key is "" if it has left none.
+type Earlier struct {
+	Key    string
+	Marker string // version id of the delete marker above them
+}
+
+// EarlierOf returns the Earlier of a stored version.
+func EarlierOf(b meta.Bucket, o meta.Object) Earlier {
+	if o.Earlier.Key == "" {
+		return Earlier{}
+	}
+	return Earlier{Key: o.Earlier.Key, Marker: b.VersionID(meta.Object{Sequence: o.Earlier.Marker})}
+}
+
 // Limits of a move.
 const (
 	// movesCheckedMax is how many files are checked before the first one moves. It lets a request for a folder of any size

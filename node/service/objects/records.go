@@ -53,8 +53,7 @@ type Object struct {
 	// MetadataHidden is true if a listing omits the headers and tags, because it is brief or the caller may not read them.
 	MetadataHidden bool
 	Encryption     meta.EncryptionMode
-	// EarlierKey is the name under which a move has left its old versions, or "".
-	EarlierKey string
+	Earlier        Earlier
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so

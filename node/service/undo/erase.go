@@ -55,7 +55,7 @@ type hiddenWalk struct {
 	isHidden bool   // of that name
 }
 
-func (w *hiddenWalk) find(page []objects.Version) (found []meta.ObjectDeletion) {
+func (w *hiddenWalk) find(page []objects.Version) (found []meta.ObjectDeletion, links []objects.Earlier) {
 	for _, o := range page {
 		if o.Key != w.last {
 			w.last, w.isHidden = o.Key, o.Marker
@@ -64,8 +64,11 @@ func (w *hiddenWalk) find(page []objects.Version) (found []meta.ObjectDeletion) 
 		if isSelected && w.isHidden && o.Marker == w.wantsMarkers {
 			found = append(found, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
 		}
+		if isSelected && w.isHidden && o.Earlier.Key != "" {
+			links = append(links, o.Earlier)
+		}
 	}
-	return found
+	return found, links
 }
 
 func (s *Service) eraseHidden(ctx context.Context, c accounts.Caller, w *hiddenWalk) (erased int64, err error) {
@@ -85,9 +88,16 @@ func (s *Service) erasePage(ctx context.Context, c accounts.Caller, w *hiddenWal
 	if err != nil {
 		return 0, false, err
 	}
+
+	next := *w
+	found, links := next.find(page.Versions)
+	if erased, err = s.eraseEarlier(ctx, c, w.Bucket, links); erased > 0 || err != nil {
+		return erased, true, err // the page may have had some of them, so it is read again
+	}
+	*w = next
 	list.AfterKey, list.AfterVersion = page.LastKey, page.Last
 
-	results, err := s.objects.DeleteMany(ctx, c, w.Bucket, w.find(page.Versions), objects.Condition{})
+	results, err := s.objects.DeleteMany(ctx, c, w.Bucket, found, objects.Condition{})
 	for _, r := range results {
 		if r.Err == nil {
 			erased++
