@@ -2,7 +2,6 @@ package hashbin
 
 import (
 	"net/http"
-	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/web"
@@ -19,7 +18,7 @@ const (
 func (d *dialect) writeErrorOrPage(w http.ResponseWriter, r *http.Request, err error) {
 	route := web.RecordOf(r).Route
 	isLink := r.Method == http.MethodGet && (route == contentPattern || route == contentAtRootPattern)
-	if isLink && isBrowser(r) && d.showDeadLink(w, r, err) == nil {
+	if isLink && web.IsFollowedLink(r) && d.showDeadLink(w, r, err) == nil {
 		return
 	}
 
@@ -27,11 +26,6 @@ func (d *dialect) writeErrorOrPage(w http.ResponseWriter, r *http.Request, err e
 		w.Header().Add("Vary", "Accept")
 	}
 	WriteError(w, r, err)
-}
-
-// isBrowser excludes Java's HTTP client, which accepts HTML by default.
-func isBrowser(r *http.Request) bool {
-	return web.AcceptsHTML(r.Header) && requestAPIKey(r) == "" && !strings.HasPrefix(r.UserAgent(), "Java/")
 }
 
 func (d *dialect) showDeadLink(w http.ResponseWriter, r *http.Request, err error) error {

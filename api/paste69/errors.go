@@ -57,7 +57,7 @@ type errorBody struct {
 }
 
 // WriteError responds with an error, as JSON. A browser gets an HTML error page instead, if the
-// route serves HTML or no route matched.
+// route serves HTML, no route matched, or it has followed a dead link.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	status, message := errorResponse(err)
 	h := w.Header()
@@ -75,10 +75,15 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 			web.SetRetryAfter(h, err)
 		}
 	}
-	if route := web.RecordOf(r).Route; route == "" || d.htmlForm[route] {
-		if isBrowser(r) && d.pages.ShowError(w, r, d.siteData(r), status, userMessage(err, message), err) == nil {
-			return
-		}
+
+	route := web.RecordOf(r).Route
+	hasPages := route == "" || d.htmlForm[route]
+	wantsPage := hasPages && isBrowser(r) || status == http.StatusNotFound && web.IsFollowedLink(r)
+	if wantsPage && d.pages.ShowError(w, r, d.siteData(r), status, userMessage(err, message), err) == nil {
+		return
+	}
+
+	if hasPages {
 		h.Add("Vary", "Accept")
 	}
 	if wantsPlainLink(r) { // a person at a command line
