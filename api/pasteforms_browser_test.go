@@ -39,7 +39,7 @@ func TestFrontPageKeepsItsTermsInBrowser(t *testing.T) {
 
 	r.openComposer(10, 20)
 	r.do("send two files anonymously", chromedp.Click(composeButton))
-	r.until("two delete links", `document.querySelectorAll("#files a[href*='/delete/']").length === 2`)
+	r.until("two delete links", `document.querySelectorAll("#files [data-copy*='/delete/']").length === 2`)
 
 	r.logIn()
 	r.openComposer(2048)

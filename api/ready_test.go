@@ -125,7 +125,7 @@ func TestOneLinkForManyFiles(t *testing.T) {
 		document.getElementById("compose").requestSubmit();
 	})()`)
 	r.until("the buttons", `document.querySelectorAll("#files + .choices button").length === 2`)
-	links := r.eval(`[...document.querySelectorAll("#files .num a")].map((a) => a.href).join("\n")`)
+	links := r.eval(`[...document.querySelectorAll("#files a")].map((a) => a.href).join("\n")`)
 	r.do("copy all links", chromedp.Click("#files + .choices button"))
 	r.until("the copied links", fmt.Sprintf(`window.copied === %q`, links))
 	r.do("make one link", chromedp.Click("#files + .choices button:last-child"))

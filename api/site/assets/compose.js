@@ -230,10 +230,9 @@ function compose(form) {
     if (form.dataset.user || !answer.delete_url) return;
 
     // Without an account, only this link deletes the paste.
-    const later = make("span", "note later", "Save its private "), remove = make("a", "", "delete link"), keep = make("button", "button slim", "Copy delete link");
-    remove.href = keep.dataset.copy = answer.delete_url;
-    remove.target = "_blank";
-    later.append(remove, " ", keep);
+    const later = make("span", "note later", "To delete it later, save this link and keep it private: "), keep = make("button", "button slim", "Copy delete link");
+    keep.dataset.copy = answer.delete_url;
+    later.append(make("code", "", answer.delete_url), " ", keep);
     item.row.append(later);
     arm(keep);
   }
