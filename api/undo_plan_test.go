@@ -195,7 +195,7 @@ func TestUndoPageErasesChangeOfManyFiles(t *testing.T) {
 	b.drop("docs/")
 
 	erase := b.linkTo(b.undoLink(b.page+"/versions?folder=docs/"), "Delete permanently")
-	b.openForm(erase, "forget").send("Permanently deleted 1,001 items from the recent changes in photos/docs/, including 1,001 old versions")
+	b.openForm(erase, "forget").send("Permanently deleted 1001 items from the recent changes in photos/docs/, including 1001 old versions")
 	if ids := b.ids("kept"); len(ids) != 2 {
 		t.Errorf("a file outside the folder has the versions %q", ids)
 	}

@@ -185,6 +185,7 @@ func (o *undoOptions) checkFlags(args []string) (period undo.Selection, err erro
 		if period.Since, _, err = backup.ParseTime(o.since); err != nil {
 			return period, exitcode.Usagef("since: %q %v", o.since, err)
 		}
+		period.Since = period.Since.Truncate(time.Millisecond) // as are the times of changes
 	}
 	if given("until") {
 		until, precision, err := backup.ParseTime(o.until)

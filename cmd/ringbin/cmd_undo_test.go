@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/storage"
@@ -45,9 +46,11 @@ func (h *host) wantObject(path, want string) {
 	}
 }
 
-// sinceNow returns the flag for a period that begins after all earlier writes.
+// sinceNow returns the flag for a period that begins after all earlier writes, and before all later ones.
 func sinceNow() string {
-	momentNow() // waits for the next date
+	const dateTolerance = 55 * time.Millisecond // the cluster's date follows the clocks only once it is 50 ms off
+	time.Sleep(dateTolerance)
+	defer time.Sleep(dateTolerance)
 	return strings.Replace(momentNow(), "--at", " --since", 1)
 }
 

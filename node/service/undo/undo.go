@@ -87,7 +87,7 @@ func (q Selection) toMeta(op string) (meta.Selection, error) {
 		return invalid("name", "either a name or a prefix")
 	case !isName(q.Prefix+q.Name) || !isName(q.Bucket):
 		return invalid("name", "at most 1024 bytes without NUL")
-	case !q.Until.IsZero() && (q.Until.Before(q.Since) || q.Until.UnixMilli() < 1):
+	case !q.Until.IsZero() && (q.Until.UnixMilli() < q.Since.UnixMilli() || q.Until.UnixMilli() < 1):
 		return invalid("until", "a time after since")
 	case !isAuthor:
 		return invalid("by", "a value from the list of changes")
