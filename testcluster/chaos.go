@@ -45,6 +45,8 @@ type Chaos struct {
 	// Coding makes RunChaos upload content that can be coded, and change erasure_coding and s3.encryption between the faults, with a short
 	// grace period. A node of Options.Later joins after a third of the run, and leaves after two thirds.
 	Coding bool
+	// Moves adds a client that renames a folder in the dashboard. It needs cluster level 8.
+	Moves bool
 	// Workloads are the test's own clients, which run concurrently. Each function performs one operation, and is called
 	// again and again until the last fault is healed. The test fails if a call returns an error, or outlasts its context,
 	// which expires after 90 seconds.
@@ -63,6 +65,8 @@ type Report struct {
 	Burned       int64          `json:"burned_pastes"`
 	Unread       int64          `json:"burned_for_nobody"`
 	ReadMore     int64          `json:"burned_and_read_more_than_once"`
+	Moves        int64          `json:"folder_moves,omitempty"`
+	MovesResumed int64          `json:"folder_moves_resumed,omitempty"`
 	History      Verdict        `json:"history"`
 	Audit        Audit          `json:"audit"`
 	Faults       map[string]int `json:"faults"`
@@ -162,6 +166,9 @@ func (c *Cluster) startClients(o Chaos) *Workload {
 	w := c.StartWorkload(o.Spenders, o.Seed)
 	if c.Sim() != nil {
 		w.Pace(simTurnPause)
+	}
+	if o.Moves {
+		workload.AddMover(w.Clients)
 	}
 	for i, step := range o.Workloads {
 		name := fmt.Sprintf("Chaos.Workloads[%d]", i)
@@ -357,6 +364,10 @@ func (c *Cluster) checkRun(w *Workload, o Chaos, rep *Report) {
 	rep.Writes, rep.Reads = w.Acknowledged()
 	rep.Unknown, rep.Retried = w.Unknown.Load(), w.Retried.Load()
 	rep.Burned, rep.Unread, rep.ReadMore = w.Burned.Load(), w.Unread.Load(), w.ReadMore.Load()
+	rep.Moves, rep.MovesResumed = w.Moves.Load(), w.MovesResumed.Load()
+	if o.Moves && rep.Moves == 0 {
+		c.tb.Error("no folder was moved during the faults")
+	}
 	rep.History = w.History.Check()
 	for _, v := range rep.History.Violations {
 		c.tb.Errorf("I4: no order explains what clients saw of %s", v)
@@ -491,6 +502,9 @@ func (rep Report) Print(to io.Writer) {
 	line("contents acknowledged, and lost", fmt.Sprintf("%d, %d", rep.Audit.Blobs, rep.Audit.Lost))
 	line("likewise, lost with any one node stopped", rep.Audit.LostWithout)
 	line("objects in buckets, and wrong answers", fmt.Sprintf("%d, %d", rep.Audit.Objects, rep.Audit.ObjectsWrong))
+	if rep.Moves > 0 {
+		line("folders moved, found half-way", fmt.Sprintf("%d, %d", rep.Moves, rep.MovesResumed))
+	}
 	line("ledger entries joined with the journal", rep.Audit.Entries)
 	line("double charges, lost charges", fmt.Sprintf("%d, %d", rep.Audit.DoubleCharges, rep.Audit.LostCharges))
 	line("unknown outcomes, retried elsewhere", fmt.Sprintf("%d, %d", rep.Unknown, rep.Retried))

@@ -32,7 +32,7 @@ const (
 func TestChaos(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
-	o := testcluster.Chaos{Seed: testenv.Seed(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort}
+	o := testcluster.Chaos{Seed: testenv.Seed(t), Time: chaosShort, Spenders: 6, Kinds: chaosKinds, RetriedLeast: retriedShort, Moves: true}
 	options := allFaultsOptions
 	if s := os.Getenv("RINGBIN_CHAOS_TIME"); s != "" {
 		d, err := time.ParseDuration(s)
@@ -61,6 +61,20 @@ func TestChaos(t *testing.T) {
 	if x := rep.Coding; o.Coding && o.Time >= chaosWhole && (x.Coded == 0 || x.Erased == 0) {
 		t.Errorf("nothing was coded, or no replaced blob was erased, during the faults: %+v", x)
 	}
+}
+
+// TestSimMoves runs the clients and faults of TestChaos in virtual time, where power losses also hit the Raft log.
+func TestSimMoves(t *testing.T) {
+	testenv.Long(t)
+	o := testcluster.Chaos{Time: max(simTime(t), chaosShort), Kinds: chaosKinds, Moves: true}
+	if o.Time >= chaosWhole {
+		o.Kinds = 0
+	}
+
+	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
+		t.Helper()
+		testcluster.Start(t, 3, allFaultsOptions).RunChaos(o).Print(t.Output())
+	})
 }
 
 // chaosOptions are the options of clusters that are tested with faults.

@@ -77,6 +77,8 @@ type Clients struct {
 	Burned        atomic.Int64 // burn-after-read pastes that several readers requested at once
 	Unread        atomic.Int64 // burned pastes whose text no reader got
 	ReadMore      atomic.Int64 // burned pastes whose text several readers got
+	Moves         atomic.Int64 // of folders
+	MovesResumed  atomic.Int64 // tries after which only a part of a folder had moved
 
 	mu       sync.Mutex      // protects the fields below
 	acks     []time.Duration // times of acknowledged writes, since start
