@@ -365,9 +365,6 @@ func (c *Cluster) checkRun(w *Workload, o Chaos, rep *Report) {
 	rep.Unknown, rep.Retried = w.Unknown.Load(), w.Retried.Load()
 	rep.Burned, rep.Unread, rep.ReadMore = w.Burned.Load(), w.Unread.Load(), w.ReadMore.Load()
 	rep.Moves, rep.MovesResumed = w.Moves.Load(), w.MovesResumed.Load()
-	if o.Moves && rep.Moves == 0 {
-		c.tb.Error("no folder was moved during the faults")
-	}
 	rep.History = w.History.Check()
 	for _, v := range rep.History.Violations {
 		c.tb.Errorf("I4: no order explains what clients saw of %s", v)

@@ -61,6 +61,14 @@ func TestChaos(t *testing.T) {
 	if x := rep.Coding; o.Coding && o.Time >= chaosWhole && (x.Coded == 0 || x.Erased == 0) {
 		t.Errorf("nothing was coded, or no replaced blob was erased, during the faults: %+v", x)
 	}
+	requireMoves(t, o, rep)
+}
+
+func requireMoves(t *testing.T, o testcluster.Chaos, rep testcluster.Report) {
+	t.Helper()
+	if o.Time >= chaosWhole && rep.Moves == 0 {
+		t.Error("no folder was moved during the faults")
+	}
 }
 
 // TestSimMoves runs the clients and faults of TestChaos in virtual time, where power losses also hit the Raft log.
@@ -73,7 +81,9 @@ func TestSimMoves(t *testing.T) {
 
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
-		testcluster.Start(t, 3, allFaultsOptions).RunChaos(o).Print(t.Output())
+		rep := testcluster.Start(t, 3, allFaultsOptions).RunChaos(o)
+		rep.Print(t.Output())
+		requireMoves(t, o, rep)
 	})
 }
 

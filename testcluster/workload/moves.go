@@ -50,10 +50,11 @@ func (m *mover) act() error {
 		return m.newBucket()
 	}
 
-	switch n := m.r.IntN(4); {
-	case len(b.Objects) == 0 || n < 2 && len(b.Objects) < movedFilesMax:
+	wanted := min((m.moves+1)*movedFilesAdded, movedFilesMax) // the folder grows, so that short runs have moves too
+	switch {
+	case len(b.Objects) < wanted:
 		return m.addFiles(b)
-	case n == 0:
+	case m.r.IntN(4) == 0:
 		return m.checkNothingToUndo(b)
 	}
 	return m.moveFolder(b)
