@@ -104,6 +104,8 @@ func (m *mover) moveFolder(b *Bucket) error {
 		switch {
 		case left == 0:
 			return m.recordMove(b, from, to)
+		case a.Status == http.StatusOK:
+			return fmt.Errorf("the dashboard asks a question instead of moving %s: %s", from, a.Body)
 		case a.Status == http.StatusSeeOther:
 			return fmt.Errorf("I4: the move of %s in %s was confirmed, and has left %d files behind", from, b.Name, left)
 		case left < len(b.Objects):
@@ -126,7 +128,8 @@ func (m *mover) tryMove(b *Bucket, from, to string) (client.Answer, error) {
 		c.HangUp = randomDuration(m.r, hangUpMax) + 1
 	}
 
-	form := url.Values{"do": {"move"}, "pick": {url.PathEscape(from)}, "to": {strings.TrimSuffix(to, "/")}}
+	form := url.Values{"do": {"move"}, "pick": {url.PathEscape(from)}, "to": {"/" + strings.TrimSuffix(to, "/")}}
+	form.Set("choice", "name:"+url.PathEscape(to)) // a repetition must merge the folders, not nest them
 	a, err := m.postForm(c, site.DashboardPath+"/buckets/"+b.Name, form)
 	if err != nil || a.Status != http.StatusSeeOther {
 		m.w.logFailure(m.id, i, a, err)
