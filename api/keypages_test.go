@@ -33,8 +33,9 @@ func TestCreateFormsCarryTheirAccount(t *testing.T) {
 	for path, button := range map[string]string{"/dashboard/bins": "Create bin", "/dashboard/keys": "Create key", "/api_keys.php": "Create token"} {
 		page := d.openTab(path, d.login("hashbin"))
 		page.cookie = d.login("bob")
-		refused := page.press(button, "name", "typed").shows(http.StatusConflict, "You are logged in as Bob. If you agree", "!typed")
-		refused.press(button).shows(http.StatusOK, "typed")
+		name := "typed on " + path
+		refused := page.press(button, "name", name).shows(http.StatusConflict, "You are logged in as Bob. If you agree", "!"+name)
+		refused.press(button).shows(http.StatusOK, name)
 	}
 }
 

@@ -199,7 +199,7 @@ func TestKeysPage(t *testing.T) {
 	if err := chromedp.Do(w.ctx, chromedp.Click(chromedp.CSS("tbody tr:last-child summary"))); err != nil {
 		t.Fatal(err)
 	}
-	w.wantPage("revoked", 200, "Revoked token 2, “from a page”", "1 active token")(w.click(`tbody tr:last-child button`))
+	w.wantPage("revoked", 200, "Revoked token 2, “from a page”", "1\u00a0active token")(w.click(`tbody tr:last-child button`))
 	w.wantPage("with revoked ones", 200, "from a page", "revoked")(w.open(0, "/api_keys.php?revoked=1"))
 	a, err := w.c.Client(1, token).Do(http.MethodGet, "/api/v1/paste.php?hash=none", nil, http.NoBody)
 	if err != nil || a.Status != http.StatusUnauthorized {
