@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 )
 
 var textArea = regexp.MustCompile(`(?s)<textarea[^>]* name="([^"]+)"[^>]*>\n?(.*?)</textarea>`)
@@ -265,4 +267,29 @@ func TestOldVersionsCanBeFoundAndPreviewed(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.page, "do", "keep")
 	b.put("a", "the third text")
 	b.shows(b.page+"/file?key=a&version="+b.ids("a")[1], "the second text", "This is the version from", "!Rename", "!Create a link")
+}
+
+func TestErasingManyVersionsTakesSeveralSteps(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	var names []meta.ObjectDeletion
+	for i := range 1000 {
+		names = append(names, meta.ObjectDeletion{Key: fmt.Sprintf("f%04d", i)})
+	}
+	const atLimit = "f0833" // the first step ends among the markers above its content
+	b.put(atLimit, "text")
+	for range 12 {
+		if _, err := b.n.Service().Objects.DeleteMany(t.Context(), b.caller(b.cookie), "photos", names, objects.Condition{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	b.openForm(b.page+"/erase", "erase").send("There are more to review")
+	b.has(atLimit, "")
+	b.openForm(b.page+"/erase?after=f0832", "erase").send("Permanently deleted 1 old version")
+	if ids := b.ids(""); len(ids) != 0 {
+		t.Errorf("%d versions are left", len(ids))
+	}
 }
