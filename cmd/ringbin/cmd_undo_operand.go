@@ -62,6 +62,9 @@ func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.
 	if strings.Trim(route, "/") == "" {
 		return nil, exitcode.Usagef("%q has no path: for a bucket, give its name", link)
 	}
+	if isOnNode && shortLinkPath.MatchString(route) {
+		return nil, exitcode.Usagef("%q is a short link, whose deletion is final: create a new one", link)
+	}
 
 	all := itemsAt(web.TrimPunctuation(route), u.Query(), isOnNode, period)
 	all = append(all, bucketSelections(strings.TrimPrefix(route, "/"), period)...)

@@ -203,6 +203,7 @@ func TestUndoCommandReadsLinksAndShowsNearestChanges(t *testing.T) {
 	} {
 		h.undo(exitcode.OK, what+" --last --dry-run", want)
 	}
+	h.undo(exitcode.Usage, h.url+"/u/abcd --last", "short link, whose deletion is final")
 
 	for what, want := range map[string]string{
 		"pics/trip/":              "s3://pics/Trip/IMG_1.JPG",

@@ -199,7 +199,7 @@ func (p *undoPlan) add(r undo.Request, step undo.Step) {
 		group, canReturn := groupOf(item)
 		switch {
 		case canReturn:
-			p.Groups[group].add(item)
+			p.addToGroup(group, item)
 		case !item.IsUnchanged():
 			p.Failed++
 		}
@@ -220,7 +220,8 @@ func (p *undoPlan) add(r undo.Request, step undo.Step) {
 	}
 }
 
-func (g *planGroup) add(item undo.Item) {
+func (p *undoPlan) addToGroup(group int, item undo.Item) {
+	g := &p.Groups[group]
 	g.Count++
 	if item.Public {
 		g.Public++
