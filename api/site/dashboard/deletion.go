@@ -8,7 +8,6 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
-	"ringbin/storage"
 )
 
 // A page and its handler build the same promise. The handler then accepts the form, deletes, and finishes:
@@ -45,7 +44,7 @@ func (d *Dashboard) acceptItemDeletion(v *forms.Visit, t ownItem) (deletion.Acce
 func (d *Dashboard) finishItemDeletion(v *forms.Visit, accepted deletion.Accepted, t ownItem) error {
 	if accepted.MustErase {
 		if _, err := d.s.Undo.Erase(v.R.Context(), v.Caller, undo.Selection{Place: t.place, Name: t.id}); err != nil {
-			return unerasedError(err)
+			return explainUnforgotten(err)
 		}
 	}
 	return v.Done(accepted.Outcome(accepted.Subject(), 0, v.Now))
@@ -80,15 +79,9 @@ func (d *Dashboard) finishFileDeletion(v *forms.Visit, accepted deletion.Accepte
 
 		erased, err := d.s.Undo.Erase(v.R.Context(), v.Caller, q)
 		if err != nil {
-			return unerasedError(err)
+			return explainUnforgotten(err)
 		}
 		versions += erased
 	}
 	return v.Done(accepted.Outcome(deleted, versions, v.Now))
-}
-
-func unerasedError(err error) error {
-	_, cause := forms.ExplainError(err)
-	text := "It was deleted, but not yet permanently: " + cause + ". To finish, find it among the recent changes"
-	return &storage.Error{Op: "dashboard.unerasedError", Kind: storage.KindConflict, Text: text, Err: err}
 }
