@@ -82,7 +82,7 @@ func TestDeleteFormKeepsItsPromise(t *testing.T) {
 			b.fill(http.StatusConflict, page, final...)
 
 			b.wantOutcome(b.fill(http.StatusSeeOther, page, undoable...), "Deleted “mine”. You can undo this until")
-			b.fill(http.StatusOK, b.undoLink("/dashboard/undo"), "do", "undo")
+			b.openForm(b.undoLink("/dashboard/undo"), "undo").send("Restored")
 			b.wantOutcome(b.fill(http.StatusSeeOther, page, b.deleteForm(page, "delete", "permanently", "1")...), "Deleted “mine” permanently")
 			b.shows("/dashboard/undo", "Nothing was deleted")
 			b.fill(http.StatusNotFound, page, undoable...)
@@ -124,7 +124,7 @@ func TestReportedPasteIsRestorable(t *testing.T) {
 
 	b.shows(page, "You can undo this for")
 	b.fill(http.StatusSeeOther, page, b.deleteForm(page, "delete")...)
-	b.fill(http.StatusOK, b.undoLink("/dashboard/undo"), "do", "undo")
+	b.openForm(b.undoLink("/dashboard/undo"), "undo").send("Restored")
 	b.wantText(b.get("/admin/takedowns", b.asOperator()), "my passport", "see above")
 }
 
