@@ -153,7 +153,7 @@ func (r teamRoom) ownerLeaves() {
 	r.sees("reach", "/admin/accounts/colleague@team.example", "team can read", "group:staff")
 	r.sees("bucket", "/admin/buckets/team", "account: colleague@team.example", "!private")
 	r.sees("warning", deletion, "lose the files in them: team")
-	r.submit(chromedp.SendKeys("#typed", "owner@team.example\r"))
+	r.submit(chromedp.SendKeys("#typed", "owner@team.example"), chromedp.Click(`button[value="delete"]`))
 	r.sees("deletion", teamPage, "is being deleted")
 	r.operator("/api/admin/buckets/team/transfer", `{"account":"writer@team.example"}`)
 	r.sees("stays", teamPage, "plan.txt", "work.txt", "belongs to writer@team.example", "!is being deleted")

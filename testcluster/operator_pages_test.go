@@ -72,7 +72,7 @@ func TestOperatorDrainsInBrowser(t *testing.T) {
 	}
 	do("drain", chromedp.Click(`[aria-label="Drain `+name+`"]`), chromedp.WaitVisible(`button[value="drain"]`), chromedp.Click(`button[value="drain"]`), chromedp.WaitVisible(`[aria-label="Cancel drain `+name+`"]`))
 	do("keep", chromedp.Click(`[aria-label="Cancel drain `+name+`"]`), chromedp.WaitVisible(`button[value="stay"]`), chromedp.Click(`button[value="stay"]`), chromedp.WaitVisible(`[aria-label="Drain `+name+`"]`))
-	do("remove", chromedp.Click(`[aria-label="Remove `+lost+`"]`), chromedp.SendKeys("#typed", "another\r"), chromedp.WaitVisible(".wrong"))
+	do("remove", chromedp.Click(`[aria-label="Remove `+lost+`"]`), chromedp.SendKeys("#typed", "another"), chromedp.Click(`button[value="remove"]`), chromedp.WaitVisible(".wrong"))
 	do("its name", chromedp.SetValue("#typed", lost), chromedp.Click(`button[value="remove"]`), chromedp.WaitVisible("#nodes"))
 	until(lost + " was removed from the cluster")
 	do("without it", chromedp.WaitNotPresent(`[aria-label="Remove `+lost+`"]`))

@@ -25,6 +25,7 @@ func TestDocument(t *testing.T) {
 		"LifecycleRule.expire_date", "LifecycleRule.noncurrent_days", "LifecycleRule.noncurrent_kept", "LifecycleRule.remove_delete_markers", "LifecycleRule.abort_upload_days",
 		"Credential.has_policy", "Policy.scopes", "Policy.expiring_buckets", "Policy.parent_policy", "Credential.imported",
 		"BucketDetails.shared", "BucketDetails.role", "BucketDetails.owner_email", "BucketDetails.people", "BucketDetails.transfer", "Group.accounts", "Group.buckets",
+		"Shown.unchanged", "Shown.content_gone",
 		"BucketDetails.owner_being_deleted", "Person.account_id", "Person.name", "Person.disabled", "Person.group_size", "Person.group_accounts",
 		"Member.no_content", "Cluster.zones", "Cluster.capacity", "Cluster.stored",
 		"Location.object", "Location.stale", "LocatedContent.part", "LocatedContent.partition", "LocatedCopy.zone", "LocatedCopy.shard", "LocatedCopy.offline_drives",
