@@ -512,7 +512,8 @@ func (t *tx) metadataQuotaCost(o Object) int64 {
 	if t.level() < Level3 {
 		return 0
 	}
-	return quotaCostOfText(len(o.Key)+o.Header.Bytes()+o.Traits.tagBytes()+len(o.Origin.ID)) - 1
+	names := len(o.Key) + len(o.Earlier.Key) + len(o.WasPublic.Key)
+	return quotaCostOfText(names+o.Header.Bytes()+o.Traits.tagBytes()+len(o.Origin.ID)) - 1
 }
 
 // checkObjectQuota refuses an object of `size` stored bytes if it would exceed the quota of the bucket or of its

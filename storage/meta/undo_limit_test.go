@@ -132,6 +132,20 @@ func TestDeletionIsRecordedAboveALoweredLimit(t *testing.T) {
 	w.sound(t)
 }
 
+// TestEarlierNamesAreCharged keeps a record within a KiB of what its object was charged for, which the limit relies on.
+func TestEarlierNamesAreCharged(t *testing.T) {
+	t.Parallel()
+	w := newMoveWorld(t)
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	w.publishFolder("www/")
+	from, to := "www/"+strings.Repeat("a", 1000), strings.Repeat("b", 1000)
+	w.putFiles(from, from)
+
+	w.move(from, to)
+	equal(t, "further items", w.current(to).References, int64(2))
+	w.sound(t)
+}
+
 func TestGoldenUndoPeak(t *testing.T) {
 	t.Parallel()
 	goldenRecord(t, "undo-log-peak", undoLog{PeakItems: 300})
