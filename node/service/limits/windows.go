@@ -62,6 +62,7 @@ type keyState struct {
 	requests int64 // requests being decided: one asks the counter, and the others wait
 	window   int64 // the window in which this node admitted requests without the counter
 	alone    int64 // number of requests admitted that way
+	limit    int64 // of that window; as at the counter, a new one applies from the next
 }
 
 var errUnanswered = errors.New("the rate limit counter is unreachable")
@@ -111,10 +112,10 @@ func (w *windows) admitLocally(k *keyState, limit int64) error {
 	defer w.mu.Unlock()
 	w.advanceWindow()
 	if k.window < w.window {
-		k.window, k.alone = w.window, 0
+		k.window, k.alone, k.limit = w.window, 0, limit
 	}
 	parts := shareParts * int64(max(1, w.nodes()))
-	if k.alone >= (limit+parts-1)/parts {
+	if k.alone >= (k.limit+parts-1)/parts {
 		return rateLimitedError(limit, time.Duration((w.window+1)*windowLength.Milliseconds()-w.wall())*time.Millisecond)
 	}
 	k.alone++

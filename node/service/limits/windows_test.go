@@ -427,6 +427,13 @@ func TestChangedLimit(t *testing.T) {
 			}
 			return admitted
 		}
+		take() // uses up the shares, because the counter has only just started
+		r.limit = 100
+		if got := take(); got != 0 {
+			t.Errorf("%d more without the counter when the limit was raised", got)
+		}
+
+		r.limit = 10
 		settle(counterLag)
 		if got := take(); got != 10 {
 			t.Errorf("%d of 10", got)
