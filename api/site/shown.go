@@ -8,6 +8,7 @@ import (
 )
 
 // The prefixes of the hidden fields in which a form carries what its page showed. Package forms reads them.
+// None is ever empty, because the error page that repeats a form leaves out empty fields.
 const (
 	ShownPrefix = "was_"  // followed by the name of a prefilled field
 	TermPrefix  = "term_" // followed by the name of a term
@@ -38,12 +39,12 @@ func ShownTick(name string, isTicked bool) template.HTML {
 	if isTicked {
 		return HiddenField(ShownPrefix+name, "1")
 	}
-	return HiddenField(ShownPrefix+name, "")
+	return HiddenField(ShownPrefix+name, "0")
 }
 
 // ShownTicks returns the hidden inputs that belong beside prefilled checkboxes of one name, of which `values` are ticked.
 func ShownTicks(name string, values []string) template.HTML {
-	fields := HiddenField(ShownPrefix+name, "") // is sent even if none is ticked
+	fields := HiddenField(ShownPrefix+name, "-") // is sent even if none is ticked
 	for _, value := range values {
 		fields += HiddenField(ShownPrefix+name, value)
 	}

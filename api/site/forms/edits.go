@@ -128,5 +128,5 @@ func (e *Edits) isTicked(name string) bool { return e.fields.Get(name) != "" }
 
 func (e *Edits) isSwitched(name string) bool {
 	shown, known := e.shown(name)
-	return !known || (shown != "") != e.isTicked(name)
+	return !known || (shown == "1") != e.isTicked(name)
 }
