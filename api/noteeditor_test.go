@@ -57,7 +57,7 @@ func TestOwnerEditsAPaste(t *testing.T) {
 	b.wantText(b.fill(http.StatusBadRequest, editor, append(old, "title", strings.Repeat("x", 256), "content", "typed")...), "too long", "typed")
 	b.fill(http.StatusBadRequest, editor, append(old, "content", "")...)
 	b.fill(http.StatusSeeOther, editor, append(old, "content", "second")...)
-	b.wantText(b.fill(http.StatusConflict, editor, append(old, "content", "third")...), "The text was changed after", "second", "third")
+	b.wantText(b.fill(http.StatusConflict, editor, append(old, "content", "third")...), "The text was changed to", "second", "third")
 	b.shows(page, "second", "Views 1")
 	if e, p := read(); e != expires || p != password || e == 0 {
 		t.Errorf("the edit changed the expiry from %d to %d, or the password", expires, e)

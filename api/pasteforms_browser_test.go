@@ -48,7 +48,7 @@ func TestFrontPageKeepsItsTermsInBrowser(t *testing.T) {
 
 	r.openComposer(1300 << 10)
 	r.untilShown("#wrong", "This costs $13.00, and your balance is $12.48")
-	r.operator("/api/admin/accounts/"+r.account+"/deposits", `{"amount_cents":2000,"reference":"INV-1"}`)
+	r.operator("/api/admin/accounts/"+r.account+"/deposit", `{"amount_cents":2000,"reference":"INV-1"}`)
 	r.set(`{"price_cents_per_gib_month":2097152}`)
 	r.do("pay the old price", chromedp.Click(composeButton))
 	r.untilShown("#wrong", "Uploads cost $20 971.52")

@@ -209,7 +209,7 @@ func TestOverviewCountsEverything(t *testing.T) {
 	for i := range 120 {
 		id := fmt.Sprint("link", i)
 		b.fill(http.StatusSeeOther, "/dashboard/links", "do", "shorten", "target", "https://example.com/", "ending", id, "expires_in", "1d")
-		b.send(http.MethodGet, "/u/"+id, "", "", "", "User-Agent", "Mozilla/5.0 Firefox/140.0")
+		b.get("/u/"+id, "")
 	}
 	for i := range 12 {
 		b.fill(http.StatusSeeOther, "/dashboard/bins", "do", "create", "record", `{"a":1}`, "name", fmt.Sprint("bin-", i))
@@ -283,14 +283,14 @@ func TestLinkStatisticsInABrowser(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
 	b.fill(http.StatusSeeOther, "/dashboard/links", "do", "shorten", "target", "https://example.com/", "title", "t", "ending", "talk")
-	b.send(http.MethodGet, "/u/talk", "", "", "", "User-Agent", "Mozilla/5.0 Firefox/140.0")
+	b.send(http.MethodGet, "/u/talk", "", "", "", "User-Agent", "curl/8.5.0")
 	const stats = "/u/talk/stats"
 
 	if a := b.get(stats, ""); a.header.Get("Location") != "/login?to=%2Fu%2Ftalk%2Fstats" {
 		t.Errorf("without a session: %d %v", a.status, a.header)
 	}
 	b.wantResponse(b.get(stats+"?start_date=2020-02-01&end_date=2020-01-01", b.cookie), http.StatusOK, `name="start_date" value="2020-01-01"`, "No clicks")
-	wait.For(t, time.Minute, "the click", func() bool { return strings.Contains(b.get(stats, b.cookie).body, "Firefox") })
+	wait.For(t, time.Minute, "the click", func() bool { return strings.Contains(b.get(stats, b.cookie).body, ">curl<") })
 	b.shows(stats, "GeoIP", "!No clicks")
 }
 
