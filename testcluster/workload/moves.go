@@ -21,6 +21,7 @@ import (
 const (
 	movedFilesMax   = meta.MovesMax + 20 // so that a move needs two commands
 	movedFilesAdded = 10                 // in one turn
+	moveHangUpMax   = 4 * hangUpMax      // a move reads several times before it writes
 )
 
 // mover is a client that fills a folder through S3, and renames it again and again in the dashboard. It never uses a
@@ -124,8 +125,8 @@ func (m *mover) tryMove(b *Bucket, from, to string) (client.Answer, error) {
 	i := m.r.IntN(m.w.nodes.Len())
 	c := m.w.factory.Client(i, "")
 	c.Patience = patience
-	if m.r.Float64() < hangUpShare {
-		c.HangUp = randomDuration(m.r, hangUpMax) + 1
+	if m.r.IntN(2) == 0 {
+		c.HangUp = randomDuration(m.r, moveHangUpMax) + 1
 	}
 
 	form := url.Values{"do": {"move"}, "pick": {url.PathEscape(from)}, "to": {"/" + strings.TrimSuffix(to, "/")}}
