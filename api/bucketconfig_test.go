@@ -182,7 +182,7 @@ func TestDashboardShowsFilteredExpiry(t *testing.T) {
 	b.wantText(asked, "1 object (4 bytes) will expire later")
 	b.fill(http.StatusSeeOther, form, formFields(asked.body, "confirm")...)
 	b.shows("/dashboard", "tagged object in photos", "!plain object")
-	b.shows(b.page, "expires objects that have the tag tmp=yes and are smaller than 100 bytes, after 2 days", "expires in 2 days")
+	b.shows(b.page, "expires objects that have the tag tmp=yes and are smaller than 100 bytes, after 2 days", expiryAfterTwoDays())
 	b.shows(b.page+"/file?key=plain", "Expires never")
 
 	// Removing a condition deletes more, although the number of days is the same.

@@ -79,6 +79,15 @@ func (b settingsDesk) setLifecycle(rules ...string) {
 	b.s3(http.MethodPut, "?lifecycle", "<LifecycleConfiguration>"+strings.Join(rules, "")+"</LifecycleConfiguration>")
 }
 
+// expiryAfterTwoDays returns the label of a new object under a rule of two days. It expires at the midnight after them,
+// and pages round to the nearest day.
+func expiryAfterTwoDays() string {
+	if time.Now().UTC().Hour() < 12 {
+		return "expires in 3 days"
+	}
+	return "expires in 2 days"
+}
+
 func expiryRule(id, prefix string, days int) string {
 	return fmt.Sprintf("<Rule><ID>%s</ID><Prefix>%s</Prefix><Status>Enabled</Status><Expiration><Days>%d</Days></Expiration></Rule>", id, prefix, days)
 }
@@ -326,7 +335,7 @@ func TestPagesShowBucketStateAndExpiry(t *testing.T) {
 	}
 	b.s3(http.MethodPut, "/tmp/a?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>&lt;b&gt;</Value></Tag></TagSet></Tagging>")
 	b.shows("/dashboard", "Expires within a week 2 Review", "tmp/a object in photos", "tmp/b", "!year/a")
-	b.shows(b.page+"?folder=tmp/", "expires in 2 days", "!365")
+	b.shows(b.page+"?folder=tmp/", expiryAfterTwoDays(), "!365")
 	b.shows(b.page+"/file?key=tmp/a", "by lifecycle rule short", fmt.Sprintf("ETag %x", md5.Sum([]byte("text"))), "Tags team=<b>")
 	b.shows(b.page+"/file?key=other", "Expires never", "Tags none")
 }
