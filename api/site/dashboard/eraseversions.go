@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -49,7 +48,7 @@ func (p *erasePage) IsEmpty() bool { return p.Old.Count+p.Markers == 0 }
 func (p *erasePage) Terms() forms.Terms {
 	sum := sha256.New()
 	for _, o := range p.erased {
-		_, _ = io.WriteString(sum, fmt.Sprintf("%q%q%q", o.Key, o.Version, o.ETag)) // a hash never fails
+		_, _ = fmt.Fprintf(sum, "%q%q%q", o.Key, o.Version, o.ETag) // a hash never fails
 	}
 	statement := fmt.Sprintf("This would delete %s (%s) in %s", site.Pluralize(p.Old.Count, "old version", "old versions"), site.FormatSize(p.Old.Bytes), p.Place())
 	return forms.Terms{{Name: "versions", Statement: statement, Basis: hex.EncodeToString(sum.Sum(nil))}}
