@@ -242,7 +242,7 @@ func TestFileTasksInBrowser(t *testing.T) {
 		r.do("rename", chromedp.SendKeys("#name", "beach.txt\r"))
 		isAt("beach.txt")
 		r.step("delete-"+screen.Name, chromedp.Click(".head summary.risky"), chromedp.WaitVisible("[value=drop]"))
-		r.do("delete", chromedp.Click("[value=drop]"), chromedp.WaitVisible("#outcome"))
+		r.do("delete", chromedp.Click("[value=drop]"), chromedp.WaitVisible("table.files"))
 		b.has("project/summer trip/"+name(1), "")
 		b.has("project/summer trip/beach.txt", "")
 	}

@@ -188,3 +188,14 @@ func TestPermanentDeletionSparesAnUndeletedEarlierName(t *testing.T) {
 	b.submit(http.StatusSeeOther, b.filePage("b"), "do", "drop", "permanently", "versions")
 	b.has("a", "first")
 }
+
+func TestAuditOfAMove(t *testing.T) {
+	t.Parallel()
+	o := newAuditedOffice(t)
+	b := bucketDesk{desk: o.desk, page: "/dashboard/buckets/photos", cookie: o.login("hashbin")}
+	b.submit(http.StatusSeeOther, "/dashboard/buckets", "do", "create", "name", "photos")
+	b.put("a", "x")
+	b.submit(http.StatusSeeOther, b.filePage("a"), "do", "rename", "name", "b")
+	o.audits("action", "copy", "bucket", "photos", "key", "b", "source_key", "a")
+	o.audits("action", "delete", "bucket", "photos", "key", "a")
+}

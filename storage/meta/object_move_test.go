@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/testcluster/testenv"
 )
 
 func newMoveWorld(t *testing.T) *world {
@@ -331,6 +332,19 @@ func TestPastObjectGetsTheACLOfItsLaterName(t *testing.T) {
 
 	equal(t, "listed", past.keepAfterSnapshot(w, PastScope{}), "object: private")
 	equal(t, "ACL", past.current("a").Traits.Access, AccessPrivate)
+}
+
+func TestPowerLossDuringMoves(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	w := newMoveWorld(t)
+	w.publishFolder("a/")
+	w.putFiles("a/1", "a/1", "a/2")
+	w.move("a/", "b/")
+	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
+	w.putFiles("b/1")
+	w.move("b/", "c/")
+	chronicleOf(t, w).losePowerAtEveryWrite(t, 100)
 }
 
 func TestGoldenMovedObject(t *testing.T) {
