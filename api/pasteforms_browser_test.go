@@ -6,6 +6,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"ringbin/testcluster/browser"
 	"ringbin/testcluster/testenv"
 )
 
@@ -37,9 +38,14 @@ func TestFrontPageKeepsItsTermsInBrowser(t *testing.T) {
 	r := newReader(t)
 	r.set(`{"paste69":{"max_upload":2048,"max_upload_key":2048,"retention_reference":2048},` + dearPrice + `}`)
 
+	r.do("use a phone", browser.Emulate(browser.Screens[2]))
 	r.openComposer(10, 20)
 	r.do("send two files anonymously", chromedp.Click(composeButton))
 	r.until("two delete links", `document.querySelectorAll("#files [data-copy*='/delete/']").length === 2`)
+	if r.eval(`document.getElementById("files").scrollWidth <= document.getElementById("files").clientWidth`) != "true" {
+		t.Error("the links are wider than the form")
+	}
+	r.do("use a desktop", browser.Emulate(browser.Screens[0]))
 
 	r.logIn()
 	r.openComposer(2048)

@@ -15,18 +15,12 @@ import (
 
 // isOpenedInBrowser reports whether a person has opened a public or presigned URL. Programs get S3's own responses.
 func isOpenedInBrowser(r *http.Request) bool {
-	return mayBeLink(r) && web.AcceptsHTML(r.Header) && !isUnsignedS3Program(r)
+	return web.IsFollowedLink(r) && r.Header["Amz-Sdk-Invocation-Id"] == nil
 }
 
 // mayBeLink reports whether a browser could have sent a request by following a link.
 func mayBeLink(r *http.Request) bool {
 	return r.Method == http.MethodGet && r.Header["Authorization"] == nil
-}
-
-// isUnsignedS3Program reports whether a request comes from an SDK, or from Java's HTTP client, which accepts HTML by
-// default.
-func isUnsignedS3Program(r *http.Request) bool {
-	return r.Header["Amz-Sdk-Invocation-Id"] != nil || strings.HasPrefix(r.UserAgent(), "Java/")
 }
 
 // isShownAsText reports whether browsers show a media type as plain text. HTML and XML name their own charset.

@@ -219,6 +219,7 @@ function compose(form) {
     item.state.textContent = answer.error || "";
     if (answer.error) return;
     item.done = true;
+    item.row.classList.add("linked");
     item.url = answer.url;
     const link = make("a", "", answer.url);
     link.href = answer.url;
