@@ -98,6 +98,7 @@ const (
 	//   - overwrites: undo keeps that of an upload's filename, and none that changes nothing;
 	//   - restored buckets: [BucketUndo].DeletedAs;
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
+	//   - bins: undo restores the versions of one whose first record was taken down;
 	//   - moves: [MoveObjects];
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, and a cost limit in [CommitUpload];
 	//   - content: a new reference with [ShardReceipts] keeps the shards, and undo's limit follows the quota;

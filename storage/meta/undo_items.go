@@ -39,7 +39,7 @@ func (rule itemRule) keeps(r table.Reader, d displaced) bool {
 	case d.Note != nil && (!d.Note.HasContent() || d.Note.Expired(rule.now)):
 		return false
 	case d.Bin != nil && d.Bin.BaseTaken:
-		return false
+		return rule.level >= Level8 && d.returnsWithoutBase(r)
 	}
 	return rule.level >= Level8 || !rule.isReported(r, d)
 }
@@ -130,6 +130,13 @@ func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
 	if s.Upload != nil {
 		t.restoreUpload(owner.ID, s, c)
 		return ItemRestored{CID: cid} // the record stays, so that repeating an undo chooses it again, and not a later one of the name
+	}
+
+	if t.level() >= Level8 && s.returnsWithoutBase(t) {
+		s.Bin.BaseTaken = true
+		t.restoreBin(s.displaced, blobRecord{}, false)
+		t.forget(owner.ID, s.row)
+		return ItemRestored{}
 	}
 
 	content, known := t.requireContentAllowed(cid, c.Receipts)
@@ -263,6 +270,12 @@ func (d displaced) restoredBin() Bin {
 	b := *d.Bin
 	b.Clearings++
 	return b
+}
+
+// returnsWithoutBase reports whether d is a bin whose first record was taken down, and that has later versions. From
+// Level8 on, those return, as they would have stayed if the bin had not been deleted.
+func (d displaced) returnsWithoutBase(r table.Reader) bool {
+	return d.Bin != nil && d.Bin.Versions > 0 && (d.Bin.BaseTaken || isTakenDown(r, d.Bin.Base))
 }
 
 // RestoreBinVersion adds a reference to one version of a deleted bin. The versions stay invisible until [RestoreItem]

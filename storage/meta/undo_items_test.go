@@ -118,6 +118,35 @@ func TestWhatStaysGone(t *testing.T) {
 	}
 }
 
+func TestUndoRestoresBinWithoutItsFirstRecord(t *testing.T) {
+	t.Parallel()
+	for _, isTakenDownFirst := range []bool{true, false} {
+		w := newUndoWorld(t)
+		w.must(w.raise(Level8))
+		public := w.newBin(1)
+		public.Private = false
+		id := mustBe[Bin](w, public).ID
+		w.must(w.update(id, 2))
+		takedown := BlockContent{CID: record(1), Block: true, Reason: "r"}
+
+		if isTakenDownFirst {
+			w.must(takedown)
+			w.wait(2 * w.f.Settings().deletionGraceMillis())
+			w.sweepAll()
+		}
+		w.mustAs(asAnn, DeleteBin{ID: id})
+		w.must(takedown)
+		w.undo(asAnn, inBins)
+
+		first, _ := w.version(id, 0)
+		second, _ := w.version(id, 1)
+		equal(t, "the first record is taken down", first.Blocked, true)
+		equal(t, "the second record", second.CID, record(2))
+		equal(t, "the second record is taken down", second.Blocked, false)
+		w.sound(t)
+	}
+}
+
 func TestUndoRestoresBinWithVersions(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)

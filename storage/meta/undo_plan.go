@@ -259,7 +259,9 @@ func isNewerWork(current Object, first, last *displacedObject) bool {
 }
 
 func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {
-	p.Content, _ = record.itemContent()
+	if !record.returnsWithoutBase(s.r) {
+		p.Content, _ = record.itemContent()
+	}
 	p.Size = p.Content.Size()
 	_, p.Parts = record.partList()
 
