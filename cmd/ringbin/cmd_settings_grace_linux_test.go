@@ -12,7 +12,8 @@ import (
 
 func TestShorterGracePeriodAsks(t *testing.T) {
 	t.Parallel()
-	const figures, none = `{"deletion_grace": {"warnings": ["7 become final."]}}`, `{}`
+	const figures, none = `{"deletion_grace": {"changes": 7, "warnings": ["7 become final."]}}`, `{}`
+	const harmless = `{"deletion_grace": {"warnings": ["0 become final."]}}`
 	for _, c := range []struct {
 		name, args, plan, types string // types: "" without a terminal
 		warns, changes          bool
@@ -21,6 +22,8 @@ func TestShorterGracePeriodAsks(t *testing.T) {
 		{"yes", "set deletion_grace_seconds=60", figures, "y\n", true, true},
 		{"a script", "set deletion_grace_seconds=60 --quiet", figures, "", true, false},
 		{"a script with --yes", "set deletion_grace_seconds=60 --yes", figures, "", true, true},
+		{"a script that makes nothing final", "set deletion_grace_seconds=60", harmless, "", true, true},
+		{"a terminal, although nothing becomes final", "set deletion_grace_seconds=60", harmless, "n\n", true, false},
 		{"a reset", "reset deletion_grace_seconds", figures, "", true, false},
 		{"a node that does not plan it", "set deletion_grace_seconds=60", none, "", true, false},
 		{"a longer period", "set deletion_grace_seconds=2d", none, "", false, true},

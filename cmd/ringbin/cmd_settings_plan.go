@@ -13,6 +13,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
+	"ringbin/storage/meta"
 )
 
 // The settings whose change the node plans first.
@@ -45,7 +46,7 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 		}
 	}
 
-	lines, risky := describePlan(plan)
+	lines, risky := describePlan(plan, isInteractive(cmd))
 	w, asks := cmd.ErrOrStderr(), len(risky) > 0 && !yes
 	if asks || !isFlagTrue(cmd, "quiet") && !wantsJSON(cmd) {
 		for _, line := range lines {
@@ -63,8 +64,9 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	return confirm(cmd, false, "Change "+names+"?", "no setting was changed")
 }
 
-// describePlan returns the sentences of a plan, and the settings whose change needs confirmation.
-func describePlan(plan node.SettingsPlan) (lines, risky []string) {
+// describePlan returns the sentences of a plan, and the settings whose change needs confirmation. A script needs none
+// for a shorter grace period that makes nothing final, as when it sets up a cluster.
+func describePlan(plan node.SettingsPlan, isTerminal bool) (lines, risky []string) {
 	if plan.Encryption != nil {
 		lines = plan.Encryption.Summary
 	}
@@ -76,7 +78,9 @@ func describePlan(plan node.SettingsPlan) (lines, risky []string) {
 	}
 	if plan.Grace != nil {
 		lines = slices.Concat(lines, plan.Grace.Warnings)
-		risky = append(risky, graceSetting)
+		if isTerminal || plan.Grace.GraceLoss != (meta.GraceLoss{}) {
+			risky = append(risky, graceSetting)
+		}
 	}
 	return lines, risky
 }
@@ -98,7 +102,7 @@ func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[st
 		return nil, err
 	}
 	warning := fmt.Sprintf("Whatever was deleted, overwritten or taken down more than %d seconds ago becomes final. This node is too old to count it.", wanted.Seconds)
-	return &node.GracePlan{Warnings: []string{warning}}, nil
+	return &node.GracePlan{GraceLoss: meta.GraceLoss{Incomplete: true}, Warnings: []string{warning}}, nil
 }
 
 // confirmResetPlan is like confirmPlan for a reset of the named settings.
