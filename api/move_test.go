@@ -176,6 +176,18 @@ func TestOldVersionsOfAMovedFile(t *testing.T) {
 	b.has("a", "another file")
 }
 
+func TestMovedFileIsNotListedAsDeleted(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.submit(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	b.put("docs/a", "first")
+	b.put("docs/a", "second")
+	b.submit(http.StatusSeeOther, b.page, "do", "move", "pick", "docs/", "to", "/papers")
+
+	b.shows(b.page+"/versions?folder=docs/", "a moved")
+	b.shows(b.page+"/undelete?folder=docs/", "No deleted files were found")
+}
+
 func TestPermanentDeletionSparesAnUndeletedEarlierName(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)

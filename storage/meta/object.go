@@ -46,6 +46,7 @@ type Object struct {
 	// Only [MoveObjects] sets these.
 	Earlier   EarlierName `cbor:"17,keyasint,omitzero"`
 	WasPublic PublicName  `cbor:"18,keyasint,omitzero"`
+	MovedAway bool        `cbor:"19,keyasint,omitempty"` // a delete marker that stands for a move
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.

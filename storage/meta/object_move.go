@@ -259,7 +259,7 @@ func (t *tx) vacateName(b *Bucket, o Object) EarlierName {
 
 	// The marker has an id even while versioning is suspended, because the id null would replace a version.
 	marker := Object{
-		Key: o.Key, Modified: t.now.Date, Marker: true, Sequence: nextCounterValue(t, b.Sequence),
+		Key: o.Key, Modified: t.now.Date, Marker: true, MovedAway: true, Sequence: nextCounterValue(t, b.Sequence),
 		References: quotaCostOfText(len(o.Key)), Earlier: o.Earlier,
 	}
 	t.putNoncurrentVersion(b, marker)

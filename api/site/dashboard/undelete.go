@@ -39,6 +39,8 @@ func (d *Dashboard) walkHiddenFiles(v *forms.Visit, s versionScope, visit func(h
 
 		isBelowMarkers := len(f.markers) > 0 && f.markers[0].Key == o.Key
 		switch {
+		case o.MovedAway && s.File == "": // the file exists under another name, so it does not return with its folder
+			f = hiddenFile{}
 		case o.Marker && (o.Latest || isBelowMarkers):
 			f.deleted = o.Modified
 			f.markers = append(f.markers, meta.ObjectDeletion{Key: o.Key, Version: o.Version})

@@ -24,7 +24,7 @@ func objectFromRecord(b meta.Bucket, o meta.Object) Object {
 	}
 	expires, rule := b.Expiry(o)
 	return Object{
-		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule, Encryption: o.Encryption.Mode, Earlier: EarlierOf(b, o),
+		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule, Encryption: o.Encryption.Mode, Earlier: EarlierOf(b, o), MovedAway: o.MovedAway,
 		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
 	}
 }

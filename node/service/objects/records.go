@@ -54,6 +54,8 @@ type Object struct {
 	MetadataHidden bool
 	Encryption     meta.EncryptionMode
 	Earlier        Earlier
+	// MovedAway is set for the delete marker that a move has left above old versions.
+	MovedAway bool
 }
 
 // Condition is a precondition of a write or deletion. It is checked atomically when the Raft command is applied, so
