@@ -190,7 +190,7 @@ func TestOlderRenewalFormRevivesNoRenewal(t *testing.T) {
 	b.shows(file, "Expires in 90 days")
 
 	for _, page := range []string{file, "/dashboard/folder?name=trip"} {
-		b.openForm(page, "extend").send("by 30 days for $0.01", "days", "30")
+		b.openForm(page, "prolong").send("by 30 days for $0.01", "days", "30")
 		b.openForm(page, "renew").send("Turned on the automatic renewal", "days", "30")
 		unedited, edited, off := b.openForm(page, "renew"), b.openForm(page, "renew"), b.openForm(page, "unrenew")
 		off.send("Turned off the automatic renewal")

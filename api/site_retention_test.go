@@ -91,7 +91,7 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 	b.shows(file, "In folder trip")
 
 	for _, path := range []string{file, folder} {
-		form := b.retentionForm(path, "extend")
+		form := b.retentionForm(path, "prolong")
 		var clicks sync.WaitGroup
 		for range 4 {
 			clicks.Go(func() { b.post(path, encodePairs(form), b.cookie) })
@@ -101,10 +101,10 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 	}
 	b.shows(folder, "balance is $12.42")
 
-	cheap := b.retentionForm(folder, "extend")
+	cheap := b.retentionForm(folder, "prolong")
 	b.setSettings(`{"price_cents_per_gib_month":1000000}`)
 	b.fill(http.StatusConflict, folder, cheap...)
-	b.wantText(b.fill(http.StatusPaymentRequired, folder, b.retentionForm(folder, "extend")...), "costs $19.55")
+	b.wantText(b.fill(http.StatusPaymentRequired, folder, b.retentionForm(folder, "prolong")...), "costs $19.55")
 
 	b.fill(http.StatusSeeOther, folder, b.retentionForm(folder, "renew")...)
 	b.shows(file, "Renews every 30 days")
@@ -114,7 +114,7 @@ func TestRetentionFormsChargeOnce(t *testing.T) {
 	b.shows(folder, "Automatic renewal off", "balance is $12.42")
 
 	b.cookie = b.login("paste69")
-	b.fill(http.StatusForbidden, folder, "do", "extend", "days", "30")
+	b.fill(http.StatusForbidden, folder, "do", "prolong", "days", "30")
 	b.fill(http.StatusForbidden, file, "do", "renew", "days", "30")
 }
 
@@ -125,7 +125,7 @@ func TestFolderFormReportsThatItStopped(t *testing.T) {
 	b.uploadNamed("trip/century", strings.Repeat("a", 100), 1216)
 	b.uploadNamed("trip/month", strings.Repeat("b", 100), 1)
 
-	stopped := b.fill(http.StatusOK, folder, b.retentionForm(folder, "extend")...)
+	stopped := b.fill(http.StatusOK, folder, b.retentionForm(folder, "prolong")...)
 	b.wantText(stopped, "36500 days", "0 of 2 uploads")
 	b.shows(targetOfLink(stopped, "Review the remaining files"), "trip/century", "trip/month", "balance is $12.46")
 	b.shows(folder+"&before="+time.Now().AddDate(1, 0, 0).Format(time.DateOnly), "!trip/century", "trip/month")
@@ -148,7 +148,7 @@ func TestDashboardExtendsExpiredUploads(t *testing.T) {
 	b.shows(file, "has expired", "extend it by", "!Turn on renewal", "!Copy link")
 	for _, path := range []string{file, folder} {
 		b.fill(http.StatusConflict, path, "do", "renew", "days", "30")
-		b.fill(http.StatusSeeOther, path, b.retentionForm(path, "extend")...)
+		b.fill(http.StatusSeeOther, path, b.retentionForm(path, "prolong")...)
 	}
 	b.shows("/dashboard/files", "single", "trip/b", "!expired")
 }

@@ -189,7 +189,7 @@ func TestLoginsHaveTheRightsOfTheirKeys(t *testing.T) {
 			return d.post("/dashboard/links", "do=shorten&target=https://example.com/", c)
 		}, but(everybody(allowed), "reader")},
 		{"list uploads", func(c string) response { return d.get("/dashboard/files?kind=upload", c) }, only("hashbin")},
-		{"keep an upload longer", func(c string) response { return d.post("/dashboard/files/upload/"+cid, "do=keep&days=30", c) }, only("hashbin")},
+		{"keep an upload longer", func(c string) response { return d.post("/dashboard/files/upload/"+cid, "do=prolong&days=30", c) }, only("hashbin")},
 		{"see the money", func(c string) response { return d.get("/dashboard/money", c) }, only("hashbin")},
 		{"list bins", func(c string) response { return d.get("/dashboard/bins", c) }, only("hashbin", "master")},
 		{"make a bin", func(c string) response { return d.post("/dashboard/bins", `do=create&record={"a":1}`, c) }, only("hashbin", "master")},
@@ -447,7 +447,7 @@ func TestMoneyOfAMonth(t *testing.T) {
 		t.Fatal("the page offers no longer life: ", offers)
 	}
 	for i := range cents - 1 { // each costs a cent
-		if a := d.post(file, "do=keep&days="+offers[max(0, len(offers)-1-i)][1], cookie); a.status != http.StatusSeeOther {
+		if a := d.post(file, "do=prolong&days="+offers[max(0, len(offers)-1-i)][1], cookie); a.status != http.StatusSeeOther {
 			t.Fatal(a.status, a.body)
 		}
 	}

@@ -92,11 +92,11 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath, Show: d.showOverview},
 		{Pattern: site.DashboardPath + "/files", Show: d.showFiles},
 		{Pattern: site.DashboardPath + "/files/:kind/:id", Show: d.showItem, Do: map[string]func(*forms.Visit) error{
-			"keep": d.changeFileExpiry, "extend": d.extendUpload, "renew": d.switchUploadRenewal, "unrenew": d.switchUploadRenewal, "delete": d.deleteFile,
+			"keep": d.changeFileExpiry, "prolong": d.extendUpload, "renew": d.switchUploadRenewal, "unrenew": d.switchUploadRenewal, "delete": d.deleteFile,
 		}},
 		{Pattern: site.DashboardPath + "/files/:kind/:id/edit", Show: d.showNoteEditor, Max: note, Do: map[string]func(*forms.Visit) error{"save": d.saveNote}},
 		{Pattern: site.DashboardPath + "/folder", Show: d.showUploadFolder, Do: map[string]func(*forms.Visit) error{
-			"extend": d.extendUploadFolder, "renew": d.switchFolderRenewal, "unrenew": d.switchFolderRenewal,
+			"prolong": d.extendUploadFolder, "renew": d.switchFolderRenewal, "unrenew": d.switchFolderRenewal,
 		}},
 		{Pattern: site.DashboardPath + "/upload", Show: d.showUploadForm, Do: map[string]func(*forms.Visit) error{}, Files: d.storeUpload, FilesMax: oneFile},
 		{Pattern: site.DashboardPath + "/links", Show: d.showLinks, Do: map[string]func(*forms.Visit) error{"shorten": d.shorten}},

@@ -120,17 +120,15 @@ func (d *Dashboard) findOwnNote(v *forms.Visit, hash string) (meta.Note, error) 
 	return n, err
 }
 
-// changeFileExpiry changes the expiry of the paste, note or upload in the path.
+// changeFileExpiry changes the expiry of the paste or note in the path.
 func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
-	if v.Params.ByName("kind") == kindUpload {
-		return d.extendUpload(v)
-	}
-	file, err := d.findOwnFile(v)
-	if err != nil {
-		return err
+	kind := v.Params.ByName("kind")
+	if kind != kindPaste && kind != kindNote {
+		return state.NotFoundError("dashboard.changeFileExpiry")
 	}
 
-	e, err := chosenExpiry(v, func() (int64, error) { return file.Expires, nil })
+	file, unreadable := d.findOwnFile(v) // a key may be able to change what it cannot read
+	e, err := chosenExpiry(v, func() (int64, error) { return file.Expires, unreadable })
 	if err != nil {
 		return err
 	}
@@ -138,9 +136,12 @@ func (d *Dashboard) changeFileExpiry(v *forms.Visit) error {
 		return v.Unchanged("No new expiry was selected, so nothing was changed")
 	}
 
-	expires, err := d.setFileExpiry(v, file.Kind, *e)
+	expires, err := d.setFileExpiry(v, kind, *e)
 	if err != nil {
 		return err
+	}
+	if unreadable != nil {
+		return v.Done("The expiry was set")
 	}
 	return reportExpiry(v, file.Expires, expires)
 }

@@ -249,7 +249,7 @@ func (d *Dashboard) showUpload(v *forms.Visit) error {
 	return d.showFilePage(v, page)
 }
 
-// extendUpload has an action of its own, because nodes before version 1.4.0 accept "keep" without checking the offer.
+// extendUpload has an action that no earlier release knows. Their nodes would not check its terms, nor this one their forms.
 func (d *Dashboard) extendUpload(v *forms.Visit) error {
 	offer, err := d.offerForUpload(v)
 	if err != nil {
