@@ -10,5 +10,15 @@ func Routes() (all []web.Route) {
 	return all
 }
 
+// BrowserRoutes lists the routes that answer a browser with a page.
+func BrowserRoutes() (all []web.Route) {
+	for _, rt := range routes(nil) {
+		if rt.html {
+			all = append(all, web.Route{Method: rt.method, Pattern: rt.pattern})
+		}
+	}
+	return all
+}
+
 // BodyLimits returns the limit that each route has declared.
 func (d *Dialect) BodyLimits() map[web.Route]web.BodyLimit { return d.router.BodyLimits() }

@@ -3,6 +3,7 @@ package pastewizard
 import (
 	"net/http"
 
+	"ringbin/api/site/forms"
 	"ringbin/api/web"
 )
 
@@ -29,3 +30,6 @@ func (d *Dialect) BodyLimits() map[web.Route]web.BodyLimit {
 
 // PageBodyLimits returns the limit of each route of the pages.
 func (d *Dialect) PageBodyLimits() map[web.Route]web.BodyLimit { return d.forms.BodyLimits() }
+
+// PageActions lists the actions of the pages' forms.
+func (d *Dialect) PageActions() []forms.Action { return d.forms.Actions() }

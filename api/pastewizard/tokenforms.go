@@ -70,19 +70,24 @@ func (v *visit) submitTokenForm() error {
 		return err
 	}
 
-	switch action := form.values.Get("action"); {
-	case action == "create":
-		err = v.createToken(form)
-	case action == "revoke":
-		err = v.revokeToken(form)
-	case action == "edit" && v.managesAllTokens():
-		err = v.editToken(form)
-	default:
+	do := tokenActions(v.R.URL.Path)[form.values.Get("action")]
+	if do == nil {
 		return invalidFieldError("action")
 	}
 
-	if err != nil {
+	if err := do(v, form); err != nil {
 		return v.showRefusedForm(form, err)
+	}
+	return nil
+}
+
+// tokenActions returns the handlers of a page's forms for tokens, by the value of their field "action".
+func tokenActions(path string) map[string]func(*visit, *tokenForm) error {
+	switch path {
+	case keysPath:
+		return map[string]func(*visit, *tokenForm) error{"create": (*visit).createToken, "revoke": (*visit).revokeToken}
+	case tokensPath:
+		return map[string]func(*visit, *tokenForm) error{"create": (*visit).createToken, "revoke": (*visit).revokeToken, "edit": (*visit).editToken}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"ringbin/api/site"
@@ -62,7 +63,10 @@ const (
 func (d *Dialect) newPageHandler() *forms.Handler {
 	var all []forms.Page
 	for _, rt := range pageRoutes() {
-		all = append(all, forms.Page{Pattern: rt.pattern, Show: d.requireLogin(rt.access, rt.show), Post: d.requireLogin(rt.access, rt.post)})
+		all = append(all, forms.Page{
+			Pattern: rt.pattern, Show: d.requireLogin(rt.access, rt.show), Post: d.requireLogin(rt.access, rt.post),
+			PostActions: slices.Sorted(maps.Keys(tokenActions(rt.pattern))),
+		})
 	}
 	return forms.New(forms.Options{
 		Name: accounts.APIPasteWizard, Pages: d.pages.frame, Address: d.siteAddress, Now: d.s.Now, Enter: d.fillPageFooter, WriteError: d.WritePageError,

@@ -39,6 +39,8 @@ type Page struct {
 	// Post replaces Do on a page whose forms have a released format of their own. It reads the request body and
 	// sends the response itself. Post may be nil.
 	Post func(*Visit) error
+	// PostActions names the forms that Post tells apart, if there are several.
+	PostActions []string
 }
 
 // formMax is the size of the largest form in bytes, unless the page has another limit.
@@ -72,11 +74,12 @@ type Options struct {
 type Handler struct {
 	o      Options
 	router *web.Router
+	pages  []Page
 }
 
 // New returns a handler for pages.
 func New(o Options, pages []Page) *Handler {
-	h := &Handler{o: o}
+	h := &Handler{o: o, pages: pages}
 	if o.WriteError == nil {
 		o.WriteError = h.WriteError
 	}
@@ -235,9 +238,11 @@ func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 	if v.sent || v.Next == "" {
 		return nil
 	}
-	if v.outcome.Message != "" {
-		site.CookiesFor(v.W, v.R).SetOutcome(v.Next, v.outcome)
+	if v.outcome.Message == "" {
+		return &storage.Error{Op: "forms.runAction", Kind: storage.KindInternal, Err: errNoOutcome}
 	}
+
+	site.CookiesFor(v.W, v.R).SetOutcome(v.Next, v.outcome)
 	return site.Redirect(v.W, http.StatusSeeOther, v.Path(v.Next))
 }
 
