@@ -149,7 +149,7 @@ func TestUndeleteOfFolderLeavesEarlierDeletions(t *testing.T) {
 		c.Clock = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		c.Monotonic = c.Clock
 	})
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	for _, key := range []string{"docs/draft", "docs/a", "docs/sub/b"} {
 		b.put(key, "text")
 	}
@@ -177,8 +177,8 @@ func TestErasingOldVersionsKeepsFilesAsTheyAre(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
 	b.put("d/kept", "0")
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
-	b.fill(http.StatusSeeOther, b.page, "do", "locks")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "locks")
 	for _, key := range []string{"d/kept", "d/sub/gone", "d/locked", "other"} {
 		b.put(key, "1")
 		b.put(key, "2")
@@ -209,7 +209,7 @@ func TestErasingOldVersionsKeepsFilesAsTheyAre(t *testing.T) {
 func TestOlderPageDoesNotEraseTheCurrentVersion(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.put("a", "text")
 	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "a")
 
@@ -222,7 +222,7 @@ func TestOlderPageDoesNotEraseTheCurrentVersion(t *testing.T) {
 func TestEmptiedVersionedBucketLeadsToItsDeletion(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.put("a", "text")
 	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "a")
 
@@ -235,7 +235,7 @@ func TestPagesOfFilesAndVersionsCoverEverything(t *testing.T) {
 	t.Parallel()
 	const files = 105
 	b := newBucketDesk(t)
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	for i := range files {
 		b.put(fmt.Sprintf(" d/file%03d ", i), "x")
 	}
@@ -264,7 +264,7 @@ func TestOldVersionsCanBeFoundAndPreviewed(t *testing.T) {
 		t.Errorf("without versioning, no link leads to the file's changes: %s", page)
 	}
 
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.put("a", "the third text")
 	b.shows(b.page+"/file?key=a&version="+b.ids("a")[1], "the second text", "This is the version from", "!Rename", "!Create a link")
 }
@@ -273,7 +273,7 @@ func TestErasingManyVersionsTakesSeveralSteps(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	b := newBucketDesk(t)
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	var names []meta.ObjectDeletion
 	for i := range 1000 {
 		names = append(names, meta.ObjectDeletion{Key: fmt.Sprintf("f%04d", i)})

@@ -97,7 +97,7 @@ func TestOldVersionsOnPages(t *testing.T) {
 	const key = "2026/a & b.txt"
 	versions := b.page + "/versions?" + url.Values{"file": {key}}.Encode()
 	b.put(key, "one")
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.put(key, "two")
 	b.put(key+".bak", "another file")
 	if a := b.get(b.page+"?folder=2026/", b.cookie); !strings.Contains(a.body, "old versions: 3\u00a0bytes") {
@@ -137,7 +137,7 @@ func TestOldVersionsOnPages(t *testing.T) {
 		t.Errorf("versions after one was deleted for good: %q", ids)
 	}
 
-	b.fill(http.StatusSeeOther, b.page, "do", "replace")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "replace")
 	b.fill(http.StatusConflict, versions, "do", "restore", "key", key, "version", b.ids(key)[1])
 	b.has(key, "one")
 }
@@ -147,10 +147,10 @@ func TestLocksOnPages(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
 	versions, until := b.page+"/versions?file=a", time.Now().UTC().AddDate(0, 0, 3).Format(time.DateOnly)
-	b.fill(http.StatusConflict, b.page, "do", "locks")
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
-	b.fill(http.StatusSeeOther, b.page, "do", "locks")
-	b.fill(http.StatusConflict, b.page, "do", "replace")
+	b.fill(http.StatusConflict, b.page+"/settings", "do", "locks")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "locks")
+	b.fill(http.StatusConflict, b.page+"/settings", "do", "replace")
 	b.put("a", "one")
 	b.put("a", "two")
 	old := b.ids("a")[1]
@@ -205,7 +205,7 @@ func TestSharedFolderOnPages(t *testing.T) {
 	}
 
 	b.fill(http.StatusSeeOther, b.page, "do", "open")
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	private := meta.ObjectProperties{Access: meta.AccessPrivate}
 	b.put("secret", "one", private)
 	b.put("secret", "two", private)

@@ -208,7 +208,7 @@ func TestFilesComeFirst(t *testing.T) {
 	}
 	check("plain")
 
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.fill(http.StatusSeeOther, b.page, "do", "open")
 	withS3Client(b).setLifecycle(expiryRule("old", "project/", 30))
 	check("configured")

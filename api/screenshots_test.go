@@ -88,7 +88,7 @@ func storeSampleData(b settingsDesk) string {
 			b.putObject(b.cookie, objects.Write{Bucket: bucket, Key: key}, strings.Repeat(key, 100_000))
 		}
 	}
-	for _, form := range [][2]string{{"backup", "keep"}, {"backup", "locks"}, {"photos", "keep"}, {"website", "open"}} {
+	for _, form := range [][2]string{{"backup/settings", "keep"}, {"backup/settings", "locks"}, {"photos/settings", "keep"}, {"website", "open"}} {
 		b.fill(http.StatusSeeOther, "/dashboard/buckets/"+form[0], "do", form[1])
 	}
 	b.setLifecycle(expiryRule("old exports", "exports/", 3))

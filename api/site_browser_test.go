@@ -310,7 +310,7 @@ func inspectAllPages(t *testing.T, r *reader, screens []browser.Screen) {
 
 	r.post("/dashboard/buckets", "do=create&name=photos", cookie)
 	for _, do := range []string{"keep", "locks"} {
-		r.post("/dashboard/buckets/photos", "do="+do, cookie)
+		r.post("/dashboard/buckets/photos/settings", "do="+do, cookie)
 	}
 	for range 3 {
 		r.putObject(cookie, objects.Write{Bucket: "photos", Key: "2026/a long name of a photo from the garden.jpg"}, "picture")

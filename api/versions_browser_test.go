@@ -33,8 +33,8 @@ func TestVersionsInBrowser(t *testing.T) {
 func manageVersions(r *reader) {
 	b := bucketDesk{desk: r.desk, cookie: r.login("hashbin"), page: "/dashboard/buckets/photos"}
 	b.fill(http.StatusSeeOther, "/dashboard/buckets", "do", "create", "name", "photos")
-	b.fill(http.StatusSeeOther, b.page, "do", "keep")
-	b.fill(http.StatusSeeOther, b.page, "do", "locks")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "locks")
 	b.operator("/api/admin/accounts", `{"email":"bob@example.com","name":"Bob"}`)
 	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "add", "who", "bob@example.com", "role", "read")
 	for _, key := range []string{"Tax 2026/return.txt", "Tax 2026/Résumé.txt", "notes about the last quarter.txt"} {

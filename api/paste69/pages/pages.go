@@ -219,9 +219,9 @@ type TopList struct {
 // TopLists returns the top lists of the page.
 func (page LinkStats) TopLists() []TopList {
 	all := []TopList{
-		{"Referrers", page.Referrers, "No click came with a referrer"},
-		{"Countries", page.Countries, "No country is known. The server needs a GeoIP database to record them"},
-		{"Browsers", page.Browsers, "No click named its browser"},
+		{"Top referrers", page.Referrers, "No click came with a referrer"},
+		{"Top countries", page.Countries, "No country is known. The server needs a GeoIP database to record them"},
+		{"Top browsers", page.Browsers, "No click named its browser"},
 	}
 	if page.Views == 0 {
 		for i := range all {

@@ -114,6 +114,9 @@ func (d *Dashboard) saveCORSRule(v *forms.Visit) error {
 	case hashOf(rule) == hashOf(old):
 		v.Next = settingsPath(v.Params.ByName("name"))
 		return v.Unchanged("The CORS rule was not changed")
+	case v.Field("rule") == "" && slices.ContainsFunc(rules, func(r s3.CORSRule) bool { return hashOf(r) == hashOf(rule) }):
+		v.Next = settingsPath(v.Params.ByName("name"))
+		return v.Unchanged("The bucket has this CORS rule already, so none was added")
 	}
 	return d.writeCORSRules(v, stored, withRule(rules, at, rule), "Saved the CORS rule for "+strings.Join(rule.Origins, ", "))
 }

@@ -108,8 +108,7 @@ func New(s *node.Service, apis APIs) *Dashboard {
 		{Pattern: site.DashboardPath + "/buckets", Show: d.showBuckets, Do: map[string]func(*forms.Visit) error{"create": d.createBucket}},
 		{Pattern: site.DashboardPath + "/buckets/:name", Show: d.showBucket, Files: d.uploadToBucket, FilesMax: manyFiles, Max: ticks, Do: map[string]func(*forms.Visit) error{
 			"drop": d.deleteSelected, "move": d.moveSelected, "zip": d.zipSelected, "folder": d.createFolder, "delete": d.deleteBucket, "open": d.makeBucketPublic, "close": d.makeBucketPrivate,
-			"share": d.shareFolder, "unshare": d.unshareFolder, "keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock,
-			"leave": d.leaveBucket, "review": d.askToDeleteSelected,
+			"share": d.shareFolder, "unshare": d.unshareFolder, "leave": d.leaveBucket, "review": d.askToDeleteSelected,
 		}},
 		{Pattern: site.DashboardPath + "/buckets/:name/settings", Show: d.showSettings, Do: map[string]func(*forms.Visit) error{
 			"keep": d.enableVersioning, "replace": d.suspendVersioning, "locks": d.enableObjectLock, "quota": d.setBucketQuota,

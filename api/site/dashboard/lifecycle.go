@@ -214,6 +214,16 @@ func (e lifecycleEdit) token() string {
 	return hashOf(e.rule)
 }
 
+// twin returns a stored rule that differs from the edited one at most in its ID.
+func (e lifecycleEdit) twin() (rule meta.ExpiryRule, found bool) {
+	for _, stored := range e.bucket.Rules {
+		if (lifecycleEdit{rule: stored}).token() == e.token() {
+			return stored, true
+		}
+	}
+	return rule, false
+}
+
 func (d *Dashboard) saveLifecycleRule(v *forms.Visit) error {
 	if err := checkXMLText(v, lifecycleFields); err != nil {
 		return err
@@ -225,6 +235,10 @@ func (d *Dashboard) saveLifecycleRule(v *forms.Visit) error {
 	if hashOf(e.fields) == hashOf(s3.NewLifecycleFields(e.old)) {
 		v.Next = settingsPath(e.bucket.Name)
 		return v.Unchanged("The lifecycle rule " + e.old.ID + " was not changed")
+	}
+	if twin, found := e.twin(); found && v.Field("rule") == "" && e.fields.ID == "" {
+		v.Next = settingsPath(e.bucket.Name)
+		return v.Unchanged("The lifecycle rule " + twin.ID + " does the same already, so none was added")
 	}
 
 	if token := e.token(); v.Field("confirm") != token {

@@ -140,6 +140,9 @@ func editedLock(v *forms.Visit, o version) (meta.ObjectLock, error) {
 		if err := v.Check(o.LockTerms()); err != nil {
 			return lock, err
 		}
+		if o.HasFixedMode(v.Now) {
+			return lock, invalidFormError("The mode of a lock cannot be changed here until it has ended, so nothing was changed. You can only extend its date", nil)
+		}
 	}
 	return lock, edits.Err()
 }

@@ -70,6 +70,12 @@ func (o version) NeedsKey() bool { return needsClientKey(o.Object) }
 // early.
 func (o version) IsComplianceLocked() bool { return o.Traits.Lock.Mode == meta.LockCompliance }
 
+// HasFixedMode reports whether a retention period is running. Changing its mode needs the right to bypass it, which no
+// session has.
+func (o version) HasFixedMode(now int64) bool {
+	return o.Traits.Lock.Mode != meta.LockNone && o.Traits.Lock.Until > now
+}
+
 // LockEndDate returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a
 // lock.
 func (o version) LockEndDate() string {

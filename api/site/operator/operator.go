@@ -52,7 +52,7 @@ func New(s *node.Service) *Pages {
 		{Pattern: site.OperatorPath, Show: p.showCluster, Do: do{"hold": p.pauseRebalance, "release": p.resumeRebalance}},
 		{Pattern: site.OperatorPath + "/nodes/:name", Show: p.showMember, Do: do{"drain": p.drainMember, "stay": p.abortLeave, "remove": p.removeMember}},
 		{Pattern: loginPath, Show: p.showLogin, Do: do{"": p.login}},
-		{Pattern: site.OperatorPath + "/logout", Show: p.showCluster, Do: do{"": p.logout}},
+		{Pattern: site.OperatorPath + "/logout", Show: redirectToCluster, Do: do{"": p.logout}},
 		{Pattern: site.OperatorPath + "/accounts", Show: p.showAccounts, Do: do{"create": p.createAccount}},
 		{Pattern: site.OperatorPath + "/accounts/:id", Show: p.showAccount, Do: do{
 			"deposit": p.deposit, "change": p.changeAccount, "key": p.createKey, "revoke": p.revokeKey, "undo": p.undoDeletion, "stop": p.stopDeletion,
@@ -140,6 +140,11 @@ func (p *Pages) login(v *forms.Visit) error {
 	site.CookiesFor(v.W, v.R).SetOperator(cookie, accounts.OperatorLife)
 	v.Next, web.RecordOf(v.R).Unchanged = PathAfterLogin(v.Field("to")), true
 	return v.Done("You are logged in as the operator")
+}
+
+// redirectToCluster answers a GET of the logout, which is where a login leads after an expired session was logged out.
+func redirectToCluster(v *forms.Visit) error {
+	return site.Redirect(v.W, http.StatusSeeOther, v.Path(site.OperatorPath))
 }
 
 func (p *Pages) logout(v *forms.Visit) error {
