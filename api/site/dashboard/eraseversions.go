@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -144,8 +143,11 @@ func (d *Dashboard) eraseOldVersions(v *forms.Visit) error {
 	erased, eraseErr := d.deleteVersions(v, page.Bucket, page.erased)
 	erased = slices.DeleteFunc(erased, func(o objects.Deleted) bool { return o.Marker })
 	forgetErr := d.forgetErased(v, page.Bucket, erased)
-	if eraseErr != nil || forgetErr != nil {
-		return cmp.Or(partialFailureError("deleted", len(erased), eraseErr), explainUnforgotten(forgetErr))
+	if eraseErr != nil {
+		return partialFailureError("deleted", len(erased), eraseErr)
+	}
+	if forgetErr != nil {
+		return explainUnforgotten(forgetErr)
 	}
 	if err := d.removeLoneMarkers(v, page.versionScope); err != nil {
 		return partialFailureError("deleted", len(erased), err)
