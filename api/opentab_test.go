@@ -96,7 +96,7 @@ func (p openTab) after(a response) openTab {
 		pair, _, _ := strings.Cut(set, ";")
 		cookies += "; " + pair
 	}
-	next := p.d.openTab(a.header.Get("Location"), cookies)
+	next := p.d.openTab(strings.TrimPrefix(a.header.Get("Location"), p.d.base), cookies)
 	next.cookie = p.cookie
 	return next
 }
@@ -105,18 +105,21 @@ func (p openTab) after(a response) openTab {
 func valuesOfForm(form *html.Node) url.Values {
 	values := url.Values{}
 	for _, n := range browser.Elements(form) {
-		has := func(key string) bool {
-			return slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key })
-		}
 		name, kind := browser.Attr(n, "name"), browser.Attr(n, "type")
 		switch {
-		case n.Data == "textarea" && name != "":
+		case n.Data == "option" && hasAttr(n.Parent, "disabled"), hasAttr(n, "disabled"), kind == "file":
+		case n.Data == "option" && !hasAttr(n.Parent, "name"), n.Data != "option" && name == "":
+		case n.Data == "textarea":
 			values.Add(name, strings.ReplaceAll(browser.InnerText(n), "\n", "\r\n"))
-		case n.Data == "option" && (has("selected") || !values.Has(browser.Attr(n.Parent, "name"))):
+		case n.Data == "option" && (hasAttr(n, "selected") || !values.Has(browser.Attr(n.Parent, "name"))):
 			values.Set(browser.Attr(n.Parent, "name"), browser.Attr(n, "value"))
-		case n.Data == "input" && (has("checked") || kind != "checkbox" && kind != "radio"):
+		case n.Data == "input" && (hasAttr(n, "checked") || kind != "checkbox" && kind != "radio"):
 			values.Add(name, browser.Attr(n, "value"))
 		}
 	}
 	return values
+}
+
+func hasAttr(n *html.Node, key string) bool {
+	return slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key })
 }
