@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"html"
 	"net/http"
-	"net/url"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -16,55 +15,6 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
-
-var textArea = regexp.MustCompile(`(?s)<textarea[^>]* name="([^"]+)"[^>]*>\n?(.*?)</textarea>`)
-
-// openedForm is a form as a browser holds it while its tab stays open.
-type openedForm struct {
-	b      bucketDesk
-	path   string
-	fields url.Values
-}
-
-// openForm returns the first form of a page with a button for the action.
-func (b bucketDesk) openForm(path, action string) openedForm {
-	b.t.Helper()
-	page := b.get(path, b.cookie).body
-	for _, form := range strings.Split(page, "<form")[1:] {
-		form, _, _ = strings.Cut(form, "</form>")
-		if !strings.Contains(form, `name="do" value="`+action+`"`) {
-			continue
-		}
-
-		fields := url.Values{"do": {action}}
-		for _, m := range formInput.FindAllStringSubmatch(form, -1) {
-			if !strings.Contains(m[0], `type="checkbox"`) || strings.Contains(m[0], " checked") {
-				fields.Add(m[1], html.UnescapeString(m[2]))
-			}
-		}
-		for _, m := range textArea.FindAllStringSubmatch(form, -1) {
-			fields.Add(m[1], html.UnescapeString(m[2]))
-		}
-		return openedForm{b, path, fields}
-	}
-	b.t.Fatalf("%s has no form for %s: %s", path, action, page)
-	return openedForm{}
-}
-
-// send submits the form with edits, which alternate names and values, and checks the text of the page that follows.
-func (f openedForm) send(want string, edits ...string) {
-	f.b.t.Helper()
-	for i := 0; i < len(edits); i += 2 {
-		f.fields.Set(edits[i], edits[i+1])
-	}
-
-	a := f.b.post(f.path, f.fields.Encode(), f.b.cookie)
-	if a.status == http.StatusSeeOther {
-		outcome, _, _ := strings.Cut(a.header.Get("Set-Cookie"), ";")
-		a = f.b.get(a.header.Get("Location"), f.b.cookie+"; "+outcome)
-	}
-	f.b.wantText(a, want)
-}
 
 func TestBucketFormsSayWhetherTheyChangedAnything(t *testing.T) {
 	t.Parallel()

@@ -182,9 +182,10 @@ func TestConcurrentRuleFormsLoseNothing(t *testing.T) {
 	for _, kind := range []string{"lifecycle", "cors"} {
 		var saved atomic.Int64
 		var all sync.WaitGroup
-		for range 12 {
+		for i := range 12 {
 			all.Go(func() {
-				switch a := b.post(b.page+"/"+kind, "do=save&days=9&origins=*&methods=GET", b.cookie); a.status {
+				form := fmt.Sprintf("do=save&days=%d&origins=https://%d.example&methods=GET", 9+i, i)
+				switch a := b.post(b.page+"/"+kind, form, b.cookie); a.status {
 				case http.StatusSeeOther:
 					saved.Add(1)
 				case http.StatusConflict:

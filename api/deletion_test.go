@@ -1,10 +1,8 @@
 package api
 
 import (
-	"html"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -12,31 +10,16 @@ import (
 	"ringbin/storage/meta"
 )
 
-var termField = regexp.MustCompile(`name="(term_delet\w+)" value="([^"]*)"`)
-
 // deleteForm returns the fields that the delete form of a page has now, followed by `more`.
 func (b bucketDesk) deleteForm(page, do string, more ...string) []string {
 	b.t.Helper()
-	fields := append([]string{"do", do}, more...)
-	terms := termField.FindAllStringSubmatch(b.get(page, b.cookie).body, -1)
-	if terms == nil {
-		b.t.Fatalf("%s has no delete form with terms", page)
-	}
-	for _, term := range terms {
-		fields = append(fields, term[1], html.UnescapeString(term[2]))
-	}
-	return fields
+	return append(b.hiddenOf(b.get(page, b.cookie), `name="term_delet`), append([]string{"do", do}, more...)...)
 }
 
 // wantOutcome follows the redirect of a form with the cookies that it has set.
 func (b bucketDesk) wantOutcome(a response, parts ...string) {
 	b.t.Helper()
-	cookies := b.cookie
-	for _, line := range a.header.Values("Set-Cookie") {
-		pair, _, _ := strings.Cut(line, ";")
-		cookies += "; " + pair
-	}
-	b.wantText(b.get(strings.TrimPrefix(a.header.Get("Location"), b.base), cookies), parts...)
+	b.wantText(openTab{d: b.desk, cookie: b.cookie}.after(a).response, parts...)
 }
 
 // pageOfNewItem creates a paste or a secret, and returns its public page and its page on the dashboard.

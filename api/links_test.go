@@ -61,7 +61,7 @@ func (s *walk) get(t *testing.T, path string) (status int, links []string) {
 		for _, n := range browser.Elements(page) {
 			found = append(found, browser.Attr(n, "href"), browser.Attr(n, "src"))
 			if n.Data == "form" && browser.Attr(n, "method") == "get" {
-				found = append(found, browser.Attr(n, "action")+"?"+filledIn(n).Encode())
+				found = append(found, browser.Attr(n, "action")+"?"+valuesOfForm(n).Encode())
 			}
 			s.ids[path][browser.Attr(n, "id")] = true
 		}
@@ -79,17 +79,6 @@ func (s *walk) get(t *testing.T, path string) (status int, links []string) {
 		}
 	}
 	return resp.StatusCode, links
-}
-
-// filledIn returns the fields of a form as a browser sends them if the user changes nothing.
-func filledIn(form *html.Node) url.Values {
-	q := url.Values{}
-	for _, n := range browser.Elements(form) {
-		if name := browser.Attr(n, "name"); n.Data == "input" && name != "" {
-			q.Add(name, browser.Attr(n, "value"))
-		}
-	}
-	return q
 }
 
 // TestEveryLinkResponds follows every link of every page, from the pages that people open

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/net/html"
 
+	"ringbin/api/site"
 	"ringbin/testcluster/browser"
 )
 
@@ -122,4 +123,68 @@ func valuesOfForm(form *html.Node) url.Values {
 
 func hasAttr(n *html.Node, key string) bool {
 	return slices.ContainsFunc(n.Attr, func(a html.Attribute) bool { return a.Key == key })
+}
+
+// formWith returns the first form whose HTML contains `mark`.
+func (p openTab) formWith(mark string) *html.Node {
+	p.d.t.Helper()
+	for _, n := range p.elements() {
+		var markup strings.Builder
+		if n.Data == "form" && html.Render(&markup, n) == nil && strings.Contains(markup.String(), mark) {
+			return n
+		}
+	}
+	p.d.t.Fatalf("no form has %s: %s", mark, p.body)
+	return nil
+}
+
+// hiddenOf returns the names and values of the hidden inputs in the first form of a page that contains `mark`.
+func (d *desk) hiddenOf(page response, mark string) (pairs []string) {
+	d.t.Helper()
+	for _, n := range browser.Elements(openTab{response: page, d: d}.formWith(mark)) {
+		if browser.Attr(n, "type") == "hidden" {
+			pairs = append(pairs, browser.Attr(n, "name"), browser.Attr(n, "value"))
+		}
+	}
+	return slices.Clip(pairs)
+}
+
+// isGuard reports whether a field carries what its page showed.
+func isGuard(name string) bool {
+	return strings.HasPrefix(name, site.ShownPrefix) || strings.HasPrefix(name, site.TermPrefix)
+}
+
+// guardsIn returns the guards of all forms of a page, for appending to a query.
+func (d *desk) guardsIn(page response) string {
+	guards := url.Values{}
+	for _, n := range (openTab{response: page, d: d}).elements() {
+		if name := browser.Attr(n, "name"); isGuard(name) {
+			guards.Set(name, browser.Attr(n, "value"))
+		}
+	}
+	return "&" + guards.Encode()
+}
+
+// openedForm is one form of an open tab. It keeps its edits from one submission to the next.
+type openedForm struct {
+	tab    openTab
+	fields url.Values
+}
+
+// openForm returns the first form of a page with a button for the action.
+func (b bucketDesk) openForm(path, action string) openedForm {
+	b.t.Helper()
+	tab := b.openTab(path, b.cookie)
+	fields := valuesOfForm(tab.formWith(`name="do" value="` + action + `"`))
+	fields.Set("do", action)
+	return openedForm{tab, fields}
+}
+
+// send submits the form with edits, which alternate names and values, and checks the text of the page that follows.
+func (f openedForm) send(want string, edits ...string) {
+	f.tab.d.t.Helper()
+	for pair := range slices.Chunk(edits, 2) {
+		f.fields.Set(pair[0], pair[1])
+	}
+	f.tab.d.wantText(f.tab.send(f.tab.path, f.fields).response, want)
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -35,12 +34,7 @@ func (c console) submit(path, form string, texts ...string) response {
 	c.t.Helper()
 	a := c.post(path, form, c.cookie)
 	if a.status == http.StatusSeeOther {
-		cookies := c.cookie
-		for _, line := range a.header.Values("Set-Cookie") {
-			pair, _, _ := strings.Cut(line, ";")
-			cookies += "; " + pair
-		}
-		a = c.get(a.header.Get("Location"), cookies)
+		a = openTab{d: c.desk, cookie: c.cookie}.after(a).response
 	}
 
 	page := mainText(a)
@@ -50,17 +44,6 @@ func (c console) submit(path, form string, texts ...string) response {
 		}
 	}
 	return a
-}
-
-// guardsIn returns the hidden fields in which a page says what it showed.
-func guardsIn(page response) string {
-	fields := url.Values{}
-	for _, m := range regexp.MustCompile(`<input type="hidden" name="([^"]+)" value="([^"]*)">`).FindAllStringSubmatch(page.body, -1) {
-		if strings.HasPrefix(m[1], site.ShownPrefix) || strings.HasPrefix(m[1], site.TermPrefix) {
-			fields.Set(m[1], html.UnescapeString(m[2]))
-		}
-	}
-	return "&" + fields.Encode()
 }
 
 func (c console) report(link string, reporter int) {
@@ -76,12 +59,12 @@ func TestOldSettingsPageAppliesOnlyItsEdits(t *testing.T) {
 	c := newConsole(t)
 	const page, price = "/admin/settings", "price_cents_per_gib_month"
 	c.changeSettings(`{"` + price + `":3,"hide_after_reports":4}`)
-	old := guardsIn(c.get(page, c.cookie))
+	old := c.guardsIn(c.get(page, c.cookie))
 	c.changeSettings(`{"` + price + `":77,"hide_after_reports":5}`)
 
 	edit := "&set." + price + "=3&set.contact=help@example.com" + old
 	review := c.submit(page, "do=review"+edit, "Apply these changes?", "help@example.com", "!"+price)
-	back := c.submit(page, "do=edit&set.contact=help@example.com"+guardsIn(review))
+	back := c.submit(page, "do=edit&set.contact=help@example.com"+c.guardsIn(review))
 	expectPage(t, back, http.StatusOK, `value="help@example.com"`, `value="77"`)
 	c.submit(page, "do=apply"+edit, "Changed contact from empty to help@example.com")
 	c.submit(page, "do=apply"+edit, "Nothing was saved")
@@ -91,13 +74,13 @@ func TestOldSettingsPageAppliesOnlyItsEdits(t *testing.T) {
 	if got := c.n.Service().Settings().PriceCentsPerGiB; got != 77 {
 		t.Errorf("the price is %d", got)
 	}
-	c.submit(page, "do=apply&set."+price+"=9"+guardsIn(refused), "from 77 to 9")
+	c.submit(page, "do=apply&set."+price+"=9"+c.guardsIn(refused), "from 77 to 9")
 }
 
 func TestOldAccountAndBucketPagesApplyOnlyTheirEdits(t *testing.T) {
 	t.Parallel()
 	c := newConsole(t)
-	old := guardsIn(c.get(c.accountPage, c.cookie))
+	old := c.guardsIn(c.get(c.accountPage, c.cookie))
 	c.submit(c.accountPage, "do=change&name=Anna&disabled=1", "renamed from “Ann”", "it is disabled")
 
 	c.submit(c.accountPage, "do=change&name=Ann&email=ann@example.com&quota=1.5TB"+old, "Saved Anna: its quota is 1500GB", "!enabled again")
@@ -108,7 +91,7 @@ func TestOldAccountAndBucketPagesApplyOnlyTheirEdits(t *testing.T) {
 
 	c.fillBuckets()
 	const bucket = "/admin/buckets/photos"
-	old = guardsIn(c.get(bucket, c.cookie))
+	old = c.guardsIn(c.get(bucket, c.cookie))
 	c.submit(bucket, "do=quota&quota=2GiB"+old, "Set the quota of photos to 2GiB")
 	c.submit(bucket, "do=quota&quota="+old, "Nothing was saved", "Quota 2 GiB")
 	c.submit(bucket, "do=quota&quota=3GiB"+old, "The quota was changed to “2GiB”")
@@ -198,7 +181,7 @@ func TestOperatorReviewsAProtectedPaste(t *testing.T) {
 	expectPage(t, c.get(page+"?link="+note, c.cookie), http.StatusOK, "&lt;b&gt;behind a password")
 
 	c.submit(page, "do=block&link="+note+"&"+site.TermPrefix+"content=other", "The item has other content")
-	dismissed := c.submit(page, "do=dismiss&reason=only%0D%0Asatire&link="+note+guardsIn(list), "Dismissed the reports of “Offer”")
+	dismissed := c.submit(page, "do=dismiss&reason=only%0D%0Asatire&link="+note+c.guardsIn(list), "Dismissed the reports of “Offer”")
 	if strings.Contains(dismissed.body, `Reports <span`) {
 		t.Error("the badge lags")
 	}

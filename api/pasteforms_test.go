@@ -2,12 +2,10 @@ package api
 
 import (
 	"fmt"
-	"html"
 	"io"
 	"mime/multipart"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -19,25 +17,6 @@ import (
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
-
-var hiddenInput = regexp.MustCompile(`<input type="hidden" name="([^"]+)" value="([^"]*)">`)
-
-// hiddenOf returns the names and values of the hidden inputs in the first form of a page that contains `mark`.
-func (d *desk) hiddenOf(page response, mark string) (pairs []string) {
-	d.t.Helper()
-	for _, form := range strings.Split(page.body, "<form")[1:] {
-		form, _, _ = strings.Cut(form, "</form>")
-		if !strings.Contains(form, mark) {
-			continue
-		}
-		for _, m := range hiddenInput.FindAllStringSubmatch(form, -1) {
-			pairs = append(pairs, m[1], html.UnescapeString(m[2]))
-		}
-		return slices.Clip(pairs)
-	}
-	d.t.Fatalf("no form has %s: %s", mark, page.body)
-	return nil
-}
 
 func encodePairs(pairs []string) string {
 	form := url.Values{}
@@ -165,7 +144,8 @@ func TestLinkFormsApplyOnlyEdits(t *testing.T) {
 	b.openForm(page, "delete").send("Deleted the short link")
 
 	older := b.openForm("/dashboard/links", "shorten")
-	older.b, _ = b.asGuest()
+	guest, _ := b.asGuest()
+	older.tab.cookie = guest.cookie
 	older.send("You are logged in as", "target", "https://example.com/")
 }
 

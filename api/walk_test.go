@@ -16,7 +16,6 @@ import (
 
 	"ringbin/api/paste69"
 	"ringbin/api/pastewizard"
-	"ringbin/api/site"
 	"ringbin/api/site/dashboard"
 	"ringbin/api/site/forms"
 	"ringbin/api/site/logins"
@@ -272,8 +271,7 @@ func (f walkedForm) identity() string {
 	parts := []string{f.action, browser.Attr(f.button, "name"), browser.Attr(f.button, "value")}
 	for _, n := range browser.Elements(f.node) {
 		name := browser.Attr(n, "name")
-		isGuard := strings.HasPrefix(name, site.ShownPrefix) || strings.HasPrefix(name, site.TermPrefix)
-		if browser.Attr(n, "type") == "hidden" && !isGuard {
+		if browser.Attr(n, "type") == "hidden" && !isGuard(name) {
 			parts = append(parts, name, browser.Attr(n, "value"))
 		}
 	}
