@@ -265,6 +265,10 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
 		}
+		if r.Write && r.Method == http.MethodDelete && lacksRoomForResult(err) { // a full account must be able to delete
+			r.Write, r.Once, idem = false, true, ""
+			continue
+		}
 		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
 		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {
 			last = err
@@ -360,6 +364,17 @@ func (r Request) shouldRetry(err error) (wait time.Duration, ok bool) {
 		return ae.retry, ae.isRetryable()
 	}
 	return 0, true
+}
+
+// lacksRoomForResult reports whether a node has refused a request because the account's quota has no room to store the
+// result for its Idempotency-Key.
+func lacksRoomForResult(err error) bool {
+	e, responded := errors.AsType[*Error](err)
+	if !responded || e.Status != http.StatusInsufficientStorage {
+		return false
+	}
+	reason, _ := e.Detail("reason").(string)
+	return strings.HasSuffix(reason, "quota_answers")
 }
 
 // isPermanentFailure reports whether a retry of the connection would fail in the same way: the node speaks
