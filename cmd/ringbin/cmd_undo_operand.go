@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"net/url"
 	"path"
 	"regexp"
@@ -66,6 +67,10 @@ func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.
 		return nil, exitcode.Usagef("%q is a short link, whose deletion is final: create a new one", link)
 	}
 
+	if m := bucketPage.FindStringSubmatch(route); m != nil {
+		return bucketSelections(m[1]+"/"+cmp.Or(u.Query().Get("key"), u.Query().Get("file"), u.Query().Get("folder")), period), nil
+	}
+
 	all := itemsAt(web.TrimPunctuation(route), u.Query(), isOnNode, period)
 	all = append(all, bucketSelections(strings.TrimPrefix(route, "/"), period)...)
 	if !isOnNode {
@@ -91,6 +96,9 @@ func routeOnNode(link *url.URL, nodes []string) (route string, isOnNode bool) {
 	}
 	return route, isOnNode
 }
+
+// bucketPage matches the dashboard's pages of a bucket, whose query names a file or a folder.
+var bucketPage = regexp.MustCompile(`^/dashboard/buckets/([^/]+)(?:/[a-z]+)?$`)
 
 // binRoute matches the path of a bin, or of one of its versions.
 var binRoute = regexp.MustCompile(`/v3/b/([^/]+)(?:/[^/]+)?/?$`)

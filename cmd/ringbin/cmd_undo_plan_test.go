@@ -195,6 +195,8 @@ func TestUndoCommandReadsLinksAndShowsNearestChanges(t *testing.T) {
 	for what, want := range map[string]string{
 		h.url + "/pics/Trip/IMG_1.JPG?X-Amz-Expires=60":     "restores s3://pics/Trip/IMG_1.JPG",
 		"<https://pics.s3.example.com/Trip/Cafe%CC%81.JPG>": "restores s3://pics/Trip/Cafe",
+		h.url + "/dashboard/buckets/pics/file?key=other":    "restores s3://pics/other",
+		h.url + "/dashboard/buckets/pics?folder=Trip%2F":    "to restore 2",
 		"rb:pics/Trip":                "to restore 2",
 		h.url + short:                 "restores pastes: " + note,
 		h.url + "/p/" + note + "/raw": "restores pastes: " + note,
