@@ -92,7 +92,7 @@ const (
 	//
 	//   - accounts: [KeysModeMail] replaces keys_mode off, key links obey the rules of login links, a visitor's account
 	//     may get a quota, no key gets a revoked secret again, and [UpdateToken].IfScopes;
-	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], and no rule depends on a bucket's level
+	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], [VersionRole], and no rule depends on a bucket's level
 	//     or lets an old key publish;
 	//   - abuse reports: they return with a restored item, and a second one by the same person extends the first;
 	//   - overwrites: undo keeps that of an upload's filename, and none that changes nothing;

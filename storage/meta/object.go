@@ -168,7 +168,7 @@ type DeleteObjects struct {
 func (c DeleteObjects) requiredLevel() Level {
 	level := level3If(c.Bypass)
 	for _, d := range c.Objects {
-		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel(), d.Import.requiredLevel())
+		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel(), d.Import.requiredLevel(), d.Only.requiredLevel())
 	}
 	return level
 }
@@ -181,6 +181,7 @@ type ObjectDeletion struct {
 	Version string            `cbor:"3,keyasint,omitempty"`
 	If      *ObjectConditions `cbor:"4,keyasint,omitempty"`
 	Import  *Import           `cbor:"5,keyasint,omitempty"`
+	Only    VersionRole       `cbor:"6,keyasint,omitempty"` // from Level8 on
 }
 
 // ObjectsDeleted is the result of DeleteObjects.
@@ -490,6 +491,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	}
 	t.require(t.admittedClient(h).Decide(&b, access.To(access.DeleteObject, b.Name, d.Key).OfVersion(d.Version)), codeDenied)
 	t.checkDeletionMatch(b, d, seen)
+	t.checkVersionRole(b, d, o)
 	if d.Import != nil {
 		t.checkImportedDeletion(h, b, d, o)
 	}

@@ -110,3 +110,35 @@ func (t *tx) checkDeletionMatch(b Bucket, d ObjectDeletion, o *Object) {
 		d.If.checkSizeAndDates(*marker)
 	}
 }
+
+// VersionRole is what a version must still be when a deletion by its id is applied. The id alone does not tell: any write
+// takes over the id null while versioning is suspended, and removing a marker makes an old version current again.
+type VersionRole byte
+
+// The zero VersionRole accepts any version.
+const (
+	AsMarker     VersionRole = 'm'
+	AsOldVersion VersionRole = 'o'
+)
+
+func (role VersionRole) requiredLevel() Level {
+	if role != 0 {
+		return Level8
+	}
+	return LevelReleased
+}
+
+// checkVersionRole refuses a deletion whose version has another role by now. o is that version, or nil.
+func (t *tx) checkVersionRole(b Bucket, d ObjectDeletion, o *Object) {
+	if o == nil {
+		return
+	}
+
+	switch d.Only {
+	case AsMarker:
+		requirePrecondition(o.Marker)
+	case AsOldVersion:
+		current := currentVersion(t, b, d.Key)
+		requirePrecondition(current == nil || current.Sequence != o.Sequence)
+	}
+}

@@ -63,5 +63,5 @@ func (s *selector) keptVersion(d displaced, name string) (version ObjectDeletion
 	if old == nil || current != nil && current.Sequence == old.Sequence {
 		return ObjectDeletion{}, false
 	}
-	return ObjectDeletion{Key: name, Version: b.VersionID(*old), ETag: old.ETag}, true
+	return ObjectDeletion{Key: name, Version: b.VersionID(*old), ETag: old.ETag, Only: AsOldVersion}, true
 }

@@ -95,11 +95,11 @@ func (d *Dashboard) planErase(v *forms.Visit) (*erasePage, error) {
 			page.Locked++
 		case o.Marker:
 			page.Markers++
-			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
+			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version, Only: meta.AsMarker})
 		default:
 			file.erases = true
 			page.Old.add(o.Object)
-			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version, ETag: o.ETag}) // the id "null" is reused
+			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version, ETag: o.ETag, Only: meta.AsOldVersion})
 		}
 		return true
 	})
@@ -184,7 +184,7 @@ func (d *Dashboard) removeLoneMarkers(v *forms.Visit, s versionScope) error {
 	var previous objects.Version
 	keepIfLone := func() {
 		if previous.Latest && previous.Marker {
-			lone = append(lone, meta.ObjectDeletion{Key: previous.Key, Version: previous.Version})
+			lone = append(lone, meta.ObjectDeletion{Key: previous.Key, Version: previous.Version, Only: meta.AsMarker})
 		}
 	}
 

@@ -43,7 +43,7 @@ func (d *Dashboard) walkHiddenFiles(v *forms.Visit, s versionScope, visit func(h
 			f = hiddenFile{}
 		case o.Marker && (o.Latest || isBelowMarkers):
 			f.deleted = o.Modified
-			f.markers = append(f.markers, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
+			f.markers = append(f.markers, meta.ObjectDeletion{Key: o.Key, Version: o.Version, Only: meta.AsMarker})
 			return len(f.markers) <= markersStackedMax
 		case isBelowMarkers:
 			found := f

@@ -84,11 +84,14 @@ func (d *Dashboard) eraseVersion(v *forms.Visit) error {
 		return err
 	}
 
-	erased, err := d.s.Objects.Delete(v.R.Context(), v.Caller, chosen.name(), objects.Condition{})
+	erased, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, chosen.Bucket, []meta.ObjectDeletion{chosen.erasure()}, objects.Condition{})
 	if err != nil {
 		return err
 	}
-	if erased.Marker {
+	if err := erased[0].Err; err != nil {
+		return err
+	}
+	if erased[0].Marker {
 		return v.Done("Removed a delete marker of " + chosen.Key)
 	}
 
@@ -96,6 +99,18 @@ func (d *Dashboard) eraseVersion(v *forms.Visit) error {
 		return explainUnforgotten(err)
 	}
 	return v.Done("Permanently deleted " + chosen.Label())
+}
+
+// erasure returns the deletion of this version, which spares whatever has taken its id or its place meanwhile.
+func (o version) erasure() meta.ObjectDeletion {
+	d := meta.ObjectDeletion{Key: o.Key, Version: o.name().Version, ETag: o.ETag}
+	switch {
+	case o.Marker:
+		d.Only = meta.AsMarker
+	case !o.Latest:
+		d.Only = meta.AsOldVersion
+	}
+	return d
 }
 
 // lockVersion sets an S3 object lock on a version. The lock lasts through the date in the form field "until" (UTC).

@@ -96,6 +96,9 @@ const existingTries = 10
 // that the object exists by the object's current ETag.
 func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucket string, d meta.ObjectDeletion) (meta.ObjectDeletion, error) {
 	const op = "objects.deletionForLevel"
+	if d.Only != 0 && s.state.Applied.Level() < meta.Level8 {
+		d = withoutRole(d)
+	}
 	if d.If == nil || s.state.Applied.Level() >= meta.Level5 {
 		return d, nil
 	}
@@ -110,6 +113,15 @@ func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucke
 	}
 	d.ETag, d.If = o.ETag, nil
 	return d, err
+}
+
+// withoutRole replaces the role of a version by the closest condition below Level8: a marker has no content.
+func withoutRole(d meta.ObjectDeletion) meta.ObjectDeletion {
+	if d.Only == meta.AsMarker && d.Version == meta.VersionNull {
+		d.If = &meta.ObjectConditions{Size: new(int64(0))}
+	}
+	d.Only = 0
+	return d
 }
 
 // withoutExistence returns m without the condition that the object exists. An update fails anyway if there is no
