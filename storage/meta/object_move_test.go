@@ -311,8 +311,13 @@ func TestPastObjectStaysOutOfThePublicFolder(t *testing.T) {
 
 	past, _ := w.rewindAfter(t, func() {
 		for _, r := range []Rename{
-			{"before", "after"}, {"www/back", "back"}, {"back", "www/back"}, {"www/hidden", "staff/hidden"},
-			{"www/renamed", "www/other"}, {"www/twice", "www/2"}, {"www/2", "staff/2"},
+			{"before", "after"},
+			{"www/back", "back"},
+			{"back", "www/back"},
+			{"www/hidden", "staff/hidden"},
+			{"www/renamed", "www/other"},
+			{"www/twice", "www/2"},
+			{"www/2", "staff/2"},
 		} {
 			w.move(r.From, r.To)
 		}

@@ -27,7 +27,7 @@ func (k *keptReports) areDue(s *Settings, running int64) bool {
 }
 
 // isOnlyKept reports whether a row has nothing but reports that were set aside.
-func (r Reported) isOnlyKept() bool { return r.Kept != nil && len(r.Reports) == 0 }
+func (r *Reported) isOnlyKept() bool { return r.Kept != nil && len(r.Reports) == 0 }
 
 // mayKeepReports reports whether the current command sets reports aside instead of dropping them.
 func (t *tx) mayKeepReports() bool {

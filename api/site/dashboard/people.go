@@ -128,7 +128,7 @@ func (d *Dashboard) reportNewRoles(v *forms.Visit, bucket string, role meta.Memb
 
 	after, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, bucket)
 	if err != nil {
-		return v.Done("The members that you named can " + rights) //nolint:nilerr // the change was made
+		return v.Done("The members that you named can " + rights) // the change was made
 	}
 
 	var changed []string

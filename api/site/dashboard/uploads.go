@@ -41,7 +41,7 @@ func (d *Dashboard) showUploadForm(v *forms.Visit) error {
 	settings := d.s.Settings()
 	v.Offer = site.OfferOf(settings) // the price on the page is the one in its terms
 	return v.Show("upload", "Upload a large file", uploadPage{
-		Max: settings.MaxUploadBytes, Days: extensionDays, Chosen: v.R.PostForm.Get("days"),
+		Max: settings.MaxUploadBytes, Days: extensionDays, Chosen: v.Field("days"),
 		Prices: d.samplePrices(), Terms: uploadTerms(v, settings.PriceCentsPerGiB),
 	})
 }
@@ -49,12 +49,12 @@ func (d *Dashboard) showUploadForm(v *forms.Visit) error {
 // storeUpload stores the file of a form as a paid upload. The request comes from the upload page,
 // or from the front page's script if a file is too large for a paste.
 func (d *Dashboard) storeUpload(v *forms.Visit) error {
-	u, file, err := readUpload(v.R)
+	u, file, err := readUpload(v.R, v.Form())
 	if err != nil {
 		return err
 	}
 	centsPerGiB := d.s.Settings().PriceCentsPerGiB
-	if err := uploadTerms(v, centsPerGiB).Check(v.R.PostForm); err != nil {
+	if err := v.Check(uploadTerms(v, centsPerGiB)); err != nil {
 		return err
 	}
 	if u.Days == extensionDaysMax { // offered only without billing
@@ -105,16 +105,15 @@ func (d *Dashboard) storeAtPrice(v *forms.Visit, u content.Upload, file *fields.
 }
 
 // readUpload parses an upload form and stops at the file part, which it returns unread. It leaves the terms and the
-// days in r.PostForm. The page's script adds two fields. "cents" is the price that the user saw, and caps the cost.
+// days in `form`. The page's script adds two fields. "cents" is the price that the user saw, and caps the cost.
 // "call" is an idempotency key, so that a retry after a lost response is not charged again.
-func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err error) {
+func readUpload(r *http.Request, form url.Values) (u content.Upload, file *fields.Field, err error) {
 	const op = "dashboard.readUpload"
 	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
 		return u, nil, fields.ClientError(err)
 	}
 	u.ContentLength = -1
-	r.PostForm = url.Values{}
 	for {
 		f, err := parts.Next()
 		switch {
@@ -128,7 +127,7 @@ func readUpload(r *http.Request) (u content.Upload, file *fields.Field, err erro
 			f.Value = io.MultiReader(f.Value, uploadFormEnd{parts})
 			return u, f, nil
 		}
-		if err := readUploadOption(f, &u, r.PostForm); err != nil {
+		if err := readUploadOption(f, &u, form); err != nil {
 			return u, nil, err
 		}
 	}

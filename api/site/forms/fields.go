@@ -2,6 +2,7 @@ package forms
 
 import (
 	"html/template"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,9 @@ func (v *Visit) Field(name string) string { return v.fields.Get(name) }
 
 // Fields returns all submitted values of a form field. A group of checkboxes can have several.
 func (v *Visit) Fields(name string) []string { return v.fields[name] }
+
+// Form returns all fields. A handler that reads the body itself adds those that it finds there.
+func (v *Visit) Form() url.Values { return v.fields }
 
 // Edits returns the edits in the submitted form.
 func (v *Visit) Edits() *Edits { return v.edits }

@@ -49,7 +49,7 @@ func TestRepeatingAnInterruptedMoveFinishesIt(t *testing.T) {
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	log := st.Log.(*statetest.Log)
+	log, _ := st.Log.(*statetest.Log)
 	third := log.EntryCount() + 3
 	log.SetBeforeCommitHook(func(entry int) error {
 		if entry == third {
@@ -91,7 +91,7 @@ func TestMoveTakesAFileThatWasReplacedMeanwhile(t *testing.T) {
 	t.Parallel()
 	s, st, c := newService(t)
 	putAll(t, s, c, "a")
-	log := st.Log.(*statetest.Log)
+	log, _ := st.Log.(*statetest.Log)
 	first := log.EntryCount() + 1
 	log.SetBeforeCommitHook(func(entry int) error {
 		if entry != first {
