@@ -325,7 +325,7 @@ func TestPagesShowBucketStateAndExpiry(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "keep")
 	b.fill(http.StatusSeeOther, b.page+"/settings", "do", "locks")
 	b.setLifecycle(expiryRule("short", "tmp/", 2), expiryRule("nested", "tmp/a", 3), expiryRule("long", "year/", 365))
-	lists("photos public versioned locked expiring")
+	lists("photos partly public versioned locked expiring")
 	b.shows(b.page, "partly public versioned locked expiring", "begin with tmp/ after 2 days")
 	b.s3(http.MethodPut, "?publicAccessBlock", "<PublicAccessBlockConfiguration><BlockPublicAcls>true</BlockPublicAcls><IgnorePublicAcls>true</IgnorePublicAcls>"+
 		"<BlockPublicPolicy>true</BlockPublicPolicy><RestrictPublicBuckets>true</RestrictPublicBuckets></PublicAccessBlockConfiguration>")

@@ -134,7 +134,7 @@ func TestUsersContentInABrowser(t *testing.T) {
 		return got
 	}
 	for _, base := range []string{r.base, port} { // a response without a policy leaves only the node to refuse a worker
-		r.do("open a response without a policy", chromedp.Navigate(base+"/files/missing"))
+		r.do("open a response without a policy", chromedp.Navigate(r.presign(r.s3At(base), "files/a.js", "tagging=")))
 		if got := await(`navigator.serviceWorker.register("/files/a.js").then(() => "installed", (e) => e.message)`); !strings.Contains(got, "400") {
 			t.Errorf("a service worker at %s: %s", base, got)
 		}

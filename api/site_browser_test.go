@@ -352,6 +352,9 @@ func inspectPages(t *testing.T, r *reader, screens []browser.Screen, pages []str
 			if len(seen.TooWide) > 0 || !seen.Styled {
 				t.Errorf("%s on %s: styled %t, wider than the screen: %q", path, s.Name, seen.Styled, seen.TooWide)
 			}
+			if len(seen.Touching) > 0 {
+				t.Errorf("%s on %s: buttons touch: %q", path, s.Name, seen.Touching)
+			}
 			for _, barrier := range seen.Barriers {
 				t.Errorf("%s on %s: %s", path, s.Name, barrier)
 			}

@@ -130,7 +130,7 @@ func (r teamRoom) work() {
 	r.submit(chromedp.Click("[value=drop]"))
 	r.sees("versions", teamPage+"/versions", "deleted", "!Delete permanently")
 	r.submit(chromedp.Click("[value=restore]"))
-	r.cannot(erase, " do=open", " do=replace", "/settings do=add&role=write&who=group:staff", "/settings do=remove&who=reader@team.example")
+	r.cannot(erase, " do=open", "/settings do=replace", "/settings do=add&role=write&who=group:staff", "/settings do=remove&who=reader@team.example")
 
 	r.enter("reader")
 	r.sees("file", teamPage+"/file?key=plan.txt", "the text of plan.txt")

@@ -26,7 +26,20 @@ func (b Bucket) HasPublicAccess() bool {
 	return b.Public && !b.Block.Has(IgnorePublicACLs) || b.HasPublicPolicy() && !b.Block.Has(RestrictPublicBuckets)
 }
 
+// IsWhollyPublic reports whether the bucket's ACL or a grant lets anonymous clients read objects of any name. An object's
+// own ACL, or a Deny, can still exempt it.
+func (b Bucket) IsWhollyPublic() bool {
+	byACL := b.Public && !b.Block.Has(IgnorePublicACLs)
+	byPolicy := slices.ContainsFunc(b.Grants, Grant.publishesAll) && !b.Block.Has(RestrictPublicBuckets)
+	return byACL || byPolicy
+}
+
 func (g Grant) isPublic() bool { return g.Account == "" }
+
+func (g Grant) publishesAll() bool {
+	coversAllNames := g.Prefix == "" && !g.Exact && !g.Pattern
+	return g.isPublic() && g.Acts&ActionGet != 0 && coversAllNames
+}
 
 // WithoutDomain returns s without a public ACL that needs an S3 domain.
 func (s ObjectProperties) WithoutDomain() ObjectProperties {

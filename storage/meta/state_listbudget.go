@@ -2,6 +2,7 @@ package meta
 
 import (
 	"bytes"
+	"slices"
 
 	"ringbin/storage/table"
 )
@@ -26,7 +27,7 @@ func listWithin[T any](r table.Reader, of *records[T], prefix []byte, budget Bud
 }
 
 // summary returns b without its rules and grants, which can take many kilobytes. It keeps only placeholders, so that
-// [Bucket.HasExpiry], [Bucket.HasPublicAccess] and [Bucket.IsShared] return the same as for b.
+// [Bucket.HasExpiry], [Bucket.HasPublicAccess], [Bucket.IsWhollyPublic] and [Bucket.IsShared] return the same as for b.
 func (b Bucket) summary() Bucket {
 	s := b
 	s.Rules, s.Grants, s.Policy, s.Events = nil, nil, nil, nil
@@ -35,6 +36,10 @@ func (b Bucket) summary() Bucket {
 	}
 	if b.HasPublicPolicy() {
 		s.Grants = []Grant{{AnyHost: b.WithoutDomain().HasPublicPolicy()}}
+	}
+	if slices.ContainsFunc(b.Grants, Grant.publishesAll) {
+		anyHost := slices.ContainsFunc(b.WithoutDomain().Grants, Grant.publishesAll)
+		s.Grants = append(s.Grants, Grant{Acts: ActionGet, AnyHost: anyHost})
 	}
 	if s.Members = nil; b.IsShared() {
 		s.Members = []Member{{}}

@@ -97,8 +97,9 @@ func Emulate(s Screen) chromedp.Action[chromedp.Void] {
 
 // Layout describes the problems found in a page as the browser rendered it.
 type Layout struct {
-	TooWide []string // up to five elements that reach beyond the screen
-	Styled  bool     // the style sheet was applied
+	TooWide  []string // up to five elements that reach beyond the screen
+	Touching []string // pairs of buttons without a gap between them
+	Styled   bool     // the style sheet was applied
 	// Barriers are the accessibility violations that axe-core found. They are checked only if RINGBIN_AXE is set.
 	Barriers []string
 }
@@ -148,5 +149,13 @@ const inspect = `(() => {
     Array.from(document.querySelectorAll("body *"))
       .filter((e) => e.getBoundingClientRect().right > width + 1 && !e.closest(".sub div")) // the tabs scroll
       .slice(0, 5).map((e) => e.tagName + "." + (e.getAttribute("class") || ""));
-  return {TooWide: wide, Styled: getComputedStyle(document.querySelector(".top")).display === "flex"};
+  const buttons = [...document.querySelectorAll(".button")].filter(e => e.checkVisibility()), touching = [];
+  buttons.forEach((first, i) => {
+    for (const second of buttons.slice(i + 1)) {
+      const a = first.getBoundingClientRect(), b = second.getBoundingClientRect();
+      const gap = Math.max(a.left - b.right, b.left - a.right, a.top - b.bottom, b.top - a.bottom);
+      if (Math.abs(gap) < 2) touching.push(first.textContent + " and " + second.textContent); // a sticky bar overlaps by more
+    }
+  });
+  return {TooWide: wide, Touching: touching, Styled: getComputedStyle(document.querySelector(".top")).display === "flex"};
 })()`

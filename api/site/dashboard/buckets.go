@@ -78,6 +78,9 @@ func (d *Dashboard) describeReached(b objects.Reached) bucket {
 	return bucket{b, d.s.Objects.IsPublic(b.Bucket)}
 }
 
+// PublicBadge says how much of the bucket is public.
+func (b bucket) PublicBadge() string { return site.PublicBadge(b.Bucket) }
+
 // IsSuspended reports whether versioning was enabled and then suspended.
 func (b bucket) IsSuspended() bool { return b.Versioning == meta.VersionsSuspended }
 

@@ -30,7 +30,8 @@ type folderPage struct {
 	Cut     bool  // the search stopped before it had read all names
 	Closed  bool  // a guest may not list the folder
 
-	Space freeSpace
+	Space      freeSpace
+	LookAlikes lookAlikes
 
 	Open          string   // the folder's URL if it is public; "": this node can't make objects public
 	Website       bool     // the bucket has its own host, where scripts run
@@ -174,6 +175,9 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		page.Items = append(page.Items, r)
 	}
 	page.Pager = entries.Pager
+	if page.LookAlikes, err = d.findFolderLookAlikes(v, &page); err != nil {
+		return err
+	}
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {
 		return err
 	}

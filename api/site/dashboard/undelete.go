@@ -82,6 +82,10 @@ func (d *Dashboard) undeleteFile(v *forms.Visit) error {
 		return v.Unchanged(scope.File + " is not deleted, or has no version that could return")
 	}
 
+	if err := v.Check(returnTerms(file.Key, d.s.Objects.IsOpen(b.Bucket, file.Object))); err != nil {
+		return err
+	}
+
 	if _, err := d.deleteVersions(v, b.Name, file.markers); err != nil {
 		return err
 	}

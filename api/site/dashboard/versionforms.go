@@ -65,6 +65,9 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 	if chosen.Latest {
 		return v.Unchanged(chosen.Label() + " is the current version already")
 	}
+	if err := v.Check(returnTerms(old.Key, d.s.Objects.IsOpen(b.Bucket, old))); err != nil {
+		return err
+	}
 
 	to := objects.Write{Bucket: b.Name, Key: old.Key, KeepTags: true, KeepACL: true, Traits: old.Traits.ACL()}
 	to.AsStored = old.Encryption != meta.Unencrypted // a plain version gets the encryption that the bucket requires now

@@ -10,7 +10,6 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -24,8 +23,9 @@ type versionsPage struct {
 
 	Scope versionScope
 
-	Recent  changeList
-	Deleted map[string]string // the path that undeletes each subfolder that has only deleted files, by its name
+	Recent     changeList
+	Gone       map[string]goneFolder // by the subfolder's name
+	LookAlikes lookAlikes
 }
 
 // version is a row in the list of versions: a version of a file, or an S3 delete marker.
@@ -37,6 +37,9 @@ type version struct {
 	Latest, Marker bool
 	Hides          bool // it is a delete marker, and removing it brings the file back
 	Locked, Public bool // Public: anyone can read it while it is the current version
+
+	ReturnsPublic  bool // it hides a public version
+	ReturnsUnknown bool // the version that it hides is on a later page
 }
 
 // FormValue returns the object key, percent-encoded for use as a form value.
@@ -52,6 +55,17 @@ func (o version) Terms() forms.Terms {
 		statement = o.Label() + " is the current version"
 	}
 	return forms.Terms{{Name: "version", Statement: statement, Basis: o.ETag}}
+}
+
+// ReturnTerms keeps an older page from publishing a file that it offered to restore or undelete as a private one.
+func (o version) ReturnTerms() forms.Terms { return returnTerms(o.Key, o.Public) }
+
+func returnTerms(key string, isPublic bool) forms.Terms {
+	statement := key + " returns private"
+	if isPublic {
+		statement = "Anyone could read " + key + " after it returns"
+	}
+	return forms.Terms{{Name: "public", Statement: statement}}
 }
 
 // LockTerms carries the date of the version's lock.
@@ -116,6 +130,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	}
 	rows, next := d.versionRows(v, &page, found)
 	page.List = forms.NewList(at, rows, next, site.Uncounted) // files and folders have no counters
+	page.LookAlikes = page.findLookAlikes()
 
 	recent := undo.Selection{Place: undo.Objects, Bucket: b.Name, Prefix: prefix}
 	if scope.File != "" {
@@ -124,7 +139,7 @@ func (d *Dashboard) showVersions(v *forms.Visit) error {
 	if page.Recent, err = d.listChanges(v, recent); err != nil {
 		return err
 	}
-	if page.Deleted, err = d.findDeletedFolders(v, b, folder, found.Prefixes); err != nil {
+	if page.Gone, err = d.findGoneFolders(v, b, folder, found.Prefixes); err != nil {
 		return err
 	}
 	return v.Show("versions", "Deleted files", page)
@@ -141,11 +156,17 @@ func (d *Dashboard) versionRows(v *forms.Visit, page *versionsPage, found object
 		isLastRow := i+1 == len(found.Versions)
 		mayHaveOlder := isLastRow && found.More || !isLastRow && found.Versions[i+1].Key == o.Key
 		query := url.Values{"key": {o.Key}, "version": {o.Version}}.Encode()
-		rows = append(rows, version{
+		row := version{
 			Object: o.Object, Name: cmp.Or(strings.TrimPrefix(o.Key, page.Folder), "the folder itself"), Path: own + "/file?" + query, Bytes: own + "/object?" + query,
 			Latest: o.Latest, Marker: o.Marker, Hides: o.Marker && o.Latest && mayHaveOlder,
 			Locked: isLocked(o.Traits.Lock, v.Now), Public: !o.Marker && d.s.Objects.IsOpen(page.Bucket, o.Object),
-		})
+		}
+		if row.Hides {
+			hidden, isListed := firstVersionBelow(found.Versions[i:])
+			row.ReturnsPublic = isListed && d.s.Objects.IsOpen(page.Bucket, hidden)
+			row.ReturnsUnknown = !isListed && found.More && found.LastKey == o.Key
+		}
+		rows = append(rows, row)
 	}
 
 	if found.More {
@@ -154,23 +175,14 @@ func (d *Dashboard) versionRows(v *forms.Visit, page *versionsPage, found object
 	return rows, next
 }
 
-// findDeletedFolders returns the value of [versionsPage].Deleted. `subfolders` have versions or delete markers.
-func (d *Dashboard) findDeletedFolders(v *forms.Visit, b objects.Reached, folder string, subfolders []string) (map[string]string, error) {
-	gone := map[string]string{}
-	if b.Versions == 0 && b.IsOwn() {
-		return gone, nil
-	}
-	for _, prefix := range subfolders {
-		left, err := d.s.Objects.List(v.R.Context(), v.Caller, objects.List{Bucket: b.Name, Prefix: prefix, Limit: 1, Brief: true})
-		switch {
-		case storage.KindOf(err) == storage.KindForbidden: // a guest may be allowed to list only versions
-		case err != nil:
-			return nil, err
-		case len(left.Objects) == 0 && !left.More:
-			gone[strings.TrimPrefix(prefix, folder)] = v.Path(versionScope{Bucket: b.Name, Folder: prefix}.PathOf("undelete"))
+// firstVersionBelow returns the version that is hidden by the delete marker with which a list begins.
+func firstVersionBelow(list []objects.Version) (hidden objects.Object, isListed bool) {
+	for _, o := range list {
+		if o.Key == list[0].Key && !o.Marker {
+			return o.Object, true
 		}
 	}
-	return gone, nil
+	return objects.Object{}, false
 }
 
 // selectVersion makes a file's page show one version. Its forms would act on the current one, so it offers none.

@@ -12,7 +12,7 @@ import (
 type bucketRow struct {
 	objects.OwnedBucket
 
-	IsPublic bool // by its ACL or its policy
+	PublicBadge string // "": it is not public
 }
 
 // Terms keep a form from changing the bucket of another owner than the page showed.
@@ -22,7 +22,7 @@ func (b bucketRow) Terms() forms.Terms {
 }
 
 func (p *Pages) newBucketRow(b objects.OwnedBucket) bucketRow {
-	return bucketRow{b, p.s.Objects.IsPublic(b.Bucket)}
+	return bucketRow{b, site.PublicBadge(p.s.Objects.Effective(b.Bucket))}
 }
 
 // listBuckets returns all buckets of an account or, if account is empty, a page of the cluster's buckets.
