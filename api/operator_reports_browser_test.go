@@ -1,10 +1,13 @@
 package api
 
 import (
+	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
+	"ringbin/node/service/abuse"
 	"ringbin/testcluster/browser"
 	"ringbin/testcluster/testenv"
 )
@@ -16,6 +19,10 @@ func TestEnterTakesNothingDownInBrowser(t *testing.T) {
 	c := console{r.desk, r.asOperator(), "/admin/accounts/" + r.account}
 	note, _ := r.newNote(map[string]string{"content": "cheap watches", "title": "Offer", "password": "hunter22"})
 	c.report(note, 1)
+	unbroken := abuse.NewReport{Link: note, Reason: strings.Repeat("w", 300)}
+	if _, err := r.n.Service().Abuse.Report(t.Context(), netip.MustParseAddr("192.0.2.2"), unbroken); err != nil {
+		t.Fatal(err)
+	}
 	c.submit("/admin/takedowns", "do=block&reason=phish&link="+c.newShortLink("https://example.com/phish"))
 	c.submit(c.accountPage, "do=change&quota=2GiB&admin=1")
 

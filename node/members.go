@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringbin/node/errcode"
+	"ringbin/node/health"
 	"ringbin/node/internal/membership"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -68,8 +69,9 @@ type Leaving struct {
 // its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
 // removal then continues in the background, even across leader changes and restarts.
 //
-// Without `force`, Leave returns KindConflict if content would have fewer copies than now, if the cluster could no
-// longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the coded content.
+// Without `force`, Leave returns KindConflict if uploads would stop, if content would have fewer copies than now, if
+// the cluster could no longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the
+// coded content.
 func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
 	const op = "node.Leave"
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
@@ -88,7 +90,12 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	}
 
 	warnings, grave := n.manager.DescribeRedundancyLoss(id)
-	codedWarnings, codedGrave := n.describeCodedLoss(ctx, id)
+	coding := n.monitor.MeasureCoding(ctx)
+	if outage := coding.DescribeUploadOutage(n.view.StorageNodesWithout(id), n.fsm.Settings().Copies); outage != "" {
+		grave = slices.Insert(grave, 0, outage)
+	}
+
+	codedWarnings, codedGrave := n.describeCodedLoss(coding, id)
 	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
 		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
 	}
@@ -96,7 +103,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 	warnings = append(warnings, codedWarnings...)
 	grave = append(grave, codedGrave...)
 	if len(grave) > 0 && !force {
-		return Leaving{}, refuseLeave(grave[0], ": use --force to continue")
+		return Leaving{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
 	}
 
 	if err := n.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
@@ -136,15 +143,14 @@ func LossOfForcedLeave(err error) (loss string, ok bool) {
 }
 
 // describeCodedLoss is like [membermanager.Manager.DescribeRedundancyLoss] for coded content.
-func (n *Node) describeCodedLoss(ctx context.Context, id storage.NodeID) (warnings, grave []string) {
-	if len(n.view.Coding(nil).Schemes()) == 0 {
+func (n *Node) describeCodedLoss(coding health.Coding, id storage.NodeID) (warnings, grave []string) {
+	if len(coding.Schemes()) == 0 {
 		return nil, nil
 	}
 	if m, _ := n.fsm.Node(id); m.Capacity == 0 {
 		return nil, nil
 	}
 
-	coding := n.monitor.MeasureCoding(ctx)
 	remaining := n.view.StorageNodesWithout(id)
 	planned, err := coding.PlanRing(remaining, n.fsm.Settings().Copies)
 	if err != nil {

@@ -100,6 +100,8 @@ type MemberStatus struct {
 	Shards      int    `json:"shards,omitempty"`
 	ShardBytes  int64  `json:"shard_bytes,omitempty"`
 	RemovalCost string `json:"removal_cost,omitempty"`
+	// UploadOutage is a warning if draining or removing the member would stop uploads, because others are down.
+	UploadOutage string `json:"upload_outage,omitempty"`
 }
 
 // MoveStatus is the progress of a ring change.
@@ -177,6 +179,8 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
 			Next: next.CountPartitions(m.ID), Leaving: n.view.IsLeaving(m.ID), Shards: cur.CountShards(m.ID),
 			RemovalCost: coding.DescribeRemoval(m.ID, n.view.StorageNodesWithout(m.ID), n.fsm.Settings().Copies),
+
+			UploadOutage: coding.DescribeUploadOutage(n.view.StorageNodesWithout(m.ID), n.fsm.Settings().Copies),
 		}
 		if st, ok := statuses[m.ID]; ok {
 			row.Alive, row.Applied, row.Blobs, row.Bytes, row.ShardBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.ShardBytes

@@ -32,7 +32,7 @@ func TestDocument(t *testing.T) {
 		"LocatedObject.version", "LocatedObject.parts", "LocatedObject.encrypted", "LocatedObject.delete_marker", "LocatedObject.taken_down",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "Coding.drives_tested", "Move.obstacle", "Held.accepted",
 		"SettingsPlan.erasure_coding", "SettingsPlan.encryption", "SettingsPlan.deletion_grace",
-		"Member.shards", "Member.shard_bytes", "Member.removal_cost", "DownMember.has_shards", "DownMember.replaced_by", "DownMember.stranded_drives",
+		"Member.shards", "Member.shard_bytes", "Member.removal_cost", "Member.upload_outage", "DownMember.has_shards", "DownMember.replaced_by", "DownMember.stranded_drives",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
 		"Drive.conflict", "Drive.displaced", "Drive.protected_for", "Drive.unreadable", "Drive.unreadable_cause",

@@ -5730,6 +5730,7 @@ components:
         shards: {type: integer, format: int64, minimum: 0, description: "How many it owns of the six shards of each partition, in all"}
         shard_bytes: {type: integer, format: int64, minimum: 0, description: "The part of bytes that is shards"}
         removal_cost: {type: string, description: "For a member with shards: what its removal does to coded content"}
+        upload_outage: {type: string, description: "A warning if draining or removing the member would stop uploads, because others are down"}
         missing_copies: {type: integer, format: int64, minimum: 0}
         corrupt_copies: {type: integer, format: int64, minimum: 0}
         lost_blobs: {type: integer, format: int64, minimum: 0, description: "Blobs without any good replica, counted by their first owner"}

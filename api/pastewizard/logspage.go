@@ -1,6 +1,7 @@
 package pastewizard
 
 import (
+	"errors"
 	"net/url"
 
 	"ringbin/api/site"
@@ -25,8 +26,8 @@ func logFilters(asked fields) []filter {
 	all := []filter{
 		{"from", "From (UTC)", "", "2026-11-22 09:00:00"},
 		{"to", "To (UTC, exclusive)", "", "2026-11-22 10:00:00"},
-		{"token_id", "Token", "", "7"},
-		{"user_id", "User", "", "123"},
+		{"token_id", "Token number", "", "7"},
+		{"user_id", "User number", "", "123"},
 		{"endpoint", "Endpoint", "", "paste.php"},
 		{"status", "Status", "", "200"},
 		{"ip", "Address", "", "203.0.113.9"},
@@ -35,6 +36,17 @@ func logFilters(asked fields) []filter {
 		all[i].Value = asked[fieldName(all[i].Name)].text
 	}
 	return all
+}
+
+// adviseOnFilter returns what to append to the message of an error about one of the filters.
+func adviseOnFilter(err error, filters []filter) string {
+	refusal, ok := errors.AsType[*storage.Error](err)
+	for _, f := range filters {
+		if ok && refusal.Field == f.Name {
+			return ": “" + f.Label + "” takes a value such as " + f.Example
+		}
+	}
+	return ""
 }
 
 func (v *visit) showLogs() error {
@@ -50,6 +62,7 @@ func (v *visit) showLogs() error {
 	if storage.KindOf(err) == storage.KindInvalid { // show the form again, with the filters as typed
 		var status int
 		status, page.Wrong = errorResponse(err)
+		page.Wrong += adviseOnFilter(err, page.Filters)
 		return v.renderWithStatus(status, "logs", "API request log", page)
 	}
 	if err != nil {

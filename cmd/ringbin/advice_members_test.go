@@ -63,6 +63,27 @@ var memberAdviceCases = []adviceCase{
 		},
 	},
 	{
+		code: health.CodeNoWriteQuorum, name: "after a forced drain", nodes: 3,
+		provoke: func(o *operator) {
+			const warning = "uploads will fail until you bring back n2"
+			o.Kill(2)
+			o.WaitLeader()
+			if _, err := o.try("cluster", "leave", "n1"); err == nil || !strings.Contains(err.Error(), warning) {
+				o.t.Errorf("without --force: %v", err)
+			}
+			if out := o.cli("cluster", "leave", "n1", "--force"); !strings.Contains(out, warning) {
+				o.t.Errorf("with --force: %s", out)
+			}
+		},
+		follow: func(o *operator) {
+			o.named("n2")
+			o.cli(o.quoted("cluster abort-leave", "NAME", "n1")...)
+			o.WaitFor("the end of the rebalance", func() bool { return o.Status(0).NextRing == 0 })
+			o.storeContent()
+			o.Restart(2)
+		},
+	},
+	{
 		code: health.CodeNoTolerance, name: "with a voter down", nodes: 3,
 		provoke: func(o *operator) { o.Kill(2) },
 		follow: func(o *operator) {

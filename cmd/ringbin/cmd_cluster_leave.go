@@ -50,10 +50,15 @@ and coded content must still survive the loss of any one node or zone.`,
 			return abortLeave(cmd, c, args)
 		}
 
-		id, err := resolveMemberID(cmd, c, args)
+		m, err := resolveMember(cmd, c, args)
 		if err != nil {
 			return err
 		}
+		if force && m.UploadOutage != "" { // without --force, the refusal says it
+			warn(cmd, "%s. To cancel the drain, run \"ringbin cluster abort-leave %s\"", sanitizeForTerminal(m.UploadOutage), m.ID)
+		}
+
+		id := m.ID
 		var l node.Leaving
 		if err := c.Call(cmd.Context(), http.MethodPost, leavePath(id), map[string]bool{"force": force}, &l); err != nil {
 			return err
@@ -79,18 +84,16 @@ and coded content must still survive the loss of any one node or zone.`,
 
 func leavePath(id string) string { return "/api/admin/cluster/nodes/" + url.PathEscape(id) + "/leave" }
 
-// resolveMemberID returns the id of the member with the given id or name. If args is empty, it
-// returns the id of the node that answers.
-func resolveMemberID(cmd *cobra.Command, c *client.Client, args []string) (string, error) {
+// resolveMember returns the member with the given id or name. If args is empty, it returns the node that answers.
+func resolveMember(cmd *cobra.Command, c *client.Client, args []string) (node.MemberStatus, error) {
 	var s node.ClusterStatus
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
-		return "", err
+		return node.MemberStatus{}, err
 	}
 	if len(args) == 0 {
-		return s.Node, nil
+		return findMember(s, s.Node)
 	}
-	m, err := findMember(s, args[0])
-	return m.ID, err
+	return findMember(s, args[0])
 }
 
 // noMemberError reports an id or name that no member has.
@@ -170,11 +173,11 @@ func clusterAbortLeaveCommand() *cobra.Command {
 }
 
 func abortLeave(cmd *cobra.Command, c *client.Client, args []string) error {
-	id, err := resolveMemberID(cmd, c, args)
+	m, err := resolveMember(cmd, c, args)
 	if err != nil {
 		return err
 	}
-	return printResponse(cmd, c, http.MethodDelete, leavePath(id), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, id, "stays") })
+	return printResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, m.ID, "stays") })
 }
 
 func clusterHoldCommand(hold bool) *cobra.Command {

@@ -70,7 +70,10 @@ func confirmRemoval(cmd *cobra.Command, m node.MemberStatus, yes bool) error {
 	if m.RemovalCost != "" {
 		_, _ = fmt.Fprintln(w, m.RemovalCost)
 	}
-	isRoutine := !m.Alive && m.RemovalCost == ""
+	if m.UploadOutage != "" {
+		_, _ = fmt.Fprintf(w, "Without it, %s.\n", sanitizeForTerminal(m.UploadOutage))
+	}
+	isRoutine := !m.Alive && m.RemovalCost == "" && m.UploadOutage == ""
 	if yes || isRoutine && isInteractive(cmd) {
 		return nil
 	}

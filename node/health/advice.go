@@ -124,6 +124,12 @@ var clusterAdvice = []reasonInfo{
 		do:      adviceFreeSpace,
 	},
 	{
+		code: CodeNoWriteQuorum, severity: SeverityOutage,
+		meaning: "Uploads fail, because too few nodes are up to store them. In a larger cluster, those that do not need the named members still succeed.",
+		do: "Start the named members, or replace those that are permanently lost. " +
+			"If the failures began with a drain, you can instead cancel it with \"ringbin cluster abort-leave NAME\".",
+	},
+	{
 		code: CodeUnreadable, severity: SeverityOutage,
 		meaning: "Stored secrets were encrypted under a cluster secret that this node does not have. Requests with the affected S3 keys fail with status 500, and so do reads of the affected JSONBin access keys and burn-after-read pastes. If a master key is affected, reads and uploads of SSE-S3 objects fail with status 503.",
 		do:      "Restore the previous cluster secret file on every node and restart the nodes. A node that has not restarted, or the machine of a standby or a backup, may still have it. If that secret is lost, revoke and recreate the affected keys, set the tokens of event targets again, and delete the affected pastes. Objects that are encrypted with SSE-S3 cannot be recovered without it; \"ringbin settings set s3.encryption=off\" lets clients upload unencrypted ones.",

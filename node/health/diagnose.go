@@ -96,6 +96,10 @@ func adaptAdvice(f *Finding, s situation) {
 		if s.has(CodeNodeDown) && s.has(CodeNoLeader) {
 			f.Meaning = "The cluster has no voter to spare."
 		}
+	case CodeRingChange:
+		if s.has(CodeNoWriteQuorum) {
+			f.Do = "Do not wait for it while uploads fail, see " + CodeNoWriteQuorum + "."
+		}
 	case CodeDiverged:
 		if s.has(CodeNodeDown) {
 			f.Do = "Copy the data directories of the members that are down, and start them, because they may give one state a quorum. " +

@@ -114,6 +114,8 @@ const (
 
 	CodeCodingStalled = "coding_stalled" // content is due for conversion, and none has been converted for long
 
+	CodeNoWriteQuorum = "no_write_quorum" // uploads fail, because too many owners of a partition are down
+
 	CodeRingHeld         = "ring_held" // the next ring would not fit, or would weaken coded content
 	CodeRebalanceStalled = "rebalance_stalled"
 

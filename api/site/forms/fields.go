@@ -1,6 +1,7 @@
 package forms
 
 import (
+	"errors"
 	"html/template"
 	"net/url"
 	"slices"
@@ -113,8 +114,11 @@ func (v *Visit) CentsField(name string) (int64, error) {
 	const digits = 2
 	whole, part, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(v.Field(name)), "$"), ".")
 	n, err := strconv.ParseInt(whole+part+strings.Repeat("0", max(0, digits-len(part))), 10, 64)
+	if errors.Is(err, strconv.ErrRange) {
+		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "smaller")
+	}
 	if err != nil || len(part) > digits || strings.ContainsAny(part, "+-") {
-		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "an amount such as 12.50")
+		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "an amount such as 12.50, with the digits 0 to 9, no commas and at most two decimals")
 	}
 	return n, nil
 }

@@ -56,6 +56,14 @@ func accountPatch(v *forms.Visit, a meta.Account) (patch accounts.AccountPatch, 
 	if edits.HasTick("admin", a.Admin) {
 		patch.Admin = new(!a.Admin)
 	}
+	switchesDisabled := edits.HasTick("disabled", false) || edits.HasTick("disabled", true)
+	if switchesDisabled && a.Deletion.Requested != 0 { // the deletion has set Disabled, and its undo resets it
+		return patch, &storage.Error{
+			Op: "operator.changeAccount", Kind: storage.KindConflict,
+			Text: "Nothing was saved, because the account's deletion was requested after you opened this page. " +
+				"It is disabled only while that lasts. To disable or enable it permanently, undo the deletion first",
+		}
+	}
 	if edits.HasTick("disabled", a.Disabled) {
 		patch.Disabled = new(!a.Disabled)
 	}

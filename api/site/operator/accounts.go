@@ -28,6 +28,24 @@ type accountRow struct {
 	Quotas []meta.Quota
 }
 
+// AccessTerms tie a new key or login link to the account's owner and role, as its page showed them.
+func (a accountRow) AccessTerms() forms.Terms {
+	role := "The account is not an administrator"
+	if a.Admin {
+		role = "The account is an administrator of all secret pastes"
+	}
+	return forms.Terms{{Name: "email", Statement: "The account's email address is “" + a.Email + "”"}, {Name: "role", Statement: role}}
+}
+
+// checkAccessTerms returns the account of a form that gives access to it.
+func (p *Pages) checkAccessTerms(v *forms.Visit) (meta.Account, error) {
+	a, err := p.findAccount(v)
+	if err != nil {
+		return a, err
+	}
+	return a, v.Check(accountRow{Account: a}.AccessTerms())
+}
+
 func accountPath(a meta.Account) string { return site.OperatorPath + "/accounts/" + a.ID }
 
 func accountName(a meta.Account) string { return cmp.Or(a.Name, a.ID) }
@@ -118,7 +136,7 @@ type accountPage struct {
 
 	Buckets  forms.List[bucketRow]
 	Access   forms.List[objects.Reached] // to the buckets of other accounts
-	Keys     forms.List[accounts.Credential]
+	Keys     forms.List[keyRow]
 	Deposits forms.List[meta.PastDeposit]
 
 	// A key or a login link that was just created; no other page ever shows it. Only S3 keys have NewID.
@@ -172,7 +190,7 @@ func (p *Pages) addAccountLists(v *forms.Visit, page *accountPage) error {
 	if err != nil {
 		return err
 	}
-	page.Keys = forms.PageOf(v.Position("keys", keysPerPage), keys)
+	page.Keys = forms.PageOf(v.Position("keys", keysPerPage), newKeyRows(keys))
 
 	owned, err := p.listBuckets(v, page.ID, "")
 	if err != nil {

@@ -2,8 +2,10 @@ package operator
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringbin/api/site"
@@ -53,6 +55,47 @@ type deletionPage struct {
 	Confirmation string
 }
 
+// Terms tie the deletion to what its page says will be lost.
+func (page deletionPage) Terms() forms.Terms {
+	c := page.Contents
+	return forms.Terms{
+		{Name: "balance", Statement: "The balance is " + site.FormatMoney(page.BalanceCents)},
+		{Name: "grace", Statement: "The grace period is " + page.Grace},
+		{
+			Name: "contents", Statement: "The account's data has changed; if it keeps changing, disable the account first",
+			Basis: fmt.Sprint(c.Bytes, c.Items, c.Locked, c.Shared),
+		},
+	}
+}
+
+func (p *Pages) newDeletionPage(v *forms.Visit, a meta.Account) (page deletionPage, err error) {
+	page = deletionPage{Account: a, Grace: formatGrace(p.s.Settings().DeletionGraceSeconds), Confirmation: confirmationFor(a)}
+	page.Contents, err = p.countContents(v, a)
+	return page, err
+}
+
+// RestoreTerms tie an undo to the deletion that its page showed.
+func (a accountRow) RestoreTerms() forms.Terms {
+	return forms.Terms{{
+		Name: "deletion", Statement: "The deletion was requested again on " + site.FormatDate(a.Deletion.Requested),
+		Basis: strconv.FormatInt(a.Deletion.Requested, 10),
+	}}
+}
+
+// restore ends the deletion that the form's page showed.
+func (p *Pages) restore(v *forms.Visit, partly bool) (meta.Account, error) {
+	a, err := p.findAccount(v)
+	if err != nil {
+		return a, err
+	}
+	if a.IsBeingDeleted() {
+		if err := v.Check(accountRow{Account: a}.RestoreTerms()); err != nil {
+			return a, err
+		}
+	}
+	return p.s.Accounts.Restore(v.R.Context(), v.Caller, a.ID, partly)
+}
+
 // confirmationFor returns what the operator must type to delete an account. Names would not do, because they are not unique.
 func confirmationFor(a meta.Account) string { return cmp.Or(a.Email, a.ID) }
 
@@ -65,8 +108,8 @@ func (p *Pages) showDeletion(v *forms.Visit) error {
 	case a.Deletion.Requested != 0:
 		return site.Redirect(v.W, http.StatusSeeOther, v.Path(accountPath(a)))
 	}
-	page := deletionPage{Account: a, Grace: formatGrace(p.s.Settings().DeletionGraceSeconds), Confirmation: confirmationFor(a)}
-	if page.Contents, err = p.countContents(v, a); err != nil {
+	page, err := p.newDeletionPage(v, a)
+	if err != nil {
 		return err
 	}
 	return v.Show("delete", "Delete "+accountName(a), page)
@@ -86,6 +129,14 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 		return v.Unchanged("Nothing was changed, because the deletion of this account had already been requested")
 	}
 
+	page, err := p.newDeletionPage(v, a)
+	if err != nil {
+		return err
+	}
+	if err := v.Check(page.Terms()); err != nil {
+		return err
+	}
+
 	if a, err = p.s.Accounts.Delete(v.R.Context(), v.Caller, a.ID); err != nil {
 		return err
 	}
@@ -94,7 +145,7 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 
 // undoDeletion restores an account completely, and fails if its grace period has run out since the page was shown.
 func (p *Pages) undoDeletion(v *forms.Visit) error {
-	a, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), false)
+	a, err := p.restore(v, false)
 	if storage.CodeOf(err) == meta.CodeRemovalStarted { // the service's text names a command
 		return &storage.Error{
 			Op: "operator.undoDeletion", Kind: storage.KindConflict, Err: err,
@@ -108,7 +159,7 @@ func (p *Pages) undoDeletion(v *forms.Visit) error {
 }
 
 func (p *Pages) stopDeletion(v *forms.Visit) error {
-	a, err := p.s.Accounts.Restore(v.R.Context(), v.Caller, v.Params.ByName("id"), true)
+	a, err := p.restore(v, true)
 	if err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (p *Pages) reverseDeposit(v *forms.Visit) error {
 
 	got, repeated, err := p.s.Accounts.ReverseDeposit(v.R.Context(), v.Caller, r, nil)
 	if err != nil {
-		return err
+		return explainReversalInDollars(err)
 	}
 
 	if repeated {
@@ -70,4 +70,27 @@ func (p *Pages) reverseDeposit(v *forms.Visit) error {
 	}
 	return v.Done(fmt.Sprintf("Took back %s of the %s deposited as %s. The balance is %s",
 		site.FormatMoney(got.AmountCents), site.FormatMoney(got.DepositCents), got.Reference, site.FormatMoney(got.BalanceAfterCents)))
+}
+
+// explainReversalInDollars rewords the refusals whose texts count cents, as the API does.
+func explainReversalInDollars(err error) error {
+	refusal, ok := errors.AsType[*storage.Error](err)
+	if !ok {
+		return err
+	}
+	reversed, _ := refusal.Details["reversed_cents"].(int64)
+	balance, _ := refusal.Details["balance_cents"].(int64)
+	required, _ := refusal.Details["required_cents"].(int64)
+
+	explained := *refusal
+	switch {
+	case refusal.Field == "amount_cents":
+		explained.Text = "Nothing was reversed, because the amount is larger than the deposit. Enter a smaller one"
+	case reversed > 0:
+		explained.Text = "A deposit can be reversed only once, and " + site.FormatMoney(reversed) + " of this one was already taken back"
+	case refusal.Code == meta.CodeDepositSpent && balance > 0:
+		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %s of %s. Reverse up to the balance, or try again after the account's next deposit",
+			site.FormatMoney(balance), site.FormatMoney(required))
+	}
+	return &explained
 }

@@ -3,6 +3,8 @@ package operator
 import (
 	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
@@ -12,7 +14,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-const keysPerPage = 50
+const (
+	keysPerPage = 50
+	keysNamed   = 5 // in one sentence
+)
 
 // keyPurpose returns what a kind of key is for, with the name of its API.
 func keyPurpose(kind accounts.KeyKind) string {
@@ -38,7 +43,12 @@ func (p *Pages) validKeys(v *forms.Visit, account string) (keys []accounts.Crede
 }
 
 func (p *Pages) createKey(v *forms.Visit) error {
-	account := v.Params.ByName("id")
+	a, err := p.checkAccessTerms(v)
+	if err != nil {
+		return err
+	}
+
+	account := a.ID
 	k := accounts.NewKey{API: v.Field("api"), Name: v.Field("name")}
 	if k.API == accounts.APIJSONBin {
 		if has, err := p.s.Accounts.HasMasterKey(account); err != nil || has {
@@ -75,7 +85,7 @@ func (p *Pages) revokeKey(v *forms.Visit) error {
 		return v.Unchanged("Nothing was revoked, because the key had already expired or been revoked")
 	}
 
-	revoked, err := p.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, account, keys[i].ID, false)
+	revoked, err := p.s.Accounts.RevokeCredential(v.R.Context(), v.Caller, account, keys[i].ID, v.Field("created") != "")
 	if err != nil {
 		return err
 	}
@@ -84,8 +94,49 @@ func (p *Pages) revokeKey(v *forms.Visit) error {
 	if n := int64(len(revoked.ServiceAccounts)); n > 0 {
 		message += " and its " + site.Pluralize(n, "service account", "service accounts")
 	}
-	if len(revoked.Created) > 0 {
-		message += ". The keys that were created with it still work"
+	switch {
+	case len(revoked.Created) == 0:
+	case !revoked.CreatedRevoked:
+		message += ". These keys were created with it and still work: " + nameKeys(revoked.Created)
+	case revoked.More:
+		message += ", and " + nameKeys(revoked.Created) + ". It has created further keys, which still work. To revoke them, run " +
+			"\"ringbin key revoke " + account + " " + revoked.ID + " --with-created\""
+	default:
+		message += ", and those created with it: " + nameKeys(revoked.Created)
 	}
 	return v.Done(message)
+}
+
+// nameKeys names the first keysNamed keys, and counts the others.
+func nameKeys(keys []accounts.Credential) string {
+	var names []string
+	for _, k := range keys[:min(len(keys), keysNamed)] {
+		names = append(names, "“"+cmp.Or(k.Name, k.ID)+"”")
+	}
+	if more := len(keys) - keysNamed; more > 0 {
+		names = append(names, "and "+strconv.Itoa(more)+" more")
+	}
+	return strings.Join(names, ", ")
+}
+
+// keyRow is a key with its relatives among the account's valid keys.
+type keyRow struct {
+	accounts.Credential
+
+	Creator  string // name or id of the key that created it; "": none is known
+	Children string // names of the keys that it created
+}
+
+func newKeyRows(keys []accounts.Credential) []keyRow {
+	names, children := map[string]string{}, map[string][]accounts.Credential{}
+	for _, k := range keys {
+		names[k.ID] = k.Name
+		children[k.CreatedWith] = append(children[k.CreatedWith], k)
+	}
+
+	rows := make([]keyRow, len(keys))
+	for i, k := range keys {
+		rows[i] = keyRow{k, cmp.Or(names[k.CreatedWith], k.CreatedWith), nameKeys(children[k.ID])}
+	}
+	return rows
 }

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strings"
@@ -48,12 +49,42 @@ func (p *Pages) showMember(v *forms.Visit) error {
 	return v.Show("member", m.Name, memberPage{m, page})
 }
 
-// Terms say that a change of the members ends a pause, so that an older page cannot end one unannounced.
-func (c clusterPage) Terms() forms.Terms {
-	if !c.Move.Held {
-		return forms.Terms{{Name: "pause", Statement: "Rebalancing is not paused"}}
+// Terms pin the member behind the name, and say that a change of the members ends a pause.
+func (m memberPage) Terms() forms.Terms {
+	pause := "Rebalancing is not paused"
+	if m.Cluster.Move.Held {
+		pause = "Rebalancing is paused, and this change ends the pause"
 	}
-	return forms.Terms{{Name: "pause", Statement: "Rebalancing is paused, and this change ends the pause"}}
+	return forms.Terms{{Name: "member", Statement: m.Name + " is the node " + m.ID}, {Name: "pause", Statement: pause}}
+}
+
+// DepartureTerms add what decides about the cost of a drain or a removal.
+func (m memberPage) DepartureTerms() forms.Terms {
+	var states []string
+	for _, other := range m.Cluster.Nodes {
+		switch {
+		case !other.Alive:
+			states = append(states, other.Name+" is unreachable")
+		case other.Leaving && other.ID != m.ID:
+			states = append(states, other.Name+" is draining")
+		default:
+			states = append(states, other.Name+" is up")
+		}
+	}
+	slices.Sort(states)
+
+	return append(m.Terms(),
+		forms.Term{Name: "members", Statement: "At present, " + strings.Join(states, ", ")},
+		forms.Term{Name: "uploads", Statement: cmp.Or(m.UploadWarning(), "This change does not stop uploads")},
+	)
+}
+
+// UploadWarning returns a sentence without its period if the member's departure would stop uploads, and "" otherwise.
+func (m memberPage) UploadWarning() string {
+	if m.UploadOutage == "" {
+		return ""
+	}
+	return "Without " + m.Name + ", " + m.UploadOutage
 }
 
 // memberChanged ends the handler of a form that has changed the members.
@@ -70,7 +101,7 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := v.Check(cluster.Terms()); err != nil {
+	if err := v.Check(memberPage{m, cluster}.DepartureTerms()); err != nil {
 		return err
 	}
 	force := v.Field("force") != ""
@@ -78,7 +109,7 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 		return v.Unchanged(m.Name + " is already draining")
 	}
 
-	_, err = p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), force)
+	leaving, err := p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), force)
 	if loss, ok := node.LossOfForcedLeave(err); ok {
 		text := toSentence(loss) + " To drain it anyway, select the checkbox below"
 		return &storage.Error{Op: "operator.drainMember", Kind: storage.KindConflict, Text: text, Err: err}
@@ -86,7 +117,12 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	return memberChanged(v, cluster, "Started to drain "+m.Name)
+
+	message := "Started to drain " + m.Name
+	if len(leaving.Warnings) > 0 {
+		message += ": " + strings.Join(leaving.Warnings, "; ")
+	}
+	return memberChanged(v, cluster, message)
 }
 
 func (p *Pages) abortLeave(v *forms.Visit) error {
@@ -94,7 +130,7 @@ func (p *Pages) abortLeave(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := v.Check(cluster.Terms()); err != nil {
+	if err := v.Check(memberPage{m, cluster}.Terms()); err != nil {
 		return err
 	}
 	if err := p.s.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil { // in any case: this node may lag
@@ -116,7 +152,7 @@ func (p *Pages) removeMember(v *forms.Visit) error {
 	if strings.TrimSpace(v.Field("typed")) != m.Name {
 		return &storage.Error{Op: "operator.removeMember", Kind: storage.KindInvalid, Text: "Type the name " + m.Name + " to remove this node"}
 	}
-	if err := v.Check(cluster.Terms()); err != nil {
+	if err := v.Check(memberPage{m, cluster}.DepartureTerms()); err != nil {
 		return err
 	}
 

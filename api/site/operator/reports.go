@@ -2,6 +2,7 @@ package operator
 
 import (
 	"cmp"
+	"fmt"
 	"net/url"
 
 	"ringbin/api/site/forms"
@@ -29,7 +30,8 @@ type report struct {
 	// These are set only on the item's own page.
 	Preview   string // the beginning of a text
 	IsCut     bool
-	NoPreview string // why a reported item has none
+	NoPreview string      // why a reported item has none
+	Takedown  takedownRow // the one in effect, if the item is blocked
 }
 
 func (p *Pages) newReport(v *forms.Visit, w meta.Waiting) report {
@@ -49,6 +51,18 @@ func (r report) IsUpload() bool { return r.Item.Kind == meta.ItemContent }
 // Terms tie a decision to the content that the operator has seen, because owners can replace it.
 func (r report) Terms() forms.Terms {
 	return forms.Terms{{Name: "content", Statement: "The item has other content or another destination", Basis: r.Shown.CID.String() + r.Shown.Target}}
+}
+
+// ReportTerms tie a decision to the reports that the operator has read.
+func (r report) ReportTerms() forms.Terms {
+	term := forms.Term{Name: "reports", Statement: "The reports of “" + r.Title() + "” have changed, so read them again"}
+	if len(r.Reports) == 0 {
+		term.Statement = "The reports of “" + r.Title() + "” have been closed"
+	}
+	for _, each := range r.Reports {
+		term.Basis += fmt.Sprintf("%d %q %q\n", each.Time, each.Reason, each.Contact)
+	}
+	return forms.Terms{term}
 }
 
 // viewURL returns the URL at which a browser shows a reported item. A private or hidden S3 object has none.
@@ -90,7 +104,12 @@ func (p *Pages) reviewItem(v *forms.Visit, link string) (report, error) {
 		return report{}, err
 	}
 	r := p.newReport(v, w)
-	if len(w.Reports) == 0 || w.Shown.Target != "" || w.Shown.Blocked {
+	if w.Shown.Blocked {
+		last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, w.Shown.CID, w.Shown.Target)
+		r.Takedown = newTakedownRow(last)
+		return r, err
+	}
+	if len(w.Reports) == 0 || w.Shown.Target != "" {
 		return r, nil
 	}
 
@@ -129,6 +148,9 @@ func (p *Pages) checkReviewedItem(v *forms.Visit) (report, error) {
 
 func (p *Pages) dismissReports(v *forms.Visit) error {
 	item, err := p.checkReviewedItem(v)
+	if err == nil && len(item.Reports) > 0 {
+		err = v.Check(item.ReportTerms())
+	}
 	if err == nil {
 		_, err = p.s.Abuse.Dismiss(v.R.Context(), v.Caller, v.Field("link"), typedReason(v))
 	}

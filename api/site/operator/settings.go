@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringbin/api/site"
@@ -43,7 +44,16 @@ func (s setting) Label(value string) string {
 	if s.IsFlag() {
 		return cmp.Or(map[string]string{"true": "on", "false": "off"}[value], value)
 	}
+	if n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64); err == nil && n > 0 && s.isSize() {
+		return site.Pluralize(n, "byte", "bytes")
+	}
 	return cmp.Or(value, "empty")
+}
+
+// isSize reports whether the setting counts bytes.
+func (s setting) isSize() bool {
+	value, err := s.Parse("1KiB")
+	return err == nil && string(value) == "1024"
 }
 
 // group is a section of the settings page: the settings of one API, or of the whole cluster.

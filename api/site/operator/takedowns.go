@@ -2,11 +2,14 @@ package operator
 
 import (
 	"cmp"
+	"net/url"
+	"strconv"
 	"strings"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/service/abuse"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -19,7 +22,8 @@ const (
 type takedownsPage struct {
 	Reports   forms.List[report]
 	Takedowns forms.List[takedownRow]
-	Missing   string // why the item in the URL cannot be shown
+	History   forms.Terms // of the form that takes any link
+	Missing   string      // why the item in the URL cannot be shown
 }
 
 // takedownRow is an entry of the takedown history. Its label and button follow from the item's present state.
@@ -57,6 +61,50 @@ func (t takedownRow) Title() string {
 	return cmp.Or(t.Name, t.CID.String())
 }
 
+// Terms tie an undo to the takedown in effect, so that it lifts neither a later one nor one with a further reason.
+func (t takedownRow) Terms() forms.Terms {
+	statement := "The takedown in effect is that of " + site.FormatDate(t.Time) + ", with the reason “" + t.Reason + "”"
+	if t.Now.Gone {
+		statement += ". Its content is gone, so an undo only allows new uploads"
+	}
+	return forms.Terms{{Name: "takedown", Statement: statement, Basis: strconv.FormatUint(t.Index, 10)}}
+}
+
+// historyTerms tie an undo by a typed link to the whole history, because its page cannot know the item.
+func (p *Pages) historyTerms(v *forms.Visit) (forms.Terms, error) {
+	newest, _, err := p.s.Abuse.RecentTakedowns(v.R.Context(), v.Caller, 1, "")
+	term := forms.Term{Name: "history", Statement: "The takedown history has new entries"}
+	if len(newest.Items) > 0 {
+		term.Basis = strconv.FormatUint(newest.Items[0].Index, 10)
+	}
+	return forms.Terms{term}, err
+}
+
+// listTakedowns returns a page of the history. Of the entries about one item, only the newest has a button.
+func (p *Pages) listTakedowns(v *forms.Visit) (list forms.List[takedownRow], err error) {
+	ctx, at := state.WithOneBarrier(v.R.Context()), v.Position("takedowns", takedownsPerPage)
+	past, total, err := p.s.Abuse.RecentTakedowns(ctx, v.Caller, at.Size, at.Cursor)
+	if err != nil {
+		return list, err
+	}
+
+	rows := make([]takedownRow, len(past.Items))
+	for i, t := range past.Items {
+		rows[i] = newTakedownRow(t)
+		if rows[i].Button == "" {
+			continue
+		}
+		last, err := p.s.Abuse.LastTakedown(ctx, v.Caller, t.CID, t.Target)
+		if err != nil {
+			return list, err
+		}
+		if last.Index > t.Index {
+			rows[i].Label, rows[i].Button = "taken down, see the newer entry", ""
+		}
+	}
+	return forms.NewList(at, rows, past.Next, total), nil
+}
+
 // showTakedowns shows the reports and the takedown history or, if the URL has a link, only that item.
 func (p *Pages) showTakedowns(v *forms.Visit) error {
 	var page takedownsPage
@@ -76,16 +124,12 @@ func (p *Pages) showTakedowns(v *forms.Visit) error {
 		return err
 	}
 
-	at := v.Position("takedowns", takedownsPerPage)
-	past, total, err := p.s.Abuse.RecentTakedowns(v.R.Context(), v.Caller, at.Size, at.Cursor)
-	if err != nil {
+	if page.History, err = p.historyTerms(v); err != nil { // before the list, so that it covers no entry that is not shown
 		return err
 	}
-	rows := make([]takedownRow, len(past.Items))
-	for i, t := range past.Items {
-		rows[i] = newTakedownRow(t)
+	if page.Takedowns, err = p.listTakedowns(v); err != nil {
+		return err
 	}
-	page.Takedowns = forms.NewList(at, rows, past.Next, total)
 	return v.Show("takedowns", "Reports", page)
 }
 
@@ -107,6 +151,12 @@ func (p *Pages) takeDownByURL(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
+	if len(item.Reports) == 0 && !item.Shown.Blocked { // a decision may have closed the reports; further ones are no obstacle
+		if err := v.Check(item.ReportTerms()); err != nil {
+			return err
+		}
+	}
+
 	reason := typedReason(v)
 	if len(item.Reports) > 0 {
 		reason = cmp.Or(reason, "reported")
@@ -126,11 +176,50 @@ func (p *Pages) takeDownByURL(v *forms.Visit) error {
 	case d.Now.Gone:
 		return v.Done("Blocked future uploads of " + subject + ". No such content is stored")
 	default:
-		return v.Done("Took down " + subject)
+		return v.Done("Took down " + subject + remarkOnHost(v, item))
 	}
 }
 
+// remarkOnHost points out a link with another host than this page's. Such a link is accepted, because a cluster can have
+// many names.
+func remarkOnHost(v *forms.Visit, item report) string {
+	link, err := url.Parse(strings.TrimSpace(v.Field("link")))
+	if err != nil || link.Host == "" || item.Item.Kind == meta.ItemObject {
+		return ""
+	}
+	if link.Host == v.R.Host || strings.HasPrefix(link.String(), v.At.Base+"/") {
+		return ""
+	}
+	return ". That is " + item.Link + " on this cluster; if " + link.Host + " is another site, undo the takedown"
+}
+
+// checkUndo returns an error if the takedown in effect is not the one that the form's page showed.
+func (p *Pages) checkUndo(v *forms.Visit) error {
+	subject := meta.ItemDetails{Target: v.Field("destination")}
+	if subject.Target == "" {
+		item, err := p.checkReviewedItem(v)
+		if err != nil {
+			return err
+		}
+		subject = item.Shown
+	}
+
+	last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, subject.CID, subject.Target)
+	if err != nil || !last.Now.Blocked {
+		return err
+	}
+	history, err := p.historyTerms(v)
+	if err != nil {
+		return err
+	}
+	return v.Check(append(newTakedownRow(last).Terms(), history...))
+}
+
 func (p *Pages) undoTakedownByURL(v *forms.Visit) error {
+	if err := p.checkUndo(v); err != nil {
+		return err
+	}
+
 	d, err := p.allow(v)
 	if err != nil {
 		return explainMissingItem(err)

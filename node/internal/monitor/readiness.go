@@ -139,28 +139,8 @@ func (mon *Monitor) updateOwnerAvailability(statuses map[storage.NodeID]peer.Sta
 		accepts[id] = health.HasSpaceForContent(st, st.FloorOr(mon.store.FloorBytes()))
 	}
 	cur, next := mon.view.FSM.Ring()
-	lacksReplicas := lacksOwners(cur, responds, func(int) int { return 1 })
+	lacksReplicas := health.LacksOwners(cur, responds, func(int) int { return 1 })
 	mon.noReadOwner.Store(lacksReplicas || !mon.view.Coding(statuses).ReachesEnoughShards())
-	lacksQuorum := lacksOwners(cur, accepts, storage.QuorumFor) || lacksOwners(next, accepts, storage.QuorumFor)
+	lacksQuorum := health.LacksOwners(cur, accepts, storage.QuorumFor) || health.LacksOwners(next, accepts, storage.QuorumFor)
 	mon.noWriteQuorum.Store(lacksQuorum)
-}
-
-// lacksOwners reports whether any partition has fewer usable owners than it needs. The ring may be nil.
-func lacksOwners(ring *storage.Ring, usable map[storage.NodeID]bool, needed func(owners int) int) bool {
-	if ring == nil {
-		return false
-	}
-
-	for _, owners := range ring.Owners {
-		n := 0
-		for _, i := range owners {
-			if usable[ring.Nodes[i].ID] {
-				n++
-			}
-		}
-		if n < needed(len(owners)) {
-			return true
-		}
-	}
-	return false
 }

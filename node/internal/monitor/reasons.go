@@ -55,6 +55,9 @@ func (mon *Monitor) collectHealthReasons(
 
 	coding := mon.view.Coding(statuses)
 	coding.Untested = untested
+	if mon.hasVoterQuorum(statuses) { // otherwise all writes fail, which no_leader reports
+		reasons = append(reasons, coding.WriteQuorumReasons(next)...)
+	}
 	reasons = append(reasons, health.DriveReasons(statuses)...)
 	if mon.view.FSM.Level() >= meta.Level7 && !mon.view.FSM.Settings().MediumBlobsOnDrives {
 		reasons = append(reasons, health.MediumBlobReasons(statuses)...)
@@ -112,6 +115,22 @@ func (mon *Monitor) collectHealthReasons(
 
 	health.NameVolumes(reasons, statuses, mon.store.FloorBytes())
 	return reasons
+}
+
+// hasVoterQuorum reports whether a majority of the voters has responded.
+func (mon *Monitor) hasVoterQuorum(statuses map[storage.NodeID]peer.Status) bool {
+	raft, ok := mon.view.Raft()
+	if !ok {
+		return false
+	}
+
+	voters, responding := raft.Voters(), 0
+	for _, id := range voters {
+		if _, responds := statuses[id]; responds {
+			responding++
+		}
+	}
+	return responding > len(voters)/2
 }
 
 // selfReportedReasons returns the health problems that members report about themselves. It adds one if

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -114,4 +115,15 @@ func (s *Service) RecentTakedowns(ctx context.Context, c accounts.Caller, limit 
 		return items, next, err
 	})
 	return page, total, err
+}
+
+// LastTakedown is [meta.FSM.LastTakedown] for the operator.
+func (s *Service) LastTakedown(ctx context.Context, c accounts.Caller, cid storage.CID, destination string) (meta.PastTakedown, error) {
+	if err := accounts.RequireOperator("abuse.LastTakedown", c); err != nil {
+		return meta.PastTakedown{}, err
+	}
+	if err := s.o.State.CatchUp(ctx); err != nil {
+		return meta.PastTakedown{}, err
+	}
+	return s.o.State.Applied.LastTakedown(cid, destination)
 }
