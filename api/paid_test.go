@@ -108,7 +108,7 @@ func TestLargeFilesInBrowser(t *testing.T) {
 		for _, size := range sizes {
 			r.eval(fmt.Sprintf(`(() => {
 				const data = new DataTransfer();
-				data.items.add(new File(["f".repeat(%d)], "film.bin"));
+				data.items.add(new File(["f".repeat(%d)], "film%[1]d.bin"));
 				document.body.dispatchEvent(new DragEvent("drop", {dataTransfer: data, bubbles: true, cancelable: true}));
 			})()`, size))
 		}

@@ -89,12 +89,23 @@ func newAsset(extension string, content []byte) asset {
 	}
 }
 
+// scriptFiles returns the assets that make up a page's own script, in the order in which they run.
+func scriptFiles(script string) []string {
+	switch script {
+	case "":
+		return nil
+	case "compose.js":
+		return []string{"results.js", script}
+	}
+	return []string{script}
+}
+
 // contentSecurityPolicy returns the Content-Security-Policy of a page. `more` names a script that the page runs in
 // addition to page.js, or is "".
 func contentSecurityPolicy(more string) string {
 	allowed := "'" + assets()[scriptName].integrity + "'"
-	if more != "" {
-		allowed += " '" + assets()[more].integrity + "'"
+	for _, name := range scriptFiles(more) {
+		allowed += " '" + assets()[name].integrity + "'"
 	}
 	return fmt.Sprintf(policyFormat, allowed)
 }

@@ -37,7 +37,7 @@ func TestStyle(t *testing.T) {
 // The sheet and the script stay small, as packed bytes.
 func TestAssetsAreSmall(t *testing.T) {
 	t.Parallel()
-	for name, maximum := range map[string]int{"style.css": 8 << 10, scriptName: 8 << 10, "bucket.js": 4 << 10, "compose.js": 5 << 10, "icon.svg": 1 << 10} {
+	for name, maximum := range map[string]int{"style.css": 8 << 10, scriptName: 8 << 10, "bucket.js": 4 << 10, "compose.js": 5 << 10, "results.js": 2 << 10, "icon.svg": 1 << 10} {
 		if a, found := assets()[name]; !found || len(a.compressed) > maximum {
 			t.Errorf("%s has %d packed bytes, of at most %d", name, len(a.compressed), maximum)
 		}

@@ -16,6 +16,7 @@ func templateFuncs() template.FuncMap {
 		"pieces":     splitText[string],
 		"htmlPieces": splitText[template.HTML],
 		"asset":      assetPath,
+		"scripts":    scriptFiles,
 		"integrity":  func(name string) string { return assets()[name].integrity },
 		"size":       FormatSize,
 		"count":      FormatCount,

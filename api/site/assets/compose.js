@@ -1,11 +1,12 @@
-// The form for new pastes: its queue of files, its prices and its terms. It runs after page.js, whose functions it uses.
+// The form for new pastes: its queue of files, its prices and its terms. It runs after page.js and results.js, whose functions it uses.
 "use strict";
 
 const spans = {h: 1, d: 24, y: 8766};
+const duplicates = "If the first attempt succeeded, this creates a duplicate";
 
 function compose(form) {
   const field = form.elements, text = field.content, picker = field.file, list = byID("files"), wrong = byID("wrong"), sum = byID("sum");
-  const together = make("p", "choices", ""), paid = byID("paid"), send = form.querySelector("[type=submit]");
+  const results = newResults(list, !form.dataset.user, postList), paid = byID("paid"), send = form.querySelector("[type=submit]");
   let queue = [], busy = false, lacksFunds = false, max = Number(form.dataset.max), terms = sum.textContent;
   picker.multiple = true;
   byID("drop").hidden = false;
@@ -29,22 +30,30 @@ function compose(form) {
     return Math.floor(24 * (low + (high - low) * (1 - Math.min(1, size / form.dataset.reference))));
   }
 
+  // hoursOf returns for how long a choice of the field "Expires after" keeps a paste.
+  function hoursOf(choice, size) {
+    const period = choice.match(/^(\d+)([hdy])$/);
+    if (choice === "never") return Infinity;
+    return period ? period[1] * spans[period[2]] : longestHours(size);
+  }
+
   // loadPage resolves to this page as it is now, or to null. A page without the session must not replace the terms,
   // or the paste would become anonymous.
   async function loadPage() {
     try {
-      const answer = await fetch(form.dataset.page, {cache: "no-store", headers: {Accept: "text/html"}});
-      const page = new DOMParser().parseFromString(await answer.text(), "text/html"), fresh = page.getElementById("compose");
+      const page = await fetchPage(form.dataset.page), fresh = page.getElementById("compose");
       return fresh && (fresh.dataset.user || !form.dataset.user) ? page : null;
     } catch {
       return null;
     }
   }
 
-  // updateBalance takes notice of a deposit that was made after the page was opened.
+  // updateBalance takes notice of a deposit or a charge that was made after the page was opened.
   async function updateBalance() {
-    const fresh = (await loadPage())?.getElementById("paid");
-    if (fresh) paid.dataset.balance = fresh.dataset.balance;
+    const page = await loadPage(), fresh = page?.getElementById("paid");
+    if (!fresh) return;
+    paid.dataset.balance = fresh.dataset.balance;
+    document.querySelector(".who").replaceWith(page.querySelector(".who"));
   }
 
   // updateTerms takes over the present terms, once a refusal has stated them.
@@ -63,6 +72,9 @@ function compose(form) {
       if (!own || !fresh) continue;
       own.replaceChildren(...fresh.options);
       own.selectedIndex = Math.max(0, Array.from(own.options).findIndex((option) => option.value === chosen));
+    }
+    for (const id of ["limits", "paid-limit"]) {
+      if (page.getElementById(id)) byID(id)?.replaceWith(page.getElementById(id));
     }
     max = Number(form.dataset.max);
     terms = page.getElementById("sum").textContent;
@@ -93,13 +105,14 @@ function compose(form) {
     send.textContent = cents ? "Upload and pay " + money(cents) : large.length ? "Upload" : "Create paste";
     if (paid) paid.hidden = large.length === 0;
     offerShortLink(files.length > 0);
-    const tooLarge = (size, limit) => "Too large: " + sizeText(size) + ", and " + sizeText(Number(limit)) + " is the limit";
+    const nameOf = (size) => queue.find((item) => !item.done && item.file.size === size)?.name || "The text";
+    const tooLarge = (name, size, limit) => name + " is too large: " + size + ", and " + sizeText(Number(limit)) + " is the limit";
     let why = "";
     lacksFunds = cents > 0 && cents > paid.dataset.balance;
-    if (largest > max) why = tooLarge(largest, max) + (form.dataset.more ? ". " + form.dataset.more : "");
+    if (largest > max) why = tooLarge(nameOf(Math.max(...sizes)), sizeText(Math.ceil(largest)) + (field.encrypt.checked ? " when encrypted" : ""), max) + (form.dataset.more ? ". " + form.dataset.more : "");
     else if (sizes.length > 0 && hours < wanted) why = "A paste of " + sizeText(Math.ceil(largest)) + " is kept for at most " + Math.floor(longest / 24) + " days. Choose a shorter period";
     else if (large.length === 0) why = "";
-    else if (Math.max(...large) > paid.dataset.max) why = tooLarge(Math.max(...large), paid.dataset.max);
+    else if (Math.max(...large) > paid.dataset.max) why = tooLarge(nameOf(Math.max(...large)), sizeText(Math.max(...large)), paid.dataset.max);
     else if (isProtected()) why = "A file above " + sizeText(max) + " cannot be private, encrypted, password-protected or burned after reading. To keep it private, upload it to a bucket";
     else if (lacksFunds) why = "This costs " + money(cents) + ", and your balance is " + money(paid.dataset.balance);
     fault(why);
@@ -140,10 +153,9 @@ function compose(form) {
     tell();
   }
 
-  // post sends one paste and resolves to the answer, which has an error or a url. A list of others has no
-  // options of its own.
-  async function post(name, content, item, isList) {
-    const body = newBody(), encrypts = !isList && field.encrypt.checked;
+  // post sends one paste and resolves to the answer, which has an error, or a url and how the paste is kept.
+  async function post(name, content, item) {
+    const body = newBody(), encrypts = field.encrypt.checked;
     let key = "";
     if (encrypts) {
       try {
@@ -155,28 +167,35 @@ function compose(form) {
       }
       if (item && !queue.includes(item)) return {error: "Cancelled"};
     }
-    for (const option of isList ? ["expires_in", "private"] : ["extension", "expires_in", "private", "password", "burn"]) {
+    for (const option of ["extension", "expires_in", "private", "password", "burn"]) {
       if (encrypts && option === "extension") continue;
       const input = field[option];
       if (!input.disabled && input.value && (input.type !== "checkbox" || input.checked)) body.append(option, input.value);
     }
     body.append("filename", encrypts ? "encrypted.txt" : name);
     body.append(item && !encrypts ? "file" : "content", content);
-    const answer = await transmit(form.action + "?note=" + Number(!isList && isNote()), body, item, "If the first attempt succeeded, this creates a duplicate");
+    const kept = {isSecret: isNote(), isPrivate: body.get("private") === "true", hours: hoursOf(field.expires_in.value, new Blob([content]).size)};
+    const answer = await transmit(form.action + "?note=" + Number(kept.isSecret), body, item, duplicates);
     if (answer.url) answer.url += key;
-    return answer;
+    return {...answer, ...kept};
   }
 
   // upload sends a large file. The node charges no more than the price that the page has shown, and only once.
-  async function upload(name, item, days, cents) {
-    const body = newBody();
+  async function upload(name, item, days, cents, alone) {
+    const taken = {error: "Not uploaded, because you have an upload with this name. Select the checkbox to replace it, or use another name"};
+    if (await askAboutName(paid.dataset.to, name, item, item.file.size)) return taken;
+    if (!queue.includes(item)) return {error: "Cancelled"};
+
+    const body = newBody(), tick = item.row.querySelector(":checked");
+    if (tick) body.append(tick.name, tick.value);
     body.append("days", days);
     body.append("cents", cents);
     body.append("call", item.call + "-" + days);
     body.append("file", item.file, name);
-    const answer = await transmit(paid.dataset.to, body, item, paid.dataset.price > 0 ? "You will be charged only once" : "");
-    if (answer.url) paid.dataset.balance = answer.balance;
-    return answer;
+    const answer = await transmit(paid.dataset.to + (alone ? "?opens=1" : ""), body, item, paid.dataset.price > 0 ? "You will be charged only once" : "");
+    if (answer.isOutdated && await askAboutName(paid.dataset.to, name, item, "")) return {...answer, error: taken.error};
+    if (answer.url && !alone) await updateBalance();
+    return {...answer, hours: (answer.expires - Date.now()) / 36e5};
   }
 
   // transmit sends a form, with progress if it has a file. again says what a second try does.
@@ -188,7 +207,7 @@ function compose(form) {
       request.onload = () => {
         let answer = {};
         try { answer = JSON.parse(request.responseText); } catch { /* a proxy may answer with anything */ }
-        if (request.status >= 300) answer = {error: answer.error || "Error " + request.status, isOutdated: request.status === 409};
+        if (request.status >= 300) answer = {error: answer.error || "Error " + request.status, isOutdated: [409, 413].includes(request.status)};
         resolve(answer);
       };
       request.onerror = async () => resolve({error: item && await unreadable(item.file) || "The connection was lost. Your input has been kept, so you can try again. " + again});
@@ -214,51 +233,24 @@ function compose(form) {
     });
   }
 
-  function finish(item, answer) {
-    item.stop.textContent = "Remove";
-    item.state.textContent = answer.error || "";
-    if (answer.error) return;
-    item.done = true;
-    item.row.classList.add("linked");
-    item.url = answer.url;
-    const link = make("a", "", answer.url);
-    link.href = answer.url;
-    item.state.append(link);
-    const button = make("button", "button slim", "Copy link");
-    button.dataset.copy = answer.url;
-    item.stop.replaceWith(button);
-    arm(button);
-    if (form.dataset.user || !answer.delete_url) return;
-
-    // Without an account, only this link deletes the paste.
-    const later = make("span", "note later", "To delete it later, save this link and keep it private: "), keep = make("button", "button slim", "Copy delete link");
-    keep.dataset.copy = answer.delete_url;
-    later.append(make("code", "", answer.delete_url), " ", keep);
-    item.row.append(later);
-    arm(keep);
+  // listPeriod returns the shortest period on offer that outlasts the given hours, or else the longest.
+  function listPeriod(hours, size) {
+    const possible = Array.from(field.expires_in.options, (option) => ({value: option.value, hours: hoursOf(option.value, size)}))
+      .filter((period) => period.value === "never" || period.hours <= longestHours(size)).sort((a, b) => a.hours - b.hours);
+    return (possible.find((period) => period.hours >= hours) || possible.at(-1)).value;
   }
 
-  // gather offers the links of several pastes at once: to copy them, and as one more paste that lists them.
-  function gather() {
-    const made = queue.filter((item) => item.url);
-    if (made.length < 2) return;
-    together.replaceChildren();
-    list.after(together);
-    const all = make("button", "button", "Copy all links"), one = make("button", "button", "Create one link for all");
-    all.dataset.copy = made.map((item) => item.url).join("\n");
-    arm(all);
-    together.append(all);
-    if (isNote() || made.some((item) => keyOf(item.url))) return; // the list would give the secrets away
-    together.append(one);
-    one.addEventListener("click", async () => {
-      one.disabled = true;
-      const name = (item) => item.name.replace(/\s+/g, " ").replace(/[!-/:-@[-`{-~]/g, "\\$&");
-      const answer = await post("files.md", made.map((item) => "- [" + name(item) + "](" + item.url + ")\n").join(""), null, true);
-      one.disabled = false;
-      if (answer.isOutdated) await updateTerms();
-      if (answer.error) fault(answer.error);
-      else location.href = answer.url + "?view=rendered";
-    });
+  // postList makes a paste of links, and opens it.
+  async function postList(links, isPrivate, hours) {
+    const body = newBody();
+    body.append("expires_in", listPeriod(hours, new Blob([links]).size));
+    if (isPrivate || field.private.value === "true") body.append("private", "true");
+    body.append("filename", "files.md");
+    body.append("content", links);
+    const answer = await transmit(form.action + "?note=0", body, null, duplicates);
+    if (answer.isOutdated) await updateTerms();
+    if (answer.error) fault(answer.error);
+    else location.href = answer.url + "?view=rendered";
   }
 
   form.addEventListener("submit", async (event) => {
@@ -275,38 +267,35 @@ function compose(form) {
     busy = true;
     fault("");
     form.classList.add("busy");
-    const alone = waiting.length + (text.value ? 1 : 0) === 1;
+    const isOne = waiting.length + (text.value ? 1 : 0) === 1, failures = [];
+    const alone = isOne && !queue.some((item) => item.done); // leaving the page would lose the earlier links
     let last = {};
     for (const [i, item] of waiting.entries()) {
       if (!queue.includes(item)) continue; // removed while others were sent
-      const name = alone && field.filename.value || item.file.name;
-      last = await (isLarge(item.file.size) ? upload(name, item, days, prices[i]) : post(name, item.file, item));
-      finish(item, last);
-      if (last.error) fault(item.file.name + ": " + last.error);
+      const name = isOne && field.filename.value || item.file.name;
+      last = await (isLarge(item.file.size) ? upload(name, item, days, prices[i], alone) : post(name, item.file, item));
+      results.finish(item, last);
+      if (last.error) failures.push(item.file.name + ": " + last.error);
       if (last.isOutdated) break;
     }
     if (text.value && !last.isOutdated) {
       last = await post(field.filename.value, text.value, null);
-      if (last.error) fault(last.error);
+      if (last.error) failures.push(last.error);
       else if (!alone) {
         const item = {name: field.filename.value || "Text", row: make("li", "", ""), state: make("span", "num", ""), stop: make("span", "", "")};
         item.row.append(make("span", "", item.name), item.state, item.stop);
         list.append(item.row);
         queue.push(item);
-        finish(item, last);
+        results.finish(item, last);
         text.value = "";
       }
     }
-    if (last.isOutdated) {
-      const refusal = wrong.textContent;
-      await updateTerms();
-      fault([refusal, tell()].filter(Boolean).join(". "));
-    }
-    if (wrong.hidden) tell();
-    gather();
+    if (last.isOutdated) await updateTerms();
+    fault([...failures, tell()].filter(Boolean).join(". "));
+    results.gather();
     busy = false;
     form.classList.remove("busy");
-    if (alone && last.url) location.href = last.page || last.url;
+    if (alone && last.url) results.open(last);
   });
 
   form.addEventListener("input", tell);

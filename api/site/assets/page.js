@@ -85,6 +85,7 @@ function arm(button) {
       await copy(textOf(button));
       button.focus();
       button.textContent = "Copied";
+      button.dispatchEvent(new Event("copied"));
     } catch {
       button.textContent = "Press Ctrl+C";
     }
@@ -209,6 +210,7 @@ async function reveal(box) {
   const say = (message) => { box.firstElementChild.textContent = message; };
   const key = keyOf(location.href), kept = box.querySelector(".snippet");
   box.querySelectorAll(".choices, .code").forEach((old) => old.remove()); // of another key
+  if (!key && /^#[\w-]{10}/.test(location.hash)) return say("The decryption key in this link, the part after the #, is incomplete or damaged. Ask the sender for the complete link.");
   if (!key) return say("This link is missing its decryption key, the part after the #. Ask the sender for the complete link.");
   if (!window.isSecureContext) return say("Decryption in the browser requires HTTPS. Pass the complete link to ringbin get instead.");
   let text;

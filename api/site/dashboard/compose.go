@@ -40,7 +40,30 @@ func (d *Dashboard) ServeNewPasteForm(w http.ResponseWriter, r *http.Request) {
 		if sent, ok := w.(*web.Response); ok && sent.Status() != 0 {
 			panic(http.ErrAbortHandler) // part of the response was sent already
 		}
-		d.WriteError(w, r, err)
+		d.WriteError(w, r, d.rewordForForm(r, err))
+	}
+}
+
+// rewordForForm replaces the API's messages for mistakes that the page's script would have prevented.
+func (d *Dashboard) rewordForForm(r *http.Request, err error) error {
+	if storage.CodeOf(err) == "too_many_sources" {
+		return secondTextError()
+	}
+	if storage.KindOf(err) != storage.KindTooLarge || forms.WantsJSON(r) {
+		return err
+	}
+
+	user, loginErr := d.logins.CurrentUser(r.Context(), r)
+	mayUpload := loginErr == nil && user.Account != "" && user.May(accounts.Spend)
+	limit := d.s.Settings().MaxUploadBytes
+	if !mayUpload || limit <= d.s.Pastes.UploadLimit(user) {
+		return err
+	}
+
+	_, message := forms.ExplainError(err)
+	return &storage.Error{
+		Op: "dashboard.rewordForForm", Kind: storage.KindTooLarge,
+		Text: message + ". To share a file of up to " + site.FormatSize(limit) + " with anyone who has its link, upload it at " + d.siteAddress(r).Base + "/dashboard/upload",
 	}
 }
 

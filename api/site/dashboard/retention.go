@@ -105,13 +105,14 @@ func (o *retentionOffer) totalCents(days int) (cents int64) {
 
 // ExtensionTerms include the uploads' expiries, so a form is void once it has extended anything.
 func (o *retentionOffer) ExtensionTerms() forms.Terms {
-	const hint = "This form may have been sent already: "
-	statement := hint + "no upload is selected"
+	const hint = "This form may have been sent already"
+	statement := "No upload is selected. " + hint
 	switch {
 	case o.Count() == 1:
-		statement = hint + "the upload's expiry is " + site.FormatDate(o.Uploads[0].Expires)
+		statement = "This concerns 1 upload, which expires on " + site.FormatDate(o.Uploads[0].Expires) + ". " + hint
 	case o.Count() > 1:
-		statement = hint + "the earliest expiry of the " + site.FormatCount(o.Count()) + " uploads is " + site.FormatDate(o.Uploads[0].Expires)
+		statement = "Files were added, removed or extended: this concerns " + site.FormatCount(o.Count()) + " uploads of " + site.FormatSize(o.Bytes) +
+			", and the first expires on " + site.FormatDate(o.Uploads[0].Expires) + ". Check the price. " + hint
 	}
 
 	var basis strings.Builder

@@ -27,6 +27,7 @@ type uploadPage struct {
 	Chosen string  // the days of a refused form
 	Prices []price // nil: billing is off
 	Terms  forms.Terms
+	Taken  *forms.Term // what a file with the chosen name would replace; nil: nothing
 }
 
 func uploadTerms(v *forms.Visit, centsPerGiB int64) forms.Terms {
@@ -38,11 +39,16 @@ func (d *Dashboard) showUploadForm(v *forms.Visit) error {
 		return err
 	}
 
+	taken, err := d.replacementToConfirm(v)
+	if err != nil {
+		return err
+	}
+
 	settings := d.s.Settings()
 	v.Offer = site.OfferOf(settings) // the price on the page is the one in its terms
 	return v.Show("upload", "Upload a large file", uploadPage{
 		Max: settings.MaxUploadBytes, Days: extensionDays, Chosen: v.Field("days"),
-		Prices: d.samplePrices(), Terms: uploadTerms(v, settings.PriceCentsPerGiB),
+		Prices: d.samplePrices(), Terms: uploadTerms(v, settings.PriceCentsPerGiB), Taken: taken,
 	})
 }
 
@@ -69,21 +75,47 @@ func (d *Dashboard) storeUpload(v *forms.Visit) error {
 		return err
 	}
 	v.Next = "/dashboard/files/upload/" + made.CID.String()
-	if forms.WantsJSON(v.R) {
-		body := map[string]any{"success": true, "url": uploadLink(v, made.CID, u.Filename), "page": v.Path(v.Next), "balance": made.BalanceCents}
-		v.Next = ""
-		v.W.Header().Set("Cache-Control", "no-store")
-		return web.WriteJSON(v.W, http.StatusOK, body)
+	outcome := site.Outcome{Message: d.describeUpload(v, made, centsPerGiB), Unchanged: replayed}
+	if replayed {
+		outcome.Message = "This form was sent before, so nothing more was charged. " + outcome.Message
 	}
 
-	name, until := cmp.Or(made.Filename, "the file"), ". It is kept until "+site.FormatDate(made.Expires)
 	switch {
+	case forms.WantsJSON(v.R):
+		return answerUploadScript(v, made, uploadLink(v, made.CID, u.Filename), outcome)
 	case replayed:
-		return v.Unchanged("This form was sent before, so nothing more was charged")
-	case made.Existing:
-		return v.Done("Uploaded " + name + " again" + describeCharge(made.CostCents) + until)
+		return v.Unchanged(outcome.Message)
 	}
-	return v.Done("Uploaded " + name + describeCharge(made.CostCents) + until)
+	return v.Done(outcome.Message)
+}
+
+// answerUploadScript responds to the front page's script, which shows the outcome itself unless it opens the upload's page.
+func answerUploadScript(v *forms.Visit, made meta.UploadResult, link string, outcome site.Outcome) error {
+	if v.Field("opens") != "" {
+		site.CookiesFor(v.W, v.R).SetOutcome(v.Next, outcome)
+	}
+
+	body := map[string]any{"success": true, "url": link, "page": v.Path(v.Next), "message": outcome.Message, "expires": made.Expires}
+	v.Next = ""
+	v.W.Header().Set("Cache-Control", "no-store")
+	return web.WriteJSON(v.W, http.StatusOK, body)
+}
+
+// describeUpload words what an upload has cost, how long it is kept, and what it has replaced.
+func (d *Dashboard) describeUpload(v *forms.Visit, made meta.UploadResult, centsPerGiB int64) string {
+	message := "Uploaded " + cmp.Or(made.Filename, "the file")
+	if made.Existing {
+		message += " again"
+	}
+	message += describeCharge(made.CostCents) + ". It is kept until " + site.FormatDate(made.Expires)
+
+	switch isPaidBefore := made.Existing && centsPerGiB > 0; {
+	case isPaidBefore && made.CostCents == 0:
+		message += ". Nothing was charged, because you had paid for this period already"
+	case isPaidBefore:
+		message += ". Only the additional days were charged"
+	}
+	return message + d.describeReplacement(v, made)
 }
 
 // storeAtPrice stores a file, unless it costs more than at the given price, which can rise while the file is sent.
@@ -99,6 +131,10 @@ func (d *Dashboard) storeAtPrice(v *forms.Visit, u content.Upload, file *fields.
 	if err := in.Read(ctx, body); err != nil {
 		return made, false, err
 	}
+	if err := d.checkReplacement(v, u.Filename, in.CID()); err != nil {
+		return made, false, err
+	}
+
 	size := math.MaxInt64 - body.N
 	in.LimitCost(new(meta.PriceCents(size, u.Days, centsPerGiB)))
 	return in.Commit(ctx, u.Days, web.UploadType(file.ContentType))
@@ -134,7 +170,7 @@ func readUpload(r *http.Request, form url.Values) (u content.Upload, file *field
 }
 
 // uploadOptions are the fields of an upload form that must precede its file.
-var uploadOptions = []string{"days", "cents", "call", site.TermPrefix + "account", site.TermPrefix + "price"}
+var uploadOptions = []string{"days", "cents", "call", "replace", site.TermPrefix + "account", site.TermPrefix + "price"}
 
 // uploadFormEnd is an empty reader that follows the file of an upload form. It fails the upload before the account is
 // charged if the rest of the form has a file or an option, which would be lost.

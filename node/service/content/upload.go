@@ -199,6 +199,14 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) error {
 	return nil
 }
 
+// CID returns the identifier of the body, after Read has succeeded.
+func (in *Incoming) CID() storage.CID {
+	if in.kept != nil {
+		return in.kept.CID
+	}
+	return in.stored.CID
+}
+
 // Commit records the upload in the metadata and charges the account, in one atomic step. If the
 // client declared no useful content type, Commit guesses one from the first bytes; a guess never
 // replaces the type of the account's existing upload. contentType is in lower case. The result
