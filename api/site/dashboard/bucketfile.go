@@ -92,7 +92,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		page.EarlierPath = earlierVersionsPath(o)
 	}
 	if n.Version != "" {
-		page.selectVersion(n.Version)
+		page = page.ofVersion(n.Version)
 	} else if page.neighbors, err = d.findNeighbors(v, n); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"fmt"
 	"strconv"
 
@@ -43,7 +42,7 @@ func replacementTerm(holder meta.Reference) forms.Term {
 // replacementToConfirm returns the question about the name of a refused file, or of one that the front page's script
 // is about to send. A file of the same size is probably the same, which only its bytes can tell.
 func (d *Dashboard) replacementToConfirm(v *forms.Visit) (question *forms.Term, err error) {
-	holder, found, err := d.findNameHolder(v, cmp.Or(v.R.PostForm.Get("name"), v.Field("name")))
+	holder, found, err := d.findNameHolder(v, v.Field("name"))
 	if found && v.Field("size") != strconv.FormatInt(holder.CID.Size(), 10) {
 		question = new(replacementTerm(holder))
 	}
@@ -53,18 +52,18 @@ func (d *Dashboard) replacementToConfirm(v *forms.Visit) (question *forms.Term, 
 // checkReplacement refuses content that would take the name of another upload, unless the form confirms that. As with
 // all terms, a request that was not made from a page is not asked.
 func (d *Dashboard) checkReplacement(v *forms.Visit, name string, cid storage.CID) error {
-	if !v.R.PostForm.Has(site.TermPrefix + "account") {
+	if !v.Form().Has(site.TermPrefix + "account") {
 		return nil
 	}
 	holder, found, err := d.findNameHolder(v, name)
 	if err != nil || !found || holder.CID == cid {
 		return err
 	}
-	if v.R.PostForm.Get("replace") == replacementTerm(holder).Fingerprint() {
+	if v.Field("replace") == replacementTerm(holder).Fingerprint() {
 		return nil
 	}
 
-	v.R.PostForm.Set("name", name) // for replacementToConfirm
+	v.Form().Set("name", name) // for replacementToConfirm
 	return &storage.Error{
 		Op: "dashboard.checkReplacement", Kind: storage.KindConflict,
 		Text: "Nothing was uploaded or charged, because another upload is named " + name + ". Confirm that you want to replace it, or rename the file",

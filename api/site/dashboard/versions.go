@@ -185,10 +185,11 @@ func firstVersionBelow(list []objects.Version) (hidden objects.Object, isListed 
 	return objects.Object{}, false
 }
 
-// selectVersion makes a file's page show one version. Its forms would act on the current one, so it offers none.
-func (p *filePreview) selectVersion(id string) {
+// ofVersion returns a file's page for one version. Its forms would act on the current one, so it offers none.
+func (p filePreview) ofVersion(id string) filePreview {
 	query := "&" + url.Values{"version": {id}}.Encode()
 	p.Bytes += query
 	p.Shown += query
 	p.IsVersion, p.MayUpload, p.MayDelete = true, false, false
+	return p
 }
