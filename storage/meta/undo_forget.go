@@ -22,6 +22,15 @@ type ForgetDisplaced struct {
 	// Erased selects only the versions that were deleted by their ids, which could return with their bucket.
 	Erased bool   `cbor:"9,keyasint,omitempty"`
 	After  string `cbor:"10,keyasint,omitempty"` // of the previous result
+	// Rows has the [RecordID].Row of objects' records to drop, instead of all that the other fields select. From Level8 on.
+	Rows [][]byte `cbor:"11,keyasint,omitempty"`
+}
+
+func (c ForgetDisplaced) requiredLevel() Level {
+	if len(c.Rows) > 0 {
+		return Level8
+	}
+	return LevelReleased
 }
 
 // Forgotten is the result of [ForgetDisplaced].
@@ -37,6 +46,9 @@ const forgetWorkMax = 1000
 // forgetWorkMin lets a command get past the group at which it resumes, if that has nothing left.
 const forgetWorkMin = 3
 
+// forgetDecisionsEach is how many access decisions one record needs.
+const forgetDecisionsEach = 3
+
 func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 	refuseInvalidIf(c.Kind == 0, "kind", "one kind of item")
 	if c.Kind == InBucket {
@@ -49,8 +61,11 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 	b := s.known[s.only]
 	workMax := forgetWorkMax
 	if b != nil {
-		const decisionsEach = 3
-		workMax = min(workMax, forgetWorkMin+client.NamesPerCommand(*b)/decisionsEach)
+		workMax = min(workMax, forgetWorkMin+client.NamesPerCommand(*b)/forgetDecisionsEach)
+	}
+	if len(c.Rows) > 0 {
+		refuseInvalidIf(b == nil || len(c.Rows) > workMax, "rows", "fewer records, and only those of objects")
+		return t.forgetRows(s, b, c.Rows)
 	}
 
 	var rows []displacedRow
@@ -85,5 +100,20 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 
 	t.forget(s.owner, rows...)
 	done.Records = int64(len(rows))
+	return done
+}
+
+// forgetRows skips the records that are gone, or that the client does not see.
+func (t *tx) forgetRows(s *selector, b *Bucket, rows [][]byte) (done Forgotten) {
+	for _, row := range rows {
+		record, found := findRecord(t, RecordID{Owner: s.owner, Row: row})
+		if !found || !s.selects(record.id.group) || !s.shows(b, []byte(record.id.name), record.id.rowOrder) {
+			continue
+		}
+
+		refuseIf(!s.client.mayEraseVersions(b, record.id.name), storage.KindForbidden, codeDenied)
+		t.forget(s.owner, record.row)
+		done.Records++
+	}
 	return done
 }
