@@ -168,7 +168,7 @@ func TestOldVersionsOfAMovedFile(t *testing.T) {
 	}
 	b.put("a", "another file")
 
-	b.wantOutcome(b.submit(http.StatusSeeOther, b.filePage("c"), "do", "drop", "permanently", "versions"), "erased 4 versions")
+	b.wantOutcome(b.submit(http.StatusSeeOther, b.filePage("c"), "do", "drop", "permanently", "versions"), "with 3 old versions")
 	left, err := b.n.Service().Objects.Versions(t.Context(), b.caller(b.cookie), objects.VersionList{Bucket: "photos", Limit: 10})
 	if err != nil || len(left.Versions) != 1 {
 		t.Errorf("%+v, %v", left.Versions, err)

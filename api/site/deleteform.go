@@ -17,5 +17,6 @@ type DeleteForm struct {
 // DeleteOption is the checkbox that makes a deletion permanent. Without a Value, the form has none.
 type DeleteOption struct {
 	Value, Label string
+	Note         string // what it includes, without the final period; may be empty
 	IsChosen     bool
 }

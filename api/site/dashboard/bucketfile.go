@@ -43,6 +43,7 @@ type filePreview struct {
 	IsVersion bool // the page shows a version by its id, and has no forms
 
 	EarlierPath string // of the old versions under an earlier name; "": there are none, or the visitor may not list them
+	EarlierName string
 	DeleteForm  *site.DeleteForm
 
 	Public string // public URL of the file; "": it has none
@@ -87,9 +88,13 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		}
 	}
 	page.controls = controlsIn(v, b, o.Key)
-	page.DeleteForm = d.promiseForFile(v, b, o).Form(v, "drop")
-	if controlsIn(v, b, o.Earlier.Key).MayListVersions {
-		page.EarlierPath = earlierVersionsPath(o)
+	promise, err := d.promiseForFile(v, b, o)
+	if err != nil {
+		return err
+	}
+	page.DeleteForm = promise.Form(v, "drop")
+	if earlier := promise.History.EarlierName; n.Version == "" && controlsIn(v, b, earlier).MayListVersions {
+		page.EarlierName, page.EarlierPath = earlier, earlierVersionsPath(o, earlier)
 	}
 	if n.Version != "" {
 		page = page.ofVersion(n.Version)

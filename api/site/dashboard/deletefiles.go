@@ -2,7 +2,10 @@ package dashboard
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
+	"hash"
 	"slices"
 	"strings"
 
@@ -26,9 +29,8 @@ type pickedItem struct {
 	Key  string
 	Name string // without the page's folder
 
-	Files      tally
-	IsCut      bool // it has more files than were counted
-	HasEarlier bool // a move has left old versions under an earlier name
+	Files tally
+	IsCut bool // it has more files than were counted
 }
 
 // FormValue returns the key, encoded as the value of a checkbox.
@@ -46,6 +48,10 @@ type deletionReview struct {
 	IsShared bool // the deletion ends the sharing of a folder
 	Form     *site.DeleteForm
 	Back     string
+
+	history deletion.History
+	newest  int64     // the latest modification of the counted files
+	digest  hash.Hash // of their names and contents
 }
 
 // MissingText says which of the selected items are gone, or returns "".
@@ -56,11 +62,6 @@ func (r deletionReview) MissingText() string {
 	return describeMissing(r.Missing)
 }
 
-// HasEarlier reports whether any file has old versions under an earlier name.
-func (r deletionReview) HasEarlier() bool {
-	return slices.ContainsFunc(r.Items, func(p pickedItem) bool { return p.HasEarlier })
-}
-
 func (r deletionReview) keys() (all []string) {
 	for _, p := range r.Items {
 		all = append(all, p.Key)
@@ -69,7 +70,7 @@ func (r deletionReview) keys() (all []string) {
 }
 
 // subject words what would be deleted, such as "3 files (2 MiB)".
-func (r deletionReview) subject() (subject, basis string) {
+func (r deletionReview) subject() (subject string) {
 	var files tally
 	isCut := false
 	for _, p := range r.Items {
@@ -85,7 +86,7 @@ func (r deletionReview) subject() (subject, basis string) {
 	if isCut {
 		subject = "the first " + subject
 	}
-	return subject, fmt.Sprint(files.Count, files.Bytes)
+	return subject
 }
 
 // reviewSelection counts the files in the ticked files and folders.
@@ -95,16 +96,17 @@ func (d *Dashboard) reviewSelection(v *forms.Visit, b objects.Reached) (deletion
 		return deletionReview{}, deletion.Promise{}, err
 	}
 
-	r := deletionReview{Place: b.Name + "/" + folder, Back: v.Next}
+	r := deletionReview{Place: b.Name + "/" + folder, Back: v.Next, digest: sha256.New()}
 	left := int64(deletedMax)
 	for _, name := range objects.WithoutNestedNames(names) {
 		item := pickedItem{Key: name, Name: cmp.Or(strings.TrimPrefix(name, folder), name)}
-		exists, err := d.countPicked(v, &item, left)
+		exists, err := d.countPicked(v, b, &r, &item, left)
 		if err != nil {
 			return deletionReview{}, deletion.Promise{}, err
 		}
 		if exists {
 			r.Items = append(r.Items, item)
+			r.history.IsFolder = r.history.IsFolder || item.IsFolder()
 		} else {
 			r.Missing = append(r.Missing, name)
 		}
@@ -112,14 +114,14 @@ func (d *Dashboard) reviewSelection(v *forms.Visit, b objects.Reached) (deletion
 	}
 	r.IsShared = b.IsOwn() && hasSharedFolder(b.Bucket, r.keys())
 
-	subject, basis := r.subject()
-	promise := d.promiseForFiles(v, b, folder, subject)
-	promise.Basis = basis
+	promise := d.promiseForFiles(v, b, folder, r.subject())
+	promise.Basis, promise.History = hex.EncodeToString(r.digest.Sum(nil)), &r.history
+	promise.Changed = "Files were added, replaced or removed. You would now delete " + promise.Subject
 	return r, promise, nil
 }
 
-// countPicked counts up to `limit` files of an item.
-func (d *Dashboard) countPicked(v *forms.Visit, item *pickedItem, limit int64) (exists bool, err error) {
+// countPicked counts up to `limit` files of an item, and adds them to the review.
+func (d *Dashboard) countPicked(v *forms.Visit, b objects.Reached, r *deletionReview, item *pickedItem, limit int64) (exists bool, err error) {
 	list := objects.List{Bucket: v.Params.ByName("name"), Prefix: item.Key, Limit: deletedPerBatch, Brief: true}
 	for more := true; more && !item.IsCut; {
 		var found []objects.Object
@@ -127,9 +129,14 @@ func (d *Dashboard) countPicked(v *forms.Visit, item *pickedItem, limit int64) (
 			return false, err
 		}
 
+		if err := d.countHistory(b, found, &r.history); err != nil {
+			return false, err
+		}
+
 		for _, o := range found {
 			exists = true
-			item.HasEarlier = item.HasEarlier || o.Earlier.Key != ""
+			r.newest = max(r.newest, o.Modified)
+			_, _ = fmt.Fprintf(r.digest, "%q%q", o.Key, o.ETag) // a hash never fails
 			item.IsCut = item.Files.Count == limit
 			if !isPlaceholder(o) && !item.IsCut {
 				item.Files.add(o.Size)
@@ -163,7 +170,10 @@ func (d *Dashboard) askToDeleteSelected(v *forms.Visit) error {
 	if len(r.Items) == 0 {
 		return v.Unchanged("Nothing was deleted. " + describeMissing(r.Missing))
 	}
+	return r.show(v, promise)
+}
 
+func (r deletionReview) show(v *forms.Visit, promise deletion.Promise) error {
 	r.Form = promise.Form(v, "drop")
 	return v.Show("deletefiles", "Delete "+promise.Subject, r)
 }
@@ -180,14 +190,24 @@ func (d *Dashboard) deleteSelected(v *forms.Visit) error {
 	if len(r.Items) == 0 {
 		return v.Unchanged("Nothing was deleted. " + describeMissing(r.Missing))
 	}
-	return d.deleteNames(v, b, promise, r.keys())
+
+	accepted, err := d.acceptFileDeletion(v, b, promise, r.keys())
+	if storage.KindOf(err) == storage.KindConflict && !forms.WantsJSON(v.R) { // the list of files has no form to submit again
+		v.Refuse(err)
+		return r.show(v, promise)
+	}
+	if err != nil {
+		return err
+	}
+	return d.deleteNames(v, accepted, r.keys(), r.newest)
 }
 
 // promiseForFile returns the promise on a file's page, which holds only for the content that the page has shown.
-func (d *Dashboard) promiseForFile(v *forms.Visit, b objects.Reached, o objects.Object) deletion.Promise {
+func (d *Dashboard) promiseForFile(v *forms.Visit, b objects.Reached, o objects.Object) (deletion.Promise, error) {
 	promise := d.promiseForFiles(v, b, o.Key, deletion.Quote(baseName(o.Key)))
-	promise.Basis = o.ETag
-	return promise
+	promise.Basis, promise.Changed = o.ETag, promise.Subject+" was replaced with other content"
+	promise.History = &deletion.History{}
+	return promise, d.countHistory(b, []objects.Object{o}, promise.History)
 }
 
 func (d *Dashboard) deleteBucketFile(v *forms.Visit) error {
@@ -203,40 +223,71 @@ func (d *Dashboard) deleteBucketFile(v *forms.Visit) error {
 		return err
 	}
 
-	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key))
-	return d.deleteNames(v, b, d.promiseForFile(v, b, o), []string{o.Key})
-}
-
-// deleteNames deletes files and folders as promised, and sets the outcome.
-func (d *Dashboard) deleteNames(v *forms.Visit, b objects.Reached, promise deletion.Promise, names []string) error {
-	accepted, err := d.acceptFileDeletion(v, b, promise, names)
+	promise, err := d.promiseForFile(v, b, o)
 	if err != nil {
 		return err
 	}
+	accepted, err := d.acceptFileDeletion(v, b, promise, []string{o.Key})
+	if err != nil {
+		return err
+	}
+
+	v.Next = folderPath(bucketPath(o.Bucket), parentFolder(o.Key))
+	return d.deleteNames(v, accepted, []string{o.Key}, o.Modified)
+}
+
+// deleteNames deletes files and folders as promised, and sets the outcome. `newest` is the latest modification of the files
+// that the promise covers.
+func (d *Dashboard) deleteNames(v *forms.Visit, accepted deletion.Accepted, names []string, newest int64) (err error) {
 	if err := d.unshareFolders(v, names); err != nil {
 		return err
 	}
 
 	var done deletedCount
 	more := true
-	for more && err == nil && done.files+done.folders < deletedMax {
-		more, err = d.deleteBatch(v, names, &done)
+	if accepted.MustErase {
+		eraser := fileEraser{d: d, v: v, done: &done, newest: newest}
+		more, err = eraser.erase(names)
+	} else {
+		for more && err == nil && done.files+done.folders < deletedMax {
+			more, err = d.deleteBatch(v, names, &done)
+		}
 	}
 	preserveErr := d.preserveEmptiedSharedFolders(v, names) // a partial failure can empty a folder too
-	if err != nil {
-		return partialFailureError("deleted", int(done.files), err)
-	}
-	if done.files+done.folders == 0 {
-		return v.Unchanged("Nothing was deleted. " + describeMissing(names))
-	}
 
-	if err := d.finishFileDeletion(v, accepted, names, done.describe(names, more)); err != nil {
-		return err
+	switch {
+	case err != nil && done.files == 0:
+		return partialFailureError("deleted from the old versions", int(done.oldVersions), err)
+	case err != nil:
+		return partialFailureError("deleted", int(done.files), err)
+	case done.unforgotten != nil:
+		return explainUnforgotten(done.unforgotten)
+	case done.files+done.folders == 0:
+		return v.Unchanged("Nothing was deleted. " + describeMissing(names))
+	case preserveErr != nil:
+		return partialFailureError("deleted", int(done.files), preserveErr)
 	}
-	return partialFailureError("deleted", int(done.files), preserveErr)
+	return v.Done(accepted.Outcome(done.describe(names, more), done.oldVersions, v.Now))
 }
 
-type deletedCount struct{ files, folders int64 }
+type deletedCount struct {
+	files, folders, oldVersions int64
+
+	unforgotten error // as in [undo.Erased]
+}
+
+// add counts a deletion, or returns its error.
+func (c *deletedCount) add(r objects.Deleted, isFolder bool) error {
+	switch {
+	case r.Err != nil:
+		return prefixError(r.Key, r.Err)
+	case isFolder:
+		c.folders++
+	default:
+		c.files++
+	}
+	return nil
+}
 
 func (c deletedCount) describe(names []string, more bool) string {
 	switch {
@@ -262,15 +313,7 @@ func (d *Dashboard) deleteBatch(v *forms.Visit, names []string, done *deletedCou
 
 	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, objects.Condition{})
 	for i, r := range results {
-		switch {
-		case r.Err != nil && err == nil:
-			err = prefixError(r.Key, r.Err)
-		case r.Err != nil:
-		case isPlaceholder(found[i]):
-			done.folders++
-		default:
-			done.files++
-		}
+		err = cmp.Or(err, done.add(r, isPlaceholder(found[i])))
 	}
 	return more, err
 }

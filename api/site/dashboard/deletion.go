@@ -1,8 +1,6 @@
 package dashboard
 
 import (
-	"strings"
-
 	"ringbin/api/site"
 	"ringbin/api/site/deletion"
 	"ringbin/api/site/forms"
@@ -43,7 +41,7 @@ func (d *Dashboard) acceptItemDeletion(v *forms.Visit, t ownItem) (deletion.Acce
 // finishItemDeletion keeps the promise for an item that was deleted, and sets the outcome.
 func (d *Dashboard) finishItemDeletion(v *forms.Visit, accepted deletion.Accepted, t ownItem) error {
 	if accepted.MustErase {
-		if _, err := d.s.Undo.Erase(v.R.Context(), v.Caller, undo.Selection{Place: t.place, Name: t.id}); err != nil {
+		if _, err := d.s.Undo.Forget(v.R.Context(), v.Caller, undo.Selection{Place: t.place, Name: t.id}); err != nil {
 			return explainUnforgotten(err)
 		}
 	}
@@ -63,25 +61,17 @@ func (d *Dashboard) acceptFileDeletion(v *forms.Visit, b objects.Reached, promis
 	return promise.Accept(v)
 }
 
-// finishFileDeletion keeps the promise for files and folders that were deleted, and sets the outcome. `deleted` words
-// the result, such as "3 files".
-func (d *Dashboard) finishFileDeletion(v *forms.Visit, accepted deletion.Accepted, names []string, deleted string) error {
-	if !accepted.MustErase {
-		return v.Done(accepted.Outcome(deleted, 0, v.Now))
+// oldVersionsCountedMax is how many old versions a delete form counts.
+const oldVersionsCountedMax = 100_000
+
+// countHistory adds the old versions of files to what a permanent deletion would remove.
+func (d *Dashboard) countHistory(b objects.Reached, files []objects.Object, h *deletion.History) error {
+	names := make([]string, len(files))
+	for i, o := range files {
+		names[i] = o.Key
 	}
 
-	var versions int64
-	for _, name := range names {
-		q := undo.Selection{Place: undo.Objects, Bucket: v.Params.ByName("name"), Name: name}
-		if strings.HasSuffix(name, "/") {
-			q.Name, q.Prefix = "", name
-		}
-
-		erased, err := d.s.Undo.Erase(v.R.Context(), v.Caller, q)
-		if err != nil {
-			return explainUnforgotten(err)
-		}
-		versions += erased
-	}
-	return v.Done(accepted.Outcome(deleted, versions, v.Now))
+	err := d.s.Undo.CountOldVersions(b.Bucket, names, oldVersionsCountedMax, &h.HistoryCount)
+	h.IsCut = h.OldVersions == oldVersionsCountedMax
+	return err
 }

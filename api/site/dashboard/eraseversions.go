@@ -28,6 +28,7 @@ type erasePage struct {
 
 	Old     namedFiles // versions with content
 	Gone    namedFiles // deleted files of which nothing will be left
+	Moved   namedFiles // those of Old that belong to files which have another name now
 	Markers int64
 	Locked  int64 // old versions that stay
 
@@ -50,6 +51,9 @@ func (p *erasePage) Terms() forms.Terms {
 		_, _ = fmt.Fprintf(sum, "%q%q%q", o.Key, o.Version, o.ETag) // a hash never fails
 	}
 	statement := fmt.Sprintf("This would delete %s (%s) in %s", site.Pluralize(p.Old.Count, "old version", "old versions"), site.FormatSize(p.Old.Bytes), p.Place())
+	if p.Moved.Count > 0 {
+		statement += ", including " + site.FormatCount(p.Moved.Count) + " of files that were moved or renamed"
+	}
 	return forms.Terms{{Name: "versions", Statement: statement, Basis: hex.EncodeToString(sum.Sum(nil))}}
 }
 
@@ -57,6 +61,7 @@ func (p *erasePage) Terms() forms.Terms {
 type fileHistory struct {
 	newest        objects.Version
 	erases, keeps bool // some older version with content
+	isMoved       bool // the walk is below the marker of a move
 }
 
 // finish counts a file's newest delete marker, which is removed if it hides nothing afterwards.
@@ -65,7 +70,7 @@ func (p *erasePage) finish(h fileHistory) {
 		return
 	}
 	p.Markers++
-	if h.erases && !isPlaceholder(h.newest.Object) {
+	if h.erases && !h.newest.MovedAway && !isPlaceholder(h.newest.Object) {
 		p.Gone.add(h.newest.Object)
 	}
 }
@@ -89,16 +94,20 @@ func (d *Dashboard) planErase(v *forms.Visit) (*erasePage, error) {
 		switch {
 		case o.Latest:
 			page.finish(file)
-			file = fileHistory{newest: o}
+			file = fileHistory{newest: o, isMoved: o.MovedAway}
 		case !isErasable(o, v.Now):
 			file.keeps = true
 			page.Locked++
 		case o.Marker:
+			file.isMoved = o.MovedAway
 			page.Markers++
 			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version, Only: meta.AsMarker})
 		default:
 			file.erases = true
 			page.Old.add(o.Object)
+			if file.isMoved {
+				page.Moved.add(o.Object)
+			}
 			page.erased = append(page.erased, meta.ObjectDeletion{Key: o.Key, Version: o.Version, ETag: o.ETag, Only: meta.AsOldVersion})
 		}
 		return true

@@ -269,12 +269,12 @@ func (d *Dashboard) renameBucketFile(v *forms.Visit) error {
 }
 
 // earlierVersionsPath returns the path of the versions that a move has left under an earlier name of o, or "".
-func earlierVersionsPath(o objects.Object) string {
-	if o.Earlier.Key == "" || o.Earlier.Key == o.Key {
+func earlierVersionsPath(o objects.Object, earlier string) string {
+	if earlier == "" || earlier == o.Key {
 		return ""
 	}
-	return versionsPath(o.Bucket) + "?" + url.Values{"file": {o.Earlier.Key}}.Encode()
+	return versionsPath(o.Bucket) + "?" + url.Values{"file": {earlier}}.Encode()
 }
 
 // EarlierPath is [earlierVersionsPath] for a row in the list of versions.
-func (o version) EarlierPath() string { return earlierVersionsPath(o.Object) }
+func (o version) EarlierPath() string { return earlierVersionsPath(o.Object, o.Earlier.Key) }

@@ -3,6 +3,7 @@
 package deletion
 
 import (
+	"cmp"
 	"strconv"
 
 	"ringbin/api/site"
@@ -18,7 +19,47 @@ type Promise struct {
 
 	Subject string // what is deleted, such as Quote(name) or "the selected files"
 	Basis   string // identifies what Subject stands for, if that can change; see [forms.Term]
+	Changed string // what to say if Basis has changed; "": name the present Subject
 	List    string // the name of the page that undoes it
+
+	History *History // of files in a bucket; nil for other items
+}
+
+// History is what a permanent deletion of files removes besides their present content.
+type History struct {
+	meta.HistoryCount
+
+	IsCut    bool // there may be more
+	IsFolder bool // the selection has a folder
+}
+
+func (h *History) describeVersions() string {
+	text := site.Pluralize(h.OldVersions, "old version", "old versions")
+	if h.IsCut {
+		text = "at least " + text
+	}
+	if h.Earlier > 0 {
+		text += " (" + site.FormatCount(h.Earlier) + " under an earlier name)"
+	}
+	return text
+}
+
+func (h *History) terms() forms.Terms {
+	if h == nil {
+		return nil
+	}
+	return forms.Terms{{Name: "deleted_versions", Statement: "A permanent deletion would now include " + h.describeVersions()}}
+}
+
+// note says where a permanent deletion ends.
+func (h *History) note(list string) string {
+	switch {
+	case h == nil:
+		return ""
+	case h.IsFolder:
+		return "That includes the earlier contents of these files. Files that were deleted or moved away earlier keep theirs, under " + Quote(list)
+	}
+	return "That includes earlier contents, but not those of another file that had the same name"
 }
 
 // The values of the field with which the user asks for a permanent deletion. Erasing versions has a value of its own,
@@ -53,16 +94,16 @@ func FinalForm(subject, action string) *site.DeleteForm {
 // Form returns the form that shows the promise. `do` names its handler.
 func (p Promise) Form(v *forms.Visit, do string) *site.DeleteForm {
 	f := &site.DeleteForm{
-		Do: do, Subject: p.Subject, Statement: p.statement(), Terms: p.terms().Fields(), IsFinal: p.IsFinal(),
+		Do: do, Subject: p.Subject, Statement: p.statement(), Terms: append(p.terms(), p.History.terms()...).Fields(), IsFinal: p.IsFinal(),
 		IsOpen: v.FieldOr(do, "do", "") != "",
 	}
 	if !p.MayErase || p.IsFinal() {
 		return f
 	}
 
-	f.Option = site.DeleteOption{Value: p.permanentValue(), Label: "Delete permanently instead, without undo"}
-	if p.Versioning != meta.VersionsNever {
-		f.Option.Label = "Delete permanently instead, with all old versions, including those of deleted files in a selected folder"
+	f.Option = site.DeleteOption{Value: p.permanentValue(), Label: "Delete permanently instead, without undo", Note: p.History.note(p.List)}
+	if p.History != nil && p.History.OldVersions > 0 {
+		f.Option.Label = "Delete permanently instead, with " + p.History.describeVersions()
 	}
 	f.Option.IsChosen = v.FieldOr(do, permanentField, "") == f.Option.Value
 	return f
@@ -78,7 +119,7 @@ func (p Promise) permanentValue() string {
 func (p Promise) terms() forms.Terms {
 	terms := forms.Terms{{Name: "deletion", Statement: p.statement()}}
 	if p.Basis != "" {
-		terms = append(terms, forms.Term{Name: "deleted", Statement: "You would delete " + p.Subject + ", which has changed", Basis: p.Basis})
+		terms = append(terms, forms.Term{Name: "deleted", Statement: cmp.Or(p.Changed, "You would now delete "+p.Subject), Basis: p.Basis})
 	}
 	return terms
 }
@@ -130,18 +171,27 @@ func (p Promise) Accept(v *forms.Visit) (Accepted, error) {
 	switch {
 	case asked == "" || p.IsFinal():
 		return Accepted{promise: p, MustErase: p.IsFinal() && p.MayErase}, nil
+	case p.HasLock:
+		return Accepted{}, &storage.Error{
+			Op: op, Kind: storage.KindForbidden,
+			Text: "Nothing was deleted, because this bucket has object lock. Delete the file as usual, then its unlocked versions under " + Quote(p.List),
+		}
 	case !p.MayErase:
 		return Accepted{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "You may not delete this permanently, so nothing was deleted"}
 	case asked != p.permanentValue():
 		return Accepted{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "The bucket’s versioning has changed, so nothing was deleted. Review the form, and submit it again"}
+	}
+
+	if err := v.Check(p.History.terms()); err != nil {
+		return Accepted{}, err
 	}
 	return Accepted{promise: p, MustErase: true}, nil
 }
 
 // Accepted is a promise that a handler has to keep.
 type Accepted struct {
-	// MustErase is set if the handler must call [undo.Service.Erase] after the deletion. A final deletion needs that too,
-	// because undo may have an earlier record of the name.
+	// MustErase is set if the handler must leave nothing to restore. A final deletion needs that too, because undo may have
+	// an earlier record of the item.
 	MustErase bool
 
 	promise Promise
@@ -156,7 +206,7 @@ func (a Accepted) Outcome(deleted string, versions, now int64) string {
 	p, done := a.promise, "Deleted "+deleted
 	switch {
 	case versions > 0:
-		return done + " permanently, and erased " + site.Pluralize(versions, "version", "versions")
+		return done + " permanently, with " + site.Pluralize(versions, "old version", "old versions")
 	case a.MustErase || p.IsFinal():
 		return done + " permanently"
 	case p.Versioning != meta.VersionsNever:

@@ -228,8 +228,7 @@ func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 		if WantsJSON(v.R) {
 			return err
 		}
-		v.status, v.Wrong = ExplainFormError(err)
-		web.RecordOf(v.R).Err = err
+		v.Refuse(err)
 		if v.status >= http.StatusInternalServerError && v.status != http.StatusServiceUnavailable || p.Show(v) != nil {
 			return err
 		}

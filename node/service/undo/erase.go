@@ -3,106 +3,135 @@ package undo
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
-// erasedPerPage is how many versions [Service.Erase] lists and deletes in one step.
-const erasedPerPage = 1000
-
-// Erase leaves nothing of the selected names, which the caller has deleted: no change to undo and, in a bucket, no
-// version. A name that exists again keeps its versions. The selection must name no period and no author. Erase returns
-// how many versions it has deleted, without the delete markers.
-func (s *Service) Erase(ctx context.Context, c accounts.Caller, q Selection) (versions int64, err error) {
-	if _, err := s.admit(ctx, "undo.Erase", c, q); err != nil {
-		return 0, err
-	}
-
-	if q.Place == Objects {
-		if versions, err = s.eraseDeletedObjects(ctx, c, q); err != nil {
-			return versions, err
-		}
-	}
-	_, err = s.Forget(ctx, c, q)
-	return versions, err
+// Erased is the result of [Service.EraseFiles].
+type Erased struct {
+	Files       []objects.Deleted // Err is set for a file that remains
+	OldVersions int64
+	// Unforgotten is the reason why undo could still restore some of the deleted files, or nil.
+	Unforgotten error
 }
 
-// eraseDeletedObjects deletes the markers last, so that no old version becomes current if it is interrupted.
-func (s *Service) eraseDeletedObjects(ctx context.Context, c accounts.Caller, q Selection) (int64, error) {
-	b, err := s.enter(ctx, c, q.Bucket)
-	if err != nil || b.Versioning == meta.VersionsNever {
-		return 0, err
-	}
+// historyMemory covers a [meta.FileHistory], and a page of the records that are left of it.
+const historyMemory = 2 * meta.HistoryMax * meta.ObjectKeyMax
 
-	versions, err := s.eraseHidden(ctx, c, &hiddenWalk{Selection: q})
-	if err != nil {
-		return versions, err
-	}
-	_, err = s.eraseHidden(ctx, c, &hiddenWalk{Selection: q, wantsMarkers: true})
-	return versions, err
+// CountOldVersions adds to a count what [Service.EraseFiles] would delete with files that the caller has listed. It stops
+// at `limit`.
+func (s *Service) CountOldVersions(b meta.Bucket, names []string, limit int64, count *meta.HistoryCount) error {
+	return s.state.Applied.CountOldVersions(b.Name, names, limit, count)
 }
 
-// hiddenWalk finds the versions of the selected names whose newest version is a delete marker.
-type hiddenWalk struct {
-	Selection
-
-	wantsMarkers bool // it finds only the markers, and otherwise only the other versions
-
-	last     string // name of the previous version
-	isHidden bool   // of that name
-}
-
-func (w *hiddenWalk) find(page []objects.Version) (found []meta.ObjectDeletion, links []objects.Earlier) {
-	for _, o := range page {
-		if o.Key != w.last {
-			w.last, w.isHidden = o.Key, o.Marker
-		}
-		isSelected := w.Name == "" || o.Key == w.Name
-		if isSelected && w.isHidden && o.Marker == w.wantsMarkers {
-			found = append(found, meta.ObjectDeletion{Key: o.Key, Version: o.Version})
-		}
-		if isSelected && w.isHidden && o.Earlier.Key != "" {
-			links = append(links, o.Earlier)
-		}
-	}
-	return found, links
-}
-
-func (s *Service) eraseHidden(ctx context.Context, c accounts.Caller, w *hiddenWalk) (erased int64, err error) {
-	list := objects.VersionList{Bucket: w.Bucket, Prefix: w.Prefix + w.Name, Limit: erasedPerPage, Brief: true}
-	for more := true; more && err == nil; {
-		var n int64
-		n, more, err = s.erasePage(ctx, c, w, &list)
-		erased += n
-	}
-	return erased, err
-}
-
-// erasePage deletes what the walk finds in one page of the list, and moves the list to the next page.
-func (s *Service) erasePage(ctx context.Context, c accounts.Caller, w *hiddenWalk, list *objects.VersionList) (erased int64, more bool, err error) {
+// EraseFiles deletes files with their old versions, also under earlier names, and with what undo keeps of them. What other
+// files have left under the same names stays. A file is deleted after its old versions, so repeating an interrupted call
+// finishes it. After an error, the result has what was done.
+func (s *Service) EraseFiles(ctx context.Context, c accounts.Caller, bucket string, names []string) (done Erased, err error) {
+	const op = "undo.EraseFiles"
 	defer fairshare.Mark(ctx)()
-	page, err := s.objects.Versions(ctx, c, *list)
+	if _, err := s.admit(ctx, op, c, Selection{Place: Objects, Bucket: bucket}); err != nil {
+		return done, err
+	}
+	b, err := s.enter(ctx, c, bucket)
 	if err != nil {
-		return 0, false, err
+		return done, err
+	}
+	if _, err := fairshare.Reserve(ctx, op, historyMemory); err != nil {
+		return done, err
 	}
 
-	next := *w
-	found, links := next.find(page.Versions)
-	if erased, err = s.eraseEarlier(ctx, c, w.Bucket, links); erased > 0 || err != nil {
-		return erased, true, err // the page may have had some of them, so it is read again
-	}
-	*w = next
-	list.AfterKey, list.AfterVersion = page.LastKey, page.Last
-
-	results, err := s.objects.DeleteMany(ctx, c, w.Bucket, found, objects.Condition{})
-	for _, r := range results {
-		if r.Err == nil {
-			erased++
+	for more := true; more; {
+		history, err := s.state.Applied.FileHistory(bucket, names)
+		if err != nil {
+			return done, err
 		}
+		if !mayEraseAll(c.Client(), &b, history) {
+			return done, &storage.Error{Op: op, Kind: storage.KindForbidden, Text: "You may not delete all versions of these files permanently"}
+		}
+		if err := s.eraseHistory(ctx, c, bucket, history, &done); err != nil {
+			return done, err
+		}
+		more = history.More
+	}
+	return done, nil
+}
+
+func mayEraseAll(c meta.Client, b *meta.Bucket, h meta.FileHistory) bool {
+	isDenied := func(d meta.ObjectDeletion) bool { return !c.MayEraseVersions(b, d.Key) }
+	return !slices.ContainsFunc(h.Old, isDenied) && !slices.ContainsFunc(h.Current, isDenied)
+}
+
+func (s *Service) eraseHistory(ctx context.Context, c accounts.Caller, bucket string, h meta.FileHistory, done *Erased) error {
+	var erased []meta.ObjectDeletion
+	defer func() { // also after a failure, because a repetition does not find what is deleted already
+		done.Unforgotten = cmp.Or(done.Unforgotten, s.forgetFiles(ctx, c, bucket, erased))
+	}()
+
+	results, err := s.objects.DeleteMany(ctx, c, bucket, h.Old, objects.Condition{})
+	erased = succeeded(h.Old, results)
+	for _, d := range erased {
+		if !strings.HasSuffix(d.Key, "/") {
+			done.OldVersions++
+		}
+	}
+	if err := firstError(results, err); err != nil {
+		return err
+	}
+
+	if err := firstError(s.objects.DeleteMany(ctx, c, bucket, h.Markers, objects.Condition{})); err != nil || h.More {
+		return err
+	}
+
+	done.Files, err = s.objects.DeleteMany(ctx, c, bucket, h.Current, objects.Condition{})
+	erased = append(erased, succeeded(h.Current, done.Files)...)
+	return err
+}
+
+func succeeded(all []meta.ObjectDeletion, results []objects.Deleted) (done []meta.ObjectDeletion) {
+	for i, r := range results {
+		if r.Err == nil {
+			done = append(done, all[i])
+		}
+	}
+	return done
+}
+
+func firstError(results []objects.Deleted, err error) error {
+	for _, r := range results {
 		err = cmp.Or(err, r.Err)
 	}
-	return erased, page.More && (w.Name == "" || page.LastKey == w.Name), err
+	return err
+}
+
+// forgetFiles drops the records that undo has of deleted objects and versions, and of what they have overwritten.
+func (s *Service) forgetFiles(ctx context.Context, c accounts.Caller, bucket string, deleted []meta.ObjectDeletion) error {
+	if len(deleted) == 0 {
+		return nil
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+
+	files := meta.NewErasedFiles(bucket, deleted)
+	for {
+		commands, more, err := s.state.Applied.PlanForgetting(c.Client(), files)
+		if err != nil {
+			return err
+		}
+		for _, cmd := range commands {
+			if _, err := s.submitForget(ctx, c, cmd); err != nil {
+				return err
+			}
+		}
+		if !more {
+			return nil
+		}
+	}
 }

@@ -15,9 +15,10 @@ type Outlook struct {
 	Expires int64         // in Unix milliseconds, if the item expires within Period and is then lost; otherwise 0
 
 	MayUndo  bool // the caller itself could undo the deletion
-	MayErase bool // the caller may leave nothing of it, with [Service.Erase]
+	MayErase bool // the caller may leave nothing of it, with [Service.EraseFiles] or [Service.Forget]
 
 	Versioning meta.Versioning // of the objects' bucket
+	HasLock    bool            // that bucket has object lock
 
 	// These are only for uploads, as in [meta.ItemOutlook].
 	Filenames     int
@@ -66,7 +67,7 @@ func (s *Service) ItemOutlook(ctx context.Context, c accounts.Caller, place Plac
 // ObjectOutlook returns the outlook for an object, or for the objects in a folder, of a bucket that the caller has entered.
 func (s *Service) ObjectOutlook(c accounts.Caller, b meta.Bucket, name string) Outlook {
 	client := c.Client()
-	o := Outlook{Versioning: b.Versioning}
+	o := Outlook{Versioning: b.Versioning, HasLock: b.Lock.On}
 	o.MayUndo = c.MayUndo(meta.InBucket) && client.MayRestore(&b, name)
 	o.MayErase = o.MayUndo && client.MayEraseVersions(&b, name) && !b.Lock.On // a locked version would stay
 	if !b.Undo.Off {

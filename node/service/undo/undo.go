@@ -209,6 +209,10 @@ func (s *Service) forget(ctx context.Context, c accounts.Caller, q Selection, on
 		Kind: selected.Kind, Bucket: selected.Bucket, Prefix: selected.Prefix, Exact: selected.Exact, Since: selected.Since, Until: selected.Until, By: selected.By,
 		Erased: onlyErased,
 	}
+	return s.submitForget(ctx, c, cmd)
+}
+
+func (s *Service) submitForget(ctx context.Context, c accounts.Caller, cmd meta.ForgetDisplaced) (records int64, err error) {
 	for {
 		done, err := state.Submit[meta.Forgotten](ctx, s.state, c, cmd)
 		records += done.Records
