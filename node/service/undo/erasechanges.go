@@ -64,6 +64,9 @@ func (s *Service) selectItems(c accounts.Caller, q Selection, selected meta.Sele
 		}
 		for _, p := range choose(page.Restorations, ids) {
 			q.Prefix, q.Name = "", p.Name
+			if _, err := storage.ParseCID(p.Name); err == nil && q.Place == Uploads { // as a name, it selects all its filenames too
+				q.Prefix, q.Name = p.Name, ""
+			}
 			parts = append(parts, q)
 		}
 		if !page.More {
