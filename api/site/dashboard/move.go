@@ -211,6 +211,7 @@ func (d *Dashboard) runMove(v *forms.Visit, m objects.Move, to destination, miss
 	if hasSharedFolder(b.Bucket, names) {
 		sentences = append(sentences, "Sharing has ended for the old name")
 	}
+	sentences = append(sentences, d.describeFolderMove(v, b, names)...)
 	return v.Done(strings.Join(sentences, ". "))
 }
 
