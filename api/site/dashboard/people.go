@@ -81,6 +81,19 @@ func memberTerms(people []objects.Participant, who string) forms.Terms {
 	return forms.Terms{{Name: "member", Statement: statement}}
 }
 
+// checkMember checks the terms of a member's form. A removed member has no form that the user could submit again.
+func checkMember(v *forms.Visit, people []objects.Participant) error {
+	who := v.Field("who")
+	err := v.Check(memberTerms(people, who))
+	if _, found := findMember(people, who); err == nil || found {
+		return err
+	}
+	return &storage.Error{
+		Op: "dashboard.checkMember", Kind: storage.KindConflict,
+		Text: "Nothing was changed, because this person or group is not a member any more. To give them access, add them again",
+	}
+}
+
 func findMember(people []objects.Participant, who string) (objects.Participant, bool) {
 	for _, p := range people {
 		if isMember := p.Role != objects.RoleOwner && p.Role != objects.RolePolicy; isMember && (p.ID == who || p.Who() == who) {
@@ -109,7 +122,7 @@ func (d *Dashboard) addMembers(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := v.Check(memberTerms(before, v.Field("who"))); err != nil {
+	if err := checkMember(v, before); err != nil {
 		return err
 	}
 
