@@ -236,3 +236,17 @@ func TestErasingWhileVersioningIsSuspended(t *testing.T) {
 	b.keepsVersions()
 	b.remembers(0, 0)
 }
+
+func TestErasingAnUnnamedUploadSparesItsUntickedFilename(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	text := strings.Repeat("upload ", 100)
+	b.uploadNamed("", text, 1)
+	page := b.uploadNamed("a.txt", text, 1)
+	b.fill(http.StatusSeeOther, page, "do", "delete")
+
+	plan := b.undoLink("/dashboard/undo") + "&view=erase"
+	unnamed := b.itemID(plan, page[strings.LastIndexByte(page, '/')+1:])
+	b.openForm(plan, "forget").send("Permanently deleted 1 item", "item", unnamed)
+	b.shows("/dashboard/undo", "1 deleted", "a.txt")
+}

@@ -381,6 +381,7 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Options":                    UpdateBucket{Name: "photos", Options: OptionChange{Set: OptionSizeVaries | OptionMFADisabled, Clear: OptionBucketKey}},
 	"SetSettings.Patch.S3.RequireSignatureV4": SetSettings{Patch: SettingsPatch{S3: &S3Patch{RequireSignatureV4: new(true)}}},
 
+	"ForgetDisplaced.Rows":                  ForgetDisplaced{Kind: InBucket, Bucket: "photos", Rows: [][]byte{{1, 2}, {3}}},
 	"RestoreObject.Private":                 RestoreObject{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Bucket: "photos", Private: true},
 	"RestorePart.Private":                   RestorePart{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Bucket: "photos", Upload: "upload1", Number: 1, Private: true},
 	"RestoreBucket.Denies":                  RestoreBucket{Record: RecordID{Owner: "acc_1", Row: []byte{1}}, Name: "photos", Denies: goldenDenies()},
