@@ -105,7 +105,7 @@ func TestOperatorRevokesCreatedKeys(t *testing.T) {
 		}
 		request(t, http.MethodPost, c.base+"/api/auth/apikeys", `{"name":"`+tt.name+` child"}`, "Content-Type", "application/json", "Authorization", "Bearer "+secret)
 
-		c.openTab(c.accountPage, c.cookie).shows(http.StatusOK, "created with “"+tt.name+"”", "including “"+tt.name+" child”")
+		c.openTab(c.accountPage, c.cookie).shows(http.StatusOK, "created with “"+tt.name+"”", "including 1 key in this list")
 		c.submit(c.accountPage, "do=revoke&sure=1&key="+parent.ID+tt.form, tt.want)
 	}
 	c.openTab(c.accountPage, c.cookie).shows(http.StatusOK, "kept child", "!leaked child")

@@ -124,19 +124,19 @@ type keyRow struct {
 	accounts.Credential
 
 	Creator  string // name or id of the key that created it; "": none is known
-	Children string // names of the keys that it created
+	Children int64  // how many of them it created
 }
 
 func newKeyRows(keys []accounts.Credential) []keyRow {
-	names, children := map[string]string{}, map[string][]accounts.Credential{}
+	names, children := map[string]string{}, map[string]int64{}
 	for _, k := range keys {
 		names[k.ID] = k.Name
-		children[k.CreatedWith] = append(children[k.CreatedWith], k)
+		children[k.CreatedWith]++
 	}
 
 	rows := make([]keyRow, len(keys))
 	for i, k := range keys {
-		rows[i] = keyRow{k, cmp.Or(names[k.CreatedWith], k.CreatedWith), nameKeys(children[k.ID])}
+		rows[i] = keyRow{k, cmp.Or(names[k.CreatedWith], k.CreatedWith), children[k.ID]}
 	}
 	return rows
 }
