@@ -12,6 +12,7 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
+	"ringbin/node/service/notes"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -114,7 +115,7 @@ func noteItem(v *forms.Visit, n meta.Note) item {
 		what, uses = "secret", "burn after reading"
 	}
 	return item{
-		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: n.CID.Size(),
+		Kind: kindNote, What: what, Name: cmp.Or(n.Title, "Paste "+n.Hash), Link: v.URL("/p/" + n.Hash), More: "/dashboard/files/note/" + n.Hash, Size: notes.TextSize(n),
 		Views: n.Views, Uses: uses, Private: n.Privacy == meta.PrivacyPrivate, Created: n.Created, Expires: n.Expires, Burns: n.Burn,
 	}
 }

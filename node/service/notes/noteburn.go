@@ -104,6 +104,17 @@ func encryptContent(content []byte) (sealed, key []byte, err error) {
 	return aead.Seal(nil, zeroNonce(aead), content, nil), key, nil //nolint:gosec // the key seals this once
 }
 
+// tagBytes is by how much encryptContent lengthens the content.
+const tagBytes = 16
+
+// TextSize returns the size of a note's text, without what its encryption adds.
+func TextSize(n meta.Note) int64 {
+	if n.Burn {
+		return max(n.CID.Size()-tagBytes, 0)
+	}
+	return n.CID.Size()
+}
+
 // decryptContent decrypts content in place.
 func decryptContent(sealed, key []byte) ([]byte, error) {
 	aead, err := secrets.NewAEAD(key)

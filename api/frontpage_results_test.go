@@ -128,3 +128,12 @@ func TestListOfLinksFollowsItsPastesInBrowser(t *testing.T) {
 		t.Error("the list expires before its pastes")
 	}
 }
+
+func TestListShowsTheSizeOfASecretsText(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	ann := d.login("hashbin")
+
+	d.wantResponse(d.compose(ann, "content", strings.Repeat("x", 28), "burn", "1"), http.StatusSeeOther)
+	d.wantResponse(d.get("/dashboard/files", ann), http.StatusOK, "28 bytes")
+}
