@@ -386,6 +386,7 @@ var releasesBefore120 = []string{"0239ac2", "db00ed9", "585526c", "d021cd40"}
 
 // CorrectionsSince120 is like [Corrections] for the responses that were still wrong in 1.2.0.
 var CorrectionsSince120 = []Correction{
+	{"pastewizard/report.txtar", `"reason":"spam 3"`, `"reason":"spam\n\nspam 0\n\nspam 1\n\nspam 2\n\nspam 3"`, "a second report from one network erased the reason of the first"},
 	{"hashbin/targets.txtar", `size=200", "token": "secret"}`, `size=200", "token": "secret", "accounts": []}`, openTarget},
 	{"hashbin/targets.txtar", `example.net/", "overtaking": true}`, `example.net/", "overtaking": true, "accounts": []}`, openTarget},
 	{
