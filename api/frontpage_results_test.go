@@ -93,7 +93,7 @@ func TestFrontPageGuardsKeysInBrowser(t *testing.T) {
 
 	r.openComposer(900)
 	r.do("encrypt", chromedp.Click("[name=encrypt]"))
-	r.untilShown("#wrong", "film.bin is too large: 1.2 KiB when encrypted")
+	r.untilShown("#wrong", "Too large: film.bin has 1.2 KiB when encrypted")
 
 	r.openComposer(10, 20)
 	r.do("encrypt", chromedp.Click("[name=encrypt]"), chromedp.Click(composeButton))

@@ -105,8 +105,8 @@ function compose(form) {
     send.textContent = cents ? "Upload and pay " + money(cents) : large.length ? "Upload" : "Create paste";
     if (paid) paid.hidden = large.length === 0;
     offerShortLink(files.length > 0);
-    const nameOf = (size) => queue.find((item) => !item.done && item.file.size === size)?.name || "The text";
-    const tooLarge = (name, size, limit) => name + " is too large: " + size + ", and " + sizeText(Number(limit)) + " is the limit";
+    const nameOf = (size) => queue.find((item) => !item.done && item.file.size === size)?.name || "the text";
+    const tooLarge = (name, size, limit) => "Too large: " + name + " has " + size + ", and " + sizeText(Number(limit)) + " is the limit";
     let why = "";
     lacksFunds = cents > 0 && cents > paid.dataset.balance;
     if (largest > max) why = tooLarge(nameOf(Math.max(...sizes)), sizeText(Math.ceil(largest)) + (field.encrypt.checked ? " when encrypted" : ""), max) + (form.dataset.more ? ". " + form.dataset.more : "");
