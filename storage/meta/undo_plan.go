@@ -274,6 +274,9 @@ func (s *selector) planItem(p *Restoration, record storedRecord, now int64) {
 	case p.Prospect != Restorable:
 	case record.Bin != nil:
 		p.Prospect = partsProspect(s.r, record.displaced)
+		if latest, found := record.part(s.r, record.Bin.Versions); found {
+			p.Size = latest.CID.Size()
+		}
 	case record.Upload != nil:
 		record.planUpload(p, s.r, now)
 	}
