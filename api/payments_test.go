@@ -122,7 +122,7 @@ func TestPagesOfAPaidService(t *testing.T) {
 
 	operator, _, _ := strings.Cut(d.post("/admin/login", "token="+d.n.AdminToken(), "").header.Get("Set-Cookie"), ";")
 	page, form := "/admin/accounts/"+d.account, "do=reverse&reference=opening+balance+of+"+d.account
-	expectPage(t, d.post(page, form, operator), http.StatusConflict, "covers only 1247 of 1248 cents")
+	expectPage(t, d.post(page, form, operator), http.StatusConflict, "covers only $12.47 of $12.48")
 	c := console{d, operator, page}
 	c.submit(page, form+"&up_to_balance=1", "$12.47 of the $12.48")
 	c.submit(page, form+"&up_to_balance=1", "already reversed")

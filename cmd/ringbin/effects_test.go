@@ -153,6 +153,7 @@ var badLastOperand = []struct {
 	{"account export s3://photos/", exitcode.Usage, "S3 client"},
 	{"account fetch --from $SITE jsonbin s3://photos/", exitcode.Usage, "S3 client"},
 	{"bucket import --from $SITE photos photos/2026", exitcode.Usage, "whole buckets"},
+	{"undo stored s3://Photos --last --yes", exitcode.Usage, "s3://BUCKET"},
 	{"settings get contact missing", exitcode.NotFound, "missing"},
 	{"settings set contact=me quota_bytes=much", exitcode.Usage, "quota_bytes"},
 	{"settings set contact=me missing=1", exitcode.Usage, "missing"},

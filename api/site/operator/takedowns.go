@@ -138,7 +138,7 @@ func explainMissingItem(err error) error {
 		return err
 	}
 	return &storage.Error{
-		Op: "operator.takedowns", Kind: storage.KindNotFound, Err: err,
+		Op: "operator.explainMissingItem", Kind: storage.KindNotFound, Err: err,
 		Text: "There is no item at this link. It may have expired, been deleted, or been erased after a takedown",
 	}
 }
