@@ -313,7 +313,8 @@ func (d *Dashboard) deleteBatch(v *forms.Visit, names []string, done *deletedCou
 
 	results, err := d.s.Objects.DeleteMany(v.R.Context(), v.Caller, v.Params.ByName("name"), all, objects.Condition{})
 	for i, r := range results {
-		err = cmp.Or(err, done.add(r, isPlaceholder(found[i])))
+		failure := done.add(r, isPlaceholder(found[i]))
+		err = cmp.Or(err, failure)
 	}
 	return more, err
 }

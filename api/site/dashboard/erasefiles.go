@@ -68,7 +68,8 @@ func (e *fileEraser) flush() error {
 	e.done.oldVersions += erased.OldVersions
 	e.done.unforgotten = cmp.Or(e.done.unforgotten, erased.Unforgotten)
 	for _, r := range erased.Files {
-		err = cmp.Or(err, e.done.add(r, placeholders[r.Key]))
+		failure := e.done.add(r, placeholders[r.Key])
+		err = cmp.Or(err, failure)
 	}
 	return err
 }

@@ -71,7 +71,8 @@ func mayEraseAll(c meta.Client, b *meta.Bucket, h meta.FileHistory) bool {
 func (s *Service) eraseHistory(ctx context.Context, c accounts.Caller, bucket string, h meta.FileHistory, done *Erased) error {
 	var erased []meta.ObjectDeletion
 	defer func() { // also after a failure, because a repetition does not find what is deleted already
-		done.Unforgotten = cmp.Or(done.Unforgotten, s.forgetFiles(ctx, c, bucket, erased))
+		failure := s.forgetFiles(ctx, c, bucket, erased)
+		done.Unforgotten = cmp.Or(done.Unforgotten, failure)
 	}()
 
 	results, err := s.objects.DeleteMany(ctx, c, bucket, h.Old, objects.Condition{})
