@@ -11,9 +11,9 @@ import (
 )
 
 // deleteForm returns the fields that the delete form of a page has now, followed by `more`.
-func (b bucketDesk) deleteForm(page, do string, more ...string) []string {
+func (b bucketDesk) deleteForm(page string, more ...string) []string {
 	b.t.Helper()
-	return append(b.hiddenOf(b.get(page, b.cookie), `name="term_delet`), append([]string{"do", do}, more...)...)
+	return append(b.hiddenOf(b.get(page, b.cookie), `name="term_delet`), append([]string{"do", "delete"}, more...)...)
 }
 
 // wantOutcome follows the redirect of a form with the cookies that it has set.
@@ -56,17 +56,17 @@ func TestDeleteFormKeepsItsPromise(t *testing.T) {
 			b := newBucketDesk(t)
 			page := create(b)
 			b.shows(page, "Delete “mine”?", "You can undo this for 24 hours", "Delete permanently instead")
-			undoable := b.deleteForm(page, "delete")
+			undoable := b.deleteForm(page)
 
 			b.setSettings(`{"undo":false}`)
 			b.wantText(b.fill(http.StatusConflict, page, undoable...), "Nothing was done", "This cannot be undone", "!Delete permanently instead")
-			final := b.deleteForm(page, "delete")
+			final := b.deleteForm(page)
 			b.setSettings(`{"undo":true}`)
 			b.fill(http.StatusConflict, page, final...)
 
 			b.wantOutcome(b.fill(http.StatusSeeOther, page, undoable...), "Deleted “mine”. You can undo this until")
 			b.openForm(b.undoLink("/dashboard/undo"), "undo").send("Restored")
-			b.wantOutcome(b.fill(http.StatusSeeOther, page, b.deleteForm(page, "delete", "permanently", "1")...), "Deleted “mine” permanently")
+			b.wantOutcome(b.fill(http.StatusSeeOther, page, b.deleteForm(page, "permanently", "1")...), "Deleted “mine” permanently")
 			b.shows("/dashboard/undo", "Nothing was deleted")
 			b.fill(http.StatusNotFound, page, undoable...)
 		})
@@ -78,11 +78,11 @@ func TestShareCardTellsWhetherUndoKeepsASecret(t *testing.T) {
 	b := newBucketDesk(t)
 	card, page := b.pageOfNewItem("note", "password", "correct horse", "expires_in", "1h")
 	b.shows(card, "You can undo this until it expires on", "!cannot be undone")
-	b.fill(http.StatusSeeOther, page, b.deleteForm(card, "delete", "permanently", "1")...)
+	b.fill(http.StatusSeeOther, page, b.deleteForm(card, "permanently", "1")...)
 
 	card, page = b.pageOfNewItem("note", "burn", "true")
 	b.shows(card, "This cannot be undone", "!You can undo")
-	b.wantOutcome(b.fill(http.StatusSeeOther, page, b.deleteForm(card, "delete")...), "permanently")
+	b.wantOutcome(b.fill(http.StatusSeeOther, page, b.deleteForm(card)...), "permanently")
 	b.shows("/dashboard/undo", "Nothing was deleted")
 }
 
@@ -91,7 +91,7 @@ func TestDeleteFormNamesAllFilenames(t *testing.T) {
 	b := newBucketDesk(t)
 	text := strings.Repeat("upload ", 100)
 	page := b.uploadNamed("a.txt", text, 1)
-	older := b.deleteForm(page, "delete")
+	older := b.deleteForm(page)
 
 	b.uploadNamed("b.txt", text, 1)
 	b.wantText(b.fill(http.StatusConflict, page, older...), "the same content under 1 other filename")
@@ -106,7 +106,7 @@ func TestReportedPasteIsRestorable(t *testing.T) {
 	b.wantText(b.report(public, "see above"), "already sent this report")
 
 	b.shows(page, "You can undo this for")
-	b.fill(http.StatusSeeOther, page, b.deleteForm(page, "delete")...)
+	b.fill(http.StatusSeeOther, page, b.deleteForm(page)...)
 	b.openForm(b.undoLink("/dashboard/undo"), "undo").send("Restored")
 	b.wantText(b.get("/admin/takedowns", b.asOperator()), "my passport", "see above")
 }
@@ -115,7 +115,7 @@ func TestDeleteFormOfReportedPasteDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t, func(c *node.Config) { c.Level = new(meta.Level7) })
 	public, page := b.pageOfNewItem("paste")
-	undoable := b.deleteForm(page, "delete")
+	undoable := b.deleteForm(page)
 
 	b.wantText(b.report(public, "spam"), "Thank you")
 	b.wantText(b.fill(http.StatusConflict, page, undoable...), "This cannot be undone")

@@ -248,6 +248,15 @@ type Request struct {
 // *Error. Each retry goes to the next node, and Do pauses once all nodes have failed. If every node's
 // Retry-After exceeds c.Timeout, as when the disks are full, Do returns the last error without waiting.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
+	resp, err := c.retry(ctx, r)
+	if r.Write && r.Method == http.MethodDelete && lacksRoomForResult(err) { // a full account must be able to delete
+		r.Write, r.Once = false, true
+		return c.retry(ctx, r)
+	}
+	return resp, err
+}
+
+func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
 	defer limit.stop() // the timeout does not cover reading the response's body
@@ -264,10 +273,6 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 		if err == nil {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
-		}
-		if r.Write && r.Method == http.MethodDelete && lacksRoomForResult(err) { // a full account must be able to delete
-			r.Write, r.Once, idem = false, true, ""
-			continue
 		}
 		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
 		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {

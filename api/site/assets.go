@@ -103,11 +103,11 @@ func scriptFiles(script string) []string {
 // contentSecurityPolicy returns the Content-Security-Policy of a page. `more` names a script that the page runs in
 // addition to page.js, or is "".
 func contentSecurityPolicy(more string) string {
-	allowed := "'" + assets()[scriptName].integrity + "'"
+	allowed := []string{"'" + assets()[scriptName].integrity + "'"}
 	for _, name := range scriptFiles(more) {
-		allowed += " '" + assets()[name].integrity + "'"
+		allowed = append(allowed, "'"+assets()[name].integrity+"'")
 	}
-	return fmt.Sprintf(policyFormat, allowed)
+	return fmt.Sprintf(policyFormat, strings.Join(allowed, " "))
 }
 
 // styleSheetPolicy returns a second policy for a page. Browsers enforce both: the first allows style sheets only from

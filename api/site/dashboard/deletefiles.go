@@ -289,7 +289,7 @@ func (c *deletedCount) add(r objects.Deleted, isFolder bool) error {
 	return nil
 }
 
-func (c deletedCount) describe(names []string, more bool) string {
+func (c *deletedCount) describe(names []string, more bool) string {
 	switch {
 	case more:
 		return describeCount(c.files, c.folders) + " (the limit for one request, so others remain)"
