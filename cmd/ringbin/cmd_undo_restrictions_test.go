@@ -88,7 +88,7 @@ func TestUndoPublishesNothing(t *testing.T) {
 
 	allow := `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::policy/%s*"}}`
 	h.must("s3", "PUT /policy?policy", fmt.Sprintf(allow, ""))
-	h.undo(exitcode.Failed, "policy --last --yes", "skipped s3://policy/payroll: the bucket's policy would publish it")
+	h.undo(exitcode.Failed, "policy --last --yes", "skipped s3://policy/payroll: its folder or bucket is public now")
 	h.must("s3", "PUT /policy?policy", fmt.Sprintf(allow, "site/"))
 	h.undo(exitcode.OK, "policy --last --yes", "restored 1")
 	h.wantObject("/policy/payroll", long("payroll"))

@@ -115,7 +115,7 @@ var explanations = map[meta.Prospect]string{
 	meta.ContentTakenDown: "its content was taken down",
 	meta.VersionDeleted:   "its version was deleted permanently",
 	meta.ExpiredMeanwhile: "it has expired since",
-	meta.WouldPublish:     "anyone could read it, because its folder or bucket is public now, and it is not known to have been public: make that folder or bucket private, then repeat the undo",
+	meta.WouldPublish:     "its folder or bucket is public now, and the file is not known to have been public: make that folder or bucket private, then repeat the undo",
 	changedSincePlan:      "its content or its access has changed since the plan was made: review the plan again",
 	awaitsUpgrade:         "it would become public again: repeat the undo once all nodes are upgraded, or while the bucket is private",
 }
