@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,12 +15,14 @@ func TestShorterGracePeriodAsks(t *testing.T) {
 	t.Parallel()
 	const figures, none = `{"deletion_grace": {"changes": 7, "warnings": ["7 become final."]}}`, `{}`
 	const harmless = `{"deletion_grace": {"warnings": ["0 become final."]}}`
+	const growing = `{"deletion_grace": {"changes": CALLS, "warnings": ["Some become final."]}}`
 	for _, c := range []struct {
 		name, args, plan, types string // types: "" without a terminal
 		warns, changes          bool
 	}{
 		{"no", "set deletion_grace_seconds=60", figures, "n\n", true, false},
 		{"yes", "set deletion_grace_seconds=60", figures, "y\n", true, true},
+		{"figures that grow while the question waits", "set deletion_grace_seconds=60", growing, "y\n", true, false},
 		{"a script", "set deletion_grace_seconds=60 --quiet", figures, "", true, false},
 		{"a script with --yes", "set deletion_grace_seconds=60 --yes", figures, "", true, true},
 		{"a script that makes nothing final", "set deletion_grace_seconds=60", harmless, "", true, true},
@@ -31,9 +34,10 @@ func TestShorterGracePeriodAsks(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			var changed atomic.Bool
+			var calls atomic.Int64
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasSuffix(r.URL.Path, "/plan") {
-					_, _ = io.WriteString(w, c.plan)
+					_, _ = io.WriteString(w, strings.ReplaceAll(c.plan, "CALLS", strconv.FormatInt(calls.Add(1), 10)))
 					return
 				}
 				changed.CompareAndSwap(false, r.Method != http.MethodGet)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -35,15 +36,9 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	if !slices.ContainsFunc(plannedSettings, isPatched) {
 		return nil
 	}
-	var plan node.SettingsPlan
-	if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/settings/plan", patch, &plan); err != nil {
+	plan, err := fetchPlan(cmd.Context(), c, patch)
+	if err != nil {
 		return err
-	}
-	if plan.Grace == nil && isPatched(graceSetting) {
-		var err error
-		if plan.Grace, err = planGraceWithoutFigures(cmd.Context(), c, patch); err != nil {
-			return err
-		}
 	}
 
 	lines, risky := describePlan(plan, isInteractive(cmd))
@@ -61,7 +56,25 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	case !isInteractive(cmd):
 		return exitcode.Usagef("no setting was changed, because this change of %s needs confirmation: use --yes to continue", names)
 	}
-	return confirm(cmd, false, "Change "+names+"?", "no setting was changed")
+	if err := confirm(cmd, false, "Change "+names+"?", "no setting was changed"); err != nil || plan.Grace == nil {
+		return err
+	}
+
+	present, err := fetchPlan(cmd.Context(), c, patch) // the question may have waited for hours
+	if err == nil && present.Grace != nil && present.Grace.Exceeds(plan.Grace.GraceLoss) {
+		return errors.New("no setting was changed, because more would become final than was shown: repeat the command to see the new figures")
+	}
+	return err
+}
+
+func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (plan node.SettingsPlan, err error) {
+	if err := c.Call(ctx, http.MethodPost, "/api/admin/settings/plan", patch, &plan); err != nil {
+		return plan, err
+	}
+	if _, setsGrace := lookupSetting(patch, graceSetting); setsGrace && plan.Grace == nil {
+		plan.Grace, err = planGraceWithoutFigures(ctx, c, patch)
+	}
+	return plan, err
 }
 
 // describePlan returns the sentences of a plan, and the settings whose change needs confirmation. A script needs none

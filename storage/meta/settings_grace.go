@@ -18,6 +18,14 @@ type GraceLoss struct {
 	Incomplete bool `json:"incomplete"`
 }
 
+// Exceeds reports whether l is more than an operator has agreed to who saw `shown`. A tenth more is tolerated, because the figures
+// of a busy cluster change every second.
+func (l GraceLoss) Exceeds(shown GraceLoss) bool {
+	grew := func(now, before int64) bool { return now > before+before/10 }
+	return grew(l.Contents, shown.Contents) || grew(l.Bytes, shown.Bytes) || grew(l.Takedowns, shown.Takedowns) ||
+		grew(l.Changes, shown.Changes) || grew(l.Uploads, shown.Uploads)
+}
+
 // GraceLoss returns what a deletion grace period of so many seconds would make final at a running time.
 func (f *FSM) GraceLoss(seconds, running int64) (loss GraceLoss, err error) {
 	present := f.Settings().deletionGraceMillis()

@@ -2,6 +2,19 @@ package meta
 
 import "testing"
 
+func TestGraceLossExceeds(t *testing.T) {
+	t.Parallel()
+	shown := GraceLoss{Contents: 100, Bytes: 1000}
+	for loss, want := range map[GraceLoss]bool{
+		{}: false, {Contents: 110, Bytes: 1100}: false,
+		{Contents: 111}: true, {Bytes: 1101}: true, {Takedowns: 1}: true, {Changes: 1}: true, {Uploads: 1}: true,
+	} {
+		if got := loss.Exceeds(shown); got != want {
+			t.Errorf("%+v exceeds %+v: %t", loss, shown, got)
+		}
+	}
+}
+
 func TestGraceLoss(t *testing.T) {
 	t.Parallel()
 	const hour = 60 * minute

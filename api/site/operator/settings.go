@@ -3,6 +3,7 @@ package operator
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"html/template"
 	"net/url"
@@ -192,6 +193,25 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 	return v.Show("settings", "Change settings", settingsPage{Changes: changes, Plan: plan})
 }
 
+// ShownLoss returns the value of the field "final", which carries the figures that the operator confirms.
+func (page settingsPage) ShownLoss() (string, error) {
+	text, err := json.Marshal(page.Plan.Grace.GraceLoss)
+	return string(text), err
+}
+
+// checkGraceLoss refuses a form whose review did not show what becomes final. The plan may be nil.
+func checkGraceLoss(v *forms.Visit, plan *node.GracePlan) error {
+	var shown meta.GraceLoss
+	wasShown := json.Unmarshal([]byte(v.Field("final")), &shown) == nil
+	if plan == nil || wasShown && !plan.Exceeds(shown) {
+		return nil
+	}
+	return &storage.Error{
+		Op: "operator.checkGraceLoss", Kind: storage.KindConflict,
+		Text: "Nothing was changed, because more would become final than the page had shown. Review the figures below, and apply the changes again",
+	}
+}
+
 func (p *Pages) applySettings(v *forms.Visit) error {
 	before := p.s.Settings()
 	changes, patch, err := p.changedSettings(v)
@@ -203,8 +223,15 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 	}
 
 	shortensGrace := patch.DeletionGraceSeconds != nil && *patch.DeletionGraceSeconds < before.DeletionGraceSeconds
-	if shortensGrace && v.Field("final") == "" { // the review did not show what becomes final
-		return p.reviewSettings(v)
+	if shortensGrace {
+		plan, err := p.s.PlanSettings(v.R.Context(), v.Caller, patch)
+		if err != nil {
+			return explainSettingError(err)
+		}
+		if err := checkGraceLoss(v, plan.Grace); err != nil {
+			v.Refuse(err)
+			return v.Show("settings", "Change settings", settingsPage{Changes: changes, Plan: plan})
+		}
 	}
 
 	after, err := p.s.SetSettings(v.R.Context(), v.Caller, patch)
