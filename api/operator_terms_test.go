@@ -58,6 +58,19 @@ func TestOldPageClosesNoUnreadReport(t *testing.T) {
 	review.press("Take down", "reason", "spam").shows(http.StatusConflict, "have been closed")
 }
 
+func TestRefusedDecisionShowsOnlyItsItem(t *testing.T) {
+	t.Parallel()
+	c := newConsole(t)
+	offer, _ := c.newNote(map[string]string{"content": "cheap watches", "title": "Offer"})
+	c.report(offer, 1)
+	list := c.openTab(reportsPage, c.cookie)
+
+	c.report(offer, 2)
+	recipe, _ := c.newNote(map[string]string{"content": "flour", "title": "Recipe"})
+	c.report(recipe, 1)
+	list.press("Dismiss").shows(http.StatusConflict, staleTerms, "cheap watches", "!Recipe")
+}
+
 func TestOldAccountPagesAroundADeletion(t *testing.T) {
 	t.Parallel()
 	c := newConsole(t)

@@ -105,10 +105,19 @@ func (p *Pages) listTakedowns(v *forms.Visit) (list forms.List[takedownRow], err
 	return forms.NewList(at, rows, past.Next, total), nil
 }
 
-// showTakedowns shows the reports and the takedown history or, if the URL has a link, only that item.
+// reviewedLink returns the item that a request is about, or "". A refused decision leads to its own item, because in the list
+// the request to submit the form again would stand above the buttons of another.
+func reviewedLink(v *forms.Visit) string {
+	if isDecision := v.Form().Has(site.TermPrefix + "content"); isDecision {
+		return v.Field("link")
+	}
+	return v.R.URL.Query().Get("link")
+}
+
+// showTakedowns shows the reports and the takedown history, or only one item.
 func (p *Pages) showTakedowns(v *forms.Visit) error {
 	var page takedownsPage
-	if link := v.R.URL.Query().Get("link"); link != "" {
+	if link := reviewedLink(v); link != "" {
 		item, err := p.reviewItem(v, link)
 		if err == nil {
 			return v.Show("review", item.Title(), item)
