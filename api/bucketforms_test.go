@@ -164,7 +164,7 @@ func TestOlderPageDoesNotEraseTheCurrentVersion(t *testing.T) {
 	b.fill(http.StatusSeeOther, b.page, "do", "drop", "pick", "a")
 
 	erase := b.openForm(b.page+"/versions", "erase")
-	b.openForm(b.page+"/versions", "undelete").send("Undeleted a")
+	b.openForm(b.page+"/versions", "undelete").send("Undeleted a. This is its version from")
 	erase.send("is the current version")
 	b.has("a", "text")
 }

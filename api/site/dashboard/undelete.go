@@ -89,7 +89,7 @@ func (d *Dashboard) undeleteFile(v *forms.Visit) error {
 	if _, err := d.deleteVersions(v, b.Name, file.markers); err != nil {
 		return err
 	}
-	return v.Done("Undeleted " + file.Key + d.publicNote(b.Bucket, file.Object))
+	return v.Done("Undeleted " + file.Key + d.publicNote(b.Bucket, file.Object) + ". This is its version from " + site.FormatDate(file.Modified))
 }
 
 // publicNote returns a sentence to append to the outcome for a file that has returned, if it is public.
