@@ -144,6 +144,7 @@ type followingRecord struct {
 	what      displacement
 	row       []byte
 	etag      string
+	nextETag  string // of what has overwritten it
 	isVersion bool
 }
 
@@ -183,19 +184,33 @@ func (p *movePlanner) addRecords() {
 	p.page.Moves = append(early, objects...)
 }
 
-// recordsOfFile omits the deletions of other files that had the same name, which their owner may still want to undo
+// recordsOfFile omits the records of other files that had the same name, which their owner may still want to undo
 // there. In a folder that moves, those follow too, unless they point to a version.
 func recordsOfFile(records []followingRecord, etag string, inFolder bool) []followingRecord {
-	contents := map[string]bool{etag: true}
-	for _, r := range records {
-		if r.what == wasOverwritten {
-			contents[r.etag] = true
-		}
-	}
+	contents := contentsBefore(records, etag)
 	return slices.DeleteFunc(records, func(r followingRecord) bool {
 		followsFolder := inFolder && !r.isVersion
 		return !contents[r.etag] && !followsFolder
 	})
+}
+
+// contentsBefore returns an ETag, and those of all contents that a chain of overwrites has replaced by it.
+func contentsBefore(records []followingRecord, etag string) map[string]bool {
+	overwritten := map[string][]string{}
+	for _, r := range records {
+		if r.what == wasOverwritten {
+			overwritten[r.nextETag] = append(overwritten[r.nextETag], r.etag)
+		}
+	}
+
+	contents := map[string]bool{}
+	for pending := []string{etag}; len(pending) > 0; pending = pending[1:] {
+		if next := pending[0]; !contents[next] {
+			contents[next] = true
+			pending = append(pending, overwritten[next]...)
+		}
+	}
+	return contents
 }
 
 // readRecords reads the records of the selected names in the page's range, as far as the client may move those names.
@@ -211,7 +226,7 @@ func (p *movePlanner) readRecords() (byName map[string][]followingRecord, isComp
 				return true
 			}
 			d := table.Decode[displaced](it.Key(), it.Value()).Object
-			byName[name] = append(byName[name], followingRecord{o.what, recordIDOf(g.owner, it.Key()).Row, d.Was.ETag, d.IsVersion})
+			byName[name] = append(byName[name], followingRecord{o.what, recordIDOf(g.owner, it.Key()).Row, d.Was.ETag, d.NextETag, d.IsVersion})
 			left--
 			return left > 0
 		})
