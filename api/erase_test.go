@@ -21,6 +21,13 @@ func newVersionedDesk(t *testing.T) bucketDesk {
 	return b
 }
 
+func (b bucketDesk) suspendVersioning() {
+	b.t.Helper()
+	if err := b.n.Service().Objects.SetVersioning(b.t.Context(), b.caller(b.cookie), "photos", false); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
 // putAll writes a file several times. Unlike [bucketDesk.put], it gives each content its own ETag.
 func (b bucketDesk) putAll(key string, texts ...string) {
 	b.t.Helper()
@@ -226,11 +233,76 @@ func TestErasingWhileVersioningIsSuspended(t *testing.T) {
 	t.Parallel()
 	b := newVersionedDesk(t)
 	b.putAll("a", "1")
-	if err := b.n.Service().Objects.SetVersioning(t.Context(), b.caller(b.cookie), "photos", false); err != nil {
-		t.Fatal(err)
-	}
+	b.suspendVersioning()
 	b.putAll("a", "22")
 	b.renameFile("a", "b")
+	b.putAll("b", "333")
+
+	b.erasePicked("b")
+	b.keepsVersions()
+	b.remembers(0, 0)
+}
+
+// While versioning is suspended, a write replaces the delete marker that separates it from the deleted file.
+func TestErasingSparesAFileWhoseMarkerWasReplaced(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"scan", "renamed"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newVersionedDesk(t)
+			b.putAll("scan", "1", "22")
+			b.suspendVersioning()
+			b.submit(http.StatusSeeOther, b.filePage("scan"), "do", "drop")
+			b.putAll("scan", "333")
+			if name != "scan" {
+				b.renameFile("scan", name)
+			}
+
+			b.erasePicked(name)
+			b.keepsVersions("scan:marker", "scan:2", "scan:1")
+			b.remembers(1, 1)
+		})
+	}
+}
+
+func TestErasingAMovedFileThatWasRestoredWhileVersioningIsSuspended(t *testing.T) {
+	t.Parallel()
+	b := newVersionedDesk(t)
+	b.putAll("a", "1")
+	b.suspendVersioning()
+	b.putAll("a", "22")
+	b.renameFile("a", "b")
+	b.submit(http.StatusSeeOther, b.filePage("b"), "do", "drop")
+	b.openForm(b.undoLink(b.page+"/versions?file=b"), "undo").send("Restored")
+
+	b.erasePicked("b")
+	b.keepsVersions()
+	b.remembers(0, 0)
+}
+
+func TestErasingForgetsWhatWasOverwrittenBeforeVersioning(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.putAll("a", "1", "22")
+	b.submit(http.StatusSeeOther, b.page+"/settings", "do", "keep")
+	b.putAll("a", "333")
+	b.renameFile("a", "b")
+
+	b.erasePicked("b")
+	b.keepsVersions()
+	b.remembers(0, 0)
+}
+
+func TestErasingFollowsAFileWhoseMovedVersionIsGone(t *testing.T) {
+	t.Parallel()
+	b := newVersionedDesk(t)
+	b.putAll("a", "1", "22")
+	b.renameFile("a", "b")
+	b.putAll("b", "333")
+	moved := []meta.ObjectDeletion{{Key: "b", Version: b.ids("b")[1]}}
+	if _, err := b.n.Service().Objects.DeleteMany(t.Context(), b.caller(b.cookie), "photos", moved, objects.Condition{}); err != nil {
+		t.Fatal(err)
+	}
 
 	b.erasePicked("b")
 	b.keepsVersions()

@@ -328,6 +328,7 @@ var laterFields = map[string]Command{
 	"CreateBucket.Lock":                      CreateBucket{Name: "photos", Account: "acc_1", Lock: true},
 	"CreateBucket.Tags":                      CreateBucket{Name: "photos", Account: "acc_1", Tags: []byte("<a/>")},
 	"DeleteObjects.Bypass":                   DeleteObjects{Bucket: "photos", Bypass: true},
+	"DeleteObjects.Objects[0].KeepsHidden":   DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", KeepsHidden: true}}},
 	"DeleteObjects.Objects[0].Only":          DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", Only: AsMarker}}},
 	"DeleteObjects.Objects[0].Version":       DeleteObjects{Bucket: "photos", Objects: []ObjectDeletion{{Key: "a", Version: VersionNull}}},
 	"ExpireObjects.Versions":                 ExpireObjects{Bucket: "photos", Versions: []OldVersion{{Key: "a", Sequence: 300}}},

@@ -65,7 +65,7 @@ func (t *tx) executeCommand(d decoded) Result {
 	var replay bool
 	var value any
 	t.actor, t.sender = d.header.Actor, Client{}
-	t.restoring, t.initiator = false, d.header.Initiator
+	t.restoring, t.resumed, t.initiator = false, nil, d.header.Initiator
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)
 		if known, replay = t.replayIdempotent(d); replay {

@@ -43,10 +43,14 @@ type Object struct {
 	// sealed with the data key too.
 	Encryption Encryption `cbor:"16,keyasint,omitzero"`
 
-	// Only [MoveObjects] sets these.
+	// [MoveObjects] sets these. Later versions of the file inherit Earlier.
 	Earlier   EarlierName `cbor:"17,keyasint,omitzero"`
 	WasPublic PublicName  `cbor:"18,keyasint,omitzero"`
 	MovedAway bool        `cbor:"19,keyasint,omitempty"` // a delete marker that stands for a move
+
+	// File is the same in all versions of one file, under any name, and in the markers of its moves. It is the Sequence of
+	// the first of them, or 0 for a file that was begun without versioning or below Level8.
+	File int64 `cbor:"20,keyasint,omitempty"`
 }
 
 // ObjectHeader holds the HTTP headers and user metadata that a client stored with an object.
@@ -168,7 +172,7 @@ type DeleteObjects struct {
 func (c DeleteObjects) requiredLevel() Level {
 	level := level3If(c.Bypass)
 	for _, d := range c.Objects {
-		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel(), d.Import.requiredLevel(), d.Only.requiredLevel())
+		level = max(level, level3If(d.Version != ""), d.Match().requiredLevel(), d.Import.requiredLevel(), d.roleLevel())
 	}
 	return level
 }
@@ -182,6 +186,8 @@ type ObjectDeletion struct {
 	If      *ObjectConditions `cbor:"4,keyasint,omitempty"`
 	Import  *Import           `cbor:"5,keyasint,omitempty"`
 	Only    VersionRole       `cbor:"6,keyasint,omitempty"` // from Level8 on
+	// KeepsHidden leaves a delete marker if deleting the version would make an older one current. From Level8 on.
+	KeepsHidden bool `cbor:"7,keyasint,omitempty"`
 }
 
 // ObjectsDeleted is the result of DeleteObjects.
@@ -415,6 +421,9 @@ func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
 	o := source
 	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, t.propertiesOfCopy(c, source), 0, false, ObjectOrigin{}
 	o.Earlier, o.WasPublic = EarlierName{}, PublicName{}
+	if c.FromBucket != c.Bucket || c.FromKey != c.Key {
+		o.File = 0
+	}
 	if c.Header != nil {
 		o.Header = *c.Header
 	}
@@ -468,7 +477,12 @@ func (t *tx) deleteObjects(h Header, c DeleteObjects) ObjectsDeleted {
 		case versions != nil:
 			versions[int64(i)] = DeletedVersion{ID: d.Version, Marker: o != nil && o.Marker}
 		}
-		if o != nil {
+		switch {
+		case o == nil:
+		case d.KeepsHidden:
+			t.removeVersion(&b, *o)
+			t.keepHidden(&b, o.Key)
+		default:
 			t.eraseVersion(&b, *o)
 		}
 	}

@@ -121,8 +121,9 @@ const (
 	AsOldVersion VersionRole = 'o'
 )
 
-func (role VersionRole) requiredLevel() Level {
-	if role != 0 {
+// roleLevel returns the level that the fields about the roles of versions need.
+func (d ObjectDeletion) roleLevel() Level {
+	if d.Only != 0 || d.KeepsHidden {
 		return Level8
 	}
 	return LevelReleased

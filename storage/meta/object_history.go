@@ -9,15 +9,52 @@ import (
 	"ringbin/storage/table"
 )
 
-// The versions of one name can belong to several files. Those of a file end at the first delete marker below it, unless the
-// file has brought back what that marker hides. They continue below the markers that its moves have left under earlier names.
+// The versions of one name can belong to several files. A write to a name that has no current version begins a file, unless it
+// brings a deleted one back. Delete markers alone cannot tell the files apart, because a write replaces the marker while
+// versioning is suspended. A file's versions continue below the markers that its moves have left under earlier names.
+
+// continueFile makes the new version o follow `previous` in its file. If that is nil, o begins a file, unless it is a copy of
+// an old version of its name.
+func (o *Object) continueFile(previous *Object) {
+	if previous == nil {
+		o.File = cmp.Or(o.File, o.Sequence)
+		return
+	}
+	if previous.Sequence == 0 { // it has no other versions
+		previous.File = cmp.Or(previous.File, o.Sequence)
+	}
+	o.File, o.Earlier = previous.File, previous.Earlier
+}
+
+// isSameFile reports whether o belongs to the file of the next version below it, with so many delete markers between them.
+func (o Object) isSameFile(older Object, markers int) bool {
+	bringsBack := o.ETag == older.ETag
+	return bringsBack || o.File == older.File && (o.File != 0 || markers == 0)
+}
+
+// FileVersion is a version in a [FileHistory].
+type FileVersion struct {
+	ObjectDeletion
+
+	file int64  // as in [Object]
+	name string // that the file has now
+}
+
+// Deletions returns what deletes the versions.
+func Deletions(versions []FileVersion) []ObjectDeletion {
+	all := make([]ObjectDeletion, len(versions))
+	for i, v := range versions {
+		all[i] = v.ObjectDeletion
+	}
+	return all
+}
 
 // FileHistory is what a bucket keeps of some files. Deleting its lists in this order never uncovers an old version, and
 // an interruption leaves the rest within reach of its file.
 type FileHistory struct {
-	Old     []ObjectDeletion // each precedes the version that leads to it
-	Markers []ObjectDeletion
-	Current []ObjectDeletion // without an id if the bucket never had versioning
+	Old     []FileVersion // each precedes the version that leads to it
+	Markers []FileVersion
+	Current []FileVersion // without an id if the bucket never had versioning
 
 	// More is set if Old and Markers are only the oldest part. Keep Current, and read the history again.
 	More bool
@@ -32,9 +69,10 @@ func (f *FSM) FileHistory(bucket string, names []string) (h FileHistory, err err
 		b, found := buckets.Get(r, bucket)
 		refuseIf(!found, storage.KindNotFound, "no_such_bucket")
 
-		var last []ObjectDeletion
+		var last []FileVersion
+		var name string
 		w := historyWalk{r: r, bucket: b, visit: func(o Object, _ bool) bool {
-			d := b.deletionOf(o)
+			d := b.fileVersion(o, name)
 			d.Only = AsOldVersion
 			if o.Marker {
 				d.Only = AsMarker
@@ -46,9 +84,9 @@ func (f *FSM) FileHistory(bucket string, names []string) (h FileHistory, err err
 			}
 			return true
 		}}
-		for _, name := range names {
+		for _, name = range names {
 			if o := currentVersion(r, b, name); o != nil {
-				h.Current = append(h.Current, b.deletionOf(*o))
+				h.Current = append(h.Current, b.fileVersion(*o, name))
 				w.walkFile(*o)
 			}
 		}
@@ -64,8 +102,9 @@ func (f *FSM) FileHistory(bucket string, names []string) (h FileHistory, err err
 	return h, err
 }
 
-func (b Bucket) deletionOf(o Object) ObjectDeletion {
-	return ObjectDeletion{Key: o.Key, Version: b.VersionID(o), ETag: o.ETag}
+func (b Bucket) fileVersion(o Object, name string) FileVersion {
+	d := ObjectDeletion{Key: o.Key, Version: b.VersionID(o), ETag: o.ETag, KeepsHidden: b.Versioning != VersionsNever}
+	return FileVersion{ObjectDeletion: d, file: o.File, name: name}
 }
 
 // HistoryCount counts the old versions that [FSM.FileHistory] finds, without those of folders.
@@ -111,8 +150,8 @@ type historyWalk struct {
 
 // fileBranch is a place at which the history of a file continues.
 type fileBranch struct {
-	top  Object // the current version, or the marker of a move
-	etag string // of the version that was directly above
+	top   Object // the current version, or the marker of a move
+	above Object // the oldest version of the file that is newer than those of the branch
 }
 
 func (w historyWalk) walkFile(current Object) {
@@ -120,34 +159,39 @@ func (w historyWalk) walkFile(current Object) {
 		return
 	}
 
-	seen := map[EarlierName]bool{}
-	branches := []fileBranch{{current, current.ETag}}
-	follow := func(link EarlierName, etag string) {
-		if link.Key == "" || seen[link] {
+	seen := map[EarlierName]*fileBranch{}
+	branches := []*fileBranch{{top: current, above: current}}
+	follow := func(link EarlierName, above Object) {
+		if known := seen[link]; known != nil {
+			known.above = above
 			return
 		}
-		seen[link] = true
+		if link.Key == "" {
+			return
+		}
 
 		// Without the marker, a user has undeleted the versions, and they are a file of their own.
 		marker, found := table.Get[Object](w.r, versionKey(w.bucket.Number, link.Key, link.Marker))
-		if found && marker.MovedAway {
+		if found && marker.MovedAway && marker.File == above.File {
 			marker.Key = link.Key
-			branches = append(branches, fileBranch{marker, etag})
+			seen[link] = &fileBranch{top: marker, above: above}
+			branches = append(branches, seen[link])
 		}
 	}
 
 	for more := true; more && len(branches) > 0; {
-		branch := branches[0]
+		branch := *branches[0]
 		branches = branches[1:]
 
-		follow(branch.top.Earlier, branch.etag)
+		follow(branch.top.Earlier, branch.above)
 		more = !branch.top.Marker || w.visit(branch.top, true)
-		more = more && w.walkBranch(branch, follow)
+		more = more && w.walkBranch(branch, func(o Object) { follow(o.Earlier, o) })
 	}
 }
 
-// walkBranch visits what a file has below the top of a branch, and reports whether the walk continues.
-func (w historyWalk) walkBranch(branch fileBranch, follow func(EarlierName, string)) (more bool) {
+// walkBranch visits what a file has below the top of a branch, and reports whether the walk continues. It passes each version
+// with content to `visited`.
+func (w historyWalk) walkBranch(branch fileBranch, visited func(Object)) (more bool) {
 	number, top := w.bucket.Number, branch.top
 	if top.Sequence == 0 { // it is older than the bucket's versioning
 		return true
@@ -155,7 +199,7 @@ func (w historyWalk) walkBranch(branch fileBranch, follow func(EarlierName, stri
 
 	from := table.PrefixEnd(versionKey(number, top.Key, top.Sequence))
 	to := table.PrefixEnd(noncurrentVersionsPrefix(number).str(top.Key))
-	above, more := branch.etag, true
+	above, more := branch.above, true
 	var markers []Object
 
 	table.ScanRange(w.r, from, to, func(k, v []byte) bool {
@@ -164,15 +208,15 @@ func (w historyWalk) walkBranch(branch fileBranch, follow func(EarlierName, stri
 			markers = append(markers, o)
 			return !o.MovedAway && len(markers) <= uncoveredMax
 		}
-		if isAnotherFile := len(markers) > 0 && o.ETag != above; isAnotherFile {
+		if !above.isSameFile(o, len(markers)) {
 			return false
 		}
 
 		for _, own := range append(markers, o) {
 			more = more && w.visit(own, top.Marker)
 		}
-		follow(o.Earlier, o.ETag)
-		above, markers = o.ETag, nil
+		visited(o)
+		above, markers = o, nil
 		return more
 	})
 	return more

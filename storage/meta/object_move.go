@@ -239,6 +239,9 @@ func (t *tx) moveObject(b Bucket, source Object, to string) {
 		replaced = nil
 		o.Sequence = nextCounterValue(t, b.Sequence)
 		o.Null = b.Versioning == VersionsSuspended && source.isNullVersion() && nullVersion(t, b, to, old) == nil
+		if o.File == 0 && earlier.Key == "" { // it has no other versions
+			o.File = o.Sequence
+		}
 	}
 
 	t.queueObjectEvents(b, o, EventCopy)
@@ -254,36 +257,24 @@ func (t *tx) vacateName(b *Bucket, o Object) EarlierName {
 	t.Del(b.objectKey(o.Key))
 	t.queueObjectEvents(*b, o, EventDelete)
 	if !b.hasOldVersionsOf(t, o) {
+		t.keepHidden(b, o.Key)
 		return o.Earlier
 	}
 
-	// The marker has an id even while versioning is suspended, because the id null would replace a version.
-	marker := Object{
-		Key: o.Key, Modified: t.now.Date, Marker: true, MovedAway: true, Sequence: nextCounterValue(t, b.Sequence),
-		References: quotaCostOfText(len(o.Key)), Earlier: o.Earlier,
-	}
-	t.putNoncurrentVersion(b, marker)
-	t.chargeVersion(*b, &marker, marker.References)
-	t.queueObjectEvents(*b, marker, EventMarker)
-	return EarlierName{Key: o.Key, Marker: marker.Sequence}
+	marker := t.addNumberedMarker(b, Object{Key: o.Key, MovedAway: true, Earlier: o.Earlier, File: o.File})
+	return EarlierName{Key: o.Key, Marker: marker}
 }
 
-// hasOldVersionsOf reports whether the name of a current version has older ones of the same file. Those below a delete marker
-// are of a deleted file, unless o has brought that back.
+// hasOldVersionsOf reports whether the name of a current version has older ones of the same file.
 func (b *Bucket) hasOldVersionsOf(r table.Reader, o Object) (has bool) {
 	if b.Versions == 0 {
 		return false
 	}
-	markers := 0
-	table.Scan(r, noncurrentVersionsPrefix(b.Number).str(o.Key), func(k, v []byte) bool {
-		older := decodeNoncurrentVersion(k, v)
-		if older.Marker {
-			markers++
-			return markers < uncoveredMax
-		}
-		has = markers == 0 || older.ETag == o.ETag
+	w := historyWalk{r: r, bucket: *b, visit: func(Object, bool) bool {
+		has = true
 		return false
-	})
+	}}
+	w.walkBranch(fileBranch{top: o, above: o}, func(Object) {})
 	return has
 }
 

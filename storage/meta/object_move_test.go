@@ -354,6 +354,6 @@ func TestPowerLossDuringMoves(t *testing.T) {
 
 func TestGoldenMovedObject(t *testing.T) {
 	t.Parallel()
-	goldenRecord(t, "moved-object", Object{ETag: "e", CID: sized(5, 'x'), MovedAway: true, Earlier: EarlierName{Key: "a", Marker: 300}, WasPublic: PublicName{Key: "www/a", Until: testStart}})
+	goldenRecord(t, "moved-object", Object{ETag: "e", CID: sized(5, 'x'), MovedAway: true, File: 299, Earlier: EarlierName{Key: "a", Marker: 300}, WasPublic: PublicName{Key: "www/a", Until: testStart}})
 	goldenRecord(t, "objects-moved", ObjectsMoved{Count: MoveCount{1, 2, 3, 4, 5, 6}, Skipped: []int64{7}})
 }

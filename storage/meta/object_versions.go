@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"encoding/binary"
 	"strconv"
 	"strings"
@@ -170,6 +171,9 @@ func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (re
 	if in != nil {
 		o.Null = in.Null
 	}
+	if !o.Marker && t.level() >= Level8 {
+		o.continueFile(cmp.Or(current, t.resumed))
+	}
 	if !o.Null {
 		return nil
 	}
@@ -256,23 +260,53 @@ func (t *tx) addDeleteMarker(b *Bucket, name string, current *Object, in *Import
 // eraseVersion permanently deletes an object version. If it was the newest, the previous version becomes current,
 // unless that is a delete marker. The caller must have checked the version's lock, and must store b.
 func (t *tx) eraseVersion(b *Bucket, o Object) {
+	t.removeVersion(b, o)
+	if next := uncoveredVersion(t, *b, o.Key); next != nil {
+		t.removeNoncurrentVersion(b, *next)
+		t.putCurrentVersion(b, *next)
+	}
+}
+
+// removeVersion permanently deletes an object version. The caller must deal with an [uncoveredVersion], and store b.
+func (t *tx) removeVersion(b *Bucket, o Object) {
 	current := currentVersion(t, *b, o.Key)
 	if current != nil && current.Sequence == o.Sequence {
 		t.uncountCurrentVersion(b, o)
 		t.Del(b.objectKey(o.Key))
-		current = nil
 	} else {
 		t.removeNoncurrentVersion(b, o)
 	}
 	t.releaseVersionContent(*b, o)
 	t.queueObjectEvents(*b, o, EventDelete)
-	if current != nil {
-		return
+}
+
+// uncoveredVersion returns the old version that has nothing above it, or nil. No command may leave one.
+func uncoveredVersion(r table.Reader, b Bucket, name string) *Object {
+	if b.Versions == 0 || currentVersion(r, b, name) != nil {
+		return nil
 	}
-	if next := newestNoncurrent(t, *b, o.Key); next != nil && !next.Marker {
-		t.removeNoncurrentVersion(b, *next)
-		t.putCurrentVersion(b, *next)
+	if next := newestNoncurrent(r, b, name); next != nil && !next.Marker {
+		return next
 	}
+	return nil
+}
+
+// keepHidden puts a delete marker above an [uncoveredVersion]. The caller must store b.
+func (t *tx) keepHidden(b *Bucket, name string) {
+	if uncoveredVersion(t, *b, name) != nil {
+		t.addNumberedMarker(b, Object{Key: name})
+	}
+}
+
+// addNumberedMarker makes m the newest version of a name without a current one, and returns its Sequence. It has an id even
+// while versioning is suspended, because the id null would replace a version. The caller must store b.
+func (t *tx) addNumberedMarker(b *Bucket, m Object) int64 {
+	m.Marker, m.Modified, m.Sequence = true, t.now.Date, nextCounterValue(t, b.Sequence)
+	m.References = quotaCostOfText(len(m.Key))
+	t.putNoncurrentVersion(b, m)
+	t.chargeVersion(*b, &m, m.References)
+	t.queueObjectEvents(*b, m, EventMarker)
+	return m.Sequence
 }
 
 // releaseVersionContent frees what a deleted object version used: its quota, and its reference to its content or upload

@@ -21,7 +21,8 @@ type tx struct {
 
 	initiator *Initiator // of the command that is being applied; may be nil
 
-	restoring bool // the command restores a displaced record; see [tx.requireRecord]
+	restoring bool    // the command restores a displaced record; see [tx.requireRecord]
+	resumed   *Object // the discarded version that the command restores, or nil
 
 	watcher *Restrictions // nil except in a temporary replay; see [Restrictions.Watch]
 

@@ -11,22 +11,28 @@ import (
 )
 
 // ErasedFiles has the contents of files that were deleted permanently, and finds the displaced records that are left of them.
-// A record belongs to a file if it has one of the file's contents under the same name, or was overwritten by one. All other
-// records of the name are of other files.
+// A record belongs to a file if it is one of its versions, has one of its contents under the same name, or was overwritten by
+// one. All other records of the name are of other files.
 type ErasedFiles struct {
 	bucket   string
 	contents map[string]map[string]bool // ETags by name
+	files    map[int64]bool             // see [Object].File
 	before   []byte                     // the groups from this key on were read
 }
 
 // NewErasedFiles returns the ErasedFiles for objects and versions that were deleted from a bucket.
-func NewErasedFiles(bucket string, deleted []ObjectDeletion) *ErasedFiles {
-	e := &ErasedFiles{bucket: bucket, contents: map[string]map[string]bool{}}
-	for _, d := range deleted {
-		if e.contents[d.Key] == nil {
-			e.contents[d.Key] = map[string]bool{}
+func NewErasedFiles(bucket string, deleted []FileVersion) *ErasedFiles {
+	e := &ErasedFiles{bucket: bucket, contents: map[string]map[string]bool{}, files: map[int64]bool{}}
+	for _, v := range deleted {
+		for _, name := range []string{v.Key, v.name} { // a move leaves the versions behind, but takes the records along
+			if e.contents[name] == nil {
+				e.contents[name] = map[string]bool{}
+			}
+			e.contents[name][v.ETag] = true
 		}
-		e.contents[d.Key][d.ETag] = true
+		if v.file != 0 {
+			e.files[v.file] = true
+		}
 	}
 	return e
 }
@@ -103,7 +109,7 @@ func (e *ErasedFiles) claim(r table.Reader, b Bucket, records []storedRecord) (o
 	slices.SortFunc(records, func(a, b storedRecord) int { return cmp.Compare(b.id.sequence, a.id.sequence) })
 	for _, s := range records {
 		d, contents := s.Object, e.contents[s.id.name]
-		isOwn := contents[d.Was.ETag] || s.id.what == wasOverwritten && contents[d.NextETag]
+		isOwn := e.files[d.Was.File] || contents[d.Was.ETag] || s.id.what == wasOverwritten && contents[d.NextETag]
 		pointsToKeptVersion := d.IsVersion && d.version(r, b, s.id.name) != nil
 		if isOwn && !pointsToKeptVersion {
 			contents[d.Was.ETag] = true

@@ -244,13 +244,15 @@ func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	s, b := t.requireObjectRecord(h, c.Record, c.Bucket)
 	t.reopenObjectReports(b, s)
 
-	o := s.Object.Was
-	switch {
-	case s.Object.IsVersion:
+	if s.Object.IsVersion {
 		version := s.Object.version(t, b, s.id.name)
 		refuseIf(version == nil, storage.KindNotFound, CodeNotRestorable)
 		return t.restoreVersion(h, b, *version, c)
-	case o.Upload != "":
+	}
+
+	o := s.Object.Was
+	t.resumed = &o
+	if o.Upload != "" {
 		t.requireUploadFor(h, c.Upload, b, s.id.name)
 		return t.completeUpload(h, CompleteUpload{
 			Upload: c.Upload, Revision: c.Revision, Parts: o.Parts, Size: o.Size, ETag: o.ETag, Checksum: o.Checksum, Match: c.Match, Overhead: c.Overhead,

@@ -96,7 +96,7 @@ const existingTries = 10
 // that the object exists by the object's current ETag.
 func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucket string, d meta.ObjectDeletion) (meta.ObjectDeletion, error) {
 	const op = "objects.deletionForLevel"
-	if d.Only != 0 && s.state.Applied.Level() < meta.Level8 {
+	if s.state.Applied.Level() < meta.Level8 {
 		d = withoutRole(d)
 	}
 	if d.If == nil || s.state.Applied.Level() >= meta.Level5 {
@@ -115,12 +115,13 @@ func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucke
 	return d, err
 }
 
-// withoutRole replaces the role of a version by the closest condition below Level8: a marker has no content.
+// withoutRole replaces the role of a version by the closest condition below Level8: a marker has no content. No version
+// needs to be kept hidden there, because all that are not below a marker count as one file.
 func withoutRole(d meta.ObjectDeletion) meta.ObjectDeletion {
 	if d.Only == meta.AsMarker && d.Version == meta.VersionNull {
 		d.If = &meta.ObjectConditions{Size: new(int64(0))}
 	}
-	d.Only = 0
+	d.Only, d.KeepsHidden = 0, false
 	return d
 }
 

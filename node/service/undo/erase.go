@@ -64,18 +64,18 @@ func (s *Service) EraseFiles(ctx context.Context, c accounts.Caller, bucket stri
 }
 
 func mayEraseAll(c meta.Client, b *meta.Bucket, h meta.FileHistory) bool {
-	isDenied := func(d meta.ObjectDeletion) bool { return !c.MayEraseVersions(b, d.Key) }
+	isDenied := func(d meta.FileVersion) bool { return !c.MayEraseVersions(b, d.Key) }
 	return !slices.ContainsFunc(h.Old, isDenied) && !slices.ContainsFunc(h.Current, isDenied)
 }
 
 func (s *Service) eraseHistory(ctx context.Context, c accounts.Caller, bucket string, h meta.FileHistory, done *Erased) error {
-	var erased []meta.ObjectDeletion
+	var erased []meta.FileVersion
 	defer func() { // also after a failure, because a repetition does not find what is deleted already
 		failure := s.forgetFiles(ctx, c, bucket, erased)
 		done.Unforgotten = cmp.Or(done.Unforgotten, failure)
 	}()
 
-	results, err := s.objects.DeleteMany(ctx, c, bucket, h.Old, objects.Condition{})
+	results, err := s.objects.DeleteMany(ctx, c, bucket, meta.Deletions(h.Old), objects.Condition{})
 	erased = succeeded(h.Old, results)
 	for _, d := range erased {
 		if !strings.HasSuffix(d.Key, "/") {
@@ -86,16 +86,16 @@ func (s *Service) eraseHistory(ctx context.Context, c accounts.Caller, bucket st
 		return err
 	}
 
-	if err := firstError(s.objects.DeleteMany(ctx, c, bucket, h.Markers, objects.Condition{})); err != nil || h.More {
+	if err := firstError(s.objects.DeleteMany(ctx, c, bucket, meta.Deletions(h.Markers), objects.Condition{})); err != nil || h.More {
 		return err
 	}
 
-	done.Files, err = s.objects.DeleteMany(ctx, c, bucket, h.Current, objects.Condition{})
+	done.Files, err = s.objects.DeleteMany(ctx, c, bucket, meta.Deletions(h.Current), objects.Condition{})
 	erased = append(erased, succeeded(h.Current, done.Files)...)
 	return err
 }
 
-func succeeded(all []meta.ObjectDeletion, results []objects.Deleted) (done []meta.ObjectDeletion) {
+func succeeded(all []meta.FileVersion, results []objects.Deleted) (done []meta.FileVersion) {
 	for i, r := range results {
 		if r.Err == nil {
 			done = append(done, all[i])
@@ -112,7 +112,7 @@ func firstError(results []objects.Deleted, err error) error {
 }
 
 // forgetFiles drops the records that undo has of deleted objects and versions, and of what they have overwritten.
-func (s *Service) forgetFiles(ctx context.Context, c accounts.Caller, bucket string, deleted []meta.ObjectDeletion) error {
+func (s *Service) forgetFiles(ctx context.Context, c accounts.Caller, bucket string, deleted []meta.FileVersion) error {
 	if len(deleted) == 0 {
 		return nil
 	}
