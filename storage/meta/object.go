@@ -48,8 +48,8 @@ type Object struct {
 	WasPublic PublicName  `cbor:"18,keyasint,omitzero"`
 	MovedAway bool        `cbor:"19,keyasint,omitempty"` // a delete marker that stands for a move
 
-	// File is the same in all versions of one file, under any name, and in the markers of its moves. It is the Sequence of
-	// the first of them, or 0 for a file that was begun without versioning or below Level8.
+	// File is the same in all versions of one file, under any name, and in the markers of its moves. It is taken from
+	// [Bucket].Sequence, also without versioning. It can be 0 for a file that was begun below Level8.
 	File int64 `cbor:"20,keyasint,omitempty"`
 }
 

@@ -31,7 +31,7 @@ type Bucket struct { //nolint:recvcheck // readers get copies, counters are chan
 	Search int64 `cbor:"10,keyasint,omitempty"`
 
 	Versioning Versioning `cbor:"11,keyasint,omitempty"`
-	Sequence   int64      `cbor:"12,keyasint,omitempty"` // the last Sequence that was given to a version
+	Sequence   int64      `cbor:"12,keyasint,omitempty"` // the last number that was given to a version or a file
 	Versions   int64      `cbor:"13,keyasint,omitempty"` // number of old versions and delete markers
 	OldBytes   int64      `cbor:"14,keyasint,omitempty"` // sizes of all old versions, each in full
 	Lock       BucketLock `cbor:"15,keyasint,omitzero"`

@@ -14,14 +14,14 @@ import (
 // versioning is suspended. A file's versions continue below the markers that its moves have left under earlier names.
 
 // continueFile makes the new version o follow `previous` in its file. If that is nil, o begins a file, unless it is a copy of
-// an old version of its name.
-func (o *Object) continueFile(previous *Object) {
+// an old version of its name. A file that needs a number gets `unused`.
+func (o *Object) continueFile(previous *Object, unused int64) {
 	if previous == nil {
-		o.File = cmp.Or(o.File, o.Sequence)
+		o.File = cmp.Or(o.File, unused)
 		return
 	}
 	if previous.Sequence == 0 { // it has no other versions
-		previous.File = cmp.Or(previous.File, o.Sequence)
+		previous.File = cmp.Or(previous.File, unused)
 	}
 	o.File, o.Earlier = previous.File, previous.Earlier
 }

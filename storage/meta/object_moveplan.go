@@ -145,6 +145,7 @@ type followingRecord struct {
 	row       []byte
 	etag      string
 	nextETag  string // of what has overwritten it
+	file      int64
 	isVersion bool
 }
 
@@ -164,7 +165,7 @@ func (p *movePlanner) addRecords() {
 		rename, records := p.query.Renames[at], byName[name]
 		at, hasObject := slices.BinarySearchFunc(objects, name, func(m ObjectMove, name string) int { return cmp.Compare(m.From, name) })
 		if hasObject {
-			records = recordsOfFile(records, objects[at].ETag, rename.IsFolder())
+			records = recordsOfFile(records, *currentVersion(p.r, p.bucket, name), rename.IsFolder())
 		} else if isComplete {
 			records = slices.DeleteFunc(records, func(r followingRecord) bool { return r.isVersion || !rename.IsFolder() })
 		}
@@ -186,11 +187,12 @@ func (p *movePlanner) addRecords() {
 
 // recordsOfFile omits the records of other files that had the same name, which their owner may still want to undo
 // there. In a folder that moves, those follow too, unless they point to a version.
-func recordsOfFile(records []followingRecord, etag string, inFolder bool) []followingRecord {
-	contents := contentsBefore(records, etag)
+func recordsOfFile(records []followingRecord, o Object, inFolder bool) []followingRecord {
+	contents := contentsBefore(records, o.ETag)
 	return slices.DeleteFunc(records, func(r followingRecord) bool {
 		followsFolder := inFolder && !r.isVersion
-		return !contents[r.etag] && !followsFolder
+		isOwn := contents[r.etag] || r.file != 0 && r.file == o.File
+		return !isOwn && !followsFolder
 	})
 }
 
@@ -226,7 +228,7 @@ func (p *movePlanner) readRecords() (byName map[string][]followingRecord, isComp
 				return true
 			}
 			d := table.Decode[displaced](it.Key(), it.Value()).Object
-			byName[name] = append(byName[name], followingRecord{o.what, recordIDOf(g.owner, it.Key()).Row, d.Was.ETag, d.NextETag, d.IsVersion})
+			byName[name] = append(byName[name], followingRecord{o.what, recordIDOf(g.owner, it.Key()).Row, d.Was.ETag, d.NextETag, d.Was.File, d.IsVersion})
 			left--
 			return left > 0
 		})

@@ -164,15 +164,16 @@ func newestNoncurrent(r table.Reader, b Bucket, name string) (newest *Object) {
 // assignVersionSequence assigns the next sequence number to the new object version o. It returns the version that o
 // overwrites, or nil if o overwrites none. `current` is the object's current version, or nil. `in` may be nil.
 func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (replaced *Object) {
+	next := nextCounterValue(t, b.Sequence)
+	if !o.Marker && t.level() >= Level8 {
+		o.continueFile(cmp.Or(current, t.resumed), next)
+	}
 	if b.Versioning == VersionsNever {
 		return current
 	}
-	o.Sequence, o.Null = nextCounterValue(t, b.Sequence), b.Versioning == VersionsSuspended
+	o.Sequence, o.Null = next, b.Versioning == VersionsSuspended
 	if in != nil {
 		o.Null = in.Null
-	}
-	if !o.Marker && t.level() >= Level8 {
-		o.continueFile(cmp.Or(current, t.resumed))
 	}
 	if !o.Null {
 		return nil
@@ -183,7 +184,7 @@ func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (re
 // putCurrentVersion stores o as the object's current version; any previous one must have been removed first. It updates
 // the counters in b, and the caller must store b.
 func (t *tx) putCurrentVersion(b *Bucket, o Object) {
-	b.Sequence = max(b.Sequence, o.Sequence)
+	b.Sequence = max(b.Sequence, o.Sequence, o.File)
 	b.Objects++
 	t.countExtraItems(b, itemsOf(&o)-1)
 	b.Bytes += o.Size

@@ -82,7 +82,7 @@ func (t *tx) rememberObject(b *Bucket, what displacement, d displacedObject) {
 		d.Audience = b.audienceOf(d.Was.Key, d.Was.Traits)
 	}
 	if d.IsVersion {
-		d.Was = Object{ETag: d.Was.ETag, Modified: d.Was.Modified, Sequence: d.Was.Sequence}
+		d.Was = Object{ETag: d.Was.ETag, Modified: d.Was.Modified, Sequence: d.Was.Sequence, File: d.Was.File}
 	}
 	t.remember(c, displaced{Object: &d})
 }
