@@ -133,7 +133,7 @@ func TestBackupKeepsRestrictions(t *testing.T) { //nolint:paralleltest // a whol
 	same(t, "an anonymous read", h.ask("", "GET /site/page", "").Status, http.StatusForbidden)
 
 	h.must("s3", "PUT /cleared?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::cleared/www/*"}}`)
-	h.undo(exitcode.Failed, "cleared"+from, "restored 1", "www/draft: the bucket's policy would publish it")
+	h.undo(exitcode.Failed, "cleared"+from, "restored 1", "www/draft: its folder or bucket is public now")
 	same(t, "a read of the draft", h.ask("s3", "GET /cleared/www/draft", "").Status, http.StatusNotFound)
 
 	h.must("s3", "PUT /gone", "")
