@@ -15,7 +15,7 @@ import (
 
 // continueFile makes the new version o follow `previous` in its file. If that is nil, o begins a file, unless it is a copy of
 // an old version of its name. A file that needs a number gets `unused`.
-func (o *Object) continueFile(previous *Object, unused int64) {
+func continueFile(o, previous *Object, unused int64) {
 	if previous == nil {
 		o.File = cmp.Or(o.File, unused)
 		return

@@ -166,7 +166,7 @@ func newestNoncurrent(r table.Reader, b Bucket, name string) (newest *Object) {
 func (t *tx) assignVersionSequence(b Bucket, current, o *Object, in *Import) (replaced *Object) {
 	next := nextCounterValue(t, b.Sequence)
 	if !o.Marker && t.level() >= Level8 {
-		o.continueFile(cmp.Or(current, t.resumed), next)
+		continueFile(o, cmp.Or(current, t.resumed), next)
 	}
 	if b.Versioning == VersionsNever {
 		return current
