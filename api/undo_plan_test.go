@@ -91,6 +91,15 @@ func TestUndoPageNamesWhatBecomesPublic(t *testing.T) {
 	b.has("www/page", "")
 }
 
+func TestUndoPageCallsNoPrivatePastePublic(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	_, page := b.pageOfNewItem("paste", "private", "true")
+	b.fill(http.StatusSeeOther, page, b.deleteForm(page)...)
+
+	b.shows(b.undoLink("/dashboard/undo"), "Restore", "!will be public")
+}
+
 func TestUndoPageRestoresOneOfThreeItems(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)

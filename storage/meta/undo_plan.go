@@ -205,6 +205,8 @@ func (d displaced) isReadableByLink() bool {
 		return d.Note.Privacy != PrivacyPrivate && d.Note.Password == ""
 	case d.Bin != nil:
 		return !d.Bin.Private
+	case d.Paste != nil:
+		return !d.Paste.Private
 	}
 	return true
 }
