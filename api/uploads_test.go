@@ -127,3 +127,28 @@ func TestUploadAboveQuota(t *testing.T) {
 	}
 	b.has("large", "")
 }
+
+func TestOlderPageUploadsNothingToAPublishedFolder(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	b.put("www/index.html", "page")
+	folder := b.page + "?folder=www/"
+	if page := b.get(folder, b.cookie).body; !strings.Contains(page, `name="private"`) {
+		t.Fatalf("the form does not say that the folder is private: %s", page)
+	}
+
+	b.submit(http.StatusSeeOther, folder, "do", "share")
+	b.shows(folder, "Anyone can read the files that you upload here")
+
+	const form = "--x\r\nContent-Disposition: form-data; name=\"private\"\r\n\r\n1\r\n" +
+		"--x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"tax\"\r\n\r\ntext\r\n--x--\r\n"
+	for sender, a := range map[string]response{
+		"the form":   request(t, http.MethodPost, b.base+folder, form, "Cookie", b.cookie, "Content-Type", "multipart/form-data; boundary=x"),
+		"the script": request(t, http.MethodPut, b.base+folder+"&key=www/tax&private=1", "text", "Cookie", b.cookie, "Accept", "application/json"),
+	} {
+		if a.status != http.StatusConflict || !strings.Contains(a.body, "has become public") {
+			t.Errorf("%s: %d %s", sender, a.status, a.body)
+		}
+	}
+	b.has("www/tax", "")
+}

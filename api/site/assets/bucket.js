@@ -54,7 +54,8 @@ function uploads(form) {
     return new Promise((done) => {
       const request = new XMLHttpRequest();
       const call = item.id; // a request that is sent again gets the first answer
-      request.open(method, location.pathname + "?" + new URLSearchParams({key: form.dataset.folder + item.name, call, ...query}));
+      const terms = form.elements.private && method !== "DELETE" ? {private: "1", folder: form.dataset.folder} : {};
+      request.open(method, location.pathname + "?" + new URLSearchParams({key: form.dataset.folder + item.name, call, ...terms, ...query}));
       request.setRequestHeader("Accept", "application/json");
       request.setRequestHeader("Content-Type", item.file.type || "application/octet-stream");
       if (!replace.checked) request.setRequestHeader("If-None-Match", "*");

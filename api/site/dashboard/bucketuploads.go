@@ -8,7 +8,9 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // uploadToBucket stores files in a bucket. The page's script sends each file in its own request, with the object key
@@ -21,7 +23,31 @@ func (d *Dashboard) uploadToBucket(v *forms.Visit) error {
 		return d.storeFormFiles(v)
 	}
 	v.Next = ""
+	if v.Field(shownPrivateField) != "" {
+		if err := d.checkStillPrivate(v); err != nil {
+			return err
+		}
+	}
 	return explainNameError(d.s.Upload(v.W, v.R, v.Caller, v.Params.ByName("name"), v.Field("key")))
+}
+
+// shownPrivateField is sent, before any file, by a page whose folder was private.
+const shownPrivateField = "private"
+
+func (d *Dashboard) publishesUploads(b meta.Bucket, folder string) bool {
+	return d.s.Objects.IsOpen(b, objects.Object{Key: folder})
+}
+
+// checkStillPrivate refuses an upload to a folder that has become public.
+func (d *Dashboard) checkStillPrivate(v *forms.Visit) error {
+	b, err := d.enterBucket(v)
+	if err != nil || !d.publishesUploads(b.Bucket, requestedFolder(v)) {
+		return err
+	}
+	return &storage.Error{
+		Op: "dashboard.checkStillPrivate", Kind: storage.KindConflict,
+		Text: "Not uploaded, because this folder has become public since you opened the page. To publish the files, open the folder and upload them again",
+	}
 }
 
 // storeFormFiles stores the files of a form in the folder that the page shows. If it can't store one of them, it
@@ -40,6 +66,11 @@ func (d *Dashboard) storeFormFiles(v *forms.Visit) error {
 		}
 		if err != nil {
 			return fields.ClientError(err)
+		}
+		if f.Name == shownPrivateField {
+			if err := d.checkStillPrivate(v); err != nil {
+				return err
+			}
 		}
 		replace = replace || f.Name == "replace"
 		if f.Filename == "" { // another field, or nothing was chosen

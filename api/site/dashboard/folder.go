@@ -35,6 +35,7 @@ type folderPage struct {
 
 	Open          string   // the folder's URL if it is public; "": this node can't make objects public
 	Website       bool     // the bucket has its own host, where scripts run
+	UploadsPublic bool     // everybody can read a file that is uploaded to the folder
 	Blocked       bool     // a public access block suspends both ACLs and policies
 	IsPublished   bool     // the policy lets everybody read the folder
 	Shared        string   // the prefix in the policy that grants this access
@@ -161,6 +162,7 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 		Blocked: b.Block.Has(meta.IgnorePublicACLs) && b.Block.Has(meta.RestrictPublicBuckets),
 		Open:    d.publicURL(v, b.Name, prefix), Website: d.s.Config().S3Domain != "", controls: controlsIn(v, reached, prefix),
 	}
+	page.UploadsPublic = d.publishesUploads(b, prefix)
 	page.Public = page.Public && !b.Block.Has(meta.IgnorePublicACLs)
 	entries, err := d.listFolderPage(v, at, o, &page)
 	if page.Closed = reached.Role == objects.RolePolicy && storage.KindOf(err) == storage.KindForbidden; page.Closed {
