@@ -49,12 +49,12 @@ func TestActivitySaysWhoChangedWhat(t *testing.T) {
 	o.post(account, "do=key&name=spare&api=paste69", piet)
 	o.patch("/api/admin/accounts/"+o.account, `{"name":"Anna","quota_bytes":2048}`)
 
-	o.awaitActivity(token, "price_cents_per_gib_month: 3 → 77", "By: olga@example.com")
-	o.awaitActivity(token, "price_cents_per_gib_month: 77 → 5", "By: piet@example.com")
+	o.awaitActivity(token, "price_cents_per_gib_month: from 3 to 77", "By: olga@example.com")
+	o.awaitActivity(token, "price_cents_per_gib_month: from 77 to 5", "By: piet@example.com")
 	o.awaitActivity(token, "$20.00 was deposited", "By: olga@example.com")
 	o.awaitActivity(token, "was reversed", "By: piet@example.com")
 	o.awaitActivity(token, "piet@example.com created the key “spare”")
-	o.awaitActivity(token, "name: Ann → Anna", "quota: default → 2KiB", "By: admin token")
+	o.awaitActivity(token, "name: from Ann to Anna", "quota: from default to 2KiB", "By: admin token")
 
 	events := request(t, http.MethodGet, o.base+"/api/admin/cluster/events", "", "X-Admin-Token", o.n.AdminToken()).body
 	if want := `"by":"piet@example.com","changes":[{"name":"price_cents_per_gib_month","old":"77","new":"5","secret":false}]`; !strings.Contains(events, want) {
@@ -83,7 +83,7 @@ func TestActivityNamesAnAdministrator(t *testing.T) {
 	}
 
 	cookie := d.asOperator()
-	d.awaitActivity(cookie, "The account Ben was changed", "administrator: false → true", "By: admin token")
-	d.awaitActivity(cookie, "of Ann was changed", "rate per minute: 0 → 9", "By: Ben (administrator)")
+	d.awaitActivity(cookie, "The account Ben was changed", "administrator: from false to true", "By: admin token")
+	d.awaitActivity(cookie, "of Ann was changed", "rate per minute: from 0 to 9", "By: Ben (administrator)")
 	d.awaitActivity(cookie, "Ben revoked the key", "for Ann")
 }

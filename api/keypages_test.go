@@ -70,7 +70,7 @@ func TestTokenFormAppliesOnlyItsEdits(t *testing.T) {
 	older.press("Save", "name", "renamed", "scope_write", "1").shows(http.StatusOK, "Saved token 3, “renamed”. Scopes: read, write. Requests: 5 per minute")
 	refused := older.press("Save", "rate_limit_per_minute", "9").shows(http.StatusConflict, "The rate limit was changed to “5”")
 	refused.press("Save").shows(http.StatusOK, "“renamed”. Scopes: read, write. Requests: 9 per minute")
-	d.openTab("/admin/activity", older.cookie).shows(http.StatusOK, "5 → 9")
+	d.openTab("/admin/activity", older.cookie).shows(http.StatusOK, "from 5 to 9")
 
 	older.press("Revoke “ci”").shows(http.StatusOK, "Revoked token 3, “renamed”")
 	older.press("Revoke “ci”").shows(http.StatusOK, "had already been revoked")

@@ -39,8 +39,8 @@ func TestActivityHasNamesAndLinks(t *testing.T) {
 		text = html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page, ""))
 		for _, want := range []string{
 			"The operator created the account <b>Ben", "created the key “phone” for <b>Ben", "revoked the key “phone” for <b>Ben",
-			"The account <b>Ben was changed quota: default → 2KiB", "created the group staff", "added <b>Ben to the group staff",
-			"The bucket photos was changed owner: Ann → <b>Ben", "started a repair", "The account Ann was scheduled for deletion",
+			"The account <b>Ben was changed quota: from default to 2KiB", "created the group staff", "added <b>Ben to the group staff",
+			"The bucket photos was changed owner: from Ann to <b>Ben", "started a repair", "The account Ann was scheduled for deletion",
 		} {
 			if !strings.Contains(text, want) {
 				return "no " + want + " in " + text

@@ -26,7 +26,8 @@ func DescribeInitiator(e node.Event) string {
 	return strings.ReplaceAll(e.By.Credential, "_", " ")
 }
 
-// DescribeEdits returns one line for each value that an event has changed, such as "quota: default → 2 GiB".
+// DescribeEdits returns one line for each value that an event has changed, such as "quota: from default to 2 GiB". An arrow
+// would point backwards between two values in a right-to-left script.
 func DescribeEdits(e node.Event) []string {
 	lines := make([]string, len(e.Edits))
 	for i, edit := range e.Edits {
@@ -34,7 +35,7 @@ func DescribeEdits(e node.Event) []string {
 		if edit.Secret {
 			lines[i] = name + ": changed (secret)"
 		} else {
-			lines[i] = name + ": " + cmp.Or(format(edit.Old), "none") + " → " + cmp.Or(format(edit.New), "none")
+			lines[i] = name + ": from " + cmp.Or(format(edit.Old), "none") + " to " + cmp.Or(format(edit.New), "none")
 		}
 	}
 	return lines
