@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +70,26 @@ func TestRefusedDecisionShowsOnlyItsItem(t *testing.T) {
 	recipe, _ := c.newNote(map[string]string{"content": "flour", "title": "Recipe"})
 	c.report(recipe, 1)
 	list.press("Dismiss").shows(http.StatusConflict, staleTerms, "cheap watches", "!Recipe")
+}
+
+func TestReportSaysWhatATakedownReaches(t *testing.T) {
+	t.Parallel()
+	c := newConsole(t)
+	for burn, reach := range map[string]string{"false": "every unencrypted paste", "true": "other uploads of the same content are not blocked"} {
+		note, _ := c.newNote(map[string]string{"content": "cheap watches", "burn_after_read": burn})
+		c.report(note, 1)
+		c.openTab(reportsPage+"?link="+note, c.cookie).shows(http.StatusOK, reach)
+	}
+}
+
+func TestReviewWarnsBeforeClosingThePages(t *testing.T) {
+	t.Parallel()
+	c := newConsole(t)
+	review := c.post("/admin/settings", "do=review&set.admin_api=false", c.cookie)
+	if !strings.Contains(review.body, "closes these pages") {
+		t.Errorf("the review has no warning: %s", review.body)
+	}
+	c.submit("/admin/settings", "do=apply&set.admin_api=false", "Changed admin_api")
 }
 
 func TestOldAccountPagesAroundADeletion(t *testing.T) {

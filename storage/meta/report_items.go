@@ -82,6 +82,9 @@ type ItemDetails struct {
 	Expires int64 // 0: never
 	Private bool  // only its owner can see it
 	Blocked bool  // content or target is taken down
+
+	HasOwnKey bool // it is encrypted by the cluster, so other uploads of the same content have other CIDs
+	HasParts  bool // CID is only its first part
 }
 
 // Shown is the former name of [ItemDetails].
@@ -168,6 +171,7 @@ func noteDetails(r table.Reader, i *Item, now int64) (ItemDetails, bool) {
 	n, ok := table.Get[Note](r, noteKey(i.ID))
 	return ItemDetails{
 		CID: n.CID, Name: n.Title, Account: n.Account, Created: n.Created, Expires: n.Expires, Private: n.Privacy == PrivacyPrivate,
+		HasOwnKey: n.Burn,
 	}, ok && n.HasContent() && !n.Expired(now)
 }
 

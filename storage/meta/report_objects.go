@@ -33,6 +33,7 @@ func objectDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	s := ItemDetails{
 		Item: i, CID: o.Object.CID, Name: key, Account: o.Bucket.Account, Created: o.Object.Modified,
 		Private: !o.Bucket.Shows("", o.Object, version), Blocked: o.Blocked,
+		HasOwnKey: o.Object.Encryption.Mode != Unencrypted, HasParts: o.Object.Parts > 1,
 	}
 	if o.Object.Upload != "" {
 		if parts, _, blocked := readParts(r, o.Object.Upload, 0, 1); len(parts) > 0 {

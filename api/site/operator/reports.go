@@ -48,6 +48,27 @@ func (r report) Title() string { return cmp.Or(r.Shown.Name, r.Shown.Target, r.L
 // IsUpload reports whether the item is content that is served by its CID.
 func (r report) IsUpload() bool { return r.Item.Kind == meta.ItemContent }
 
+// IsNewerThanReport reports whether the item may have replaced the one that was reported.
+func (r report) IsNewerThanReport() bool {
+	return r.Item.Kind == meta.ItemObject && len(r.Reports) > 0 && r.Shown.Created > r.Reports[0].Time
+}
+
+// DescribeTakedown says what a takedown of the item would reach.
+func (r report) DescribeTakedown() string {
+	const erases = ", and erases it after the deletion grace period"
+	title := "“" + r.Title() + "”"
+	switch {
+	case r.Shown.Target != "":
+		return "A takedown blocks the short links of all accounts to " + r.Shown.Target
+	case r.Shown.HasOwnKey:
+		return "A takedown blocks " + title + erases + ". It is encrypted with its own key, so other uploads of the same content are not blocked"
+	case r.Shown.HasParts:
+		return "A takedown blocks " + title + erases + ". It was uploaded in parts, so other uploads are blocked only if they have the same first part"
+	}
+	return "A takedown blocks every unencrypted paste, upload, bin and object with the same content as " + title + erases +
+		". Burn-after-read pastes and multipart uploads of it are not blocked"
+}
+
 // Terms tie a decision to the content that the operator has seen, because owners can replace it.
 func (r report) Terms() forms.Terms {
 	return forms.Terms{{Name: "content", Statement: "The item has other content or another destination", Basis: r.Shown.CID.String() + r.Shown.Target}}

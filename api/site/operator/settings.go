@@ -193,6 +193,11 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 	return v.Show("settings", "Change settings", settingsPage{Changes: changes, Plan: plan})
 }
 
+// ClosesPages reports whether the changes lock the operator out of these pages, which exist only while admin_api is on.
+func (page settingsPage) ClosesPages() bool {
+	return slices.ContainsFunc(page.Changes, func(s setting) bool { return s.Name == "admin_api" })
+}
+
 // ShownLoss returns the value of the field "final", which carries the figures that the operator confirms.
 func (page settingsPage) ShownLoss() (string, error) {
 	text, err := json.Marshal(page.Plan.Grace.GraceLoss)
@@ -248,6 +253,9 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 	}
 	if len(results) == 0 {
 		return v.Unchanged(noEdits)
+	}
+	if !after.AdminAPI {
+		v.Next = "/"
 	}
 	return v.Done("Changed " + strings.Join(results, "; "))
 }
