@@ -131,8 +131,9 @@ func TestUploadAboveQuota(t *testing.T) {
 func TestOlderPageUploadsNothingToAPublishedFolder(t *testing.T) {
 	t.Parallel()
 	b := newBucketDesk(t)
-	b.put("www/index.html", "page")
 	folder := b.page + "?folder=www/"
+	request(t, http.MethodPut, b.base+b.page+"?folder=&key=www/index.html&private=1", "page", "Cookie", b.cookie)
+	b.has("www/index.html", "page")
 	if page := b.get(folder, b.cookie).body; !strings.Contains(page, `name="private"`) {
 		t.Fatalf("the form does not say that the folder is private: %s", page)
 	}

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"fmt"
 	"io"
+	"net/http"
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
@@ -28,7 +29,17 @@ func (d *Dashboard) uploadToBucket(v *forms.Visit) error {
 			return err
 		}
 	}
-	return explainNameError(d.s.Upload(v.W, v.R, v.Caller, v.Params.ByName("name"), v.Field("key")))
+	return explainNameError(d.s.Upload(v.W, asS3Request(v.R), v.Caller, v.Params.ByName("name"), v.Field("key")))
+}
+
+// asS3Request removes the page's folder, which is empty at the top level. S3 takes an empty parameter for a subresource.
+func asS3Request(r *http.Request) *http.Request {
+	query := r.URL.Query()
+	query.Del("folder")
+
+	r = r.Clone(r.Context())
+	r.URL.RawQuery = query.Encode()
+	return r
 }
 
 // shownPrivateField is sent, before any file, by a page whose folder was private.
