@@ -170,9 +170,8 @@ func staysClosed(p pastProbe, content string, later []pastMoment) (isClosed bool
 		decisions.set(friendName, isDisabled, false) // that is no decision about content
 
 		switch {
-		case m.at == "":
-		case !decisions.allows(p):
-			isClosed = true
+		case !decisions.allows(p): // only a moment that the target holds must be noticed
+			isClosed = isClosed || m.at != ""
 		case m.data.contents[p.item] == content:
 			isClosed = false
 		}
