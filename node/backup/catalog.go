@@ -226,7 +226,8 @@ func (c catalog) newBackupName(m Manifest, leastGeneration uint64) (string, erro
 	generation := max(m.Epoch+1, leastGeneration)
 	for _, l := range c {
 		continued := l.Index < m.Index || l.Index == m.Index && l.StateHash == m.StateHash
-		if continued && (l.Epoch == m.Epoch || l.err != nil) {
+		sameFounding := l.Epoch == m.Epoch && l.Cluster == m.Cluster // two restores from one epoch get the same number
+		if continued && (sameFounding || l.err != nil) {
 			generation = max(generation, l.generation)
 		} else {
 			generation = max(generation, l.generation+1)

@@ -89,6 +89,17 @@ func TestLateBackupOfOldEpoch(t *testing.T) {
 	}
 }
 
+// TestSecondRestoreBeginsAGeneration checks that its backups do not hide what the first restored cluster has withdrawn.
+func TestSecondRestoreBeginsAGeneration(t *testing.T) {
+	t.Parallel()
+	first := catalog{{Manifest: Manifest{Cluster: "first", Epoch: 1, Index: 100}, number: 2*generationUnit + 100, generation: 2}}
+	for cluster, want := range map[string]string{"first": "2000000000000106", "second": "3000000000000106"} {
+		if name, err := first.newBackupName(Manifest{Cluster: cluster, Epoch: 1, Index: 106}, 0); err != nil || name != want {
+			t.Errorf("the %s cluster: %s, %v; want %s", cluster, name, err, want)
+		}
+	}
+}
+
 // TestStaleHead checks that an older run that writes manifest.json last does not hide the newer backup.
 func TestStaleHead(t *testing.T) {
 	t.Parallel()

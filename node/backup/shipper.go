@@ -119,7 +119,8 @@ func (s *shipper) beginLog(c catalog, end segmentFile, batch feed.Batch) error {
 	if found && base.Cluster != batch.Cluster {
 		why = "another cluster has adopted the target"
 	}
-	number, err := c.newBackupName(Manifest{Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}, generation)
+	head := Manifest{Cluster: batch.Cluster, Index: batch.Head.Index, Epoch: batch.Epoch, StateHash: hex.EncodeToString(batch.StateHash)}
+	number, err := c.newBackupName(head, generation)
 	s.log = number + "-" + strings.ToLower(rand.Text()[:8])
 	s.tail = batch.Head
 	isPlannedSwitch := found && slices.Contains(batch.HandedOverBy, base.Cluster)
