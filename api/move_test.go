@@ -151,7 +151,7 @@ func TestPermanentDeletionLeavesNothingUnderEarlierNames(t *testing.T) {
 	b.shows("/dashboard/undo", "2 overwritten", "!1 deleted")
 
 	b.submit(http.StatusSeeOther, b.page, "do", "drop", "pick", "passport", "pick", "2026/", "permanently", "1")
-	b.shows("/dashboard/undo", "no recent deletions or overwrites to undo")
+	b.shows("/dashboard/undo", "Nothing was deleted or overwritten that can still be undone")
 }
 
 func TestOldVersionsOfAMovedFile(t *testing.T) {
