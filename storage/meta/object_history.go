@@ -28,8 +28,14 @@ func continueFile(o, previous *Object, unused int64) {
 
 // isSameFile reports whether o belongs to the file of the next version below it, with so many delete markers between them.
 func (o Object) isSameFile(older Object, markers int) bool {
+	if older.File != 0 {
+		return o.File == older.File
+	}
+
+	// A version from below Level8 has no number.
+	overwrites := o.File == 0 && markers == 0
 	bringsBack := o.ETag == older.ETag
-	return bringsBack || o.File == older.File && (o.File != 0 || markers == 0)
+	return overwrites || bringsBack
 }
 
 // FileVersion is a version in a [FileHistory].

@@ -109,6 +109,25 @@ func (m *fileModel) step(random *rand.Rand) {
 	}
 }
 
+func TestIsSameFile(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		newer, older Object
+		markers      int
+		want         bool
+	}{
+		"one number, below a marker":       {Object{File: 1, ETag: "b"}, Object{File: 1, ETag: "a"}, 1, true},
+		"two numbers":                      {Object{File: 2, ETag: "b"}, Object{File: 1, ETag: "a"}, 0, false},
+		"two numbers, one content":         {Object{File: 2, ETag: "a"}, Object{File: 1, ETag: "a"}, 1, false},
+		"no numbers":                       {Object{ETag: "b"}, Object{ETag: "a"}, 0, true},
+		"no numbers, below a marker":       {Object{ETag: "b"}, Object{ETag: "a"}, 1, false},
+		"a new file above an old one":      {Object{File: 2, ETag: "b"}, Object{ETag: "a"}, 0, false},
+		"an old version that was restored": {Object{File: 2, ETag: "a"}, Object{ETag: "a"}, 1, true},
+	} {
+		equal(t, name, c.newer.isSameFile(c.older, c.markers), c.want)
+	}
+}
+
 // TestErasingModel checks that a permanent deletion removes all of one file and nothing of another, whatever names and
 // states of versioning they have passed through.
 func TestErasingModel(t *testing.T) {
