@@ -63,3 +63,20 @@ func TestReportsOfObjects(t *testing.T) {
 	}
 	equal(t, "rows of reports", w.rows(tableReports), 0)
 }
+
+func TestObjectDetailsTellWhatATakedownReaches(t *testing.T) {
+	t.Parallel()
+	w := newMoveWorld(t)
+	w.putFiles("plain")
+	w.must(w.encryptedObject("encrypted", 1000, WithClientKey))
+	w.uploaded("one part", 100)
+	w.uploaded("two parts", 5<<20, 100)
+
+	for _, name := range []string{"plain", "encrypted", "one part", "two parts"} {
+		s, found, err := w.f.DescribeItem(ObjectItem("one", name, ""), w.now)
+		equal(t, "error", err, nil)
+		equal(t, name+" is found", found, true)
+		equal(t, name+" has its own key", s.HasOwnKey, name == "encrypted")
+		equal(t, name+" has parts", s.HasParts, name == "two parts")
+	}
+}

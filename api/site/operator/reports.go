@@ -53,7 +53,7 @@ func (r report) IsNewerThanReport() bool {
 	return r.Item.Kind == meta.ItemObject && len(r.Reports) > 0 && r.Shown.Created > r.Reports[0].Time
 }
 
-// DescribeTakedown says what a takedown of the item would reach.
+// DescribeTakedown explains what a takedown of the item would block and erase.
 func (r report) DescribeTakedown() string {
 	const erases = ", and erases it after the deletion grace period"
 	title := "“" + r.Title() + "”"
@@ -61,12 +61,13 @@ func (r report) DescribeTakedown() string {
 	case r.Shown.Target != "":
 		return "A takedown blocks the short links of all accounts to " + r.Shown.Target
 	case r.Shown.HasOwnKey:
-		return "A takedown blocks " + title + erases + ". It is encrypted with its own key, so other uploads of the same content are not blocked"
+		return "A takedown blocks " + title + erases + ", together with any server-side copies that share its key. " +
+			"It is encrypted, so other uploads of the same content are not blocked"
 	case r.Shown.HasParts:
-		return "A takedown blocks " + title + erases + ". It was uploaded in parts, so other uploads are blocked only if they have the same first part"
+		return "A takedown blocks " + title + erases + ". It was uploaded in parts, so this applies to every upload with the same first part, and to no other"
 	}
 	return "A takedown blocks every unencrypted paste, upload, bin and object with the same content as " + title + erases +
-		". Burn-after-read pastes and multipart uploads of it are not blocked"
+		". Burn-after-read pastes and uploads in several parts are not blocked"
 }
 
 // Terms tie a decision to the content that the operator has seen, because owners can replace it.

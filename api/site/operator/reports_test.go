@@ -1,0 +1,24 @@
+package operator
+
+import (
+	"strings"
+	"testing"
+
+	"ringbin/storage/meta"
+)
+
+func TestDescribeTakedown(t *testing.T) {
+	t.Parallel()
+	for want, item := range map[string]meta.ItemDetails{
+		"every unencrypted paste":            {},
+		"short links of all accounts to url": {Target: "url"},
+		"copies that share its key":          {HasOwnKey: true, HasParts: true},
+		"the same first part":                {HasParts: true},
+	} {
+		var r report
+		r.Shown = item
+		if got := r.DescribeTakedown(); !strings.Contains(got, want) {
+			t.Errorf("%+v: %q lacks %q", item, got, want)
+		}
+	}
+}
