@@ -43,6 +43,8 @@ type front struct {
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
 	// bypass the semaphore f.places, which limits concurrent requests. If isQuick is nil, no request bypasses it.
 	isQuick func(*http.Request) bool
+	// awaitFloor delays a request until the node may serve it. Every port has it.
+	awaitFloor func(*http.Request) error
 	// enter limits how many requests one account or one client address may have open. If it is nil, as
 	// on the admin port, there is no such limit.
 	enter   func(*http.Request) (with *http.Request, leave func(), err error)
@@ -56,7 +58,7 @@ func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s), history: &history{s: s, bulk: map[string]time.Time{}},
-		plainHTTP: s.Config().PlainHTTP,
+		plainHTTP: s.Config().PlainHTTP, awaitFloor: floorGate(s),
 	}
 }
 
@@ -96,7 +98,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		f.linger.DrainAfterResponse(sent) // may wait, so it runs last, when the request's slot is free
 	}()
-	own, leave, err := f.acquireSlots(r)
+	own, leave, err := f.admit(r)
 	if err != nil {
 		rec.Err = err
 		f.render(sent, r, err)
@@ -116,6 +118,14 @@ func escapeSemicolons(u *url.URL) *url.URL {
 	escaped := *u
 	escaped.RawQuery = strings.ReplaceAll(u.RawQuery, ";", "%3B")
 	return &escaped
+}
+
+// admit decides whether the node serves a request now. The caller calls `leave` when it has done so.
+func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
+	if err := f.awaitFloor(r); err != nil {
+		return r, nil, err
+	}
+	return f.acquireSlots(r)
 }
 
 // acquireSlots counts a request against two concurrency limits: the node's overall limit, and the limit of
@@ -139,6 +149,18 @@ func (f *front) acquireSlots(r *http.Request) (with *http.Request, leave func(),
 		return r, nil, err
 	}
 	return with, func() { own(); free() }, nil
+}
+
+// floorGate returns [front.awaitFloor]. Health checks and the cluster's status pass, because they explain why the node
+// waits.
+func floorGate(s *node.Service) func(*http.Request) error {
+	return func(r *http.Request) error {
+		isReport := isGetOrHead(r) && (isHealthPath(r.URL.Path) || r.URL.Path == "/api/admin/cluster")
+		if isMinIOHealth(r) || isReport && !isS3Request(r, s.Config().S3Domain) {
+			return nil
+		}
+		return s.AwaitFloor(r.Context())
+	}
 }
 
 var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: "overloaded"}

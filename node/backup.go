@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"ringbin/node/errcode"
-	"ringbin/node/internal/consensus"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
@@ -49,11 +48,6 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	}
 	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return nil, err
-	}
-	founding, cancel := context.WithTimeout(ctx, consensus.CatchUpTimeout)
-	defer cancel()
-	if !s.n.view.AwaitFounding(founding) {
-		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_leader", Text: "the cluster is still being founded: check that all its nodes are running"}
 	}
 	stream, err := s.n.fsm.OpenSnapshotStream()
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/internal/webhook"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -142,3 +143,9 @@ func SendDigests(ctx context.Context, n *Node) error {
 func DigestOf(n *Node, account string) (meta.Digest, error) { return n.fsm.Digest(account) }
 
 func BackupSourceOf(n *Node) backup.Source { return ownSource{s: n.service, full: n.Full} }
+
+// HasSettings reports whether the cluster has stored its settings.
+func (n *Node) HasSettings() bool { return n.fsm.HasAllSettings() }
+
+// IsMember reports whether a node is in the member list.
+func (n *Node) IsMember(id storage.NodeID) bool { return n.view.IsMember(id) }

@@ -29,7 +29,7 @@ func TestOldFollowerHoldsLevel(t *testing.T) {
 	t.Parallel()
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
-		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level6) }})
+		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, c *node.Config) { old(c) }})
 		report := func(p feed.Progress) {
 			t.Helper()
 			if err := reportThrough(t, c, (c.WaitLeader()+1)%3, p); err != nil {
@@ -40,15 +40,15 @@ func TestOldFollowerHoldsLevel(t *testing.T) {
 			t.Helper()
 			time.Sleep(20 * time.Second)
 			for i := range 3 {
-				if s := c.Status(i); s.Level != 6 || !strings.Contains(strings.Join(s.Behind, ", "), by) {
+				if s := c.Status(i); s.Level != uint64(meta.LevelFloor) || !strings.Contains(strings.Join(s.Behind, ", "), by) {
 					t.Fatalf("node %d is at level %d, held back by %q, want %q", i, s.Level, s.Behind, by)
 				}
 			}
 		}
 
-		standby := feed.Progress{Name: "b", Log: "1", Standby: true}
+		standby := feed.Progress{Name: "b", Log: "1", Standby: true, Level: uint64(meta.LevelFloor)}
 		report(standby)
-		report(feed.Progress{Name: "/backup", Log: "2"})
+		report(feed.Progress{Name: "/backup", Log: "2", Level: uint64(meta.LevelFloor)})
 		for i := range 3 {
 			c.Stop(i)
 			c.Reconfigure(i, upgraded)
@@ -60,7 +60,7 @@ func TestOldFollowerHoldsLevel(t *testing.T) {
 		if err := node.RemoveFollower(t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, "/backup"); err != nil {
 			t.Fatal(err)
 		}
-		wantHeld(`standby b (level 6: upgrade it, or stop it and run "ringbin backup unfollow b")`)
+		wantHeld(`standby b (level 7: upgrade it, or stop it and run "ringbin backup unfollow b")`)
 
 		standby.Level = uint64(meta.LevelNewest)
 		report(standby)

@@ -12,14 +12,13 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
 
 func withAutoInit(c *node.Config) { c.Init.Auto = true }
 
-// TestAutoInitSurvivesAnInterruption stops a node between saving its keys and creating the account. A level that
-// refuses the command keeps it there.
+// TestAutoInitSurvivesAnInterruption stops a node between saving its keys and creating the account. A scope that
+// the cluster refuses keeps it there.
 func TestAutoInitSurvivesAnInterruption(t *testing.T) {
 	t.Parallel()
 	dir, secret := t.TempDir(), cluster.NewSecret()
@@ -27,7 +26,7 @@ func TestAutoInitSurvivesAnInterruption(t *testing.T) {
 	n := must(node.Open(t.Context(), node.Config{
 		DataDir: dir, Name: "n", Secret: []byte(secret), HTTP: "127.0.0.1:0", RPC: freeAddr(t), Gossip: freeAddr(t),
 		FreeFloorBytes: -1, CacheBytes: 8 << 20, RaftMultiplier: testenv.RaftMultiplierFor(1),
-		Init: node.InitConfig{Auto: true}, Level: new(meta.Level4),
+		Init: node.InitConfig{Auto: true, ExtraScopes: []string{"unknown"}},
 	}, plain))(t)
 
 	hasKeys := func() bool {

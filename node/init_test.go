@@ -10,7 +10,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -67,20 +66,6 @@ func TestLaterInitOptionsChangeNothing(t *testing.T) {
 			t.Errorf("the log lacks %q, or has a secret:\n%s", start.logs, text)
 		}
 	}
-}
-
-// TestInitWaitsForTheUpgrade checks that init options do not block a rolling upgrade, which waits for readiness.
-func TestInitWaitsForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	dir, secret := t.TempDir(), cluster.NewSecret()
-	n := openIn(t, dir, secret, func(c *node.Config) { c.Init, c.Level = firstKey, new(meta.Level4) })
-	_, err := n.Service().Init(t.Context(), accounts.Caller{Operator: true}, accounts.FirstAccount{}.WithRandomKeys())
-	wantCode(t, "init", err, storage.KindUnavailable, meta.CodeUpgradeUnfinished)
-	closeNode(t, n)
-
-	n = openIn(t, dir, secret, func(c *node.Config) { c.Init = firstKey })
-	defer closeNode(t, n)
-	waitUntil(t, "the first account exists", func() bool { return len(accountsOf(t, n)) == 1 })
 }
 
 func TestInitWithAMailServerIsPrivate(t *testing.T) {

@@ -92,6 +92,10 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	}
 	warnOfFailure(l.view.Logger, "advancing the cluster's time failed", l.advanceClusterClock(ctx))
 	warnOfFailure(l.view.Logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
+	if !l.view.HasReachedFloor() {
+		return
+	}
+
 	warnOfFailure(l.view.Logger, "storing the settings failed", l.storeInitialSettings(ctx, raft))
 	warnOfFailure(l.view.Logger, "changing the ring failed", l.proposeRing(ctx, raft))
 	warnOfFailure(l.view.Logger, "changing the voters failed", l.manager.AdjustVoters(ctx, raft))

@@ -14,10 +14,9 @@ import (
 )
 
 // The cluster's feature level ([meta.Level]) is a version number for the features that all members
-// support. The functions in this file raise the level, and refuse nodes that do not support it.
+// support. The functions in this file raise it above [meta.LevelFloor], which package floor reaches with a quorum.
 //
-// No node may receive a log entry that its program does not understand. The first release does not
-// even understand the entry that raises the level, and halts on it. These rules keep the leader from
+// A node halts at an entry that raises the level beyond what its program supports. These rules keep the leader from
 // committing that entry while the cluster has such a member:
 //
 //   - The leader asks every node in the replicated member list and in Raft's configuration. It
@@ -56,7 +55,7 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	l.levels = time.Now()
 	term, asked := raft.Term(), l.view.MemberIDs(raft)
 	level := l.manager.HighestCommonLevel(ctx, asked)
-	if level <= l.view.FSM.Level() {
+	if level <= l.view.FSM.Level() || level < meta.LevelFloor { // a level in between would only prevent a rollback
 		return nil
 	}
 

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
@@ -22,8 +21,8 @@ import (
 // longer is how long a test waits for something that must not happen.
 const longer = 2 * time.Minute
 
-// old configures a node with the level and version of the first release.
-func old(c *node.Config) { c.Level, c.Version = new(meta.LevelReleased), "0.9" }
+// old configures a node like one of the previous release.
+func old(c *node.Config) { c.Level, c.Version = new(meta.LevelFloor), "0.9" }
 
 func upgraded(c *node.Config) { c.Level, c.Version = nil, "1.0" }
 
@@ -50,9 +49,7 @@ func waitLevel(c *testcluster.Cluster, want meta.Level) {
 }
 
 // gated returns a command that needs a raised level.
-func gated(c *testcluster.Cluster, i int) meta.Command {
-	return meta.PutNode{Node: meta.Node{ID: c.ID(i), Name: "n", Incarnation: 1000, Capacity: 100, Level: meta.LevelMembers}}
-}
+func gated() meta.Command { return meta.MoveObjects{} }
 
 // TestOldMemberHoldsLevel checks that one old member keeps the level from rising,
 // even while it is down and under another leader. The others keep working and name
@@ -67,26 +64,26 @@ func TestOldMemberHoldsLevel(t *testing.T) {
 			t.Helper()
 			time.Sleep(longer)
 			for i := range 2 {
-				if level, _ := c.Node(i).Levels(); level != meta.LevelReleased {
+				if level, _ := c.Node(i).Levels(); level != meta.LevelFloor {
 					t.Fatalf("%s: node %d is at level %d", what, i, level)
 				}
 				s := c.Status(i)
-				if s.Level != 0 || s.Newest != uint64(meta.LevelNewest) || len(s.Behind) != 1 || s.Behind[0] != why {
+				if s.Level != uint64(meta.LevelFloor) || s.Newest != uint64(meta.LevelNewest) || len(s.Behind) != 1 || s.Behind[0] != why {
 					t.Errorf("%s: node %d reports level %d of %d, held back by %q", what, i, s.Level, s.Newest, s.Behind)
 				}
-				err := c.Node(i).Propose(t.Context(), gated(c, i))
+				err := c.Node(i).Propose(t.Context(), gated())
 				if storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != meta.CodeUpgradeUnfinished || !strings.Contains(err.Error(), why) {
 					t.Errorf("%s: a new command through node %d: %v", what, i, err)
 				}
 			}
 		}
 		_, key := c.Account(1000)
-		shut("it runs", "n2 (version 0.9, level 0)")
+		shut("it runs", "n2 (version 0.9, level 7)")
 		leader := c.WaitLeader()
 		if err := c.Node(leader).HandOver(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		shut("another one leads", "n2 (version 0.9, level 0)")
+		shut("another one leads", "n2 (version 0.9, level 7)")
 		c.Kill(2)
 		shut("it is down", "n2 (unreachable)")
 		if _, _, err := c.Client(0, key).Put(bytes.Repeat([]byte("x"), 1000), 30); err != nil {
@@ -126,7 +123,7 @@ func TestHealthNamesUnfinishedUpgrade(t *testing.T) {
 			t.Errorf("within the hour: %s", text)
 		}
 		time.Sleep(11 * time.Minute)
-		if text := reason(); !strings.Contains(text, "n1 (version 0.9, level 0)") {
+		if text := reason(); !strings.Contains(text, "n1 (version 0.9, level 7)") {
 			t.Errorf("after an hour: %q", text)
 		}
 		c.Stop(1)
@@ -192,7 +189,7 @@ func TestDeposedLeaderRaisesNothing(t *testing.T) {
 		}
 		done()
 		time.Sleep(longer)
-		waitLevel(c, meta.LevelReleased)
+		waitLevel(c, meta.LevelFloor)
 
 		c.Stop(1)
 		c.Reconfigure(1, upgraded)
@@ -235,7 +232,7 @@ func TestOldNodeIsNotLetIn(t *testing.T) {
 		})
 		c.Join(3)
 		c.WaitFor("the refusal", func() bool {
-			return log.has(fmt.Sprintf("this cluster needs ringbin 1.0 or a later version (cluster level %d), and the node runs version 0.9 (level 0)", meta.LevelNewest))
+			return log.has(fmt.Sprintf("this cluster needs ringbin 1.0 or a later version (cluster level %d), and the node runs version 0.9 (level 7)", meta.LevelNewest))
 		})
 		time.Sleep(longer)
 		if n := len(c.Status(0).Nodes); n != 3 {
@@ -270,7 +267,7 @@ func TestOldNodeJoinsWhileLevelRises(t *testing.T) {
 			time.Sleep(longer)
 			in := len(c.Status(1).Nodes) == 4
 			level, _ := c.Node(1).Levels()
-			if in != (level == meta.LevelReleased) {
+			if in != (level == meta.LevelFloor) {
 				t.Errorf("seed %d: the old node is a member: %t, and the level is %d", seed, in, level)
 			}
 			if in {
@@ -281,20 +278,4 @@ func TestOldNodeJoinsWhileLevelRises(t *testing.T) {
 		})
 	}
 	t.Logf("%d of 8 were let in", joined)
-}
-
-// TestCodingWaitsForTheUpgrade checks that a script can still set the value that an older cluster has.
-func TestCodingWaitsForTheUpgrade(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	testcluster.Simulate(t, 1, func(t *testing.T) {
-		t.Helper()
-		c := testcluster.Start(t, 3, testcluster.Options{Configure: oldNodes(2)})
-		for value, want := range map[meta.CodingSetting]string{"off": "", "4+2": meta.CodeUpgradeUnfinished} {
-			_, err := c.Node(0).Service().SetSettings(t.Context(), accounts.Caller{Operator: true}, meta.SettingsPatch{ErasureCoding: &value})
-			if (err == nil) != (want == "") || err != nil && storage.CodeOf(err) != want {
-				t.Errorf("%s: %v", value, err)
-			}
-		}
-	})
 }

@@ -16,6 +16,7 @@
 //   - localview: what the node knows about the cluster without asking
 //   - addresses: where the node and its peers are reached
 //   - consensus: the read barrier, the relay to the leader, and the cluster's clock
+//   - floor: the lowest cluster level at which the node works
 //   - keyring: the cluster secret, and the keys derived from it
 //   - membership: founding, joining, and the node's own record
 //   - backupschedule: scheduled backups
@@ -51,6 +52,7 @@ import (
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/faults"
+	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membermanager"
@@ -118,6 +120,7 @@ type Node struct {
 	clock       *consensus.Clock
 	proposer    *propose.Proposer
 	state       *state.State // gives the services access to the replicated metadata
+	floor       *floor.Gate
 	logCheck    *consensus.LogCheck
 	keys        *keyring.Keyring
 	membership  *membership.Member
@@ -183,6 +186,9 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		if err := membership.CheckMayFoundCluster(n.cfg.forMembership()); err != nil {
 			return err
 		}
+	}
+	if err := n.refuseOlderNodes(ctx); err != nil {
+		return err
 	}
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
@@ -359,6 +365,13 @@ func (n *Node) buildConsensus() {
 	})
 
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
+	n.floor = floor.New(floor.Options{
+		View:      n.view,
+		Peers:     n.peers,
+		State:     n.state,
+		CatchUp:   n.reads.CatchUp,
+		OwnStatus: func() peer.Status { return n.reporter.Status() }, // the reporter is built later
+	})
 	n.logCheck = consensus.NewLogCheck(n.view, n.reads, n.state)
 	n.logCheck.SetAwaitsInit(n.cfg.Init.isSet())
 	n.keys = keyring.New(n.view, n.cfg.forKeyring(), n.trust, n.state)
@@ -438,6 +451,7 @@ func (n *Node) buildBackgroundLoops() {
 		Clock:      n.clock,
 		Reads:      n.reads,
 		LogCheck:   n.logCheck,
+		Floor:      n.floor,
 		Proposer:   n.proposer,
 		Backups:    n.backups,
 		Store:      n.store,
@@ -513,58 +527,86 @@ func (n *Node) startBackgroundLoops() {
 	raft, _ := n.view.Raft()
 	n.wg.Go(func() { n.proposer.Run(n.ctx) })
 	n.wg.Go(func() { n.cancelRequestsOnLeaderChange(n.ctx, raft) })
-	n.wg.Go(func() {
-		err := n.membership.BootstrapOrJoin(n.ctx, raft)
-		if n.ctx.Err() != nil {
-			return
-		}
-		if err == nil {
-			err = n.addresses.OpenGossip(n.ctx)
-		}
-		if err != nil {
-			n.faults.RecordFatal("can't become a member", err)
-			return
-		}
-		n.view.MarkJoined()
-		n.logger.Info("member of the cluster", "cluster", n.view.ClusterID(), "node", string(n.view.SelfID()))
-		n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
-		n.wg.Go(func() { n.logCheck.Run(n.ctx, raft) })
-		n.wg.Go(func() { n.membership.RunPeriodicTasks(n.ctx) })
-		if n.cfg.past != nil {
-			return
-		}
-		n.wg.Go(func() { n.renewWhileLeader(n.ctx, raft) })
-		n.wg.Go(func() { newRenewalRetrier(n.view, raft, n.service.Content).runWhileLeader(n.ctx) })
-		n.wg.Go(func() { newJanitor(n.view, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
-		if n.cfg.Init.isSet() {
-			n.wg.Go(func() { n.initFromOptions(n.ctx) })
-		}
-		n.wg.Go(func() { n.relay.MonitorLeaderReachability(n.ctx, raft) })
-		n.wg.Go(func() { n.addresses.RunDiscovery(n.ctx) })
-		n.wg.Go(func() { n.drives.run(n.ctx) })
-		n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
-		n.wg.Go(func() { n.replicas.Run(n.ctx) })
-		n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
-		n.wg.Go(func() { n.runCoder(n.ctx) })
-		n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
-		n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
-		n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
-		n.wg.Go(func() { n.keys.RunReencryption(n.ctx, raft) })
-		n.wg.Go(func() { n.keys.WatchStoredSecrets(n.ctx) })
-		n.wg.Go(func() {
-			webhook.Run(n.ctx, webhook.Options{
-				State: n.state, Raft: raft, WaitTick: n.reads.WaitTermStart, Token: n.keys.WebhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
-			})
-		})
-		n.wg.Go(func() { n.runAudits(n.ctx, raft) })
-		n.wg.Go(func() { n.digest.Run(n.ctx) })
-		n.wg.Go(func() { n.backups.Run(n.ctx, raft) })
-	})
-	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
 	n.wg.Go(func() { periodic.Repeat(n.ctx, monitor.CheckEvery, n.fsm.Watch, n.monitor.CheckHealth) })
+	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
+
+	// These work only for requests.
+	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
 	n.wg.Go(func() { n.service.snapshots.run(n.ctx) })
 	n.wg.Go(func() { n.service.stored.run(n.ctx) })
-	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
+
+	n.wg.Go(func() {
+		if !n.becomeMember(raft) {
+			return
+		}
+		n.startMemberLoops(raft)
+
+		if !n.floor.OpenWhenReached(n.ctx) {
+			return
+		}
+		n.wg.Go(func() { n.logCheck.Run(n.ctx, raft) }) // the node is not ready before this check has passed
+		if n.cfg.past == nil {
+			n.startWorkLoops(raft)
+		}
+	})
+}
+
+// becomeMember founds or joins a cluster, and reports whether it did.
+func (n *Node) becomeMember(raft *cluster.Raft) bool {
+	err := n.membership.BootstrapOrJoin(n.ctx, raft)
+	if n.ctx.Err() != nil {
+		return false
+	}
+	if err == nil {
+		err = n.addresses.OpenGossip(n.ctx)
+	}
+	if err != nil {
+		n.faults.RecordFatal("can't become a member", err)
+		return false
+	}
+
+	n.view.MarkJoined()
+	n.logger.Info("member of the cluster", "cluster", n.view.ClusterID(), "node", string(n.view.SelfID()))
+	return true
+}
+
+// startMemberLoops starts what the cluster needs to reach [meta.LevelFloor]. These loops must work at every level.
+func (n *Node) startMemberLoops(raft *cluster.Raft) {
+	n.wg.Go(func() { n.floor.Raise(n.ctx, raft) })
+	n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
+	n.wg.Go(func() { n.membership.RunPeriodicTasks(n.ctx) })
+	if n.cfg.past == nil {
+		n.wg.Go(func() { n.relay.MonitorLeaderReachability(n.ctx, raft) })
+		n.wg.Go(func() { n.addresses.RunDiscovery(n.ctx) })
+	}
+}
+
+// startWorkLoops starts the work on the users' data, which assumes [meta.LevelFloor].
+func (n *Node) startWorkLoops(raft *cluster.Raft) {
+	n.wg.Go(func() { n.renewWhileLeader(n.ctx, raft) })
+	n.wg.Go(func() { newRenewalRetrier(n.view, raft, n.service.Content).runWhileLeader(n.ctx) })
+	n.wg.Go(func() { newJanitor(n.view, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
+	if n.cfg.Init.isSet() {
+		n.wg.Go(func() { n.initFromOptions(n.ctx) })
+	}
+	n.wg.Go(func() { n.drives.run(n.ctx) })
+	n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
+	n.wg.Go(func() { n.replicas.Run(n.ctx) })
+	n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
+	n.wg.Go(func() { n.runCoder(n.ctx) })
+	n.wg.Go(func() { n.service.Counts.Run(n.ctx) })
+	n.wg.Go(func() { n.service.Limits.RunWindows(n.ctx) })
+	n.wg.Go(func() { n.service.Requests.RunRetention(n.ctx) })
+	n.wg.Go(func() { n.keys.RunReencryption(n.ctx, raft) })
+	n.wg.Go(func() { n.keys.WatchStoredSecrets(n.ctx) })
+	n.wg.Go(func() {
+		webhook.Run(n.ctx, webhook.Options{
+			State: n.state, Raft: raft, WaitTick: n.reads.WaitTermStart, Token: n.keys.WebhookToken, Dial: n.cfg.Network.DialContext, Logger: n.logger,
+		})
+	})
+	n.wg.Go(func() { n.runAudits(n.ctx, raft) })
+	n.wg.Go(func() { n.digest.Run(n.ctx) })
+	n.wg.Go(func() { n.backups.Run(n.ctx, raft) })
 }
 
 // cancelRequestsOnLeaderChange cancels requests to a former leader as soon as the leader changes.

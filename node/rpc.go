@@ -146,6 +146,9 @@ func (s rpcServer) Hello(ctx context.Context, body []byte) ([]byte, error) {
 func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply, error) {
 	const op = "node.Join"
 	n := s.n
+	if err := n.floor.Await(ctx); err != nil {
+		return peer.JoinReply{}, err
+	}
 	raft, ok := n.view.Raft()
 	if !ok {
 		return peer.JoinReply{}, state.NoLeaderError(op, nil)
@@ -166,6 +169,9 @@ func (s rpcServer) Join(ctx context.Context, q peer.JoinRequest) (peer.JoinReply
 
 func (s rpcServer) Remove(ctx context.Context, id storage.NodeID) error {
 	if err := s.n.requireMember(ctx); err != nil {
+		return err
+	}
+	if err := s.n.floor.Await(ctx); err != nil {
 		return err
 	}
 	return s.n.manager.RemoveNode(ctx, id)

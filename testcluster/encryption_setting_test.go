@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -58,18 +57,4 @@ func TestEncryptionNeedsSecretApartFromData(t *testing.T) {
 	readFrom(moved)
 	c.mustShow("/admin/settings", form, "The cluster secret is now the key to the encrypted objects", "The data directory of n1 still has a copy")
 	c.setEncryption("always", http.StatusOK, `"encryption":"always"`)
-}
-
-func TestSimEncryptionWaitsForLevel5(t *testing.T) {
-	testenv.Long(t)
-	testcluster.Simulate(t, 1, func(t *testing.T) {
-		t.Helper()
-		o := testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level4) }}
-		c := &codedRig{driveRig: &driveRig{Cluster: testcluster.Start(t, 1, o), t: t}}
-		c.setEncryption("requested", http.StatusServiceUnavailable, meta.CodeUpgradeUnfinished)
-		c.setEncryption("off", http.StatusOK)
-		c.restartWith(0, func(c *node.Config) { c.Level = nil })
-		c.WaitFor("level 5", func() bool { return c.Status(0).Level >= uint64(meta.Level5) })
-		c.setEncryption("requested", http.StatusOK)
-	})
 }

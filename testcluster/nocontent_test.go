@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -88,25 +87,6 @@ func TestSimNoContentKeepsTheCopies(t *testing.T) {
 		mustReadFrom(t, c, 2, contents)
 		restartThirdNode(c, false)
 		c.WaitFor("a share again", func() bool { m, _ := row(c, 0, c.ID(2)); return m.Partitions > 0 })
-	})
-}
-
-// TestSimNoContentWaitsForTheUpgrade: a member keeps its content until the metadata can check the change.
-func TestSimNoContentWaitsForTheUpgrade(t *testing.T) {
-	testenv.Long(t)
-	inVirtualTime(t, func(t *testing.T) {
-		t.Helper()
-		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(i int, cfg *node.Config) {
-			if i == 0 {
-				cfg.Level = new(meta.Level3)
-			}
-		}})
-		restartThirdNode(c, true)
-		time.Sleep(20 * time.Second)
-		if s := c.Status(0); s.R != 3 || s.Nodes[2].NoContent {
-			t.Fatalf("status %+v", s)
-		}
-		restartThirdNode(c, false)
 	})
 }
 

@@ -229,7 +229,7 @@ func TestSimFollowingThroughUpgradeAndRotation(t *testing.T) {
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
 		c := &followedRig{t: t, target: node.BackupSchedule{To: filepath.Join(t.TempDir(), "backup"), Follow: true}, hashes: map[uint64]string{}}
-		c.Cluster = testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Backup, cfg.Level = c.target, new(meta.Level5) }})
+		c.Cluster = testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Backup, cfg.Level = c.target, new(meta.LevelFloor) }})
 		old, next := string(c.Config(0).Secret), numberedSecret(2, cluster.NewSecret())
 		secrets := map[time.Time]string{}
 		restart := func(change func(*node.Config)) {
@@ -241,7 +241,7 @@ func TestSimFollowingThroughUpgradeAndRotation(t *testing.T) {
 			c.Restart(0)
 			c.WaitReady()
 		}
-		c.WaitFor("a snapshot in the old format", func() bool { return c.Status(0).LastBackup != nil })
+		c.WaitFor("a snapshot at the old level", func() bool { return c.Status(0).LastBackup != nil })
 		restart(func(cfg *node.Config) { cfg.Level = nil })
 		c.Configure(`{"s3":{"encryption":"always"}}`)
 		c.key = newBucketKey(t, c.Cluster)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -185,44 +184,6 @@ func TestSimExpiredContentNeedsItsBytes(t *testing.T) {
 			t.Errorf("the refusal invites a retry: %s", refusal.Body)
 		}
 		s.expect("without a replica", 4, saved)
-	})
-}
-
-// TestSimExtensionDuringUpgrade checks that the conditions of an extension hold below level 7, where renewal is refused.
-func TestSimExtensionDuringUpgrade(t *testing.T) {
-	testenv.Long(t)
-	testcluster.Simulate(t, 1, func(t *testing.T) {
-		t.Helper()
-		c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.Level = new(meta.Level6) }})
-		s, b := newSubscriber(t, c, 10), content(1, 5000)
-		s.upload("old", b)
-
-		s.send(http.MethodPut, uploadPath(b)+"/renewal", `{"days":30}`, http.StatusServiceUnavailable)
-		s.send(http.MethodPost, uploadPath(b)+"/extend", `{"days":30,"max_cost_cents":0}`, http.StatusConflict)
-		s.send(http.MethodPost, uploadPath(b)+"/extend", `{"days":30,"if_expires":"1999-01-01T00:00:00Z"}`, http.StatusConflict)
-		s.send(http.MethodPost, uploadPath(b)+"/extend", `{"days":30,"max_cost_cents":1}`, http.StatusOK)
-		s.expect("after one extension", 8)
-
-		var upload struct{ Expires string }
-		if err := s.send(http.MethodGet, uploadPath(b)+"/renewal", "", http.StatusOK).JSON(&upload); err != nil {
-			t.Fatal(err)
-		}
-		c.Configure(`{"price_cents_per_gib_month":10000}`)
-		const request = `{"conditional_days":%d,"if_expires":%q}`
-		s.send(http.MethodPost, uploadPath(b)+"/extend", fmt.Sprintf(request, 30000, upload.Expires), http.StatusPaymentRequired)
-
-		var clicks sync.WaitGroup
-		for range 6 {
-			clicks.Go(func() {
-				body := strings.NewReader(fmt.Sprintf(request, 30, upload.Expires))
-				a, err := c.Client(0, s.key).Do(http.MethodPost, uploadPath(b)+"/extend", map[string]string{"Content-Type": "application/json"}, body)
-				if err != nil || a.Status != http.StatusOK && a.Status != http.StatusConflict {
-					t.Errorf("%d %s (%v)", a.Status, a.Body, err)
-				}
-			})
-		}
-		clicks.Wait()
-		s.expect("after concurrent extensions", 7)
 	})
 }
 

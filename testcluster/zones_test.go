@@ -13,7 +13,6 @@ import (
 
 	"ringbin/node"
 	nodehealth "ringbin/node/health"
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -174,25 +173,13 @@ func TestSimLeaderDiesWhileAVoteMoves(t *testing.T) {
 	})
 }
 
-// TestSimVotesMoveAfterAnUpgrade: no vote moves while a member runs an older version. Afterwards zone a keeps its
-// majority, because all five members vote, until the operator follows the advice of health.
-func TestSimVotesMoveAfterAnUpgrade(t *testing.T) {
+// TestSimFiveVotersKeepAZoneMajority: zone a keeps its majority, because all five members vote, until the operator
+// follows the advice of health.
+func TestSimFiveVotersKeepAZoneMajority(t *testing.T) {
 	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		t.Helper()
-		z := startZoned(t, "aaabc", 4, func(i int, cfg *node.Config) {
-			if i == 1 {
-				cfg.Level = new(meta.Level3)
-			}
-		})
-		time.Sleep(20 * time.Second)
-		if changes := z.voteChanges.Load(); changes != 0 {
-			t.Fatalf("%d votes changed during the upgrade", changes)
-		}
-		z.waitWarning("a has 3 of 3 votes")
-		z.Stop(1)
-		z.Reconfigure(1, func(cfg *node.Config) { cfg.Level = nil })
-		z.Restart(1)
+		z := startZoned(t, "aaabc", 4, nil)
 		z.waitVotes(2, 1)
 		z.Join(4)
 		z.waitVotes(3, 1, 1)

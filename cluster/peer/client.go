@@ -184,6 +184,11 @@ func (c *Client) Status(ctx context.Context, to storage.NodeID) (Status, error) 
 	return callControlRPC[Status](ctx, c.byID, string(to), pathStatus, controlTimeout, nil)
 }
 
+// StatusAt asks the node at an address for its status.
+func (c *Client) StatusAt(ctx context.Context, addr string) (Status, error) {
+	return callControlRPC[Status](ctx, c.byAddr, addr, pathStatus, controlTimeout, nil)
+}
+
 // WasRemoved asks another node whether this node was removed from the cluster.
 func (c *Client) WasRemoved(ctx context.Context, to storage.NodeID) (bool, error) {
 	return callControlRPC[bool](ctx, c.byID, string(to), pathGone, controlTimeout, nil)

@@ -91,6 +91,8 @@ type Identity struct {
 	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
 	// leader, see [cluster.Trust.Fingerprints]. The list is empty if an older version ran here last.
 	SecretMarks []string `json:"secret_marks,omitempty"`
+	// Level is a cluster level that this node has applied. It is 0 if a release before 2.0.0 wrote the file last.
+	Level meta.Level `json:"level,omitempty"`
 	// Standby is set in FormatStandby. Node and Cluster are then the ids that a promotion will use.
 	Standby Standby `json:"standby,omitzero"`
 	// Restore is set in FormatRestoring. Node and Cluster are then the ids that the restored node will have.
@@ -214,12 +216,21 @@ func (d *Dir) handleLostData() error {
 
 // PeekIdentity reads the identity of a data directory without opening it. It returns the zero value if it cannot, and
 // leaves reporting the error to Open.
-func PeekIdentity(path string) Identity {
-	d := &Dir{fs: vfs.Default, path: path}
+func PeekIdentity(path string) Identity { return PeekIdentityIn(vfs.Default, path) }
+
+// PeekIdentityIn is [PeekIdentity] for any file system.
+func PeekIdentityIn(fs vfs.FS, path string) Identity {
+	d := &Dir{fs: fs, path: path}
 	if d.readAnyIdentity() != nil {
 		return Identity{}
 	}
 	return d.id
+}
+
+// PeekSecret reads the cluster secret in a data directory without opening it. It returns nil if it cannot.
+func PeekSecret(fs vfs.FS, path string) []byte {
+	secret, _ := (&Dir{fs: fs, path: path}).ReadFile(SecretFile)
+	return secret
 }
 
 // WasInMultiHostCluster reports whether the node in a data directory has been in a cluster that spans several

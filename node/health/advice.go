@@ -3,6 +3,8 @@ package health
 import (
 	"cmp"
 	"slices"
+
+	"ringbin/storage/meta"
 )
 
 // Advice explains a problem in plain words, and how to solve it. Operators do exactly what it says, so commands are
@@ -138,6 +140,11 @@ var clusterAdvice = []reasonInfo{
 		code: CodeNotMember, severity: SeverityOutage, byItself: true,
 		meaning: "The node is not a member yet: it is waiting for the other initial nodes, or for the cluster that it is joining.",
 		do:      "If the node has been a member before, stop it and check that its data directory is mounted. Otherwise start the nodes that it is waiting for; its log lists those that it cannot reach. If they are running, check the RPC ports and the secret file, correct --join or --bootstrap-expect, and restart the node.",
+	},
+	{
+		code: CodeOlderNode, severity: SeverityOutage,
+		meaning: "This node serves no requests, because a running member is older than " + meta.LevelFloor.Release() + ". The older members keep serving, and the data is not upgraded yet.",
+		do:      "Stop all of the named members, install this version on them, and start them. To avoid that downtime, install " + meta.LevelFloor.Release() + " on this node and on the others, one at a time, and only then this version.",
 	},
 	{
 		code: CodeBehind, severity: SeverityOutage, byItself: true,

@@ -41,6 +41,7 @@ type Reason struct {
 const (
 	CodeNoLeader      = "no_leader"    // this node reaches no majority of the voters
 	CodeNotMember     = "not_a_member" // waits for the other founders, or for the cluster that it joins
+	CodeOlderNode     = "older_node"   // a running member does not support the floor
 	CodeClosing       = "shutting_down"
 	CodeSingleCopy    = "single_copy"  // one copy of all content: a lost disk is lost content
 	CodeNodeDown      = "node_down"    // members that do not answer

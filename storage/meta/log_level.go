@@ -11,8 +11,8 @@ import (
 
 // Level is a feature level. It counts the changes that every member of a cluster must
 // know before any member may use them. The cluster's level is replicated and never
-// falls. The leader raises it once every member runs a program that knows the next
-// level (see node/leaderloop_level.go).
+// falls. A quorum raises it to [LevelFloor] (see node/internal/floor). Above that, the leader
+// raises it once every member runs a program that knows the next level (see node/leaderloop_level.go).
 //
 // Members of different versions apply the same Raft log and must get the same state. An
 // older program halts at a command that it does not know. It silently drops a field
@@ -27,8 +27,7 @@ import (
 //   - A new field of a stored record: tag it omitempty, and write it only when
 //     t.level() is LevelX or above. Zero must mean the old behaviour.
 //   - A new rule in Apply: if t.level() >= LevelX { the new rule } else { the old
-//     rule }. The old rule stays for as long as a log or a cluster may be below
-//     LevelX.
+//     rule }. The old rule stays, because stored logs must replay to the same state.
 //   - Another default of a setting: [NewClusterSettings]. It needs no level
 //     unless the setting itself is new.
 //
@@ -107,10 +106,21 @@ const (
 
 	// LevelNewest is the highest feature level that this program supports.
 	LevelNewest = Level8
+
+	// LevelFloor is the level of the previous release, and the lowest at which a node works. A node raises its cluster
+	// to it before it serves a request, and refuses to run beside a node that does not support it. So only Apply, the
+	// readers of stored data and the start of a node know the levels below it.
+	LevelFloor = Level7
 )
 
-// RaiseLevel raises the cluster's feature level. Members lists the nodes that have reported support for the new level;
-// the command is refused if any member of the cluster is missing from it. A node whose program does not support the
+// releases names the first release that supports each level, from the floor on.
+var releases = map[Level]string{Level7: "1.4.0", Level8: "2.0.0"}
+
+// Release returns the first release that supports a level from [LevelFloor] to [LevelNewest].
+func (l Level) Release() string { return releases[l] }
+
+// RaiseLevel raises the cluster's feature level. Members lists the nodes that were asked whether they support the new
+// level; the command is refused if any member of the cluster is missing from it. A node whose program does not support the
 // level halts. Applying it returns the cluster's new [Level].
 type RaiseLevel struct {
 	Level   Level            `cbor:"1,keyasint"`
@@ -149,6 +159,15 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	t.reloadCache()
 	t.migrateQuotas(c.VolumeBytes)
 	return c.Level
+}
+
+// MayPrecedeFloor reports whether a node may propose a command before it has applied [LevelFloor].
+func MayPrecedeFloor(c Command) bool {
+	switch c.(type) {
+	case Tick, PutNode, RaiseLevel:
+		return true
+	}
+	return false
 }
 
 // CodeUpgradeUnfinished is the error code for a command that needs a feature level which the

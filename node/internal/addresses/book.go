@@ -273,23 +273,51 @@ func withHost(addr, host string) string {
 // handshakeTimeout is the timeout of the TLS handshake with another node.
 const handshakeTimeout = 3 * time.Second
 
+func (ab *Book) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
+	conn, err := dialTLS(ctx, ab.cfg.Network, ab.identity, addr, id)
+	if err == nil {
+		ab.own.recordLocalIP(conn.LocalAddr())
+	}
+	return conn, err
+}
+
 // dialTLS opens a peer RPC connection. The peer's certificate must name the node `id`. If `id` is
 // "", the certificate of any member is accepted.
-func (ab *Book) dialTLS(ctx context.Context, addr string, id storage.NodeID) (net.Conn, error) {
-	raw, err := ab.cfg.Network.DialContext(ctx, "tcp", addr)
+func dialTLS(ctx context.Context, network Network, self *cluster.Identity, addr string, id storage.NodeID) (net.Conn, error) {
+	raw, err := network.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	conn, err := ab.identity.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
+	conn, err := self.HandshakeAsClient(ctx, raw, id, cluster.ALPNPeer)
 	if err != nil {
 		return nil, fmt.Errorf("tls with %s: %w", addr, err)
 	}
-
-	ab.own.recordLocalIP(conn.LocalAddr())
 	return conn, nil
+}
+
+// NewVisitorClient returns a client for a node that has not opened its data directory. It can call only by address.
+func NewVisitorClient(network Network, self *cluster.Identity) *peer.Client {
+	return peer.NewClient(peer.ClientOptions{
+		DialAddr: func(ctx context.Context, addr string) (net.Conn, error) { return dialTLS(ctx, network, self, addr, "") },
+	})
+}
+
+// MemberAddresses returns `via` and the addresses of the members that the node there finds alive.
+func (ab *Book) MemberAddresses(ctx context.Context, via string) ([]string, error) {
+	self := cluster.Candidate{ID: ab.view.SelfID(), RPC: ab.Advertised().RPC}
+	reply, err := ab.sendHello(ctx, via, cluster.HelloRequest{From: self})
+	if err != nil {
+		return nil, err
+	}
+
+	addrs := []string{via}
+	for _, m := range reply.Alive {
+		addrs = append(addrs, m.RPC)
+	}
+	return addrs, nil
 }
 
 // OwnURL returns the URL of this node's public port. Verification links for new API keys start with it if

@@ -114,9 +114,6 @@ func (s *Scheduler) Run(ctx context.Context, raft *cluster.Raft) {
 	if s.cfg.To == "" {
 		return
 	}
-	if !s.view.AwaitFounding(ctx) {
-		return
-	}
 
 	leadership, stop := raft.WatchLeadership()
 	defer stop()

@@ -10,7 +10,6 @@ import (
 	"ringbin/node/internal/localview"
 	"ringbin/storage"
 	"ringbin/storage/clock"
-	"ringbin/storage/meta"
 )
 
 // Clock estimates the cluster's time between log entries. On the leader it also chooses the
@@ -89,7 +88,7 @@ func (c *Clock) MonotonicMillis() int64 { return c.EstimateTimes().Running }
 func (c *Clock) EntryTimestamps(ctx context.Context) clock.Stamp {
 	now := c.EstimateTimes()
 	date := c.dateForEntry(ctx, now)
-	if c.view.FSM.Level() >= meta.Level3 {
+	if c.view.EntriesHaveDate() {
 		return clock.Stamp{Running: now.Running, Date: date}
 	}
 	return clock.Stamp{Running: max(date, now.Running)}
@@ -100,8 +99,8 @@ func (c *Clock) EntryTimestamps(ctx context.Context) clock.Stamp {
 // of their clocks supports. It returns 0 if no majority agrees that the replicated time is wrong.
 func (c *Clock) dateForEntry(ctx context.Context, now clock.Times) int64 {
 	r := c.readClock()
-	if c.view.FSM.Level() < meta.Level3 && r.now < now.Clocks {
-		return 0 // below Level3 the cluster's time never goes back
+	if !c.view.EntriesHaveDate() && r.now < now.Clocks {
+		return 0
 	}
 
 	asked := false

@@ -2,7 +2,6 @@
 package localview
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -13,7 +12,6 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
-	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -85,16 +83,6 @@ func (v *View) MemberIDs(raft *cluster.Raft) []storage.NodeID {
 	}
 	slices.Sort(ids)
 	return ids
-}
-
-// LevelForMemberRecord returns the feature level to store in a member's replicated record. Normally that is `knows`,
-// the highest level that the member supports. It returns 0 while some member may run a version whose records lack this
-// field.
-func (v *View) LevelForMemberRecord(knows meta.Level) meta.Level {
-	if v.FSM.Level() >= meta.LevelMembers {
-		return knows
-	}
-	return 0
 }
 
 // DesiredVoterCount returns how many voters a cluster with this many members should have.
@@ -229,25 +217,4 @@ func AllServersAreMembers(members []meta.Node, servers []cluster.Server) bool {
 	return !slices.ContainsFunc(servers, func(sv cluster.Server) bool {
 		return !slices.ContainsFunc(members, func(m meta.Node) bool { return m.ID == sv.ID })
 	})
-}
-
-// foundingCheckEvery is how often AwaitFounding looks at node.json, whose changes cannot be watched.
-const foundingCheckEvery = time.Second
-
-// AwaitFounding waits until this node knows its cluster's id and first settings, and reports whether it does before ctx
-// ends. An earlier backup would lack both, and could not be recorded because the cluster level is not raised yet.
-func (v *View) AwaitFounding(ctx context.Context) (founded bool) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-
-	periodic.Repeat(ctx, foundingCheckEvery, v.FSM.Watch, func(context.Context) {
-		// The first release stored no settings before the first ring, and a cluster without room for content has no ring.
-		ring, _ := v.FSM.Ring()
-		hasSettings := ring != nil || v.FSM.HasAllSettings()
-		if v.ClusterID() != "" && hasSettings {
-			founded = true
-			stop()
-		}
-	})
-	return founded
 }

@@ -5,6 +5,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"ringbin/node/internal/addresses"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/faults"
+	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
 	"ringbin/node/internal/localview"
 	"ringbin/node/service/state"
@@ -220,6 +222,16 @@ func (ms *Member) join(ctx context.Context, raft *cluster.Raft, m cluster.Joinab
 func (ms *Member) sendJoinRequest(ctx context.Context, via string) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
+
+	// An older leader would admit this node, which could then neither serve nor take its share of the content.
+	members, err := ms.addresses.MemberAddresses(ctx, via)
+	if err != nil {
+		return err
+	}
+	if err := floor.RefuseOlderNodes(ctx, ms.peers, members); err != nil {
+		return err
+	}
+
 	reply, err := ms.peers.RequestJoin(ctx, via, ms.JoinRequest())
 	if err != nil {
 		return err
@@ -285,7 +297,7 @@ func (ms *Member) RunTasksOnce(ctx context.Context) {
 		return
 	}
 
-	ms.upgradeDataFormat()
+	ms.saveLevel()
 	ms.refreshLeavingFlag()
 	ms.detectRemoval(ctx)
 	ms.notifyRingChange()
@@ -358,11 +370,10 @@ const (
 	CodeNameWaits   = "name_waits"
 )
 
-// permanentJoinError returns the leader's error if it has refused a join for good. It returns nil if a retry may
-// succeed.
+// permanentJoinError returns the error if only the operator can make the join succeed, and nil if a retry may.
 func permanentJoinError(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
-	if !ok || e.Code != CodeNameTaken && e.Code != CodeNotReplaced {
+	if !ok || !slices.Contains([]string{CodeNameTaken, CodeNotReplaced, floor.CodeOlderNode}, e.Code) {
 		return nil
 	}
 	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between
@@ -418,15 +429,20 @@ func (ms *Member) resendReplaceRequest(ctx context.Context, leader storage.NodeI
 	}
 }
 
-// upgradeDataFormat raises the data directory's format number in node.json to match the cluster's feature level.
-// This makes ringbin's first release refuse to open the directory, whose data it could not understand.
-func (ms *Member) upgradeDataFormat() {
-	format := datadir.FormatForLevel(ms.view.FSM.Level())
-	if ms.view.Dir.Identity().Format >= format {
+// saveLevel records the cluster's level in node.json, for the next start, which reads it before the metadata. The format
+// makes ringbin's first release refuse to open the directory, whose data it could not understand.
+func (ms *Member) saveLevel() {
+	level := ms.view.FSM.Level()
+	if level <= ms.view.Dir.Identity().Level || !ms.view.HasReachedFloor() {
 		return
 	}
-	if err := ms.view.Dir.UpdateIdentity(func(id *datadir.Identity) { id.Format = format }); err != nil {
-		ms.view.Logger.Error("failed to save the data directory's format", "err", err)
+
+	err := ms.view.Dir.UpdateIdentity(func(id *datadir.Identity) {
+		id.Format = datadir.FormatLeveled
+		id.Level = level
+	})
+	if err != nil {
+		ms.view.Logger.Error("failed to save the cluster's level in the data directory", "err", err)
 	}
 }
 

@@ -10,12 +10,12 @@ import (
 )
 
 // Capacity returns the capacity for this node's member record, which is 0 with Config.NoContent. A member that
-// stores content keeps its capacity below Level4, where the metadata would not check that enough copies remain.
+// stores content keeps its capacity until the metadata checks that enough copies remain.
 func (ms *Member) Capacity() uint64 {
 	switch {
 	case !ms.cfg.NoContent:
 		return ms.cfg.Capacity
-	case ms.view.FSM.Level() < meta.Level4:
+	case !ms.view.ProtectsReplicas():
 		listed, _ := ms.view.FSM.Node(ms.view.SelfID())
 		return listed.Capacity
 	}

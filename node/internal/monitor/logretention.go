@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/storage/meta"
 )
 
 // LogRetention returns what tells Raft which entries of its log are still needed.
@@ -13,7 +12,7 @@ func (mon *Monitor) LogRetention() cluster.Retention { return logRetention{mon} 
 // logRetention implements [cluster.Retention] with the results of the health checks.
 type logRetention struct{ mon *Monitor }
 
-func (l logRetention) MayArchive() bool { return l.mon.view.FSM.Level() >= meta.Level6 }
+func (l logRetention) MayArchive() bool { return l.mon.view.MayArchiveLog() }
 
 func (l logRetention) SyncFSM() (uint64, error) { return l.mon.view.FSM.Sync() }
 

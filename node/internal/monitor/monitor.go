@@ -19,6 +19,7 @@ import (
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/faults"
+	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membership"
@@ -52,6 +53,7 @@ type Options struct {
 	Clock      *consensus.Clock
 	Reads      *consensus.ReadBarrier
 	LogCheck   *consensus.LogCheck
+	Floor      *floor.Gate
 	Proposer   *propose.Proposer
 	Backups    *backupschedule.Scheduler
 	Store      *blob.Store
@@ -70,6 +72,7 @@ type Monitor struct {
 	clock      *consensus.Clock
 	reads      *consensus.ReadBarrier
 	logCheck   *consensus.LogCheck
+	floor      *floor.Gate
 	proposer   *propose.Proposer
 	backups    *backupschedule.Scheduler
 	store      *blob.Store
@@ -116,6 +119,7 @@ func New(o Options) *Monitor {
 		clock:      o.Clock,
 		reads:      o.Reads,
 		logCheck:   o.LogCheck,
+		floor:      o.Floor,
 		proposer:   o.Proposer,
 		backups:    o.Backups,
 		store:      o.Store,

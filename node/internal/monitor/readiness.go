@@ -67,6 +67,11 @@ func (mon *Monitor) notServingReasons() []health.Reason {
 		reasons = append(reasons, r)
 	}
 
+	if older := mon.floor.DescribeOlderNodes(); older != "" {
+		add(true, health.CodeOlderNode, older)
+		return reasons
+	}
+
 	cur, _ := mon.view.FSM.Ring()
 	lacksContact := time.Since(raft.LastContact()) > mon.cfg.MaxStale && !mon.view.IsSoleVoterWithFailingLog()
 	leaderless := cur == nil || lacksContact

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/faults"
+	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membership"
@@ -40,6 +41,7 @@ type Parts struct {
 	Proposer   *propose.Proposer
 	State      *state.State
 	LogCheck   *consensus.LogCheck
+	Floor      *floor.Gate
 	Store      *blob.Store
 	Membership *membership.Member
 	Reporter   *monitor.Reporter
@@ -104,10 +106,11 @@ func New(t *testing.T) *Parts {
 		RequestLogFails: never, CanSendDigests: never, DigestsFail: never,
 		CoderStatus: func() coder.Status { return coder.Status{} },
 	})
+	p.Floor = floor.New(floor.Options{View: v, Peers: peers, State: p.State, CatchUp: p.Reads.CatchUp, OwnStatus: p.Reporter.Status})
 	p.Monitor = monitor.New(monitor.Options{
 		View: v, Config: monitor.Config{RaftMultiplier: 1, MaxStale: 2 * time.Second},
 		Reporter: p.Reporter, Addresses: p.Addresses, Membership: p.Membership, Keys: keys, Clock: p.Clock, Reads: p.Reads,
-		LogCheck: p.LogCheck, Proposer: p.Proposer, Store: p.Store, LogWrites: logWrites, Faults: p.Faults,
+		LogCheck: p.LogCheck, Floor: p.Floor, Proposer: p.Proposer, Store: p.Store, LogWrites: logWrites, Faults: p.Faults,
 		Backups: backupschedule.New(v, backupschedule.Config{}, p.State, nil),
 	})
 	return p

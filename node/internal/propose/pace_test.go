@@ -62,13 +62,14 @@ func (slowLog) AnnounceCommit(uint64)                  {}
 func proposers(ctx context.Context, t *testing.T, wg *sync.WaitGroup) []*Proposer {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
-	log := &slowEntries{}
+	log := &slowEntries{index: 1}
 	var all []*Proposer
 	for i := range 3 {
 		fsm, err := meta.Open("meta", meta.Options{FS: vfs.NewMem(), Logger: logger})
 		if err != nil {
 			t.Fatal(err)
 		}
+		raiseToFloor(t, fsm)
 		log.fsms = append(log.fsms, fsm)
 		p := New(Options{Self: storage.NodeID(fmt.Sprint("n", i)), FSM: fsm, Logger: logger})
 		p.Raft = func() (Log, bool) { return slowLog{p.Self, log}, true }

@@ -168,6 +168,9 @@ func (p *Proposer) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 	if p.LogFails != nil && p.LogFails() {
 		return meta.Result{}, state.NoLeaderError(op, ErrLogFails)
 	}
+	if p.FSM.Level() < meta.LevelFloor && !meta.MayPrecedeFloor(c) { // Apply would decide it by an old rule
+		return meta.Result{}, state.NoLeaderError(op, ErrBelowFloor)
+	}
 	if err := p.checkLevel(op, meta.RequiredLevel(c)); err != nil {
 		return meta.Result{}, err
 	}
@@ -554,6 +557,9 @@ func deliverResult(batches []*queuedBatch, res batchResult) {
 
 // ErrDiverged is the reason why a node refuses commands after [Proposer.SetFrozen]: the nodes disagree on their state.
 var ErrDiverged = errors.New("the replicated states of nodes differ")
+
+// ErrBelowFloor is the reason why a node refuses commands until it has applied [meta.LevelFloor].
+var ErrBelowFloor = errors.New("this node has not applied the cluster's level yet")
 
 // ErrCutOff is the reason why a node gives up on a command when it can't reach the leader.
 var ErrCutOff = errors.New("other members follow a leader that this node can't reach")

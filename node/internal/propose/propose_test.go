@@ -21,6 +21,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/meta"
+	"ringbin/storage/table"
 )
 
 // oneLog replaces the Raft group. It applies entries to the FSM at once.
@@ -85,7 +86,27 @@ func (l *oneLog) elect(id storage.NodeID, term uint64) {
 	l.leader, l.term = id, term
 }
 
+// raiseToFloor applies the first entry of a log, which lets a proposer accept all commands.
+func raiseToFloor(t *testing.T, fsm *meta.FSM) {
+	t.Helper()
+	header := meta.Header{ID: ids.NewRequestID(time.Now().UnixMilli())}
+	raise, err := meta.EncodeCommand(header, meta.RaiseLevel{Level: meta.LevelFloor})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry := table.EncodeEntry(clock.Stamp{Running: time.Now().UnixMilli()}, [][]byte{raise})
+	fsm.Apply(&raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: entry})
+}
+
 func openProposer(t *testing.T) (*Proposer, *oneLog) {
+	t.Helper()
+	p, l := openProposerBelowFloor(t)
+	raiseToFloor(t, l.fsm)
+	l.index = 1
+	return p, l
+}
+
+func openProposerBelowFloor(t *testing.T) (*Proposer, *oneLog) {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	fsm, err := meta.Open("meta", meta.Options{FS: vfs.NewMem(), Logger: logger})
@@ -382,4 +403,24 @@ func TestUnreadableCommandsStayOut(t *testing.T) {
 		t.Errorf("%d entries", l.entries)
 	}
 	mustPropose(t, p, meta.Tick{})
+}
+
+func TestOnlyTheStartPrecedesTheFloor(t *testing.T) {
+	t.Parallel()
+	p, l := openProposerBelowFloor(t)
+	_, err := p.Propose(t.Context(), meta.Header{}, meta.SetSettings{})
+	if storage.KindOf(err) != storage.KindUnavailable || !errors.Is(err, ErrBelowFloor) || l.entries != 0 {
+		t.Fatalf("a command below the floor: %v, and %d entries", err, l.entries)
+	}
+
+	for _, c := range []meta.Command{
+		meta.Tick{},
+		meta.PutNode{Node: meta.Node{ID: "self", Incarnation: 1}},
+		meta.RaiseLevel{Level: meta.LevelFloor, Members: []storage.NodeID{"self"}},
+		meta.SetSettings{},
+	} {
+		if r, err := p.Propose(t.Context(), meta.Header{}, c); err != nil || r.Err != nil {
+			t.Errorf("%T: %v, %v", c, err, r.Err)
+		}
+	}
 }
