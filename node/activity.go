@@ -145,23 +145,9 @@ func (s *Service) CurrentName(c accounts.Caller, kind audit.Kind, id string) (st
 	return "", nil
 }
 
-// FinishBackup is [FinishBackupTo] for a backup whose target is not known.
-func (s *Service) FinishBackup(ctx context.Context, c accounts.Caller) error {
-	return FinishBackupTo(ctx, s, c, "")
-}
-
-// FinishBackupTo records that a backup of the whole cluster is complete, and from Level6 on where it is. It returns
-// KindUnavailable (upgrade_unfinished) while some member runs an older version that can't record backups.
-func FinishBackupTo(ctx context.Context, s *Service, c accounts.Caller, target string) error {
-	return s.RecordBackup(ctx, c, FinishedBackup{Target: target})
-}
-
 // RecordOperatorChange adds a change that the operator has made to the history. The change has taken effect, so a
 // failure, as without a quorum, is only logged.
 func RecordOperatorChange(ctx context.Context, s *Service, change string) {
-	if s.n.fsm.Level() < meta.Level6 {
-		return
-	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeRecorded) // hanging up must not hide the change
 	defer cancel()
 	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: printable.Text(change)}); err != nil {
@@ -181,7 +167,7 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 // recordClusterObservations records in the metadata who leads, which members are down, and which health problems
 // persist. It writes only if one of these has changed.
 func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
-	if l.view.FSM.Level() < meta.Level3 || time.Since(l.observed) < observeEvery {
+	if time.Since(l.observed) < observeEvery {
 		return nil
 	}
 	statuses, reasons := l.monitor.LastHealthCheck()

@@ -19,17 +19,13 @@ type FinishedBackup struct {
 	Level      meta.Level // the highest cluster level that the program supports; 0: unknown
 }
 
-// RecordBackup records a complete backup: from Level6 on with its target, and from Level7 on with FoundEmpty. The cluster
-// level does not rise above that of a recent backup's program.
+// RecordBackup records a complete backup. The cluster level does not rise above that of a recent backup's program.
 func (s *Service) RecordBackup(ctx context.Context, c accounts.Caller, b FinishedBackup) error {
-	const op = "node.FinishBackup"
+	const op = "node.RecordBackup"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
 	}
 	name := cmp.Or(printable.Text(b.Target), health.UnnamedBackupJob)
-	if s.n.fsm.Level() < meta.Level6 {
-		name = health.UnnamedBackupJob
-	}
 	if err := s.n.backups.RecordBackup(ctx, b.Target, b.FoundEmpty); err != nil {
 		return err
 	}
@@ -50,14 +46,11 @@ func (n *Node) findBackupJob(name string) (job health.BackupJob, found bool) {
 	return jobs[at], true
 }
 
-// unfollowBackupJob makes the cluster expect no further backup of a job. Below Level6 no event can record that, so it
-// lasts only while this node runs.
+// unfollowBackupJob makes the cluster expect no further backup of a job.
 func (s *Service) unfollowBackupJob(ctx context.Context, job health.BackupJob) error {
-	if s.n.fsm.Level() >= meta.Level6 {
-		event := meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: backupschedule.UnfollowEvent + job.Name}
-		if err := s.state.RunCommand(ctx, event); err != nil {
-			return err
-		}
+	event := meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: backupschedule.UnfollowEvent + job.Name}
+	if err := s.state.RunCommand(ctx, event); err != nil {
+		return err
 	}
 	s.n.monitor.UnfollowBackupJob(job)
 	return nil

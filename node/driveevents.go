@@ -27,7 +27,7 @@ type driveEvents struct {
 // recordChanges writes an event for each path whose state differs from its last event. What fails is
 // written by a later call.
 func (e *driveEvents) recordChanges(ctx context.Context) {
-	if e.view.FSM.Level() < meta.Level5 || e.out == nil && e.readLog(ctx) != nil {
+	if e.out == nil && e.readLog(ctx) != nil {
 		return
 	}
 	for _, d := range e.drives() {

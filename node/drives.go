@@ -10,14 +10,13 @@ import (
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/blob"
-	"ringbin/storage/meta"
 	"ringbin/storage/replica"
 )
 
 // defaultDriveCheckEvery is how often a node looks for its drives that are out of service.
 const defaultDriveCheckEvery = 10 * time.Second
 
-// driveManager enables the store's index once the cluster level allows it, and from then on attaches drives.
+// driveManager enables the store's index, and attaches drives.
 type driveManager struct {
 	view     *localview.View
 	store    *blob.Store
@@ -29,11 +28,9 @@ func newDriveManager(v *localview.View, store *blob.Store, replicas *replica.Rep
 	return &driveManager{view: v, store: store, replicas: replicas, every: cmp.Or(every, defaultDriveCheckEvery)}
 }
 
-// run must begin after the node has become a member. It returns when ctx ends.
+// run must begin after the cluster has reached the floor, because a release before 1.1.0 cannot take back a store with an
+// index. It returns when ctx ends.
 func (m *driveManager) run(ctx context.Context) {
-	if !m.awaitIndexLevel(ctx) {
-		return
-	}
 	for {
 		m.attachNewDrives(ctx)
 		if len(m.store.DrivePaths()) == 0 && m.store.IndexStatus().Enabled {
@@ -47,27 +44,9 @@ func (m *driveManager) run(ctx context.Context) {
 	}
 }
 
-// awaitIndexLevel waits until no member can be a version without the index. It returns false if ctx ends first.
-func (m *driveManager) awaitIndexLevel(ctx context.Context) bool {
-	changes, stop := m.view.FSM.Watch()
-	defer stop()
-	for !m.canUseBlobIndex() {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-changes:
-		}
-	}
-	return true
-}
-
-func (m *driveManager) canUseBlobIndex() bool {
-	return m.view.FSM.Level() >= meta.Level4 || m.store.IndexStatus().Enabled
-}
-
 // attachNewDrives attaches the drives that are new or have returned.
 func (m *driveManager) attachNewDrives(ctx context.Context) {
-	if !m.view.HasJoined() || !m.canUseBlobIndex() {
+	if !m.view.HasJoined() || !m.view.HasReachedFloor() {
 		return
 	}
 	if err := m.store.EnableIndex(); err != nil {

@@ -88,7 +88,7 @@ func TestEventsArrive(t *testing.T) {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	if err := r.s(0).SetEventTargetFor(t.Context(), r.op, "thumbs", h.URL, "secret", &[]string{}); err != nil {
+	if err := r.s(0).SetEventTargetWith(t.Context(), r.op, "thumbs", h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	k := newObjectKey(t, r)
@@ -157,7 +157,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	add := func(name string, h *hook) meta.EventRule {
 		t.Helper()
 		h.has(func() bool { h.fails = false; return true })()
-		if err := r.s(0).SetEventTargetFor(t.Context(), r.op, name, h.URL, "secret", &[]string{}); err != nil {
+		if err := r.s(0).SetEventTargetWith(t.Context(), r.op, name, h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 			t.Fatal(err)
 		}
 		return meta.EventRule{Target: name, Created: true}

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/printable"
 	"ringbin/node/internal/stores"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -56,10 +57,8 @@ func readFeedAlone(s *Service, after feed.Position) (feed.Batch, error) {
 func readAppliedFeed(s *Service, after feed.Position, now int64) (feed.Batch, error) {
 	const op = "node.ReadFeed"
 	raft, ok := s.n.view.Raft()
-	if !ok || s.n.fsm.Level() < meta.Level6 || s.n.view.ClusterID() == "" {
-		return feed.Batch{}, &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished, Text: "Following the log needs version 1.3.0 on all nodes: finish the upgrade",
-		}
+	if !ok {
+		return feed.Batch{}, state.NoLeaderError(op, nil)
 	}
 	applied, hash, err := s.n.fsm.StateHash()
 	epoch, epochErr := s.n.fsm.Epoch()

@@ -60,7 +60,7 @@ func TestOldFollowerHoldsLevel(t *testing.T) {
 		if err := node.RemoveFollower(t.Context(), c.Node(0).Service(), accounts.Caller{Operator: true}, "/backup"); err != nil {
 			t.Fatal(err)
 		}
-		wantHeld(`standby b (level 7: upgrade it, or stop it and run "ringbin backup unfollow b")`)
+		wantHeld(`standby b (older version: upgrade it, or stop it and run "ringbin backup unfollow b")`)
 
 		standby.Level = uint64(meta.LevelNewest)
 		report(standby)

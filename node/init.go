@@ -20,8 +20,7 @@ type InitConfig struct {
 	AccessKey, Secret string // the account's S3 key
 	SecretFile        string // the file that Secret was read from, if any
 	Buckets           []string
-	// Auto generates keys into the data directory unless an S3 key is given. With it, not even an unfinished upgrade
-	// lets the node serve clients before the account exists.
+	// Auto generates keys into the data directory unless an S3 key is given.
 	Auto bool
 	// AsMinIO makes the S3 key stand for MinIO's root user, whose ACLs publish nothing.
 	AsMinIO bool
@@ -86,11 +85,8 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 		settings = privateSettings()
 		// The health warning about the missing quota stays on while anyone can sign up.
 		settings.UnlimitedOK = new(len(done.Warnings) == 0)
-		if s.n.canInitWith(meta.Level6) {
-			settings.KeysMax = new(int64(privateKeysMax))
-		}
 	}
-	if a.Public && s.n.canInitWith(meta.Level8) {
+	if a.Public && s.n.fsm.Level() >= meta.Level8 {
 		settings.Paste69 = &meta.Paste69Patch{KeysMode: new(meta.KeysModeMail)}
 	}
 	if origins := s.n.cfg.Init.CORSOrigins; origins != nil {
@@ -104,13 +100,6 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 	return done, err
 }
 
-// canInitWith reports whether the first account's command may have settings of a level. Below Level5, the cluster
-// is still forming, and refuses the command until it has reached the level of its founders.
-func (n *Node) canInitWith(needed meta.Level) bool {
-	level := n.fsm.Level()
-	return level >= needed || level < meta.Level5
-}
-
 // privateKeysMax is the setting keys_max of a private server.
 const privateKeysMax = 500
 
@@ -120,6 +109,7 @@ func privateSettings() meta.SettingsPatch {
 	return meta.SettingsPatch{
 		PriceCentsPerGiB: new(int64(0)),
 		FreeQuotaBytes:   new(int64(0)),
+		KeysMax:          new(int64(privateKeysMax)),
 		Paste69:          &meta.Paste69Patch{AnonymousUploads: new(false), KeysMode: new(meta.KeysModeClosed)},
 		JSONBin:          &meta.JSONBinPatch{PublicUpdate: new(false)},
 		PasteWizard:      &meta.PasteWizardPatch{RateLimitDefault: new(int64(0))},
@@ -229,10 +219,6 @@ func (n *Node) createFirstAccount(ctx context.Context) {
 		case code == meta.CodeKeyRevoked:
 			n.faults.RecordFatal("can't apply the init options", err)
 			return
-		case code == meta.CodeUpgradeUnfinished && !n.cfg.Init.Auto:
-			if n.logCheck.SetAwaitsInit(false) { // a rolling upgrade continues only once this node is ready
-				n.logger.Warn("the init options will be applied once all members are upgraded")
-			}
 		default:
 			n.logger.Debug("the init options are not applied yet", "err", err)
 		}

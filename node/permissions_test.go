@@ -37,8 +37,6 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 	t.Parallel()
 	s := openReady(t).service
 	forBackups := map[string]any{
-		"FinishBackup":     s.FinishBackup,
-		"FinishBackupTo":   FinishBackupTo,
 		"RecordBackup":     s.RecordBackup,
 		"ReadFeed":         ReadFeed,
 		"ReadBundle":       ReadBundle,
@@ -71,8 +69,6 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"MeasureClusterStatus": MeasureClusterStatus,
 		"RemoveNode":           s.RemoveNode,
 		"ForceRemoveNode":      s.ForceRemoveNode,
-		"SetEventTarget":       s.SetEventTarget,
-		"SetEventTargetFor":    s.SetEventTargetFor,
 		"SetEventTargetWith":   s.SetEventTargetWith,
 		"EventTargets":         s.EventTargets,
 		"RemoveEventTarget":    s.RemoveEventTarget,

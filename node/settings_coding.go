@@ -17,12 +17,6 @@ const inventoryPage = 10_000
 // would not fit.
 func (n *Node) planCoding(ctx context.Context, p meta.SettingsPatch) (*health.CodingPlan, error) {
 	const op = "node.planCoding"
-	if n.fsm.Level() < meta.Level5 {
-		return nil, &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
-			Text: `erasure coding is unavailable until all members of the cluster are upgraded: "ringbin cluster status" shows the remaining ones`,
-		}
-	}
 	settings := n.fsm.Settings()
 	if p.Copies != nil {
 		settings.Copies = *p.Copies

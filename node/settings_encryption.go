@@ -37,12 +37,6 @@ func (n *Node) planEncryption(ctx context.Context, to meta.EncryptionSetting) (*
 			"Uploads that ask for SSE-S3, or whose bucket encrypts by default, are refused unless s3.encrypted_volumes is set.",
 		}}, nil
 	}
-	if n.fsm.Level() < meta.Level5 {
-		return nil, &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
-			Text: `encryption is unavailable until all members of the cluster are upgraded: "ringbin cluster status" shows the remaining ones`,
-		}
-	}
 	// First, because the advice to move a wrong secret could make the operator overwrite the right one.
 	if err := n.keys.CheckNewestMasterKey(); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}

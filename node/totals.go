@@ -40,7 +40,7 @@ var totalsOf = []struct {
 	},
 	{
 		desc: newTotalDesc("ledger_charged_cents_total", "Sum of all charges."), kind: prometheus.CounterValue,
-		account: func(a meta.Account) int64 { return max(0, a.DepositedCents-a.ReversedCents-a.BalanceCents) }, // deposits are 0 below Level2
+		account: func(a meta.Account) int64 { return max(0, a.DepositedCents-a.ReversedCents-a.BalanceCents) },
 	},
 	{
 		desc: newTotalDesc("s3_object_bytes", "Sizes of the current objects of all buckets. Equal objects count each time."), kind: prometheus.GaugeValue,

@@ -16,16 +16,6 @@ import (
 // webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
 const webhookTokenMax = 512
 
-// SetEventTarget is like [Service.SetEventTargetFor], for an existing target, which keeps its accounts.
-func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string) error {
-	return s.SetEventTargetFor(ctx, c, name, to, token, nil)
-}
-
-// SetEventTargetFor is like [Service.SetEventTargetWith], with `owners` as the only option.
-func (s *Service) SetEventTargetFor(ctx context.Context, c accounts.Caller, name, to, token string, owners *[]string) error {
-	return s.SetEventTargetWith(ctx, c, name, to, token, EventTargetOptions{Accounts: owners})
-}
-
 // EventTargetOptions are the optional properties of a webhook target. A nil field changes nothing.
 type EventTargetOptions struct {
 	Accounts   *[]string // ids of the accounts that may use the target; empty: all. A new target requires it
@@ -52,7 +42,7 @@ func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, nam
 	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
 	if owners := o.Accounts; owners != nil {
 		set.Accounts = slices.Compact(slices.Sorted(slices.Values(*owners)))
-		set.AllAccounts = len(*owners) == 0 && s.state.Applied.Level() >= meta.Level4 // below it, there is no list to clear
+		set.AllAccounts = len(*owners) == 0
 	} else if err := s.requireEventTarget(ctx, c, name); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 var errNotInCharge = &storage.Error{
@@ -16,7 +15,7 @@ var errNotInCharge = &storage.Error{
 
 // IsContinuous reports whether this node runs a continuous backup whenever it leads.
 func (s *Scheduler) IsContinuous() bool {
-	return s.cfg.Follow && s.view.FSM.Level() >= meta.Level6 && s.ownsTarget(s.view.FSM.Handover())
+	return s.cfg.Follow && s.ownsTarget(s.view.FSM.Handover())
 }
 
 // Flush makes the leader's continuous backup store every acknowledged write now, and returns when it has. A backup that

@@ -147,7 +147,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, raft *cluster.Raft) {
 	}
 
 	leads := s.isInCharge(raft)
-	follows := leads && s.cfg.Follow && s.view.FSM.Level() >= meta.Level6 // until then, upgrade_unfinished explains the wait
+	follows := leads && s.cfg.Follow
 	backsOff := leads && time.Now().Before(s.retry)
 	if !follows && (!s.isDue() || backsOff) {
 		s.watchTarget(ctx)

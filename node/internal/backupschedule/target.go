@@ -105,14 +105,8 @@ func (s *Scheduler) RecordBackup(ctx context.Context, target string, foundEmpty 
 	}
 
 	s.awaitOwnName(ctx)
-	if s.view.FSM.Level() < meta.Level6 {
-		target = ""
-	}
-
 	record := meta.RecordActivity{Kind: meta.ActivityBackup, Node: s.view.SelfID(), Target: printable.Text(target)}
-	if s.view.FSM.Level() >= meta.Level7 {
-		record.Empty = s.emptyTargetAfter(record.Target, foundEmpty)
-	}
+	record.Empty = s.emptyTargetAfter(record.Target, foundEmpty)
 	return s.state.RunCommand(ctx, record)
 }
 

@@ -53,8 +53,8 @@ func (c *LogCheck) Run(ctx context.Context, raft *cluster.Raft) {
 // AwaitsInit reports whether the check waits until the cluster has accepted or refused the node's init options.
 func (c *LogCheck) AwaitsInit() bool { return c.awaitsInit.Load() }
 
-// SetAwaitsInit begins or ends that wait, and returns the previous value.
-func (c *LogCheck) SetAwaitsInit(awaits bool) (was bool) { return c.awaitsInit.Swap(awaits) }
+// SetAwaitsInit begins or ends that wait.
+func (c *LogCheck) SetAwaitsInit(awaits bool) { c.awaitsInit.Store(awaits) }
 
 // HasPassed reports whether the last check has passed.
 func (c *LogCheck) HasPassed() bool { return c.proven.Load() }

@@ -9,7 +9,6 @@ import (
 	"ringbin/cluster/layout"
 	"ringbin/cluster/peer"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // spreadRetry is the pause after the leader wanted to move a vote, but a member was not healthy enough.
@@ -78,16 +77,14 @@ func (mm *Manager) promote(ctx context.Context, raft *cluster.Raft, s layout.Sea
 }
 
 // balanceVotersAcrossZones takes one step towards an even spread of the votes over the zones; see
-// [layout.NextVoteChange]. It waits for the end of a rolling upgrade, because a leader of an older version would not
-// finish a move. It also waits while members leave, because their successors are surplus voters on purpose. The caller
-// must hold voteLock.
+// [layout.NextVoteChange]. It waits while members leave, because their successors are surplus voters on purpose. The
+// caller must hold voteLock.
 func (mm *Manager) balanceVotersAcrossZones(ctx context.Context, raft *cluster.Raft) error {
 	term := raft.Term()
 	seats := mm.view.RaftMembersWithZones()
 	unsettled := func(s layout.Seat) bool { return !mm.view.IsMember(s.ID) || mm.view.IsLeaving(s.ID) }
-	isUpgrading := mm.view.FSM.Level() < meta.Level4
 	triedRecently := time.Since(mm.spreadTried) < spreadRetry
-	if isUpgrading || triedRecently || slices.ContainsFunc(seats, unsettled) {
+	if triedRecently || slices.ContainsFunc(seats, unsettled) {
 		return nil
 	}
 

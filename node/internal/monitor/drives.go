@@ -6,7 +6,6 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // MeasureCoding updates the node's health, and returns the present state of coded content. If there is any, all members
@@ -15,13 +14,7 @@ import (
 func (mon *Monitor) MeasureCoding(ctx context.Context) health.Coding {
 	var untested map[storage.NodeID]bool
 	if len(mon.view.Coding(nil).Schemes()) > 0 {
-		statuses := mon.LastStatuses()
-		untested = CallMembersWithDrives(ctx, statuses, func(ctx context.Context, id storage.NodeID) (bool, error) {
-			if meta.Level(statuses[id].Level) < meta.Level6 {
-				return mon.addresses.Peers().ProbeDrives(ctx, id)
-			}
-			return mon.addresses.Peers().CheckDrives(ctx, id)
-		})
+		untested = CallMembersWithDrives(ctx, mon.LastStatuses(), mon.addresses.Peers().CheckDrives)
 	}
 
 	if ctx.Err() == nil { // otherwise all members would count as down

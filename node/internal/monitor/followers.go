@@ -126,9 +126,8 @@ func (c followerCensus) belowLevel(level meta.Level) []string {
 	var behind []string
 	for _, f := range c.recorded {
 		report, known := c.reports[f.Last.Log]
-		supported := max(meta.Level(report.Level), meta.Level6) // version 1.3.0 reports none
 		abandoned := c.now-f.Reported > followerPatience.Milliseconds() && !c.justStarted
-		if supported >= level || abandoned {
+		if meta.Level(report.Level) >= level || abandoned {
 			continue
 		}
 
@@ -137,7 +136,7 @@ func (c followerCensus) belowLevel(level meta.Level) []string {
 			kind = "standby"
 		}
 
-		state := fmt.Sprintf("level %d: upgrade it", supported)
+		state := "older version: upgrade it"
 		if !known {
 			state = "no report since the restart: let it run with this version"
 		}

@@ -12,7 +12,6 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 func (mon *Monitor) collectHealthReasons(
@@ -59,9 +58,6 @@ func (mon *Monitor) collectHealthReasons(
 		reasons = append(reasons, coding.WriteQuorumReasons(next)...)
 	}
 	reasons = append(reasons, health.DriveReasons(statuses)...)
-	if mon.view.FSM.Level() >= meta.Level7 && !mon.view.FSM.Settings().MediumBlobsOnDrives {
-		reasons = append(reasons, health.MediumBlobReasons(statuses)...)
-	}
 	reasons = append(reasons, coding.Reasons()...)
 	grace := time.Duration(mon.view.FSM.Settings().DeletionGraceSeconds) * time.Second
 	reasons = append(reasons, coding.StalledReasons(grace)...)
@@ -100,9 +96,12 @@ func (mon *Monitor) collectHealthReasons(
 	}
 
 	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads that need the full volumes are rejected")
-	if mon.view.FSM.Level() >= meta.Level2 {
+	if mon.floor.IsOpen() { // until then, the settings may be missing, and no request can change them
 		missing, text := health.CountMissingLimits(mon.view.FSM.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
+		if !mon.view.FSM.Settings().MediumBlobsOnDrives {
+			reasons = append(reasons, health.MediumBlobReasons(statuses)...)
+		}
 	}
 
 	idle := time.Duration(mon.clock.NowForExpiry()-mon.view.FSM.RingChange().Since) * time.Millisecond

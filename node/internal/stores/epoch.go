@@ -25,7 +25,7 @@ func NewEpochEntry(fsm *meta.FSM, begin meta.NewEpoch, index, term uint64) (entr
 	if cur, _ := fsm.Ring(); begin.Former == "" && cur != nil && len(cur.Shards) > 0 { // a recovery keeps the shards
 		layout.PlaceShards(nil, &begin.Ring, storage.ShardCount) // one node holds them all
 	}
-	if fsm.Level() < meta.Level7 { // the operator then adopts the backup and resumes the events, as after a restore
+	if fsm.Level() < meta.Level7 { // a standby of 1.3.0; the operator then adopts the backup and resumes the events
 		begin.Planned = false
 	}
 	var id meta.RequestID
