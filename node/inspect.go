@@ -13,11 +13,6 @@ import (
 	"ringbin/storage/replica"
 )
 
-// AuditReport is the result of an audit of the metadata.
-//
-// Deprecated: Use meta.AuditReport.
-type AuditReport = meta.AuditReport
-
 // Audit checks this node's metadata: debits equal credits, each balance is the sum of its entries
 // (invariants I5, I6), and each charge has its reference (invariant I7). It returns KindCorrupt and
 // the failed check if the metadata is wrong; such a node must not serve (invariant I16).

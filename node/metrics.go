@@ -252,8 +252,6 @@ func (n *Node) registerRepairMetrics(gauge gaugeFunc) {
 	checked, corrupt := func() float64 { return float64(r.ScrubStatus().Bytes) }, func() float64 { return float64(r.ScrubStatus().Found) }
 	n.registerCounter("scrub_checked_bytes_total", "Total bytes that scrubbing has verified.", checked)
 	n.registerCounter("scrub_corrupt_copies_total", "Total corrupt replicas that scrubbing has found.", corrupt)
-	gauge("scrub_bytes", "Total bytes that scrubbing has verified. Deprecated: use ringbin_scrub_checked_bytes_total.", checked)
-	gauge("scrub_found_copies", "Total corrupt replicas that scrubbing has found. Deprecated: use ringbin_scrub_corrupt_copies_total.", corrupt)
 	gauge("scrub_age_seconds", "Time since the last complete scrub finished, or since the first one began.", func() float64 { return r.ScrubStatus().Age(time.Now()).Seconds() })
 	gauge("scrub_last_round_timestamp_seconds", "Time at which the last complete scrub finished; 0 before the first.", func() float64 {
 		if at := r.ScrubStatus().Finished; !at.IsZero() {

@@ -34,8 +34,7 @@ import (
 // Service has the operations that the HTTP APIs use. Its exported fields are the services for
 // accounts, pastes and so on. Its own methods are for operators and for the HTTP server.
 //
-// Its methods and those of its fields are never removed or changed once they are released.
-// Other programs should use the HTTP APIs.
+// Its methods and fields may change in any release. Other programs should use the HTTP APIs.
 type Service struct {
 	n      *Node
 	state  *state.State

@@ -23,17 +23,6 @@ type Finding struct {
 	Advice
 }
 
-// Advise returns the advice for a reason code in this report, and whether the code is known.
-//
-// Deprecated: Use [Diagnose].
-func (h Health) Advise(code string) (Advice, bool) {
-	if !slices.Contains(ReasonCodes(), code) {
-		return Advice{}, false
-	}
-	findings := Diagnose(append(slices.Clone(h.Reasons), Reason{Code: code}))
-	return findings[slices.IndexFunc(findings, func(f Finding) bool { return f.Code == code })].Advice, true
-}
-
 // Diagnose returns the findings for all reasons of one health report, the most severe first. The report may be from
 // another version, or have only codes.
 func Diagnose(reasons []Reason) []Finding {
