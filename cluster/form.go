@@ -37,7 +37,7 @@ type HelloRequest struct {
 }
 
 // ProcessRun identifies one process of a node. If two processes have the same node id, they run on
-// copies of one data directory. Older versions do not send it.
+// copies of one data directory.
 type ProcessRun struct {
 	Nonce uint64 `cbor:"1,keyasint"` // random, new at each start
 	// Since is when the process began to take part in consensus, in Unix milliseconds; 0 means not
@@ -49,10 +49,10 @@ type ProcessRun struct {
 // has to stop. Both processes agree on which of them started second.
 func (r ProcessRun) StartedAfter(other ProcessRun) bool {
 	switch {
-	case r.Since == 0 && other.Since == 0 && other.Nonce != 0:
+	case r.Since == 0 && other.Since == 0:
 		return r.Nonce > other.Nonce
 	case r.Since == 0:
-		return true // also if the other one runs an older version, which does not report its start
+		return true
 	case other.Since == 0:
 		return false
 	case r.Since != other.Since:

@@ -130,7 +130,7 @@ func (r *Raft) testLinks(term uint64, voters []storage.NodeID) (failed []storage
 	return failed
 }
 
-// Heartbeats carry the padding and the follower's report in fields that Raft ignores there, so older releases accept them.
+// Heartbeats carry the padding and the follower's report in fields that Raft ignores there.
 
 func paddingOf(req *raft.AppendEntriesRequest) *[]byte {
 	return &req.Leader //nolint:staticcheck // unused, because the header names the leader

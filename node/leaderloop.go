@@ -13,7 +13,6 @@ import (
 	"ringbin/node/internal/membermanager"
 	"ringbin/node/internal/monitor"
 	"ringbin/node/service/state"
-	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -31,7 +30,6 @@ type leaderLoopOptions struct {
 	reporter *monitor.Reporter
 	monitor  *monitor.Monitor
 	manager  *membermanager.Manager
-	store    *blob.Store
 }
 
 // leaderLoop runs the tasks that only the leader does. It begins its term by committing a Tick,
@@ -54,7 +52,7 @@ type leaderLoop struct {
 func newLeaderLoop(o leaderLoopOptions) *leaderLoop {
 	return &leaderLoop{
 		leaderLoopOptions: o,
-		guard:             &ringGuard{view: o.view, monitor: o.monitor, store: o.store},
+		guard:             &ringGuard{view: o.view, monitor: o.monitor},
 		replacementsDue:   make(chan struct{}),
 	}
 }

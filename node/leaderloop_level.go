@@ -71,7 +71,7 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 // storeInitialSettings stores the cluster's settings in the metadata if none are stored yet.
 //
 // A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
-// it was running with. So the leader commits an empty settings update, which makes every node, even an older version,
+// it was running with. So the leader commits an empty settings update, which makes every node
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
 func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := l.view.FSM

@@ -75,8 +75,7 @@ func blobsOfAllForms(f storage.Form) []storage.CID {
 	return append(slices.Clone(f.Shards), f.Content)
 }
 
-// surveyCopies asks every member, because former owners keep their copies for a while. It uses only calls that
-// repair and health checks need too, so members of earlier releases answer them.
+// surveyCopies asks every member, because former owners keep their copies for a while.
 func (n *Node) surveyCopies(ctx context.Context, blobs []storage.CID) copySurvey {
 	var s copySurvey
 	if len(blobs) == 0 {

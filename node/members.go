@@ -157,7 +157,7 @@ func (n *Node) describeCodedLoss(coding health.Coding, id storage.NodeID) (warni
 		return nil, nil // no node would remain, which DrainNode refuses even with force
 	}
 
-	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned, n.store.FloorBytes())}
+	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned)}
 	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
 }
 

@@ -481,7 +481,6 @@ func (n *Node) buildBackgroundLoops() {
 		reporter: n.reporter,
 		monitor:  n.monitor,
 		manager:  n.manager,
-		store:    n.store,
 	})
 }
 

@@ -31,7 +31,7 @@ func newTestParts(t *testing.T) *testParts {
 	})
 	loop := newLeaderLoop(leaderLoopOptions{
 		view: p.View, peers: p.Addresses.Peers(), state: p.State, reads: p.Reads, clock: p.Clock,
-		reporter: p.Reporter, monitor: p.Monitor, manager: manager, store: p.Store,
+		reporter: p.Reporter, monitor: p.Monitor, manager: manager,
 	})
 	return &testParts{p, loop}
 }

@@ -10,7 +10,6 @@ import (
 	"ringbin/node/internal/monitor"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
-	"ringbin/storage/blob"
 	"ringbin/storage/meta"
 )
 
@@ -25,7 +24,6 @@ const roomReportWait = 10 * time.Second
 type ringGuard struct {
 	view    *localview.View
 	monitor *monitor.Monitor
-	store   *blob.Store
 
 	// A hold can last for months, and computing a ring is expensive, so the guard keeps its work on the last request.
 	wanted, reduced plannedRing
@@ -82,7 +80,7 @@ func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
 
 // chooseRing returns the wanted ring, a reduced one, or the reason to hold both.
 func (g *ringGuard) chooseRing(q ringRequest, coding health.Coding) (ringVerdict, error) {
-	demands, urgent := coding.Demands(g.wanted.ring, g.store.FloorBytes()), g.isUrgent(q)
+	demands, urgent := coding.Demands(g.wanted.ring), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
 		return ringVerdict{}, nil
 	}
@@ -105,7 +103,7 @@ func (g *ringGuard) chooseRing(q ringRequest, coding health.Coding) (ringVerdict
 // findObjections judges a planned ring. A departure may lower the tolerance for nodes, provided that nothing else
 // changes, because "cluster leave" and --no-content have always done so with a warning.
 func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) health.Objections {
-	o := coding.JudgeRing(planned, g.view.FSM.Settings().ErasureCoding.Scheme(), g.store.FloorBytes())
+	o := coding.JudgeRing(planned, g.view.FSM.Settings().ErasureCoding.Scheme())
 	departs, changes := false, false
 	for _, n := range planned.Nodes {
 		was, _ := coding.Ring.Node(n.ID)
@@ -188,7 +186,7 @@ func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepte
 	if err != nil {
 		return "", err
 	}
-	accepted = n.view.Coding(n.monitor.LastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme(), n.store.FloorBytes()).String()
+	accepted = n.view.Coding(n.monitor.LastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme()).String()
 	if accepted == "" {
 		return "", nil // the leader proposes it
 	}

@@ -68,7 +68,7 @@ func TestWhichRingsAreHeld(t *testing.T) {
 		if !c.uncoded {
 			coding.Content.With42.Contents = 1
 		}
-		g := &ringGuard{view: p.View, store: p.Store}
+		g := &ringGuard{view: p.View}
 		q := ringRequest{cur: cur, nodes: c.nodes, copies: 2, parity: 2}
 		_, err := g.wanted.update(q)
 		viewtest.Must(t, err)

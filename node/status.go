@@ -197,7 +197,7 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
 	out.Zones = summarizeZones(out.Nodes)
-	out.Capacity = usableCapacity(out.Nodes, coding, n.store.FloorBytes(), n.fsm.Settings().MediumBlobsOnDrives)
+	out.Capacity = usableCapacity(out.Nodes, coding, n.fsm.Settings().MediumBlobsOnDrives)
 	out.Coding = summarizeCoding(coding, n.fsm.Settings().ErasureCoding.Scheme())
 	out.Stored = n.service.stored.total(ctx)
 	return out, nil

@@ -30,8 +30,7 @@ type ZoneStatus struct {
 
 // usableCapacity returns the capacity of the members, or nil if one that stores content does not report its free
 // space. It assumes that future content is coded in the same proportion as the present one.
-// assumedFloor is the minimum free space of members that do not report theirs.
-func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor int64, movesMedium bool) *CapacityStatus {
+func usableCapacity(members []MemberStatus, coding health.Coding, movesMedium bool) *CapacityStatus {
 	var least *CapacityStatus
 	replicated := estimateReplicatedBytes(members)
 	for _, m := range members {
@@ -48,7 +47,7 @@ func usableCapacity(members []MemberStatus, coding health.Coding, assumedFloor i
 			return nil
 		}
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
-		room, dataDirFirst := roomForContent(st, movesMedium, st.FloorOr(assumedFloor))
+		room, dataDirFirst := roomForContent(st, movesMedium, st.FloorBytes)
 		if usable := scale(max(st.BlobBytes+room, 0)); least == nil || usable < least.UsableBytes {
 			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst}
 		}

@@ -9,7 +9,7 @@ import (
 
 const pathBlobUses = "/blob-uses"
 
-// BlobUses asks a node which of these deleted blobs it still needs. Nodes up to version 1.1.0 do not know this call.
+// BlobUses asks a node which of these deleted blobs it still needs.
 func (c *Client) BlobUses(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.BlobUse, error) {
 	uses, err := callControlRPC[[]storage.BlobUse](ctx, c.byID, string(to), pathBlobUses, controlTimeout, cids)
 	if err == nil && len(uses) != len(cids) {

@@ -22,7 +22,7 @@ import (
 // one verdict for each blob, in the same order.
 
 // crcsHeader is the HTTP header with the CRCs of a bundle's blobs: 4 bytes per blob, concatenated and
-// base64-encoded. If it is missing, as in bundles from older versions, the owner hashes the blobs.
+// base64-encoded.
 const crcsHeader = "Ringbin-Crcs"
 
 // bundleVerdict is the result for one blob of a bundle (a request with several small blobs). It is
@@ -125,8 +125,8 @@ func (s *Server) putBundle(w http.ResponseWriter, r *http.Request) error {
 }
 
 // decodeBundle parses a request body that contains several blobs (a bundle). It checks each blob against its CRC in
-// crcs, or against the hash in its CID if crcs has run out. It returns the blobs that pass, and one verdict for
-// every blob in the body. The verdict holds the error if the check failed, and is still empty otherwise.
+// crcs. It returns the blobs that pass, and one verdict for every blob in the body.
+// The verdict holds the error if the check failed, and is still empty otherwise.
 func decodeBundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, error) {
 	const op = "peer.decodeBundle"
 	var blobs []storage.VerifiedBlob
@@ -143,15 +143,13 @@ func decodeBundle(b, crcs []byte) ([]storage.VerifiedBlob, []bundleVerdict, erro
 		if err != nil || cid.Size() > int64(len(b)-n) {
 			return nil, nil, storage.E(op, storage.KindInvalid, errors.Join(err, io.ErrUnexpectedEOF))
 		}
+		if len(crcs) < crcBytes {
+			return nil, nil, storage.Invalid(op, "", crcsHeader, "a CRC for each blob")
+		}
 		end := n + int(cid.Size())
 		var v bundleVerdict
-		var p storage.VerifiedBlob
-		if len(crcs) >= crcBytes {
-			p, err = storage.VerifySentBlob(cid, b[n:end:end], binary.BigEndian.Uint32(crcs))
-			crcs = crcs[crcBytes:]
-		} else {
-			p, err = storage.VerifyBlob(cid, b[n:end:end])
-		}
+		p, err := storage.VerifySentBlob(cid, b[n:end:end], binary.BigEndian.Uint32(crcs))
+		crcs = crcs[crcBytes:]
 		if err != nil {
 			v.Error = encodeError(err)
 		} else {

@@ -69,6 +69,9 @@ func TestPutBlobs(t *testing.T) {
 	}
 }
 
+// wrongCRCs suffice for any bundle, and make the owner hash each blob.
+var wrongCRCs = make([]byte, crcBytes*(storage.BundleBlobsMax+1))
+
 // I2: a blob that does not match its CID is refused, and the other blobs are
 // not.
 func TestUnbundle(t *testing.T) {
@@ -82,16 +85,16 @@ func TestUnbundle(t *testing.T) {
 		return w
 	}
 	whole := wire(a, b, c)
-	blobs, verdicts, err := decodeBundle(whole, nil)
+	blobs, verdicts, err := decodeBundle(whole, wrongCRCs)
 	if err != nil || len(blobs) != 3 || len(verdicts) != 3 || blobs[2].CID() != storage.SumCID(c) {
 		t.Fatalf("%d blobs, %d verdicts, %v", len(blobs), len(verdicts), err)
 	}
-	// Flip each bit of b's bytes, with and without CRCs.
+	// Flip each bit of b's bytes, with right and with wrong CRCs.
 	var crcs []byte
 	from := len(wire(a, b)) - len(b)
 	for i := range 8 * len(b) {
 		if i%2 == 0 {
-			crcs = nil
+			crcs = wrongCRCs
 		} else if crcs, err = base64.StdEncoding.DecodeString(encodeCRCs(blobs)); err != nil {
 			t.Fatal(err)
 		}
@@ -106,16 +109,19 @@ func TestUnbundle(t *testing.T) {
 		}
 	}
 	for n := range whole { // a truncated bundle is not read as fewer blobs
-		if blobs, _, err := decodeBundle(whole[:n], nil); err == nil && !slices.Contains([]int{0, len(wire(a)), len(wire(a, b))}, n) {
+		if blobs, _, err := decodeBundle(whole[:n], wrongCRCs); err == nil && !slices.Contains([]int{0, len(wire(a)), len(wire(a, b))}, n) {
 			t.Errorf("%d bytes of %d are %d blobs", n, len(whole), len(blobs))
 		}
 	}
 	many := slices.Repeat([][]byte{a}, storage.BundleBlobsMax+1)
-	if _, _, err := decodeBundle(wire(many[1:]...), nil); err != nil {
+	if _, _, err := decodeBundle(wire(many[1:]...), wrongCRCs); err != nil {
 		t.Error(err)
 	}
-	if _, _, err := decodeBundle(wire(many...), nil); storage.KindOf(err) != storage.KindInvalid {
+	if _, _, err := decodeBundle(wire(many...), wrongCRCs); storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("too many blobs: %v", err)
+	}
+	if _, _, err := decodeBundle(whole, wrongCRCs[:2*crcBytes]); storage.KindOf(err) != storage.KindInvalid {
+		t.Errorf("too few CRCs: %v", err)
 	}
 }
 
@@ -154,7 +160,7 @@ func FuzzUnbundle(f *testing.F) {
 	f.Add(append(w, someContent[:100]...))
 	f.Add([]byte{0, 0, 0, 0, 0, 1, 'x'})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		blobs, verdicts, err := decodeBundle(b, nil)
+		blobs, verdicts, err := decodeBundle(b, wrongCRCs)
 		if err != nil {
 			return
 		}

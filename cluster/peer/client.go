@@ -237,8 +237,7 @@ func (c *Client) ReclaimDrive(ctx context.Context, to storage.NodeID, q ReclaimD
 	return callControlRPC[storage.DriveReclaim](ctx, c.byID, string(to), pathReclaimDrive, reclaimTimeout, q)
 }
 
-// CheckDrives asks a node to test the drives that are in service, and returns true unless it misses files. Versions
-// before 1.3.0 have only ProbeDrives.
+// CheckDrives asks a node to test the drives that are in service, and returns true unless it misses files.
 func (c *Client) CheckDrives(ctx context.Context, to storage.NodeID) (bool, error) {
 	return callControlRPC[bool](ctx, c.byID, string(to), pathCheckDrives, driveTimeout, nil)
 }

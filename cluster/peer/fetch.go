@@ -22,7 +22,7 @@ const (
 )
 
 // FetchBlobs downloads small blobs from a node in one request; see [storage.FetchBytesMax]. The result is in the order of
-// cids, with nil where the node has no good copy. The caller must hash it. Nodes up to version 1.2.0 do not know this call.
+// cids, with nil where the node has no good copy. The caller must hash it.
 func (c *Client) FetchBlobs(ctx context.Context, from storage.NodeID, cids []storage.CID) ([][]byte, error) {
 	const op = "peer.FetchBlobs"
 	query, err := cbor.Marshal(cids)

@@ -14,7 +14,7 @@ import (
 )
 
 // Only the receiver knows whether a transfer advances, so it reports that with interim responses (102 Processing). It
-// sends them only to a caller that sets progressHeader, which versions before 1.3.0 neither set nor honor.
+// sends them only to a caller that sets progressHeader.
 const (
 	progressHeader = "Ringbin-Progress"
 	reportEvery    = time.Second

@@ -14,15 +14,14 @@ import (
 
 const (
 	pathRemnants = "/remnants" // POST, many CIDs
-	// queryRemnant turns the download of a blob into [Backend].OpenRemnant. Nodes up to version 1.2.0 ignore it, and
-	// so send their good copies.
+	// queryRemnant turns the download of a blob into [Backend].OpenRemnant.
 	queryRemnant = "remnant"
 	// remnantsTimeout allows for listing directories on hard disks.
 	remnantsTimeout = 2 * time.Minute
 )
 
 // Remnants asks a node for all blobs that it has of up to storage.RemnantQueryMax contents. The result is in the order
-// of the contents. Nodes up to version 1.2.0 do not know this call.
+// of the contents.
 func (c *Client) Remnants(ctx context.Context, to storage.NodeID, contents []storage.CID) ([][]storage.Remnant, error) {
 	const op = "peer.Remnants"
 	all, err := callControlRPC[[][]storage.Remnant](ctx, c.byID, string(to), pathRemnants, remnantsTimeout, contents)

@@ -8,7 +8,7 @@ import (
 
 const pathScheduleRepair = "/schedule-repair"
 
-// ScheduleRepair asks a node to start a repair pass. Nodes up to version 1.1.0 do not know this call.
+// ScheduleRepair asks a node to start a repair pass.
 func (c *Client) ScheduleRepair(ctx context.Context, to storage.NodeID) (bool, error) {
 	return callControlRPC[bool](ctx, c.byID, string(to), pathScheduleRepair, controlTimeout, nil)
 }

@@ -248,7 +248,7 @@ func TestControlCalls(t *testing.T) {
 	r.back.term = func(context.Context) (uint64, error) { return 77, nil }
 	r.back.receipt = storage.Receipt{Node: "server", Incarnation: 2, CID: someCID, Generation: 3, Time: 4, RingVersion: 5}
 	r.back.info = storage.BlobInfo{CID: someCID, Generation: 3, Corrupt: true}
-	join := JoinRequest{ID: "client", Name: "two", Incarnation: 1, RPC: "r:1", Gossip: "g:2", HTTP: "h:3", Zone: "z", Capacity: 1 << 63, Version: "v"}
+	join := JoinRequest{ID: "client", WantedName: "two", Incarnation: 1, RPC: "r:1", Gossip: "g:2", HTTP: "h:3", Zone: "z", Capacity: 1 << 63, Version: "v"}
 	joined := JoinReply{ClusterID: "c", Leader: "client", Nodes: []NodeAddr{{ID: "n1", RPC: "a:1"}}, CommitIndex: 9}
 
 	must0(t, ProposalReply{Index: 1<<64 - 1})(r.Propose(ctx, "server", batch))

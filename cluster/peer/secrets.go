@@ -6,7 +6,7 @@ type SecretID struct {
 	Fingerprint string `cbor:"2,keyasint"`
 }
 
-// SecretsStatus describes a node's cluster secrets, in the order of their file. Versions up to 1.2.0 send none.
+// SecretsStatus describes a node's cluster secrets, in the order of their file.
 type SecretsStatus struct {
 	Running []SecretID `cbor:"1,keyasint,omitempty"` // those that it has started with
 	File    []SecretID `cbor:"2,keyasint,omitempty"` // those that it would start with now; nil: not known

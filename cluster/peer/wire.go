@@ -144,13 +144,12 @@ type ProposalReply struct {
 }
 
 // ReadIndexRequest asks the leader for the index that a node must have applied before it answers a
-// linearizable read. Older nodes send an empty request.
+// linearizable read.
 type ReadIndexRequest struct {
 	// Term is the caller's term at the time of the request; 0 means unknown.
 	Term uint64 `cbor:"1,keyasint,omitempty"`
 	// Forward allows the receiver, if it does not lead, to forward the request to the leader. The
-	// forwarded request has Forward unset, so it travels one more hop at most. An older node
-	// ignores the field and refuses the request, because it does not lead.
+	// forwarded request has Forward unset, so it travels one more hop at most.
 	Forward bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -163,7 +162,6 @@ type ReadIndexReply struct {
 // JoinRequest describes a node that wants to become a member.
 type JoinRequest struct {
 	ID          storage.NodeID `cbor:"1,keyasint"`
-	Name        string         `cbor:"2,keyasint"`
 	Incarnation uint64         `cbor:"3,keyasint"`
 	RPC         string         `cbor:"4,keyasint"`
 	Gossip      string         `cbor:"5,keyasint"`
@@ -172,12 +170,9 @@ type JoinRequest struct {
 	Capacity    uint64         `cbor:"8,keyasint"`
 	Version     string         `cbor:"9,keyasint,omitempty"`
 
-	// Level is the highest cluster feature level that the node's program supports. Older programs
-	// send 0.
+	// Level is the highest cluster feature level that the node's program supports.
 	Level uint64 `cbor:"20,keyasint,omitempty"`
-	// WantedName is the joining node's real name; the field Name holds a unique placeholder. Older leaders remove
-	// an unresponsive member whose name equals Name, and the placeholder prevents that. They ignore WantedName
-	// and the fields below.
+
 	WantedName string `cbor:"10,keyasint,omitempty"`
 	NameGiven  bool   `cbor:"11,keyasint,omitempty"` // the operator chose WantedName
 	Replace    string `cbor:"12,keyasint,omitempty"` // name or id of the member whose place the node takes
@@ -189,7 +184,7 @@ type JoinReply struct {
 	Leader      storage.NodeID `cbor:"2,keyasint"`
 	Nodes       []NodeAddr     `cbor:"3,keyasint"`
 	CommitIndex uint64         `cbor:"4,keyasint"`
-	Name        string         `cbor:"5,keyasint,omitempty"` // assigned by the leader; "" from an older leader
+	Name        string         `cbor:"5,keyasint,omitempty"` // assigned by the leader
 }
 
 // NodeAddr is the address of a node's RPC.
@@ -236,13 +231,12 @@ type Status struct {
 	DiskSlow   int64  `cbor:"58,keyasint,omitempty"` // slow operations of its disk in the last minute
 	LogEntries uint64 `cbor:"59,keyasint,omitempty"` // entries of its Raft log that are waiting for compaction
 	LogFailing bool   `cbor:"60,keyasint,omitempty"` // its log of API requests is incomplete
-	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds of the second slowest recent write to its Raft log (older programs: the median); 0: not known
+	LogWrite   int64  `cbor:"61,keyasint,omitempty"` // microseconds of the second slowest recent write to its Raft log; 0: not known
 
 	// Dropped has for each owner the uploads through this node that have recently continued without it.
 	Dropped map[storage.NodeID]int64 `cbor:"62,keyasint,omitempty"`
 
-	// Level is the highest cluster feature level that the node's program supports. Older programs
-	// send 0.
+	// Level is the highest cluster feature level that the node's program supports.
 	Level uint64 `cbor:"70,keyasint,omitempty"`
 
 	// The next two fields are times in Unix milliseconds. They are 0 if there is no such time or it is unknown.
@@ -269,8 +263,8 @@ type Status struct {
 	BlockedBy      []string `cbor:"100,keyasint,omitempty"`
 	BlockedByBytes int64    `cbor:"101,keyasint,omitempty"`
 
-	NoContent  bool   `cbor:"102,keyasint,omitempty"` // it only votes and serves
-	FloorBytes *int64 `cbor:"103,keyasint,omitempty"` // its minimum free space; older programs send none
+	NoContent  bool  `cbor:"102,keyasint,omitempty"` // it only votes and serves
+	FloorBytes int64 `cbor:"103,keyasint"`           // its minimum free space
 
 	ShardBytes    int64 `cbor:"110,keyasint,omitempty"` // the part of BlobBytes that is shards
 	ShardsLacking int64 `cbor:"111,keyasint,omitempty"` // the most shards of one content that it lacks, apart from those on drives that are out of service
@@ -332,14 +326,6 @@ type CoderStatus struct {
 	RecentBytes    int64  `cbor:"4,keyasint,omitempty"`
 	Obstacle       string `cbor:"5,keyasint,omitempty"` // why due content is not being converted
 	StalledMillis  int64  `cbor:"6,keyasint,omitempty"` // for how long obstacles have prevented any conversion
-}
-
-// FloorOr returns the node's minimum free space, or `assumed` if the node does not report it.
-func (s Status) FloorOr(assumed int64) int64 {
-	if s.FloorBytes == nil {
-		return assumed
-	}
-	return *s.FloorBytes
 }
 
 // optional is a result that may be missing.

@@ -9,7 +9,6 @@ import (
 const pathWithdrawal = "/withdrawal"
 
 // AnnounceWithdrawal tells a node to serve nothing from local state before it has applied the log up to index.
-// Nodes up to version 1.1.0 do not know this call.
 func (c *Client) AnnounceWithdrawal(ctx context.Context, to storage.NodeID, index uint64) (bool, error) {
 	return callControlRPC[bool](ctx, c.byID, string(to), pathWithdrawal, controlTimeout, index)
 }

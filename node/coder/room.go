@@ -44,7 +44,7 @@ func Allowance(st peer.Status) int64 {
 	return room / RoundParts
 }
 
-func contentSpace(st peer.Status) peer.Space { return st.ContentSpace(max(st.FloorOr(0), 0)) }
+func contentSpace(st peer.Status) peer.Space { return st.ContentSpace(max(st.FloorBytes, 0)) }
 
 // round is what one coder may still write to each member until its old forms are erased. The zero value is a new round.
 type round struct {

@@ -23,8 +23,8 @@ func TestAllowanceLeavesRoomForUploadsAndRebuilds(t *testing.T) {
 		st   peer.Status
 		want int64
 	}{
-		"no drives":              {peer.Status{FreeBytes: 500, TotalBytes: 1000, FloorBytes: new(int64(100))}, 200},
-		"below its minimum":      {peer.Status{FreeBytes: 50, TotalBytes: 1000, FloorBytes: new(int64(100))}, 0},
+		"no drives":              {peer.Status{FreeBytes: 500, TotalBytes: 1000, FloorBytes: 100}, 200},
+		"below its minimum":      {peer.Status{FreeBytes: 50, TotalBytes: 1000, FloorBytes: 100}, 0},
 		"one drive":              {withDrives(720), 140},
 		"room for both":          {withDrives(100, 100, 100), 1350},
 		"half would be too much": {withDrives(550, 550, 550), 350},

@@ -19,11 +19,10 @@ func TestCertificateReasons(t *testing.T) {
 		is   peer.Status
 		want map[string]string
 	}{
-		"plain HTTP":     {peer.Status{Name: "b"}, nil},
-		"ends later":     {status(14, "/c.pem", ""), nil},
-		"ends soon":      {status(13, "/c.pem", ""), map[string]string{CodeCertificate: "b: /c.pem ends at 2026-05-14T00:00:00Z"}},
-		"ends now":       {status(0, "/c.pem", ""), map[string]string{CodeCertificate: "b: /c.pem expired at 2026-05-01T00:00:00Z"}},
-		"an old version": {status(-1, "", ""), map[string]string{CodeCertificate: "b: its certificate expired at 2026-04-30T00:00:00Z"}},
+		"plain HTTP": {peer.Status{Name: "b"}, nil},
+		"ends later": {status(14, "/c.pem", ""), nil},
+		"ends soon":  {status(13, "/c.pem", ""), map[string]string{CodeCertificate: "b: /c.pem ends at 2026-05-14T00:00:00Z"}},
+		"ends now":   {status(0, "/c.pem", ""), map[string]string{CodeCertificate: "b: /c.pem expired at 2026-05-01T00:00:00Z"}},
 		"a wrong key": {status(90, "/c.pem", "no such key"), map[string]string{
 			CodeCertFiles: "b: /c.pem can't be used (no such key), and the old certificate is valid until 2026-07-30T00:00:00Z",
 		}},

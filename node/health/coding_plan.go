@@ -150,7 +150,7 @@ func (c CodingChange) DescribeMisfit() string {
 		if c.Content.small != nil {
 			held = max(held, st.BlobBytes-small[n.ID]) // the excess is either used again or erased
 		}
-		space := st.ContentSpace(max(st.FloorOr(0), 0))
+		space := st.ContentSpace(max(st.FloorBytes, 0))
 		if need, room := after[n.ID]-held, max(space.Free-coder.FloorFactor*space.Floor, 0); st.TotalBytes > 0 && need > room {
 			named = append(named, fmt.Sprintf("%s needs %s more and has %s available", c.name(n.ID), formatBytes(need), formatBytes(room)))
 		}

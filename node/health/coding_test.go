@@ -101,7 +101,7 @@ func TestShrinkingIsDescribedInFigures(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, got := range []string{
-			c.DescribeUnprotected(nodes[1:]), strings.Join(c.DescribeLowerTolerance(planned), ""), c.DescribeLackOfRoom(planned, 0), c.DescribeRemoval("n0", nodes[1:], 3),
+			c.DescribeUnprotected(nodes[1:]), strings.Join(c.DescribeLowerTolerance(planned), ""), c.DescribeLackOfRoom(planned), c.DescribeRemoval("n0", nodes[1:], 3),
 		} {
 			if !strings.Contains(got, tc.want[i]) || (got == "") != (tc.want[i] == "") {
 				t.Errorf("one of %d nodes: %q, want %q", tc.size, got, tc.want[i])
@@ -123,7 +123,7 @@ func TestLeavingNeedsRoomForReplicasToo(t *testing.T) {
 			st.BlobBytes, st.ShardBytes = 150*gib+replicaBytes, 150*gib
 			c.Statuses[id] = st
 		}
-		if got := c.DescribeLackOfRoom(planned, 0); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := c.DescribeLackOfRoom(planned); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("with %d bytes of replicas on each node: %q, want %q", replicaBytes, got, want)
 		}
 	}
@@ -142,7 +142,7 @@ func TestRebalanceLeavesRoomForUploads(t *testing.T) {
 			st.BlobBytes, st.ShardBytes = 150*gib+replicaBytes, 150*gib
 			c.Statuses[id] = st
 		}
-		if got := c.DescribeLackOfRoom(planned, 0); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := c.DescribeLackOfRoom(planned); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("with %d bytes of replicas on each node: %q, want %q", replicaBytes, got, want)
 		}
 	}
@@ -177,7 +177,7 @@ func TestHeldRingSendsNoDrivesAway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := c.DescribeHeldRing(planned, c.JudgeRing(planned, storage.Scheme42, 0))
+	text := c.DescribeHeldRing(planned, c.JudgeRing(planned, storage.Scheme42))
 	if !strings.Contains(text, "return their drives to service") || strings.Contains(text, "cluster leave") || strings.Contains(text, "delete") {
 		t.Error(text)
 	}

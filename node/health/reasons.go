@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"os"
@@ -28,7 +27,7 @@ func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) 
 		if st.CertificateEnds == 0 {
 			continue
 		}
-		file := cmp.Or(st.CertificateFile, "its certificate") // older versions do not report the file name
+		file := st.CertificateFile
 		expires, verb := time.UnixMilli(st.CertificateEnds), "ends at"
 		if !expires.After(now) {
 			verb = "expired at"

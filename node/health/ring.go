@@ -26,13 +26,12 @@ type Demand struct {
 // IsUnmet reports whether the member is known to lack the room.
 func (d Demand) IsUnmet() bool { return d.Known && d.Need > d.Room }
 
-// Demands returns the members that get more shards or replicas in a planned ring. assumedFloor is the minimum free space
-// of members that do not report theirs.
-func (c Coding) Demands(planned *storage.Ring, assumedFloor int64) (demands []Demand) {
+// Demands returns the members that get more shards or replicas in a planned ring.
+func (c Coding) Demands(planned *storage.Ring) (demands []Demand) {
 	perPartition, departs := c.replicaBytesPerPartition(), c.hasDeparture(planned)
 	for _, n := range planned.Nodes {
 		st := c.Statuses[n.ID]
-		space := st.ContentSpace(st.FloorOr(assumedFloor))
+		space := st.ContentSpace(st.FloorBytes)
 		// What a node gives up is erased only a grace period later, so it frees no room.
 		shards, partitions := max(planned.CountShards(n.ID)-c.Ring.CountShards(n.ID), 0), max(planned.CountPartitions(n.ID)-c.Ring.CountPartitions(n.ID), 0)
 		need := c.BytesOfShards(shards) + int64(perPartition*float64(partitions))
@@ -72,10 +71,10 @@ func (c Coding) replicaBytesPerPartition() float64 {
 
 // DescribeLackOfRoom names the members that lack free space for the shards and replicas that a planned ring adds to
 // theirs. It returns "" if there are none.
-func (c Coding) DescribeLackOfRoom(planned *storage.Ring, assumedFloor int64) string {
+func (c Coding) DescribeLackOfRoom(planned *storage.Ring) string {
 	var named []string
 	next := "first add drives or a node, or delete content"
-	for _, d := range c.Demands(planned, assumedFloor) {
+	for _, d := range c.Demands(planned) {
 		if d.IsUnmet() {
 			if c.hasDrivesOut(d.ID) {
 				next = `first return their drives to service, as "ringbin doctor" explains, because these may already hold the content`
@@ -120,8 +119,8 @@ func (o Objections) String() string {
 
 // JudgeRing compares a planned ring with the current one. `setting` is the value of erasure_coding. Replicas need no
 // check of their tolerance, because it falls only with the setting copies, or with a departure that was forced.
-func (c Coding) JudgeRing(planned *storage.Ring, setting storage.Scheme, assumedFloor int64) Objections {
-	o := Objections{NoRoom: c.DescribeLackOfRoom(planned, assumedFloor)}
+func (c Coding) JudgeRing(planned *storage.Ring, setting storage.Scheme) Objections {
+	o := Objections{NoRoom: c.DescribeLackOfRoom(planned)}
 	nodes := slices.DeleteFunc(slices.Clone(planned.Nodes), func(n storage.RingNode) bool { return n.Capacity == 0 })
 	losesProtection := func(s storage.Scheme) bool { return s.IsCoded() && protectsAll(c.Ring, s) && !protectsAll(planned, s) }
 	var weaker []string

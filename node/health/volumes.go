@@ -59,9 +59,8 @@ func isDataDirLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
 }
 
-// NameVolumes adds the affected volumes to the reasons about space, and their figures to the texts. assumedFloor is the
-// minimum free space of members that do not report theirs.
-func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assumedFloor int64) {
+// NameVolumes adds the affected volumes to the reasons about space, and their figures to the texts.
+func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 	name := func(st peer.Status) string { return cmp.Or(st.Name, string(st.ID)) }
 	members := slices.SortedFunc(maps.Values(statuses), func(a, b peer.Status) int { return cmp.Compare(name(a), name(b)) })
 
@@ -72,7 +71,7 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status, assu
 			continue
 		}
 		for _, st := range members {
-			floor := st.FloorOr(assumedFloor)
+			floor := st.FloorBytes
 			lack := check(st, floor)
 			switch {
 			case lack.dataDir && st.UsesDrives():

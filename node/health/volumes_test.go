@@ -12,7 +12,7 @@ import (
 func TestSmallEmptyDisk(t *testing.T) {
 	t.Parallel()
 	reasons := []Reason{{Code: CodeDiskSoon}}
-	NameVolumes(reasons, map[storage.NodeID]peer.Status{"a": {Name: "a", FreeBytes: 3800 << 20, TotalBytes: 3900 << 20}}, 2<<30)
+	NameVolumes(reasons, map[storage.NodeID]peer.Status{"a": {Name: "a", FreeBytes: 3800 << 20, TotalBytes: 3900 << 20, FloorBytes: 2 << 30}})
 
 	f := Diagnose(reasons)[0]
 	if !strings.Contains(f.Text, "a has 3.7 GiB free, and its minimum is 2.0 GiB") {

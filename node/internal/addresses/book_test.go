@@ -23,6 +23,7 @@ func TestAddressBookPrefersRecentAddresses(t *testing.T) {
 	if addr, ok := ab.Resolve("unknown"); ok {
 		t.Errorf("an unknown node resolves to %s", addr)
 	}
+	running := cluster.HelloReply{Self: cluster.Candidate{ID: "peer"}, Run: cluster.ProcessRun{Nonce: 1, Since: 1}}
 	for _, step := range []struct {
 		name string
 		do   func()
@@ -30,7 +31,7 @@ func TestAddressBookPrefersRecentAddresses(t *testing.T) {
 	}{
 		{"at the start", func() {}, saved},
 		{"after a report", func() { ab.hints.recordReported("peer", reported) }, reported},
-		{"after a response", func() { ab.recordHello(confirmed, cluster.HelloReply{Self: cluster.Candidate{ID: "peer"}}) }, confirmed},
+		{"after a response", func() { ab.recordHello(confirmed, running) }, confirmed},
 		{"after a failed dial", func() { ab.hints.recordDial("peer", confirmed, io.EOF) }, reported},
 	} {
 		step.do()

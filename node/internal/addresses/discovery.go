@@ -100,7 +100,7 @@ func (ab *Book) recordHello(addr string, r cluster.HelloReply) {
 	}
 
 	ab.own.recordResponse(addr, false)
-	if r.Run.Nonce != 0 && r.Run.Since == 0 {
+	if r.Run.Since == 0 {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
 

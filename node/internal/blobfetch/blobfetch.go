@@ -64,8 +64,8 @@ func IsErased(err error) bool { return storage.KindOf(err) == storage.KindGone }
 // IsUnreadable reports whether a single request has failed because the cluster cannot read the content.
 func IsUnreadable(err error) bool { return storage.KindOf(err) == storage.KindNotFound }
 
-// Fetcher copies blobs from one cluster. The zero value works with every cluster: if bundles fail, as they do with nodes
-// before version 1.3.0 or behind a proxy that blocks them, it falls back to single requests.
+// Fetcher copies blobs from one cluster. The zero value works with every cluster: if bundles fail, as they do behind a
+// proxy that blocks them, it falls back to single requests.
 type Fetcher struct {
 	// RequireBundles makes the failure of a bundle an error, unless only its transfer broke off.
 	RequireBundles bool

@@ -186,8 +186,8 @@ func (r *Relay) isReachable(ctx context.Context, id storage.NodeID) bool {
 	return err == nil
 }
 
-// relayThroughPeers asks other members to forward a request to the leader. A member refuses if it runs an
-// older version or is not following the leader.
+// relayThroughPeers asks other members to forward a request to the leader. A member refuses if it is not
+// following the leader.
 func relayThroughPeers[A any](
 	ctx context.Context, r *Relay, leader storage.NodeID, call func(context.Context, storage.NodeID, bool) (A, error),
 ) (a A, err error) {

@@ -90,8 +90,8 @@ func (w *Withdrawals) announce(index uint64) {
 	}
 }
 
-// send announces an index to one member. A prompt failure needs no retry: the member runs an older version, or
-// it is down and will catch up when it starts. Only a broken connection says nothing about the member.
+// send announces an index to one member. A prompt failure needs no retry: the member is down and
+// will catch up when it starts. Only a broken connection says nothing about the member.
 func (w *Withdrawals) send(ctx context.Context, id storage.NodeID, index uint64) (timedOut bool) {
 	ctx, cancel := context.WithTimeout(ctx, w.patience)
 	defer cancel()

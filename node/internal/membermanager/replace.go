@@ -43,15 +43,9 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 	}
 
 	name := q.WantedName
-	given := q.NameGiven
-	if name == "" { // an older version does not report who chose its name
-		name = q.Name
-		given = !membership.HasDefaultName(meta.Node{Name: q.Name, RPC: q.RPC})
-	}
-
 	if mm.view.InRaftConfiguration(q.ID) {
 		mm.recordReplaceRequest(q)
-		if self, listed := mm.view.FSM.Node(q.ID); listed && q.WantedName != "" {
+		if self, listed := mm.view.FSM.Node(q.ID); listed {
 			name = self.Name
 		}
 		return name, nil
@@ -70,7 +64,7 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 
 	switch same := membership.MembersNamed(others, name); {
 	case len(same) == 0:
-	case !given:
+	case !q.NameGiven:
 		name = membership.UnusedName(name, others)
 	default:
 		if err := mm.checkNameTakeover(ctx, same); err != nil {
@@ -333,8 +327,8 @@ func (mm *Manager) keepForContent(ctx context.Context, old, successor storage.No
 }
 
 // canRemoveReplaced reports whether the member `old`, which the metadata lists as being replaced, may be removed. That
-// entry alone is not enough: leaders running older versions wrote it whenever a new node had the name of an
-// unreachable member. The entry does not record its reason, so each leader checks the conditions itself.
+// entry alone is not enough: the first release wrote it whenever a new node had the name of an
+// unreachable member, and its data may still have one. The entry does not record its reason, so each leader checks the conditions itself.
 func (mm *Manager) canRemoveReplaced(old, successor storage.NodeID) bool {
 	dead, _ := mm.view.FSM.Node(old)
 	mm.mu.Lock()

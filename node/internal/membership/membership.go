@@ -348,7 +348,6 @@ func (ms *Member) JoinRequest() peer.JoinRequest {
 	self := ms.OwnMemberRecord()
 	return peer.JoinRequest{
 		ID:          self.ID,
-		Name:        string(self.ID),
 		Incarnation: self.Incarnation,
 		RPC:         self.RPC,
 		Gossip:      self.Gossip,
@@ -402,12 +401,8 @@ func (ms *Member) JoinProblem() string {
 
 // adoptName adopts the name that the leader chose for this node.
 func (ms *Member) adoptName(reply peer.JoinReply) {
-	switch {
-	case reply.Name != "" && ms.cfg.Name == "":
+	if ms.cfg.Name == "" {
 		ms.setName(reply.Name)
-	case reply.Name == "" && ms.cfg.Replace != "":
-		ms.view.Logger.Warn("the cluster has nodes of an older version, which do not support --replace: remove the dead member with \"ringbin cluster remove\"",
-			"replace", ms.cfg.Replace)
 	}
 }
 

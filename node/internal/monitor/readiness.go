@@ -124,7 +124,7 @@ func (mon *Monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	able := 0
 	for _, m := range cur.Nodes {
 		st, known := statuses[m.ID]
-		floor := st.FloorOr(mon.store.FloorBytes())
+		floor := st.FloorBytes
 		if mon.noFreeSpace.Load() {
 			floor = health.FloorAfterFull(floor)
 		}
@@ -141,7 +141,7 @@ func (mon *Monitor) updateOwnerAvailability(statuses map[storage.NodeID]peer.Sta
 	accepts := map[storage.NodeID]bool{}
 	for id, st := range statuses {
 		responds[id] = true
-		accepts[id] = health.HasSpaceForContent(st, st.FloorOr(mon.store.FloorBytes()))
+		accepts[id] = health.HasSpaceForContent(st, st.FloorBytes)
 	}
 	cur, next := mon.view.FSM.Ring()
 	lacksReplicas := health.LacksOwners(cur, responds, func(int) int { return 1 })

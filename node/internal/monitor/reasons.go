@@ -112,7 +112,7 @@ func (mon *Monitor) collectHealthReasons(
 			fmt.Sprintf("rebalancing to ring %d: %d of %d partitions remain", next.Version, left, storage.Partitions))
 	}
 
-	health.NameVolumes(reasons, statuses, mon.store.FloorBytes())
+	health.NameVolumes(reasons, statuses)
 	return reasons
 }
 
@@ -145,7 +145,6 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 	ids := slices.SortedFunc(maps.Keys(statuses), func(a, b storage.NodeID) int {
 		return strings.Compare(names[a], names[b])
 	})
-	floor := mon.store.FloorBytes()
 	longLog := cmp.Or(mon.cfg.LongLogEntries, health.LogEntriesMax)
 
 	problems := []struct {
@@ -180,12 +179,12 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		},
 		{
 			health.CodeDisk,
-			func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorOr(floor))) },
+			func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorBytes)) },
 			"nodes below their minimum free space reject uploads",
 		},
 		{
 			health.CodeDiskSoon,
-			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorOr(floor))) },
+			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorBytes)) },
 			"nodes with less than twice their minimum free space",
 		},
 		{

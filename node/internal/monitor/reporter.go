@@ -188,7 +188,7 @@ func (sr *Reporter) Status() peer.Status {
 	st.BlockedByBytes = blockedBy.Bytes
 
 	st.NoContent = sr.membership.Capacity() == 0
-	st.FloorBytes = new(sr.store.FloorBytes())
+	st.FloorBytes = sr.store.FloorBytes()
 	st.Coder = ReportCoder(sr.coderStatus())
 	st.SecretPlace = sr.keys.SecretPlace()
 	st.Secrets = sr.keys.SecretsStatus()
