@@ -1,13 +1,16 @@
 package node
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"ringbin/cluster"
 	"ringbin/node/internal/membermanager"
 	"ringbin/node/internal/partstest"
+	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 )
 
@@ -64,5 +67,28 @@ func TestMembershipRegistersNode(t *testing.T) {
 	})
 	if m, _ := p.View.FSM.Node(p.View.SelfID()); m.Name != "first" || m.RPC != p.Addresses.Advertised().RPC || p.View.Dir.Identity().Peers[m.ID] != m.RPC {
 		t.Errorf("record %+v, saved addresses %v", m, p.View.Dir.Identity().Peers)
+	}
+}
+
+// TestGateAwaitsTheFirstSettings checks that no request stores settings or takes a backup before the leader has chosen
+// the first ones, and that the gate needs no ring.
+func TestGateAwaitsTheFirstSettings(t *testing.T) {
+	t.Parallel()
+	p := newTestParts(t)
+	p.Elect(t)
+	member := p.Membership.OwnMemberRecord()
+	member.Capacity = 0
+	viewtest.Must(t, p.State.RunCommand(t.Context(), meta.PutNode{Node: member}))
+	viewtest.Must(t, p.loop.raiseLevel(t.Context(), p.Raft))
+
+	now, cancel := context.WithCancel(t.Context())
+	cancel()
+	if !p.View.HasReachedFloor() || p.Floor.OpenWhenReached(now) {
+		t.Fatalf("at level %d, the gate opens without settings", p.View.FSM.Level())
+	}
+
+	p.loop.runTasksOnce(t.Context(), p.Raft)
+	if ring, _ := p.View.FSM.Ring(); ring != nil || !p.Floor.OpenWhenReached(now) {
+		t.Errorf("with the settings and the ring %v, the gate stays closed", ring)
 	}
 }
