@@ -7,9 +7,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"ringbin/node"
-	"ringbin/storage/meta"
 )
 
 const (
@@ -116,31 +113,6 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		blockDocument("true", "true", "true", "true"), blockDocument("false", "false", "false", "false"), blockDocument("true", "true", "false", "false"))
 	for _, name := range []string{"ObjectWriter", "BucketOwnerPreferred", "BucketOwnerEnforced"} {
 		roundTrip("?ownershipControls", element("OwnershipControls/Rule/ObjectOwnership", name))
-	}
-}
-
-// While a cluster has older nodes, it accepts what they accepted, and nothing that they would apply differently.
-func TestConfigurationDuringUpgrade(t *testing.T) {
-	t.Parallel()
-	b := newSettingsDesk(t, func(c *node.Config) { c.Level = new(meta.Level4) })
-	for path, documents := range map[string][]string{
-		"?lifecycle":         {oneRule(element("Filter", tmpTag), afterTwoDays), oneRule("", keepTwo), oneRule("", element("Expiration/Date", "2999-01-01"))},
-		"?publicAccessBlock": {blockDocument("true", "true", "false", "false")},
-		"?ownershipControls": {element("OwnershipControls/Rule/ObjectOwnership", "BucketOwnerEnforced")},
-	} {
-		for _, document := range documents {
-			if a := b.sendS3(http.MethodPut, "/photos"+path, document); !strings.Contains(a.body, "are upgraded") {
-				t.Errorf("%s: %d %s", document, a.status, a.body)
-			}
-		}
-	}
-	b.s3(http.MethodPut, "?lifecycle", oneRule(element("Filter"), markersFalse))
-	b.s3(http.MethodPut, "?lifecycle", b.s3(http.MethodGet, "?lifecycle", ""))
-	b.s3(http.MethodPut, "?versioning", element("VersioningConfiguration", "<Status>Enabled</Status><MfaDelete>Disabled</MfaDelete>"))
-	b.s3(http.MethodDelete, "?ownershipControls", "")
-	b.s3(http.MethodDelete, "?encryption", "")
-	if a := b.sendS3(http.MethodPut, "/other", "", "X-Amz-Object-Ownership", "BucketOwnerEnforced"); a.status != http.StatusOK {
-		t.Error(a.status, a.body)
 	}
 }
 

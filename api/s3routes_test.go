@@ -12,7 +12,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/service/objects"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
@@ -149,21 +148,46 @@ func TestMinIOHealth(t *testing.T) {
 	}
 }
 
-// TestUpgradePublishesNothing checks public ACLs and policies that were stored before level 4, on a node whose
-// domain has been removed since. Each stays without effect until the owner grants it again.
-func TestUpgradePublishesNothing(t *testing.T) {
-	t.Parallel()
-	var first node.Config
-	d := newDesk(t, func(c *node.Config) { c.S3Domain, c.Level = "s3.test", new(meta.Level3); first = *c })
-	cookie := d.login("hashbin")
-	public := meta.ObjectProperties{Access: meta.AccessPublic, AnyHost: true}
-	d.publish(cookie, "site", "a", "text/plain", "OBJECT")
-	d.post("/dashboard/buckets", "do=create&name=files", cookie)
-	d.putObject(cookie, objects.Write{Bucket: "files", Key: "acl", Traits: public}, "OBJECT")
+// publishAsBefore110 stores public permissions as versions before 1.1.0 did, without the flag AnyHost: the ACL of the
+// bucket "site", and in the bucket "files" the ACL of an object and the grants of two folders.
+func (d *desk) publishAsBefore110(t *testing.T, cookie string) {
+	t.Helper()
+	s, c := d.n.Service().Objects, d.caller(cookie)
+	for _, name := range []string{"site", "files"} {
+		d.post("/dashboard/buckets", "do=create&name="+name, cookie)
+	}
+
+	d.putObject(cookie, objects.Write{Bucket: "site", Key: "a"}, "OBJECT")
+	if err := s.Configure(t.Context(), c, meta.UpdateBucket{Name: "site", Public: new(true)}); err != nil {
+		t.Fatal(err)
+	}
+	d.putObject(cookie, objects.Write{Bucket: "files", Key: "acl", Traits: meta.ObjectProperties{Access: meta.AccessPublic}}, "OBJECT")
+
 	for _, folder := range []string{"one/", "two/"} {
 		d.putObject(cookie, objects.Write{Bucket: "files", Key: folder + "a"}, "OBJECT")
 		d.post("/dashboard/buckets/files", "do=share&folder="+folder, cookie)
 	}
+	b, text, err := objects.PolicyOf(t.Context(), s, c, "files")
+	if err != nil {
+		t.Fatal(err)
+	}
+	grants := slices.Clone(b.Grants)
+	for i := range grants {
+		grants[i].AnyHost = false
+	}
+	if err := objects.ReplacePolicy(t.Context(), s, c, "files", objects.Policy{Text: text, Grants: grants}, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestUpgradePublishesNothing checks public ACLs and policies that were stored before 1.1.0, on a node whose
+// domain has been removed since. Each stays without effect until the owner grants it again.
+func TestUpgradePublishesNothing(t *testing.T) {
+	t.Parallel()
+	var first node.Config
+	d := newDesk(t, func(c *node.Config) { c.S3Domain = "s3.test"; first = *c })
+	cookie := d.login("hashbin")
+	d.publishAsBefore110(t, cookie)
 	expect := func(open ...string) {
 		t.Helper()
 		for _, path := range []string{"/site/a", "/files/acl", "/files/one/a", "/files/two/a"} {
@@ -172,30 +196,18 @@ func TestUpgradePublishesNothing(t *testing.T) {
 			}
 		}
 	}
-	restart := func(level meta.Level) {
-		t.Helper()
-		if err := d.n.Close(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		d.n, _ = openNode(t, func(c *node.Config) { c.DataDir, c.Secret, c.Level = first.DataDir, first.Secret, &level })
-		d.base = "http://" + d.n.Addresses().HTTP
-	}
 	expect("/site/a", "/files/acl", "/files/one/a", "/files/two/a")
 
-	restart(meta.Level3)
-	if err := d.n.Service().Objects.SetPublic(t.Context(), d.caller(cookie), "site", true); storage.CodeOf(err) != meta.CodeUpgradeUnfinished {
-		t.Errorf("an ACL that could never take effect: %v", err)
+	if err := d.n.Close(t.Context()); err != nil {
+		t.Fatal(err)
 	}
-	restart(meta.Level4)
-	for deadline := time.Now().Add(testenv.Scale(time.Minute)); !d.n.Service().Objects.CanPublish(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the cluster did not reach level 4")
-		}
-	}
+	d.n, _ = openNode(t, func(c *node.Config) { c.DataDir, c.Secret = first.DataDir, first.Secret })
+	d.base = "http://" + d.n.Addresses().HTTP
 	expect()
 	if page := d.get("/dashboard/buckets/site", cookie).body; !strings.Contains(page, `class="chip">private`) {
 		t.Errorf("the dashboard must call the bucket private: %s", page)
 	}
+	public := meta.ObjectProperties{Access: meta.AccessPublic, AnyHost: true}
 	d.putObject(cookie, objects.Write{Bucket: "files", Key: "new", Traits: public}, "OBJECT")
 	expectGet(t, d.base+"/files/new", http.StatusOK, "OBJECT")
 	d.post("/dashboard/buckets/files", "do=share&folder=one/", cookie)

@@ -131,7 +131,7 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 // the CID. It refuses content that the normal API for such items would not store.
 func (d *dialect) deriveContentFields(in *transfer.Incoming, text *naming.UTF8) error {
 	if in.Kind == transfer.Schema {
-		if err := schema.Check(in.Content, d.s.Bins.HasOldValidators()); err != nil {
+		if err := schema.Check(in.Content); err != nil {
 			return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a supported JSON Schema: "+err.Error())
 		}
 	}

@@ -104,8 +104,8 @@ func (d *dialect) getBalance(w http.ResponseWriter, r *http.Request, _ httproute
 	return rest.RespondJSON(w, http.StatusOK, struct {
 		Cents     int64  `json:"balance_cents"`
 		Formatted string `json:"balance_formatted"`
-		Deposited *int64 `json:"total_deposited_cents"`
-		Spent     *int64 `json:"total_spent_cents"`
+		Deposited int64  `json:"total_deposited_cents"`
+		Spent     int64  `json:"total_spent_cents"`
 	}{b.Cents, formatCents(b.Cents), b.Deposited, b.Spent})
 }
 

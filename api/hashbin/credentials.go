@@ -74,9 +74,6 @@ func (d *dialect) issueTemporary(w http.ResponseWriter, r *http.Request, _ httpr
 		return storage.Invalid(op, web.CodeInvalidParameter, "scopes", "read, write or both")
 	}
 	made, err := accounts.IssueTemporary(r.Context(), d.s.Accounts, c, "transfer", accounts.TemporaryLifeMax, meta.ScopePolicy(scopes...))
-	if storage.CodeOf(err) == meta.CodeUpgradeUnfinished { // as the older members respond, so that clients do not retry
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Text: "Temporary credentials are available once all nodes are upgraded"}
-	}
 	if err != nil {
 		return err
 	}

@@ -3827,8 +3827,8 @@ paths:
       description: "The cluster then knows its last backup. Programs that make backups send it at their end, as \"ringbin backup create\" does."
       security: [{operator: []}, {operatorHeader: []}, {backup: []}, {backupHeader: []}]
       parameters:
-        - {name: target, in: query, description: "Where the backup is stored: a path, or a URL without credentials. It is recorded from cluster level 6 on", schema: {type: string, maxLength: 8192}}
-        - {name: found_empty, in: query, description: "The target has lost the cluster's earlier backups. From cluster level 7 on, health then reports backup_vanished", schema: {type: boolean}}
+        - {name: target, in: query, description: "Where the backup is stored: a path, or a URL without credentials", schema: {type: string, maxLength: 8192}}
+        - {name: found_empty, in: query, description: "The target has lost the cluster's earlier backups. Health then reports backup_vanished", schema: {type: boolean}}
         - {name: level, in: query, description: "The highest cluster level that the program can read. A backup without a higher one holds the cluster level for up to 8 days", schema: {type: integer, minimum: 0}}
       responses:
         "200":
@@ -3859,7 +3859,7 @@ paths:
         - {name: digest, in: query, description: "The SHA-256 of that entry, in hexadecimal", schema: {type: string}}
       responses:
         "200":
-          description: "CBOR with the entries and the CIDs of their content, or with the newest position after a gap or a fork. Needs cluster level 6"
+          description: "CBOR with the entries and the CIDs of their content, or with the newest position after a gap or a fork"
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
@@ -4458,7 +4458,7 @@ components:
           nullable: true
           description: >-
             Id of the key that created this one, directly or in a login, or that opened this login. Null if the
-            operator created it, and for keys from before the cluster had level 2
+            operator created it, and for keys from before version 0.2.0
     PolicyWish:
       type: object
       required: [policy]
@@ -4843,8 +4843,8 @@ components:
       properties:
         balance_cents: {type: integer, format: int64, minimum: 0}
         balance_formatted: {type: string}
-        total_deposited_cents: {type: integer, format: int64, minimum: 0, nullable: true, description: "All deposits since the account was created, minus their reversals. Null while the cluster is being upgraded from a version that did not count them"}
-        total_spent_cents: {type: integer, format: int64, minimum: 0, nullable: true, description: "All charges since the account was created; null as for total_deposited_cents"}
+        total_deposited_cents: {type: integer, format: int64, minimum: 0, description: "All deposits since the account was created, minus their reversals"}
+        total_spent_cents: {type: integer, format: int64, minimum: 0, description: "All charges since the account was created"}
     Entry:
       type: object
       required: [id, type, amount_cents, balance_after_cents, created_at]
@@ -6131,7 +6131,7 @@ components:
         expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Defaults to 365 for hashbin. Keys for paste69 and s3 do not expire by default, and those for jsonbin and pastewizard cannot expire"}
         api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3, s3-policy], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
         scopes: {type: array, items: {type: string}, description: "For pastewizard: read, write, admin. For s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, and bypass (removes locks). Defaults to read and write"}
-        policy: {description: "For s3, as in PolicyWish. The key then gets no default scopes. Nodes before 1.3.0 ignore it, so send it with the api s3-policy, which they refuse"}
+        policy: {description: "For s3, as in PolicyWish. The key then gets no default scopes. The api s3-policy is the same as s3 with a policy"}
         access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "For s3: the access key id, which cannot begin with a hyphen. 409 if an unrevoked key has it. Random by default"}
         secret: {type: string, minLength: 8, maxLength: 128, description: "For s3: printable characters without spaces. Random by default"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For s3: restricts the key to these locations, each BUCKET or BUCKET/PREFIX. Defaults to all buckets that the account can reach"}
@@ -6148,7 +6148,7 @@ components:
       properties:
         days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}
         additional_months: {type: integer, minimum: 1, maximum: 1216}
-        conditional_days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30, description: "Instead of days. Nodes before 1.4.0, which ignore the conditions, refuse it"}
+        conditional_days: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30, description: "Another name for days"}
         max_cost_cents: {type: integer, format: int64, minimum: 0, description: "A more expensive extension fails with 409 max_cost_exceeded"}
         if_expires: {type: string, description: "If the upload has another expiry, the extension fails with 409 expiry_changed"}
     RenewalWish:

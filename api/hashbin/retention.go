@@ -41,8 +41,7 @@ func (d *dialect) listExpiring(w http.ResponseWriter, r *http.Request, _ httprou
 	})
 }
 
-// conditionalDays is another name for an extension's "days". Nodes before version 1.4.0 ignore the conditions, and this
-// name makes them refuse the request instead.
+// conditionalDays is another name for an extension's "days". The commands of 1.4.0 send it with conditions.
 const conditionalDays = "conditional_days"
 
 // requestedExtension returns the extension that a request describes. Its conditions can be in the query too, as those

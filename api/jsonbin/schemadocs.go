@@ -52,7 +52,7 @@ func (c *call) compactSchema(body []byte) ([]byte, error) {
 		return nil, err
 	}
 	defer release()
-	switch err := schema.Check(text, c.s.Bins.HasOldValidators()); {
+	switch err := schema.Check(text); {
 	case errors.Is(err, schema.ErrRemoteRef):
 		return nil, explainedError(remoteRef, err.Error())
 	case err != nil:

@@ -38,7 +38,7 @@ func (d *Dialect) siteData(r *http.Request) pages.Site {
 
 func (d *Dialect) siteDataFor(r *http.Request, user accounts.Caller) pages.Site {
 	return pages.Site{
-		Base: d.baseURL(r), Now: d.s.Now(), Reports: d.s.Abuse.Open(), Contact: d.s.Settings().Contact,
+		Base: d.baseURL(r), Now: d.s.Now(), Reports: true, Contact: d.s.Settings().Contact,
 		Offer: site.OfferOf(d.s.Settings()), Visitor: d.logins().HeaderInfo(user),
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Values of the field "reply", with which a program reads a note through its link. Like a browser, it needs no token.
-// The field takes the place of "confirm", so an older node, which would respond with a page, does not burn the note.
+// The field takes the place of "confirm".
 const (
 	replyInfo = "info" // a noteInfo; the note is not read
 	replyText = "text" // the content; this burns a burn-after-read note

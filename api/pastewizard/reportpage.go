@@ -31,32 +31,16 @@ func newReportPage(r abuse.NewReport) reportPage {
 
 // Error messages of the page for reporting abuse.
 const (
-	noReports    = "Page not found"
 	nothingThere = "There is nothing under this link. It may already have been removed"
 	reportIsFull = "This was not added, because the earlier report from your network has no room for it. That report is still open. Shorten your text, and send it again"
 )
 
-// requireReportSupport returns a not-found error until every node in the cluster runs a version that supports abuse
-// reports.
-func (v *visit) requireReportSupport() error {
-	if !v.service().Abuse.Open() {
-		return clientError(storage.KindNotFound, noReports)
-	}
-	return nil
-}
-
 func (v *visit) showReport() error {
-	if err := v.requireReportSupport(); err != nil {
-		return err
-	}
 	link := v.queryFields().newParser().text("link") // "" if it is not valid text
 	return v.render("report", "Report abuse", newReportPage(abuse.NewReport{Link: link}))
 }
 
 func (v *visit) submitReport() error {
-	if err := v.requireReportSupport(); err != nil {
-		return err
-	}
 	form, err := v.readForm()
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (d *Dialect) newPageHandler() *forms.Handler {
 
 // fillPageFooter fills in the footer of a page. The pages differ in the login that they need, so guard reads it.
 func (d *Dialect) fillPageFooter(v *forms.Visit) (login string, err error) {
-	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
+	v.Reports, v.Contact = true, d.s.Settings().Contact
 	v.Offer = site.OfferOf(d.s.Settings())
 	v.Visitor = site.Logins{Accounts: d.s.Accounts}.HeaderInfo(v.Caller)
 	return "", nil

@@ -41,7 +41,7 @@ func standardConditions(h http.Header, prefix string) conditionFields {
 	}
 }
 
-// parse returns the precondition. It sets If only where the other fields don't suffice, because If needs cluster level 5.
+// parse returns the precondition. It sets If only where the other fields don't suffice.
 func (f conditionFields) parse() (m meta.ObjectMatch, err error) {
 	var c meta.ObjectConditions
 	var errs [5]error

@@ -94,28 +94,26 @@ type ImportLimits struct {
 	// HasMasterKey is true once s3.encryption has been on. Until then, only EncryptedVolumes makes a response report SSE-S3.
 	HasMasterKey bool `xml:",omitempty"`
 
-	// The fields below need DetailsParameter, which version 1.2.0 ignores.
+	// The fields below need DetailsParameter.
 
 	Level   meta.Level `xml:",omitempty"`
 	Targets []string   `xml:"Target"`     // the webhooks that the account may use
 	Secure  bool       `xml:",omitempty"` // aws:SecureTransport of this request
 }
 
-// getImportLimits fails during an upgrade, because older nodes would ignore the headers of an import.
-func (c *call) getImportLimits() (err error) {
-	if err := c.s.Objects.CheckImports(c.r.Context()); err != nil {
+func (c *call) getImportLimits() error {
+	level, targets, err := objects.ImportSupport(c.r.Context(), c.s.Objects, c.caller)
+	if err != nil {
 		return err
 	}
+
 	s := c.s.Settings()
 	l := ImportLimits{
 		MaxUploadBytes: s.MaxUploadBytes, LockDays: s.LockDays(), UploadDays: s.UploadDays(),
 		EncryptedVolumes: s.S3.EncryptedVolumes, Encryption: s.S3.Encryption, HasMasterKey: c.s.Objects.HasMasterKey(),
 	}
 	if c.query.Get(DetailsParameter) == "true" {
-		if l.Level, l.Targets, err = objects.ImportSupport(c.s.Objects, c.caller); err != nil {
-			return err
-		}
-		l.Secure = c.caller.Facts.Secure
+		l.Level, l.Targets, l.Secure = level, targets, c.caller.Facts.Secure
 	}
 	return c.respond(l)
 }

@@ -28,11 +28,8 @@ func asClientError(err error) error {
 }
 
 // ParsePolicy returns a bucket that has only this name and this policy.
-func (l ImportLimits) ParsePolicy(text []byte, bucket string) (meta.Bucket, error) {
+func (ImportLimits) ParsePolicy(text []byte, bucket string) (meta.Bucket, error) {
 	p, err := policy.ForBucket(text, bucket)
-	if err == nil && len(p.Statements) > 0 && l.Level < meta.Level6 {
-		return meta.Bucket{}, errors.New("a Deny, Condition or wildcard bucket requires version 1.3.0 on all nodes")
-	}
 	return meta.Bucket{Name: bucket, Grants: p.Grants, Policy: p.Statements}, asClientError(err)
 }
 

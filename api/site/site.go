@@ -34,7 +34,7 @@ type Site struct {
 	Base string
 	// Now is the node's clock in Unix milliseconds. Pages show ages relative to it.
 	Now int64
-	// Reports is true if the node has a form for reports of abuse. Pages then link to the form.
+	// Reports is true if the page links to the form for reports of abuse.
 	Reports bool
 	// Contact is the operator's email address or URL; "": pages show none.
 	Contact string

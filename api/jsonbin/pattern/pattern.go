@@ -68,23 +68,6 @@ func Memory(size int) int64 {
 	return bytesPerInstruction * int64(size)
 }
 
-// ReleasedSize returns the size that versions up to 1.1.0 estimate for a pattern. ok is false if they can't parse it.
-func ReleasedSize(text string) (size int, ok bool) {
-	tree, err := syntax.Parse(text, syntax.Perl)
-	if err != nil {
-		return 0, false
-	}
-	return releasedSize(tree), true
-}
-
-func releasedSize(re *syntax.Regexp) int {
-	n := 1 + len(re.Rune)
-	for _, sub := range re.Sub {
-		n += releasedSize(sub)
-	}
-	return n * copiesOf(re)
-}
-
 // ParseCost estimates the work of parsing a pattern that is not proportional to its length, in characters that the
 // parser visits. It copies a table for each Unicode class, and visits every character of a range if case is ignored.
 func (s Source) ParseCost() int {

@@ -28,7 +28,7 @@ type Source struct {
 // Translate converts a pattern of JavaScript to RE2, with the meaning that it has with the flag u. Like JavaScript without
 // that flag, it also accepts any escaped punctuation and unmatched braces. flags has any of the letters i, m and s.
 //
-// Released versions read all patterns as RE2, so one that can't be translated is left unchanged. If RE2 rejects it too,
+// Stored schemas may have patterns in RE2, so one that can't be translated is left unchanged. If RE2 rejects it too,
 // the methods of Source return the translation's error.
 func Translate(text, flags string) Source {
 	t := &translator{rest: text, dotAll: strings.Contains(flags, "s"), outMax: len(text) + growthMax, groups: []group{{}}, atom: -1}

@@ -1,6 +1,7 @@
 package pattern
 
 import (
+	"regexp/syntax"
 	"strings"
 	"testing"
 
@@ -82,16 +83,26 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 	}
 }
 
+// releasedSize returns the size by which versions up to 1.1.0 limited the patterns of the schemas that they stored.
+func releasedSize(re *syntax.Regexp) int {
+	n := 1 + len(re.Rune)
+	for _, sub := range re.Sub {
+		n += releasedSize(sub)
+	}
+	return n * copiesOf(re)
+}
+
 // Stored schemas must keep loading, so no pattern that released versions accept may be refused.
 func FuzzReleasedPatternsCompile(f *testing.F) {
 	for _, seed := range []string{`^.{1,1000}$`, `[^]a[b]`, `(\S{10}){100}`, `a{01}`, `a{0300000}`, `0{00{0000010000000}`, `^*`, `[\s-a]`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		released, ok := ReleasedSize(text)
-		if !ok {
+		tree, err := syntax.Parse(text, syntax.Perl)
+		if err != nil {
 			return
 		}
+		released := releasedSize(tree)
 		if size, err := Translate(text, "").EstimateSize(released); err != nil || size > released {
 			t.Errorf("%q: size %d, released size %d, error %v", text, size, released, err)
 		}

@@ -63,7 +63,7 @@ func TestCostOfSchemas(t *testing.T) {
 		"long divisor":       {`{"multipleOf":` + strings.Repeat("7", size) + `}`, ErrInvalid},
 	} {
 		var err error
-		allocated := allocatedBy(func() { err = Check([]byte(tt.text), false) })
+		allocated := allocatedBy(func() { err = Check([]byte(tt.text)) })
 		if !errors.Is(err, tt.want) || allocated > 48<<20 {
 			t.Errorf("%s: %v with %d MiB, want %v", name, err, allocated>>20, tt.want)
 		}

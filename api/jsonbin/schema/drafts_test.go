@@ -59,26 +59,24 @@ func TestRefusalsHaveLocationAndReason(t *testing.T) {
 		in04 + `"minimum":1,"exclusiveMinimum":true}`:           "#/exclusiveMinimum: exclusiveMinimum is not supported in draft-04",
 		in04 + `"const":1}`:                                     "#/const: const does not exist in draft-04",
 	} {
-		if err := Check([]byte(schema), false); err == nil || !strings.HasPrefix(err.Error(), want) {
+		if err := Check([]byte(schema)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", schema, err, want)
 		}
 	}
 }
 
-// An old member would fail every write to a collection whose schema it can't compile.
-func TestNewSyntaxWaitsForUpgrade(t *testing.T) {
+func TestCheckAcceptsNewerDraftsAndJavaScriptPatterns(t *testing.T) {
 	t.Parallel()
-	for schema, isNew := range map[string]bool{
-		in2020 + `"type":"object"}`:       true,
-		`{"pattern":"\\u00e9"}`:           true,
-		`{"pattern":".{1,2048}"}`:         true,
-		`{"pattern":"\\p{L}{1,1000}"}`:    true,
-		`{"pattern":"^\\S.{1,1000}$"}`:    false,
-		`{"const":{"pattern":"\\u00e9"}}`: false,
+	for _, schema := range []string{
+		in2020 + `"type":"object"}`,
+		`{"pattern":"\\u00e9"}`,
+		`{"pattern":".{1,2048}"}`,
+		`{"pattern":"\\p{L}{1,1000}"}`,
+		`{"pattern":"^\\S.{1,1000}$"}`,
+		`{"const":{"pattern":"\\u00e9"}}`,
 	} {
-		mixed, upgraded := Check([]byte(schema), true), Check([]byte(schema), false)
-		if upgraded != nil || (mixed != nil) != isNew || isNew && !strings.HasSuffix(mixed.Error(), needsUpgrade) {
-			t.Errorf("%s: %v during the upgrade, and %v afterwards", schema, mixed, upgraded)
+		if err := Check([]byte(schema)); err != nil {
+			t.Errorf("%s: %v", schema, err)
 		}
 	}
 }

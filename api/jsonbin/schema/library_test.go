@@ -108,8 +108,8 @@ func libraryValue(t *testing.T, text string) any {
 	return v
 }
 
-// Versions up to 1.0.0 compile schemas with the library, so both must accept the same ones: stored schemas
-// must keep working, and in a rolling upgrade an old node must compile what a new one has stored.
+// Versions up to 1.0.0 compiled schemas with the library. Those that they stored must keep working, so both must accept
+// the same ones.
 func TestAgreesWithLibrary(t *testing.T) {
 	t.Parallel()
 	r := randomJSON{rand.New(rand.NewPCG(1, 2))}

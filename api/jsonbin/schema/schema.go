@@ -17,8 +17,7 @@ import (
 
 // Limits of all schemas.
 const (
-	// exponentDigitsMax limits exponents in a schema, because nodes of versions up to 1.0.0 expand a number
-	// with an exponent into all its digits.
+	// exponentDigitsMax limits exponents in a schema.
 	exponentDigitsMax = 3
 	// patternsMax limits the size of all patterns of a schema together, as
 	// [pattern.Source.EstimateSize] estimates it.
@@ -53,10 +52,9 @@ func Memory(text []byte) int64 {
 }
 
 // Check vets a schema before it is stored. It returns an error with the location and the reason if the schema is
-// invalid or too costly to use. The text must be the output of rawjson.Compact. If hasOldMembers is set, Check
-// also refuses what versions up to 1.1.0 can't compile, because they would fail every write to the collection.
-func Check(text []byte, hasOldMembers bool) error {
-	_, err := compileWithBudget(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text), hasOldMembers: hasOldMembers})
+// invalid or too costly to use. The text must be the output of rawjson.Compact.
+func Check(text []byte) error {
+	_, err := compileWithBudget(text, &budget{patternMax: patternMax, divisorMax: divisorMax, work: workMax + len(text)})
 	return err
 }
 
@@ -69,7 +67,6 @@ func Compile(text []byte) (*Schema, error) {
 type budget struct {
 	patternMax, divisorMax int
 	work                   int // left
-	hasOldMembers          bool
 }
 
 // spend counts work and reports whether it is within the budget.

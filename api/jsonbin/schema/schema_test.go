@@ -298,13 +298,13 @@ func TestPatternsInValuesAreOnlyParsed(t *testing.T) { //nolint:paralleltest // 
 func TestLongPatterns(t *testing.T) {
 	t.Parallel()
 	text := []byte(`{"pattern":"` + strings.Repeat("a", patternMax+1) + `"}`)
-	if err := Check(text, false); !errors.Is(err, ErrInvalid) {
+	if err := Check(text); !errors.Is(err, ErrInvalid) {
 		t.Errorf("a new schema: %v", err)
 	}
 	if _, err := Compile(text); err != nil {
 		t.Errorf("a stored schema: %v", err)
 	}
-	if err := Check([]byte(`{"pattern":"`+strings.Repeat("a", patternMax)+`"}`), false); err != nil {
+	if err := Check([]byte(`{"pattern":"` + strings.Repeat("a", patternMax) + `"}`)); err != nil {
 		t.Error(err)
 	}
 }

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/url"
 
@@ -18,14 +17,13 @@ const baseURL = "schema-doc://ringbin/schema"
 type survey struct {
 	*budget
 
-	draft        draft
-	resources    map[string]bool // URLs of the schema and its parts, without fragment
-	references   []reference
-	definitions  []*node
-	patterns     map[string]measure // by their text
-	patternSize  int                // of all patterns together
-	releasedSize int                // the same as old members estimate it, if there are any
-	err          error              // the first fault
+	draft       draft
+	resources   map[string]bool // URLs of the schema and its parts, without fragment
+	references  []reference
+	definitions []*node
+	patterns    map[string]measure // by their text
+	patternSize int                // of all patterns together
+	err         error              // the first fault
 }
 
 // reference is a $ref that names a URL.
@@ -36,24 +34,20 @@ type reference struct {
 
 // measure is what the survey knows of a pattern.
 type measure struct {
-	size, releasedSize int
-	err                error // why the pattern is unusable
+	size int
+	err  error // why the pattern is unusable
 }
 
 // Reasons that several checks give.
 const (
-	tooCostly    = "the schema's patterns, enums and URLs are too costly together"
-	needsURI     = "must be a URI reference, with special characters percent-encoded"
-	needsUpgrade = " is unavailable until all members of the cluster are upgraded"
+	tooCostly = "the schema's patterns, enums and URLs are too costly together"
+	needsURI  = "must be a URI reference, with special characters percent-encoded"
 )
 
 func surveySchema(root *node, b *budget) *survey {
 	s := &survey{budget: b, draft: draft07, resources: map[string]bool{baseURL: true}, patterns: map[string]measure{}}
 	if named := root.members["$schema"]; named != nil {
 		s.draft = cmp.Or(parseDraft(named), draft07) // walkSchema refuses an unknown one
-		if s.hasOldMembers && s.draft != draft07 {
-			s.refuse(named, string(s.draft)+needsUpgrade)
-		}
 	}
 	s.walkSchema(root, baseURL)
 	s.walkValues(root)
@@ -109,9 +103,8 @@ func (s *survey) addPattern(text string, at *node) {
 		m = s.measurePattern(text, at)
 		s.patterns[text] = m
 	}
-	s.patternSize, s.releasedSize = s.patternSize+m.size, s.releasedSize+m.releasedSize
+	s.patternSize += m.size
 	s.require(s.patternSize <= patternsMax, at, "the patterns are too large; replace high repeat counts with minLength and maxLength")
-	s.require(s.releasedSize <= patternsMax, at, "a pattern of this size"+needsUpgrade)
 }
 
 func (s *survey) measurePattern(text string, at *node) (m measure) {
@@ -119,16 +112,9 @@ func (s *survey) measurePattern(text string, at *node) (m measure) {
 	if !s.require(s.spend(source.ParseCost()), at, tooCostly) {
 		return m
 	}
-	if m.size, m.err = source.EstimateSize(patternsMax); m.err == nil && s.hasOldMembers {
-		var ok bool
-		if m.releasedSize, ok = pattern.ReleasedSize(text); !ok {
-			m.err = errPatternNeedsUpgrade
-		}
-	}
+	m.size, m.err = source.EstimateSize(patternsMax)
 	return m
 }
-
-var errPatternNeedsUpgrade = errors.New("syntax beyond RE2" + needsUpgrade)
 
 // walkSchema walks a schema, or a list of them, and records the ids, references and definitions in it.
 func (s *survey) walkSchema(n *node, base string) {

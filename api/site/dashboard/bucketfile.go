@@ -164,9 +164,6 @@ func (filePreview) LinkLifetimes() []string {
 	return slices.SortedFunc(maps.Keys(lives), func(a, b string) int { return cmp.Compare(lives[a], lives[b]) })
 }
 
-// HasToken reports whether temporary credentials have signed the link, as they do once all nodes are upgraded.
-func (p filePreview) HasToken() bool { return strings.Contains(p.Signed, "X-Amz-Security-Token=") }
-
 // PreviewMax returns how many bytes of a text file the page shows.
 func (filePreview) PreviewMax() int64 { return previewMax }
 

@@ -150,7 +150,7 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	if v.R.Method == http.MethodGet { // a page can consist of hundreds of reads
 		v.R = v.R.WithContext(state.WithOneBarrier(v.R.Context()))
 	}
-	v.Reports, v.Contact = d.s.Abuse.Open(), d.s.Settings().Contact
+	v.Reports, v.Contact = true, d.s.Settings().Contact
 	v.Offer = site.OfferOf(d.s.Settings())
 	if settings := d.s.Settings(); settings.Undo {
 		v.UndoMillis = settings.DeletionGraceSeconds * time.Second.Milliseconds()

@@ -33,7 +33,7 @@ type folderPage struct {
 	Space      freeSpace
 	LookAlikes lookAlikes
 
-	Open          string   // the folder's URL if it is public; "": this node can't make objects public
+	Open          string   // the folder's URL if it is public
 	Website       bool     // the bucket has its own host, where scripts run
 	UploadsPublic bool     // everybody can read a file that is uploaded to the folder
 	Blocked       bool     // a public access block suspends both ACLs and policies
@@ -49,7 +49,7 @@ type folderPage struct {
 
 // IsReadableByAll reports whether everybody can read the folder.
 func (p *folderPage) IsReadableByAll() bool {
-	return p.Open != "" && !p.Blocked && (p.Public || p.IsPublished)
+	return !p.Blocked && (p.Public || p.IsPublished)
 }
 
 // ExpiryRules returns the enabled lifecycle rules that expire files in or below the folder.
@@ -194,10 +194,10 @@ func (d *Dashboard) showBucket(v *forms.Visit) error {
 }
 
 func (d *Dashboard) markPublicAccess(v *forms.Visit, b meta.Bucket, page *folderPage) (err error) {
-	if page.Open != "" && !b.Block.Has(meta.RestrictPublicBuckets) {
+	if !b.Block.Has(meta.RestrictPublicBuckets) {
 		page.markSharedFolders(v)
 	}
-	if page.Open == "" || page.Blocked || page.IsReadableByAll() || !page.IsOwn() {
+	if page.Blocked || page.IsReadableByAll() || !page.IsOwn() {
 		return nil
 	}
 	page.Survey, err = d.surveyFolder(v, b, page.Folder)

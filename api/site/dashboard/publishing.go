@@ -14,12 +14,9 @@ import (
 	"ringbin/storage/meta"
 )
 
-// publicURL returns the URL of a file or folder of a public bucket, or "" if this node can't make objects public. If
-// the node knows no address at which they are served, it returns s3://BUCKET/KEY.
+// publicURL returns the URL of a file or folder of a public bucket. If the node knows no address at which they are
+// served, it returns s3://BUCKET/KEY.
 func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
-	if !d.s.Objects.CanPublish() {
-		return ""
-	}
 	return cmp.Or(v.PublicObjectURL(d.s.Service, bucket, name), abuse.ItemPath(meta.ObjectItem(bucket, name, "")))
 }
 

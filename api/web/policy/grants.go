@@ -9,8 +9,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Grants are the stored form of the statements that release 1.2.0 accepted, so that these can be set while nodes of that
-// release are members. They decide exactly like the compiled statement: [access.WithImplied] serves both.
+// Grants are the stored form of simple Allow statements, and the only form in policies that were stored before 1.3.0.
+// They decide exactly like the compiled statement: [access.WithImplied] serves both.
 
 // onObjects is what a grant allows on objects, and not on their bucket.
 const onObjects = meta.ActionsOnObjects | meta.ActionUpdate

@@ -58,9 +58,6 @@ func (s *Service) findReportable(ctx context.Context, op, link string, operator 
 	return t.ItemDetails, err
 }
 
-// Open reports whether abuse reports are accepted. That needs a cluster feature level of at least Level2.
-func (s *Service) Open() bool { return s.o.State.Applied.Level() >= meta.Level2 }
-
 // NewReport is an abuse report, as a visitor submits it.
 type NewReport struct {
 	Link    string

@@ -3,25 +3,7 @@ package abuse
 import (
 	"net/netip"
 	"testing"
-
-	"ringbin/node/internal/statetest"
-	"ringbin/storage/meta"
 )
-
-// TestOpenFromItsLevel checks that pages link to the form only once all members of the
-// cluster know reports.
-func TestOpenFromItsLevel(t *testing.T) {
-	t.Parallel()
-	st, _ := statetest.New(t)
-	s := New(Options{State: st})
-	if s.Open() {
-		t.Error("it is open at the released level")
-	}
-	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level2})
-	if !s.Open() {
-		t.Error("it is shut at its level")
-	}
-}
 
 // TestNetworks checks that one person can't report from many addresses.
 func TestNetworks(t *testing.T) {

@@ -51,7 +51,7 @@ func (r *rig) works(secret string) bool {
 // creator and last use, however large the pages are.
 func TestCredentials(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	hashbin, hashbinSecret := r.key(APIHashBin)
 	r.key(APIPaste69)
 	r.key(meta.APIS3)
@@ -140,7 +140,7 @@ func TestRevokeTellsWhatWasCreated(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			r := newRig(t, meta.Level2)
+			r := newRig(t, meta.LevelNewest)
 			ctx := t.Context()
 			leaked, secret := r.key(APIHashBin)
 			by := c.by(r, secret)
@@ -187,7 +187,7 @@ func TestRevokeTellsWhatWasCreated(t *testing.T) {
 // created since it was opened, and not earlier ones of its key.
 func TestRevokeLoginTellsItsTokens(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	_, secret := r.key(APIHashBin)
 	early, _ := r.login(secret)
 	token, _ := r.token(early, "", meta.TokenRead)
@@ -218,7 +218,7 @@ func TestRevokeLoginTellsItsTokens(t *testing.T) {
 // created for other accounts are found by the operator alone, in steps.
 func TestRevokeAdministratorsToken(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	leaked, secret := r.key(APIPasteWizard, meta.TokenAdmin)
 	_, owner := r.key(APIHashBin)
 	var made []string

@@ -21,7 +21,7 @@ type KeyImport struct {
 }
 
 // ImportedPolicyID is the Id of the policies that an import writes. While the policy of a key has it, a public ACL
-// in the key's uploads has no effect, and a request to set one fails, as at MinIO. Nodes before 1.4.0 do not know that.
+// in the key's uploads has no effect, and a request to set one fails, as at MinIO.
 const ImportedPolicyID = "minio-uploads-stay-private"
 
 // KeepsUploadsPrivate reports whether the caller is MinIO's root user, or its policy or that of its MinIO user has

@@ -97,8 +97,7 @@ func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, s
 	}
 	a = a.Normalized()
 	fingerprint := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q %t", a.Email, a.Key, a.AccessKey, a.Secret, a.Buckets, a.Public))
-	// A cluster never becomes new again, so even outdated metadata can prove that it is not. This check needs no quorum,
-	// and also works below the cluster level of the command.
+	// A cluster never becomes new again, so even outdated metadata can prove that it is not. This check needs no quorum.
 	known, err := s.state.Applied.InitState()
 	switch {
 	case err != nil:

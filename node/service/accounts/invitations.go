@@ -92,9 +92,6 @@ func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
 	if err := RequireOperator(op, c); err != nil {
 		return err
 	}
-	if s.state.Applied.Level() < meta.Level7 {
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-	}
 	if in.Mail && !s.CanMail() {
 		return &storage.Error{
 			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,

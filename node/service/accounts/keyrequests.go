@@ -101,7 +101,7 @@ func (s *Service) createKeyRequest(ctx context.Context, name, email string, isLo
 	token, hash := newLinkToken()
 	err := s.state.RunCommandFor(ctx, Caller{}, meta.RequestKey{
 		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
-		Unmailed: isLogged && s.state.Applied.Level() >= meta.Level7,
+		Unmailed: isLogged,
 	})
 	return token, err
 }

@@ -8,11 +8,11 @@ import (
 )
 
 // Balance is an account's money in cents. Deposited and Spent are totals since the account was
-// created, and reversals reduce Deposited. Both are nil while the cluster has members of an older version, which do not count them.
+// created, and reversals reduce Deposited.
 type Balance struct {
 	Cents     int64
-	Deposited *int64
-	Spent     *int64
+	Deposited int64
+	Spent     int64
 }
 
 // IsBillingOn reports whether uploads cost money.
@@ -24,13 +24,12 @@ func (s *Service) Balance(ctx context.Context, c Caller) (Balance, error) {
 	if err := RequirePermission("accounts.Balance", c, Spend); err != nil {
 		return Balance{}, err
 	}
-	counted := s.state.Applied.Level() >= meta.Level2 // read before the account, or it may lack the totals
 	a, err := s.Account(ctx, c)
-	if err != nil || !counted {
-		return Balance{Cents: a.BalanceCents}, err
+	if err != nil {
+		return Balance{}, err
 	}
 	deposited := a.DepositedCents - a.ReversedCents
-	return Balance{Cents: a.BalanceCents, Deposited: &deposited, Spent: new(deposited - a.BalanceCents)}, nil
+	return Balance{Cents: a.BalanceCents, Deposited: deposited, Spent: deposited - a.BalanceCents}, nil
 }
 
 // History returns the ledger entries of the caller's account, newest first. It returns

@@ -14,7 +14,7 @@ import (
 // TestMonths adds up more movements than a page of the history has.
 func TestMonths(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	log, ok := r.st.Log.(*statetest.Log)
 	if !ok {
 		t.Fatalf("the log is a %T", r.st.Log)

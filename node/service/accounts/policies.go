@@ -10,8 +10,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// APIS3Policy asks for an S3 key with a policy. Nodes before 1.3.0 refuse it, whereas they would ignore the policy in
-// a request for [meta.APIS3].
+// APIS3Policy asks for an S3 key with a policy. It is the name that the OpenAPI document and the commands of 1.4.0 use.
 const APIS3Policy = "s3-policy"
 
 // policyForKey returns p as it is stored in the key with this id. p may be nil.

@@ -166,9 +166,8 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 	if k.API == APIPasteWizard || k.API == meta.APIIdentity {
 		allowed.scopes &= TokenScopesOf(k.Scopes)
 	}
-	// Only an administrator's account may use the admin scope. This rule applies once the cluster has been
-	// upgraded to the feature level Level2; before that, any account's admin token works.
-	if !a.Admin && s.state.Applied.Level() >= meta.Level2 {
+	// Only an administrator's account may use the admin scope.
+	if !a.Admin {
 		allowed.scopes &^= scopeAdmin
 	}
 	c := Caller{Account: k.Account, Key: k.ID, Scopes: allowed.scopes, keys: allowed.keys, session: login}

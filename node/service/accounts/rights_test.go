@@ -114,7 +114,7 @@ func rightsIn(c Caller, account string) string {
 // administrator.
 func TestRights(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	other := r.newAccount("b@example.com")
 	secretOf := func(api string, scopes ...string) string {
 		_, secret := r.key(api, scopes...)
@@ -207,10 +207,9 @@ func TestLoginLinkNeverAdministers(t *testing.T) {
 	}
 }
 
-// TestRightsBeforeTheLevel checks that a token with the scope admin works as in the
-// released version until the cluster has Level2, and goes on until somebody takes
-// the role from its account.
-func TestRightsBeforeTheLevel(t *testing.T) {
+// TestAdminTokenOfTheFirstRelease checks that a token with the scope admin, which 0.1.0 stored for any account, works
+// until the operator takes the role from its account.
+func TestAdminTokenOfTheFirstRelease(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelReleased)
 	_, secret := r.key(APIPasteWizard, meta.TokenAdmin)
@@ -222,9 +221,8 @@ func TestRightsBeforeTheLevel(t *testing.T) {
 			t.Errorf("%s: role admin %t, the token administers %t, its login %t; %v", when, a.Admin, r.with(secret).Can(meta.TokenAdmin), r.back(cookie).Can(meta.TokenAdmin), err)
 		}
 	}
-	want("below the level", true, false)
-	statetest.MustRun(t, r.st, meta.RaiseLevel{Level: meta.Level2})
-	want("from the level on", true, true)
+	statetest.MustRun(t, r.st, meta.RaiseLevel{Level: meta.LevelNewest})
+	want("after the upgrade", true, true)
 	r.setRole(false)
 	want("after the role was taken", false, false)
 }
@@ -233,7 +231,7 @@ func TestRightsBeforeTheLevel(t *testing.T) {
 // become an administrator's, and that only a key of HashBin creates and revokes keys.
 func TestLoginsKeepToTheirRights(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	ctx := t.Context()
 	r.setRole(true)
 	_, hashbin := r.key(APIHashBin)
@@ -265,7 +263,7 @@ func TestLoginsKeepToTheirRights(t *testing.T) {
 
 func TestMayUndo(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	const kinds = "okhpnj?" // the last is unknown
 	for _, c := range []struct {
 		api            string

@@ -132,7 +132,7 @@ func (s *Service) newS3Key(c Caller, account string, k NewKey) (cmd meta.CreateS
 	if len(cmd.Scopes) == 0 && k.Policy == nil {
 		cmd.Scopes = []string{meta.S3Read, meta.S3Write}
 	}
-	cmd.Reassign = c.Operator && k.AccessKey != "" && s.state.Applied.Level() >= meta.Level4
+	cmd.Reassign = c.Operator && k.AccessKey != ""
 	if cmd.ID == "" {
 		cmd.ID = s3IDPrefix + rand.Text()[:s3IDSymbols]
 	}
@@ -186,26 +186,6 @@ func (s *Service) GrantScopes(ctx context.Context, c Caller, account, id string,
 		return Credential{}, err
 	}
 	return s.credentialOf(k), nil
-}
-
-// linkKeyName is the name of the S3 key that signs an account's download links. The key appears under this name
-// in the user's list of keys. Revoking it invalidates all those links.
-const linkKeyName = "Links to files"
-
-// LinkKey returns the access key id of the key that signs the account's links to files below Level6. It makes the key
-// if there is none.
-func (s *Service) LinkKey(ctx context.Context, c Caller) (id string, err error) {
-	all, err := s.Keys(ctx, c, meta.APIS3)
-	if err != nil {
-		return "", err
-	}
-	for _, k := range all {
-		if k.Name == linkKeyName && k.Expires == 0 && len(k.Buckets) == 0 && slices.Contains(k.Scopes, meta.S3Read) {
-			return k.ID, nil
-		}
-	}
-	made, _, err := s.CreateKey(ctx, c, c.Account, NewKey{API: meta.APIS3, Name: linkKeyName, Scopes: []string{meta.S3Read}})
-	return made.ID, err
 }
 
 // Key looks up an S3 key by its access key id, and returns its Caller and its secret. The request

@@ -12,7 +12,7 @@ import (
 // TestS3Key checks the format of keys of S3, their scopes, and that they end.
 func TestS3Key(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	const reads, writes = meta.ActionGet | meta.ActionList, meta.ActionAdd | meta.ActionReplace | meta.ActionDelete | meta.ActionManage
 	for scopes, want := range map[string]meta.Actions{
 		"": reads | writes, "read": reads, "write": writes, "append": reads | meta.ActionAdd | meta.ActionLocks, "read,write,append": reads | writes | meta.ActionLocks,
@@ -28,9 +28,6 @@ func TestS3Key(t *testing.T) {
 		c, got, err := r.s.Key(t.Context(), k.ID)
 		if err != nil || got != secret || c.Account != r.account || c.Key != k.ID {
 			t.Fatalf("%+v, another secret, or %v", c, err)
-		}
-		if want&meta.ActionAdd != 0 { // as for every key from before Level4
-			want |= meta.ActionRetain | meta.ActionPublish
 		}
 		if got := c.Objects().Acts; got != want {
 			t.Errorf("scopes %q allow %b, want %b", scopes, got, want)
@@ -62,7 +59,7 @@ func TestS3Key(t *testing.T) {
 // URL shows, nor the secret of a key of S3 works anywhere else.
 func TestAccessKeyIDIsNoPassword(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level2)
+	r := newRig(t, meta.LevelNewest)
 	k, secret := r.key(meta.APIS3)
 	for what, text := range map[string]string{"id": k.ID, "secret": secret} {
 		for _, api := range []string{APIHashBin, APIPaste69, APIJSONBin, APIPasteWizard, meta.APIS3} {
@@ -99,7 +96,7 @@ func (r *rig) chosen(account, id, secret string) (meta.Key, string, error) {
 // secret of a third key. None of them learns of the others.
 func TestSameSecretInTwoAccounts(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level3)
+	r := newRig(t, meta.LevelNewest)
 	other := r.newAccount("b@example.com")
 	_, secret := r.key(meta.APIS3)
 	for id, account := range map[string]string{"minio-nas": r.account, "minio-web": other, "minio-third": other} {
@@ -112,20 +109,21 @@ func TestSameSecretInTwoAccounts(t *testing.T) {
 			t.Errorf("%s is %+v, has another secret, or %v", id, c, err)
 		}
 	}
+	if _, _, err := r.chosen(other, "minio-nas", "another-secret"); storage.KindOf(err) != storage.KindConflict {
+		t.Errorf("an id in use was chosen again: %v", err)
+	}
 	if _, err := r.s.RevokeKey(t.Context(), operator, r.account, "minio-nas"); err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range []string{"minio-nas", "minio-web"} {
-		if _, _, err := r.chosen(other, id, "another-secret"); storage.KindOf(err) != storage.KindConflict {
-			t.Errorf("%s was chosen again: %v", id, err)
-		}
+	if c, _, err := r.s.Key(t.Context(), "minio-web"); err != nil || c.Account != other {
+		t.Errorf("after the revocation of another key with its secret, minio-web is %+v, %v", c, err)
 	}
 }
 
 // TestS3KeyWithCustomIDSecretAndBuckets checks which ids, secrets and places a key can have.
 func TestS3KeyWithCustomIDSecretAndBuckets(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, meta.Level3)
+	r := newRig(t, meta.LevelNewest)
 	_, hashbin := r.key(APIHashBin)
 	const id, secret = "minio.nas@home_1", "minio123"
 	for name, c := range map[string]struct {
@@ -162,21 +160,6 @@ func TestS3KeyWithCustomIDSecretAndBuckets(t *testing.T) {
 		e, _ := errors.AsType[*storage.Error](err)
 		if c.field == "" && err != nil || c.field != "" && (e == nil || e.Kind != storage.KindInvalid || e.Field != c.field) {
 			t.Errorf("%s: %v, want the field %q", name, err, c.field)
-		}
-	}
-}
-
-// TestCustomS3KeysWaitForTheirLevel checks that no key is created that members of the older version would
-// misread.
-func TestCustomS3KeysWaitForTheirLevel(t *testing.T) {
-	t.Parallel()
-	r := newRig(t, meta.Level2)
-	for name, k := range map[string]NewKey{
-		"id": {AccessKey: "minio-nas"}, "secret": {Secret: "minio123"}, "places": {Buckets: []string{"photos"}}, "scopes": {Scopes: []string{meta.S3Get}},
-	} {
-		k.API, k.Name = meta.APIS3, "k"
-		if _, _, err := r.s.CreateKey(t.Context(), operator, r.account, k); storage.CodeOf(err) != meta.CodeUpgradeUnfinished {
-			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

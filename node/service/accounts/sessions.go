@@ -117,9 +117,7 @@ func (s *Service) Session(ctx context.Context, cookie string) (Caller, error) {
 		return Caller{}, err
 	}
 	s.counts.Use(key.ID, key.LastUsed, s.state.Now())
-	if s.state.Applied.Level() >= meta.Level2 { // at lower feature levels the metadata can't store the last use of a session
-		s.counts.Use(session.ID(), session.LastUsed, s.state.Now())
-	}
+	s.counts.Use(session.ID(), session.LastUsed, s.state.Now())
 	return s.callerForKey(key, account, true), nil
 }
 

@@ -77,9 +77,6 @@ func IssueTemporary(ctx context.Context, s *Service, c Caller, name string, life
 	if c.imported != nil && c.imported.NoTemporary {
 		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This imported key could not obtain temporary credentials at its source either. Use another key"}
 	}
-	if s.state.Applied.Level() < meta.Level6 {
-		return none, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-	}
 	p = p.ForKey(c.Key)
 	if err := p.CheckLimits(sessionPolicyMax); err != nil {
 		return none, err
@@ -152,12 +149,6 @@ func Signer(ctx context.Context, s *Service, id, token string) (c Caller, secret
 
 // LinkCredentials returns the credentials that sign one link to a file. Their secret never leaves the node, so they open
 // nothing but that link.
-func LinkCredentials(ctx context.Context, s *Service, c Caller, life time.Duration) (made S3Credentials, err error) {
-	if s.state.Applied.Level() >= meta.Level6 {
-		return IssueTemporary(ctx, s, c, "link", life, meta.ScopePolicy(meta.S3Read))
-	}
-	if made.ID, err = s.LinkKey(ctx, c); err == nil {
-		_, made.Secret, err = s.Key(ctx, made.ID)
-	}
-	return made, err
+func LinkCredentials(ctx context.Context, s *Service, c Caller, life time.Duration) (S3Credentials, error) {
+	return IssueTemporary(ctx, s, c, "link", life, meta.ScopePolicy(meta.S3Read))
 }

@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -9,16 +8,6 @@ import (
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
-
-func TestTemporaryCredentialsNeedLevel6(t *testing.T) {
-	t.Parallel()
-	for level, want := range map[meta.Level]string{meta.Level6: "", meta.Level5: meta.CodeUpgradeUnfinished} {
-		r := newRig(t, level)
-		_, secret := r.key(APIHashBin)
-		_, err := IssueTemporary(t.Context(), r.s, r.with(secret), "job", time.Hour, nil)
-		statetest.ExpectCode(t, fmt.Sprint("level ", level), err, want)
-	}
-}
 
 func TestTemporaryCredentialsKeepAnInheritedPolicy(t *testing.T) {
 	t.Parallel()

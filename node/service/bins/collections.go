@@ -171,9 +171,6 @@ func (s *Service) RenameSchemaDoc(ctx context.Context, c accounts.Caller, id, na
 	return accounts.SubmitAsMaster[meta.SchemaDoc](ctx, s.state, "bins.RenameSchemaDoc", c, meta.UpdateSchemaDoc{Account: c.Account, ID: id, Name: &name})
 }
 
-// HasOldValidators reports whether the cluster may have members up to version 1.1.0, which can compile fewer schemas.
-func (s *Service) HasOldValidators() bool { return s.state.Applied.Level() < meta.Level5 }
-
 // SchemaFor returns the JSON schema that the bins of a collection must satisfy. found is false if
 // collection is "", or if the collection was deleted or has no schema. If the schema exists but can't be
 // read, SchemaFor returns KindUnavailable, so that callers never skip validation by mistake.

@@ -23,15 +23,11 @@ type IncomingXL struct {
 
 // BeginXL starts the upload of an extra-large (XL) bin, and makes all checks that do not need
 // its record. It returns KindFull (insufficient_storage) if the quota of the caller's account
-// is used up. It returns KindUnavailable while an upgrade of the cluster is not finished
-// (upgrade_unfinished), or if there is no leader (no_leader).
+// is used up. It returns KindUnavailable (no_leader) if there is no leader.
 func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, error) {
 	const op = "bins.BeginXL"
 	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return nil, err
-	}
-	if s.state.Applied.Level() < meta.Level2 {
-		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
 	}
 	claim := content.Claim{Account: c.Account}
 	if err := s.content.CheckRoom(ctx, claim, -1); err != nil {

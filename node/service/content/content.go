@@ -398,9 +398,6 @@ func (s *Service) BlockContent(ctx context.Context, c accounts.Caller, cid stora
 		}
 		name = last.Name
 	}
-	if s.state.Applied.Level() < meta.Level3 {
-		name = ""
-	}
 	return state.Submit[meta.BlockResult](ctx, s.state, c, meta.BlockContent{CID: cid, Block: block, Reason: reason, Name: name})
 }
 

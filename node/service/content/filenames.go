@@ -19,19 +19,10 @@ func CheckFilename(name string) error {
 	return nil
 }
 
-// filenameToStore returns the filename to store with an upload. It returns "" while the cluster's feature
-// level is too low to store filenames. Storing the content without its name is better than refusing it.
-func (s *Service) filenameToStore(name string) string {
-	if s.state.Applied.Level() < meta.Level3 {
-		return ""
-	}
-	return name
-}
-
 // checkRenewalCanMove refuses to give the filename of a renewed upload to other content while Apply would leave the
 // renewal behind. The file would then expire, and its previous content would be charged forever.
 func (s *Service) checkRenewalCanMove(ctx context.Context, account, name string, cid storage.CID) error {
-	if name == "" || s.state.Applied.Level() != meta.Level7 {
+	if name == "" || s.state.Applied.Level() >= meta.Level8 {
 		return nil
 	}
 	if err := s.state.CatchUp(ctx); err != nil {

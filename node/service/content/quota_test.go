@@ -63,13 +63,7 @@ func TestExtensionKeepsItsConditions(t *testing.T) {
 	} {
 		ref := upload(t, s, blobOf(byte(i)))
 		e := Extension{CID: ref.CID, Days: 30, CostMax: &row.costMax, IfExpires: ref.Expires + row.expiryOffset}
-		statetest.ExpectCode(t, "in Apply", statetest.ErrorOf3(r.Extend(t.Context(), ann, e)), row.want)
-
-		ref = upload(t, s, blobOf(byte(100+i)))
-		cmd := meta.Extend{
-			Account: "a", CID: ref.CID, Days: 30, EntryID: "x", CostMax: &row.costMax, IfExpires: ref.Expires + row.expiryOffset,
-		}
-		statetest.ExpectCode(t, "on the node", statetest.ErrorOf3(r.extendBelowLevel7(t.Context(), ann, cmd, nil)), row.want)
+		statetest.ExpectCode(t, "extend", statetest.ErrorOf3(r.Extend(t.Context(), ann, e)), row.want)
 	}
 }
 

@@ -73,9 +73,6 @@ func explainQuota(e *storage.Error) *storage.Error {
 	case "quota_references":
 		explained.Text = fmt.Sprintf("There are as many %s as the quota allows: delete some, or ask the operator for more (%d of %d items are in use)",
 			items, d["used_references"], d["quota_references"])
-	case "quota_deleted": // only below cluster level 5
-		explained.Text = fmt.Sprintf("Recently deleted content still fills the %s: try again in a few hours (%d deleted items have %d bytes, and the quota is %d bytes)",
-			quota, d["deleted_contents"], d["deleted_bytes"], d["quota_bytes"])
 	case "quota_answers":
 		explained.Text = fmt.Sprintf("Too many results are stored for retries (7 days for an Idempotency-Key, 10 minutes for a conditional S3 write): "+
 			"wait, or send the request without the key or condition (%d of %d results are stored)", d["used_answers"], d["quota_answers"])

@@ -2,7 +2,6 @@ package content
 
 import (
 	"context"
-	"fmt"
 
 	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
@@ -77,9 +76,6 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 	if err := r.checkNotLost(ctx, c, e.CID, idem); err != nil {
 		return got, false, err
 	}
-	if meta.RequiredLevel(cmd) > r.s.state.Applied.Level() {
-		return r.extendBelowLevel7(ctx, c, cmd, e.Idem)
-	}
 
 	got, replayed, err = proposeForStoredContent[meta.ExtendResult](ctx, r.s, c, r.unconfirmed(e.CID), idem, func(receipts []storage.Receipt) meta.Command {
 		if len(receipts) > 0 {
@@ -97,48 +93,6 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 		}
 	}
 	return got, replayed, err
-}
-
-// extendBelowLevel7 makes a conditional extension while Apply cannot check conditions. Concurrent requests all pass this
-// node's check, so those that expect the same expiry share an idempotency key, which only the first can use.
-func (r Retention) extendBelowLevel7(
-	ctx context.Context, c accounts.Caller, cmd meta.Extend, sent *state.Idempotency,
-) (got meta.ExtendResult, replayed bool, err error) {
-	idem := sent.Hashed(c, "")
-	expectsExpiry := cmd.IfExpires != 0
-	if expectsExpiry {
-		shared := &state.Idempotency{Key: fmt.Sprintln("extend", cmd.CID, cmd.IfExpires), Request: cmd.EntryID}
-		if sent != nil {
-			shared.Request = fmt.Sprintln(sent.Key, sent.Request)
-		}
-		idem = shared.Hashed(c, "")
-	}
-
-	err = r.checkConditions(ctx, c, cmd, idem)
-	if err == nil {
-		cmd.CostMax, cmd.IfExpires = nil, 0
-		got, replayed, err = state.SubmitIdempotent[meta.ExtendResult](ctx, r.s.state, c, cmd, idem)
-	}
-	if expectsExpiry && storage.CodeOf(err) == "idempotency_conflict" {
-		return got, false, &storage.Error{Op: "content.Extend", Kind: storage.KindConflict, Code: "expiry_changed"}
-	}
-	return got, replayed, err
-}
-
-// checkConditions checks an extension's conditions on this node, for a cluster whose level is too low to apply them.
-func (r Retention) checkConditions(ctx context.Context, c accounts.Caller, cmd meta.Extend, idem *meta.Idempotency) error {
-	if err := r.s.state.CatchUp(ctx); err != nil {
-		return err
-	}
-	if replayed, err := r.s.hasIdempotentResult(idem); err != nil || replayed {
-		return err
-	}
-
-	ref, err := r.Upload(ctx, c, cmd.CID)
-	if err != nil {
-		return err
-	}
-	return cmd.CheckConditions(ref.Expires, r.s.Quote(cmd.CID.Size(), cmd.Days))
 }
 
 // unconfirmed returns content without receipts. They are collected only if Apply asks for them, as it does for an

@@ -231,7 +231,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 	idem := in.u.Idem.Hashed(in.caller, uploadFingerprint(cid, days))
 	cmd := meta.CommitUpload{
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: contentType, EntryID: ids.NewLedgerEntryID(s.state.Now()),
-		Filename: s.filenameToStore(in.u.Filename),
+		Filename: in.u.Filename,
 	}
 	// The price may have changed while the body was read.
 	if s.appliesCostLimit() {
@@ -242,7 +242,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 	if isGenericType(contentType) {
 		cmd.ContentType = http.DetectContentType(in.head)
 	} else {
-		cmd.TypeDeclared = s.state.Applied.Level() >= meta.Level5
+		cmd.TypeDeclared = true
 	}
 	return proposeForStoredContent[meta.UploadResult](ctx, s, in.caller, in.stored, idem, func(r []storage.Receipt) meta.Command {
 		cmd.Receipts = r

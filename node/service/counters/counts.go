@@ -139,7 +139,7 @@ func (c *Counts) Use(id string, written, now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	first := c.used.recordUse(id, now)
-	if c.state.Applied.Level() < meta.Level2 || first && written/state.DayMillis < now/state.DayMillis {
+	if first && written/state.DayMillis < now/state.DayMillis {
 		c.now.addKeyUse(id, now)
 	}
 }

@@ -21,6 +21,7 @@ import (
 func open(t *testing.T) (*Counts, *statetest.Log) {
 	t.Helper()
 	st, l := statetest.New(t)
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
 	now := st.Now()
 	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	statetest.MustRun(t, st, meta.CreatePaste{ID: "paste001", CID: storage.SumCID([]byte("inline")), Created: now})
@@ -263,7 +264,6 @@ func TestCountsFlushByThemselves(t *testing.T) {
 func TestLastUseOnceADay(t *testing.T) {
 	t.Parallel()
 	first, l := open(t)
-	statetest.MustRun(t, first.state, meta.RaiseLevel{Level: meta.Level2})
 	statetest.MustRun(t, first.state, meta.CreateKey{ID: "key", Account: "a", API: "hashbin", Hash: [32]byte{1}})
 	second := New(first.state, &Countries{}, slog.New(slog.DiscardHandler))
 	written := func() int64 {

@@ -59,13 +59,13 @@ func TestDailyBytes(t *testing.T) {
 func TestTakeBytes(t *testing.T) {
 	t.Parallel()
 	st, _ := statetest.New(t)
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
 	s := New(st, nil, nil)
 	client := func(addr string) fairshare.Tenant { return fairshare.ClientTenant(netip.MustParseAddr(addr)) }
 	a := client("2001:db8:0:1::1")
 	if err := s.TakeBytes(a, 1<<40); err != nil {
 		t.Errorf("without a limit: %v", err)
 	}
-	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.Level2})
 	statetest.MustRun(t, st, meta.SetSettings{Patch: meta.SettingsPatch{AnonymousDailyBytes: new(int64(4 << 10))}})
 	for range 4 {
 		if err := s.TakeBytes(a, 1); err != nil {

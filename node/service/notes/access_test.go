@@ -35,7 +35,6 @@ func TestWhoReadsAndDeletesANote(t *testing.T) {
 		"an administrator":   {with("b", meta.TokenAdmin), private, false, "", ""},
 	} {
 		s, _ := bareService(t)
-		statetest.MustRun(t, s.state, meta.RaiseLevel{Level: meta.LevelNewest})
 		statetest.MustRun(t, s.state, meta.CreateAccount{ID: "b", Email: "b@example.com", Name: "B"})
 		n := s.testNote(t, "note0001", "x", func(c *meta.CreateNote) { c.Privacy = row.privacy })
 		if row.reported {

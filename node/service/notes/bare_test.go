@@ -16,6 +16,7 @@ import (
 func bareService(t *testing.T) (*Service, *statetest.Log) {
 	t.Helper()
 	st, l := statetest.New(t)
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
 	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	c := counters.New(st, &counters.Countries{}, slog.New(slog.DiscardHandler))
 	return New(st, accounts.New(accounts.Options{State: st, Counts: c}), content.New(st, nil, limits.New(st, nil, nil), nil, nil, content.Resources{UploadSlots: 256, RecordBytes: 64 << 20}), c, nil, nil), l

@@ -114,7 +114,7 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Ten
 }
 
 // matchesInAnyForm compares a password with a hash as it was sent, and then with composed and with decomposed accents.
-// Hashes are made of the bytes as sent, because nodes of older versions compare only those.
+// Stored hashes are made of the bytes as sent.
 func matchesInAnyForm(password, hash string) (bool, error) {
 	forms := []string{password, norm.NFC.String(password), norm.NFD.String(password)}
 	for i, form := range forms {

@@ -148,7 +148,7 @@ func (s *Service) CreateNote(ctx context.Context, c accounts.Caller, n NewNote) 
 		}
 	}
 	codeSymbols := noteCodeSymbols
-	if n.Privacy != meta.PrivacyPublic && s.state.Applied.Level() >= meta.Level3 { // older members find no long codes
+	if n.Privacy != meta.PrivacyPublic {
 		codeSymbols = longCodeSymbols
 	}
 	made, err := ids.CreateWithRandomID(op, noteHashSymbols, n.Reserved, func(hash string) (meta.Note, error) {

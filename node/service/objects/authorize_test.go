@@ -413,10 +413,10 @@ func TestAdmitLeavesTheEncryptionOpen(t *testing.T) {
 	statetest.ExpectCode(t, "after it", s.Check(t.Context(), owner, Write{Bucket: "one", Key: "k"}, 1), denied)
 }
 
-// TestMayOverwriteBeforeLevel4 writes to a bucket with suspended versioning, which erases the old version null.
-func TestMayOverwriteBeforeLevel4(t *testing.T) {
+// TestMayOverwrite writes to a bucket with suspended versioning, which erases the old version null.
+func TestMayOverwrite(t *testing.T) {
 	t.Parallel()
-	s, _, owner := newServiceAt(t, meta.Level3, "")
+	s, _, owner := newService(t)
 	guest := newAccount(t, s, "guest")
 	statetest.ExpectCode(t, "grant", s.SetPolicy(t.Context(), owner, "one", []byte("{}"), []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}), "")
 	statetest.ExpectCode(t, "put", put(t, s, owner, "one", "k", "old"), "")
@@ -425,19 +425,7 @@ func TestMayOverwriteBeforeLevel4(t *testing.T) {
 	statetest.ExpectCode(t, "suspend", s.SetVersioning(t.Context(), owner, "one", false), "")
 	adds := appender(t, s)
 
-	for name, row := range map[string]struct {
-		c            accounts.Caller
-		marker, want bool
-	}{
-		"the owner":                   {owner, false, true},
-		"a key that only adds":        {adds, false, false},
-		"a guest that only hides":     {guest, true, false},
-		"a stranger is left to Apply": {newAccount(t, s, "b"), false, true},
-	} {
-		if err := s.checkMayOverwrite(t.Context(), row.c, "one", "k", row.marker); (err == nil) != row.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
 	statetest.ExpectCode(t, "Put", put(t, s, adds, "one", "k", "new"), denied)
 	statetest.ExpectCode(t, "Delete", statetest.ErrorOf(s.Delete(t.Context(), guest, Name{Bucket: "one", Key: "k"}, Condition{})), denied)
+	statetest.ExpectCode(t, "the owner", put(t, s, owner, "one", "k", "new"), "")
 }

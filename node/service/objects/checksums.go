@@ -127,7 +127,7 @@ func (s *Service) Sums(ctx context.Context, c accounts.Caller, bucket, key, uplo
 func (s *Service) checksumForCopy(ctx context.Context, o readable, algorithm string) (*meta.ObjectChecksum, error) {
 	const op = "objects.checksumForCopy"
 	has, err := o.key.plainChecksum(o.Object.Checksum)
-	if err != nil || algorithm == "" || has.Algorithm == algorithm && !isComposite(has) || s.state.Applied.Level() < meta.Level3 {
+	if err != nil || algorithm == "" || has.Algorithm == algorithm && !isComposite(has) {
 		return nil, err
 	}
 	if o.Object.Upload != "" && CanCombineChecksums(algorithm) {

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -9,7 +8,6 @@ import (
 	"slices"
 
 	"ringbin/node/errcode"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -45,10 +43,9 @@ func (w Write) copyID(from Source) meta.Call {
 }
 
 // deletionsID is like idempotencyID, for the command of a [Service.DeleteMany] that begins with the entry `first`.
-// Below Level5 the cluster can't store the result of each entry.
-func (s *Service) deletionsID(invocation string, first int, cmd meta.DeleteObjects) meta.Call {
+func deletionsID(invocation string, first int, cmd meta.DeleteObjects) meta.Call {
 	conditional := slices.ContainsFunc(cmd.Objects, func(d meta.ObjectDeletion) bool { return d.Match() != meta.ObjectMatch{} })
-	if !conditional || s.state.Applied.Level() < meta.Level5 {
+	if !conditional {
 		return meta.Call{}
 	}
 	return callID(invocation, "deletions", cmd.Bucket, describe(first), describe(cmd.Objects))
@@ -88,33 +85,6 @@ func (s Source) Check(o meta.Object) error {
 	return s.Match.Check(meta.ObjectState{Object: o, Found: true})
 }
 
-// existingTries limits the attempts of a deletion that [Service.deletionForLevel] has tied to an ETag. An attempt fails
-// if another client writes the object concurrently.
-const existingTries = 10
-
-// deletionForLevel returns d in a form that the cluster can apply at its level. Below Level5, it replaces the condition
-// that the object exists by the object's current ETag.
-func (s *Service) deletionForLevel(ctx context.Context, c accounts.Caller, bucket string, d meta.ObjectDeletion) (meta.ObjectDeletion, error) {
-	const op = "objects.deletionForLevel"
-	if s.state.Applied.Level() < meta.Level8 {
-		d = withoutRole(d)
-	}
-	if d.If == nil || s.state.Applied.Level() >= meta.Level5 {
-		return d, nil
-	}
-	others := *d.If
-	others.Exists = false
-	if !others.IsZero() {
-		return d, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-	}
-	o, err := s.Object(ctx, c, Name{Bucket: bucket, Key: d.Key, Version: d.Version})
-	if storage.KindOf(err) == storage.KindNotFound {
-		err = preconditionError(op)
-	}
-	d.ETag, d.If = o.ETag, nil
-	return d, err
-}
-
 // withoutRole replaces the role of a version by the closest condition below Level8: a marker has no content. No version
 // needs to be kept hidden there, because all that are not below a marker count as one file.
 func withoutRole(d meta.ObjectDeletion) meta.ObjectDeletion {
@@ -123,16 +93,4 @@ func withoutRole(d meta.ObjectDeletion) meta.ObjectDeletion {
 	}
 	d.Only, d.KeepsHidden = 0, false
 	return d
-}
-
-// withoutExistence returns m without the condition that the object exists. An update fails anyway if there is no
-// object, and without any condition it needs no Level5.
-func withoutExistence(m meta.ObjectMatch) meta.ObjectMatch {
-	if m.If != nil {
-		others := *m.If
-		if others.Exists = false; others.IsZero() {
-			m.If = nil
-		}
-	}
-	return m
 }

@@ -60,13 +60,6 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	if err == nil {
 		err = s.checkSource(from, source, to.copyID(from))
 	}
-	if err == nil {
-		err = s.checkMayOverwrite(ctx, c, to.Bucket, to.Key, false)
-	}
-	if err != nil {
-		return Object{}, err
-	}
-	b, _, err := s.state.Applied.Bucket(to.Bucket)
 	if err != nil {
 		return Object{}, err
 	}
@@ -76,7 +69,7 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	to.decrypts = asksToDecrypt(from, to, replaceHeader, s.state.Settings().S3.Encryption)
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified, FromEncryption: source.Encryption,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: s.newObjectProperties(to, b),
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: newObjectProperties(to),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
 	if cmd.Traits, err = s.propertiesAt(to.Bucket, to.Key, cmd.Traits, false); err != nil {
@@ -95,7 +88,7 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 		key, _ = checkClientKey(source.Encryption, to.Protection.ClientKey)
 		written, err = state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 	case to.AsStored:
-		cmd.AsStored = s.state.Applied.Level() >= meta.Level5 // below it, nothing is encrypted
+		cmd.AsStored = true
 		written, err = state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
 	default:
 		written, key, err = s.submitCopy(ctx, c, cmd, found, from.ClientKey, to)

@@ -50,48 +50,12 @@ func (s *Service) checkProperties(ctx context.Context, c accounts.Caller, bucket
 	return denied
 }
 
-// checkMayOverwrite returns KindForbidden if writing an object or a delete marker would hide or erase a version that
-// the caller may not delete. From Level4 on it leaves the check to Apply, where no other write can intervene.
-func (s *Service) checkMayOverwrite(ctx context.Context, c accounts.Caller, bucket, key string, marker bool) error {
-	if s.state.Applied.Level() >= meta.Level4 {
-		return nil
-	}
-	b, _, err := s.state.Applied.Bucket(bucket)
-	if err != nil {
-		return err
-	}
-	client, q := c.Client(), access.To(access.Remove, bucket, key)
-	if b.Account == c.Account && client.Decide(nil, q).Allowed {
-		return nil
-	}
-	if err := s.state.CatchUp(ctx); err != nil {
-		return err
-	}
-	if b, _, err = s.state.Applied.Bucket(bucket); err != nil {
-		return err
-	}
-	if !client.Decide(&b, q.For(access.PutObject|access.DeleteObject)).Allowed {
-		return nil // Apply rejects the write, with a message that reveals nothing about the bucket
-	}
-	return s.state.Applied.CheckMayOverwrite(bucket, meta.NewVersion{Client: client, Key: key, Marker: marker})
-}
-
-// checkDeletion checks the object name of a deletion, and the effects of the delete marker that it may write.
+// checkDeletion checks the object name of a deletion, and whether a policy denies it.
 func (s *Service) checkDeletion(ctx context.Context, op string, c accounts.Caller, n Name) error {
 	if err := checkObjectKey(op, n.Key); err != nil {
 		return err
 	}
-	if err := s.authorizer.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL); err != nil {
-		return err
-	}
-	return s.checkMarker(ctx, c, n)
-}
-
-func (s *Service) checkMarker(ctx context.Context, c accounts.Caller, n Name) error {
-	if n.Version != "" {
-		return nil // it writes no marker
-	}
-	return s.checkMayOverwrite(ctx, c, n.Bucket, n.Key, true)
+	return s.authorizer.checkPolicies(ctx, op, c, n.request(access.DeleteObject), noACL)
 }
 
 // deletionChecks is [Service.checkDeletion] for the many names of one request, with one decision for each.
@@ -116,10 +80,7 @@ func (k *deletionChecks) check(ctx context.Context, n Name) error {
 	if !d.Allowed && !isLeftToApply {
 		return refusalError(k.op, k.caller, d)
 	}
-	if err := checkObjectKey(k.op, n.Key); err != nil {
-		return err
-	}
-	return k.s.checkMarker(ctx, k.caller, n)
+	return checkObjectKey(k.op, n.Key)
 }
 
 func (k *deletionChecks) readLatest(ctx context.Context, bucket string) error {

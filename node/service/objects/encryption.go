@@ -121,9 +121,6 @@ func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket st
 func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, error) {
 	const op = "objects.chooseMode"
 	if p.ClientKey != nil {
-		if c.state.Applied.Level() < meta.Level5 {
-			return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-		}
 		if b.Encryption.BlocksClientKeys {
 			return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeClientKeysBlocked}
 		}

@@ -157,14 +157,6 @@ func TestClientKeyIsNotPrinted(t *testing.T) {
 	}
 }
 
-func TestClientKeysWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	s, _, c := newServiceAt(t, meta.Level4, "")
-	if _, err := putText(t.Context(), s, c, Protection{ClientKey: NewClientKey([32]byte{1})}, "hello", nil); storage.CodeOf(err) != meta.CodeUpgradeUnfinished {
-		t.Error(err)
-	}
-}
-
 func TestRetriedChangeOfKeySucceeds(t *testing.T) {
 	t.Parallel()
 	s, c := newEncryptingService(t)

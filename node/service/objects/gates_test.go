@@ -9,23 +9,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-func TestClientKeysNeedLevel5(t *testing.T) {
-	t.Parallel()
-	sseC := Protection{ClientKey: &ClientKey{}}
-	for name, row := range map[string]struct {
-		level meta.Level
-		asked Protection
-		want  string
-	}{
-		"at the level":            {meta.Level5, sseC, ""},
-		"below it":                {meta.Level4, sseC, meta.CodeUpgradeUnfinished},
-		"below it, without a key": {meta.Level4, Protection{}, ""},
-	} {
-		s, _, _ := newServiceAt(t, row.level, "")
-		statetest.ExpectCode(t, name, statetest.ErrorOf(s.cipher.chooseMode(meta.Bucket{}, row.asked)), row.want)
-	}
-}
-
 // None of these callers may write the upload, so only its owner may learn that it exists.
 func TestUploadIsHiddenFromAllButItsOwner(t *testing.T) {
 	t.Parallel()

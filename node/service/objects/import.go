@@ -5,20 +5,8 @@ import (
 	"slices"
 
 	"ringbin/node/service/accounts"
-	"ringbin/storage"
 	"ringbin/storage/meta"
 )
-
-// CheckImports returns KindUnavailable (upgrade_unfinished) unless all nodes record the origins of imported versions.
-func (s *Service) CheckImports(ctx context.Context) error {
-	if err := s.state.CatchUp(ctx); err != nil {
-		return err
-	}
-	if s.state.Applied.Level() < meta.Level5 {
-		return &storage.Error{Op: "objects.CheckImports", Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
-	}
-	return nil
-}
 
 // checkImport checks the fields of an import's write before its body is read. `in` may be nil.
 func (s *Service) checkImport(c accounts.Caller, bucket string, in *meta.Import) error {
@@ -52,7 +40,7 @@ func (w Write) CheckLimits(op string) error {
 type importRecordKey struct{}
 
 // WithImportRecord returns a context in which a change of a bucket's setting also replaces its [meta.TextImport], in the
-// same command. That needs Level6.
+// same command.
 func WithImportRecord(ctx context.Context, text []byte) context.Context {
 	return context.WithValue(ctx, importRecordKey{}, text)
 }
@@ -62,8 +50,12 @@ func importRecordOf(ctx context.Context) []byte {
 	return text
 }
 
-// ImportSupport returns the cluster's level, and the names of the webhooks that the caller's account may use.
-func ImportSupport(s *Service, c accounts.Caller) (level meta.Level, targets []string, err error) {
+// ImportSupport returns the cluster's level, and the names of the webhooks that the caller's account may use. It
+// first waits until this node has applied all writes committed before the call.
+func ImportSupport(ctx context.Context, s *Service, c accounts.Caller) (level meta.Level, targets []string, err error) {
+	if err := s.state.CatchUp(ctx); err != nil {
+		return 0, nil, err
+	}
 	all, err := s.state.Applied.Webhooks()
 	for _, w := range all {
 		if len(w.Accounts) == 0 || slices.Contains(w.Accounts, c.Account) {

@@ -175,10 +175,9 @@ func (m *model) compare(after snapshot) {
 	}
 }
 
-// hasScope reports whether the client is the owner, with the scope lock or publish, or with a key that predates both.
+// hasScope reports whether the client is the owner, with the scope lock or publish.
 func (m *model) hasScope(name, scope string) bool {
-	old := m.s.state.Applied.Level() < meta.Level4
-	return m.who.caller.Account == "a" && m.who.has(name, "write", "put", "append") && (old || m.who.has(name, scope))
+	return m.who.caller.Account == "a" && m.who.has(name, "write", "put", "append") && m.who.has(name, scope)
 }
 
 func (m *model) compareProperties(name string, was, now meta.ObjectProperties, existed bool) {
@@ -348,10 +347,7 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 		}
 		all = append(all, principal{caller: c, scopes: scopes, prefix: prefix})
 	}
-	combined := []string{"read,write,bypass", "get,put", "put,delete,bypass"}
-	if s.state.Applied.Level() >= meta.Level5 {
-		combined = append(combined, "put,lock,publish")
-	}
+	combined := []string{"read,write,bypass", "get,put", "put,delete,bypass", "put,lock,publish"}
 	for _, scopes := range append(combined, meta.ScopesFor(^(meta.ActionRetain | meta.ActionPublish | meta.ActionBackdate))...) {
 		add("a", scopes, "")
 		add("a", scopes, "in/")
@@ -365,12 +361,11 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 	return append(all, principal{}, principal{})
 }
 
-// TestPermissionModel checks that nobody reads, erases, publishes or locks more than its scopes and grants allow. At
-// Level3, as during a rolling upgrade, only the service protects.
+// TestPermissionModel checks that nobody reads, erases, publishes or locks more than its scopes and grants allow.
 func TestPermissionModel(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for _, level := range []meta.Level{meta.Level3, meta.LevelNewest} {
+	for _, level := range []meta.Level{meta.Level7, meta.LevelNewest} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			t.Parallel()
 			s, _, owner := newServiceAt(t, level, "s3.example")

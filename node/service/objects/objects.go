@@ -256,7 +256,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 		return err
 	}
 	// Asking the leader costs more than sending a small body in vain. But a refusal must not rest on outdated metadata.
-	if size >= 0 && size <= localCheckMax && s.state.Applied.Level() >= meta.Level3 && s.precheckWrite(ctx, c, w, size) == nil {
+	if size >= 0 && size <= localCheckMax && s.precheckWrite(ctx, c, w, size) == nil {
 		return s.content.CheckLeader()
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -265,8 +265,7 @@ func (s *Service) Check(ctx context.Context, c accounts.Caller, w Write, size in
 	return s.precheckWrite(ctx, c, w, size)
 }
 
-// localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone. It does so
-// only from Level3 on: below it, [Service.newObjectProperties] needs the bucket's current settings.
+// localCheckMax is the size in bytes up to which Check accepts a write on this node's metadata alone.
 const localCheckMax = 1 << 20
 
 // precheckWrite checks a write against this node's metadata, which may be outdated.
@@ -355,9 +354,6 @@ func (s *Service) putPlaintext(ctx context.Context, c accounts.Caller, w Write, 
 }
 
 func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, in incoming) (Object, error) {
-	if err := s.checkMayOverwrite(ctx, c, w.Bucket, w.Key, false); err != nil {
-		return Object{}, err
-	}
 	old, err := s.state.Applied.ObjectToReplace(w.Bucket, w.Key, s.state.ClusterTime()) // may be outdated: Apply checks everything again
 	if err != nil {
 		return Object{}, err
@@ -374,7 +370,7 @@ func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, 
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	traits := s.keepPrivateACL(s.newObjectProperties(w, old.Bucket), old, w.Condition.isImport())
+	traits := s.keepPrivateACL(newObjectProperties(w), old, w.Condition.isImport())
 	written, err := s.commitIncoming(ctx, c, quotaClaimFor(c, old, in.key.mode()), in, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
@@ -389,8 +385,8 @@ func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, 
 }
 
 // versionForCommand returns the version id to put into a Raft command. In a bucket that never had versioning, S3
-// clients call an object's only version "null". versionForCommand replaces that id with "", because nodes that run an
-// older release accept no version ids.
+// clients call an object's only version "null". versionForCommand replaces that id with "", so that the request needs
+// only the permissions for the current object.
 func (s *Service) versionForCommand(b meta.Bucket, id string) string {
 	if b.Versioning == meta.VersionsNever && id == meta.VersionNull {
 		return ""
@@ -406,8 +402,8 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err != nil {
 		return Deleted{}, err
 	}
-	wanted := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version), Import: cond.Import}
-	name := Name{Bucket: n.Bucket, Key: n.Key, Version: wanted.Version}
+	d := meta.ObjectDeletion{Key: n.Key, ETag: cond.ETag, If: cond.If, Version: s.versionForCommand(b, n.Version), Import: cond.Import}
+	name := Name{Bucket: n.Bucket, Key: n.Key, Version: d.Version}
 	if err := s.authorizer.requireCredentials(op, c, name.request(access.DeleteObject)); err != nil {
 		return Deleted{}, err
 	}
@@ -417,22 +413,15 @@ func (s *Service) Delete(ctx context.Context, c accounts.Caller, n Name, cond Co
 	if err := s.checkDeletion(ctx, op, c, name); err != nil {
 		return Deleted{}, err
 	}
-	for try := 1; ; try++ {
-		d, err := s.deletionForLevel(ctx, c, n.Bucket, wanted)
-		if err != nil {
-			return Deleted{}, err
-		}
-		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
-			Bucket: n.Bucket, Objects: []meta.ObjectDeletion{d}, Call: cond.idempotencyID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
-		})
-		if err != nil {
-			return Deleted{}, err
-		}
-		done, err := res.Versions[0], deletionError(op, res.Refused[0])
-		if d == wanted || storage.KindOf(err) != storage.KindPrecondition || try == existingTries {
-			return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, err
-		}
+
+	res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, meta.DeleteObjects{
+		Bucket: n.Bucket, Objects: []meta.ObjectDeletion{d}, Call: cond.idempotencyID("delete", n.Bucket, n.Key, n.Version), Bypass: cond.Bypass,
+	})
+	if err != nil {
+		return Deleted{}, err
 	}
+	done := res.Versions[0]
+	return Deleted{Key: n.Key, Version: done.ID, Marker: done.Marker}, deletionError(op, res.Refused[0])
 }
 
 // deletionError converts the code with which a deletion was refused into an error. It returns nil for "".
@@ -488,7 +477,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		if len(at) == 0 {
 			return nil
 		}
-		cmd.Call = s.deletionsID(cond.Invocation, at[0], cmd)
+		cmd.Call = deletionsID(cond.Invocation, at[0], cmd)
 		res, err := state.Submit[meta.ObjectsDeleted](ctx, s.state, c, cmd)
 		for i, n := range at {
 			done := res.Versions[int64(i)]
@@ -502,12 +491,12 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		d.Version = s.versionForCommand(b, d.Version)
 		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
 		results[i].Err = checks.check(checking, name)
-		if results[i].Err == nil {
-			d, results[i].Err = s.deletionForLevel(ctx, c, bucket, d)
-		}
 		if err := results[i].Err; err != nil {
 			audit.From(ctx).Add(audit.Target{Action: audit.Delete, Kind: audit.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
 			continue
+		}
+		if s.state.Applied.Level() < meta.Level8 {
+			d = withoutRole(d)
 		}
 		if size+deletionSize(d) > deletionBytes || len(at) == namesMax {
 			if err := submit(); err != nil {

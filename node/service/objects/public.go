@@ -7,17 +7,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// CanPublish reports whether this node can make objects public now. Without an S3 domain, that needs Level4.
-func (s *Service) CanPublish() bool { return s.authorizer.canPublish() }
-
-func (a *authorizer) canPublish() bool { return a.hasDomain || a.state.Applied.Level() >= meta.Level4 }
-
-// anyHostFlag returns the flag AnyHost for a new public permission. Below Level4, a command with the flag is refused
-// with upgrade_unfinished. That is intended on a node without a domain, where the permission would have no effect.
-func (a *authorizer) anyHostFlag() bool {
-	return !a.hasDomain || a.state.Applied.Level() >= meta.Level4
-}
-
 // Effective returns b with only those public permissions that this node grants to anonymous clients.
 func (s *Service) Effective(b meta.Bucket) meta.Bucket { return s.authorizer.effective(b) }
 

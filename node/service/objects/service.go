@@ -172,14 +172,14 @@ type NewBucket struct {
 	Public bool   // everybody can read its objects
 	Lock   bool   // it keeps versions, which clients can lock
 	Tags   []byte // the bucket's tags as a document (see TextTags), or nil
-	// Ownership is not stored below Level5, because released versions accept and ignore it.
+
 	Ownership meta.Ownership
 }
 
 // CreateBucket makes a bucket for the caller's account.
 func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBucket) (meta.Bucket, error) {
 	const op = "objects.CreateBucket"
-	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public && s.authorizer.anyHostFlag(), Lock: b.Lock, Tags: b.Tags}
+	cmd := meta.CreateBucket{Name: b.Name, Account: c.Account, Public: b.Public, AnyHost: b.Public, Lock: b.Lock, Tags: b.Tags, Ownership: b.Ownership}
 	needs := cmd.Needs()
 	if b.Lock && c.Client().Imported != nil { // as at MinIO
 		needs = append(needs, access.PutVersioning)
@@ -189,9 +189,6 @@ func (s *Service) CreateBucket(ctx context.Context, c accounts.Caller, b NewBuck
 	}
 	if err := checkBucketName(op, b.Name); err != nil {
 		return meta.Bucket{}, err
-	}
-	if s.state.Applied.Level() >= meta.Level5 {
-		cmd.Ownership = b.Ownership
 	}
 	return state.Submit[meta.Bucket](ctx, s.state, c, cmd)
 }
@@ -255,20 +252,17 @@ func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string
 
 // SetPublic lets everybody read the objects of a bucket, or only its owner.
 func (s *Service) SetPublic(ctx context.Context, c accounts.Caller, bucket string, public bool) error {
-	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public && s.authorizer.anyHostFlag()})
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Public: &public, AnyHost: public})
 }
 
-// ReplaceRules replaces the lifecycle rules of a bucket, as [Service.Configure] does. From Level5 on it returns
+// ReplaceRules replaces the lifecycle rules of a bucket, as [Service.Configure] does. It returns
 // KindConflict (configuration_changed) unless the bucket still has the rules `old`.
 func (s *Service) ReplaceRules(ctx context.Context, c accounts.Caller, bucket string, old, rules []meta.ExpiryRule) error {
-	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules, IfRules: condition(s, old)})
+	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules, IfRules: condition(old)})
 }
 
-// condition returns the value of a command's field IfRules or IfText, which nodes below Level5 do not know.
-func condition[T any](s *Service, old []T) *[]T {
-	if s.state.Applied.Level() < meta.Level5 {
-		return nil
-	}
+// condition returns the value of a command's field IfRules or IfText.
+func condition[T any](old []T) *[]T {
 	return new(append([]T{}, old...)) // a nil slice would be decoded as no condition
 }
 
@@ -281,35 +275,18 @@ func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string
 
 // Configure changes the settings of a bucket that are set in cmd. Lifecycle rules apply to existing objects too. It
 // returns KindInvalid (upload_days) for a rule that keeps unfinished uploads for longer than the cluster does.
-//
-// Below Level5 it omits what has no effect, so that requests which released versions accepted still succeed.
 func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.UpdateBucket) error {
 	const op = "objects.Configure"
 	cmd.ImportRecord = importRecordOf(ctx)
 	if err := s.authorizer.requireEach(op, c, Name{Bucket: cmd.Name}, cmd.Needs()); err != nil {
 		return err
 	}
-	upgrading := s.state.Applied.Level() < meta.Level5
 	if cmd.Rules != nil {
 		rules := append([]meta.ExpiryRule{}, *cmd.Rules...) // a nil slice would leave the bucket's rules unchanged
 		if err := CheckUploadDays(rules, s.state.Settings().UploadDays()); err != nil {
 			return err
 		}
-		for i := range rules {
-			if upgrading {
-				rules[i].Syntax = meta.RuleSyntax{}
-			}
-		}
 		cmd.Rules = &rules
-	}
-	if upgrading {
-		cmd.Options = meta.OptionChange{}
-		if cmd.Ownership != nil && *cmd.Ownership == meta.OwnershipUnset {
-			cmd.Ownership = nil
-		}
-		if cmd.Encryption != nil && *cmd.Encryption == (meta.BucketEncryption{}) {
-			cmd.Encryption = nil
-		}
 	}
 	err := s.state.RunCommandFor(ctx, c, cmd)
 	if d := access.DecisionOf(err); d.Actions == access.DeleteObject {

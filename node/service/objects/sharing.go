@@ -2,7 +2,6 @@ package objects
 
 import (
 	"context"
-	"slices"
 
 	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
@@ -10,15 +9,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-// newObjectProperties returns the lock, tags and ACL to store with an object that is written to b. Nodes of older
-// releases (below Level3) can't store these. While the cluster has such nodes, an ACL that equals the bucket's is
-// left out, since it is redundant.
-func (s *Service) newObjectProperties(w Write, b meta.Bucket) meta.ObjectProperties {
+// newObjectProperties returns the lock, tags and ACL to store with an object that is written.
+func newObjectProperties(w Write) meta.ObjectProperties {
 	t := w.Traits
-	if s.state.Applied.Level() < meta.Level3 && (t.Access == meta.AccessPublic) == b.Public {
-		t.Access = meta.AccessAsBucket
-	}
-	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic && s.authorizer.anyHostFlag()
+	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic
 	return t
 }
 
@@ -57,30 +51,12 @@ type Policy struct {
 	Statements access.Policy // those that grants cannot express
 }
 
-// beforeLevel7 returns p with the meaning that the nodes of 1.3.0 give its text.
-func (p Policy) beforeLevel7() Policy {
-	p.Grants, p.Statements = slices.Clone(p.Grants), slices.Clone(p.Statements)
-	for i := range p.Grants {
-		p.Grants[i].Acts &^= meta.ActionUpdate
-	}
-	for i := range p.Statements {
-		p.Statements[i].Implies = false
-	}
-	return p
-}
-
 // ReplacePolicy replaces the policy of a bucket, for its owner or the operator. Unless `old` is nil, the bucket must still
 // have that text, as in [Service.ReplaceText]. It returns KindInvalid (invalid_grants) for accounts that do not exist.
 func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
-	if s.state.Applied.Level() < meta.Level7 {
-		p = p.beforeLevel7()
-	}
-	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: slices.Clone(p.Grants), Policy: p.Statements}
-	for i, g := range cmd.Grants {
-		cmd.Grants[i].AnyHost = g.AnyHost && s.authorizer.anyHostFlag()
-	}
+	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: p.Grants, Policy: p.Statements}
 	if old != nil {
-		cmd.IfText = condition(s, *old)
+		cmd.IfText = condition(*old)
 	}
 
 	before, err := s.bucketForAudit(ctx, bucket)

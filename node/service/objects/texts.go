@@ -23,10 +23,10 @@ func (s *Service) SetText(ctx context.Context, c accounts.Caller, bucket, kind s
 	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text})
 }
 
-// ReplaceText is like [Service.SetText], but from Level5 on it returns KindConflict (configuration_changed) unless the
+// ReplaceText is like [Service.SetText], but it returns KindConflict (configuration_changed) unless the
 // bucket still has the document `old`.
 func (s *Service) ReplaceText(ctx context.Context, c accounts.Caller, bucket, kind string, old, text []byte) error {
-	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text, IfText: condition(s, old)})
+	return s.writeText(ctx, c, meta.SetBucketText{Bucket: bucket, Kind: kind, Text: text, IfText: condition(old)})
 }
 
 func (s *Service) writeText(ctx context.Context, c accounts.Caller, cmd meta.SetBucketText) error {

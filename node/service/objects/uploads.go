@@ -27,33 +27,22 @@ const (
 	completeTries   = 5 // attempts to complete an upload while other requests change its parts
 )
 
-// Begin starts a multipart upload. w.Condition must hold now and, from Level5 on, for a [Service.Complete] without
+// Begin starts a multipart upload. w.Condition must hold now, and for a [Service.CompleteUpload] without
 // a condition of its own.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.Upload, error) {
 	if err := s.checkWrite(ctx, "objects.Begin", c, w); err != nil {
 		return meta.Upload{}, err
 	}
-	b, _, err := s.state.Applied.Bucket(w.Bucket)
+	traits, err := s.propertiesAt(w.Bucket, w.Key, newObjectProperties(w), w.Condition.isImport())
 	if err != nil {
 		return meta.Upload{}, err
 	}
-	cmd := meta.BeginUpload{ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: s.newObjectProperties(w, b)}
-	if cmd.Traits, err = s.propertiesAt(w.Bucket, w.Key, cmd.Traits, w.Condition.isImport()); err != nil {
-		return meta.Upload{}, err
-	}
-	if s.state.Applied.Level() >= meta.Level3 {
-		cmd.Sums = w.Sums
+	cmd := meta.BeginUpload{
+		ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: traits, Sums: w.Sums, Match: w.Condition.Match(),
 	}
 	if in := w.Condition.Import; in != nil {
 		cmd.Origin = in.Origin
 		if err := s.checkImportedLock(ctx, c, w); err != nil {
-			return meta.Upload{}, err
-		}
-	}
-	if m := w.Condition.Match(); s.state.Applied.Level() >= meta.Level5 || m.If != nil { // below Level5, no write accepts If
-		cmd.Match = m
-	} else if m != (meta.ObjectMatch{}) {
-		if err := s.Check(ctx, c, w, -1); err != nil {
 			return meta.Upload{}, err
 		}
 	}
@@ -308,7 +297,7 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 		}
 		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match(), Import: cond.Import}
 		if u.Upload.Ends != 0 { // it is not complete yet
-			if err := s.prepareCompletion(ctx, c, unlockedUpload{u, data}, parts, cond, &cmd); err != nil {
+			if err := s.prepareCompletion(unlockedUpload{u, data}, parts, cond, &cmd); err != nil {
 				return Object{}, err
 			}
 		}
@@ -350,10 +339,7 @@ func (s *Service) keyForCompletion(u meta.UploadState, client *ClientKey) (objec
 // prepareCompletion compares the client's list of parts with the parts that the upload has. It also checks
 // the object's size and checksum against cond. It then fills in cmd: the size, the checksum and the
 // parts to drop.
-func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u unlockedUpload, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
-	if err := s.checkMayOverwrite(ctx, c, u.Upload.Bucket, u.Upload.Key, false); err != nil {
-		return err
-	}
+func (s *Service) prepareCompletion(u unlockedUpload, parts []Part, cond Condition, cmd *meta.CompleteUpload) error {
 	if err := s.checkCompletionStaysPrivate(u.Upload); err != nil {
 		return err
 	}
@@ -386,25 +372,7 @@ func (s *Service) prepareCompletion(ctx context.Context, c accounts.Caller, u un
 		return err
 	}
 	cmd.Checksum = u.key.storedChecksum(cmd.Checksum)
-	if s.state.Applied.Level() >= meta.Level3 {
-		cmd.Drop = unnamed
-		return nil
-	}
-	// Nodes of older releases can't drop unlisted parts in the command that completes the upload, so drop them first.
-	// Before that, check the write's precondition: if it fails, the upload must keep all its parts.
-	old, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
-	if err == nil {
-		err = cmd.Match.Check(old)
-	}
-	if err != nil {
-		return err
-	}
-	for numbers := range slices.Chunk(unnamed, meta.DropPartsMax) {
-		if err := s.state.RunCommandFor(ctx, c, meta.DropParts{Upload: u.Upload.ID, Numbers: numbers}); err != nil {
-			return err
-		}
-		cmd.Revision++
-	}
+	cmd.Drop = unnamed
 	return nil
 }
 

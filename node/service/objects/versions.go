@@ -87,7 +87,6 @@ func (s *Service) SetVersioning(ctx context.Context, c accounts.Caller, bucket s
 // returns KindConflict (bucket_state) unless the bucket keeps versions.
 func (s *Service) SetLock(ctx context.Context, c accounts.Caller, bucket string, l meta.BucketLock) error {
 	l.On = true
-	l.InDays = l.InDays && s.state.Applied.Level() >= meta.Level4 // older nodes can't store it
 	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Lock: &l})
 }
 
@@ -106,8 +105,8 @@ type Change struct {
 func (s *Service) Update(ctx context.Context, c accounts.Caller, n Name, change Change) (version string, err error) {
 	cmd := meta.UpdateObject{
 		Bucket: n.Bucket, Key: n.Key, Version: n.Version, Retention: change.Retention, Hold: change.Hold, Tags: change.Tags,
-		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic && s.authorizer.anyHostFlag(), Bypass: change.Bypass,
-		Import: change.Import, Match: withoutExistence(change.Match),
+		Access: change.Access, AnyHost: change.Access != nil && *change.Access == meta.AccessPublic, Bypass: change.Bypass,
+		Import: change.Import, Match: change.Match,
 	}
 	if err := s.authorizer.requireEach("objects.Update", c, n, cmd.Needs()); err != nil {
 		return "", err

@@ -145,10 +145,7 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 	deleteKey := ids.Random(deleteKeySymbols)
 	cmd := meta.CreatePaste{
 		Account: c.Account, CID: in.received.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
-		UTF8: p.UTF8, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
-	}
-	if s.state.Applied.Level() >= meta.Level5 { // until then, pages guess the charset, as older nodes do
-		cmd.Charset = p.Charset
+		UTF8: p.UTF8, Charset: p.Charset, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),
 	}
 	made, err := ids.CreateWithRandomID("pastes.Commit", pasteIDSymbols, p.Reserved, func(id string) (meta.Paste, error) {
 		cmd.ID = id
@@ -290,8 +287,7 @@ func (s *Service) DeletePaste(ctx context.Context, c accounts.Caller, id, delete
 	if _, err := s.findManagedPaste(ctx, "pastes.DeletePaste", c, id, deleteKey); err != nil {
 		return err
 	}
-	isFinal := deleteKey != "" && s.state.Applied.Level() >= meta.Level7
-	return s.state.RunCommandFor(ctx, c, meta.DeletePaste{ID: id, Final: isFinal})
+	return s.state.RunCommandFor(ctx, c, meta.DeletePaste{ID: id, Final: deleteKey != ""})
 }
 
 // List returns a page of the caller's pastes, and the number of pastes on all pages.

@@ -16,6 +16,7 @@ import (
 func TestPrivatePasteLooksLikeNone(t *testing.T) {
 	t.Parallel()
 	st, _ := statetest.New(t)
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: meta.LevelNewest})
 	s := New(st, nil, nil, nil, nil)
 	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	for id, private := range map[string]bool{"Private1": true, "Public12": false} {

@@ -109,7 +109,7 @@ func (s *Service) queryUsage(ctx context.Context, nodes []meta.Node, q apilog.Us
 		if err != nil {
 			s.logger.Debug("a node's request log for bins is unavailable", "node", string(id), "err", err)
 		}
-		if err != nil || found.Usage == nil { // a node of an older version logs no such requests
+		if err != nil || found.Usage == nil {
 			return apilog.UsageResult{}, err
 		}
 		return *found.Usage, nil

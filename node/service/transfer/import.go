@@ -155,9 +155,6 @@ func (s *Service) createItem(ctx context.Context, c accounts.Caller, in Incoming
 	copy(deleteKey[:], hash)
 	switch in.Kind {
 	case Paste:
-		if s.state.Applied.Level() < meta.Level5 { // older nodes can't store it
-			in.Charset = ""
-		}
 		return storeAndCommit[meta.Paste](ctx, s, c, in, func(cid storage.CID, r []storage.Receipt) meta.Command {
 			return meta.CreatePaste{
 				ID: in.ID, Account: in.Account, CID: cid, Filename: in.Name, Extension: in.Extension, MediaType: in.MediaType, UTF8: in.UTF8, Charset: in.Charset,

@@ -201,9 +201,6 @@ func (s *Service) forget(ctx context.Context, c accounts.Caller, q Selection, on
 			return 0, err
 		}
 	}
-	if s.state.Applied.Level() < meta.Level7 {
-		return 0, nil // nothing is remembered
-	}
 
 	cmd := meta.ForgetDisplaced{
 		Kind: selected.Kind, Bucket: selected.Bucket, Prefix: selected.Prefix, Exact: selected.Exact, Since: selected.Since, Until: selected.Until, By: selected.By,
