@@ -30,7 +30,7 @@ func (c *call) putPolicy() error {
 }
 
 func (c *call) deletePolicy() error {
-	if err := c.s.Objects.SetPolicy(c.r.Context(), c.caller, c.bucket, nil, nil); err != nil {
+	if err := objects.ReplacePolicy(c.r.Context(), c.s.Objects, c.caller, c.bucket, objects.Policy{}, nil); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -129,9 +129,12 @@ func newRig(t *testing.T) *rig {
 		RateKeyPerMinute: new(int64(0)), RateIPPerMinute: new(int64(0)), CORSOrigins: &[]string{},
 		S3: &meta.S3Patch{EncryptedVolumes: new(false), RequireSignatureV4: new(false)},
 	})
-	buckets, err := r.Objects.BucketSummaries(t.Context(), r.owner)
+	buckets, err := objects.Reachable(t.Context(), r.Objects, r.owner, false)
 	check(t, err)
 	for _, b := range buckets {
+		if !b.IsOwn() {
+			continue
+		}
 		r.empty(t, b.Name)
 		check(t, r.Objects.DeleteBucket(t.Context(), r.owner, b.Name))
 	}

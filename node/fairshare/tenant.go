@@ -16,11 +16,6 @@ type Tenant struct {
 	isAddress bool
 }
 
-// Customer is the former name of [Tenant].
-//
-// Deprecated: Use [Tenant].
-type Customer = Tenant
-
 // networks lists the larger IPv6 networks whose usage is limited, too. Some ISPs give one tenant
 // a whole /56 (homes) or /48 (companies and rented machines). Others put many tenants into such a
 // network. So each network gets a multiple of one tenant's limit.
@@ -73,7 +68,7 @@ func WithTenant(ctx context.Context, c Tenant) context.Context {
 }
 
 // TenantFromContext returns the tenant on whose behalf work is done. It returns the zero
-// Customer for the node's own work.
+// Tenant for the node's own work.
 func TenantFromContext(ctx context.Context) Tenant {
 	c, _ := ctx.Value(tenantKey{}).(Tenant)
 	return c

@@ -8,11 +8,6 @@ type Quota struct {
 	Items, UsedItems int64
 }
 
-// Room is the former name of [Quota].
-//
-// Deprecated: Use [Quota].
-type Room = Quota
-
 // Rooms returns each quota that limits an account, and how much of it is used.
 func (s Settings) Rooms(a Account) []Quota {
 	var all []Quota

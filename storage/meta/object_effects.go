@@ -53,13 +53,6 @@ func (t *tx) checkProperties(h Header, b Bucket, p ObjectProperties, existing bo
 	table.AbortOnError(t.client(h).Rights.checkScopes(b.Name, p, existing))
 }
 
-// CheckProperties returns KindForbidden unless the rights allow a new object in the bucket the lock and ACL in p.
-//
-// Deprecated: Use [ObjectRights.MissingScopes].
-func (r ObjectRights) CheckProperties(bucket string, p ObjectProperties) error {
-	return r.checkScopes(bucket, p, false)
-}
-
 func (r ObjectRights) checkScopes(bucket string, p ObjectProperties, existing bool) error {
 	var text string
 	switch missing := r.MissingScopes(bucket, p, existing); {
@@ -116,14 +109,4 @@ func (t *tx) checkMayOverwrite(h Header, b Bucket, name string, marker bool) {
 	if t.level() >= Level4 && b.Versioning != VersionsNever {
 		NewVersion{Client: t.client(h), Key: name, Marker: marker}.check(t, b, t.level())
 	}
-}
-
-// CheckMayOverwrite returns KindForbidden if the write would hide an object or erase an old version, and its client
-// lacks the permission. It returns nil if there is no such bucket.
-func (f *FSM) CheckMayOverwrite(bucket string, v NewVersion) error {
-	return f.viewSnapshot("CheckMayOverwrite", func(r table.Reader) {
-		if b, ok := buckets.Get(r, bucket); ok {
-			v.check(r, b, f.Level())
-		}
-	})
 }

@@ -57,11 +57,6 @@ func (v Webhook) Pass(events []Event) PassEvents {
 	return c
 }
 
-// EventTarget is the former name of [Webhook].
-//
-// Deprecated: Use [Webhook].
-type EventTarget = Webhook
-
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (Webhook) Plain() {}
 
@@ -70,11 +65,6 @@ type EventPosition struct {
 	Index uint64 `cbor:"1,keyasint"`
 	N     uint32 `cbor:"2,keyasint,omitempty"`
 }
-
-// EventPlace is the former name of [EventPosition].
-//
-// Deprecated: Use [EventPosition].
-type EventPlace = EventPosition
 
 // EventChange is what has happened to an object.
 type EventChange uint8

@@ -9,11 +9,6 @@ type ObjectProperties struct {
 	AnyHost bool         `cbor:"4,keyasint,omitempty"` // only with AccessPublic; see [Bucket.WithoutDomain]
 }
 
-// ObjectTraits is the former name of [ObjectProperties].
-//
-// Deprecated: Use [ObjectProperties].
-type ObjectTraits = ObjectProperties
-
 // IsZero reports whether nothing is set, for the CBOR option omitzero.
 func (s ObjectProperties) IsZero() bool {
 	return s.Lock == (ObjectLock{}) && len(s.Tags) == 0 && s.Access == AccessAsBucket

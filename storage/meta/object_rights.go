@@ -5,11 +5,6 @@ import "ringbin/storage/access"
 // Actions is a bit set of the actions of an S3 client. Its values are stored in each [Grant].
 type Actions uint32
 
-// ObjectActs is the former name of [Actions].
-//
-// Deprecated: Use [Actions].
-type ObjectActs = Actions
-
 // The actions of S3 clients. The first group is granted by the scopes of the client's key.
 const (
 	ActionGet     Actions = 1 << iota // read objects

@@ -87,11 +87,6 @@ type ItemDetails struct {
 	HasParts  bool // CID is only its first part
 }
 
-// Shown is the former name of [ItemDetails].
-//
-// Deprecated: Use [ItemDetails].
-type Shown = ItemDetails
-
 // Title returns a label for the item to show to the operator.
 func (s ItemDetails) Title() string {
 	if s.Item.Kind == ItemContent { // its Name is only a content type

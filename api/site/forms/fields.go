@@ -34,7 +34,7 @@ func (v *Visit) FieldOr(do, name, text string) string {
 	return v.edits.Text(name, text)
 }
 
-// Shown returns the hidden input that belongs beside a field that [Visit.FieldOr] or [Visit.Selected] prefills with a
+// Shown returns the hidden input that belongs beside a field that [Visit.FieldOr] prefills with a
 // stored value. Checkboxes need [site.ShownTick] or [site.ShownTicks] instead.
 func (v *Visit) Shown(do, name, text string) template.HTML {
 	if !v.wasRejected(do) {
@@ -77,21 +77,6 @@ func (v *Visit) SelectOptions(do, name string, all ...string) []Option {
 	var options []Option
 	for pair := range slices.Chunk(all, 2) {
 		options = append(options, Option{pair[0], pair[1], v.wasRejected(do) && v.Field(name) == pair[0]})
-	}
-	return options
-}
-
-// Selected is like [Visit.SelectOptions], for a list that shows the stored value `current`. It adds an entry for a value
-// that has none, because a browser would send the first entry instead, as if the user had chosen it.
-func (v *Visit) Selected(do, name, current string, all ...string) []Option {
-	options := v.SelectOptions(do, name, all...)
-	if !slices.ContainsFunc(options, func(o Option) bool { return o.Value == current }) {
-		options = append(options, Option{Value: current, Label: current})
-	}
-
-	chosen := v.FieldOr(do, name, current)
-	for i := range options {
-		options[i].Chosen = options[i].Value == chosen
 	}
 	return options
 }

@@ -33,7 +33,7 @@ type Options struct {
 	// WaitTick returns once this node has applied the first command of its term as the leader.
 	WaitTick func(ctx context.Context, term uint64) error
 	// Token returns the decrypted authorization token of a webhook, or "" if it has none.
-	Token  func(meta.EventTarget) (string, error)
+	Token  func(meta.Webhook) (string, error)
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 	Logger *slog.Logger
 }

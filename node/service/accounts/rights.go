@@ -56,11 +56,6 @@ type grant struct {
 // requests that carry an API key: each API decides what its keys may do.
 type Permission uint8
 
-// Act is the former name of [Permission].
-//
-// Deprecated: Use [Permission].
-type Act = Permission
-
 // The classes of actions that a login session may be allowed.
 const (
 	See        Permission = iota // see pastes, notes and short links of the account, also private ones

@@ -51,7 +51,7 @@ func upload(t *testing.T, s *Service, cid storage.CID) meta.Reference {
 		Account: "a", CID: cid, Days: 30, ContentType: "text/plain", EntryID: fmt.Sprint("e", s.state.Applied.AppliedIndex()),
 		Receipts: s.CollectReceipts(t.Context(), cid),
 	})
-	ref, err := s.OwnReference(t.Context(), ann, cid)
+	ref, err := s.Retention().Upload(t.Context(), ann, cid)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,11 +113,10 @@ func TestOperationsCheckTheirCaller(t *testing.T) {
 		want string
 	}{
 		"Begin":        {statetest.ErrorOf(s.Begin(ctx, c, Upload{})), "scope_missing"},
-		"Extend":       {statetest.ErrorOf3(s.Extend(ctx, c, cid, 30, nil)), "scope_missing"},
+		"Extend":       {statetest.ErrorOf3(s.Retention().Extend(ctx, c, Extension{CID: cid, Days: 30})), "scope_missing"},
 		"Delete":       {statetest.ErrorOf3(s.Delete(ctx, c, cid, nil)), "scope_missing"},
 		"References":   {statetest.ErrorOf(s.References(ctx, c, 1, "")), "scope_missing"},
-		"OwnReference": {statetest.ErrorOf(s.OwnReference(ctx, c, cid)), "scope_missing"},
-		"Files":        {statetest.ErrorOf(s.Files(ctx, c, "", 1, "")), "scope_missing"},
+		"Files":        {statetest.ErrorOf(s.Retention().Files(ctx, c, meta.UploadQuery{Limit: 1})), "scope_missing"},
 		"ByExpiry":     {statetest.ErrorOf(s.Retention().ByExpiry(ctx, c, meta.UploadQuery{})), "scope_missing"},
 		"Upload":       {statetest.ErrorOf(s.Retention().Upload(ctx, c, cid)), "scope_missing"},
 		"SetRenewal":   {statetest.ErrorOf(s.Retention().SetRenewal(ctx, c, cid, 30)), "scope_missing"},

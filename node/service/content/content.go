@@ -337,11 +337,6 @@ func (c *Content) closePart() error {
 	return r.Close()
 }
 
-// Extend is [Retention.Extend] without conditions.
-func (s *Service) Extend(ctx context.Context, c accounts.Caller, cid storage.CID, days int, idem *state.Idempotency) (meta.ExtendResult, bool, error) {
-	return s.Retention().Extend(ctx, c, Extension{CID: cid, Days: days, Idem: idem})
-}
-
 // Delete removes the caller's live upload of cid, without a refund. The bool reports that an
 // earlier request with the same Idempotency-Key removed it already.
 func (s *Service) Delete(ctx context.Context, c accounts.Caller, cid storage.CID, idem *state.Idempotency) (meta.DeleteResult, bool, error) {
@@ -363,18 +358,6 @@ func (s *Service) References(ctx context.Context, c accounts.Caller, limit int, 
 	}
 	return state.ReadPage(ctx, s.state, limit, func(limit int) ([]meta.Reference, string, error) {
 		return s.state.Applied.References(c.Account, cursor, limit, s.state.Now())
-	})
-}
-
-// OwnReference returns the caller's live upload of cid. It returns KindNotFound (not_found) if
-// the caller has none.
-func (s *Service) OwnReference(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
-	const op = "content.OwnReference"
-	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
-		return meta.Reference{}, err
-	}
-	return state.LookUpLatest(ctx, s.state, state.NotFoundError(op), func() (meta.Reference, bool, error) {
-		return s.state.Applied.Reference(c.Account, cid, s.state.Now())
 	})
 }
 

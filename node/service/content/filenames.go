@@ -39,13 +39,8 @@ func (s *Service) checkRenewalCanMove(ctx context.Context, account, name string,
 	}
 }
 
-// Files lists the caller's live uploads, sorted by filename. An upload appears once for each
-// of its filenames that begins with prefix.
-func (s *Service) Files(ctx context.Context, c accounts.Caller, prefix string, limit int, cursor string) (state.Page[meta.Reference], error) {
-	return s.Retention().Files(ctx, c, meta.UploadQuery{Prefix: prefix, Cursor: cursor, Limit: limit})
-}
-
-// Files is like [Service.Files], but can include expired uploads.
+// Files lists the caller's uploads, sorted by filename. An upload appears once for each
+// of its filenames that begins with prefix. It can include expired uploads.
 func (r Retention) Files(ctx context.Context, c accounts.Caller, q meta.UploadQuery) (state.Page[meta.Reference], error) {
 	const op = "content.Files"
 	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {

@@ -23,7 +23,7 @@ type Claim struct {
 }
 
 // tenant returns the client whose daily upload limit the content counts against. Only anonymous
-// uploads have such a limit; for others it returns the zero Customer.
+// uploads have such a limit; for others it returns the zero Tenant.
 func (c Claim) tenant(ctx context.Context) fairshare.Tenant {
 	if !c.Anonymous {
 		return fairshare.Tenant{}

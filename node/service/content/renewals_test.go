@@ -33,7 +33,7 @@ func TestLostContentIsNotCharged(t *testing.T) {
 		ref := upload(t, s, cid)
 		statetest.MustRun(t, s.state, meta.SetRenewal{Account: "a", CID: cid, Days: row.renewDays})
 
-		if _, _, err := s.Extend(t.Context(), ann, cid, 30, nil); (err != nil) != row.lost {
+		if _, _, err := s.Retention().Extend(t.Context(), ann, Extension{CID: cid, Days: 30}); (err != nil) != row.lost {
 			t.Errorf("%s: extension: %v", name, err)
 		}
 

@@ -17,7 +17,7 @@ func TestReplayIsExemptFromChecksOfACharge(t *testing.T) {
 	s := newService(t)
 	cid := upload(t, s, blobOf(1)).CID
 	finished := &state.Idempotency{Key: "finished"}
-	statetest.ExpectCode(t, "the first request", statetest.ErrorOf3(s.Extend(t.Context(), ann, cid, 30, finished)), "")
+	statetest.ExpectCode(t, "the first request", statetest.ErrorOf3(s.Retention().Extend(t.Context(), ann, Extension{CID: cid, Days: 30, Idem: finished})), "")
 
 	statetest.MustRun(t, s.state, meta.SetRenewal{Account: "a", CID: cid, Days: 30})
 	s.findLost = func(context.Context, []storage.CID) (map[storage.CID][]storage.NodeID, error) {

@@ -28,7 +28,8 @@ func (r Retention) ByExpiry(ctx context.Context, c accounts.Caller, q meta.Uploa
 	})
 }
 
-// Upload is like [Service.OwnReference], but also finds an expired upload that can still be extended.
+// Upload returns the caller's upload of cid, also if it has expired and can still be extended. It returns KindNotFound
+// (not_found) if the caller has none.
 func (r Retention) Upload(ctx context.Context, c accounts.Caller, cid storage.CID) (meta.Reference, error) {
 	const op = "content.Upload"
 	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {

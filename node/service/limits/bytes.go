@@ -13,7 +13,7 @@ import (
 const contentBytesMin = 1 << 10
 
 // TakeBytes charges `size` bytes to the daily upload allowance of an anonymous client on this node. If the allowance is
-// used up, it returns KindRateLimited with RetryAfter and the details "limit" and "scope". The zero Customer has no
+// used up, it returns KindRateLimited with RetryAfter and the details "limit" and "scope". The zero Tenant has no
 // limit. A client that has used none of its allowance may make one upload of any size.
 func (s *Service) TakeBytes(tenant fairshare.Tenant, size int64) error {
 	size = max(size, contentBytesMin)

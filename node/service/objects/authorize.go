@@ -20,30 +20,16 @@ type authorizer struct {
 	hasDomain bool              // the node has an S3 domain
 }
 
-// Permission is the least that a caller needs for an operation, whatever the body of the request says.
-type Permission struct {
-	Actions meta.Actions // the caller's key must allow at least one of them
-	On      Resource
-}
-
-// Resource says what a [Permission] is checked against.
+// Resource says what [Admit] checks a request against.
 type Resource uint8
 
-// The resources of a [Permission].
+// The resources of a request.
 const (
 	OnKey         Resource = iota // only the scopes of the caller's key
 	OnObject                      // also the key's prefixes; and the bucket must be the caller's or shared with it
 	OnSomeObjects                 // like OnObject, for any name in the bucket
 	OnBucket                      // the key must cover the whole bucket, and the caller must own it
 )
-
-// Authorize is [Admit] for the actions of scopes.
-func (s *Service) Authorize(ctx context.Context, c accounts.Caller, p Permission, bucket, key string) error {
-	if !c.Objects().Allow(p.Actions) {
-		return missingScopeError("objects.Authorize", c, meta.ScopesFor(p.Actions))
-	}
-	return Admit(ctx, s, c, p.On, access.To(access.Own, bucket, key))
-}
 
 // Admit rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
 // does not replace the checks of the operation itself, which also depend on the body and on the latest state.

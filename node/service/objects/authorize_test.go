@@ -81,11 +81,6 @@ func TestAdmit(t *testing.T) {
 	} {
 		statetest.ExpectCode(t, name, Admit(t.Context(), s, row.c, row.on, row.q), row.want)
 	}
-
-	adds := Permission{Actions: meta.ActionAdd, On: OnBucket}
-	statetest.ExpectCode(t, "Authorize", s.Authorize(t.Context(), owner, adds, "one", ""), "")
-	statetest.ExpectCode(t, "Authorize without the scope", s.Authorize(t.Context(), withKey(t, s, "read"), adds, "one", ""), denied)
-	statetest.ExpectCode(t, "Authorize a member", s.Authorize(t.Context(), reader, adds, "one", ""), denied)
 }
 
 func TestAnonymousRead(t *testing.T) {
@@ -146,7 +141,7 @@ func TestWhoReadsAnObject(t *testing.T) {
 	} {
 		statetest.ExpectCode(t, name, statetest.ErrorOf(s.Object(t.Context(), row.c, Name{Bucket: row.bucket, Key: row.key})), row.want)
 	}
-	statetest.ExpectCode(t, "anonymous, for a missing bucket", s.HasBucket(t.Context(), accounts.Caller{}, "two"), denied)
+	statetest.ExpectCode(t, "anonymous, for a missing bucket", statetest.ErrorOf(Locate(t.Context(), s, accounts.Caller{}, access.HeadBucket, "two")), denied)
 
 	setPolicy(t, s, denying(access.GetObject))
 	for _, key := range []string{"k", "none"} {
@@ -418,7 +413,7 @@ func TestMayOverwrite(t *testing.T) {
 	t.Parallel()
 	s, _, owner := newService(t)
 	guest := newAccount(t, s, "guest")
-	statetest.ExpectCode(t, "grant", s.SetPolicy(t.Context(), owner, "one", []byte("{}"), []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}), "")
+	statetest.ExpectCode(t, "grant", ReplacePolicy(t.Context(), s, owner, "one", Policy{Text: []byte("{}"), Grants: []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}}, nil), "")
 	statetest.ExpectCode(t, "put", put(t, s, owner, "one", "k", "old"), "")
 	statetest.ExpectCode(t, "enable", s.SetVersioning(t.Context(), owner, "one", true), "")
 	statetest.ExpectCode(t, "delete", statetest.ErrorOf(s.Delete(t.Context(), owner, Name{Bucket: "one", Key: "k"}, Condition{})), "")

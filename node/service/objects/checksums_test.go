@@ -94,13 +94,13 @@ func TestCopiedChecksums(t *testing.T) {
 	}
 	var parts []Part
 	for number, from := range []Source{{Name: Name{Bucket: "one", Key: "single"}}, {Name: Name{Bucket: "one", Key: "sha256"}, Offset: 1, Length: 3}} {
-		p, err := s.CopyPart(t.Context(), c, "one", "parts", u.ID, number+1, from)
+		p, err := s.UploadPartCopy(t.Context(), c, UploadName{Bucket: "one", Key: "parts", ID: u.ID}, number+1, from)
 		if err != nil {
 			t.Fatal(err)
 		}
 		parts = append(parts, p)
 	}
-	o, err := s.Complete(t.Context(), c, "one", "parts", u.ID, parts, Condition{Checksum: sumOf("crc32", "helloell")})
+	o, err := s.CompleteUpload(t.Context(), c, UploadName{Bucket: "one", Key: "parts", ID: u.ID}, parts, Condition{Checksum: sumOf("crc32", "helloell")})
 	if err != nil || o.Checksum != sumOf("crc32", "helloell") {
 		t.Errorf("%+v, %v", o, err)
 	}

@@ -76,10 +76,7 @@ func preconditionError(op string) error {
 // Check returns precondition_failed unless the source object o meets the conditions of the copy.
 func (s Source) Check(o meta.Object) error {
 	modified := state.TruncateToSecond(o.Modified)
-	tooOld := s.ModifiedSince != nil && modified <= *s.ModifiedSince
-	tooNew := s.Unmodified != 0 && modified > s.Unmodified
-	excluded := s.NoneMatch != "" && s.NoneMatch == o.ETag
-	if tooOld || tooNew || excluded {
+	if s.ModifiedSince != nil && modified <= *s.ModifiedSince {
 		return preconditionError("objects.Check")
 	}
 	return s.Match.Check(meta.ObjectState{Object: o, Found: true})

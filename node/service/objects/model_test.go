@@ -237,9 +237,9 @@ func (m *model) multipart() error {
 		return err
 	}
 	body, finish := m.content()
-	p, err := m.s.PutPart(ctx, c, m.bucket, u.Key, u.ID, 1, body.Size(), body, finish)
+	p, err := m.s.UploadPart(ctx, c, UploadName{Bucket: m.bucket, Key: u.Key, ID: u.ID}, 1, body.Size(), body, finish)
 	if err == nil {
-		_, err = m.s.Complete(ctx, c, m.bucket, u.Key, u.ID, []Part{p}, Condition{})
+		_, err = m.s.CompleteUpload(ctx, c, UploadName{Bucket: m.bucket, Key: u.Key, ID: u.ID}, []Part{p}, Condition{})
 	}
 	return err
 }
@@ -296,7 +296,7 @@ func (m *model) configure() error {
 		const puts = meta.ActionAdd | meta.ActionReplace
 		actions := pick(m, meta.ActionGet, puts, meta.ActionDelete, puts|meta.ActionGet|meta.ActionDelete, meta.ActionsOnObjects)
 		grants := []meta.Grant{{Account: "b", Acts: actions, Prefix: pick(m, "", "in/")}, {Acts: meta.ActionGet, Prefix: "in/b"}}
-		return m.s.SetPolicy(ctx, c, m.bucket, []byte("{}"), grants[:pick(m, 1, 2)])
+		return ReplacePolicy(ctx, m.s, c, m.bucket, Policy{Text: []byte("{}"), Grants: grants[:pick(m, 1, 2)]}, nil)
 	}
 	return m.s.SetVersioning(ctx, c, m.bucket, pick(m, true, false))
 }

@@ -22,7 +22,7 @@ type OwnedBucket struct {
 	Owner meta.Account
 }
 
-// AllBuckets returns a page of the cluster's buckets for the operator, in the form of [Service.BucketSummaries]. If
+// AllBuckets returns a page of the cluster's buckets for the operator, in the form of [meta.FSM.BucketSummaries]. If
 // account is not empty, the page has all buckets of the account with that id or email address.
 func (s *Service) AllBuckets(ctx context.Context, c accounts.Caller, account string, limit int, cursor string) (state.Page[OwnedBucket], error) {
 	const op = "objects.AllBuckets"

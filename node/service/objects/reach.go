@@ -82,7 +82,7 @@ func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Rea
 }
 
 // Reachable returns the caller's own buckets and those of which it is a member or, if asGuest is set, a guest. They are
-// sorted by name, and in the form of [Service.BucketSummaries].
+// sorted by name, and in the form of [meta.FSM.BucketSummaries].
 func Reachable(ctx context.Context, s *Service, c accounts.Caller, asGuest bool) ([]Reached, error) {
 	client, visible := c.Client(), access.Request{Actions: access.Enter}
 	refusal := s.authorizer.requireCredentials("objects.Reachable", c, access.Request{Actions: access.ListBuckets})

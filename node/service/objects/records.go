@@ -125,15 +125,6 @@ type Source struct {
 	Match          meta.ObjectMatch
 	ModifiedSince  *int64 // nil: no condition
 	Offset, Length int64  // of a copied part; Length 0: the whole object
-
-	// NoneMatch is an ETag that the source must not have, or "".
-	//
-	// Deprecated: Use Match.
-	NoneMatch string
-	// Unmodified is a time after which the source must not have changed, or 0.
-	//
-	// Deprecated: Use Match.
-	Unmodified int64
 }
 
 // Part is a part of an upload.

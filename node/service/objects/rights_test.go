@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/access"
 	"ringbin/storage/meta"
 )
 
@@ -60,7 +61,8 @@ func begun(t *testing.T, s *Service, owner accounts.Caller, bucket, key string) 
 
 func sendPart(t *testing.T, s *Service, c accounts.Caller, u meta.Upload) (Part, error) {
 	t.Helper()
-	return s.PutPart(t.Context(), c, u.Bucket, u.Key, u.ID, 1, 1, strings.NewReader("x"), func() (string, meta.ObjectChecksum, error) { return etag("x"), meta.ObjectChecksum{}, nil })
+	finish := func() (string, meta.ObjectChecksum, error) { return etag("x"), meta.ObjectChecksum{}, nil }
+	return s.UploadPart(t.Context(), c, UploadName{Bucket: u.Bucket, Key: u.Key, ID: u.ID}, 1, 1, strings.NewReader("x"), finish)
 }
 
 var requests = []request{
@@ -84,13 +86,13 @@ var requests = []request{
 	}},
 	{"list uploads", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, key string) error {
 		t.Helper()
-		_, _, err := s.Uploads(t.Context(), c, bucket, key, "", "", 10)
+		_, _, err := s.ListUploads(t.Context(), c, meta.UploadList{Bucket: bucket, Prefix: key, Limit: 10})
 		return err
 	}},
 	{"list parts", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
 		t.Helper()
 		u, _ := begun(t, s, owner, bucket, key)
-		_, _, _, err := s.Parts(t.Context(), c, bucket, key, u.ID, 0, 10)
+		_, _, _, err := s.ListParts(t.Context(), c, UploadName{Bucket: bucket, Key: key, ID: u.ID}, 0, 10)
 		return err
 	}},
 	{"add", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
@@ -118,13 +120,13 @@ var requests = []request{
 	{"copy a part", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
 		t.Helper()
 		u, _ := begun(t, s, owner, bucket, key)
-		_, err := s.CopyPart(t.Context(), c, bucket, key, u.ID, 2, Source{Name: Name{Bucket: bucket, Key: key}})
+		_, err := s.UploadPartCopy(t.Context(), c, UploadName{Bucket: bucket, Key: key, ID: u.ID}, 2, Source{Name: Name{Bucket: bucket, Key: key}})
 		return err
 	}},
 	{"complete", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
 		t.Helper()
 		u, p := begun(t, s, owner, bucket, key)
-		_, err := s.Complete(t.Context(), c, bucket, key, u.ID, []Part{p}, Condition{})
+		_, err := s.CompleteUpload(t.Context(), c, UploadName{Bucket: bucket, Key: key, ID: u.ID}, []Part{p}, Condition{})
 		return err
 	}},
 	{"abort", func(t *testing.T, s *Service, owner, c accounts.Caller, bucket, key string) error {
@@ -156,12 +158,13 @@ var requests = []request{
 var ofBuckets = []request{
 	{"list buckets", func(t *testing.T, s *Service, _, c accounts.Caller, _, _ string) error {
 		t.Helper()
-		_, err := s.Buckets(t.Context(), c)
+		_, err := Reachable(t.Context(), s, c, false)
 		return err
 	}},
 	{"head bucket", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
 		t.Helper()
-		return s.HasBucket(t.Context(), c, bucket)
+		_, err := Locate(t.Context(), s, c, access.HeadBucket, bucket)
+		return err
 	}},
 	{"read settings", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
 		t.Helper()
@@ -290,7 +293,7 @@ func TestPlaces(t *testing.T) {
 		t.Errorf("copied from outside: %v", err)
 	}
 	u, _ := begun(t, s, c, "photos", "2026/u")
-	if _, err := s.CopyPart(t.Context(), c, "photos", "2026/u", u.ID, 2, Source{Name: Name{Bucket: "photos", Key: "2025/a"}}); storage.CodeOf(err) != "access_denied" {
+	if _, err := s.UploadPartCopy(t.Context(), c, UploadName{Bucket: "photos", Key: "2026/u", ID: u.ID}, 2, Source{Name: Name{Bucket: "photos", Key: "2025/a"}}); storage.CodeOf(err) != "access_denied" {
 		t.Errorf("copied a part from outside: %v", err)
 	}
 	for _, r := range ofBuckets {
@@ -299,7 +302,7 @@ func TestPlaces(t *testing.T) {
 			t.Errorf("%s of a bucket with a place: %v", r.name, err)
 		}
 	}
-	shown, err := s.Buckets(t.Context(), c)
+	shown, err := Reachable(t.Context(), s, c, false)
 	if err != nil || len(shown) != 2 || shown[0].Name != "backup" || shown[1].Name != "photos" {
 		t.Errorf("ListBuckets shows %+v, %v", shown, err)
 	}

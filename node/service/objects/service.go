@@ -131,11 +131,6 @@ func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket
 	return s.listBuckets(ctx, c, func(account string, _ meta.Budget) ([]meta.Bucket, error) { return s.state.Applied.Buckets(account) })
 }
 
-// BucketSummaries is like [Service.Buckets], but has only placeholders for rules and grants, and stays within the request's memory.
-func (s *Service) BucketSummaries(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
-	return s.listBuckets(ctx, c, s.state.Applied.BucketSummaries)
-}
-
 func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(string, meta.Budget) ([]meta.Bucket, error)) ([]meta.Bucket, error) {
 	if err := s.authorizer.authorizeRead(ctx, "objects.Buckets", c, access.Request{Actions: access.ListBuckets}); err != nil {
 		return nil, err
@@ -144,12 +139,6 @@ func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(
 		return read(c.Account, lists.Budget(m))
 	})
 	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Client().Decide(nil, access.To(access.Enter, b.Name, "")).Allowed }), err
-}
-
-// HasBucket returns an error unless the bucket exists and the caller has access to at least some names in it.
-func (s *Service) HasBucket(ctx context.Context, c accounts.Caller, name string) error {
-	_, err := Locate(ctx, s, c, access.HeadBucket, name)
-	return err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.
@@ -264,13 +253,6 @@ func (s *Service) ReplaceRules(ctx context.Context, c accounts.Caller, bucket st
 // condition returns the value of a command's field IfRules or IfText.
 func condition[T any](old []T) *[]T {
 	return new(append([]T{}, old...)) // a nil slice would be decoded as no condition
-}
-
-// SetRules replaces the lifecycle rules of a bucket.
-//
-// Deprecated: Use [Service.Configure].
-func (s *Service) SetRules(ctx context.Context, c accounts.Caller, bucket string, rules []meta.ExpiryRule) error {
-	return s.Configure(ctx, c, meta.UpdateBucket{Name: bucket, Rules: &rules})
 }
 
 // Configure changes the settings of a bucket that are set in cmd. Lifecycle rules apply to existing objects too. It

@@ -190,13 +190,6 @@ func (s *Service) commitPart(ctx context.Context, c accounts.Caller, slot partSl
 	return Part{Number: slot.part, ETag: w.ETag, Size: w.Size, Modified: w.Modified, Checksum: in.plainSum, Encryption: in.key.mode()}, nil
 }
 
-// Parts is [Service.ListParts] without a client's key.
-//
-//nolint:revive // a released signature
-func (s *Service) Parts(ctx context.Context, c accounts.Caller, bucket, key, upload string, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
-	return s.ListParts(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, after, limit)
-}
-
 // ListParts returns up to limit parts of an unfinished upload with numbers above `after`. The result `more` reports
 // whether further parts follow. If the upload has a client's key, the checksums need it.
 func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName, after, limit int) (u meta.Upload, parts []Part, more bool, err error) {
@@ -231,18 +224,8 @@ func (s *Service) ListParts(ctx context.Context, c accounts.Caller, n UploadName
 	return found.Upload, parts, found.More, err
 }
 
-// Uploads returns up to limit unfinished uploads of a bucket whose keys begin with prefix, sorted
-// by key and id. The page begins after all uploads to the object key afterKey. If afterID is set,
-// it begins after the upload with that key and id instead. It ends early if the uploads have large headers.
-//
-//nolint:revive // the arguments are those of one request; a struct of them would have no other use
-func (s *Service) Uploads(
-	ctx context.Context, c accounts.Caller, bucket, prefix, afterKey, afterID string, limit int,
-) ([]meta.Upload, bool, error) {
-	return s.ListUploads(ctx, c, meta.UploadList{Bucket: bucket, Prefix: prefix, AfterKey: afterKey, AfterID: afterID, Limit: limit})
-}
-
-// ListUploads is like [Service.Uploads], with a choice of detail. It ignores l.Budget.
+// ListUploads returns up to l.Limit unfinished uploads of a bucket whose keys begin with l.Prefix, sorted by key and id,
+// and whether more follow. The page ends early if the uploads have large headers. It ignores l.Budget.
 func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.UploadList) ([]meta.Upload, bool, error) {
 	const op = "objects.ListUploads"
 	q := access.To(access.ListUploads, l.Bucket, l.Prefix)

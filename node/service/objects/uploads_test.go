@@ -92,7 +92,8 @@ func appender(t *testing.T, s *Service) accounts.Caller {
 // putPart uploads a part with these bytes.
 func putPart(t *testing.T, s *Service, c accounts.Caller, u meta.Upload, number int, b string) (Part, error) {
 	t.Helper()
-	return s.PutPart(t.Context(), c, "one", u.Key, u.ID, number, int64(len(b)), strings.NewReader(b), func() (string, meta.ObjectChecksum, error) { return etag(b), meta.ObjectChecksum{}, nil })
+	finish := func() (string, meta.ObjectChecksum, error) { return etag(b), meta.ObjectChecksum{}, nil }
+	return s.UploadPart(t.Context(), c, UploadName{Bucket: "one", Key: u.Key, ID: u.ID}, number, int64(len(b)), strings.NewReader(b), finish)
 }
 
 func etag(b string) string {
@@ -121,16 +122,16 @@ func TestRefusedCompletionKeepsParts(t *testing.T) {
 	}
 	left := func() int {
 		t.Helper()
-		_, all, _, err := s.Parts(t.Context(), c, "one", "k", u.ID, 0, 10)
+		_, all, _, err := s.ListParts(t.Context(), c, UploadName{Bucket: "one", Key: "k", ID: u.ID}, 0, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(all)
 	}
-	if _, err := s.Complete(t.Context(), adds, "one", "k", u.ID, parts[1:2], Condition{}); storage.CodeOf(err) != "append_only" || left() != 3 {
+	if _, err := s.CompleteUpload(t.Context(), adds, UploadName{Bucket: "one", Key: "k", ID: u.ID}, parts[1:2], Condition{}); storage.CodeOf(err) != "append_only" || left() != 3 {
 		t.Errorf("refused with %v, and %d of 3 parts are left", err, left())
 	}
-	o, err := s.Complete(t.Context(), c, "one", "k", u.ID, parts[1:2], Condition{})
+	o, err := s.CompleteUpload(t.Context(), c, UploadName{Bucket: "one", Key: "k", ID: u.ID}, parts[1:2], Condition{})
 	if err != nil || o.Parts != 1 || string(readRange(t, s, c, "k", 0, 10)) != "b" {
 		t.Errorf("completed as %+v, %v", o, err)
 	}
@@ -195,13 +196,13 @@ func TestCopyPart(t *testing.T) {
 		if known, err := s.findBlobMatchingRange(found, from.Offset, int64(len(from.bytes))); err != nil || (known.etag == "") != from.read {
 			t.Errorf("%+v has the ETag %q, %v", from, known.etag, err)
 		}
-		p, err := s.CopyPart(t.Context(), c, "one", "copy", u.ID, i+1, from.Source)
+		p, err := s.UploadPartCopy(t.Context(), c, UploadName{Bucket: "one", Key: "copy", ID: u.ID}, i+1, from.Source)
 		if err != nil || p.ETag != etag(from.bytes) || p.Size != int64(len(from.bytes)) {
 			t.Fatalf("%+v: %+v, %v", from, p, err)
 		}
 		parts, want = append(parts, p), want+from.bytes
 	}
-	if _, err := s.Complete(t.Context(), c, "one", "copy", u.ID, parts, Condition{}); err != nil {
+	if _, err := s.CompleteUpload(t.Context(), c, UploadName{Bucket: "one", Key: "copy", ID: u.ID}, parts, Condition{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := string(readRange(t, s, c, "copy", 0, 1000)); got != want {
@@ -224,12 +225,12 @@ func uploadParts(t *testing.T, s *Service, c accounts.Caller, key string, n int)
 			sum := md5.Sum(b)
 			return hex.EncodeToString(sum[:]), meta.ObjectChecksum{}, nil
 		}
-		if parts[i], err = s.PutPart(t.Context(), c, "one", key, u.ID, i+1, int64(len(b)), bytes.NewReader(b), finish); err != nil {
+		if parts[i], err = s.UploadPart(t.Context(), c, UploadName{Bucket: "one", Key: key, ID: u.ID}, i+1, int64(len(b)), bytes.NewReader(b), finish); err != nil {
 			t.Fatal(err)
 		}
 		contents[i] = b
 	}
-	o, err := s.Complete(t.Context(), c, "one", key, u.ID, parts, Condition{})
+	o, err := s.CompleteUpload(t.Context(), c, UploadName{Bucket: "one", Key: key, ID: u.ID}, parts, Condition{})
 	if err != nil {
 		t.Fatal(err)
 	}
