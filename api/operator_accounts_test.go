@@ -96,7 +96,7 @@ func TestOperatorManagesBuckets(t *testing.T) {
 		shown  string
 	}{
 		{"1.5GiB", http.StatusSeeOther, "Quota 1.5 GiB set by the operator"},
-		{"5&units=required", http.StatusBadRequest, "Quota 1.5 GiB"},
+		{"5", http.StatusBadRequest, "Quota 1.5 GiB"},
 		{"-5GiB", http.StatusBadRequest, "Quota 1.5 GiB"},
 		{"", http.StatusSeeOther, "Quota none"},
 	} {

@@ -340,8 +340,9 @@ func TestAccountFormKeepsQuota(t *testing.T) {
 		{"1,5GB", http.StatusBadRequest, 500_000},
 		{"lots", http.StatusBadRequest, 500_000},
 		{"-1", http.StatusBadRequest, 500_000},
-		{"17592186044417", http.StatusBadRequest, 500_000}, // as bytes, it would wrap round to 1 MiB
-		{"3", http.StatusSeeOther, 3 << 20},
+		{"17592186044417MiB", http.StatusBadRequest, 500_000}, // as bytes, it would wrap round to 1 MiB
+		{"3", http.StatusBadRequest, 500_000},
+		{"3MiB", http.StatusSeeOther, 3 << 20},
 		{"0", http.StatusSeeOther, 0},
 		{"+200+GiB+", http.StatusSeeOther, 200 << 30},
 		{"", http.StatusSeeOther, 0},
