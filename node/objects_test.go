@@ -83,7 +83,7 @@ func (k objectKey) read(t *testing.T, s *node.Service, key string) []byte {
 func (k objectKey) part(t *testing.T, s *node.Service, u meta.Upload, number int, content []byte) objects.Part {
 	t.Helper()
 	body, finish := sumOf(content)
-	p, err := s.Objects.PutPart(t.Context(), k.caller(t, s), u.Bucket, u.Key, u.ID, number, int64(len(content)), body, finish)
+	p, err := s.Objects.UploadPart(t.Context(), k.caller(t, s), objects.UploadName{Bucket: u.Bucket, Key: u.Key, ID: u.ID}, number, int64(len(content)), body, finish)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func (k objectKey) fill(t *testing.T, services ...*node.Service) []byte {
 	named := []objects.Part{k.part(t, at(1), u, 3, first), k.part(t, at(2), u, 7, second)}
 	k.part(t, at(1), u, 5, []byte("not named"))
 	c := k.caller(t, at(2))
-	o := must(at(2).Objects.Complete(t.Context(), c, "one", "large", u.ID, named, objects.Condition{}))(t)
+	o := must(at(2).Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "large", ID: u.ID}, named, objects.Condition{}))(t)
 	sums := md5.New()
 	for _, part := range [][]byte{first, second} {
 		sum := md5.Sum(part)
@@ -110,7 +110,7 @@ func (k objectKey) fill(t *testing.T, services ...*node.Service) []byte {
 	if want := fmt.Sprintf("%x-2", sums.Sum(nil)); o.ETag != want || o.Parts != 2 {
 		t.Errorf("completed as %+v, want the ETag %s", o, want)
 	}
-	if again := must(at(1).Objects.Complete(t.Context(), c, "one", "large", u.ID, named, objects.Condition{Absent: true}))(t); again.ETag != o.ETag || again.Modified != o.Modified {
+	if again := must(at(1).Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "large", ID: u.ID}, named, objects.Condition{Absent: true}))(t); again.ETag != o.ETag || again.Modified != o.Modified {
 		t.Errorf("completed again as %+v", again)
 	}
 	return slices.Concat(first, second)
@@ -154,8 +154,8 @@ func TestUploadThroughThreeNodes(t *testing.T) {
 	}
 	c := k.caller(t, r.s(0))
 	u := must(r.s(0).Objects.Begin(t.Context(), c, objects.Write{Bucket: "one", Key: "part of it"}))(t)
-	p := must(r.s(1).Objects.CopyPart(t.Context(), c, "one", u.Key, u.ID, 1, objects.Source{Name: objects.Name{Bucket: "one", Key: "large"}, Offset: border - 3, Length: 6}))(t)
-	must(r.s(2).Objects.Complete(t.Context(), c, "one", u.Key, u.ID, []objects.Part{p}, objects.Condition{}))(t)
+	p := must(r.s(1).Objects.UploadPartCopy(t.Context(), c, objects.UploadName{Bucket: "one", Key: u.Key, ID: u.ID}, 1, objects.Source{Name: objects.Name{Bucket: "one", Key: "large"}, Offset: border - 3, Length: 6}))(t)
+	must(r.s(2).Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: u.Key, ID: u.ID}, []objects.Part{p}, objects.Condition{}))(t)
 	if got := k.read(t, r.s(0), u.Key); string(got) != "st sec" {
 		t.Errorf("copied %q", got)
 	}
@@ -177,15 +177,15 @@ func TestUploadRefusals(t *testing.T) {
 		"part_too_small":     {first, second},
 		"invalid_part":       {other},
 	} {
-		_, err := s.Objects.Complete(t.Context(), c, "one", "a", u.ID, parts, objects.Condition{})
+		_, err := s.Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "a", ID: u.ID}, parts, objects.Condition{})
 		code(t, want, err, want)
 	}
-	_, err := s.Objects.Complete(t.Context(), c, "one", "b", u.ID, []objects.Part{first}, objects.Condition{})
+	_, err := s.Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "b", ID: u.ID}, []objects.Part{first}, objects.Condition{})
 	code(t, "another key", err, "no_such_upload")
 	if err := s.Objects.Abort(t.Context(), c, "one", "a", u.ID, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, err = s.Objects.Complete(t.Context(), c, "one", "a", u.ID, []objects.Part{first}, objects.Condition{})
+	_, err = s.Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "a", ID: u.ID}, []objects.Part{first}, objects.Condition{})
 	code(t, "aborted", err, "no_such_upload")
 	code(t, "aborted again", s.Objects.Abort(t.Context(), c, "one", "a", u.ID, nil), "no_such_upload")
 }
@@ -301,7 +301,7 @@ func TestObjectsOfOthers(t *testing.T) {
 	code(t, "create", err, "bucket_exists")
 	_, err = s.Objects.Copy(t.Context(), c, objects.Source{Name: objects.Name{Bucket: "one", Key: "a"}}, objects.Write{Bucket: "one", Key: "b"}, false)
 	code(t, "copy", err, "access_denied")
-	if all := must(s.Objects.Buckets(t.Context(), c))(t); len(all) != 0 {
+	if all := must(objects.Reachable(t.Context(), s.Objects, c, false))(t); len(all) != 0 {
 		t.Errorf("buckets: %+v", all)
 	}
 
@@ -528,7 +528,7 @@ func TestPublicBucket(t *testing.T) {
 		code(t, "object with an ACL", k.put(t, s, objects.Write{Bucket: bucket, Key: "b", Traits: access}, "text"), "")
 		u := must(s.Objects.Begin(t.Context(), c, objects.Write{Bucket: bucket, Key: "parts", Traits: access}))(t)
 		named := []objects.Part{k.part(t, s, u, 1, []byte("part"))}
-		must(s.Objects.Complete(t.Context(), c, bucket, "parts", u.ID, named, objects.Condition{}))(t)
+		must(s.Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: bucket, Key: "parts", ID: u.ID}, named, objects.Condition{}))(t)
 	}
 	for _, key := range []string{"b", "parts"} {
 		code(t, "private object "+key, read("one", key), "access_denied")
@@ -580,7 +580,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	code(t, "write without a policy", put(1, "in/b"), "access_denied")
 
 	all := meta.Grant{Account: a.ID, Acts: meta.ActionsOnObjects | meta.ActionList, Prefix: "in/"}
-	if err := r.s(1).Objects.SetPolicy(t.Context(), owner, "one", []byte("{}"), []meta.Grant{all}); err != nil {
+	if err := objects.ReplacePolicy(t.Context(), r.s(1).Objects, owner, "one", objects.Policy{Text: []byte("{}"), Grants: []meta.Grant{all}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	code(t, "read", read(2, "in/a"), "")
@@ -593,18 +593,18 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	}
 	_, err = r.s(0).Objects.List(t.Context(), c, objects.List{Bucket: "one", Limit: 10})
 	code(t, "list everything", err, "access_denied")
-	if own := must(r.s(0).Objects.Buckets(t.Context(), c))(t); len(own) != 0 {
+	if own := must(objects.Reachable(t.Context(), r.s(0).Objects, c, false))(t); len(own) != 0 {
 		t.Errorf("the guest's buckets are %+v", own)
 	}
 	u := must(r.s(1).Objects.Begin(t.Context(), guest.caller(t, r.s(1)), objects.Write{Bucket: "one", Key: "in/parts"}))(t)
 	part := guest.part(t, r.s(2), u, 1, []byte("a part"))
-	must(r.s(0).Objects.Complete(t.Context(), c, "one", "in/parts", u.ID, []objects.Part{part}, objects.Condition{}))(t)
+	must(r.s(0).Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: "one", Key: "in/parts", ID: u.ID}, []objects.Part{part}, objects.Condition{}))(t)
 	code(t, "delete", errorOf(r.s(0).Objects.Delete(t.Context(), c, objects.Name{Bucket: "one", Key: "in/a"}, objects.Condition{})), "")
 	if got := must(r.s(0).Accounts.Account(t.Context(), c))(t); got.UsedBytes != 0 {
 		t.Errorf("%d bytes count for the guest", got.UsedBytes)
 	}
 
-	if err := r.s(2).Objects.SetPolicy(t.Context(), owner, "one", nil, nil); err != nil {
+	if err := objects.ReplacePolicy(t.Context(), r.s(2).Objects, owner, "one", objects.Policy{}, nil); err != nil {
 		t.Fatal(err)
 	}
 	code(t, "read after the policy", read(0, "in/b"), "access_denied")

@@ -79,14 +79,10 @@ func (a FirstAccount) Normalized() FirstAccount {
 	return a
 }
 
-// Init creates the first account of a new cluster and applies the settings, atomically.
+// InitWithScopes creates the first account of a new cluster and applies the settings, atomically. The account's S3 key
+// has `scopes` in addition to read and write.
 // Repeating a request that took effect changes nothing, and sets Repeated in the result. Any other request to a cluster
 // that has or had accounts returns KindConflict (already_initialized).
-func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings meta.SettingsPatch) (meta.InitResult, error) {
-	return InitWithScopes(ctx, s, c, a, settings, nil)
-}
-
-// InitWithScopes is like [Service.Init], but the S3 key has scopes in addition to read and write.
 func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, settings meta.SettingsPatch, scopes []string) (meta.InitResult, error) {
 	const op = "accounts.Init"
 	if err := RequireOperator(op, c); err != nil {

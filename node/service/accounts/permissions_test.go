@@ -80,7 +80,7 @@ func TestOperationsCheckTheirCaller(t *testing.T) {
 			"Contents":         statetest.ErrorOf(s.Contents(ctx, c, r.account)),
 			"Delete":           statetest.ErrorOf(s.Delete(ctx, c, r.account)),
 			"Restore":          statetest.ErrorOf(s.Restore(ctx, c, r.account, false)),
-			"Init":             statetest.ErrorOf(s.Init(ctx, c, FirstAccount{}, meta.SettingsPatch{})),
+			"Init":             statetest.ErrorOf(InitWithScopes(ctx, s, c, FirstAccount{}, meta.SettingsPatch{}, nil)),
 			"Invite":           statetest.ErrorOf(s.Invite(ctx, c, NewInvitation{})),
 			"ImportKey":        statetest.ErrorOf(ImportKey(ctx, s, c, r.account, KeyImport{})),
 			"DeleteGroup":      DeleteGroup(ctx, s, c, "staff"),

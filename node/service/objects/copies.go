@@ -171,13 +171,6 @@ type copiedRange struct {
 	offset, length int64
 }
 
-// CopyPart is [Service.UploadPartCopy] for an upload without a client's key.
-//
-//nolint:revive // a released signature
-func (s *Service) CopyPart(ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, from Source) (Part, error) {
-	return s.UploadPartCopy(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, number, from)
-}
-
 // UploadPartCopy copies a byte range of an object into a part of a multipart upload. It returns KindRange (invalid_range)
 // if the range exceeds the object.
 func (s *Service) UploadPartCopy(ctx context.Context, c accounts.Caller, to UploadName, number int, from Source) (Part, error) {

@@ -35,7 +35,6 @@ import (
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
-	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
@@ -123,22 +122,6 @@ func takenDownAsAccessDenied(op string, err error) error {
 		return accessDeniedError(op)
 	}
 	return err
-}
-
-// Buckets returns the buckets of the caller's account in which the caller's key has access to
-// at least some names. There are at most 1000, sorted by name.
-func (s *Service) Buckets(ctx context.Context, c accounts.Caller) ([]meta.Bucket, error) {
-	return s.listBuckets(ctx, c, func(account string, _ meta.Budget) ([]meta.Bucket, error) { return s.state.Applied.Buckets(account) })
-}
-
-func (s *Service) listBuckets(ctx context.Context, c accounts.Caller, read func(string, meta.Budget) ([]meta.Bucket, error)) ([]meta.Bucket, error) {
-	if err := s.authorizer.authorizeRead(ctx, "objects.Buckets", c, access.Request{Actions: access.ListBuckets}); err != nil {
-		return nil, err
-	}
-	all, err := fairshare.Load(ctx, "objects.Buckets", func(m *fairshare.Meter) ([]meta.Bucket, error) {
-		return read(c.Account, lists.Budget(m))
-	})
-	return slices.DeleteFunc(all, func(b meta.Bucket) bool { return !c.Client().Decide(nil, access.To(access.Enter, b.Name, "")).Allowed }), err
 }
 
 // Bucket returns a bucket of the caller's account with its settings.

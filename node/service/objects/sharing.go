@@ -39,11 +39,6 @@ func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (
 	return b.Account, nil
 }
 
-// SetPolicy is [ReplacePolicy] for a policy that consists of grants.
-func (s *Service) SetPolicy(ctx context.Context, c accounts.Caller, bucket string, text []byte, grants []meta.Grant) error {
-	return ReplacePolicy(ctx, s, c, bucket, Policy{Text: text, Grants: grants}, nil)
-}
-
 // Policy is a bucket policy with its parsed form. The zero value stands for none.
 type Policy struct {
 	Text       []byte

@@ -150,15 +150,6 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 	return slot, s.content.CheckRoom(ctx, slot.claim, mode.StoredSize(size))
 }
 
-// PutPart is [Service.UploadPart] for an upload without a client's key.
-//
-//nolint:revive // a released signature
-func (s *Service) PutPart(
-	ctx context.Context, c accounts.Caller, bucket, key, upload string, number int, size int64, body io.Reader, finish func() (string, meta.ObjectChecksum, error),
-) (Part, error) {
-	return s.UploadPart(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, number, size, body, finish)
-}
-
 // UploadPart reads a part of an upload to its end and stores it in place of an earlier part with
 // that number. The arguments size, body and finish work as in [Service.Put].
 //
@@ -239,13 +230,6 @@ func (s *Service) ListUploads(ctx context.Context, c accounts.Caller, l meta.Upl
 		return uploads, b, err
 	})
 	return uploads, more && err == nil, err
-}
-
-// Complete is [Service.CompleteUpload] without a client's key.
-//
-//nolint:revive // a released signature
-func (s *Service) Complete(ctx context.Context, c accounts.Caller, bucket, key, upload string, parts []Part, cond Condition) (Object, error) {
-	return s.CompleteUpload(ctx, c, UploadName{Bucket: bucket, Key: key, ID: upload}, parts, cond)
 }
 
 // CompleteUpload joins the listed parts of a multipart upload into an object, in the given order. On success it deletes the
