@@ -172,8 +172,9 @@ done
 (cd "$dir" && python3 -m pytest -p no:cacheprovider -q --collect-only -k "$subject" \
 	s3tests/functional/test_s3.py s3tests/functional/test_headers.py) >collected || { cat collected; exit 1; }
 grep :: collected >selected
-# The cleanup of two tests fails in some runs (see failed.txt). Every later test in that process would then fail on the
-# bucket that is left, so they run last, and passed.txt must not get them.
+# The cleanup of two tests deletes an object at the instant at which its lock expires. That fails in some runs, because
+# locks expire by the cluster's settled date, which lags behind the clock. Every later test in that process would then
+# fail on the bucket that is left, so each runs last in its process, and passed.txt must not get them.
 racy='changing_mode_from_(compliance|governance_with_bypass)$'
 { grep -Ev "$racy" selected || true; grep -E "$racy" selected || true; } >names
 tests=
@@ -217,6 +218,10 @@ done
 cut -d ' ' -f 2 results | sort >ran
 grep '^passed' results | cut -d ' ' -f 2 | grep -Ev "$racy" | sort >passed
 comm -12 ran "$here/passed.txt" | comm -13 passed - >lost
+# Only the cleanup of the racy tests may fail. pytest reports it apart from the test itself.
+for name in $(grep -E "$racy" selected); do
+	grep -qx "PASSED $name" ./*.ended || echo "${name##*/}" >>lost
+done
 if [ -s lost ]; then
 	echo "These passed before:"
 	cat lost
