@@ -3,20 +3,26 @@ package main
 import (
 	"fmt"
 	"go/types"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"golang.org/x/exp/apidiff"
 )
 
 // module has the packages of one version of ringbin, by their paths.
 type module map[string]*types.Package
 
-// checkAPI finds the documented names of the last release that the module at root has removed or changed.
+// checkAPI finds the covered names that the module at root lacks, or has changed since the last release.
 func checkAPI(root string) ([]string, error) {
+	page, err := os.ReadFile(filepath.Join(root, coveredPage))
+	if err != nil {
+		return nil, err
+	}
+	covered, err := parseCovered(string(page))
+	if err != nil {
+		return nil, err
+	}
+
 	l := newLoader()
 	current, err := l.loadModule(root)
 	if err != nil {
@@ -27,7 +33,28 @@ func checkAPI(root string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return breaks(incompatibleChanges(released, current)), nil
+	return findBreaks(covered, released, current), nil
+}
+
+// findBreaks returns a line for each broken name. A name that the release lacks is new, and only has to exist.
+func findBreaks(covered []coveredName, released, current module) []string {
+	before, after := newSurface(released, covered), newSurface(current, covered)
+
+	var lines []string
+	for _, name := range covered {
+		facts := after.describe(name)
+		if facts == nil {
+			lines = append(lines, fmt.Sprintf("%s does not exist, but %s covers it", name, coveredPage))
+			continue
+		}
+		for _, fact := range before.describe(name) {
+			if !slices.Contains(facts, fact) {
+				lines = append(lines, fmt.Sprintf("%s breaks the Go API of %s: it was %s, and is now %s",
+					name, releaseVersion, fact, strings.Join(facts, " and ")))
+			}
+		}
+	}
+	return lines
 }
 
 func (l *loader) loadModule(root string) (module, error) {
@@ -64,42 +91,4 @@ func (l *loader) loadCommit(root, commit string) (module, error) {
 		return nil, err
 	}
 	return l.loadModule(dir)
-}
-
-// change is an incompatible change of one declaration.
-type change struct {
-	name string // such as ringbin/node.Config.DataDir
-	what string
-}
-
-// incompatibleChanges compares the packages outside internal, and the internal types that they expose.
-func incompatibleChanges(released, current module) []change {
-	exposed := findExposure(released)
-
-	var changes []change
-	for _, path := range slices.Sorted(maps.Keys(released)) {
-		pkg := current[path]
-		if pkg == nil {
-			pkg = types.NewPackage(path, released[path].Name())
-		}
-		for _, c := range apidiff.Changes(released[path], pkg).Changes {
-			name, what := splitMessage(c.Message)
-			topLevel, _, _ := strings.Cut(name, ".")
-			isPromised := !isInternal(path) || exposed.has(path+"."+topLevel)
-			if isPromised && !c.Compatible {
-				changes = append(changes, change{path + "." + name, what})
-			}
-		}
-	}
-	return append(changes, exposed.changedInstances(findExposure(current))...)
-}
-
-// splitMessage splits a message of apidiff, such as "(*T).M: removed", into "T.M" and "removed".
-func splitMessage(message string) (name, what string) {
-	name, what, _ = strings.Cut(message, ": ")
-	return strings.NewReplacer("(*", "", ")", "").Replace(name), what
-}
-
-func isInternal(path string) bool {
-	return slices.Contains(strings.Split(path, "/"), "internal")
 }

@@ -3,7 +3,4 @@ module ringbin/rules
 
 go 1.26.6
 
-require (
-	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
-	golang.org/x/tools v0.54.0
-)
+require golang.org/x/tools v0.54.0

@@ -1,7 +1,7 @@
 // Rules checks the rules of ringbin's source that golangci-lint cannot express. It compiles nothing.
 //
 //	go run -C .ci/rules . errors   # no cmp.Or of errors has a call in a later argument
-//	go run -C .ci/rules . api      # no documented name of the last release is removed or changed
+//	go run -C .ci/rules . api      # the names that docs/use/go.md covers exist, unchanged since the last release
 package main
 
 import (

@@ -59,64 +59,89 @@ func _(err error, all []error) {
 	}
 }
 
-func TestIncompatibleChanges(t *testing.T) {
-	t.Parallel()
-	load := func(files map[string]string) module {
-		m, err := newLoader().loadModule(writeModule(t, files))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return m
+func loadTestModule(t *testing.T, files map[string]string) module {
+	t.Helper()
+	m, err := newLoader().loadModule(writeModule(t, files))
+	if err != nil {
+		t.Fatal(err)
 	}
-	released := load(map[string]string{
+	return m
+}
+
+func TestOnlyCoveredNamesCanBreak(t *testing.T) {
+	t.Parallel()
+	released := loadTestModule(t, map[string]string{
 		"a.go": `package m
-import "m/internal/x"
+import "m/x"
 const Value = 1
-type Service struct{ Result x.Exposed; Field int }
+type Service struct{ Field, Retyped, Uncovered int }
 func (*Service) Method(int) {}
+func (Service) OnValue() {}
+func (*Service) OnPointer() {}
+type ID struct{ n int }
+type Kind string
+type Moved = x.Moved
+type List[T any] []T
 func Removed() {}
-func Same(a int) {}
-func Generic() x.List[int] { return nil }`,
-		"gone/a.go":       "package gone; func F() {}",
-		"internal/x/a.go": "package x; type Exposed struct{ A int }; type Hidden int; type List[T any] []T",
-		"cmd/a.go":        "package main; func main() {}; func F() {}",
+func Uncovered() {}
+func Variadic(...int) {}
+func Generic() List[int] { return nil }
+func Same(a map[string][]*x.Moved, f func(b int)) {}`,
+		"gone/a.go": "package gone; func F() {}",
+		"x/a.go":    "package x; type Moved struct{ Kept, Lost int }",
 	})
-	current := load(map[string]string{
+	current := loadTestModule(t, map[string]string{
 		"a.go": `package m
 import "m/internal/x"
 const Value = 2
-type Service struct{ Result x.Exposed; NewField int }
+type Service struct{ Retyped int64; NewField int }
 func (*Service) Method(string) {}
-func (*Service) NewMethod() {}
-func Same(b int) {}
-func Generic() x.List[string] { return nil }`,
-		"internal/x/a.go": "package x; type Exposed struct{ B int }; type List[T any] []T",
+func (*Service) OnValue() {}
+func (Service) OnPointer() {}
+type ID struct{ n []int }
+type Kind int
+type Moved = x.Renamed
+type List[T any] []T
+func New() {}
+func Variadic([]int) {}
+func Generic() List[string] { return nil }
+func Same(c map[string][]*Moved, g func(d int)) {}`,
+		"internal/x/a.go": "package x; type Renamed struct{ Kept int }",
 	})
+	covered, err := parseCovered(coveredHeader + strings.ReplaceAll(`| 'm' | 'Value', 'ID', 'Kind', 'Removed', 'Variadic', 'Generic', 'Same', 'New', 'Misspelled' |
+| 'm.Service' | 'Field', 'Retyped', 'Method', 'OnValue', 'OnPointer', 'NewField' |
+| 'm.Moved' | 'Kept', 'Lost' |
+| 'm/gone' | 'F' |
+
+| 'm' | 'Uncovered' |`, "'", "`"))
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	var got []string
-	for _, c := range incompatibleChanges(released, current) {
-		got = append(got, c.name)
+	for _, line := range findBreaks(covered, released, current) {
+		got = append(got, strings.Fields(line)[0])
 	}
-	slices.Sort(got)
-	want := []string{"m.Generic", "m.Removed", "m.Service.Field", "m.Service.Method", "m.Value", "m/gone.F", "m/internal/x.Exposed.A"}
+	want := []string{
+		"m.Value", "m.ID", "m.Kind", "m.Removed", "m.Variadic", "m.Generic", "m.Misspelled",
+		"m.Service.Field", "m.Service.Retyped", "m.Service.Method", "m.Service.OnValue", "m.Moved.Lost", "m/gone.F",
+	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-func TestOnlyDocumentedNamesAreKept(t *testing.T) {
+// TestMalformedTableIsRefused checks that an edit of the page cannot silently take names out of the check.
+func TestMalformedTableIsRefused(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]int{
-		"ringbin/node.Open":                1,
-		"ringbin/node.Config.DataDir":      1,
-		"ringbin/testcluster.Start":        1,
-		"ringbin/node.OpenOther":           0,
-		"ringbin/node.Node.Undocumented":   0,
-		"ringbin/testcluster/links.New":    0,
-		"ringbin/storage/meta.LevelNewest": 0,
+	for name, page := range map[string]string{
+		"another header":        "| Package | Names |\n|---|---|\n| `m` | `F` |",
+		"no rows":               coveredHeader,
+		"name without quotes":   coveredHeader + "| `m` | `F`, G |",
+		"type of other package": coveredHeader + "| `m` | `F` |\n| `x.T` | `Field` |",
 	} {
-		if got := breaks([]change{{name, "removed"}}); len(got) != want {
-			t.Errorf("%s: got %q, want %d violations", name, got, want)
+		if names, err := parseCovered(page); err == nil {
+			t.Errorf("%s: got %v, want an error", name, names)
 		}
 	}
 }
