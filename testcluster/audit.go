@@ -17,23 +17,23 @@ import (
 // as docs/internals/storage.md states.
 const graceMax = 24 * time.Hour
 
-// Workload runs clients that use a cluster as ordinary users do.
-type Workload struct {
+// clusterWorkload runs clients that use a cluster as ordinary users do.
+type clusterWorkload struct {
 	*workload.Clients
 	c *Cluster
 }
 
-// StartWorkload starts clients. The argument `spenders` is the number of clients that upload content, extend its
+// startWorkload starts clients. The argument `spenders` is the number of clients that upload content, extend its
 // retention and deposit money. Half as many clients, at least one, repeatedly upload and delete the same few
 // contents. One client creates and revokes keys, one creates burn-after-read pastes, two use S3, and two read.
-// StartWorkload turns off the rate limits per address and per key. The seed determines the clients' random choices.
-func (c *Cluster) StartWorkload(spenders int, seed uint64) *Workload {
+// startWorkload turns off the rate limits per address and per key. The seed determines the clients' random choices.
+func (c *Cluster) startWorkload(spenders int, seed uint64) *clusterWorkload {
 	c.tb.Helper()
 	if c.clients.Journal.Path() == "" {
 		c.clients.Journal.CreateFile(c.tb)
 	}
 	c.Configure(`{"rate_limit_ip_per_minute":0,"rate_limit_key_per_minute":0}`)
-	w := &Workload{Clients: workload.Start(c.tb, c, c.clients, spenders, seed), c: c}
+	w := &clusterWorkload{Clients: workload.Start(c.tb, c, c.clients, spenders, seed), c: c}
 	c.tb.Cleanup(func() { _ = w.Stop() }) // a test that cares about the error calls Stop itself
 	return w
 }
@@ -44,7 +44,7 @@ type Audit = workload.Audit
 
 // Audit checks the cluster's ledger and content against the operations that the clients saw
 // succeed. All nodes must be up, and no client may be writing.
-func (w *Workload) Audit() Audit {
+func (w *clusterWorkload) Audit() Audit {
 	w.c.tb.Helper()
 	w.c.require(!workload.IsActive(w.Clients), "Audit needs clients that do not write: call Stop or Pause first")
 	defer w.c.faults.muteCalls()()
@@ -59,7 +59,7 @@ func (w *Workload) Audit() Audit {
 }
 
 // auditMetadata lets each running node audit its own ledger (invariant I5).
-func (w *Workload) auditMetadata() {
+func (w *clusterWorkload) auditMetadata() {
 	w.c.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
@@ -75,7 +75,7 @@ func (w *Workload) auditMetadata() {
 // auditDurability reads each blob completely from each node and checks its hash (invariants I1,
 // I2). Then it stops each node in turn and repeats the reads. All content is replicated or coded, so it must
 // stay readable while any one node is down (invariant I17).
-func (w *Workload) auditDurability(a *workload.Auditor) {
+func (w *clusterWorkload) auditDurability(a *workload.Auditor) {
 	w.c.tb.Helper()
 	cids := a.DurableCIDs()
 	a.Blobs = len(cids)
@@ -115,7 +115,7 @@ func sampleCIDs(cids []storage.CID, n int) []storage.CID {
 
 // auditGarbage checks that each node's disk holds the right blobs. A node must have every live blob that the
 // hash ring assigns to it (invariant I17). Garbage collection must erase any other blob that is overdue (invariant I13).
-func (w *Workload) auditGarbage(a *Audit) {
+func (w *clusterWorkload) auditGarbage(a *Audit) {
 	w.c.tb.Helper()
 	for i := range w.c.nodes {
 		n := w.c.Running(i)
@@ -162,7 +162,7 @@ func (w *Workload) auditGarbage(a *Audit) {
 // Age alone proves nothing. A grace period starts with the deletion or the ring change, not with the upload. A replica
 // also carries the time of the last log entry that its node had applied, which is far in the past while a restarted
 // node catches up, and 0 if a crash has cost it all of its unsynced metadata.
-func (w *Workload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
+func (w *clusterWorkload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
 	w.c.tb.Helper()
 	standings, err := n.Standings([]storage.CID{b.CID})
 	if err != nil {
@@ -179,12 +179,12 @@ func (w *Workload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
 
 // auditErasure runs a pass of garbage collection on node i, and returns how many of its overdue replicas remain.
 // The node's own next pass may be minutes away.
-func (w *Workload) auditErasure(i int, overdue []storage.CID) (remaining int) {
+func (w *clusterWorkload) auditErasure(i int, overdue []storage.CID) (remaining int) {
 	w.c.tb.Helper()
 	if len(overdue) == 0 {
 		return 0
 	}
-	err := errors.Join(w.c.Collect(i), forEachReplica(w.c.Node(i), func(b storage.BlobInfo) {
+	err := errors.Join(w.c.collect(i), forEachReplica(w.c.Node(i), func(b storage.BlobInfo) {
 		if slices.Contains(overdue, b.CID) {
 			remaining++
 			w.c.tb.Errorf("I13: node %d keeps %s, which nothing refers to, since %v", i, b.CID, time.UnixMilli(b.Time))

@@ -155,7 +155,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 }
 
 // startClients starts the built-in clients of a run, and those of the test.
-func (c *Cluster) startClients(o Chaos) *Workload {
+func (c *Cluster) startClients(o Chaos) *clusterWorkload {
 	c.tb.Helper()
 	c.chaosSeed = o.Seed
 	if slices.ContainsFunc(c.members(), func(i int) bool { return c.Running(i) == nil || c.hasCutLink(i) }) {
@@ -163,7 +163,7 @@ func (c *Cluster) startClients(o Chaos) *Workload {
 		c.healAndRestart()
 	}
 
-	w := c.StartWorkload(o.Spenders, o.Seed)
+	w := c.startWorkload(o.Spenders, o.Seed)
 	if c.Sim() != nil {
 		w.Pace(simTurnPause)
 	}
@@ -182,7 +182,7 @@ func randomTarget(r *rand.Rand) Target { return []Target{Leader, Follower, Owner
 // chaosRun is the state of one test run that injects faults while clients use the cluster.
 type chaosRun struct {
 	c         *Cluster
-	w         *Workload
+	w         *clusterWorkload
 	r         *rand.Rand
 	rep       *Report
 	key       string // for the uploads that check progress
@@ -244,7 +244,7 @@ func (c *Cluster) RunFaults(o Chaos, faults []Fault, targets []Target) Report {
 	c.WaitReady()
 	w.More(10)
 	rep.Seconds = w.Elapsed().Seconds()
-	c.Finish(w, o, &rep)
+	c.finish(w, o, &rep)
 	return rep
 }
 
@@ -329,11 +329,11 @@ func (run *chaosRun) reportOutages() {
 	run.rep.ReadGapMax = run.w.ReadGap(whole, slices.Concat(run.pauses, run.outages)).Seconds()
 }
 
-// Finish ends all faults, stops the workload and checks everything that happened.
+// finish ends all faults, stops the workload and checks everything that happened.
 // If the test failed, it saves the history.
-func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
+func (c *Cluster) finish(w *clusterWorkload, o Chaos, rep *Report) {
 	c.tb.Helper()
-	c.require(w != nil && w.Clients != nil, "Finish needs the result of StartWorkload")
+	c.require(w != nil && w.Clients != nil, "finish needs the result of startWorkload")
 	if rep == nil {
 		rep = &Report{}
 	}
@@ -343,7 +343,7 @@ func (c *Cluster) Finish(w *Workload, o Chaos, rep *Report) {
 }
 
 // healAndStop ends all faults, and then the workload.
-func (c *Cluster) healAndStop(w *Workload) {
+func (c *Cluster) healAndStop(w *clusterWorkload) {
 	c.tb.Helper()
 	for i := range c.nodes {
 		c.SetClock(i, 0)
@@ -355,7 +355,7 @@ func (c *Cluster) healAndStop(w *Workload) {
 }
 
 // checkRun checks everything that happened, after the workload has stopped.
-func (c *Cluster) checkRun(w *Workload, o Chaos, rep *Report) {
+func (c *Cluster) checkRun(w *clusterWorkload, o Chaos, rep *Report) {
 	c.tb.Helper()
 	c.tb.Logf("the faults are healed; the final checks restart each node, and can take a minute")
 	c.WaitConverged()

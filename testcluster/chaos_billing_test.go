@@ -79,7 +79,7 @@ func startBillingRun(t *testing.T) *billingRun {
 	run.billing = workload.StartBilling(t, c, c.clients, seed, run.now)
 	t.Cleanup(func() { _ = run.billing.Stop() })
 	run.chaosRun = chaosRun{
-		c: c, w: &Workload{Clients: run.billing.Clients, c: c}, r: rand.New(rand.NewPCG(seed, 0)),
+		c: c, w: &clusterWorkload{Clients: run.billing.Clients, c: c}, r: rand.New(rand.NewPCG(seed, 0)),
 		rep: &Report{Seed: seed, Faults: map[string]int{}}, key: progressKey,
 	}
 	return run

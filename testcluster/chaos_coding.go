@@ -199,7 +199,7 @@ func (x *chaosCoding) shrink() {
 	x.waitFullyReplicated()
 	victim := x.r.IntN(x.spare)
 	x.c.logStep("node %d leaves, and node %d loses power", x.spare, victim)
-	x.c.AskToLeave(x.spare, victim, false)
+	x.c.askToLeave(x.spare, victim, false)
 	time.Sleep(time.Duration(x.r.IntN(1500)) * time.Millisecond) // random, to meet any stage of the rebalance
 	if x.c.memoryFS(victim) != nil {
 		x.c.LosePower(x.r.IntN(101), x.r, victim)
@@ -207,7 +207,7 @@ func (x *chaosCoding) shrink() {
 		x.c.Kill(victim)
 	}
 	x.c.Restart(victim)
-	x.c.WaitLeft(x.spare)
+	x.c.waitLeft(x.spare)
 }
 
 // finish leaves all large content coded, so that the audit has shards to check. The clients must have stopped.
@@ -218,7 +218,7 @@ func (x *chaosCoding) finish() {
 	x.c.WaitConverged() // a shard that has moved away is kept until all its siblings are repaired
 	for i := range x.c.nodes {
 		if x.c.Running(i) != nil { // the shards that have moved away would keep their siblings from spreading
-			if err := x.c.Collect(i); err != nil {
+			if err := x.c.collect(i); err != nil {
 				x.c.tb.Errorf("garbage collection on node %d: %v", i, err)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/workload"
 )
@@ -62,8 +61,8 @@ func (c *Cluster) PutUntil(ctx context.Context, first int, key string, content [
 	return c.clients.PutUntil(ctx, first, key, content, days)
 }
 
-// StartWriters starts writers, which run until [Writers.End] or the end of the test. Without a key, they use a new account.
-func (c *Cluster) StartWriters(o WritersOptions) *Writers {
+// startWriters starts writers, which run until [Writers.End] or the end of the test. Without a key, they use a new account.
+func (c *Cluster) startWriters(o WritersOptions) *Writers {
 	c.tb.Helper()
 	c.requireNodes(o.Nodes...)
 	if o.Key == "" {
@@ -73,9 +72,6 @@ func (c *Cluster) StartWriters(o WritersOptions) *Writers {
 	c.tb.Cleanup(func() { _ = w.End() }) // a test that cares about the error calls End itself
 	return w
 }
-
-// Acked returns the distinct CIDs of acknowledged uploads that have not expired.
-func (c *Cluster) Acked() []storage.CID { return c.clients.Journal.Readable(c.latestClock()) }
 
 func (c *Cluster) anyRunningNode() int {
 	c.tb.Helper()

@@ -58,7 +58,7 @@ func callWithDefaults(r *recorder, receiver reflect.Value, name string) {
 				if name == "Resurrect" {
 					_ = started.Close(cancelledContext())
 				}
-			case *Workload:
+			case *clusterWorkload:
 				_ = started.Stop()
 			case *Writers:
 				_ = started.End()

@@ -6,6 +6,9 @@
 // [Cluster.URLs] and [Cluster.Key] connect the test's own clients, and [Cluster.RunChaos] runs them
 // under random faults. A failed test prints its seed and its faults. The guide is docs/use/chaos-testing.md.
 //
+// Other modules can rely only on the names that docs/use/go.md lists. The rest is exported for the tests of ringbin's
+// other packages, and can change in any release.
+//
 // [Simulate] runs the same tests in virtual time, with network and disks in
 // memory, where power can be lost. [StartProcesses] starts real processes.
 //

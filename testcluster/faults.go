@@ -52,7 +52,7 @@ type Fault struct {
 // faultSite is what a fault acts on: the cluster, its workload and the node that is hit.
 type faultSite struct {
 	c *Cluster
-	w *Workload
+	w *clusterWorkload
 	i int // index of the node that is hit
 	r *rand.Rand
 }
@@ -302,7 +302,7 @@ func (f *faultSite) startSlowClients() (mend func()) {
 }
 
 // chooseFaultSite chooses the node that a fault hits.
-func (c *Cluster) chooseFaultSite(w *Workload, fault Fault, target Target, r *rand.Rand) *faultSite {
+func (c *Cluster) chooseFaultSite(w *clusterWorkload, fault Fault, target Target, r *rand.Rand) *faultSite {
 	c.tb.Helper()
 	f := &faultSite{c: c, w: w, r: r}
 	leader := c.leaderOrAnyNode(r)
@@ -339,7 +339,7 @@ func (c *Cluster) leaderOrAnyNode(r *rand.Rand) int {
 
 // ownerOfLastUpload returns the index of the first node that the hash ring assigns to a previously uploaded blob.
 // It reads the ring from node number `fallback`, and returns that number if it finds no running owner.
-func (c *Cluster) ownerOfLastUpload(w *Workload, fallback int) int {
+func (c *Cluster) ownerOfLastUpload(w *clusterWorkload, fallback int) int {
 	n := c.Running(fallback)
 	if n == nil {
 		return fallback

@@ -55,7 +55,7 @@ func (f *faultSite) injectAndCheckProgress(fault Fault, key string, atLeast time
 	writers := map[int]*Writers{}
 	for _, i := range f.otherNodes() {
 		if f.c.Running(i) != nil {
-			writers[i] = f.c.StartWriters(WritersOptions{N: progressWriters, Size: progressBytes, Key: key, Pause: progressPause, Nodes: []int{i}})
+			writers[i] = f.c.startWriters(WritersOptions{N: progressWriters, Size: progressBytes, Key: key, Pause: progressPause, Nodes: []int{i}})
 		}
 	}
 	time.Sleep(atLeast)

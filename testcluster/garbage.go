@@ -25,9 +25,9 @@ func (c *Cluster) Configure(settings string) {
 	c.clients.Configure(c.servingNode(), settings)
 }
 
-// Collect runs one pass of garbage collection on node i. The pass begins with a read from the leader, and a busy
-// machine can cause an election at any time, so Collect waits for a leader.
-func (c *Cluster) Collect(i int) error {
+// collect runs one pass of garbage collection on node i. The pass begins with a read from the leader, and a busy
+// machine can cause an election at any time, so collect waits for a leader.
+func (c *Cluster) collect(i int) error {
 	c.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testenv.Scale(convergeWait))
 	defer cancel()
@@ -91,7 +91,3 @@ func (c *Cluster) Grow() int {
 	c.WaitReady()
 	return i
 }
-
-// Forget exempts one upload from the final check that all uploads are readable. The upload is
-// identified by its account's API key and its CID.
-func (c *Cluster) Forget(key string, cid storage.CID) { c.clients.Journal.Forget(key, cid) }

@@ -34,12 +34,12 @@ func (c *Cluster) Join(i int) {
 // node leaves even where the cluster would normally refuse to let it go.
 func (c *Cluster) Leave(i int, force bool) {
 	c.tb.Helper()
-	c.AskToLeave(i, i, force)
-	c.WaitLeft(i)
+	c.askToLeave(i, i, force)
+	c.waitLeft(i)
 }
 
-// AskToLeave asks the cluster to let node i leave. It sends the request to node number `through`.
-func (c *Cluster) AskToLeave(i, through int, force bool) {
+// askToLeave asks the cluster to let node i leave. It sends the request to node number `through`.
+func (c *Cluster) askToLeave(i, through int, force bool) {
 	c.tb.Helper()
 	c.faults.addCall("AskToLeave(%d)", i)
 	a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/cluster/nodes/"+string(c.ID(i))+"/leave", nil, bytes.NewReader(fmt.Appendf(nil, `{"force":%t}`, force)))
@@ -48,8 +48,8 @@ func (c *Cluster) AskToLeave(i, through int, force bool) {
 	}
 }
 
-// WaitLeft returns once a node that was asked to leave has left, and closes it.
-func (c *Cluster) WaitLeft(i int) {
+// waitLeft returns once a node that was asked to leave has left, and closes it.
+func (c *Cluster) waitLeft(i int) {
 	c.tb.Helper()
 	select {
 	case err := <-c.Node(i).Failed():
@@ -119,15 +119,15 @@ func (c *Cluster) HoldMoves(through int, hold bool) {
 // old name and address. The new node takes the place of the old member in the cluster.
 func (c *Cluster) Wipe(i int) {
 	c.tb.Helper()
-	c.LoseDisk(i)
+	c.loseDisk(i)
 	c.mu.Lock()
 	c.nodes[i].cfg.Replace = string(c.nodes[i].id)
 	c.mu.Unlock()
 }
 
-// LoseDisk deletes all data of a node that is down. The node then restarts with a new identity, but with
+// loseDisk deletes all data of a node that is down. The node then restarts with a new identity, but with
 // its old name and address. Unlike with [Cluster.Wipe], its old identity remains a member of the cluster.
-func (c *Cluster) LoseDisk(i int) {
+func (c *Cluster) loseDisk(i int) {
 	c.tb.Helper()
 	c.faults.addCall("LoseDisk(%d)", i)
 	c.requireDown(i)

@@ -1,12 +1,7 @@
 package testcluster
 
 import (
-	"context"
 	"path/filepath"
-
-	"ringbin/api"
-	"ringbin/node"
-	"ringbin/storage"
 )
 
 // This file has the test helpers for disaster recovery: what an operator does with stopped or permanently lost nodes.
@@ -25,17 +20,6 @@ func (c *Cluster) Lose(i int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[i].gone = true
-}
-
-// Resurrect starts a node that [Cluster.Lose] killed, on its old disk. The caller must close the node.
-func (c *Cluster) Resurrect(i int) *node.Node {
-	c.tb.Helper()
-	c.requireDown(i)
-	n, err := node.Open(context.Background(), c.prepareMachine(i), api.New)
-	if err != nil {
-		c.tb.Fatalf("node %d: %v", i, err)
-	}
-	return n
 }
 
 // JoinThrough starts a new node and returns its index. The node joins the cluster by contacting
@@ -57,7 +41,3 @@ func (c *Cluster) JoinThrough(through int, dir string) int {
 	c.open(i)
 	return i
 }
-
-// Excuse marks content as destroyed on purpose. The checks at the end of the test no longer require
-// it to be readable.
-func (c *Cluster) Excuse(cid storage.CID) { c.clients.Journal.Excuse(cid) }

@@ -103,15 +103,6 @@ type SimReport struct {
 // the simulation's environment. The key is the test's context, which a wrapper of testing.TB shares.
 var sims sync.Map
 
-// Parallel calls t.Parallel, because tests of clusters wait most of the time. It
-// does nothing in a simulation, where waiting takes no real time.
-func Parallel(t *testing.T) {
-	t.Helper()
-	if SimOf(t) == nil {
-		t.Parallel()
-	}
-}
-
 // SimOf returns the simulation that a test runs in, or nil.
 func SimOf(tb testing.TB) *Sim {
 	tb.Helper()
@@ -194,21 +185,6 @@ func (s *Sim) Tune(t cluster.Tuning) {
 	s.raft = t
 }
 
-// UseLog sets the kind of Raft log for clusters that start after the call. The default is [cluster.LogPebble], which
-// is on the simulated disk. [cluster.LogBolt], production's default, works only on real files, so slow disks and power
-// losses do not affect it.
-func (s *Sim) UseLog(kind cluster.LogKind) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.log = kind
-}
-
-// Note records a fault that the test injected by itself, so that it appears in the simulation's event log and report.
-func (s *Sim) Note(what string) {
-	s.faults.add("%s", what)
-	s.history.recordFault(what, simnet.ClientMachine)
-}
-
 // SetLinkFaults sets the delay, loss and connection failures of the whole network.
 func (s *Sim) SetLinkFaults(f LinkFaults) {
 	s.faults.addCall("Sim.SetLinkFaults(%+v)", f)
@@ -268,10 +244,6 @@ func (s *Sim) Clock(i int, ahead time.Duration) {
 	}
 	s.machine(i).clock.Store(int64(ahead))
 }
-
-// GossipSyncs returns the number of connections that gossip opened to exchange
-// its complete state.
-func (s *Sim) GossipSyncs() int { return s.net.CountGossipSyncs() }
 
 func (s *Sim) report() SimReport {
 	requests, faults := s.history.counts()
