@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/coder"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/replica"
@@ -223,18 +224,31 @@ func TestSimShardsAreReadBeforeReplicasGo(t *testing.T) {
 
 // TestSimCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
 func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
+	const size, floor = 39 << 20, 12 << 20
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
 		for i := range 3 {
-			c.mountDriveWithFloor(i, 39<<20, 12<<20)
+			c.mountDriveWithFloor(i, size, floor)
 			c.waitOnDrives(i, 0)
 		}
+
+		// Two coded contents fill the drives. Whether the first round codes more depends on the random ids of the nodes,
+		// and a second round begins only after the replicas of the first are erased.
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
-		const rounds = 5 * time.Minute // each takes 35 seconds, and converts only what the drives have room for
-		wait.For(c.t, rounds, "coded content", func() bool { return c.countCoded() >= 3 })
+		c.WaitFor("coded content", func() bool { return c.countCoded() >= 2 })
 		time.Sleep(8 * time.Second) // the members learn of each other's free space from their health checks
+		for i := range 3 {
+			if free := c.Drives(i)[0].Usage().AvailBytes; free >= coder.FloorFactor*floor+codedBytes {
+				c.t.Fatalf("node %d has %d bytes free, which is room for another replica", i, free)
+			}
+		}
+		for _, cid := range c.cids {
+			if replicas := len(c.placesOf(cid)); replicas != 3 {
+				c.t.Fatalf("only %d replicas of %s are left", replicas, cid)
+			}
+		}
+
 		c.Configure(`{"erasure_coding":"off","deletion_grace_seconds":2}`)
-		wait.For(c.t, rounds, "replicated content", func() bool { return c.countCoded() == 0 })
 		c.WaitCoded(storage.Replicated)
 		c.readEverywhere()
 	})
