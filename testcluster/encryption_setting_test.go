@@ -11,8 +11,6 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/testcluster"
-	"ringbin/testcluster/testenv"
 )
 
 // setEncryption sends a value of s3.encryption to the first node, and checks the response.
