@@ -44,7 +44,7 @@ type Audit = workload.Audit
 
 // Audit checks the cluster's ledger and content against the operations that the clients saw
 // succeed. All nodes must be up, and no client may be writing.
-func (w *clusterWorkload) Audit() Audit {
+func (w *clusterWorkload) Audit() workload.Audit {
 	w.c.tb.Helper()
 	w.c.require(!workload.IsActive(w.Clients), "Audit needs clients that do not write: call Stop or Pause first")
 	defer w.c.faults.muteCalls()()
@@ -115,7 +115,7 @@ func sampleCIDs(cids []storage.CID, n int) []storage.CID {
 
 // auditGarbage checks that each node's disk holds the right blobs. A node must have every live blob that the
 // hash ring assigns to it (invariant I17). Garbage collection must erase any other blob that is overdue (invariant I13).
-func (w *clusterWorkload) auditGarbage(a *Audit) {
+func (w *clusterWorkload) auditGarbage(a *workload.Audit) {
 	w.c.tb.Helper()
 	for i := range w.c.nodes {
 		n := w.c.Running(i)

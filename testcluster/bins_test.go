@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/history"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -30,7 +31,7 @@ const (
 // requires the revision that its client read last.
 type binLoad struct {
 	c       *testcluster.Cluster
-	h       *testcluster.History
+	h       *history.History
 	master  string
 	bins    []string
 	records atomic.Int64 // number of the newest record; every record has its own
@@ -95,7 +96,7 @@ func (l *binLoad) create(t *testing.T) {
 	if err = errors.Join(err, a.JSON(&made)); err != nil || a.Status != http.StatusOK {
 		t.Fatalf("create: %v %d %s", err, a.Status, a.Body)
 	}
-	l.h.Add(testcluster.Operation{Object: testcluster.BinObject(made.Metadata.ID), What: "create", Record: n, Call: call})
+	l.h.Add(history.Operation{Object: history.BinObject(made.Metadata.ID), What: "create", Record: n, Call: call})
 	l.bins = append(l.bins, made.Metadata.ID)
 }
 
@@ -105,7 +106,7 @@ func startBinLoad(t *testing.T, c *testcluster.Cluster) *binLoad {
 	var k struct{ Key string }
 	call(t, c.Operator(0), http.MethodPost, "/api/admin/accounts/"+account+"/apikeys", `{"api":"jsonbin"}`, &k)
 	ctx, cancel := context.WithCancel(t.Context())
-	l := &binLoad{c: c, h: testcluster.NewHistory(), master: k.Key, cancel: cancel}
+	l := &binLoad{c: c, h: history.New(), master: k.Key, cancel: cancel}
 	for range binsShared {
 		l.create(t)
 	}
@@ -145,16 +146,16 @@ func (l *binLoad) read(id string, client, node int) (int64, error) {
 	case got.status != http.StatusOK:
 		return 0, fmt.Errorf("a read answers %d", got.status)
 	}
-	l.h.Add(testcluster.Operation{
-		Object: testcluster.BinObject(id), Client: client, What: "read", Record: got.record, Got: got.revision, Call: call, Node: node % l.c.Len(),
+	l.h.Add(history.Operation{
+		Object: history.BinObject(id), Client: client, What: "read", Record: got.record, Got: got.revision, Call: call, Node: node % l.c.Len(),
 	})
 	return got.revision, nil
 }
 
 func (l *binLoad) update(id string, client, node int, revision int64) error {
 	n := l.records.Add(1)
-	o := testcluster.Operation{
-		Object: testcluster.BinObject(id), Client: client, What: "update", Record: n, Match: revision, Call: l.h.Now(), Node: node % l.c.Len(),
+	o := history.Operation{
+		Object: history.BinObject(id), Client: client, What: "update", Record: n, Match: revision, Call: l.h.Now(), Node: node % l.c.Len(),
 	}
 	got, err := l.do(node, http.MethodPut, "/v3/b/"+id, fmt.Sprintf(`"%d"`, revision), l.record(n))
 	o.Got = got.revision

@@ -10,7 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // Sizes of the races for burn-after-read pastes. RINGBIN_BURN_PASTES sets the
@@ -27,7 +29,7 @@ const (
 
 // burnRaces runs a race of readers for one paste after the other.
 type burnRaces struct {
-	race     testcluster.BurnRace
+	race     workload.BurnRace
 	pastes   int
 	token    string
 	r        *rand.Rand
@@ -68,13 +70,13 @@ func (b burnRaces) run(t *testing.T) {
 func (b burnRaces) troubled(i int) bool { return i%burnTroubleEach == burnTroubleEach-1 }
 
 // one runs the race for one paste.
-func (b burnRaces) one(t *testing.T, i int) *testcluster.OpenBurn {
+func (b burnRaces) one(t *testing.T, i int) *workload.OpenBurn {
 	t.Helper()
 	size := 30 // short enough for an inline CID, if the text were not encrypted
 	if i%2 == 1 {
 		size = 1 + b.r.IntN(20<<10)
 	}
-	p, err := testcluster.NewBurn(b.race.Client(i%b.race.Nodes, b.token), size)
+	p, err := workload.CreateBurnPaste(b.race.Client(i%b.race.Nodes, b.token), size)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +110,7 @@ func TestBurnRaces(t *testing.T) {
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	burnRaces{
-		race:   testcluster.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: c.Len(), Client: c.Client},
+		race:   workload.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: c.Len(), Client: c.Client},
 		pastes: burnPastesOf(t, burnPastes), token: c.Token(0, "read", "write"), r: rand.New(rand.NewPCG(testenv.Seed(t), 20)),
 		troubles: []func() func(){
 			func() func() {
@@ -128,9 +130,9 @@ func TestBurnRaces(t *testing.T) {
 // TestProcessBurnRaces is [TestBurnRaces] with processes, whose leader is killed.
 func TestProcessBurnRaces(t *testing.T) {
 	testenv.Long(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	burnRaces{
-		race:   testcluster.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: p.Len(), Client: p.Client},
+		race:   workload.BurnRace{Readers: burnReaders, HangUp: burnHangUps, Nodes: p.Len(), Client: p.Client},
 		pastes: burnPastesOf(t, burnPastesProc), token: p.Token(0, "read", "write"), r: rand.New(rand.NewPCG(testenv.Seed(t), 21)),
 		troubles: []func() func(){func() func() {
 			i := p.WaitLeader()

@@ -18,6 +18,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage"
+	"ringbin/testcluster/internal/history"
 	"ringbin/testcluster/internal/replay"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -55,31 +56,31 @@ type Chaos struct {
 
 // Report is the result of a run with faults.
 type Report struct {
-	Seed         uint64         `json:"seed"`
-	Seconds      float64        `json:"seconds"`
-	Nodes        int            `json:"nodes"`
-	Writes       int            `json:"acknowledged_writes"`
-	Reads        int            `json:"content_reads"`
-	Unknown      int64          `json:"tries_with_unknown_outcome"`
-	Retried      int64          `json:"unknown_outcomes_retried_elsewhere"`
-	Burned       int64          `json:"burned_pastes"`
-	Unread       int64          `json:"burned_for_nobody"`
-	ReadMore     int64          `json:"burned_and_read_more_than_once"`
-	Moves        int64          `json:"folder_moves,omitempty"`
-	MovesResumed int64          `json:"folder_moves_resumed,omitempty"`
-	History      Verdict        `json:"history"`
-	Audit        Audit          `json:"audit"`
-	Faults       map[string]int `json:"faults"`
-	Losses       int            `json:"leader_losses"`
-	GapP50       float64        `json:"failover_gap_p50_seconds"`
-	GapP99       float64        `json:"failover_gap_p99_seconds"`
-	GapMax       float64        `json:"failover_gap_max_seconds"`
-	Gaps         []Gap          `json:"failover_gaps"`        // one per lost leader, the longest first
-	ReadGapMax   float64        `json:"read_gap_max_seconds"` // while a node was up
-	RefillBytes  int64          `json:"refill_bytes"`
-	Refill       float64        `json:"refill_seconds"`
-	RefillPerGiB float64        `json:"refill_seconds_per_gib"`
-	Replayed     Replay         `json:"replay"`
+	Seed         uint64          `json:"seed"`
+	Seconds      float64         `json:"seconds"`
+	Nodes        int             `json:"nodes"`
+	Writes       int             `json:"acknowledged_writes"`
+	Reads        int             `json:"content_reads"`
+	Unknown      int64           `json:"tries_with_unknown_outcome"`
+	Retried      int64           `json:"unknown_outcomes_retried_elsewhere"`
+	Burned       int64           `json:"burned_pastes"`
+	Unread       int64           `json:"burned_for_nobody"`
+	ReadMore     int64           `json:"burned_and_read_more_than_once"`
+	Moves        int64           `json:"folder_moves,omitempty"`
+	MovesResumed int64           `json:"folder_moves_resumed,omitempty"`
+	History      history.Verdict `json:"history"`
+	Audit        workload.Audit  `json:"audit"`
+	Faults       map[string]int  `json:"faults"`
+	Losses       int             `json:"leader_losses"`
+	GapP50       float64         `json:"failover_gap_p50_seconds"`
+	GapP99       float64         `json:"failover_gap_p99_seconds"`
+	GapMax       float64         `json:"failover_gap_max_seconds"`
+	Gaps         []Gap           `json:"failover_gaps"`        // one per lost leader, the longest first
+	ReadGapMax   float64         `json:"read_gap_max_seconds"` // while a node was up
+	RefillBytes  int64           `json:"refill_bytes"`
+	Refill       float64         `json:"refill_seconds"`
+	RefillPerGiB float64         `json:"refill_seconds_per_gib"`
+	Replayed     replay.Result   `json:"replay"`
 	// Pauses has the longest write pause of the healthy nodes for each partial failure and target.
 	Pauses map[string]float64 `json:"partial_failure_pause_seconds,omitempty"`
 	Coding CodingReport       `json:"coding,omitzero"`
@@ -385,7 +386,7 @@ func (c *Cluster) checkRun(w *clusterWorkload, o Chaos, rep *Report) {
 // replayLog replays a node's Raft log onto empty metadata. The result must be the cluster's state
 // (invariant I10). If a node's log has no entries after its newest snapshot, replayLog uses the
 // next node.
-func (c *Cluster) replayLog(r *rand.Rand) Replay {
+func (c *Cluster) replayLog(r *rand.Rand) replay.Result {
 	c.tb.Helper()
 	for i := range c.nodes {
 		if c.Running(i) == nil {
@@ -412,7 +413,7 @@ func (c *Cluster) replayLog(r *rand.Rand) Replay {
 		}
 	}
 	c.tb.Error("I10: no node has a log that could be applied again")
-	return Replay{}
+	return replay.Result{}
 }
 
 // measureRecoveryAfterWipe uploads test data, deletes one node's blobs, and measures how long that node takes to

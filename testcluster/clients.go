@@ -61,8 +61,9 @@ func (c *Cluster) PutUntil(ctx context.Context, first int, key string, content [
 	return c.clients.PutUntil(ctx, first, key, content, days)
 }
 
-// startWriters starts writers, which run until [Writers.End] or the end of the test. Without a key, they use a new account.
-func (c *Cluster) startWriters(o WritersOptions) *Writers {
+// startWriters starts writers, which run until [workload.Writers.End] or the end of the test. Without a key,
+// they use a new account.
+func (c *Cluster) startWriters(o workload.WritersOptions) *workload.Writers {
 	c.tb.Helper()
 	c.requireNodes(o.Nodes...)
 	if o.Key == "" {

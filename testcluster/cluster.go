@@ -22,7 +22,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )

@@ -12,7 +12,7 @@ import (
 	"ringbin/storage/drive"
 	"ringbin/storage/replica"
 	"ringbin/testcluster"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/wait"
 )
 

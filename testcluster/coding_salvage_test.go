@@ -13,7 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // damageChunk flips a bit in one chunk of a blob's file.

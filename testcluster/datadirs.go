@@ -12,7 +12,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage/durable"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the mistakes that operators make with data directories. They need a simulation with its

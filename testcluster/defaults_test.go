@@ -13,7 +13,9 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // namesWhatIsMissing matches a failure that says what to change, or passes on a node's own explanation.
@@ -60,7 +62,7 @@ func callWithDefaults(r *recorder, receiver reflect.Value, name string) {
 				}
 			case *clusterWorkload:
 				_ = started.Stop()
-			case *Writers:
+			case *workload.Writers:
 				_ = started.End()
 			case *Disk:
 				started.Set(Trouble{})
@@ -177,7 +179,7 @@ func TestSimBadOptionsAreNamed(t *testing.T) {
 			"a target for each fault":                                func() { c.RunFaults(Chaos{}, Faults, nil) },
 			"Chaos.Coding needs at least 3 nodes":                    func() { c.RunChaos(Chaos{Coding: true}) },
 			"Start needs at least 1 node":                            func() { Start(r, 0, Options{}) },
-			"the program that Build returns":                         func() { StartProcesses(r, "", 1) },
+			"the program that Build returns":                         func() { processes.Start(r, "", 1, processes.Options{}) },
 		} {
 			if got := r.failureOf(call); !strings.Contains(got, want) {
 				t.Errorf("got %q, want %q", got, want)

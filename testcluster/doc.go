@@ -10,7 +10,7 @@
 // other packages, and can change in any release.
 //
 // [Simulate] runs the same tests in virtual time, with network and disks in
-// memory, where power can be lost. [StartProcesses] starts real processes.
+// memory, where power can be lost. Package processes starts real processes.
 //
 // The mistakes of operators are faults too. In a simulation, [Cluster.CopyDataDir],
 // [Cluster.MoveDataDir] and [Cluster.StartSecondProcess] start a node with the wrong
@@ -27,5 +27,5 @@
 //   - No goroutine is left.
 //
 // The parts of this package, such as the simulated network and the clients, are packages below
-// it. Tests import only testcluster, which has aliases for the parts' types.
+// it. This package has aliases for those of their types that other modules need.
 package testcluster

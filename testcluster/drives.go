@@ -11,7 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/wait"
 )
 
@@ -50,7 +50,7 @@ func (c *Cluster) AddDrive(i int, size int64) int {
 }
 
 // newDrive returns an empty drive as "ringbin drive add" leaves it.
-func (c *Cluster) newDrive(size int64) *Drive {
+func (c *Cluster) newDrive(size int64) *simdisk.Drive {
 	c.tb.Helper()
 	d := simdisk.NewDrive(size)
 	if _, err := drive.Add(d.Contents(), "/", drive.AddOptions{}); err != nil {
@@ -60,7 +60,7 @@ func (c *Cluster) newDrive(size int64) *Drive {
 }
 
 // Drives returns the drives of a node by their numbers, including those that are pulled.
-func (c *Cluster) Drives(i int) []*Drive {
+func (c *Cluster) Drives(i int) []*simdisk.Drive {
 	c.tb.Helper()
 	c.requireNodes(i)
 	return c.nodes[i].mounts.Drives()
@@ -130,13 +130,13 @@ func (c *Cluster) SwapDrives(i, a, b int) {
 
 // ReplaceDrive mounts a new drive of the same size instead of drive d, and runs "ringbin drive add" on it.
 // It returns the old drive.
-func (c *Cluster) ReplaceDrive(i, d int) *Drive {
+func (c *Cluster) ReplaceDrive(i, d int) *simdisk.Drive {
 	c.tb.Helper()
 	return c.MountDrive(i, d, c.newDrive(c.requireDrive(i, d).Size()))
 }
 
 // MountDrive mounts a drive, as it is, instead of drive d. It returns the old drive.
-func (c *Cluster) MountDrive(i, d int, other *Drive) *Drive {
+func (c *Cluster) MountDrive(i, d int, other *simdisk.Drive) *simdisk.Drive {
 	c.tb.Helper()
 	c.faults.addCall("MountDrive(%d, %d)", i, d)
 	old := c.requireDrive(i, d)
@@ -170,7 +170,7 @@ func (c *Cluster) BlobsOnDrive(i, d int) (cids []storage.CID) {
 }
 
 // blobFiles returns the paths of the blobs on a drive.
-func blobFiles(d *Drive) map[storage.CID]string {
+func blobFiles(d *simdisk.Drive) map[storage.CID]string {
 	files := map[storage.CID]string{}
 	for name := range d.Files() {
 		if cid, ok := cidOfFile(name); ok {

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // describeUnsettledDrive describes a working drive that a running node does not use yet, or whose files differ from the
@@ -47,7 +48,7 @@ func (c *Cluster) isDriveInService(i int, dir string) bool {
 
 // describeIndexMismatch describes how the files of a drive differ from what the index places there, or returns "".
 // A missing file is a copy that the node wrongly counts on (invariant I17). Any other file is leaked (invariant I13).
-func describeIndexMismatch(volume *Drive, status storage.DriveStatus) string {
+func describeIndexMismatch(volume *simdisk.Drive, status storage.DriveStatus) string {
 	var blobs, bytes int64
 	for name := range volume.Files() {
 		cid, isBlob := cidOfFile(name)

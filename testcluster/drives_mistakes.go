@@ -7,11 +7,11 @@ import (
 
 	"ringbin/node"
 	"ringbin/storage/drive"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the mistakes that operators make with drives. Others are combinations of the verbs in drives.go:
-// PullDrive unmounts a drive, SwapDrives confuses two mount points, and MountDrive with an earlier [Drive.Clone]
+// PullDrive unmounts a drive, SwapDrives confuses two mount points, and MountDrive with an earlier [simdisk.Drive.Clone]
 // rolls a drive back.
 
 // RemountDriveReadOnly makes every change of a drive fail with EROFS, until [Cluster.HealDrives].
@@ -30,7 +30,7 @@ func (c *Cluster) ExhaustInodes(i, d int) {
 }
 
 // ReownDrive gives files or directories of a drive to another user, until [Cluster.HealDrives]. The node then gets
-// EACCES. The names are paths as in [Drive.Files], and "/" is the whole drive.
+// EACCES. The names are paths as in [simdisk.Drive.Files], and "/" is the whole drive.
 func (c *Cluster) ReownDrive(i, d int, names ...string) {
 	c.tb.Helper()
 	c.faults.addCall("ReownDrive(%d, %d)", i, d)
@@ -39,8 +39,8 @@ func (c *Cluster) ReownDrive(i, d int, names ...string) {
 
 // CopyDrivePartly returns an unfinished copy of a drive, which is not mounted. It has the marker and all directories.
 // For the file of each blob, portion gets the path and size, and returns how many bytes were copied, or a negative
-// number if none were. [Drive.CopyFrom] can finish the copy.
-func (c *Cluster) CopyDrivePartly(i, d int, portion func(name string, size int64) int64) *Drive {
+// number if none were. [simdisk.Drive.CopyFrom] can finish the copy.
+func (c *Cluster) CopyDrivePartly(i, d int, portion func(name string, size int64) int64) *simdisk.Drive {
 	c.tb.Helper()
 	source := c.requireDrive(i, d)
 	c.require(portion != nil, "CopyDrivePartly needs a function that returns the copied bytes of each file")
@@ -59,7 +59,7 @@ func (c *Cluster) CopyDrivePartly(i, d int, portion func(name string, size int64
 
 // MountAnotherDrive mounts a drive, as it is, at a new mount point of node i, and returns its number. The node's
 // options do not list the path until [Cluster.ListDrive].
-func (c *Cluster) MountAnotherDrive(i int, other *Drive) int {
+func (c *Cluster) MountAnotherDrive(i int, other *simdisk.Drive) int {
 	c.tb.Helper()
 	c.requireMemoryDisk(i, "MountAnotherDrive")
 	c.require(other != nil, "MountAnotherDrive needs a drive, such as the result of Drive.Clone")

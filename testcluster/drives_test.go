@@ -11,6 +11,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -410,7 +411,7 @@ func TestSimDrivesSwapPaths(t *testing.T) {
 // TestSimForeignDriveIsLeftAlone mounts drives of another member and of another cluster. Their content is
 // deleted in this cluster, so a node that adopted them would erase them (invariant I13).
 func TestSimForeignDriveIsLeftAlone(t *testing.T) {
-	var stranger *testcluster.Drive
+	var stranger *simdisk.Drive
 	withDrives(t, 1, testcluster.Options{}, func(c *driveRig) {
 		c.seedDrives(0)
 		stranger = c.Drives(0)[0]
@@ -424,7 +425,7 @@ func TestSimForeignDriveIsLeftAlone(t *testing.T) {
 		c.seedDrives(1)
 		c.Stop(0)
 		c.Stop(1)
-		foreign := []*testcluster.Drive{c.ReplaceDrive(1, 0), stranger.Clone()}
+		foreign := []*simdisk.Drive{c.ReplaceDrive(1, 0), stranger.Clone()}
 		var files []map[string]int64
 		var markers []drive.Marker
 		for d, volume := range foreign {
@@ -449,7 +450,7 @@ func TestSimForeignDriveIsLeftAlone(t *testing.T) {
 	})
 }
 
-func markerOf(t *testing.T, d *testcluster.Drive) drive.Marker {
+func markerOf(t *testing.T, d *simdisk.Drive) drive.Marker {
 	t.Helper()
 	m, err := drive.ReadMarker(d.Contents(), "/")
 	if err != nil {

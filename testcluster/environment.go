@@ -7,8 +7,8 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster/internal/leaks"
-	"ringbin/testcluster/links"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/links"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
 )
 

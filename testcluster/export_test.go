@@ -10,7 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/storage"
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/internal/links"
 )
 
 // PartialFaults are the faults during which the other nodes must make progress.

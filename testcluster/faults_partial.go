@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/internal/links"
 	"ringbin/testcluster/workload"
 )
 
@@ -52,10 +52,10 @@ func (c *Cluster) createProgressKey(faults []Fault) (key string) {
 func (f *faultSite) injectAndCheckProgress(fault Fault, key string, atLeast time.Duration) (pause time.Duration, mend func()) {
 	f.c.tb.Helper()
 	mend = fault.do(f)
-	writers := map[int]*Writers{}
+	writers := map[int]*workload.Writers{}
 	for _, i := range f.otherNodes() {
 		if f.c.Running(i) != nil {
-			writers[i] = f.c.startWriters(WritersOptions{N: progressWriters, Size: progressBytes, Key: key, Pause: progressPause, Nodes: []int{i}})
+			writers[i] = f.c.startWriters(workload.WritersOptions{N: progressWriters, Size: progressBytes, Key: key, Pause: progressPause, Nodes: []int{i}})
 		}
 	}
 	time.Sleep(atLeast)

@@ -1,6 +1,6 @@
 package testcluster
 
-import "ringbin/testcluster/links"
+import "ringbin/testcluster/internal/links"
 
 // Partition drops all traffic from one node to another. The opposite direction still works. A test
 // that cuts both directions calls Partition twice.

@@ -12,7 +12,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/backup"
 	"ringbin/node/offline"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the commands that an operator runs on the machine of a stopped node, for a simulation with its default

@@ -14,7 +14,7 @@ import (
 
 	"ringbin/node/backup"
 	nodehealth "ringbin/node/health"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -23,7 +23,7 @@ import (
 func TestProcessBackupOnSchedule(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	ringbin := func(args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), bin, args...)
@@ -34,7 +34,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 		}
 		return strings.TrimSpace(string(out))
 	}
-	store := testcluster.StartProcesses(t, bin, 1)
+	store := processes.Start(t, bin, 1, processes.Options{})
 	atStore := []string{"--url", "http://" + store.Addr(0), "--admin-token-file", secretFile(t, store.OperatorToken())}
 	owner := ringbin(append(atStore, "account", "create", "--email", "store@example.com", "--name", "Store")...)
 	s3Key, backupKey := ringbin(append(atStore, "key", "create", "--account", owner, "--api", "s3", "--name", "backup")...), ringbin("backup", "key")
@@ -44,7 +44,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 
 	// While the store refuses, each node warns.
 	proxy.set(func(w http.ResponseWriter, _ *http.Request, _ http.Handler) { w.WriteHeader(http.StatusForbidden) })
-	p := testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{Args: func(int) []string {
+	p := processes.Start(t, bin, 3, processes.Options{Args: func(int) []string {
 		return append([]string{"--backup-to", to, "--backup-every", "10s", "--backup-keep", "10s"}, flags...)
 	}})
 	waitWarning := func(want bool) {
@@ -166,7 +166,7 @@ func TestProcessBackupOnSchedule(t *testing.T) {
 	t.Log(ringbin(append([]string{"backup", "verify", to}, flags...)...))
 	dir := filepath.Join(t.TempDir(), "restored")
 	t.Log(ringbin(append([]string{"backup", "restore", to, "--data-dir", dir}, flags...)...))
-	restored := testcluster.StartProcessesWith(t, bin, 1, testcluster.ProcessOptions{DataDir: func(int) string { return dir }})
+	restored := processes.Start(t, bin, 1, processes.Options{DataDir: func(int) string { return dir }})
 	for _, cid := range p.Acked() {
 		if _, err := restored.Client(0, "").Get(cid); err != nil {
 			t.Errorf("%s: %v", cid, err)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -31,7 +31,7 @@ func TestProcessBrowser(t *testing.T) {
 		_, _ = io.WriteString(w, "<title>The target</title>")
 	}))
 	t.Cleanup(site.Close)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	u := newPasteUser(t, p)
 	var paste, link struct{ ID string }
 	u.must(0, http.MethodPost, "/p", `{"content":`+quoted(pasteText)+`,"filename":"hello.txt"}`, &paste)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -72,7 +72,7 @@ const sendAgain = `(() => {
 func TestDashboardWithoutLeader(t *testing.T) {
 	testenv.Long(t)
 	u := newPerson(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	key, leader := p.Account(100), p.WaitLeader()
 	near, far := (leader+1)%3, (leader+2)%3
 	base := "http://" + p.Addr(near)

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // Sizes of the tests with full disks.
@@ -58,12 +60,12 @@ func freeBytes(t *testing.T, dir string) int64 {
 }
 
 // smallDisksCluster starts three nodes, the first ones with small disks.
-func smallDisksCluster(t *testing.T, bin string, small int) (p *testcluster.Processes, disks []string) {
+func smallDisksCluster(t *testing.T, bin string, small int) (p *processes.Cluster, disks []string) {
 	t.Helper()
 	for range small {
 		disks = append(disks, testenv.SmallDisk(t, smallDiskBytes))
 	}
-	p = testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{
+	p = processes.Start(t, bin, 3, processes.Options{
 		DataDir: func(i int) string {
 			if i < small {
 				return filepath.Join(disks[i], "data")
@@ -88,7 +90,7 @@ func diskFillsUp(t *testing.T, bin string) {
 	t.Helper()
 	p, disks := smallDisksCluster(t, bin, 2)
 	key := p.Account(100_000_000)
-	w := p.StartWriters(testcluster.WritersOptions{N: 4, Size: 64 << 10, Key: key})
+	w := p.StartWriters(workload.WritersOptions{N: 4, Size: 64 << 10, Key: key})
 	waitWrites(t, w, 20)
 	free := fill(t, disks[0], smallFloor/2)
 	full := time.Now()
@@ -121,7 +123,7 @@ func diskFillsUp(t *testing.T, bin string) {
 
 // uploadOnce uploads new content through one node. The journal forgets the upload
 // if it is refused.
-func uploadOnce(t *testing.T, p *testcluster.Processes, node int, key string) testcluster.Answer {
+func uploadOnce(t *testing.T, p *processes.Cluster, node int, key string) testcluster.Answer {
 	t.Helper()
 	_, a, err := p.Client(node, key).Put(content(uint64(time.Now().UnixNano()), 40<<10), 30)
 	if err != nil && a.Status == 0 {
@@ -134,7 +136,7 @@ func uploadOnce(t *testing.T, p *testcluster.Processes, node int, key string) te
 }
 
 // waitReason waits until the health of node 0 has a reason, or no longer has it.
-func waitReason(t *testing.T, p *testcluster.Processes, code string, named bool) {
+func waitReason(t *testing.T, p *processes.Cluster, code string, named bool) {
 	t.Helper()
 	p.WaitFor("reason "+code, func() bool {
 		reasons, err := p.Reasons(0)
@@ -153,7 +155,7 @@ func diskIsFull(t *testing.T, bin string) {
 	t.Helper()
 	p, disks := smallDisksCluster(t, bin, 1)
 	key := p.Account(100_000_000)
-	w := p.StartWriters(testcluster.WritersOptions{N: 4, Size: 700 << 10, Key: key, Patience: 2 * time.Second})
+	w := p.StartWriters(workload.WritersOptions{N: 4, Size: 700 << 10, Key: key, Patience: 2 * time.Second})
 	waitWrites(t, w, 30)
 	stop := p.Supervise(0, 200*time.Millisecond)
 	full := time.Now()

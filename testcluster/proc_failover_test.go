@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
@@ -37,8 +37,8 @@ func TestProcessFailover(t *testing.T) {
 	away *= time.Duration(testenv.RaftMultiplierFor(3)) // the election must be over within its first half
 
 	// The test measures rates and gaps over fixed times, so it waits for times.
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
-	w := p.StartWriters(testcluster.WritersOptions{N: failoverWriters, Size: failoverBytes, Key: p.Account(100_000_000)})
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
+	w := p.StartWriters(workload.WritersOptions{N: failoverWriters, Size: failoverBytes, Key: p.Account(100_000_000)})
 	waitWrites(t, w, 100)
 	before := p.Acked()
 	var gaps, byWriter, readGaps []time.Duration
@@ -87,7 +87,7 @@ func TestProcessFailover(t *testing.T) {
 }
 
 // waitWrites returns once the writers have n further acknowledgements.
-func waitWrites(t *testing.T, w *testcluster.Writers, n int) {
+func waitWrites(t *testing.T, w *workload.Writers, n int) {
 	t.Helper()
 	until := w.Count() + n
 	wait.Until(t, uploadMax, "uploads", func() string {

@@ -12,8 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // long reports whether a test may take minutes.
@@ -22,7 +23,7 @@ func long() bool { return os.Getenv("RINGBIN_CHAOS") != "" }
 // TestProcessFaults runs real node processes while their machines have faults.
 func TestProcessFaults(t *testing.T) {
 	testenv.Long(t)
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	for _, s := range []struct {
 		name string
 		long bool // only with RINGBIN_CHAOS
@@ -55,10 +56,10 @@ func leaderIsFrozen(t *testing.T, bin string) {
 	if long() {
 		naps = append(naps, 30*time.Second)
 	}
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(10_000_000)
 	for _, nap := range naps {
-		w := p.StartWriters(testcluster.WritersOptions{N: 8, Size: 1 << 10, Key: key, Patience: time.Second})
+		w := p.StartWriters(workload.WritersOptions{N: 8, Size: 1 << 10, Key: key, Patience: time.Second})
 		waitWrites(t, w, 20)
 		leader := p.WaitLeader()
 		revoked, id := newKey(t, p, leader, key)
@@ -107,7 +108,7 @@ func (s sentSignal) RoundTrip(req *http.Request) (*http.Response, error) {
 // requests at once, until both answers are right. The node may refuse, but it
 // must not return outdated data. askStrongly returns once the first requests are
 // sent, also to a frozen node.
-func askStrongly(p *testcluster.Processes, node int, key, revoked string, want int64) (answers func() error) {
+func askStrongly(p *processes.Cluster, node int, key, revoked string, want int64) (answers func() error) {
 	const askers = 16
 	var g errgroup.Group
 	var sent sync.WaitGroup
@@ -138,7 +139,7 @@ func askStrongly(p *testcluster.Processes, node int, key, revoked string, want i
 	return g.Wait
 }
 
-func newKey(t *testing.T, p *testcluster.Processes, node int, key string) (secret, id string) {
+func newKey(t *testing.T, p *processes.Cluster, node int, key string) (secret, id string) {
 	t.Helper()
 	var k struct{ ID, Key string }
 	call(t, p.Client(node, key), http.MethodPost, "/api/auth/apikeys", `{"name":"short-lived"}`, &k)
@@ -149,8 +150,8 @@ func newKey(t *testing.T, p *testcluster.Processes, node int, key string) (secre
 // nodes must not have any write refused.
 func rollingRestart(t *testing.T, bin string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
-	w := p.StartWriters(testcluster.WritersOptions{N: 8, Size: 1 << 10, Key: p.Account(100_000_000)})
+	p := processes.Start(t, bin, 3, processes.Options{})
+	w := p.StartWriters(workload.WritersOptions{N: 8, Size: 1 << 10, Key: p.Account(100_000_000)})
 	waitWrites(t, w, 50)
 	before := p.Acked()
 	var mu sync.Mutex

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -21,7 +21,7 @@ const frozenUploads = 4
 // it resumes, the follower gets its copies.
 func TestProcessFrozenFollower(t *testing.T) {
 	testenv.Long(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	key := p.Account(100_000_000)
 	leader := p.WaitLeader()
 	frozen := (leader + 1) % 3

@@ -16,7 +16,7 @@ import (
 
 	nodehealth "ringbin/node/health"
 	"ringbin/storage"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -27,7 +27,7 @@ const tinyDiskBytes = 256 << 20
 func TestCompletelyFullDisk(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	t.Run("one node", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "bolt") })
 	t.Run("one node with the Pebble log", func(t *testing.T) { deletesOnFullDisks(t, bin, 1, "pebble") })
 	t.Run("three nodes", func(t *testing.T) { deletesOnFullDisks(t, bin, 3, "bolt") })
@@ -35,12 +35,12 @@ func TestCompletelyFullDisk(t *testing.T) {
 }
 
 // startOnTinyDisks starts n nodes, each on its own small volume.
-func startOnTinyDisks(t *testing.T, bin string, n int, flags ...string) (p *testcluster.Processes, disks []string) {
+func startOnTinyDisks(t *testing.T, bin string, n int, flags ...string) (p *processes.Cluster, disks []string) {
 	t.Helper()
 	for range n {
 		disks = append(disks, testenv.SmallDisk(t, tinyDiskBytes))
 	}
-	return testcluster.StartProcessesWith(t, bin, n, testcluster.ProcessOptions{
+	return processes.Start(t, bin, n, processes.Options{
 		DataDir: func(i int) string { return filepath.Join(disks[i], "data") },
 		Args:    func(int) []string { return append([]string{"--free-floor-bytes=16MiB"}, flags...) },
 	}), disks
@@ -83,7 +83,7 @@ func keepFull(t *testing.T, disks []string) (free func()) {
 }
 
 // readsEverywhere checks a download and a linearizable read on every node.
-func readsEverywhere(t *testing.T, p *testcluster.Processes, key string, want []byte) {
+func readsEverywhere(t *testing.T, p *processes.Cluster, key string, want []byte) {
 	t.Helper()
 	for i := range p.Len() {
 		p.WaitFor("a linearizable read", func() bool {
@@ -96,7 +96,7 @@ func readsEverywhere(t *testing.T, p *testcluster.Processes, key string, want []
 	}
 }
 
-func setGrace(t *testing.T, p *testcluster.Processes, seconds int) (status int) {
+func setGrace(t *testing.T, p *processes.Cluster, seconds int) (status int) {
 	t.Helper()
 	body := strings.NewReader(fmt.Sprintf(`{"deletion_grace_seconds":%d}`, seconds))
 	a, err := p.Client(0, p.OperatorToken()).Do(http.MethodPatch, "/api/admin/settings", map[string]string{"Content-Type": "application/json"}, body)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -55,7 +55,7 @@ func (p person) logInAsOperator(base, token string) {
 }
 
 // killLeader kills the leader, and returns it with the site's URL at the two other nodes, once they have a new one.
-func killLeader(p *testcluster.Processes) (killed int, near, far string) {
+func killLeader(p *processes.Cluster) (killed int, near, far string) {
 	killed = p.WaitLeader()
 	a, b := (killed+1)%3, (killed+2)%3
 	p.Kill(killed)
@@ -70,7 +70,7 @@ var apiNames = regexp.MustCompile(`(?i)HashBin|Paste69|JSONBin|PasteWizard`)
 func TestProcessPlainWords(t *testing.T) {
 	testenv.Long(t)
 	u := newPerson(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	base := "http://" + p.Addr(0)
 	u.logIn(base, p.Account(100))
 	var keys []string
@@ -105,7 +105,7 @@ func TestProcessPlainWords(t *testing.T) {
 func TestProcessOperatorsMorning(t *testing.T) {
 	testenv.Long(t)
 	u := newPerson(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	p.Account(1250)
 	base := "http://" + p.Addr(0)
 	u.do("make a paste", chromedp.Navigate(base+"/"), chromedp.SendKeys("#content", "buy now"), chromedp.SendKeys("#name", "spam.txt\r"), chromedp.WaitVisible("#link"))
@@ -134,7 +134,7 @@ func TestProcessOperatorsMorning(t *testing.T) {
 func TestProcessShortLinkRows(t *testing.T) {
 	testenv.Long(t)
 	u := newPerson(t)
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	base := "http://" + p.Addr(0)
 	u.logIn(base, p.Account(100))
 	shorten := func(at, target string) {

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
+	"ringbin/testcluster/workload"
 )
 
 // descriptorsRunOut floods a node with more connections than it has file
@@ -20,14 +21,14 @@ func descriptorsRunOut(t *testing.T, bin string) {
 		t.Skip("no prlimit on this machine: file descriptors are not limited")
 	}
 	const descriptors = "160"
-	p := testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{Command: func(i int) []string {
+	p := processes.Start(t, bin, 3, processes.Options{Command: func(i int) []string {
 		if i != 0 {
 			return nil
 		}
 		return []string{prlimit, "--nofile=" + descriptors + ":" + descriptors}
 	}})
 	key := p.Account(10_000_000)
-	w := p.StartWriters(testcluster.WritersOptions{N: 8, Size: 1 << 10, Key: key, Patience: time.Second})
+	w := p.StartWriters(workload.WritersOptions{N: 8, Size: 1 << 10, Key: key, Patience: time.Second})
 	waitWrites(t, w, 50)
 	// Idle connections, more than the node has descriptors.
 	const idle = 400

@@ -21,8 +21,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -96,7 +96,7 @@ func (p realProvider) start(callback string) (stop func()) {
 
 // loginBalancer returns the URL of a load balancer. Node 0 begins each login, node 1 finishes it, and node 2 serves the pages.
 // While alone is set, node 2 gets all requests.
-func loginBalancer(t *testing.T, p *testcluster.Processes, alone *atomic.Bool) string {
+func loginBalancer(t *testing.T, p *processes.Cluster, alone *atomic.Bool) string {
 	t.Helper()
 	balancer := httptest.NewServer(&httputil.ReverseProxy{Transport: p.Transport(), Rewrite: func(r *httputil.ProxyRequest) {
 		i := 2
@@ -138,7 +138,7 @@ func TestLoginThroughRealProvider(t *testing.T) {
 	testenv.Long(t)
 	provider := newRealProvider(t)
 	u := newPerson(t)
-	p := testcluster.StartProcessesWith(t, testcluster.Build(t), 3, testcluster.ProcessOptions{Args: func(int) []string {
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{Args: func(int) []string {
 		return []string{
 			"--oidc-issuer", provider.issuer(), "--oidc-client-id", "ringbin", "--oidc-client-secret-file", provider.secretFile, "--oidc-name", "Acme",
 			"--oidc-scopes", "profile,email,groups", "--oidc-first-login", "create", "--oidc-admin-role", "leads", "--oidc-operator-role", "ops",

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -51,7 +51,7 @@ type logLine struct {
 // logs.
 type logRun struct {
 	t     *testing.T
-	p     *testcluster.Processes
+	p     *processes.Cluster
 	admin string
 	sent  map[int64][]logged // requests by token, in the order in which they were sent
 }
@@ -227,7 +227,7 @@ func TestProcessLogs(t *testing.T) {
 	if long() {
 		n = logRequestsLong
 	}
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	l := &logRun{t: t, p: p, admin: p.Token(0, "admin"), sent: map[int64][]logged{}}
 	started := time.Now()
 	l.send(n, testenv.Seed(t))

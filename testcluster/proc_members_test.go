@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -20,14 +20,14 @@ import (
 func TestCloneOfProcesses(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
-	bin := testcluster.Build(t)
-	_, port, err := net.SplitHostPort(testcluster.FreeAddr(t))
+	bin := processes.Build(t)
+	_, port, err := net.SplitHostPort(testenv.FreeAddr(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	at := func(i int) string { return net.JoinHostPort(fmt.Sprintf("127.0.0.%d", i+1), port) }
 	join := strings.Join([]string{at(0), at(1), at(2)}, ",")
-	p := testcluster.StartProcessesWith(t, bin, 3, testcluster.ProcessOptions{
+	p := processes.Start(t, bin, 3, processes.Options{
 		Args: func(i int) []string { return []string{"--name", "", "--rpc", at(i), "--join", join} },
 	})
 	key := p.Account(1000)
@@ -68,7 +68,7 @@ func TestCloneOfProcesses(t *testing.T) {
 }
 
 // statusOf returns the member with the given RPC address.
-func statusOf(t *testing.T, p *testcluster.Processes, rpc string) node.MemberStatus {
+func statusOf(t *testing.T, p *processes.Cluster, rpc string) node.MemberStatus {
 	t.Helper()
 	s, err := p.Status(0)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
+	"ringbin/testcluster/workload"
 )
 
 // namespaces are n hosts with networks of their own, joined by a bridge without a
@@ -133,7 +134,7 @@ func netns(t *testing.T, bin string) {
 	t.Helper()
 	const nodes = 3
 	s := newNamespaces(t, nodes)
-	p := testcluster.StartProcessesWith(t, bin, nodes, testcluster.ProcessOptions{
+	p := processes.Start(t, bin, nodes, processes.Options{
 		Host:    s.host,
 		Command: func(i int) []string { return []string{"ip", "netns", "exec", s.ns(i)} },
 		Args:    func(int) []string { return []string{"--behind-tls"} },
@@ -154,7 +155,7 @@ func netns(t *testing.T, bin string) {
 		cuts = cuts[:1]
 	}
 	for _, c := range cuts {
-		w := p.StartWriters(testcluster.WritersOptions{N: 6, Size: 1 << 10, Key: key, Patience: 2 * time.Second})
+		w := p.StartWriters(workload.WritersOptions{N: 6, Size: 1 << 10, Key: key, Patience: 2 * time.Second})
 		waitWrites(t, w, 30)
 		leader := p.WaitLeader()
 		from := time.Now()
@@ -176,7 +177,7 @@ func netns(t *testing.T, bin string) {
 
 // isolatedRefuses sends requests to an isolated node from its own host. It must
 // refuse a balance and serve content that it holds.
-func isolatedRefuses(t *testing.T, s *namespaces, p *testcluster.Processes, key string) {
+func isolatedRefuses(t *testing.T, s *namespaces, p *processes.Cluster, key string) {
 	t.Helper()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Log("no curl on this machine: nobody asks the isolated node")

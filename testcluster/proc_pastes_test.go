@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -30,12 +30,12 @@ const (
 // pasteUser is a user with a Paste69 key and a cluster of processes.
 type pasteUser struct {
 	t    *testing.T
-	p    *testcluster.Processes
+	p    *processes.Cluster
 	key  string
 	http *http.Client
 }
 
-func newPasteUser(t *testing.T, p *testcluster.Processes) *pasteUser {
+func newPasteUser(t *testing.T, p *processes.Cluster) *pasteUser {
 	t.Helper()
 	u := &pasteUser{t: t, p: p, key: p.PasteKey(), http: &http.Client{
 		Timeout:       testenv.Scale(30 * time.Second),
@@ -150,7 +150,7 @@ func TestProcessPastes(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
 	const target = "https://example.com/a?b=c"
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	u := newPasteUser(t, p)
 	var paste, link struct{ ID string }
 	u.must(0, http.MethodPost, "/p", `{"content":`+quoted(pasteText)+`,"expires_in":"1 day"}`, &paste)
@@ -199,7 +199,7 @@ func TestProcessClickBurst(t *testing.T) {
 		n = burstClicksLong
 	}
 	const target = "https://example.com/"
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	u := newPasteUser(t, p)
 	var link struct{ ID string }
 	u.must(0, http.MethodPost, "/u", `{"url":"`+target+`"}`, &link)
@@ -231,7 +231,7 @@ func TestProcessClickBurst(t *testing.T) {
 }
 
 // applied returns the highest index that any node has applied.
-func applied(t *testing.T, p *testcluster.Processes) (index uint64) {
+func applied(t *testing.T, p *processes.Cluster) (index uint64) {
 	t.Helper()
 	s, err := p.Status(0)
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/node"
 	"ringbin/testcluster/client"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -43,7 +44,7 @@ var rots = []rot{
 // (invariant I16). In either case the cluster still takes writes.
 func filesRot(t *testing.T, bin string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(100_000_000)
 	upload := func(n, size int) {
 		t.Helper()
@@ -93,7 +94,7 @@ func filesRot(t *testing.T, bin string) {
 
 // observe describes what a node does after its start on damaged files: either it
 // serves only correct data, or it stops.
-func observe(t *testing.T, p *testcluster.Processes, node int, key string) string {
+func observe(t *testing.T, p *processes.Cluster, node int, key string) string {
 	t.Helper()
 	from := time.Now()
 	for time.Since(from) < testenv.Scale(uploadMax) && !p.Ready(node) {
@@ -216,7 +217,7 @@ func damageRange(t *testing.T, b []byte, r rot) (at, n int) {
 // that takes.
 func diskIsReplaced(t *testing.T, bin string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(1_000_000_000)
 	blobs, size := 24, 1<<20
 	if long() {
@@ -263,7 +264,7 @@ func diskIsReplaced(t *testing.T, bin string) {
 	stopProcesses(p)
 }
 
-func statusRow(t *testing.T, p *testcluster.Processes, via, node int) (m testcluster.Member) {
+func statusRow(t *testing.T, p *processes.Cluster, via, node int) (m node.MemberStatus) {
 	t.Helper()
 	name := fmt.Sprintf("n%d", node)
 	p.WaitFor("status of "+name, func() bool {

@@ -12,7 +12,7 @@ import (
 
 	"ringbin/cluster"
 	nodehealth "ringbin/node/health"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -23,14 +23,14 @@ import (
 func TestMemberWithAnotherSecret(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
-	bin := testcluster.Build(t)
-	t.Run("after a shutdown", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Stop) })
-	t.Run("after a crash", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*testcluster.Processes).Kill) })
+	bin := processes.Build(t)
+	t.Run("after a shutdown", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*processes.Cluster).Stop) })
+	t.Run("after a crash", func(t *testing.T) { memberWithAnotherSecret(t, bin, (*processes.Cluster).Kill) })
 }
 
-func memberWithAnotherSecret(t *testing.T, bin string, stop func(*testcluster.Processes, int)) {
+func memberWithAnotherSecret(t *testing.T, bin string, stop func(*processes.Cluster, int)) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(1000)
 	put := func(seed uint64) {
 		t.Helper()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -20,8 +20,8 @@ import (
 func TestProcessSecrets(t *testing.T) {
 	testenv.Long(t)
 	u := newPerson(t)
-	program := testcluster.Build(t)
-	p := testcluster.StartProcesses(t, program, 3)
+	program := processes.Build(t)
+	p := processes.Start(t, program, 3, processes.Options{})
 	key := p.Account(100)
 	at := func(node int) string { return "http://" + p.Addr(node) }
 	compose := func(text, option string) string {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"ringbin/testcluster"
 	"ringbin/testcluster/browser"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -33,7 +33,7 @@ func TestUploadWhileLeaderDies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	key, leader := p.Account(100), p.WaitLeader()
 	near, far := (leader+1)%3, (leader+2)%3
 	base := "http://" + p.Addr(near)

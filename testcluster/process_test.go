@@ -4,8 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // Limits of the tests with processes.
@@ -15,12 +16,12 @@ const (
 )
 
 // uploads are the options of clients that upload small contents, and some of several chunks.
-func uploads(key string) testcluster.WritersOptions {
-	return testcluster.WritersOptions{N: 4, Size: 1 << 10, Large: 300 << 10, Key: key}
+func uploads(key string) workload.WritersOptions {
+	return workload.WritersOptions{N: 4, Size: 1 << 10, Large: 300 << 10, Key: key}
 }
 
 // stopWriters stops writers once all their uploads are acknowledged.
-func stopWriters(t *testing.T, w *testcluster.Writers) {
+func stopWriters(t *testing.T, w *workload.Writers) {
 	t.Helper()
 	if err := w.End(); err != nil {
 		t.Error(err)
@@ -29,7 +30,7 @@ func stopWriters(t *testing.T, w *testcluster.Writers) {
 }
 
 // noLongGap fails the test if nothing was written for gapMax since the given time.
-func noLongGap(t *testing.T, w *testcluster.Writers, since time.Time) {
+func noLongGap(t *testing.T, w *workload.Writers, since time.Time) {
 	t.Helper()
 	if gap, _ := w.Gaps(since, time.Now()); gap > testenv.Scale(gapMax) {
 		t.Errorf("nothing was written for %s", gap)
@@ -41,7 +42,7 @@ func noLongGap(t *testing.T, w *testcluster.Writers, since time.Time) {
 func TestProcesses(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	t.Run("leader is killed", func(t *testing.T) { leaderProcessIsKilled(t, bin) })
 	t.Run("all are killed", func(t *testing.T) { allProcessesAreKilled(t, bin) })
 }
@@ -51,7 +52,7 @@ func TestProcesses(t *testing.T) {
 // its copies.
 func leaderProcessIsKilled(t *testing.T, bin string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(1_000_000)
 	began := time.Now()
 	w := p.StartWriters(uploads(key))
@@ -79,7 +80,7 @@ func leaderProcessIsKilled(t *testing.T, bin string) {
 // and each pending upload is charged at most once.
 func allProcessesAreKilled(t *testing.T, bin string) {
 	t.Helper()
-	p := testcluster.StartProcesses(t, bin, 3)
+	p := processes.Start(t, bin, 3, processes.Options{})
 	key := p.Account(1_000_000)
 	began := time.Now()
 	w := p.StartWriters(uploads(key))
@@ -97,7 +98,7 @@ func allProcessesAreKilled(t *testing.T, bin string) {
 	stopProcesses(p)
 }
 
-func stopProcesses(p *testcluster.Processes) {
+func stopProcesses(p *processes.Cluster) {
 	for i := range p.Len() {
 		p.Stop(i)
 	}

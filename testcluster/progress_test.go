@@ -10,8 +10,9 @@ import (
 
 	"ringbin/node"
 	"ringbin/testcluster"
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/internal/links"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // writePauseMax is the longest write pause that a partial failure may cause, in virtual time.
@@ -88,7 +89,7 @@ func TestSimUploadsOnlyThroughFaultyLeader(t *testing.T) {
 		t.Helper()
 		leader := c.WaitLeader()
 		c.Impair(leader, links.SmallPacketsOnly)
-		w := c.StartWriters(testcluster.WritersOptions{N: 4, Size: 4000, Key: key, Pause: time.Second, Nodes: []int{leader}})
+		w := c.StartWriters(workload.WritersOptions{N: 4, Size: 4000, Key: key, Pause: time.Second, Nodes: []int{leader}})
 		c.WaitFor("the resignation", func() bool { return !c.Node(leader).Service().Ready() || !c.Node(leader).IsLeader() })
 		if c.Node(leader).Service().Ready() {
 			t.Error("the node is ready although it has resigned")
@@ -110,7 +111,7 @@ func TestSimDroppedConnectionsAreReplaced(t *testing.T) {
 		t.Helper()
 		victim := (c.WaitLeader() + 1) % 3
 		write := func(writers, size int) time.Duration {
-			w := c.StartWriters(testcluster.WritersOptions{N: writers, Size: size, Key: key, Pause: time.Second, Nodes: []int{victim}})
+			w := c.StartWriters(workload.WritersOptions{N: writers, Size: size, Key: key, Pause: time.Second, Nodes: []int{victim}})
 			time.Sleep(time.Second / 2)
 			if err := w.End(); err != nil {
 				t.Error(err)
@@ -149,7 +150,7 @@ func TestSimNoElectionWithoutFault(t *testing.T) {
 				for i := range 3 {
 					c.Sim().SlowDisk(i, row.followers)
 				}
-				w := c.StartWriters(testcluster.WritersOptions{N: row.writers, Size: 1000, Key: key})
+				w := c.StartWriters(workload.WritersOptions{N: row.writers, Size: 1000, Key: key})
 				// The leader's disk slows down last, or it would hand over to a follower that has not noticed yet.
 				c.Sim().SlowDisk(leader, 0)
 				time.Sleep(row.lasts / 4)

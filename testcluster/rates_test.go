@@ -18,6 +18,7 @@ import (
 
 	"ringbin/storage/clock"
 	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -196,7 +197,7 @@ func TestProcessRateWindows(t *testing.T) {
 	if !long() {
 		t.Skip("takes minutes: RINGBIN_CHAOS runs it")
 	}
-	p := testcluster.StartProcesses(t, testcluster.Build(t), 3)
+	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	rateWindows{
 		hits: newRateHits(p.Len(), rateKinds(p.Len()), p.Client, p.Token(rateLimit, "read")), slow: ratePerSecond,
 		kill: p.Kill, restart: func(i int) { p.Start(i); p.WaitReady() },

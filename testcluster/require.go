@@ -1,5 +1,7 @@
 package testcluster
 
+import "ringbin/testcluster/internal/simdisk"
+
 // This file has the checks of arguments. Each fails the test with a sentence that names what is missing.
 
 // require fails the test with a message unless a condition holds.
@@ -32,7 +34,7 @@ func (c *Cluster) requireDown(i int) {
 }
 
 // requireDrive returns drive d of node i.
-func (c *Cluster) requireDrive(i, d int) *Drive {
+func (c *Cluster) requireDrive(i, d int) *simdisk.Drive {
 	c.tb.Helper()
 	drives := c.Drives(i)
 	c.require(len(drives) > 0, "node %d has no drives: start the cluster with Options.Drives", i)

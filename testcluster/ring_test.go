@@ -14,6 +14,7 @@ import (
 	"ringbin/storage/replica"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // preload uploads contents before a test changes the ring.
@@ -30,7 +31,7 @@ func preload(t *testing.T, c *testcluster.Cluster, key string, first, blobs, siz
 // if a read fails.
 func startTraffic(t *testing.T, c *testcluster.Cluster, key string, known []storage.CID, nodes ...int) (stop func()) {
 	t.Helper()
-	w := c.StartWriters(testcluster.WritersOptions{N: len(nodes), Size: 1000, Key: key, Pause: 20 * time.Millisecond, Nodes: nodes})
+	w := c.StartWriters(workload.WritersOptions{N: len(nodes), Size: 1000, Key: key, Pause: 20 * time.Millisecond, Nodes: nodes})
 	var readers []*steadyReader
 	for _, i := range nodes {
 		readers = append(readers, readSteadily(t, c, i, known))

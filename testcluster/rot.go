@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // RotManifest flips a bit in the middle of the manifest of a node's blob

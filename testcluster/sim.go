@@ -28,8 +28,8 @@ import (
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/testcluster/internal/leaks"
+	"ringbin/testcluster/internal/links"
 	"ringbin/testcluster/internal/simnet"
-	"ringbin/testcluster/links"
 	"ringbin/testcluster/testenv"
 )
 

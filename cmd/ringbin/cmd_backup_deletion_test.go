@@ -19,6 +19,7 @@ import (
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // busyCluster is a cluster that erases content after each snapshot that a backup takes.
@@ -52,7 +53,7 @@ func (c *busyCluster) addUpload() (remove func()) {
 }
 
 func (c *busyCluster) addNote() (remove func()) {
-	note, err := testcluster.NewBurn(c.Client(0, c.token), 200)
+	note, err := workload.CreateBurnPaste(c.Client(0, c.token), 200)
 	if err != nil {
 		c.t.Error(err)
 		return func() {}

@@ -58,7 +58,7 @@ func (s *twoSites) moveTo(site string, cfg *node.Config) {
 // follow returns once a standby has caught up, and the primary knows that.
 func (s *twoSites) follow(site string, more ...string) (stop func()) {
 	s.t.Helper()
-	admin, began := testcluster.FreeAddr(s.t), time.Now()
+	admin, began := testenv.FreeAddr(s.t), time.Now()
 	stop = runInBackground(s.t.Context(), s.t, append([]string{
 		"standby", "follow", s.dataDir(site), "--name=" + site, "--drive=" + s.drive(site), "--url=" + s.url, "--admin-token-file=" + s.tokenFile,
 		"--admin=" + admin, "--free-floor-bytes=-1",

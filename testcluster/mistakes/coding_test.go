@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the steps of erasure coding.
@@ -69,7 +68,7 @@ func (s *sequence) unmountToTheLimit() {
 	if len(readable) == 0 {
 		return
 	}
-	var all, spared []*testcluster.Drive
+	var all, spared []*simdisk.Drive
 	for i := range s.Len() {
 		for _, d := range s.mountPoints(i) {
 			all = append(all, s.Drives(i)[d])

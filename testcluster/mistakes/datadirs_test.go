@@ -10,6 +10,7 @@ import (
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the mistakes with data directories. Each lasts for one step, in which mistakes with drives
@@ -192,7 +193,7 @@ func (s *sequence) keepCopy(c dataDirCopy, path string) {
 		for _, cid := range h.live {
 			b := s.blobs[cid]
 			replica := b.forms[0].names[0] // a single node has no shards
-			onSpare := slices.ContainsFunc(slices.Concat(s.machines[c.i].spares, s.Drives(c.i)), func(d *testcluster.Drive) bool { return s.isIntactOn(d, replica) })
+			onSpare := slices.ContainsFunc(slices.Concat(s.machines[c.i].spares, s.Drives(c.i)), func(d *simdisk.Drive) bool { return s.isIntactOn(d, replica) })
 			if b.guardedFor != nil && (onSpare || s.isInDataDir(h, c.i, replica)) {
 				b.guardedFor = h
 			} else {

@@ -6,8 +6,7 @@ import (
 	"slices"
 
 	"ringbin/storage/drive"
-	"ringbin/testcluster"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the mistakes with drives, and the ways to undo them. A mistake stays in effect until a later step
@@ -153,11 +152,11 @@ func (s *sequence) swap(i, d int) {
 }
 
 // clone returns a complete copy of a mounted drive.
-func (s *sequence) clone(i, d int) *testcluster.Drive {
+func (s *sequence) clone(i, d int) *simdisk.Drive {
 	return s.copyDrive(i, d, func(_ string, size int64) int64 { return size })
 }
 
-func (s *sequence) copyDrive(i, d int, portion func(name string, size int64) int64) *testcluster.Drive {
+func (s *sequence) copyDrive(i, d int, portion func(name string, size int64) int64) *simdisk.Drive {
 	s.observe()
 	other := s.CopyDrivePartly(i, d, portion)
 	s.recordCopy(other, s.Drives(i)[d])
@@ -165,12 +164,12 @@ func (s *sequence) copyDrive(i, d int, portion func(name string, size int64) int
 }
 
 // replace mounts another drive in the place of drive d. The operator keeps the old one, and will need it again.
-func (s *sequence) replace(kind string, i, d int, other *testcluster.Drive) {
+func (s *sequence) replace(kind string, i, d int, other *simdisk.Drive) {
 	s.note("mistake: "+kind, "%s by %s", s.describeDrive(i, d), s.describeFiles(other))
 	s.keepSpare(i, s.MountDrive(i, d, other))
 }
 
-func (s *sequence) keepSpare(i int, old *testcluster.Drive) {
+func (s *sequence) keepSpare(i int, old *simdisk.Drive) {
 	s.machines[i].spares = append(s.machines[i].spares, old)
 	s.undos = append(s.undos, func() {
 		s.machines[i].spares = without(s.machines[i].spares, old)
@@ -200,7 +199,7 @@ func (s *sequence) replaceByEmptyDrive(i, d int) {
 
 // ageingClone clones a drive, and lets the cluster work on. It returns the clone, and the mount point that has
 // the drive now, or -1.
-func (s *sequence) ageingClone(i, d int) (*testcluster.Drive, int) {
+func (s *sequence) ageingClone(i, d int) (*simdisk.Drive, int) {
 	original, clone := s.Drives(i)[d], s.clone(i, d)
 	s.note("clone a drive", "%s to %s", s.describeDrive(i, d), s.record(clone).name)
 	s.cloneWaits = true
@@ -230,8 +229,8 @@ func (s *sequence) listClone(i, d int) {
 }
 
 // bringBack attaches the files of a spare drive again: at a new path, or merged with those of its mounted copy.
-func (s *sequence) bringBack(i int, spare *testcluster.Drive) {
-	d := slices.IndexFunc(s.Drives(i), func(other *testcluster.Drive) bool { return s.record(other).original == s.record(spare).original })
+func (s *sequence) bringBack(i int, spare *simdisk.Drive) {
+	d := slices.IndexFunc(s.Drives(i), func(other *simdisk.Drive) bool { return s.record(other).original == s.record(spare).original })
 	switch way := s.rng.IntN(3); {
 	case d < 0 || way == 0:
 		s.whileDown(i, func() {
@@ -254,7 +253,7 @@ func (s *sequence) bringBack(i int, spare *testcluster.Drive) {
 }
 
 // rsync copies the files that a drive lacks, and the marker if that is newer, as "rsync --update" does.
-func (s *sequence) rsync(from, to *testcluster.Drive) {
+func (s *sequence) rsync(from, to *simdisk.Drive) {
 	s.guardOnlyRealContent() // the operator puts these files on a drive of the cluster
 	source, target, had := s.record(from), s.record(to), to.Files()
 	err := to.CopyFrom(from, func(name string, size int64) int64 {

@@ -16,7 +16,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/testcluster"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file checks invariant 1, and the first part of invariant 3. It looks only at files, and never asks a node.
@@ -24,7 +24,7 @@ import (
 // driveRecord is what the last look at a drive has found.
 type driveRecord struct {
 	name     string
-	original *testcluster.Drive // the drive from which it was copied, directly or not, or itself
+	original *simdisk.Drive // the drive from which it was copied, directly or not, or itself
 	marker   string
 	files    map[storage.CID]string
 	everHad  map[storage.CID]string // a deleted file can come back in a crash, which is no write
@@ -39,14 +39,14 @@ type fileVersion struct {
 	modified time.Time
 }
 
-func (s *sequence) record(d *testcluster.Drive) *driveRecord {
+func (s *sequence) record(d *simdisk.Drive) *driveRecord {
 	if s.drives[d] == nil {
 		s.drives[d] = &driveRecord{name: fmt.Sprintf("D%d", len(s.drives)), original: d, everHad: map[storage.CID]string{}, intact: map[fileVersion]bool{}}
 	}
 	return s.drives[d]
 }
 
-func (s *sequence) recordCopy(clone, source *testcluster.Drive) {
+func (s *sequence) recordCopy(clone, source *simdisk.Drive) {
 	of, r := s.record(source), s.record(clone)
 	r.name, r.original, r.written = s.record(of.original).name+"/"+r.name, of.original, of.written
 }
@@ -154,10 +154,10 @@ func (s *sequence) hasCopyOnDrives(machines []int, cid storage.CID) bool {
 
 // isOnDrives reports whether a replica or shard is intact on a mounted drive of machine i.
 func (s *sequence) isOnDrives(i int, name storage.CID) bool {
-	return slices.ContainsFunc(s.Drives(i), func(d *testcluster.Drive) bool { return !d.Faults().Pulled && s.isIntactOn(d, name) })
+	return slices.ContainsFunc(s.Drives(i), func(d *simdisk.Drive) bool { return !d.Faults().Pulled && s.isIntactOn(d, name) })
 }
 
-func (s *sequence) isIntactOn(d *testcluster.Drive, cid storage.CID) bool {
+func (s *sequence) isIntactOn(d *simdisk.Drive, cid storage.CID) bool {
 	r := s.record(d)
 	name := r.files[cid]
 	if name == "" {
@@ -266,7 +266,7 @@ func readFile(fs vfs.FS, name string) []byte {
 }
 
 // blobFiles returns the paths of the blobs on a drive.
-func blobFiles(d *testcluster.Drive) map[storage.CID]string {
+func blobFiles(d *simdisk.Drive) map[storage.CID]string {
 	files := map[storage.CID]string{}
 	for name := range d.Files() {
 		if cid, isBlob := blobOfFile(name); isBlob {
@@ -282,7 +282,7 @@ func blobOfFile(name string) (storage.CID, bool) {
 }
 
 // describeFiles names a drive and its blobs. A file that is cut short has the suffix "~".
-func (s *sequence) describeFiles(d *testcluster.Drive) string {
+func (s *sequence) describeFiles(d *simdisk.Drive) string {
 	var names []string
 	for name, size := range d.Files() {
 		if cid, isBlob := blobOfFile(name); isBlob && size < cid.Size() {

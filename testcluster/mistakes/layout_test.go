@@ -11,7 +11,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the steps that change where content belongs, or where it fits. They are no mistakes, so content must

@@ -15,6 +15,7 @@ import (
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/internal/secondsite"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
 )
 
@@ -134,7 +135,7 @@ type sequence struct {
 	blobSizes []int // from which uploads choose
 	pieces    map[storage.CID]piece
 	machines  []machine // of the members
-	drives    map[*testcluster.Drive]*driveRecord
+	drives    map[*simdisk.Drive]*driveRecord
 	undos     []func() // of the mistakes that are in effect
 	secrets   secretFile
 	standby   *secondsite.Site
@@ -150,9 +151,9 @@ type sequence struct {
 
 // machine is what the operator knows about the machine of one member.
 type machine struct {
-	spares  []*testcluster.Drive // drives that were replaced, and that may have the only copies of some blobs
-	retired []int                // mount points that are no longer in use
-	shared  bool                 // another data directory has been started with the drives, so they may need a take-over
+	spares  []*simdisk.Drive // drives that were replaced, and that may have the only copies of some blobs
+	retired []int            // mount points that are no longer in use
+	shared  bool             // another data directory has been started with the drives, so they may need a take-over
 }
 
 // step is a kind of step, with its relative frequency.
@@ -166,7 +167,7 @@ func runSequence(t *testing.T, seed uint64, total *summary) {
 	s := &sequence{
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), total: total, started: time.Now(), faultless: true,
 		blobs: map[storage.CID]*blob{}, blobSizes: []int{blobBytes}, pieces: map[storage.CID]piece{},
-		drives: map[*testcluster.Drive]*driveRecord{}, deletedTables: map[table]bool{}, tableHolds: map[pieceInTable]bool{},
+		drives: map[*simdisk.Drive]*driveRecord{}, deletedTables: map[table]bool{}, tableHolds: map[pieceInTable]bool{},
 	}
 	p := s.chooseFeatures()
 	total.byNodes[p.members]++

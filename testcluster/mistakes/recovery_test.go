@@ -12,8 +12,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/testcluster"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file checks invariants 2 and 3, by the responses that clients and monitors get.
@@ -116,13 +115,13 @@ func (s *sequence) readAttached() {
 func (s *sequence) mayTakeOver() bool { return len(s.undos) == 0 }
 
 // hasReadableCopy reports whether the members can read a copy of a blob, without the given drives.
-func (s *sequence) hasReadableCopy(cid storage.CID, except ...*testcluster.Drive) bool {
+func (s *sequence) hasReadableCopy(cid storage.CID, except ...*simdisk.Drive) bool {
 	s.observe()
 	return s.hasCopy(cid, func(name storage.CID) bool { return s.isReadable(name, except) })
 }
 
 // isReadable reports whether a member can read an intact replica or shard on a listed drive.
-func (s *sequence) isReadable(cid storage.CID, except []*testcluster.Drive) bool {
+func (s *sequence) isReadable(cid storage.CID, except []*simdisk.Drive) bool {
 	for i := range s.Len() {
 		fs := s.MachineFS(i)
 		readable := func(d int) bool {

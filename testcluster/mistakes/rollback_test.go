@@ -12,6 +12,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/testcluster"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // This file has the returns to an earlier state: to snapshots of the machines, or to a backup. The operator follows
@@ -22,12 +23,12 @@ const backupPath = "/api/admin/backup/"
 // snapshot is the state of a member's machine at one instant.
 type snapshot struct {
 	dataDir string
-	drives  map[int]*testcluster.Drive // by mount point; empty if the drives are volumes of their own
+	drives  map[int]*simdisk.Drive // by mount point; empty if the drives are volumes of their own
 }
 
 func (s *sequence) takeSnapshot(i int, withDrives bool) snapshot {
 	s.observe()
-	snap := snapshot{s.newPath("snapshot"), map[int]*testcluster.Drive{}}
+	snap := snapshot{s.newPath("snapshot"), map[int]*simdisk.Drive{}}
 	s.CopyDataDir(i, snap.dataDir)
 	for _, d := range s.mountPoints(i) {
 		if withDrives {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -26,9 +26,9 @@ func (f *fixture) importArgs(t *testing.T, from, to, operator string, flags ...s
 
 // importBucket imports a bucket from another released node, and keeps that node's directory. A second run is killed
 // when it has copied the small part of an object, and not the large one.
-func (f *fixture) importBucket(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) importBucket(t *testing.T, p *processes.Cluster) {
 	t.Helper()
-	source := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+	source := processes.Start(t, releasedBin, 1, processes.Options{
 		Args: func(int) []string { return []string{"--ballast-bytes", "0"} },
 	})
 	f.SourceSecret = string(source.Secret())
@@ -69,7 +69,7 @@ type importCount struct {
 func TestFixtureBucketImport(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	for name, f := range fixtures(t) {
 		if f.SourceSecret == "" {
 			continue

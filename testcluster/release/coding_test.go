@@ -19,7 +19,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/storage/meta"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 )
 
@@ -30,7 +30,7 @@ func releaseHasCoding() bool {
 }
 
 // waitCoded waits until a cluster stores its large contents only as shards of one scheme.
-func waitCoded(t *testing.T, p *testcluster.Processes, scheme storage.Scheme, contents int64) {
+func waitCoded(t *testing.T, p *processes.Cluster, scheme storage.Scheme, contents int64) {
 	t.Helper()
 	wait.Until(t, codingWait, "conversion to "+scheme.String(), func() string {
 		s, err := p.Status(0)
@@ -145,7 +145,7 @@ func codingAfterUpgrade(t *testing.T, old, now string) {
 }
 
 // checkCodingIsRefused asks an upgraded node for coding while the last member still runs the release.
-func checkCodingIsRefused(t *testing.T, p *testcluster.Processes, through int) {
+func checkCodingIsRefused(t *testing.T, p *processes.Cluster, through int) {
 	t.Helper()
 	wait.Until(t, time.Minute, "refusal that asks for an upgrade", func() string {
 		a, err := p.Clients().Operator(through).Do(http.MethodPatch, "/api/admin/settings", nil, strings.NewReader(`{"erasure_coding":"4+2"}`))
@@ -162,7 +162,7 @@ func checkCodingIsRefused(t *testing.T, p *testcluster.Processes, through int) {
 
 // takeDownShardKey takes down the valid CID whose binary form is the key of one of the content's future shards. Both
 // versions must treat it as any other CID. The nodes after the one numbered `through` run the release.
-func takeDownShardKey(t *testing.T, p *testcluster.Processes, cid storage.CID, data []byte, through int) {
+func takeDownShardKey(t *testing.T, p *processes.Cluster, cid storage.CID, data []byte, through int) {
 	t.Helper()
 	size := int(storage.Scheme42.ShardSize(cid.Size()))
 	hash := sha256.Sum256(data[through*size:][:size])

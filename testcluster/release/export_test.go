@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"ringbin/node"
-	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -19,7 +19,7 @@ import (
 const encryptedText = "only the whole link opens this paste\n"
 
 // pasteEncrypted creates an encrypted paste with the released program, and keeps the two parts of its link.
-func (f *fixture) pasteEncrypted(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) pasteEncrypted(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	link := run(t, releasedBin, "paste", tempFile(t, encryptedText), "--encrypt", "--name", "plan.txt", "--expires", "never",
 		"--url", "http://"+p.Addr(0), "--paste-key-file", tempFile(t, f.Vars["FAYPASTEKEY"]))
@@ -28,7 +28,7 @@ func (f *fixture) pasteEncrypted(t *testing.T, p *testcluster.Processes) {
 
 // export keeps an export of Fay's account. An import skips items that have expired by the real clock, so that account
 // has none that expire within decades.
-func (f *fixture) export(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) export(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "export")
 	run(t, releasedBin, "account", "export", dir, "--url", "http://"+p.Addr(0), "--key-file", tempFile(t, f.Vars["FAYKEY"]))
@@ -52,7 +52,7 @@ func (f *fixture) checkImport(t *testing.T, bin string, r *dialogue.Fixture, add
 func TestFixtureExports(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	for name, f := range fixtures(t) {
 		if f.Vars["ENCRYPTED"] == "" { // the release has neither exports nor encrypted pastes
 			continue

@@ -13,8 +13,8 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/backup"
-	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -172,9 +172,9 @@ func restoreMoment(t *testing.T, target string, access backup.Access, secret, at
 }
 
 // serveCopy starts a node on a restored or promoted directory.
-func (p primary) serveCopy(t *testing.T, bin, dir string) *testcluster.Processes {
+func (p primary) serveCopy(t *testing.T, bin, dir string) *processes.Cluster {
 	t.Helper()
-	return testcluster.StartProcessesWith(t, bin, 1, testcluster.ProcessOptions{
+	return processes.Start(t, bin, 1, processes.Options{
 		DataDir: func(int) string { return dir },
 		Args:    func(int) []string { return []string{"--ballast-bytes", "0", "--cluster-secret-file", p.secretFile} },
 	})

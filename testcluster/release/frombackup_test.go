@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -20,7 +20,7 @@ import (
 func TestFixtureBackupsAsSources(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	bin, r := testcluster.Build(t), data.NewFixture(t, func(*node.Config) {})
+	bin, r := processes.Build(t), data.NewFixture(t, func(*node.Config) {})
 	operator := []string{"--url=http://" + r.Node.Addresses().HTTP, "--admin-token=" + r.Node.AdminToken()}
 	account := strings.TrimSpace(run(t, bin, append([]string{"account", "create", "--email=past@example.com"}, operator...)...))
 	key := strings.TrimSpace(run(t, bin, append([]string{"key", "create", "--name=past", "--account=" + account}, operator...)...))

@@ -22,6 +22,7 @@ import (
 	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
 	"ringbin/testcluster/internal/simnet"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -31,7 +32,7 @@ func (f *fixture) makeKilled(t *testing.T) {
 	t.Helper()
 	const contents = 40 // few, to keep the archive small
 	root := t.TempDir()
-	p := testcluster.StartProcessesWith(t, releasedBin, clusterSize, testcluster.ProcessOptions{
+	p := processes.Start(t, releasedBin, clusterSize, processes.Options{
 		DataDir: func(i int) string {
 			dir, _ := memberPaths(root, i)
 			return dir

@@ -18,6 +18,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -36,7 +37,7 @@ const (
 // next node when one is unreachable or answers that it can't serve now. A read
 // tries each node once. A write is repeated until a node answers it.
 type load struct {
-	p     *testcluster.Processes
+	p     *processes.Cluster
 	stop  chan struct{}
 	group errgroup.Group
 
@@ -72,7 +73,7 @@ func (k kept) read() request {
 type span struct{ from, to time.Time }
 
 // newLoad returns a load without running clients.
-func newLoad(t *testing.T, p *testcluster.Processes) *load {
+func newLoad(t *testing.T, p *processes.Cluster) *load {
 	t.Helper()
 	return &load{p: p, stop: make(chan struct{}), rng: testenv.Rand(t), spent: map[string]int64{}, bins: map[string]request{}}
 }
@@ -85,7 +86,7 @@ func (l *load) draw(n int) int {
 }
 
 // startLoad starts clients for every API that stores data.
-func startLoad(t *testing.T, p *testcluster.Processes) *load {
+func startLoad(t *testing.T, p *processes.Cluster) *load {
 	t.Helper()
 	l := newLoad(t, p)
 	pasteKey, master := p.PasteKey(), p.MasterKey()

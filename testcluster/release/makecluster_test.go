@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 )
 
 // makeCluster writes the archives of a cluster of three released nodes; see [clusterStages].
@@ -18,7 +18,7 @@ func (f *fixture) makeCluster(t *testing.T) {
 	const contents = 8 // large ones, in the dialogue "fill"
 	f.Vars["RECEIVER"] = startReceiver(t).URL
 	root := t.TempDir()
-	p := testcluster.StartProcessesWith(t, releasedBin, clusterSize, testcluster.ProcessOptions{
+	p := processes.Start(t, releasedBin, clusterSize, processes.Options{
 		DataDir: func(i int) string {
 			dir, _ := memberPaths(root, i)
 			return dir
@@ -64,7 +64,7 @@ func (f *fixture) makeCluster(t *testing.T) {
 }
 
 // keepMembers stores the RPC addresses of the nodes.
-func (f *fixture) keepMembers(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) keepMembers(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	s, err := p.Status(0)
 	if err != nil {

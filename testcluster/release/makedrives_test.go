@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -33,7 +33,7 @@ func addReleasedDrive(t *testing.T, path string) string {
 }
 
 // keepDrives gives the stopped node two drives, and writes the archives of [driveStages]. It leaves the node stopped.
-func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine string) {
+func (f *fixture) keepDrives(t *testing.T, p *processes.Cluster, machine string) {
 	t.Helper()
 	const mediumBlobs = 40 // in the dialogue "fill-large"
 	p.Start(0)
@@ -90,14 +90,14 @@ func (f *fixture) keepDrives(t *testing.T, p *testcluster.Processes, machine str
 }
 
 // moveMediumBlobs sets medium_blobs_on_drives, once the node is ready.
-func moveMediumBlobs(t *testing.T, p *testcluster.Processes, on bool) {
+func moveMediumBlobs(t *testing.T, p *processes.Cluster, on bool) {
 	t.Helper()
 	p.WaitFor("node 0 ready", func() bool { return p.Ready(0) })
 	attach(p).Call(t, http.MethodPatch, "/api/admin/settings", p.OperatorToken(), fmt.Sprintf(`{"medium_blobs_on_drives": %t}`, on))
 }
 
 // killDuringMove kills the node as soon as `count` has risen a little above `before`.
-func killDuringMove(t *testing.T, p *testcluster.Processes, count func() int, before int) {
+func killDuringMove(t *testing.T, p *processes.Cluster, count func() int, before int) {
 	t.Helper()
 	waitForSomeMoved(t, count, before)
 	p.Kill(0)

@@ -25,8 +25,8 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/pebbledb"
-	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/processes"
 )
 
 // with-release.sh sets these variables for tests that need a released program.
@@ -100,7 +100,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	f.Vars["ISSUER"], f.Vars["RECEIVER"] = startProvider(t, "").URL, startReceiver(t).URL
 	machine := t.TempDir()
 	dir, _ := machinePaths(machine)
-	p := testcluster.StartProcessesWith(t, buildWithPastClock(t), 1, testcluster.ProcessOptions{
+	p := processes.Start(t, buildWithPastClock(t), 1, processes.Options{
 		DataDir: func(int) string { return dir },
 		Args: func(int) []string {
 			return []string{
@@ -162,7 +162,7 @@ func (f *fixture) make(t *testing.T, raftLog string) {
 	p.WaitFor("node 0 ready", func() bool { return p.Ready(0) })
 	f.play(t, r, f.reads(f.scripts("members", "finish", "write")...)...)
 	t.Run("import", func(t *testing.T) {
-		empty := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+		empty := processes.Start(t, releasedBin, 1, processes.Options{
 			Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 		})
 		f.checkImport(t, releasedBin, attach(empty), empty.Addr(0))
@@ -216,7 +216,7 @@ func (f *fixture) interruptRestore(t *testing.T, backup, secretFile string) {
 }
 
 // assumeRole gets temporary credentials for one folder of Kim's bucket. Dialogues cannot sign requests for STS.
-func (f *fixture) assumeRole(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) assumeRole(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	role := credentials.STSAssumeRole{
 		Client: &http.Client{Transport: p.Transport()}, STSEndpoint: "http://" + p.Addr(0),
@@ -249,7 +249,7 @@ func (f *fixture) save(t *testing.T) {
 }
 
 // attach connects dialogues to the first node.
-func attach(p *testcluster.Processes) *dialogue.Fixture {
+func attach(p *processes.Cluster) *dialogue.Fixture {
 	return data.Attach(dialogue.Process{HTTP: p.Addr(0), Admin: p.Admin(0), Operator: p.OperatorToken(), Log: func() string { return p.LogText(0) }})
 }
 
@@ -277,7 +277,7 @@ var verifyToken = regexp.MustCompile(`verify.token=([0-9a-f]+)`)
 
 // keepResponses stores complete answers that later versions must repeat, and a
 // token that only the node's log contains.
-func (f *fixture) keepResponses(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) keepResponses(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	upload := storage.SumCID([]byte(repeat("Ann's first upload. ", 40))).String()
 	for name, path := range map[string]string{
@@ -302,7 +302,7 @@ func repeat(s string, n int) string { return string(slices.Repeat([]byte(s), n))
 
 // members adds four members without a vote to the node's cluster. One was removed, one stores
 // no content, one is leaving, and one is dead and about to be replaced.
-func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) members(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	secret := tempFile(t, f.bothSecrets())
 	join := func(flags ...string) int {
@@ -338,7 +338,7 @@ func (f *fixture) members(t *testing.T, p *testcluster.Processes) {
 
 // member waits for a member with the given name and an id other than but. It
 // returns the member's id.
-func (f *fixture) member(t *testing.T, p *testcluster.Processes, name, but string) (id string) {
+func (f *fixture) member(t *testing.T, p *processes.Cluster, name, but string) (id string) {
 	t.Helper()
 	p.WaitFor("a member "+name, func() bool {
 		s, err := p.Status(0)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringbin/node/backup"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 )
 
 // makeSites takes two sites of a release through a disaster. It writes these archives, in this order:
@@ -20,7 +20,7 @@ import (
 //   - successor, the promoted node, stopped during a handover to "a"
 func (f *fixture) makeSites(t *testing.T) {
 	t.Helper()
-	p := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+	p := processes.Start(t, releasedBin, 1, processes.Options{
 		Args: func(int) []string { return []string{"--ballast-bytes", "0"} },
 	})
 	f.Secret, f.Level = string(p.Secret()), waitForLevel(p)
@@ -52,7 +52,7 @@ func (f *fixture) makeSites(t *testing.T) {
 
 // keepFollowers lets a standby and two backups follow the writes of each moment, and writes their archives. It returns
 // the directory of the stopped standby.
-func (f *fixture) keepFollowers(t *testing.T, p *testcluster.Processes, site primary) string {
+func (f *fixture) keepFollowers(t *testing.T, p *processes.Cluster, site primary) string {
 	t.Helper()
 	f.BackupKey = run(t, releasedBin, "backup", "key")
 	followers := map[string]*follower{"standby": site.startStandby(t, releasedBin, "b", t.TempDir())}
@@ -89,7 +89,7 @@ func (f *fixture) continuousBackups(t *testing.T) map[string]backup.Access {
 }
 
 // waitForSnapshot waits until an unencrypted target has one more snapshot.
-func waitForSnapshot(t *testing.T, p *testcluster.Processes, target string) {
+func waitForSnapshot(t *testing.T, p *processes.Cluster, target string) {
 	t.Helper()
 	manifests := filepath.Join(target, "snapshots", "*.json")
 	before := countFiles(t, manifests)

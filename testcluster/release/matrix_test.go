@@ -18,6 +18,7 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/processes"
 )
 
 // matrixWorkers is the number of concurrent requests, which lets writes share their commits.
@@ -32,7 +33,7 @@ var stages = []string{"released", "mixed", "upgraded"}
 // matrix is a cluster with the keys, buckets and targets that a release has created. All requests go to node 0.
 type matrix struct {
 	t         *testing.T
-	p         *testcluster.Processes
+	p         *processes.Cluster
 	transport *http.Transport
 	level     meta.Level // of the release
 	owner     s3Key
@@ -76,7 +77,7 @@ func TestUpgradeMatrix(t *testing.T) {
 	}
 	now := os.Getenv("RINGBIN_UPGRADE_TO")
 	if now == "" {
-		now = testcluster.Build(t)
+		now = processes.Build(t)
 	}
 	m := startMatrix(t)
 	before := m.run(stages[0])
@@ -100,7 +101,7 @@ func TestUpgradeMatrix(t *testing.T) {
 func startMatrix(t *testing.T) *matrix {
 	t.Helper()
 	m := &matrix{t: t, transport: &http.Transport{MaxIdleConnsPerHost: matrixWorkers}, keys: map[string]s3Key{"anonymous": {}}}
-	m.p = testcluster.StartProcessesWith(t, releasedBin, len(stages)-1, testcluster.ProcessOptions{
+	m.p = processes.Start(t, releasedBin, len(stages)-1, processes.Options{
 		Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 	})
 	t.Cleanup(m.transport.CloseIdleConnections)

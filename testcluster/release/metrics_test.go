@@ -16,7 +16,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -48,7 +48,7 @@ func metricsStay(t *testing.T, old, now string) {
 	if releaseHasDrives() { // some metrics exist only for a drive
 		flags = []string{"--drive", addReleasedDrive(t, t.TempDir())}
 	}
-	p := testcluster.StartProcessesWith(t, old, 1, testcluster.ProcessOptions{Args: func(int) []string { return flags }})
+	p := processes.Start(t, old, 1, processes.Options{Args: func(int) []string { return flags }})
 	before := scrape(t, p)
 	p.Replace(0, now)
 	p.WaitReady()
@@ -121,7 +121,7 @@ func adminGet(t *testing.T, addr, path string) string {
 }
 
 // scrape returns the metrics of node 0 by name. It uploads first, because some metrics exist only after a request.
-func scrape(t *testing.T, p *testcluster.Processes) map[string]*family {
+func scrape(t *testing.T, p *processes.Cluster) map[string]*family {
 	t.Helper()
 	if _, _, err := p.Client(0, p.Account(openingCents)).Put(bytes.Repeat([]byte("metrics "), 20), 30); err != nil {
 		t.Fatal(err)

@@ -30,8 +30,8 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/dialogue"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/internal/simnet"
-	"ringbin/testcluster/simdisk"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )

@@ -8,7 +8,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/health"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 )
 
 // newSecondSecret returns the secret that follows a cluster's first in a rotation.
@@ -19,7 +19,7 @@ func (f *fixture) bothSecrets() string { return f.Secret + f.OldSecret }
 
 // rotateSecret starts the stopped nodes with a new secret before the old one, and waits until they no longer need the
 // old one. It stays in their file, because the test's admin token is derived from it.
-func (f *fixture) rotateSecret(t *testing.T, p *testcluster.Processes) {
+func (f *fixture) rotateSecret(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	f.Secret, f.OldSecret = newSecondSecret(), f.Secret
 	for i := range p.Len() {

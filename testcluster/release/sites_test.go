@@ -9,7 +9,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/backup"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -17,7 +17,7 @@ import (
 func TestFixtureSites(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	bin := testcluster.Build(t)
+	bin := processes.Build(t)
 	for name, f := range loadFixtures(t, "testdata/*/sites/*.json") {
 		t.Run(name, func(t *testing.T) {
 			t.Run("moments", f.checkMoments)

@@ -16,7 +16,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/datadir"
 	"ringbin/storage/meta"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -28,7 +28,7 @@ const transferredBucket = "estate"
 // snapshot, and the beginning of its Raft log is in raft/archive.
 func (f *fixture) makeTransfer(t *testing.T, raftLog string) {
 	t.Helper()
-	p := testcluster.StartProcessesWith(t, releasedBin, 1, testcluster.ProcessOptions{
+	p := processes.Start(t, releasedBin, 1, processes.Options{
 		Args: func(int) []string { return []string{"--raft-log", raftLog, "--ballast-bytes", "0"} },
 	})
 	f.Secret, f.Level = string(p.Secret()), waitForLevel(p)

@@ -10,7 +10,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/storage/meta"
-	"ringbin/testcluster"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
 
@@ -30,7 +30,7 @@ func TestUpgrade(t *testing.T) {
 	if releasedBin == "" {
 		t.Skip("make upgrade runs it, with a released program")
 	}
-	now := testcluster.Build(t)
+	now := processes.Build(t)
 	t.Run("node by node", func(t *testing.T) { nodeByNode(t, releasedBin, now) })
 	if releaseHasCoding() {
 		t.Run("coded and encrypted", func(t *testing.T) { codedDuringUpgrade(t, releasedBin, now) })
@@ -134,7 +134,7 @@ func nodeByNode(t *testing.T, old, now string) {
 
 // startReleased starts three released nodes, and returns the drives of the first two. If the release has no drives, its
 // nodes do not list them.
-func startReleased(t *testing.T, old string) (*testcluster.Processes, []string) {
+func startReleased(t *testing.T, old string) (*processes.Cluster, []string) {
 	t.Helper()
 	var drives []string
 	for range 2 {
@@ -144,7 +144,7 @@ func startReleased(t *testing.T, old string) (*testcluster.Processes, []string) 
 			drives = append(drives, newDrive(t))
 		}
 	}
-	return testcluster.StartProcessesWith(t, old, 3, testcluster.ProcessOptions{
+	return processes.Start(t, old, 3, processes.Options{
 		Args: func(i int) []string {
 			args := []string{"--raft-log", raftLogs[i%len(raftLogs)]}
 			if i < len(drives) && releaseHasDrives() {
@@ -170,13 +170,13 @@ func rollBack(t *testing.T, l *load, i int, old string) {
 }
 
 // level returns the cluster level that a node reports, or 0 if the node does not respond.
-func level(p *testcluster.Processes, i int) uint64 {
+func level(p *processes.Cluster, i int) uint64 {
 	s, _ := p.Status(i) // callers wait for a level, or check an upper bound
 	return s.Level
 }
 
 // waitForLevel waits until the cluster has the highest level that node 0 knows, and returns it.
-func waitForLevel(p *testcluster.Processes) meta.Level {
+func waitForLevel(p *processes.Cluster) meta.Level {
 	p.WaitFor("the cluster level of the program", func() bool {
 		s, err := p.Status(0)
 		return err == nil && s.Level == s.Newest
@@ -186,7 +186,7 @@ func waitForLevel(p *testcluster.Processes) meta.Level {
 
 // restartAll stops the converged cluster, runs fsck on each directory, and starts all nodes again. Some damage shows
 // only at a start.
-func restartAll(t *testing.T, p *testcluster.Processes) {
+func restartAll(t *testing.T, p *processes.Cluster) {
 	t.Helper()
 	p.WaitFor("convergence", p.Converged)
 	for i := range p.Len() {
@@ -207,7 +207,7 @@ func restartAll(t *testing.T, p *testcluster.Processes) {
 func joinReleased(t *testing.T, old, now string) {
 	t.Helper()
 	flags := []string{fmt.Sprint("--raft-multiplier=", testenv.RaftMultiplierFor(3))}
-	p := testcluster.StartProcessesWith(t, old, 1, testcluster.ProcessOptions{Args: func(int) []string { return flags }})
+	p := processes.Start(t, old, 1, processes.Options{Args: func(int) []string { return flags }})
 	l := startLoad(t, p)
 	l.more()
 	if err := l.finish(); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // The drives of node 0 have faults. Node 1 has no drives, and each new node 2 adopts those of its predecessor.

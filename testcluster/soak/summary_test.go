@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
-	"ringbin/testcluster/history"
+	"ringbin/testcluster/internal/history"
 	"ringbin/testcluster/workload"
 )
 

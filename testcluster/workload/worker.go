@@ -14,7 +14,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/history"
+	"ringbin/testcluster/internal/history"
 	"ringbin/testcluster/testenv"
 )
 

@@ -22,7 +22,7 @@ import (
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
-	"ringbin/testcluster/history"
+	"ringbin/testcluster/internal/history"
 	"ringbin/testcluster/wait"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // Result counts what happened while a Raft log was replayed several times, and how many replays ended in a wrong state.

@@ -27,7 +27,7 @@ import (
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/wait"
 )
 

@@ -27,8 +27,9 @@ import (
 	"ringbin/storage/table"
 	"ringbin/testcluster"
 	"ringbin/testcluster/internal/secondsite"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/workload"
 )
 
 // standbyRig is a simulated cluster with a standby. Its last node has not started, and can serve the promoted directory.
@@ -267,7 +268,7 @@ func TestSimStandbyMissesErasedContent(t *testing.T) {
 			c.catchUp()
 		})
 		writer := c.Client(0, c.Token(0, "write", "read"))
-		note, err := testcluster.NewBurn(writer, 200)
+		note, err := workload.CreateBurnPaste(writer, 200)
 		c.must(err)
 		c.site.CutAtEachSync(func() {
 			c.pauseNextFetch(func() {

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/testcluster/links"
+	"ringbin/testcluster/internal/links"
 )
 
 // Limits and delays of the network.

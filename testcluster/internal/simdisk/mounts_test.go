@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/durable"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 // twoDrives returns a machine with drives of 100 bytes at /mnt/0 and /mnt/1. The first has the file "a" of 60 bytes.

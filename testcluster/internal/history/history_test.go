@@ -3,7 +3,7 @@ package history_test
 import (
 	"testing"
 
-	"ringbin/testcluster/history"
+	"ringbin/testcluster/internal/history"
 )
 
 // TestHistoryIsJudged checks that Check accepts every history that some order

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/durable"
-	"ringbin/testcluster/simdisk"
+	"ringbin/testcluster/internal/simdisk"
 )
 
 func open(files vfs.FS, name string) error {
