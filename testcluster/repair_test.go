@@ -3,14 +3,18 @@ package testcluster_test
 import (
 	"bytes"
 	"errors"
+	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/node/offline"
 	"ringbin/storage"
-	"ringbin/storage/meta"
+	"ringbin/storage/blob"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -100,18 +104,42 @@ func reopen(t *testing.T, c *testcluster.Cluster, i int) bool {
 	}
 }
 
+// storeWithoutIndex replaces a blob store with one as the releases before 1.1.0 wrote it.
+func storeWithoutIndex(t *testing.T, dir string, contents [][]byte) {
+	t.Helper()
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, batch := range [][][]byte{contents, nil} { // opening the store again moves the blobs into tables
+		store, err := blob.Open(dir, blob.Options{Logger: slog.New(slog.DiscardHandler), FreeFloorBytes: -1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, content := range batch {
+			if _, err := store.Put(t.Context(), storage.SumCID(content), bytes.NewReader(content), blob.Mark{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := store.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // TestLoneNodeReplacesItsDatabase: a node without peers replaces a damaged database, too, and keeps
-// all copies that are good. It runs without the index, because only then does a listing fail at corrupt content.
+// all copies that are good. It starts with a store that has no index yet, because only then does a listing fail at
+// corrupt content.
 func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) {
-		cfg.RebuildKeep, cfg.Level = time.Millisecond, new(meta.Level3)
+		cfg.RebuildKeep = time.Millisecond
 	}})
 	_, key := c.Account(1_000_000)
 	contents := upload(t, c, key, 7)
-	tables(c, 0)
 	c.Stop(0)
+	storeWithoutIndex(t, filepath.Join(c.DataDir(0), datadir.Blobs), contents)
 	if n := c.RotBlobs(0, contents[0]); n != 1 {
 		t.Fatalf("%d places", n)
 	}
