@@ -20,7 +20,9 @@ func (n *Node) refuseOlderNodes(ctx context.Context) error {
 		return nil
 	}
 
-	delete(id.Peers, id.Node)
+	for _, ignored := range append(id.Removed, id.Node) {
+		delete(id.Peers, ignored)
+	}
 	addrs := slices.AppendSeq(slices.Clone(n.cfg.Join), maps.Values(id.Peers))
 	if len(addrs) == 0 {
 		return nil

@@ -5,6 +5,7 @@ package node_test
 import (
 	"context"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -109,15 +111,25 @@ func TestNoRouteIsServedBelowTheFloor(t *testing.T) {
 	}
 }
 
-// TestStatusAfterACrashBelowTheFloor restarts one node of three without the metadata, which is not synced.
-func TestStatusAfterACrashBelowTheFloor(t *testing.T) {
+// TestStatusBelowTheFloorWithoutAQuorum restarts one node of three after a power failure, first with its metadata and
+// then without.
+func TestStatusBelowTheFloorWithoutAQuorum(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
-		c := testcluster.Start(t, 3, testcluster.Options{})
+		c := testcluster.Start(t, 3, testcluster.Options{Disks: true})
 		_, key := c.Account(1000)
 		c.LosePower(0, nil, 0, 1, 2)
+		c.Restart(0)
+		if err := c.Node(0).Service().AwaitFloor(t.Context()); err != nil {
+			t.Errorf("the power failure has closed the gate: %v", err)
+		}
+
+		c.Kill(0)
+		if err := c.Disk(0).Wipe(datadir.Meta); err != nil {
+			t.Fatal(err)
+		}
 		c.Restart(0)
 		time.Sleep(time.Minute)
 
@@ -186,7 +198,30 @@ func TestOlderNodeCannotKeepAnUpgradedOneDown(t *testing.T) {
 	}
 }
 
-func TestFloorIsThePreviousRelease(t *testing.T) {
+func TestOlderBlankNodeRefusesNobody(t *testing.T) {
+	t.Parallel()
+	secret, older := cluster.NewSecret(), freeAddr(t)
+	must(openUnready(t, secret, belowFloor, func(c *node.Config) { c.RPC, c.Join = older, []string{freeAddr(t)} }))(t)
+	if _, err := openUnready(t, secret, func(c *node.Config) { c.Join = []string{older} }); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWaitingNodeLeavesTheBackupAlone(t *testing.T) {
+	t.Parallel()
+	target := t.TempDir()
+	n := must(openUnready(t, cluster.NewSecret(), belowFloor, func(c *node.Config) {
+		c.Backup = node.BackupSchedule{To: target, Follow: true}
+	}))(t)
+	waitUntil(t, "the node leads and waits", func() bool { return n.IsLeader() && waitsForOlderNodes(n) })
+
+	closeNode(t, n)
+	if files := must(os.ReadDir(target))(t); len(files) > 0 {
+		t.Errorf("the target has %v", files)
+	}
+}
+
+func TestEachSupportedLevelNamesARelease(t *testing.T) {
 	t.Parallel()
 	for level := meta.LevelFloor; level <= meta.LevelNewest; level++ {
 		if level.Release() == "" {

@@ -366,11 +366,12 @@ func (n *Node) buildConsensus() {
 
 	n.state.Log = &content.QuotaLog{Log: n.state.Log, Applied: n.fsm, Uses: n.clusterBlobUses}
 	n.floor = floor.New(floor.Options{
-		View:      n.view,
-		Peers:     n.peers,
-		State:     n.state,
-		CatchUp:   n.reads.CatchUp,
-		OwnStatus: func() peer.Status { return n.reporter.Status() }, // the reporter is built later
+		View:       n.view,
+		Peers:      n.peers,
+		State:      n.state,
+		CatchUp:    n.reads.CatchUp,
+		Leaderless: n.reads.IsLeaderless,
+		OwnStatus:  func() peer.Status { return n.reporter.Status() }, // the reporter is built later
 	})
 	n.logCheck = consensus.NewLogCheck(n.view, n.reads, n.state)
 	n.logCheck.SetAwaitsInit(n.cfg.Init.isSet())

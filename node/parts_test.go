@@ -79,7 +79,8 @@ func TestGateAwaitsTheFirstSettings(t *testing.T) {
 	member := p.Membership.OwnMemberRecord()
 	member.Capacity = 0
 	viewtest.Must(t, p.State.RunCommand(t.Context(), meta.PutNode{Node: member}))
-	viewtest.Must(t, p.loop.raiseLevel(t.Context(), p.Raft))
+	raise := meta.RaiseLevel{Level: meta.LevelNewest, Members: []storage.NodeID{member.ID}}
+	viewtest.Must(t, p.State.RunCommand(t.Context(), raise))
 
 	now, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -106,7 +106,9 @@ func (n *Node) finishBackups(ctx context.Context, raft *cluster.Raft) error {
 
 // completeBackups describes what each backup still lacks at the end.
 func (n *Node) completeBackups(ctx context.Context, log feedReader) (missing []string) {
-	if _, _, hasLeader := log.raft.Leader(); !hasLeader && !n.reads.HasCaughtUp() { // it has served no request
+	_, _, hasLeader := log.raft.Leader()
+	hasServed := n.floor.IsOpen() && (hasLeader || n.reads.HasCaughtUp())
+	if !hasServed {
 		return nil
 	}
 

@@ -102,7 +102,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeLogFull, severity: SeverityOutage,
-		meaning: "This node's disk is full and it has no ballast left for the Raft log, so writes and deletes fail. A single node still serves reads.",
+		meaning: "This node's disk is full and it has no ballast left for the Raft log, so writes and deletes fail. A single node still serves reads, unless it has to upgrade its data first.",
 		do:      "Remove other files or file system snapshots from the volume, enlarge it, or raise its quota. Do not delete files in the data directory. The node recovers automatically.",
 	},
 	{
@@ -112,7 +112,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeNoLeader, severity: SeverityOutage,
-		meaning: "This node cannot reach a quorum of voters. Writes fail, and so do reads that need the current state: S3, bins, lists, balances and requests with a key. Content that this node stores is still served by its CID.",
+		meaning: "This node cannot reach a quorum of voters. Writes fail, and so do reads that need the current state: S3, bins, lists, balances and requests with a key. Content that this node stores is still served by its CID, unless the node has to replay its log or upgrade its data first.",
 		do:      "Start the members that are down, or repair the network. " + AdviceQuorumLost,
 	},
 	{
@@ -143,8 +143,8 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeOlderNode, severity: SeverityOutage,
-		meaning: "This node serves no requests, because a running member is older than " + meta.LevelFloor.Release() + ". The older members keep serving, and the data is not upgraded yet.",
-		do:      "Stop all of the named members, install this version on them, and start them. To avoid that downtime, install " + meta.LevelFloor.Release() + " on this node and on the others, one at a time, and only then this version.",
+		meaning: "This node serves no requests, because a running member, standby or continuous backup is older than " + meta.LevelFloor.Release() + ". The older members keep serving, and the data is not upgraded yet.",
+		do:      "Stop everything that is named, install this version there, and start it again. To avoid that downtime, install " + meta.LevelFloor.Release() + " on this node and on the others, one at a time, and only then this version.",
 	},
 	{
 		code: CodeBehind, severity: SeverityOutage, byItself: true,

@@ -7,25 +7,17 @@ package floor
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
-	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/localview"
-	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
-const (
-	raiseEvery  = time.Second     // between two attempts to raise the level
-	requestWait = 5 * time.Second // how long a request waits for the floor
-)
+// requestWait is how long a request waits for the floor.
+const requestWait = 5 * time.Second
 
 // Peers is the part of [peer.Client] that a Gate uses.
 type Peers interface {
@@ -34,24 +26,32 @@ type Peers interface {
 
 // Options are the dependencies of a Gate.
 type Options struct {
-	View      *localview.View
-	Peers     Peers
-	State     *state.State
-	CatchUp   func(context.Context) error
-	OwnStatus func() peer.Status
+	View       *localview.View
+	Peers      Peers
+	State      *state.State
+	CatchUp    func(context.Context) error
+	Leaderless func() bool // waiting for a leader is useless
+	OwnStatus  func() peer.Status
 }
 
-// Gate opens once this node has applied the floor and the cluster's first settings. It never closes again, but a
-// restart after a crash can begin below the floor, because the metadata is not synced.
+// Gate opens once this node has applied the floor and the cluster's first settings. It never closes again, but a node
+// that has lost its metadata begins below the floor until it has replayed its log.
 type Gate struct {
-	o Options
+	o          Options
+	beganBelow bool
 
 	opened chan struct{}
-	older  atomic.Pointer[[]peer.Status] // the older nodes that responded to the last attempt
+	older  atomic.Pointer[string] // describes the older nodes that the last attempt has found
+
+	silentSince map[storage.NodeID]time.Time // of members that are alive in gossip; used only by Raise
 }
 
 // New returns a closed Gate.
-func New(o Options) *Gate { return &Gate{o: o, opened: make(chan struct{})} }
+func New(o Options) *Gate {
+	g := &Gate{o: o, opened: make(chan struct{})}
+	g.beganBelow = !g.isReached()
+	return g
+}
 
 // IsOpen reports whether the node may serve requests.
 func (g *Gate) IsOpen() bool {
@@ -69,7 +69,7 @@ func (g *Gate) OpenWhenReached(ctx context.Context) bool {
 	changes, stop := g.o.View.FSM.Watch()
 	defer stop()
 
-	for !g.o.View.HasReachedFloor() || !g.isFounded() {
+	for !g.isReached() {
 		select {
 		case <-ctx.Done():
 			return false
@@ -77,8 +77,16 @@ func (g *Gate) OpenWhenReached(ctx context.Context) bool {
 		}
 	}
 	close(g.opened)
+
+	if g.beganBelow { // or the next crash would close the gate until the node has a quorum
+		if _, err := g.o.View.FSM.Sync(); err != nil {
+			g.o.View.Logger.Warn("the metadata is not synced", "err", err)
+		}
+	}
 	return true
 }
+
+func (g *Gate) isReached() bool { return g.o.View.HasReachedFloor() && g.isFounded() }
 
 // isFounded reports whether the cluster has its first settings. A request that preceded them would store those of the
 // first release, which has no limits. That release itself stored no settings, but its clusters have a ring.
@@ -100,15 +108,21 @@ func (g *Gate) Await(ctx context.Context) error {
 		}
 	}
 
+	if g.o.Leaderless() {
+		return state.NoLeaderError(op, errClosed)
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
 	select {
 	case <-g.opened:
 		return nil
 	case <-ctx.Done():
-		return state.NoLeaderError(op, errors.New("this node has not applied the cluster's level and settings yet"))
+		return state.NoLeaderError(op, errClosed)
 	}
 }
+
+var errClosed = errors.New("this node has not applied the cluster's level and settings yet")
 
 // DescribeOlderNodes names the running nodes that keep the cluster below the floor, or returns "" if there are none.
 func (g *Gate) DescribeOlderNodes() string {
@@ -116,132 +130,5 @@ func (g *Gate) DescribeOlderNodes() string {
 	if older == nil || g.o.View.HasReachedFloor() {
 		return ""
 	}
-	return describe(*older)
-}
-
-// Raise returns once the cluster is at the floor, or ctx ends. Every node runs it, because the leader may be of the
-// previous release, which raises the level only if all members respond.
-func (g *Gate) Raise(ctx context.Context, raft *cluster.Raft) {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-
-	periodic.Repeat(ctx, raiseEvery, raft.WatchLeadership, func(ctx context.Context) {
-		if err := g.tryToRaise(ctx, raft); err != nil {
-			g.o.View.Logger.Debug("the cluster level is not raised yet", "err", err)
-		}
-		if g.o.View.HasReachedFloor() {
-			stop()
-		}
-	})
-}
-
-// tryToRaise commits the floor if a quorum of voters supports it, and no running member lacks it. A member that is down
-// does not hold it, because no node would serve the request that removes that member. Nor does a follower, because no
-// node would serve its report. Either halts at the entry if it returns with an older version, and continues after its
-// upgrade.
-//
-// One entry skips all levels in between, because the state records at which level its S3 keys were created.
-func (g *Gate) tryToRaise(ctx context.Context, raft *cluster.Raft) error {
-	view := g.o.View
-	if view.HasReachedFloor() {
-		return nil
-	}
-	behind := g.catchUp(ctx)
-	awaitsReplay := behind != nil && view.Dir.Identity().Level >= meta.LevelFloor // after a crash
-	if view.HasReachedFloor() || awaitsReplay {
-		return nil
-	}
-
-	members := g.listMembers(raft)
-	statuses := g.askMembers(ctx, members)
-	older := selectOlder(slices.Collect(maps.Values(statuses)))
-	g.recordOlder(older)
-
-	leaderWillRaise := !g.isFounded() && len(statuses) == len(members) // to the founders' own level, in one entry
-	switch {
-	case len(older) > 0:
-		return yieldLeadership(ctx, raft, older)
-	case behind != nil:
-		return behind
-	case leaderWillRaise || !hasQuorum(raft.Voters(), statuses):
-		return nil
-	}
-
-	// Apply refuses the command if a node has joined since it was asked.
-	if err := g.o.State.RunCommand(ctx, meta.RaiseLevel{Level: meta.LevelFloor, Members: members}); err != nil {
-		return err
-	}
-	view.Logger.Info("cluster level raised: a quorum supports it", "level", uint64(meta.LevelFloor))
-	return nil
-}
-
-func (g *Gate) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
-	defer cancel()
-	return g.o.CatchUp(ctx)
-}
-
-// listMembers returns the nodes in the member list and in Raft's configuration, sorted. They differ while the
-// membership changes, and if a founder has died before it wrote its record.
-func (g *Gate) listMembers(raft *cluster.Raft) []storage.NodeID {
-	var ids []storage.NodeID
-	for _, m := range g.o.View.FSM.Nodes() {
-		ids = append(ids, m.ID)
-	}
-	for _, s := range raft.Servers() {
-		ids = append(ids, s.ID)
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
-}
-
-// askMembers returns the statuses of the members that respond.
-func (g *Gate) askMembers(ctx context.Context, members []storage.NodeID) map[storage.NodeID]peer.Status {
-	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
-	defer cancel()
-	ask := func(ctx context.Context, id storage.NodeID) (peer.Status, error) {
-		if id == g.o.View.SelfID() {
-			return g.o.OwnStatus(), nil
-		}
-		return g.o.Peers.Status(ctx, id)
-	}
-
-	statuses := map[storage.NodeID]peer.Status{}
-	for _, r := range peer.FanOut(ctx, members, len(members), ask) {
-		if r.Err == nil {
-			statuses[r.ID] = r.Value
-		}
-	}
-	return statuses
-}
-
-func (g *Gate) recordOlder(older []peer.Status) {
-	before := g.DescribeOlderNodes()
-	g.older.Store(&older)
-	if now := g.DescribeOlderNodes(); now != "" && now != before {
-		g.o.View.Logger.Error("this node serves no requests beside older nodes", "why", now, "do", upgradeWays)
-	}
-}
-
-func hasQuorum(voters []storage.NodeID, statuses map[storage.NodeID]peer.Status) bool {
-	responding := 0
-	for _, id := range voters {
-		if _, responds := statuses[id]; responds {
-			responding++
-		}
-	}
-	return responding > len(voters)/2
-}
-
-// yieldLeadership lets an older node lead. This node does none of a leader's work below the floor, so the cluster would
-// go without backups, renewals and repairs.
-func yieldLeadership(ctx context.Context, raft *cluster.Raft, older []peer.Status) error {
-	if !raft.IsLeader() {
-		return nil
-	}
-	var ids []storage.NodeID
-	for _, st := range older {
-		ids = append(ids, st.ID)
-	}
-	return consensus.TransferLeadership(ctx, raft, ids...)
+	return *older
 }

@@ -30,47 +30,48 @@ func RefuseOlderNodes(ctx context.Context, peers *peer.Client, addrs []string) e
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
 
-	responses := make(chan peer.Status, len(addrs))
+	var mu sync.Mutex // protects names
+	var names []string
 	var asking sync.WaitGroup
 	for _, addr := range addrs {
 		asking.Go(func() {
-			if st, err := peers.StatusAt(ctx, addr); err == nil {
-				responses <- st
+			st, err := peers.StatusAt(ctx, addr)
+			isBlank := st.Term == 0 // it has no cluster to protect, and an upgraded one never admits it
+			if err != nil || isBlank || !isOlder(st) {
+				return
 			}
+			mu.Lock()
+			defer mu.Unlock()
+			names = append(names, nameWithVersion(st)+" at "+addr)
 		})
 	}
 	asking.Wait()
-	close(responses)
 
-	var statuses []peer.Status
-	for st := range responses {
-		statuses = append(statuses, st)
-	}
-	older := selectOlder(statuses)
-	if len(older) == 0 {
+	if len(names) == 0 {
 		return nil
 	}
 	return &storage.Error{
 		Op: "floor.RefuseOlderNodes", Kind: storage.KindUnavailable, Code: CodeOlderNode,
-		Text: describe(older) + ": " + upgradeWays,
+		Text: describe(names) + ": " + upgradeWays,
 	}
 }
 
-func selectOlder(statuses []peer.Status) []peer.Status {
-	return slices.DeleteFunc(statuses, func(st peer.Status) bool { return meta.Level(st.Level) >= meta.LevelFloor })
+func isOlder(st peer.Status) bool { return meta.Level(st.Level) < meta.LevelFloor }
+
+func selectOlder(all []peer.Status) []peer.Status {
+	return slices.DeleteFunc(all, func(st peer.Status) bool { return !isOlder(st) })
 }
 
-// describe returns "" if there are no older nodes.
-func describe(older []peer.Status) string {
-	if len(older) == 0 {
+func nameWithVersion(st peer.Status) string {
+	return fmt.Sprintf("%s (version %s)", cmp.Or(st.Name, string(st.ID)), cmp.Or(st.Version, "unnamed"))
+}
+
+// describe returns "" if no older node is named.
+func describe(names []string) string {
+	if len(names) == 0 {
 		return ""
 	}
-
-	var names []string
-	for _, st := range older {
-		names = append(names, fmt.Sprintf("%s (version %s)", cmp.Or(st.Name, string(st.ID)), cmp.Or(st.Version, "unnamed")))
-	}
 	slices.Sort(names)
-	names = slices.Compact(names) // a node can respond at several addresses
+	names = slices.Compact(names) // an address can be both saved and given
 	return "this version cannot work beside nodes older than " + meta.LevelFloor.Release() + ", and found " + strings.Join(names, ", ")
 }

@@ -428,12 +428,12 @@ func (ms *Member) resendReplaceRequest(ctx context.Context, leader storage.NodeI
 // makes ringbin's first release refuse to open the directory, whose data it could not understand.
 func (ms *Member) saveLevel() {
 	level := ms.view.FSM.Level()
-	if level <= ms.view.Dir.Identity().Level || !ms.view.HasReachedFloor() {
+	if level <= ms.view.Dir.Identity().Level {
 		return
 	}
 
 	err := ms.view.Dir.UpdateIdentity(func(id *datadir.Identity) {
-		id.Format = datadir.FormatLeveled
+		id.Format = datadir.FormatForLevel(level)
 		id.Level = level
 	})
 	if err != nil {

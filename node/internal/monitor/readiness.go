@@ -79,6 +79,12 @@ func (mon *Monitor) notServingReasons() []health.Reason {
 	if cur == nil && mon.noMemberStoresContent() {
 		why = "every member runs with --no-content: start a node that stores content"
 	}
+	if cur == nil && !lacksContact && mon.view.MemberIDs(raft) == nil {
+		why = "the new cluster waits for one of its initial nodes: start it, or start all of them again with empty data directories"
+	}
+	if !mon.floor.IsOpen() && lacksContact {
+		why += "; it has not applied its log yet, so it serves no content either"
+	}
 
 	add(leaderless, health.CodeNoLeader, why)
 

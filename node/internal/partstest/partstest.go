@@ -106,7 +106,9 @@ func New(t *testing.T) *Parts {
 		RequestLogFails: never, CanSendDigests: never, DigestsFail: never,
 		CoderStatus: func() coder.Status { return coder.Status{} },
 	})
-	p.Floor = floor.New(floor.Options{View: v, Peers: peers, State: p.State, CatchUp: p.Reads.CatchUp, OwnStatus: p.Reporter.Status})
+	p.Floor = floor.New(floor.Options{
+		View: v, Peers: peers, State: p.State, CatchUp: p.Reads.CatchUp, Leaderless: p.Reads.IsLeaderless, OwnStatus: p.Reporter.Status,
+	})
 	p.Monitor = monitor.New(monitor.Options{
 		View: v, Config: monitor.Config{RaftMultiplier: 1, MaxStale: 2 * time.Second},
 		Reporter: p.Reporter, Addresses: p.Addresses, Membership: p.Membership, Keys: keys, Clock: p.Clock, Reads: p.Reads,

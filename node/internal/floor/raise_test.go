@@ -1,0 +1,95 @@
+package floor
+
+import (
+	"context"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/cluster"
+	"ringbin/cluster/peer"
+	"ringbin/node/internal/statetest"
+	"ringbin/node/internal/viewtest"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+	"ringbin/testcluster/wait"
+)
+
+// responders answers for the members that it has. The others are down.
+type responders map[storage.NodeID]peer.Status
+
+func (r responders) Status(_ context.Context, id storage.NodeID) (peer.Status, error) {
+	if st, found := r[id]; found {
+		return st, nil
+	}
+	return peer.Status{}, io.EOF
+}
+
+// newOldCluster returns the gate of the only voter of a cluster below the floor, whose other member is "other".
+func newOldCluster(t *testing.T, peers responders) (*Gate, *cluster.Raft) {
+	t.Helper()
+	view, raft := viewtest.NewWithRaft(t)
+	viewtest.Must(t, raft.Bootstrap([]storage.NodeID{view.SelfID()}))
+	wait.For(t, time.Minute, "leadership", raft.IsLeader)
+
+	st, log := statetest.New(t)
+	view.FSM = log.FSM
+	level := meta.LevelFloor - 1
+	statetest.MustRun(t, st, meta.RaiseLevel{Level: level})
+	statetest.MustRun(t, st, meta.SetSettings{})
+	for _, id := range []storage.NodeID{view.SelfID(), "other"} {
+		statetest.MustRun(t, st, meta.PutNode{Node: meta.Node{ID: id, Incarnation: 1, Level: level}})
+	}
+
+	return New(Options{
+		View: view, Peers: peers, State: st,
+		CatchUp:   func(context.Context) error { return nil },
+		OwnStatus: func() peer.Status { return peer.Status{ID: view.SelfID(), Level: uint64(meta.LevelNewest)} },
+	}), raft
+}
+
+func TestWhatHoldsTheFloor(t *testing.T) {
+	t.Parallel()
+	const now, floor = 1_000_000, uint64(meta.LevelFloor)
+	reporting := func(r peer.FollowerReport) responders {
+		return responders{"other": {Level: floor, Clock: now, Followers: []peer.FollowerReport{r}}}
+	}
+	for name, c := range map[string]struct {
+		peers  responders
+		heldBy string
+	}{
+		"a dead member":            {},
+		"the previous release":     {peers: responders{"other": {Level: floor}}},
+		"an older member":          {responders{"other": {ID: "other", Level: floor - 1, Version: "0.8"}}, "other (version 0.8)"},
+		"a running older follower": {reporting(peer.FollowerReport{Log: "1", Date: now}), "backup remote"},
+		"a stopped older follower": {peers: reporting(peer.FollowerReport{Log: "1", Date: now - runsFor.Milliseconds()})},
+		"an upgraded follower":     {peers: reporting(peer.FollowerReport{Log: "1", Date: now, Level: floor})},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, raft := newOldCluster(t, c.peers)
+			statetest.MustRun(t, g.o.State, meta.ReportFollower{Name: "remote", Log: "1", Index: 1})
+
+			viewtest.Must(t, g.tryToRaise(t.Context(), raft))
+			raised, why := g.o.View.HasReachedFloor(), g.DescribeOlderNodes()
+			if raised != (c.heldBy == "") || !strings.Contains(why, c.heldBy) {
+				t.Errorf("raised: %t, held by %q", raised, why)
+			}
+		})
+	}
+}
+
+func TestSilentLeaderHoldsTheFloorForAWhile(t *testing.T) {
+	t.Parallel()
+	g, raft := newOldCluster(t, nil)
+	leader := []storage.NodeID{g.o.View.SelfID()}
+	if !g.isRunningMemberSilent(raft, leader, statuses{}) {
+		t.Error("one missing response counts as a dead leader")
+	}
+
+	g.silentSince[leader[0]] = time.Now().Add(-runsFor)
+	if g.isRunningMemberSilent(raft, leader, statuses{}) {
+		t.Error("a leader that never responds holds the floor for ever")
+	}
+}
