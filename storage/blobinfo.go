@@ -6,9 +6,7 @@ type BlobInfo struct {
 	Generation uint64 `cbor:"2,keyasint"`
 	Time       int64  `cbor:"3,keyasint"`
 	Corrupt    bool   `cbor:"4,keyasint,omitempty"` // not served; the next Put replaces it
-	// Old is true if the copy is in a corrupt database that is being replaced, and so must not be counted as a
-	// good copy. Only older nodes, built from the commits 0239ac2 and db00ed9, set it.
-	Old bool `cbor:"5,keyasint,omitempty"`
+	// Key 5 is retired.
 }
 
 // StoreStats counts a store's blobs.

@@ -2,10 +2,3 @@
 // a cluster that lost its quorum, and turns a former member into a new node. A function that opens
 // a data directory locks it.
 package offline
-
-import "ringbin/node/backup"
-
-// Access holds the settings for opening a backup.
-//
-// Deprecated: Use [backup.Access].
-type Access = backup.Access

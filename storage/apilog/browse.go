@@ -33,8 +33,7 @@ type Query struct {
 	// Before is an id. Only entries older than it match; zero means no bound.
 	Before ulid.ULID `cbor:"9,keyasint"`
 	Limit  int       `cbor:"10,keyasint"`
-	// Usage, if set, queries the separate log of requests to JSON bins, and the filters above do not apply. Nodes of
-	// older releases ignore Usage and filter by the field API, which finds nothing: they log no such requests.
+	// Usage, if set, queries the separate log of requests to JSON bins, and the filters above do not apply.
 	Usage *UsageQuery `cbor:"11,keyasint,omitempty"`
 }
 

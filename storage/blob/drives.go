@@ -148,7 +148,3 @@ func (s *Store) EndProtection(path string) error { return s.drives.endProtection
 
 // KeepsFilesFor names the owner for which the drive at a path keeps single files until [Store.EndProtection], or returns "".
 func (s *Store) KeepsFilesFor(path string) string { return s.drives.keepsFilesFor(path) }
-
-// ExpectRename makes the drives' markers name the path that the data directory will get. At any other
-// path it could be a copy, and its drives would be protected. Call it before a drive is claimed.
-func (s *Store) ExpectRename(dataDir string) { s.drives.expectRename(dataDir) }

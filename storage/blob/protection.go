@@ -93,6 +93,3 @@ func (r *driveRegistry) endProtection(path string) error {
 	r.setScanStage(d, scanNeeded)
 	return nil
 }
-
-// expectRename implements [Store.ExpectRename].
-func (r *driveRegistry) expectRename(dataDir string) { r.stamps.FuturePath = dataDir }

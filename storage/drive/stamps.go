@@ -1,7 +1,6 @@
 package drive
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,8 +44,6 @@ type Stamp struct {
 type Stamps struct {
 	fs      vfs.FS
 	dataDir string
-	// FuturePath, if set, is the path that markers name, because the directory is being built under a temporary one.
-	FuturePath string
 
 	inUse  chan struct{}  // has an element while `issued` is used; not a mutex, because it is held during I/O
 	issued map[ID][]Stamp // the last stamp of each period of use, the most recent last
@@ -112,7 +109,7 @@ func (s *Stamps) Apply(d *Drive, change func(*Marker)) error {
 		return err
 	}
 	return d.UpdateMarker(func(m *Marker) {
-		if m.Stamp, m.DataDir = stamp, cmp.Or(s.FuturePath, s.dataDir); change != nil {
+		if m.Stamp, m.DataDir = stamp, s.dataDir; change != nil {
 			change(m)
 		}
 	})

@@ -94,11 +94,6 @@ func (b Bucket) Allows(account string, actions Actions, name string) bool {
 	return c.Decide(&b, q).Allowed || c.Decide(&b, q.For(versions).OfVersion(VersionNull)).Allowed
 }
 
-// IsSharedWith reports whether an account owns the bucket, or the policy gives it any right.
-func (b Bucket) IsSharedWith(account string) bool {
-	return clientOfAccount(account).Decide(&b, access.To(access.Enter, b.Name, "")).Allowed
-}
-
 // IsPublic reports whether the ACL of an object, or else that of the bucket, lets everybody read
 // the object.
 func (b Bucket) IsPublic(o Object) bool {
@@ -109,17 +104,6 @@ func (b Bucket) IsPublic(o Object) bool {
 // key. `version` is the version id that the client asks for, or empty.
 func (b Bucket) Shows(account string, o Object, version string) bool {
 	return clientOfAccount(account).DecideRead(&b, o, access.To(access.GetObject, b.Name, o.Key).OfVersion(version)).Allowed
-}
-
-// ShowsTags reports whether an account may read the tags of an object.
-func (b Bucket) ShowsTags(account, name string) bool {
-	return clientOfAccount(account).Decide(&b, access.To(access.SeeTags, b.Name, name)).Allowed
-}
-
-// AllowsUpload reports whether a client may do one of `actions` on an unfinished multipart upload. The API key that
-// began the upload may also list its parts and abort it, as long as it has the right to add the object.
-func (b Bucket) AllowsUpload(a Actor, actions Actions, u Upload) bool {
-	return b.Allows(a.Account, actions, u.Key) || u.wasBegunBy(a.Key) && b.Allows(a.Account, ActionAdd, u.Key)
 }
 
 // CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner

@@ -56,7 +56,7 @@ func (p *pace) halve() {
 }
 
 // busyShare returns the part of the time from `since` to its last report in which the owner was not idle. It is 1 for an
-// owner that has not reported recently, as those before version 1.4.0 never do.
+// owner that has not reported recently.
 func (p *pace) busyShare(since time.Time) float64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -17,8 +17,8 @@ import (
 
 // answer is what a peer reports about any blob. The zero value is a good copy.
 type answer struct {
-	missing, corrupt, old bool
-	statErr, readErr      error
+	missing, corrupt bool
+	statErr, readErr error
 }
 
 // scriptedPeers answer the questions to witnesses without a store.
@@ -30,7 +30,7 @@ type scriptedPeers struct {
 
 func (p scriptedPeers) StatBlob(_ context.Context, id storage.NodeID, cid storage.CID) (storage.BlobInfo, bool, error) {
 	a := p.answers[id]
-	return storage.BlobInfo{CID: cid, Corrupt: a.corrupt, Old: a.old}, !a.missing, a.statErr
+	return storage.BlobInfo{CID: cid, Corrupt: a.corrupt}, !a.missing, a.statErr
 }
 
 func (p scriptedPeers) CheckBlob(_ context.Context, id storage.NodeID, _ storage.CID) error {
@@ -69,7 +69,6 @@ func TestMayGiveUp(t *testing.T) {
 		"no response":            {answer: answer{statErr: errBroke}},
 		"missing":                {answer: answer{missing: true}},
 		"corrupt":                {answer: answer{corrupt: true}},
-		"in an old database":     {answer: answer{old: true}},
 		"same form, so not read": {answer: answer{readErr: errBroke}, want: true},
 		"new form":               {replaced: true, want: true},
 		"new form, missing":      {answer: answer{missing: true}, replaced: true},

@@ -22,8 +22,7 @@ const (
 	checkedMax = 1 << 15
 )
 
-// areWitnessesGood reports whether there are witnesses, and each of them is a good copy. A copy does not count if it is
-// in an old database that its owner is replacing (BlobInfo.Old).
+// areWitnessesGood reports whether there are witnesses, and each of them is a good copy.
 func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
 	for _, w := range witnesses {
 		if err := r.collector.asks.Wait(ctx); err != nil || !r.isStored(ctx, w) {
@@ -42,7 +41,7 @@ func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
 		stat = func() (storage.BlobInfo, bool, error) { return r.o.Peers.StatBlob(ctx, w.Node, w.CID) }
 	}
 	copied, held, err := stat()
-	return err == nil && held && !copied.Corrupt && !copied.Old
+	return err == nil && held && !copied.Corrupt
 }
 
 // mayGiveUp reports whether the witnesses allow erasing a blob of referenced content. Before a whole form goes, each
