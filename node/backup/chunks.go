@@ -25,8 +25,8 @@ import (
 // From formatChunked on, the file of a snapshot is only a [chunkIndex]. The bytes are in compressed chunks, which are named
 // by their CID. Their boundaries depend on their content, so snapshots share every chunk in which no record has changed.
 //
-// A cluster gets this format from Level6 on, when no older version could read its metadata anyway. Those versions refuse
-// the number, and so never prune files that they do not know to be needed.
+// All new backups have this format. The lower ones are only read: in backups of clusters below Level6, the file is the
+// snapshot itself.
 const formatChunked = 4
 
 // Sizes of chunks before compression. Changing them costs only the sharing with earlier snapshots.

@@ -39,7 +39,7 @@ func (b *backup) copySnapshotAndBlobs(ctx context.Context) error {
 		if _, err = fsm.Audit(ctx); err == nil {
 			err = b.checkBlobs(ctx, fsm, sampleBlobs, sampleBytes, &v)
 		}
-		if err == nil && len(v.Problems) == 0 && v.Level >= meta.Level6 {
+		if err == nil && len(v.Problems) == 0 {
 			err = b.replaceSnapshotByIndex(ctx, fsm)
 		}
 		if err = errors.Join(err, fsm.Close()); err != nil {

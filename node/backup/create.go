@@ -287,7 +287,10 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = b.acceptCluster(ctx, clusterID, fsm)
+	err = rejectLevelBelowFloor(fsm.Level())
+	if err == nil {
+		err = b.acceptCluster(ctx, clusterID, fsm)
+	}
 	if err == nil {
 		err = b.rejectSelfHostedTarget(fsm)
 	}
@@ -301,6 +304,18 @@ func (b *backup) takeSnapshot(ctx context.Context) (*meta.FSM, error) {
 		return nil, errors.Join(err, fsm.Close())
 	}
 	return fsm, nil
+}
+
+// rejectLevelBelowFloor refuses a cluster whose own nodes might be unable to restore what this version writes.
+func rejectLevelBelowFloor(level meta.Level) error {
+	if level >= meta.LevelFloor {
+		return nil
+	}
+	return &storage.Error{
+		Op: "backup.rejectLevelBelowFloor", Kind: storage.KindConflict,
+		Text: fmt.Sprintf("the cluster has level %d, but this version backs up only level %d or higher: make the backup with the version of ringbin that the cluster runs",
+			level, meta.LevelFloor),
+	}
 }
 
 // setManifestFromSnapshot sets the report's manifest for the metadata in fsm, whose snapshot file has the given size

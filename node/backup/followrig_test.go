@@ -139,6 +139,15 @@ const testKeep = 10 * time.Minute
 
 func withFollowRig(t *testing.T, test func(r *followRig)) {
 	t.Helper()
+	withClusterAtLevel(t, meta.LevelNewest, func(r *followRig) {
+		r.snapshot()
+		test(r)
+	})
+}
+
+// withClusterAtLevel is like withFollowRig, but the follower has no snapshot yet.
+func withClusterAtLevel(t *testing.T, level meta.Level, test func(r *followRig)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := &followRig{
 			t: t, entries: make([]feed.Entry, 1), hashes: make([]string, 1), live: make([][]storage.CID, 1),
@@ -150,10 +159,9 @@ func withFollowRig(t *testing.T, test func(r *followRig)) {
 		ring, err := layout.ComputeRing(nil, []storage.RingNode{{ID: "n1", Incarnation: 1, Capacity: 1}}, 1)
 		r.must(err)
 		r.do(meta.PutNode{Node: meta.Node{ID: "n1", Name: "n1", Incarnation: 1, Capacity: 1}}, meta.SetRing{Ring: ring},
-			meta.RaiseLevel{Level: meta.LevelNewest, Members: []storage.NodeID{"n1"}},
+			meta.RaiseLevel{Level: level, Members: []storage.NodeID{"n1"}},
 			meta.CreateAccount{ID: "ann", Email: "ann@example.org"}, meta.CreateBucket{Name: "photos", Account: "ann"})
 		r.restart()
-		r.snapshot()
 		test(r)
 	})
 }

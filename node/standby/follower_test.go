@@ -63,7 +63,7 @@ func TestWhichBreakPermitsASnapshot(t *testing.T) {
 
 func TestWhichEntriesContinueAState(t *testing.T) {
 	t.Parallel()
-	p := newScriptedPrimary(t)
+	p := newScriptedPrimary(t, meta.LevelNewest)
 	third, fourth := p.entries[2], p.entries[3] // the state ends with these
 	fifth := feed.Entry{Index: 5}
 	otherFourth := feed.Entry{Index: 4, Data: p.encode(255, meta.Tick{})}

@@ -224,3 +224,22 @@ func TestRoundsGoThroughThePhases(t *testing.T) {
 		},
 	})
 }
+
+// TestFollowingContinuesAcrossTheFloor checks that a state below the floor needs no new copy after the upgrade.
+func TestFollowingContinuesAcrossTheFloor(t *testing.T) {
+	t.Parallel()
+	withRigAtLevel(t, meta.Level6, func(r *rig) {
+		r.follow(func() {})
+		r.primary.putNote("before", nil)
+		r.primary.commit(meta.RaiseLevel{Level: meta.LevelFloor, Members: []storage.NodeID{"n"}})
+		r.primary.putNote("after", nil)
+		r.primary.snapshotErr = errors.New("the standby asks for a snapshot")
+
+		r.run(phaseFollowing, func() {
+			r.rounds(phaseFollowing)
+			if got := r.f.current; got.Level != meta.LevelFloor || got.Index != r.primary.fsm.AppliedIndex() {
+				t.Errorf("the standby is at level %d and index %d", got.Level, got.Index)
+			}
+		})
+	})
+}

@@ -74,7 +74,7 @@ func sealedBy(number byte) []byte { return []byte{1, 0, 0, 0, number} }
 
 func TestWhichSecretsAreInUse(t *testing.T) {
 	t.Parallel()
-	p := newScriptedPrimary(t)
+	p := newScriptedPrimary(t, meta.LevelNewest)
 	p.commit(meta.PutMasterKey{Key: meta.MasterKey{Number: 1, Sealed: sealedBy(1)}})
 	p.commit(meta.SetWebhook{Name: "token", URL: "http://127.0.0.1", Sealed: sealedBy(2)})
 	p.commit(meta.SetWebhook{Name: "none", URL: "http://127.0.0.1"})
@@ -94,7 +94,7 @@ func TestWhichSecretsAreInUse(t *testing.T) {
 
 func TestWhichSecretsPermitAPromotion(t *testing.T) {
 	t.Parallel()
-	primary := newScriptedPrimary(t)
+	primary := newScriptedPrimary(t, meta.LevelNewest)
 	primary.commit(meta.PutMasterKey{Key: meta.MasterKey{Number: 1, Sealed: sealedBy(2)}})
 
 	lines := map[string]string{}

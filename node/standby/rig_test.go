@@ -35,7 +35,7 @@ type scriptedPrimary struct {
 	logErr, snapshotErr, reportErr, takeOverErr error
 }
 
-func newScriptedPrimary(t *testing.T) *scriptedPrimary {
+func newScriptedPrimary(t *testing.T, level meta.Level) *scriptedPrimary {
 	t.Helper()
 	fsm, err := meta.Open("/meta", meta.Options{FS: vfs.NewMem(), Brief: true})
 	must(t, err)
@@ -43,7 +43,7 @@ func newScriptedPrimary(t *testing.T) *scriptedPrimary {
 
 	p := &scriptedPrimary{t: t, fsm: fsm, content: map[storage.CID][]byte{}, about: feed.Batch{Cluster: "a", Now: testDate}}
 	p.commit(meta.PutNode{Node: meta.Node{ID: "n", Name: "n", Incarnation: 1, Capacity: 1}})
-	p.commit(meta.RaiseLevel{Level: meta.LevelNewest, Members: []storage.NodeID{"n"}})
+	p.commit(meta.RaiseLevel{Level: level, Members: []storage.NodeID{"n"}})
 	p.commit(meta.SetRing{Ring: storage.Ring{
 		Version: 1, R: 1, W: 1,
 		Nodes:  []storage.RingNode{{ID: "n", Incarnation: 1, Capacity: 1}},
@@ -173,9 +173,14 @@ type rig struct {
 
 func withRig(t *testing.T, test func(*rig)) {
 	t.Helper()
+	withRigAtLevel(t, meta.LevelNewest, test)
+}
+
+func withRigAtLevel(t *testing.T, level meta.Level, test func(*rig)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		t.Helper()
-		r := &rig{t: t, primary: newScriptedPrimary(t)}
+		r := &rig{t: t, primary: newScriptedPrimary(t, level)}
 		r.o.Options = Options{DataDir: "/data", FS: vfs.NewMem(), RaftLog: cluster.LogPebble}
 		r.o.Source = r.primary
 		test(r)
