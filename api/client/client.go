@@ -195,7 +195,7 @@ func (e *Error) Plain() string {
 	switch {
 	case len(facts) == 0:
 		return e.message
-	case strings.HasPrefix(e.message, "Missing or invalid parameter"): // released nodes use its code for other sentences too
+	case strings.HasPrefix(e.message, "Missing or invalid parameter"): // nodes use its code for other sentences too
 		return "Missing or invalid " + strings.Join(facts, "; ")
 	}
 	return e.message + " (" + strings.Join(facts, "; ") + ")"

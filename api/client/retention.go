@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -20,7 +19,7 @@ func (c *Client) Price(ctx context.Context, size int64, days int) (cents int64, 
 	return quote.Cents, err
 }
 
-// Extension asks for more time for an upload. Nodes before version 1.4.0 refuse it if it has a condition.
+// Extension asks for more time for an upload.
 type Extension struct {
 	Days         int       `json:"days,omitempty"`           // a multiple of 30
 	MaxCostCents *int64    `json:"max_cost_cents,omitempty"` // nil: any price
@@ -40,19 +39,13 @@ func (c *Client) Extend(ctx context.Context, cid storage.CID, e Extension) (Exte
 
 		ConditionalDays int `json:"conditional_days,omitempty"`
 	}{Extension: e}
-	if e.MaxCostCents != nil || !e.IfExpires.IsZero() {
+	if e.MaxCostCents != nil || !e.IfExpires.IsZero() { // a server that would ignore the conditions then refuses the request
 		body.Days, body.ConditionalDays = 0, e.Days
 	}
 
 	var result Extended
 	r := Request{Method: http.MethodPost, Path: "/api/content/" + cid.String() + "/extend", Write: true, copiedBytes: cid.Size()}
 	err := c.callJSON(ctx, r, body, &result)
-
-	refusal, responded := errors.AsType[*Error](err)
-	missesDays := responded && refusal.Status == http.StatusBadRequest && refusal.Detail("days") != nil
-	if missesDays && body.ConditionalDays != 0 {
-		return result, fmt.Errorf("a node is older than version 1.4.0 and cannot check the price, so try again after its upgrade: %w", err)
-	}
 	return result, err
 }
 

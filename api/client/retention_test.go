@@ -36,7 +36,7 @@ func TestExtendWaitsWhileTheNodeCopies(t *testing.T) {
 	})
 }
 
-func TestOlderNodeRefusesConditions(t *testing.T) {
+func TestConditionsCannotBeIgnored(t *testing.T) {
 	t.Parallel()
 	c := newClient(t, "http://node.example")
 	c.http.Transport = transport(func(r *http.Request) (*http.Response, error) {
@@ -52,7 +52,7 @@ func TestOlderNodeRefusesConditions(t *testing.T) {
 		t.Error(err)
 	}
 	_, err := c.Extend(t.Context(), storage.SumCID(nil), Extension{Days: 30, MaxCostCents: new(int64(1))})
-	if err == nil || !strings.Contains(err.Error(), "older than version 1.4.0") {
+	if statusOf(err) != http.StatusBadRequest {
 		t.Errorf("with a condition: %v", err)
 	}
 }

@@ -58,7 +58,7 @@ func (s *Source) withClient(use func(*Client) error) (err error) {
 		if err = use(c); statusOf(err) != http.StatusUnauthorized {
 			break
 		}
-		c.Skip() // nodes of an older version don't know the backup token
+		c.Skip() // while the cluster secret is rotated, only some nodes may accept the token
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,7 +188,7 @@ func (s *Source) Log(ctx context.Context, after feed.Position) (batch feed.Batch
 	})
 	switch statusOf(err) {
 	case http.StatusNotFound:
-		err = fmt.Errorf("%w. Following needs version 1.3.0 on all nodes, and a port with the admin API", err)
+		err = fmt.Errorf("%w. Following needs a port with the admin API", err)
 	case http.StatusForbidden:
 		err = fmt.Errorf("%w. Give the URL of a node's public port or admin port, without a path", err)
 	case http.StatusUnauthorized:

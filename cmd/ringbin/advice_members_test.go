@@ -315,7 +315,7 @@ var memberAdviceCases = []adviceCase{
 		code: health.CodeUpgrade, nodes: 2,
 		configure: func(_ *operator, i int, c *node.Config) {
 			if c.RaftMultiplier = 10; i == 1 { // fewer heartbeats make the hour pass faster
-				c.Level = new(meta.Level3)
+				c.Level = new(meta.LevelFloor)
 			}
 		},
 		provoke: func(*operator) { time.Sleep(time.Hour) }, // for which the upgrade is left unfinished

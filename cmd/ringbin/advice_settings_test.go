@@ -15,7 +15,6 @@ import (
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
@@ -75,22 +74,16 @@ var settingAdviceCases = []adviceCase{
 		},
 	},
 	{
-		code:      health.CodePagesDownloaded,
-		configure: func(_ *operator, _ int, c *node.Config) { c.Level = new(meta.Level5) },
-		provoke: func(o *operator) {
-			ctx, s := o.t.Context(), o.Running(0).Service()
-			account, _ := o.Account(0)
-			owner, _, err := s.Accounts.Key(ctx, strings.Fields(o.cli("key", "create", "--account", account, "--api", "s3", "--name", "site"))[0])
-			o.must(err)
+		code: health.CodePagesDownloaded, realTime: true,
+		configure: func(o *operator, _ int, c *node.Config) {
+			old := newOldState(o.t, meta.Level5, c.Secret)
 			for bucket, key := range map[string]string{"assets": "index.html", "docs": "a/index.html", "share": "a.png", "site": "index.html"} {
-				_, err := s.Objects.CreateBucket(ctx, owner, objects.NewBucket{Name: bucket, Public: true})
-				o.must(err)
-				_, err = s.Objects.Put(ctx, owner, objects.Write{Bucket: bucket, Key: key}, 1, strings.NewReader("a"),
-					func() (string, meta.ObjectChecksum, error) { return "e", meta.ObjectChecksum{}, nil })
-				o.must(err)
+				old.apply(meta.CreateBucket{Name: bucket, Account: oldAccount, Public: true, AnyHost: true})
+				old.putObject(bucket, key, meta.ObjectProperties{})
 			}
-			o.restartWith(0, func(c *node.Config) { c.Level = nil })
+			c.DataDir = old.toDataDir()
 		},
+		provoke: func(*operator) {},
 		follow: func(o *operator) {
 			if named := o.detail("as files: "); named != "assets, docs" {
 				o.t.Errorf("doctor names %s", named)
@@ -253,7 +246,7 @@ func (o *operator) firstReportedLink() string {
 
 // refusedKeyAdviceCase has a key refused by one node, and asks another.
 func refusedKeyAdviceCase() adviceCase {
-	var account, id, secret string
+	const id, secret = "RBOLDKEY", "secret-of-a-key-from-level-4"
 	put := func(o *operator, path, acl string, want int) {
 		c := o.Client(1, secret)
 		c.KeyID = id
@@ -262,19 +255,16 @@ func refusedKeyAdviceCase() adviceCase {
 		}
 	}
 	return adviceCase{
-		code: health.CodeKeysRefused, nodes: 3,
-		configure: func(_ *operator, i int, c *node.Config) {
-			if i == 2 {
-				c.Level = new(meta.Level4)
+		code: health.CodeKeysRefused, nodes: 3, realTime: true,
+		configure: func(o *operator, i int, c *node.Config) {
+			if i == 0 {
+				old := newOldState(o.t, meta.Level4, c.Secret)
+				old.createS3Key(id, secret, meta.S3Put)
+				c.DataDir = old.toDataDir()
 			}
 		},
 		provoke: func(o *operator) {
-			account, _ = o.Account(0)
-			key := strings.Fields(o.cli("key", "create", "--account", account, "--api", "s3", "--name", "app", "--scopes", "put"))
-			id, secret = key[0], key[1]
 			put(o, "/media", "private", http.StatusOK)
-			put(o, "/media/a", "public-read", http.StatusForbidden)
-			o.restartWith(2, func(c *node.Config) { c.Level = nil })
 			o.WaitFor("the newest level", func() bool { s := o.Status(1); return s.Level == s.Newest })
 			put(o, "/media/a", "public-read", http.StatusForbidden)
 		},

@@ -46,7 +46,7 @@ func (d deletion) String() string {
 	switch {
 	case d.Finished != nil:
 		return "deleted on " + formatMoment(*d.Finished)
-	case d.State == "scheduled" && time.Now().After(d.UndoUntil): // the next sweep is imminent, or the node runs an older version
+	case d.State == "scheduled" && time.Now().After(d.UndoUntil): // the next sweep is imminent
 		return "scheduled for deletion; the removal has not begun yet, so this can still be undone"
 	case d.State == "scheduled":
 		return "scheduled for deletion; this can be undone until " + formatMoment(d.UndoUntil)

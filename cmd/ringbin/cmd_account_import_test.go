@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage/meta"
@@ -169,24 +170,31 @@ func TestImportOfEditedFiles(t *testing.T) { //nolint:paralleltest // whole clus
 // TestImportPublishesOnlyWhatWasPublic moves an account from a node on which the public access of 1.0.0 has no effect.
 func TestImportPublishesOnlyWhatWasPublic(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	testenv.Long(t)
-	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.S3Domain, c.Level = "s3.example.net", new(meta.Level3) }})
-	from, to, dir := hostOf(t, c, 100), startHost(t, 100), t.TempDir()
-	publish := func(age string) {
-		from.must("s3", "PUT /"+age+"-bucket", "", "X-Amz-Acl", "public-read")
-		from.must("s3", "PUT /"+age+"-bucket/a", "a")
-		from.must("s3", "PUT /"+age+"-object", "")
-		from.must("s3", "PUT /"+age+"-object/a", "a", "X-Amz-Acl", "public-read")
-		from.must("s3", "PUT /"+age+"-policy", "")
-		from.must("s3", "PUT /"+age+"-policy/a", "a")
-		from.must("s3", "PUT /"+age+"-policy?policy",
-			`{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::`+age+`-policy/*"}}`)
+	policyOf := func(bucket string) string {
+		return `{"Statement": {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": "arn:aws:s3:::` + bucket + `/*"}}`
 	}
-	publish("old")
-	c.Stop(0)
-	c.Reconfigure(0, func(c *node.Config) { c.S3Domain, c.Level = "", nil })
-	c.Restart(0)
-	c.WaitFor("the newest level", func() bool { s := c.Status(0); return s.Level == s.Newest })
-	publish("new")
+	secret := []byte(cluster.NewSecret())
+	old := newOldState(t, meta.Level3, secret)
+	old.apply(
+		meta.CreateBucket{Name: "old-bucket", Account: oldAccount, Public: true},
+		meta.CreateBucket{Name: "old-object", Account: oldAccount},
+		meta.CreateBucket{Name: "old-policy", Account: oldAccount},
+		meta.SetBucketText{Bucket: "old-policy", Kind: meta.TextPolicy, Text: []byte(policyOf("old-policy")), Grants: []meta.Grant{{Acts: meta.ActionGet}}},
+	)
+	old.putObject("old-bucket", "a", meta.ObjectProperties{})
+	old.putObject("old-object", "a", meta.ObjectProperties{Access: meta.AccessPublic})
+	old.putObject("old-policy", "a", meta.ObjectProperties{})
+	dataDir := old.toDataDir()
+
+	c := testcluster.Start(t, 1, testcluster.Options{Secret: secret, Configure: func(_ int, c *node.Config) { c.DataDir = dataDir }})
+	from, to, dir := hostOf(t, c, 100).withKeysOf(oldAccount), startHost(t, 100), t.TempDir()
+	from.must("s3", "PUT /new-bucket", "", "X-Amz-Acl", "public-read")
+	from.must("s3", "PUT /new-bucket/a", "a")
+	from.must("s3", "PUT /new-object", "")
+	from.must("s3", "PUT /new-object/a", "a", "X-Amz-Acl", "public-read")
+	from.must("s3", "PUT /new-policy", "")
+	from.must("s3", "PUT /new-policy/a", "a")
+	from.must("s3", "PUT /new-policy?policy", policyOf("new-policy"))
 	from.must("s3", "PUT /old-bucket/new", "a", "X-Amz-Acl", "public-read")
 	report, _ := runTransfer(t, exitcode.OK, from.user, "export", dir)
 	same(t, "remarks of the export", strings.Count(fmt.Sprint(report.Remarks), "no effect at the source"), 3)

@@ -52,8 +52,13 @@ func hostOf(t *testing.T, c *testcluster.Cluster, cents int64) *host {
 
 // withAccount returns the same cluster with another account.
 func (h *host) withAccount(name string, cents int64) *host {
+	return h.withKeysOf(h.operate("account", "create", "--email="+name+"@example.com", "--name="+name, fmt.Sprint("--balance-cents=", cents)))
+}
+
+// withKeysOf returns the same cluster with new keys for an account.
+func (h *host) withKeysOf(account string) *host {
 	h = new(*h)
-	h.account = h.operate("account", "create", "--email="+name+"@example.com", "--name="+name, fmt.Sprint("--balance-cents=", cents))
+	h.account = account
 	h.keys = map[string]string{"pastewizard": h.operate("key", "create", "--account="+h.account, "--api=pastewizard", "--rate-limit=0")}
 	for _, api := range []string{"hashbin", "paste69", "jsonbin", "s3"} {
 		h.keys[api] = h.operate("key", "create", "--account="+h.account, "--api="+api, "--name=test")

@@ -71,8 +71,7 @@ func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source
 		warn(cmd, "warning: %s. %s", backup.DescribeEmptyTarget(b.Dir), backup.AcceptEmptyTarget)
 	}
 	if len(r.Missing) == 0 {
-		// Report the finished backup to the cluster. A failure does not harm the backup; older
-		// nodes refuse the call.
+		// Report the finished backup to the cluster. A failure does not harm the backup.
 		if err := finish(ctx, backup.TargetName(b.Dir)); err != nil {
 			b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 		}

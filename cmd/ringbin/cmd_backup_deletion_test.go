@@ -72,21 +72,11 @@ func readNote(c *testcluster.Cluster, token, hash string) (status int) {
 }
 
 // front returns the URL of a proxy for the cluster. Each of the first `times` snapshots has content from `add` that is
-// erased before the proxy responds. If `released` is set, the proxy reports erased content as version 1.0.0 does.
-func (c *busyCluster) front(add func() (remove func()), times int, released bool) string {
+// erased before the proxy responds.
+func (c *busyCluster) front(add func() (remove func()), times int) string {
 	next := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.Addr(0)})
 	next.Transport = &http.Transport{DisableKeepAlives: true}
 	var mu sync.Mutex // protects times
-	next.ModifyResponse = func(r *http.Response) error {
-		if released && r.StatusCode == http.StatusNotFound {
-			return http.ErrAbortHandler
-		}
-		return nil
-	}
-	next.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) {
-		w.Header().Set("Retry-After", "3600") // the client gives up immediately
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -114,13 +104,11 @@ func TestDeletionDuringBackup(t *testing.T) {
 	testenv.Long(t)
 	const always = -1
 	for name, test := range map[string]struct {
-		add      func(*busyCluster) func()
-		times    int
-		released bool
+		add   func(*busyCluster) func()
+		times int
 	}{
-		"the grace period ends":       {(*busyCluster).addUpload, 2, false},
-		"notes burn in every round":   {(*busyCluster).addNote, always, false},
-		"the node runs version 1.0.0": {(*busyCluster).addNote, 1, true},
+		"the grace period ends":     {(*busyCluster).addUpload, 2},
+		"notes burn in every round": {(*busyCluster).addNote, always},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := &busyCluster{Cluster: testcluster.Start(t, 1, testcluster.Options{}), t: t}
@@ -132,7 +120,7 @@ func TestDeletionDuringBackup(t *testing.T) {
 			if err := os.WriteFile(token, []byte(c.AdminToken()), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			front := c.front(func() func() { return test.add(c) }, test.times, test.released)
+			front := c.front(func() func() { return test.add(c) }, test.times)
 			out := ringbin(t, "", "backup", "create", saved, "--url="+front, "--admin-token-file="+token, "--output=json")
 			var r backup.CreateReport
 			if err := json.Unmarshal([]byte(out), &r); err != nil || r.Blobs != 1 || r.Fetched != 1 || r.Kept != 0 || len(r.Missing) > 0 {

@@ -114,11 +114,8 @@ func setBenchTarget(o *bench.Options, target *clientOptions) (err error) {
 	endpoint := target.onCommandLine["s3-url"]
 	if target.caFile != "" {
 		o.Roots, err = optionfile.ReadRoots(target.caFile)
-		if err != nil && endpoint {
+		if err != nil {
 			return exitcode.Usagef("ca-file %w", err)
-		}
-		if err != nil { // released versions accept such a command line
-			warn(target.cmd, "ca-file %v; trusting only the system's certificates", err)
 		}
 	}
 	if !endpoint {

@@ -20,7 +20,7 @@ import (
 	"ringbin/node/service/objects"
 )
 
-// bucket is a bucket as the API returns it. Nodes of 1.1.0 and earlier return only the fields up to OldBytes.
+// bucket is a bucket as the API returns it.
 type bucket struct {
 	Name       string    `json:"name"`
 	Created    time.Time `json:"created"`
@@ -63,9 +63,6 @@ func (b bucket) quota() string {
 
 // state names what exposes, protects or deletes the bucket's objects.
 func (b bucket) state() string {
-	if b.AccountID == "" {
-		return "unknown" // the node runs an older version
-	}
 	var states []string
 	if b.Public {
 		states = append(states, "public")

@@ -18,7 +18,6 @@ import (
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -216,13 +215,7 @@ func TestBucketImportSharesItsDirectory(t *testing.T) { //nolint:paralleltest //
 // The next run must remove what the import has set, and keep what the owner has set.
 func TestBucketImportOfARefusedSetting(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	testenv.Long(t)
-	checkRefusedSetting(t, meta.LevelNewest, exitcode.OK) // the record says that it was applied
-	checkRefusedSetting(t, meta.Level5, exitcode.Failed)
-}
-
-func checkRefusedSetting(t *testing.T, level meta.Level, ifUnreadable int) {
-	t.Helper()
-	m := startMigrationTo(t, level)
+	m := startMigration(t)
 	tag := func(h *host, bucket, value string) {
 		h.must("s3", "PUT /"+bucket+"?tagging", "<Tagging><TagSet><Tag><Key>team</Key><Value>"+value+"</Value></Tag></TagSet></Tagging>")
 	}
@@ -240,9 +233,9 @@ func checkRefusedSetting(t *testing.T, level meta.Level, ifUnreadable int) {
 	}{
 		{"applied", loseResponse, passOn, exitcode.OK, false},
 		{"applied-then-replaced", loseResponse, passOn, exitcode.OK, true},
-		{"applied-unreadable", loseResponse, refuse, ifUnreadable, false},
-		{"applied-proxy-404", loseResponse, respondWith(http.StatusNotFound, "<html>Not Found</html>"), ifUnreadable, false},
-		{"applied-bucket-404", loseResponse, respondWith(http.StatusNotFound, "<Error><Code>NoSuchBucket</Code></Error>"), ifUnreadable, false},
+		{"applied-unreadable", loseResponse, refuse, exitcode.OK, false}, // the record says that it was applied
+		{"applied-proxy-404", loseResponse, respondWith(http.StatusNotFound, "<html>Not Found</html>"), exitcode.OK, false},
+		{"applied-bucket-404", loseResponse, respondWith(http.StatusNotFound, "<Error><Code>NoSuchBucket</Code></Error>"), exitcode.OK, false},
 		{"refused", refuse, passOn, exitcode.Failed, true},
 		{"refused-unreadable", refuse, refuse, exitcode.Failed, true},
 		{"retry-refused", loseRequest, passOn, exitcode.Failed, true},

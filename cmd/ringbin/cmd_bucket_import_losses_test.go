@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
 
@@ -21,41 +20,34 @@ func refusing(status int, code string) fault {
 // makes it private.
 func TestKilledImportPublishesNothingAgain(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
 	testenv.Long(t)
-	for _, level := range []meta.Level{meta.LevelNewest, meta.Level5} {
-		m, withdrawn := startMigrationTo(t, level), 0
-		for writes, killed := int64(1), true; killed; writes++ {
-			name := fmt.Sprint("site-", writes)
-			isPublic := func() bool { return m.to.ask("", "GET /"+name+"/a", "").Status == http.StatusOK }
-			m.from.must("s3", "PUT /"+name, "")
-			m.from.must("s3", "PUT /"+name+"/a", "text")
-			m.from.must("s3", "PUT /"+name+"?policy", strings.Replace(publicMail, "mail", name, 1))
-			var sent atomic.Int64
-			m.target.on(`^(PUT|DELETE) /site`, func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
-				if n := sent.Add(1); n < writes {
-					relay(w, pass())
-					return
-				} else if n == writes {
-					pass()
-				}
-				w.WriteHeader(http.StatusPaymentRequired)
-			})
-			m.try(name)
-			m.target.on("", nil)
-			wasPublic := isPublic()
-			if killed = sent.Load() >= writes; wasPublic {
-				m.to.must("s3", "DELETE /"+name+"?policy", "")
-				withdrawn++
+	m, withdrawn := startMigration(t), 0
+	for writes, killed := int64(1), true; killed; writes++ {
+		name := fmt.Sprint("site-", writes)
+		isPublic := func() bool { return m.to.ask("", "GET /"+name+"/a", "").Status == http.StatusOK }
+		m.from.must("s3", "PUT /"+name, "")
+		m.from.must("s3", "PUT /"+name+"/a", "text")
+		m.from.must("s3", "PUT /"+name+"?policy", strings.Replace(publicMail, "mail", name, 1))
+		var sent atomic.Int64
+		m.target.on(`^(PUT|DELETE) /site`, func(w http.ResponseWriter, _ *http.Request, pass func() *httptest.ResponseRecorder) {
+			if n := sent.Add(1); n < writes {
+				relay(w, pass())
+				return
+			} else if n == writes {
+				pass()
 			}
-			if level == meta.LevelNewest {
-				m.run(exitcode.OK, name)
-				same(t, name+" is public", isPublic(), !wasPublic)
-				continue
-			}
-			report, _ := m.run(exitcode.OK, name, "--accept-lost-setting=*/policy")
-			same(t, name+" is public below level 6", isPublic(), !wasPublic && len(report.Accepted) == 0)
+			w.WriteHeader(http.StatusPaymentRequired)
+		})
+		m.try(name)
+		m.target.on("", nil)
+		wasPublic := isPublic()
+		if killed = sent.Load() >= writes; wasPublic {
+			m.to.must("s3", "DELETE /"+name+"?policy", "")
+			withdrawn++
 		}
-		same(t, "a killed run has published a bucket", withdrawn > 1, true)
+		m.run(exitcode.OK, name)
+		same(t, name+" is public", isPublic(), !wasPublic)
 	}
+	same(t, "a killed run has published a bucket", withdrawn > 1, true)
 }
 
 func TestBucketImportAcceptsLostVersions(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines

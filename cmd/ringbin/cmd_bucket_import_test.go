@@ -25,8 +25,6 @@ import (
 
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
-	"ringbin/node"
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -131,16 +129,8 @@ type migration struct {
 
 func startMigration(t *testing.T) *migration {
 	t.Helper()
-	return startMigrationTo(t, meta.LevelNewest)
-}
-
-// startMigrationTo starts a migration to a cluster with a level.
-func startMigrationTo(t *testing.T, level meta.Level) *migration {
-	t.Helper()
-	start := func(level meta.Level) *host { // without a domain, paths can be public
-		return hostOf(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = &level }}), 0)
-	}
-	m := &migration{t: t, from: start(meta.LevelNewest), to: start(level), dir: t.TempDir()}
+	start := func() *host { return hostOf(t, testcluster.Start(t, 1, testcluster.Options{}), 0) } // without a domain, paths can be public
+	m := &migration{t: t, from: start(), to: start(), dir: t.TempDir()}
 	for _, h := range []*host{m.from, m.to} {
 		h.keys["s3"] = h.operate("key", "create", "--account="+h.account, "--api=s3", "--name=root", "--scopes=read,write,bypass")
 	}

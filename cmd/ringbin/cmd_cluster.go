@@ -48,7 +48,7 @@ advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 					printFinding(cmd.ErrOrStderr(), f)
 				}
 			}
-			for _, n := range s.Nodes { // older versions send no findings
+			for _, n := range s.Nodes {
 				if n.SilentSince != nil {
 					printReplacementAdvice(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
 				}

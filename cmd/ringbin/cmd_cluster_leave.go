@@ -13,7 +13,6 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/node"
-	"ringbin/storage/meta"
 )
 
 // Times for waiting until a member has left.
@@ -221,12 +220,8 @@ figures, and --force starts that rebalance anyway.`
 		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/moves", request, &h); err != nil {
 			return err
 		}
-		if force && h.Accepted == nil {
-			return exitcode.Attach(exitcode.Refused, fmt.Errorf("%s has resumed rebalancing, but ignored --force, which needs version %s: send the command to an upgraded node",
-				c.URL(), levelReleases[meta.Level6]))
-		}
 		return printResult(cmd, h, func(w io.Writer) {
-			if force && *h.Accepted != "" {
+			if h.Accepted != nil && *h.Accepted != "" {
 				_, _ = fmt.Fprintln(w, "note: rebalancing although", sanitizeForTerminal(*h.Accepted))
 			}
 			_, _ = fmt.Fprintln(w, said)

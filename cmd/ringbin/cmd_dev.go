@@ -515,8 +515,7 @@ func ensureDevAccount(ctx context.Context, c *client.Client) (string, error) {
 	return a.ID, err
 }
 
-// createKey creates the account's key for an API. A cluster that was just upgraded can't create S3 keys
-// until its nodes have agreed on the new feature level. It answers 503 until then, and the client retries.
+// createKey creates the account's key for an API.
 func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect string, secret *string) error {
 	in := map[string]any{"api": dialect, "name": "dev"}
 	if dialect != meta.APIS3 {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/node"
 )
 
@@ -40,7 +41,7 @@ content. Later runs of "ringbin dev" start the new nodes too.`,
 			return err
 		}
 		if r.Nodes != count {
-			return exitcode.Attach(exitcode.Refused, errors.New("the running \"ringbin dev\" is an older version that cannot add nodes: restart it"))
+			return exitcode.Attach(exitcode.Refused, errors.New("no node was added. "+oldnode.Advice(`The running "ringbin dev"`)))
 		}
 
 		return printResult(cmd, r, func(w io.Writer) {

@@ -73,7 +73,7 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 				admins = urls
 			}
 		}
-		query := healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports and older versions ignore the parameter
+		query := healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports ignore the parameter
 		if *cached || ready {
 			query = healthQuery{"/healthz", examineWithin}
 		}
@@ -216,7 +216,7 @@ type healthResponse struct {
 	node.Health
 
 	off  time.Duration // by how much the node's clock is ahead of this machine's; small differences count as 0
-	link string        // the Content-Location header; empty from admin ports and older versions
+	link string        // the Content-Location header; empty from admin ports
 }
 
 // fetchHealth asks a node for its health, without retrying.

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/storage"
 )
 
@@ -57,8 +58,8 @@ func (u *plannedUpload) label() string {
 
 // selectUploads resolves all operands. Unless `before` is zero, it keeps only the uploads that expire before then.
 func (o *extendOptions) selectUploads(c *client.Client, args []string, before time.Time) ([]*plannedUpload, error) {
-	if _, err := fetchSoonestExpiring(o.cmd.Context(), c); err != nil { // an older node would ignore the price limit
-		return nil, explainNoExpiryList(err, `"ringbin extend"`, "extend single uploads on the dashboard")
+	if err := oldnode.Check(o.cmd.Context(), c); err != nil {
+		return nil, err
 	}
 
 	uploads := []*plannedUpload{}

@@ -185,17 +185,6 @@ func TestExtendRescuesAndRenews(t *testing.T) {
 	r.says(r.run(exitcode.OK, "get", "photos/twin"), strings.Repeat("30", 100))
 }
 
-func TestExtendRefusesAnOlderNode(t *testing.T) {
-	t.Parallel()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, `{"error":"Endpoint not found","code":"endpoint_not_found"}`, http.StatusNotFound)
-	}))
-	defer old.Close()
-	r := extendRig{t: t, key: "--key=k", url: "--url=" + old.URL}
-	r.says(r.run(exitcode.Refused, "extend", "photos", "--yes"), "needs version 1.4.0")
-	r.says(r.run(exitcode.Refused, "ls", "--by-expiry"), "needs version 1.4.0")
-}
-
 func TestPutAndRmKnowOfRenewals(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -263,10 +263,6 @@ func keyRevokeCommand() *cobra.Command {
 		}
 		var r revocation
 		err = c.Call(cmd.Context(), http.MethodDelete, path+"/"+url.PathEscape(id)+query, nil, &r)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && account == "" && !withCreated {
-			// The 404 may come from a node of ringbin's first release, so try that release's route.
-			err = c.Call(cmd.Context(), http.MethodDelete, "/api/auth/apikeys/"+url.PathEscape(id), nil, &r)
-		}
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
@@ -59,19 +60,6 @@ func (r *keyRequest) setPolicy(files []string) (err error) {
 	r.API = accounts.APIS3Policy
 	r.Policy, err = readPolicyFile("policy", files)
 	return err
-}
-
-// ownPath returns the route that creates the key for the caller's own account. It prefers those that older nodes have,
-// unless they would ignore an option.
-func (r *keyRequest) ownPath() string {
-	switch {
-	case r.Rate != nil || r.Replace:
-	case r.API == meta.APIS3:
-		return "/api/auth/s3keys"
-	case r.API == accounts.APIHashBin && r.Scopes == nil && r.Buckets == nil && r.AccessKey+r.Secret == "":
-		return "/api/auth/apikeys"
-	}
-	return "/api/auth/credentials"
 }
 
 func keyCreateCommand() *cobra.Command {
@@ -137,9 +125,9 @@ admin.`,
 
 // createKey creates a key and prints it. If an account is named, it uses the admin token even if there is an API key.
 func (o *clientOptions) createKey(account string, in keyRequest) error {
-	connect, path := o.accountClient, in.ownPath()
+	connect, check, path := o.accountClient, oldnode.Check, "/api/auth/credentials"
 	if account != "" {
-		connect, path = o.operatorClientOrKey, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
+		connect, check, path = o.operatorClientOrKey, oldnode.CheckCluster, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
 	}
 	c, err := connect()
 	switch {
@@ -152,10 +140,9 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	case len(in.Scopes) > 0 && slices.Contains([]string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin}, in.API):
 		// The operator's route would ignore them, and create an unrestricted key.
 		return exitcode.Usagef("scopes: only keys for s3, pastewizard and jsonbin-access have scopes")
-	case account != "" && (len(in.Buckets) > 0 || in.AccessKey+in.Secret != ""):
-		if err := requireLevel(o.cmd.Context(), c, meta.Level3, "--bucket, --access-key and --secret-file"); err != nil {
-			return err
-		}
+	}
+	if err := check(o.cmd.Context(), c); err != nil {
+		return err
 	}
 	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
 		warn(o.cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
@@ -165,10 +152,6 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	switch err := c.CallOnce(o.cmd.Context(), http.MethodPost, path, in, &k); {
 	case client.Unclear(err):
 		return fmt.Errorf("%w. The key may have been created: see \"ringbin key list --all\"", err)
-	case in.Policy != "" && lacksKeyPolicies(o.cmd.Context(), c, account != "", err):
-		return upgradeError("--policy", meta.Level6, c.URL())
-	case hasStatus(err, http.StatusMethodNotAllowed):
-		return fmt.Errorf("at this node, only the operator or the dashboard can create this key: %w", err)
 	case err != nil:
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/minioiam"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
@@ -79,11 +80,10 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	if err != nil {
 		return exitcode.Usagef(`cannot read the export: %v. Create it with "mc admin cluster iam export ALIAS"`, err)
 	}
-	var cluster struct{ Level meta.Level }
-	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &cluster); err != nil {
+	if err := oldnode.CheckCluster(cmd.Context(), c); err != nil {
 		return err
 	}
-	keys := export.Keys(minioiam.Options{RootUser: r.rootUser, Now: time.Now(), KnowsID: cluster.Level >= meta.Level7})
+	keys := export.Keys(minioiam.Options{RootUser: r.rootUser, Now: time.Now()})
 	if err := r.confirmOtherBuckets(cmd, c, keys); err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/storage/meta"
 )
 
 func keyRotateCommand() *cobra.Command {
@@ -26,9 +25,6 @@ func keyRotateCommand() *cobra.Command {
 
 func rotateKey(cmd *cobra.Command, c *client.Client, args []string) error {
 	account, id, secret := args[0], args[1], rand.Text()
-	if err := requireLevel(cmd.Context(), c, meta.Level7, "key rotate"); err != nil {
-		return err
-	}
 	if err := checkKeyOwner(cmd, c, args); err != nil {
 		return err
 	}

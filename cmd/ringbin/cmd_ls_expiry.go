@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -12,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
 )
 
 // expiringPath lists all uploads that can be extended, by expiry.
@@ -22,7 +20,7 @@ const expiringPath = "/api/expiring?include_expired=true"
 func listByExpiry(cmd *cobra.Command, c *client.Client, args []string) error {
 	all, err := listUploads(cmd.Context(), c, args, true, extendableFiles)
 	if err != nil {
-		return explainNoExpiryList(err, "--by-expiry", "omit the option")
+		return err
 	}
 	slices.SortStableFunc(all, func(a, b metadata) int { return a.Expires.Compare(b.Expires) })
 
@@ -66,20 +64,10 @@ func hintAtExpiredUploads(cmd *cobra.Command, c *client.Client) {
 	if !isTerminal(cmd.OutOrStdout()) {
 		return
 	}
-	soonest, _ := fetchSoonestExpiring(cmd.Context(), c) // an older node has no such list
+	soonest, _ := fetchSoonestExpiring(cmd.Context(), c) // the hint is optional
 	if slices.ContainsFunc(soonest, metadata.isExpired) {
 		printHint(cmd, `some uploads have expired, but can still be extended: see "ringbin ls --by-expiry"`)
 	}
-}
-
-// explainNoExpiryList replaces the error of a node that is too old for a feature.
-func explainNoExpiryList(err error, feature, alternative string) error {
-	e, responded := errors.AsType[*client.Error](err)
-	if !responded || !isMissingRoute(e) {
-		return err
-	}
-	return exitcode.Attach(exitcode.Refused,
-		fmt.Errorf("%s needs version 1.4.0, but %s runs an older one: ask the operator to upgrade it, or %s", feature, e.Node, alternative))
 }
 
 // fetchOwnUpload returns the account's upload of a CID, also if it has just expired.

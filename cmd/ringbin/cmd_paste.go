@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -31,28 +30,13 @@ type pasted struct {
 	Delete string `json:"delete_url"`
 }
 
-// parsePasteResponse reads the links of a new paste from a response. `node` is the URL of the node that
-// sent it. Nodes of the first release answer with JSON, in which links may lack the host.
-func parsePasteResponse(resp *http.Response, node string) (pasted, error) {
+// parsePasteResponse reads the links of a new paste from a response.
+func parsePasteResponse(resp *http.Response) (pasted, error) {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, pastedMax))
 	if err != nil {
 		return pasted{}, err
 	}
-	var old struct {
-		Data pasted `json:"data"`
-	}
-	if !json.Valid(text) {
-		return pasted{strings.TrimSpace(string(text)), resp.Header.Get("X-Url-Delete")}, nil
-	}
-	if err := json.Unmarshal(text, &old); err != nil {
-		return pasted{}, fmt.Errorf("the response of %s can't be read: %w", node, err)
-	}
-	for _, link := range []*string{&old.Data.URL, &old.Data.Delete} {
-		if strings.HasPrefix(*link, "/") {
-			*link = node + *link
-		}
-	}
-	return old.Data, nil
+	return pasted{strings.TrimSpace(string(text)), resp.Header.Get("X-Url-Delete")}, nil
 }
 
 // print prints the link, and on a terminal also how to delete it.
@@ -67,11 +51,9 @@ func (p pasted) print(cmd *cobra.Command) error {
 
 // explainPasteError adds the next step to the error of a request for pastes or short links that was sent with c.
 func explainPasteError(err error, c *client.Client) error {
-	switch refused := hasStatus(err, http.StatusUnauthorized); {
-	case refused && c.Key == "":
+	switch {
+	case hasStatus(err, http.StatusUnauthorized) && c.Key == "":
 		return errNoKey
-	case refused && c.Scheme != "" && !strings.Contains(err.Error(), "Invalid API"): // an older node did not see the key, and sends no code
-		return fmt.Errorf("%w. The node may run an older version, which does not accept a full-access key here: create a key for this API in the dashboard", err)
 	case hasStatus(err, http.StatusRequestEntityTooLarge):
 		return fmt.Errorf("%w. \"ringbin put\" accepts larger files, by default up to 5 GiB", err)
 	}
@@ -242,13 +224,10 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 		return pasted{}, explainPasteError(err, c)
 	}
 	defer func() { _ = resp.Body.Close() }()
-	return parsePasteResponse(resp, c.URL())
+	return parsePasteResponse(resp)
 }
 
 const day = 24 * time.Hour
-
-// noteExpiries are the periods for which PasteWizard has a word. Older nodes accept no others.
-var noteExpiries = map[time.Duration]string{10 * time.Minute: "10m", time.Hour: "1h", day: "1d", 7 * day: "1w", 30 * day: "1m"}
 
 // parseNoteExpiry translates the value of --expires for PasteWizard.
 func parseNoteExpiry(text string) (string, error) {
@@ -261,10 +240,6 @@ func parseNoteExpiry(text string) (string, error) {
 	}
 	if period < time.Second {
 		return "", fmt.Errorf("%q is less than a second: give a period such as 1h or 7d, or never", text)
-	}
-
-	if word, ok := noteExpiries[period]; ok {
-		return word, nil
 	}
 	return fmt.Sprintf("%ds", period/time.Second), nil
 }
@@ -308,9 +283,6 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 	err = c.CallOnce(p.cmd.Context(), http.MethodPost, "/api/v1/paste_create.php", body, &link)
 	if client.Unclear(err) {
 		return link, fmt.Errorf("%w. The paste may have been created: check the dashboard", err)
-	}
-	if hasStatus(err, http.StatusBadRequest) && strings.Contains(err.Error(), "Invalid expiry") { // the response has no code
-		return link, fmt.Errorf("%w. The node may run an older version, which accepts only 10m, 1h, 1d, 7d, 30d or never with a password or --burn", err)
 	}
 	return link, explainPasteError(err, c)
 }

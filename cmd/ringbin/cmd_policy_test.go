@@ -1,16 +1,7 @@
 package main
 
 import (
-	"encoding/json"
-	"io"
-	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"strings"
-	"testing"
-
-	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/storage/meta"
 )
 
 // says runs a command, and checks that it prints all the parts.
@@ -60,25 +51,4 @@ func usePolicies(r userRig) {
 	says("explain --access-key app DeleteObjectVersion docs/a", "The bucket policy denies s3:DeleteObjectVersion", "statement 2")
 	says("bucket policy docs --remove --as-operator --url " + r.base + " " + r.operator)
 	says("bucket policy docs", "no policy")
-}
-
-// TestPolicyKeyAtOlderNode checks that a node which ignores unknown fields creates no unrestricted key.
-func TestPolicyKeyAtOlderNode(t *testing.T) {
-	t.Parallel()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var in keyRequest
-		w.Header().Set("Content-Type", "application/json")
-		switch _ = json.NewDecoder(r.Body).Decode(&in); {
-		case r.Method != http.MethodPost:
-			w.WriteHeader(http.StatusNotFound)
-			_, _ = io.WriteString(w, `{"error":"Endpoint not found","code":"endpoint_not_found"}`)
-		case in.API == meta.APIS3 || strings.HasSuffix(r.URL.Path, "/s3keys"):
-			t.Error("the node has created a key without the policy")
-		default:
-			w.WriteHeader(http.StatusBadRequest)
-		}
-	}))
-	defer old.Close()
-	file := filepath.Join(fileSet{"policy": "{}"}.write(t), "policy")
-	userRig{t: t}.fails(exitcode.Refused, "before version 1.3.0", "key", "create", "--api=s3", "--name=app", "--policy", file, "--url", old.URL, "--key=hb_live_"+strings.Repeat("a", 32))
 }

@@ -21,6 +21,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web/naming"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -29,7 +30,7 @@ import (
 // stored is the API's answer to an upload.
 type stored struct {
 	File       string    `json:"file,omitempty"`
-	Filename   string    `json:"filename,omitempty"` // "": the cluster has kept no name
+	Filename   string    `json:"filename,omitempty"`
 	Former     string    `json:"former_cid,omitempty"`
 	CID        string    `json:"cid"`
 	Size       int64     `json:"size"`
@@ -107,7 +108,8 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 		u := &uploader{cmd: cmd, retention: kept, progress: o.progress()}
 		u.sending = u.progress.newTask(found.label(), found.bytes)
 		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)
-		return errors.Join(err, u.printSummary(found.folders))
+		u.printSummary(found.folders)
+		return err
 	}
 	return cmd
 }
@@ -162,10 +164,10 @@ type uploader struct {
 	progress  *progress
 	sending   *task
 
-	files, renamed, nameless int // uploads: all; those that took a name in use; those stored without their name
-	renewing                 int // those that took a name in use, and are renewed
-	bytes, cents             int64
-	expires                  time.Time // the earliest expiry of the others; zero: there are none
+	files, renamed int // uploads: all; those that took a name in use
+	renewing       int // those that took a name in use, and are renewed
+	bytes, cents   int64
+	expires        time.Time // the earliest expiry of the others; zero: there are none
 }
 
 // expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
@@ -206,6 +208,9 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if s.CID != in.cid.String() {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
+	if s.Filename != f.name {
+		return stored{}, fmt.Errorf("it was stored as %s, but without its name. %s", s.CID, oldnode.Advice(c.URL()))
+	}
 	if s.Former != "" {
 		s.renews, s.warning = checkRenewalMoved(u.cmd.Context(), c, s)
 	}
@@ -216,7 +221,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 func (u *uploader) requestPath(name string) string {
 	query := url.Values{}
 	if name != "" {
-		query.Set("filename", name) // nodes of older versions ignore it
+		query.Set("filename", name)
 	}
 	if u.retention.onlyIfFree {
 		query.Set("max_cost_cents", "0")
@@ -225,7 +230,7 @@ func (u *uploader) requestPath(name string) string {
 }
 
 // checkRenewalMoved reports whether an upload that took the name of other content is renewed. It returns a warning if
-// only that other content is, which happens during a rolling upgrade, on a node of the previous release.
+// only that other content is, which happens during a rolling upgrade, on a node of 1.4.0.
 func checkRenewalMoved(ctx context.Context, c *client.Client, s stored) (renews bool, warning string) {
 	const unknown = `could not read whether the file is renewed: check with "ringbin ls --by-expiry"`
 	own, err := fetchRenewalDays(ctx, c, s.CID)
@@ -243,7 +248,7 @@ func checkRenewalMoved(ctx context.Context, c *client.Client, s stored) (renews 
 	if former == 0 {
 		return false, ""
 	}
-	return false, fmt.Sprintf("the node runs an older version, which left the renewal with the previous content. To move it, run:\n"+
+	return false, fmt.Sprintf("the node runs a version before 2.0.0, which left the renewal with the previous content. To move it, run:\n"+
 		"  ringbin extend --renew on --days %d %s\n  ringbin extend --renew off %s", former, s.CID, s.Former)
 }
 
@@ -265,9 +270,6 @@ func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 				warn(u.cmd, "%s", sanitizeForTerminal(line))
 			}
 		})
-	}
-	if s.Filename != f.name {
-		u.nameless++
 	}
 	terminal := isTerminal(u.cmd.OutOrStdout())
 	write := func() {
@@ -291,9 +293,8 @@ func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 	return err
 }
 
-// printSummary prints the totals and the expiry of the uploads. If a folder was uploaded and the cluster did not keep
-// the file names, it returns an error, because nobody can download the files as a folder.
-func (u *uploader) printSummary(folders bool) error {
+// printSummary prints the totals and the expiry of the uploads.
+func (u *uploader) printSummary(folders bool) {
 	if folders && u.files > 0 {
 		printNotice(u.cmd, "stored %s, %s, for %s", formatFileCount(u.files), humanize.IBytes(uint64(u.bytes)), formatDollars(u.cents))
 	}
@@ -306,15 +307,6 @@ func (u *uploader) printSummary(folders bool) error {
 	if u.renamed > 0 {
 		printNotice(u.cmd, "%s took the name of other content, which stays stored until it expires: \"ringbin ls\" shows its CID", formatFileCount(u.renamed))
 	}
-	if u.nameless == 0 {
-		return nil
-	}
-	err := fmt.Errorf("stored %s without a name, because a node still runs an older version. Repeat the command after the upgrade", formatFileCount(u.nameless))
-	if folders {
-		return err
-	}
-	printNotice(u.cmd, "%v", err)
-	return nil
 }
 
 // sendWithBody sends a request with the input `in` as its body. If the file has grown since it was

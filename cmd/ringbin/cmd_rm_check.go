@@ -89,13 +89,12 @@ func (r *removalCheck) ownsPaste(ctx context.Context, j removalJob) (err error) 
 	return errForeignPaste
 }
 
-// checkDeleteKey opens a deletion link. A node never deletes on GET: for a valid link it responds with 405, or with 200
-// in the first release.
+// checkDeleteKey opens a deletion link. A node never deletes on GET: for a valid link it responds with 405.
 func checkDeleteKey(ctx context.Context, j removalJob) error {
 	c, key := j.host.Clone(), url.PathEscape(j.link.deleteKey)
 	c.Tried = nil // it would print the key
 	err := c.Call(ctx, http.MethodGet, j.link.deletionPath()+"/"+key, nil, nil)
-	if refused, ok := errors.AsType[*client.Error](err); err == nil || ok && refused.Status == http.StatusMethodNotAllowed {
+	if err == nil || hasStatus(err, http.StatusMethodNotAllowed) {
 		return nil
 	}
 	return exitcode.Attach(exitcode.ForError(err), errors.New(strings.ReplaceAll(err.Error(), "/"+key, "/...")))

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/storage/meta"
+	"ringbin/cmd/ringbin/internal/oldnode"
 )
 
 const webhooksPath = "/api/admin/s3/targets"
@@ -64,6 +64,9 @@ off again, pass --overtaking=false.`,
 		if err != nil {
 			return err
 		}
+		if err := oldnode.CheckCluster(cmd.Context(), c); err != nil {
+			return err
+		}
 		if err := replaceEmailsByIDs(cmd.Context(), c, owners); err != nil {
 			return err
 		}
@@ -74,12 +77,7 @@ off again, pass --overtaking=false.`,
 			Overtaking *bool    `json:"overtaking,omitempty"`
 		}{URL: args[1], Token: token, Accounts: owners}
 		if cmd.Flags().Changed("overtaking") {
-			in.Overtaking, err = &overtaking, requireLevel(cmd.Context(), c, meta.Level5, "--overtaking")
-		} else if len(owners) > 0 {
-			err = requireLevel(cmd.Context(), c, meta.Level4, "--account")
-		}
-		if err != nil {
-			return err
+			in.Overtaking = &overtaking
 		}
 		if all {
 			in.Accounts = []string{}

@@ -76,7 +76,7 @@ refused while a node reads that secret from its data directory.`,
 			changed = append(changed, name)
 			v, err := settingToJSON(name, value)
 			if err == nil {
-				err = setNested(in, name, v) // nodes before 1.2.0 accept no dotted names
+				err = setNested(in, name, v)
 			}
 			if err != nil {
 				return err

@@ -62,9 +62,6 @@ func findChanges(ctx context.Context, c *client.Client, sought []undo.Selection)
 		if q.Place == undo.Objects && hasStatus(err, http.StatusNotFound) {
 			continue // the account has no such bucket
 		}
-		if hasStatus(err, http.StatusNotFound) {
-			return found, fmt.Errorf("the node is older than version 1.4.0, which added undo: %w", err)
-		}
 		if err != nil {
 			return found, err
 		}

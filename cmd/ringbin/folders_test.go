@@ -20,9 +20,7 @@ import (
 
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/node"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -141,23 +139,6 @@ func TestFolderComesOutEqual(t *testing.T) { //nolint:paralleltest // a whole no
 func TestTenThousandFiles(t *testing.T) { //nolint:paralleltest // a whole cluster
 	testenv.Long(t)
 	roundTrip(t, 3, 10_000)
-}
-
-// TestPutDuringAnUpgrade checks that content is stored while the cluster can't keep names.
-func TestPutDuringAnUpgrade(t *testing.T) { //nolint:paralleltest // a whole node
-	testenv.Long(t)
-	key, url := customer(t, testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, c *node.Config) { c.Level = new(meta.Level2) }}), 1)
-	text := strings.Repeat("kept ", 20)
-	dir := fileSet{"a": text}.write(t)
-	for arg, want := range map[string]int{dir + "/a": exitcode.OK, dir: exitcode.Failed} {
-		code, out, problems := failing("put", arg, key, url)
-		if code != want || !strings.Contains(problems, "stored 1 file without a name") {
-			t.Fatalf("put %s exits with %d: %s", arg, code, problems)
-		}
-		if got := ringbin(t, "", "get", strings.Fields(out)[0], url); got != text {
-			t.Errorf("got %q", got)
-		}
-	}
 }
 
 func serverOf(t *testing.T, h http.HandlerFunc) (url string) {

@@ -20,7 +20,7 @@ import (
 type storedLogin map[string]any
 
 // logins is the content of the file that "ringbin login" writes, the latest login first. The latest login is stored as
-// top-level TOML keys, where older versions read it. The others are TOML tables under the key formerLogins.
+// top-level TOML keys, as in the files of releases that kept only one. The others are TOML tables under the key formerLogins.
 type logins []storedLogin
 
 const formerLogins = "former"

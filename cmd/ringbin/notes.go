@@ -22,6 +22,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/storage"
 )
 
@@ -118,8 +119,6 @@ func hasStatus(err error, status int) bool {
 	return ok && e.Status == status
 }
 
-var errOldNoteNode = errors.New("the node responded with a web page, so it probably runs an older version. The paste was not read: open the link in a browser")
-
 // post submits the note's form, and returns the body of a response that has the expected content type. After a read
 // error it also returns the part that arrived.
 func (n *note) post(ctx context.Context, reply, contentType string, once bool) ([]byte, error) {
@@ -130,15 +129,12 @@ func (n *note) post(ctx context.Context, reply, contentType string, once bool) (
 			return io.NopCloser(strings.NewReader(form)), int64(len(form)), nil
 		},
 	})
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusForbidden && e.Foreign() && !e.FromS3() { // the form for the password
-		return nil, errOldNoteNode
-	}
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if !strings.HasPrefix(resp.Header.Get("Content-Type"), contentType) {
-		return nil, errOldNoteNode
+		return nil, fmt.Errorf("the response is not the paste, so open the link in a browser. %s", oldnode.Advice(n.client.URL()))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, encryptMax+1))
 	if err == nil && len(body) > encryptMax {
@@ -178,7 +174,7 @@ func (n *note) download(ctx context.Context, key string, w io.Writer) error {
 		_, err = w.Write(text)
 	}
 	switch {
-	case !n.Burn || errors.Is(err, errOldNoteNode):
+	case !n.Burn:
 	case err == nil:
 		printNotice(n.cmd, "this was a burn-after-read paste, and the server has deleted it")
 	case len(text) > 0:

@@ -251,7 +251,7 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 	if name != "." && !strings.HasSuffix(arg, "/") {
 		file, err := findFile(ctx, c, name, scope)
 		if err != nil {
-			return t, explainUnsupportedNameLookup(err, arg)
+			return t, err
 		}
 		if file != nil {
 			return resolveFoundFile(ctx, c, file, scope)
@@ -262,7 +262,7 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 	}
 	var err error
 	if t.files, err = fetchAllPages[metadata](ctx, c, filesPath(t.prefix, scope), "items"); err != nil {
-		return t, explainUnsupportedNameLookup(err, arg)
+		return t, err
 	}
 	t.files = slices.DeleteFunc(t.files, scope.omits)
 	if len(t.files) == 0 {
@@ -302,13 +302,4 @@ func filesPath(prefix string, scope fileScope) string {
 		route += "&include_expired=true"
 	}
 	return route
-}
-
-// explainUnsupportedNameLookup replaces a 404 error with one that says that the node is too old to look up files by
-// name. It returns other errors unchanged.
-func explainUnsupportedNameLookup(err error, arg string) error {
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound && !e.NoRoute() {
-		return exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is not a CID, and %s runs an older version that cannot look up file names", arg, e.Node))
-	}
-	return err
 }

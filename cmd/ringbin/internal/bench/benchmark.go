@@ -100,11 +100,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err == nil {
 		err = o.check()
 	}
-	if len(o.S3.URLs) > 0 || o.S3.Bucket != "" { // other command lines keep the exit code of released versions
-		err = exitcode.Attach(exitcode.Usage, err)
-	}
 	if err != nil {
-		return nil, err
+		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
 	if o.Profile != "" {
 		if err := os.MkdirAll(o.Profile, 0o700); err != nil {

@@ -64,11 +64,10 @@ const (
 
 var everything = document{Statement: []statement{{Effect: allow, Action: texts{"*"}, Resource: texts{"*"}}}}
 
-// Options describe both ends of an import.
+// Options describe the source of an import.
 type Options struct {
 	RootUser string // the name of MinIO's root user, or ""
 	Now      time.Time
-	KnowsID  bool // all nodes know [accounts.ImportedPolicyID]
 }
 
 // Keys returns the users, and then the service accounts.
@@ -76,7 +75,7 @@ func (e *Export) Keys(o Options) (all []Key) {
 	for _, name := range slices.Sorted(maps.Keys(e.users)) {
 		t, inactive := e.rightsOf(name, nil)
 		k := Key{AccessKey: name, Secret: e.users[name].SecretKey, Name: "MinIO user", Inactive: inactive, NoTemporary: t.deniesTemporary}
-		k.Policy = k.finish(t, t, o)
+		k.Policy = k.finish(t, t)
 		all = append(all, k)
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.services)) {
@@ -173,25 +172,25 @@ func (e *Export) serviceKey(id string, o Options) Key {
 	switch {
 	case s.inherits() && isUser:
 		k.Policy = json.RawMessage(`{"Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`)
-		k.ParentPolicy = k.finish(parent, parent, o)
+		k.ParentPolicy = k.finish(parent, parent)
 	case s.inherits():
-		k.Policy = k.finish(parent, parent, o)
+		k.Policy = k.finish(parent, parent)
 	case isUser:
 		own.listVersionsOnlyTogetherWith(parent)
 		parent.listVersionsOnlyTogetherWith(own)
-		k.Policy, k.ParentPolicy = k.finish(own, parent, o), k.finish(parent, own, o)
+		k.Policy, k.ParentPolicy = k.finish(own, parent), k.finish(parent, own)
 	default:
-		k.Policy = k.finish(own, parent, o)
+		k.Policy = k.finish(own, parent)
 	}
 	return k
 }
 
 // finish returns the policy of t, and records what k loses by it. Only what `other` allows too can be a loss.
-func (k *Key) finish(t, other *translation, o Options) json.RawMessage {
+func (k *Key) finish(t, other *translation) json.RawMessage {
 	if k.Inactive+k.LeftOut != "" {
 		return nil
 	}
-	text, err := t.finish(o.KnowsID)
+	text, err := t.finish()
 	for _, l := range t.losses {
 		l.Actions = slices.DeleteFunc(slices.Clone(l.Actions), func(action string) bool { return !t.permits(action) || !other.permits(action) })
 		isKnown := slices.ContainsFunc(k.Losses, func(has Loss) bool { return has.Reason == l.Reason && slices.Equal(has.Actions, l.Actions) })

@@ -67,7 +67,7 @@ func TestTranslation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		keys := e.Keys(Options{Now: time.Now(), KnowsID: true})
+		keys := e.Keys(Options{Now: time.Now()})
 		for i, text := range [][]byte{keys[0].Policy, keys[1].ParentPolicy} {
 			losses := fmt.Sprint(keys[i].Losses)
 			if !allows(text, c.allowed) || allows(text, c.refused) || !strings.Contains(losses, c.reported) || c.reported == "" && losses != "[]" {
@@ -98,7 +98,7 @@ func TestConditionsOnListingsDecideWhichBucketsAreShown(t *testing.T) {
 		{denyLists + allowAll + `}`, true, true},
 		{allowAll + `},{"Effect":"Deny","Action":"s3:Get*",` + onData + `,"Condition":{"StringNotLike":{"s3:prefix":"in/*"}}}`, true, false},
 	} {
-		text := keysOf(t, exportWith(c.statements), Options{Now: time.Now(), KnowsID: true})[0].Policy
+		text := keysOf(t, exportWith(c.statements), Options{Now: time.Now()})[0].Policy
 		p, err := policy.ForKey(text)
 		if err != nil {
 			t.Fatalf("%s: %v", c.statements, err)
@@ -156,7 +156,7 @@ func TestDeniedActionIsNoLoss(t *testing.T) {
 		{`{"Effect":"Deny","Action":"s3:DeleteObject","Resource":"/*","Condition":{"Bool":{"aws:SecureTransport":"false"}}}`, deleteObject, true},
 		{`{"Effect":"Deny","Action":"s3:ListBucketVersions","Resource":"/*"}`, listVersions, true},
 	} {
-		for _, k := range keysOf(t, exportWith(allowData+c.denies), Options{KnowsID: true}) {
+		for _, k := range keysOf(t, exportWith(allowData+c.denies), Options{}) {
 			isReported := slices.ContainsFunc(k.Losses, func(l Loss) bool { return slices.Contains(l.Actions, c.action) })
 			if isReported != c.isLost {
 				t.Errorf("with %s, %s has the losses %v, want %s among them: %t", c.denies, k.AccessKey, k.Losses, c.action, c.isLost)
@@ -172,21 +172,19 @@ func TestPoliciesWithManyBucketsFit(t *testing.T) {
 		resources = append(resources, fmt.Sprintf(`"/team-%d","/team-%[1]d/*"`, i))
 	}
 	for _, actions := range []string{`"s3:*"`, `["s3:GetObject","s3:ListBucket","s3:GetBucketLocation","s3:CreateBucket","s3:GetBucketPolicy"]`} {
-		k := keysOf(t, exportWith(`{"Effect":"Allow","Action":`+actions+`,"Resource":[`+strings.Join(resources, ",")+`]}`), Options{KnowsID: true})[0]
+		k := keysOf(t, exportWith(`{"Effect":"Allow","Action":`+actions+`,"Resource":[`+strings.Join(resources, ",")+`]}`), Options{})[0]
 		if k.LeftOut != "" || !allows(k.Policy, "GetObject team-94/a") {
 			t.Errorf("%s: %s", actions, k.LeftOut)
 		}
 	}
 }
 
-func TestOlderClusterCannotPublish(t *testing.T) {
+func TestPolicyHasTheIDOfImports(t *testing.T) {
 	t.Parallel()
-	for _, knowsID := range []bool{false, true} {
-		k := keysOf(t, exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`), Options{KnowsID: knowsID})[0]
-		hasID := strings.Contains(string(k.Policy), accounts.ImportedPolicyID)
-		if hasID != knowsID || allows(k.Policy, "PutObjectAcl data/a") != knowsID || (len(k.Losses) == 0) != knowsID {
-			t.Errorf("knowsID %t: %s with the losses %v", knowsID, k.Policy, k.Losses)
-		}
+	k := keysOf(t, exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`), Options{})[0]
+	hasID := strings.Contains(string(k.Policy), accounts.ImportedPolicyID)
+	if !hasID || !allows(k.Policy, "PutObjectAcl data/a") || len(k.Losses) > 0 {
+		t.Errorf("%s with the losses %v", k.Policy, k.Losses)
 	}
 }
 
@@ -194,7 +192,7 @@ func TestServiceAccountOfRoot(t *testing.T) {
 	t.Parallel()
 	files := exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`)
 	files["iam-assets/svcaccts.json"].Data = []byte(`{"K7":{"parent":"root","name":"photo\ngallery","secretKey":"not-a-secret","status":"on"}}`)
-	k := keysOf(t, files, Options{RootUser: "root", KnowsID: true})[1]
+	k := keysOf(t, files, Options{RootUser: "root"})[1]
 	if k.Name != "photo gallery (MinIO service account of root)" || k.Parent != "" || k.ParentPolicy != nil || !allows(k.Policy, "PutBucketCORS data") {
 		t.Errorf("%+v", k)
 	}
@@ -219,7 +217,7 @@ func TestServiceAccountListsVersionsOnlyByACommonAction(t *testing.T) {
 		files := exportWith(allowing(c.user))
 		own := `{"Version":"2012-10-17","Statement":[` + allowing(c.own) + `]}`
 		files["iam-assets/svcaccts.json"].Data = []byte(`{"app":{"parent":"ada","secretKey":"not-a-secret","status":"on","sessionPolicy":` + own + `}}`)
-		k := keysOf(t, files, Options{KnowsID: true})[1]
+		k := keysOf(t, files, Options{})[1]
 
 		const request = "ListBucketVersions data"
 		lists := allows(k.Policy, request) && allows(k.ParentPolicy, request)
@@ -280,7 +278,7 @@ func TestDenyCoversEveryActionOfRingbin(t *testing.T) {
 	t.Parallel()
 	for denied, prefixes := range map[string][]string{`"s3:*"`: {""}, `["s3:Put*","s3:Delete*"]`: {"Put", "Delete"}, `"s3:Get*"`: {"Get"}} {
 		files := exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"},{"Effect":"Deny","Action":` + denied + `,"Resource":["/data","/data/*"]}`)
-		text := keysOf(t, files, Options{KnowsID: true})[0].Policy
+		text := keysOf(t, files, Options{})[0].Policy
 		for action := access.Actions(1); action != 0; action <<= 1 {
 			for _, version := range []bool{false, true} {
 				name := strings.TrimPrefix(action.Name(version), "s3:")

@@ -132,20 +132,9 @@ func (t *translation) spelledOut(actions ...string) []string {
 	})
 }
 
-// restrictPublishing keeps the key's uploads private, and returns the Id for its policy. A cluster that does not know that
-// Id needs a Deny, which also refuses private ACLs.
-func (t *translation) restrictPublishing(knowsID bool) (id string) {
-	if t.allowed[putPolicy] && !knowsID {
-		t.emit(statement{Effect: deny, Action: texts{putBucketACL, putObjectACL, putVersionACL}, Resource: texts{"*"}})
-		t.lose("only setting ACLs, until you upgrade all nodes and import again", putPolicy)
-		return ""
-	}
-	return accounts.ImportedPolicyID
-}
-
-// finish accounts for the rules that differ between the servers, and returns the policy.
-func (t *translation) finish(knowsID bool) ([]byte, error) {
-	id := t.restrictPublishing(knowsID)
+// finish accounts for the rules that differ between the servers, and returns the policy. Its Id keeps the key's
+// uploads private.
+func (t *translation) finish() ([]byte, error) {
 	t.lose("ringbin has no such feature", t.spelledOut(lacking...)...)
 	if !t.comesWith(getPolicy, getReplicas) {
 		t.lose("only requests for logging and websites, which neither server has", getPolicy)
@@ -167,7 +156,7 @@ func (t *translation) finish(knowsID bool) ([]byte, error) {
 	if !slices.ContainsFunc(t.out, func(s statement) bool { return s.Effect == allow }) {
 		return nil, errors.New("none of its permissions can be carried over")
 	}
-	return encode(id, t.out...)
+	return encode(accounts.ImportedPolicyID, t.out...)
 }
 
 func (t *translation) deniesErasure() bool { return t.denied[deleteObject] || t.denied[deleteVersion] }

@@ -128,7 +128,7 @@ func (b *bucketImport) predictCopy(ctx context.Context, v version) ([]string, er
 	if err != nil {
 		return nil, err
 	}
-	if !b.appends && !b.backdates() && b.cluster.Level >= meta.Level6 && !d.isRetained() && parsedSetting(b.has, "object-lock").Lock.Mode != meta.LockNone {
+	if !b.appends && !b.backdates() && !d.isRetained() && parsedSetting(b.has, "object-lock").Lock.Mode != meta.LockNone {
 		return nil, fixableError{skipItemError("it lacks the bucket's default retention, so importing it requires the admin token")}
 	}
 	inRanges := partCount(v.ETag) == 0 && v.Size > b.cluster.MaxUploadBytes

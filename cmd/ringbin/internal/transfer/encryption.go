@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/storage/meta"
 )
 
@@ -46,14 +47,19 @@ func encryptionDocument(e meta.BucketEncryption) string {
 	return "<ServerSideEncryptionConfiguration><Rule>" + rule + "</Rule></ServerSideEncryptionConfiguration>"
 }
 
-// readClusterLimits returns the settings that matter to a transfer. `known` is false for a cluster that is too old to
-// tell them, and so to encrypt.
-func readClusterLimits(ctx context.Context, s3 *client.Client) (l s3api.ImportLimits, known bool, err error) {
-	l, err = callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.DetailsParameter + "=true&" + s3api.ImportResource})
-	if httpStatusOf(err) == http.StatusNotImplemented {
-		return l, false, nil
+// readClusterLimits returns the settings that matter to a transfer.
+func readClusterLimits(ctx context.Context, s3 *client.Client) (s3api.ImportLimits, error) {
+	return callXML[s3api.ImportLimits](ctx, s3, client.Request{Path: "/?" + s3api.DetailsParameter + "=true&" + s3api.ImportResource})
+}
+
+// readTargetLimits is readClusterLimits for a cluster that is about to be written to. It refuses one below the floor,
+// which could ignore the headers of an import.
+func readTargetLimits(ctx context.Context, s3 *client.Client) (s3api.ImportLimits, error) {
+	limits, err := readClusterLimits(ctx, s3)
+	if isUnsupported(err) || err == nil && limits.Level < meta.LevelFloor {
+		return limits, oldnode.Refusal("A node of " + s3.URL())
 	}
-	return l, err == nil, err
+	return limits, err
 }
 
 func readEncryption(ctx context.Context, s3 *client.Client, bucket string) (meta.BucketEncryption, error) {

@@ -40,7 +40,7 @@ func (r *run) exportBuckets(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	return r.withS3Client(ctx, c, []string{"read"}, func(s3 *client.Client) error {
-		cluster, _, err := readClusterLimits(ctx, s3)
+		cluster, err := readClusterLimits(ctx, s3)
 		for i := 0; i < len(buckets) && err == nil; i++ {
 			err = bucketExport{r, cluster.HasMasterKey}.exportBucket(ctx, s3, buckets[i])
 		}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -79,17 +78,16 @@ type importRun struct {
 	*run
 	ServerOptions
 
-	appends      bool   // see appending.go
-	account      string // that gets the buckets
-	bucketCount  int    // of that account, with those that are planned
-	region       string // of the source
-	cluster      s3api.ImportLimits
-	keepsRecords bool // false before version 1.2.0
-	spool        *spool
-	versionIDs   *directory
-	streams      *semaphore.Weighted
-	bandwidth    *rate.Limiter // nil: no limit
-	progress     progress
+	appends     bool   // see appending.go
+	account     string // that gets the buckets
+	bucketCount int    // of that account, with those that are planned
+	region      string // of the source
+	cluster     s3api.ImportLimits
+	spool       *spool
+	versionIDs  *directory
+	streams     *semaphore.Weighted
+	bandwidth   *rate.Limiter // nil: no limit
+	progress    progress
 }
 
 func newImportRun(r *run, o ServerOptions) *importRun {
@@ -190,14 +188,8 @@ func listOwnBuckets(ctx context.Context, c *client.Client) ([]ownBucket, error) 
 
 // inspectCluster reads the cluster's limits, and returns the account's buckets.
 func (im *importRun) inspectCluster(ctx context.Context, c, s3 *client.Client) (own []ownBucket, err error) {
-	switch im.cluster, im.keepsRecords, err = readClusterLimits(ctx, s3); {
-	case err != nil:
+	if im.cluster, err = readTargetLimits(ctx, s3); err != nil {
 		return nil, err
-	case im.keepsRecords:
-	case im.appends: // the cluster itself refuses what exceeds its limits
-		im.cluster = s3api.ImportLimits{MaxUploadBytes: partBytes, LockDays: math.MaxInt32, UploadDays: math.MaxInt32}
-	default:
-		return nil, exitcode.Attach(exitcode.Refused, errors.New("the cluster runs a version that cannot import from another server: upgrade all nodes first"))
 	}
 	own, err = listOwnBuckets(ctx, c)
 	im.bucketCount = len(own)

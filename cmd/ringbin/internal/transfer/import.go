@@ -17,6 +17,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/oldnode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -439,7 +440,7 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 	defer im.mu.Unlock()
 	im.report.CostCents += response.Cents
 	if err == nil && response.Filename != e.Name {
-		return skipItemError("it is stored without its name, because a node still runs an older version: repeat the import after the upgrade")
+		return skipItemError("it is stored without its name. %s", oldnode.Advice(c.URL()))
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -9,10 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptrace"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringbin/api/client"
@@ -33,9 +30,11 @@ type importRecord struct {
 
 // importedSetting has the digests of a setting as it was last imported. They show which side has changed it since.
 type importedSetting struct {
-	Source  string `json:"source,omitempty"`
-	Stored  string `json:"stored,omitempty"`  // as ringbin returns it
-	Pending bool   `json:"pending,omitempty"` // a run was about to change it; see writeSettingInSteps
+	Source string `json:"source,omitempty"`
+	Stored string `json:"stored,omitempty"` // as ringbin returns it
+	// Pending means that a run was about to change the setting. Only imports into clusters below level 6 stored it, and
+	// the record of one that was interrupted still has it.
+	Pending bool `json:"pending,omitempty"`
 }
 
 // exposingSettings decide who can read a bucket's objects, or when they are deleted. A bucket gets them last.
@@ -69,9 +68,6 @@ func (b *bucketImport) readRingbinSettings(ctx context.Context) error {
 
 // readRecord reads the bucket's record. It ignores one of the other kind of import, whose settings are the owner's.
 func (b *bucketImport) readRecord(ctx context.Context) error {
-	if !b.keepsRecords {
-		return nil
-	}
 	text, _, err := b.to.call(ctx, client.Request{Path: b.to.path() + "?" + s3api.ImportResource})
 	var record importRecord
 	switch {
@@ -97,7 +93,7 @@ func (b *bucketImport) saveRecord(ctx context.Context) error {
 
 // putRecord replaces the bucket's record, or removes it for nil.
 func (b *bucketImport) putRecord(ctx context.Context, text []byte) error {
-	if !b.writes() || b.frozen || !b.keepsRecords {
+	if !b.writes() || b.frozen {
 		return nil
 	}
 	_, _, err := b.to.call(ctx, client.Request{Method: http.MethodPut, Path: b.to.path() + "?" + s3api.ImportResource, Body: bodyOpener(text)})
@@ -372,8 +368,6 @@ func (b *bucketImport) checkMayApply(ctx context.Context, name, text string) err
 		return skipItemError("not applied until all objects are imported")
 	case name == "policy":
 		return b.checkPolicyIsInEffect(ctx)
-	case name == "notification" && b.DryRun && b.cluster.Level == 0:
-		b.addRemark("bucket %s: a cluster before version 1.3.0 does not tell whether the webhooks of its notifications are registered", b.name)
 	}
 	return nil
 }
@@ -389,9 +383,6 @@ func (b *bucketImport) settingRequest(name, text string) client.Request {
 // writeSetting changes a setting in ringbin together with the record. So whenever a run is killed, the next one can tell
 // the import's setting from a client's.
 func (b *bucketImport) writeSetting(ctx context.Context, name, text string) error {
-	if b.writes() && b.cluster.Level < meta.Level6 {
-		return b.writeSettingInSteps(ctx, name, text)
-	}
 	parsed, err := s3api.ParseSetting(name, text)
 	if err != nil {
 		return itemError{error: err}
@@ -416,39 +407,4 @@ func (b *bucketImport) writeSetting(ctx context.Context, name, text string) erro
 		b.record, b.has[name] = next, parsed.Stored
 	}
 	return err
-}
-
-// writeSettingInSteps is writeSetting for a cluster below level 6. The setting is pending until its outcome is known.
-func (b *bucketImport) writeSettingInSteps(ctx context.Context, name, text string) error {
-	was := b.record.Settings[name]
-	b.record.Settings[name] = importedSetting{Pending: true}
-	if err := b.saveRecord(ctx); err != nil {
-		return err
-	}
-	var sent atomic.Int64
-	_, _, err := b.to.call(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { sent.Add(1) }}), b.settingRequest(name, text))
-	refused := httpStatusOf(err) >= http.StatusBadRequest && httpStatusOf(err) < http.StatusInternalServerError
-	if err != nil && !refused {
-		return err
-	}
-	stored := b.has[name]
-	if !refused || sent.Load() != 1 { // a refusal may answer the retry of a request that took effect
-		readErr := b.to.retry(ctx, func(c *client.Client) (err error) {
-			stored, _, err = readBucketSetting(ctx, c, b.name, name)
-			return err
-		})
-		if readErr != nil {
-			return cmp.Or(err, readErr)
-		}
-	}
-	if refused && stored == b.has[name] {
-		b.record.Settings[name] = was
-		return cmp.Or(b.saveRecord(ctx), err)
-	}
-	b.has[name] = stored
-	if refused && !b.hasSetting(name, text) {
-		return err
-	}
-	b.record.Settings[name] = importedSetting{Source: settingDigest(text), Stored: settingDigest(stored)}
-	return b.saveRecord(ctx)
 }

@@ -47,13 +47,10 @@ func (t *temporaryCredentials) get(ctx context.Context) s3Credentials {
 	return t.current
 }
 
-// withS3Client calls `use` with an S3 client for the account. A cluster with nodes before 1.3.0 gets a key instead.
+// withS3Client calls `use` with an S3 client for the account.
 func (r *run) withS3Client(ctx context.Context, c *client.Client, scopes []string, use func(s3 *client.Client) error) error {
 	t := &temporaryCredentials{c: c, scopes: scopes}
-	switch err := t.renew(ctx); {
-	case httpStatusOf(err) == http.StatusNotFound:
-		return r.withS3Key(ctx, c, s3Key{name: "Export or import", scopes: scopes}, use)
-	case err != nil:
+	if err := t.renew(ctx); err != nil {
 		return fmt.Errorf("credentials for the buckets: %w", err)
 	}
 	return use(r.signingClient(t.get))

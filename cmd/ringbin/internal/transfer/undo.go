@@ -111,7 +111,7 @@ func newBucketUndo(ctx context.Context, r *run, o UndoOptions, s3 *client.Client
 	u.livePolicy = parseExportedPolicy(string(policy), o.Bucket)
 	u.pastPolicy = parseExportedPolicy(string(o.Past.Policy), o.Bucket)
 
-	if b.cluster, _, err = readClusterLimits(ctx, s3); err != nil {
+	if b.cluster, err = readTargetLimits(ctx, s3); err != nil {
 		return nil, err
 	}
 	return u, u.checkDeniesStay(ctx, s3)

@@ -14,7 +14,7 @@ import (
 
 // What was restricted and then deleted after the last backup is known only from the running cluster's undo records.
 
-// listChanges returns a page of the cluster's undo records. A node without undo has none.
+// listChanges returns a page of the cluster's undo records. A bucket that does not exist has none.
 func (r *run) listChanges(ctx context.Context, query url.Values, since time.Time) (undo.Changes, error) {
 	query.Set("since", since.UTC().Format(time.RFC3339Nano))
 	list, err := getJSON[undo.Changes](ctx, r.rateLimitedClient(r.Client.Clone(), nil), "/api/undo?"+query.Encode())
@@ -33,7 +33,7 @@ func (r *run) readDeletedBuckets(ctx context.Context, name string, since time.Ti
 			return nil, err
 		}
 		for _, change := range list.Changes {
-			var had undo.BucketRestrictions // an older node tells none
+			var had undo.BucketRestrictions // a node of 1.4.0 tells none
 			if change.Restrictions != nil {
 				had = *change.Restrictions
 			}
@@ -92,7 +92,7 @@ func (u *bucketUndo) isStillPublic(ctx context.Context, key string) (bool, error
 }
 
 // wasDeletedWhilePublic needs evidence, because a name may have been made private just before its deletion. If the backup
-// has the deletion, it has applied what preceded that. An older node lists its records without their privacy.
+// has the deletion, it has applied what preceded that. A node of 1.4.0 lists its records without their privacy.
 func wasDeletedWhilePublic(records undo.Changes, backupHasDeletion bool) bool {
 	if records.Privacy == meta.PrivacyUnknown && len(records.Changes) == 0 {
 		return backupHasDeletion

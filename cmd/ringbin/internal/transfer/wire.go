@@ -110,7 +110,7 @@ func translateErrorResponse(resp *http.Response) {
 		resp.Header.Del("Location")
 	}
 	// S3 and JSONBin answer 403 when a quota is used up. Callers skip one item after a 403 and go on,
-	// so replace it with a status that makes them stop. Only the message tells the two apart, also that of a released node.
+	// so replace it with a status that makes them stop. Only the message tells the two apart.
 	switch {
 	case isTokenError(other.Code): // Amazon's status for these is 400
 		resp.StatusCode = http.StatusUnauthorized
