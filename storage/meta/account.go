@@ -179,8 +179,8 @@ func (t *tx) createKey(h Header, c CreateKey) Key {
 	return k
 }
 
-// newKeyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 until all nodes
-// support that field (feature level Level2).
+// newKeyIndex returns the value of [Key].Index for a new key: the current Raft index. It returns 0 in logs below
+// Level2, whose keys lack that field.
 func (t *tx) newKeyIndex() uint64 {
 	if t.level() < Level2 {
 		return 0

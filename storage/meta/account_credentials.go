@@ -15,7 +15,7 @@ type Credential struct {
 
 // creatorKeyID returns the value of [Key].CreatedWith for a new key: the id of the key that
 // the client used to create it. It returns "" until the cluster's feature level is
-// Level2, because older nodes cannot store the id.
+// Level2, because logs below that level must replay to keys without it.
 func (t *tx) creatorKeyID(h Header) string {
 	if t.level() < Level2 {
 		return ""

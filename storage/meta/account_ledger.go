@@ -2,10 +2,7 @@ package meta
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
-	"strings"
 
 	"ringbin/storage"
 	"ringbin/storage/table"
@@ -154,25 +151,6 @@ func handleDuplicateDeposit(c Deposit, e Entry) DepositResult {
 	}
 	return DepositResult{
 		EntryID: e.ID, Account: c.Account, AmountCents: e.AmountCents, BalanceAfterCents: e.Balance, Reference: e.Reference, Created: e.Time,
-	}
-}
-
-// backfillDepositTotals backfills Account.DepositedCents with the sum of each account's deposits. It reads
-// all deposits, but runs only once: when the cluster reaches the feature level Level2.
-func (t *tx) backfillDepositTotals() {
-	totals := map[string]int64{}
-	r := t
-	table.Scan(r, key(tableDeposits).str(kindDeposit), func(_, id []byte) bool {
-		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
-		abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
-		totals[strings.TrimPrefix(e.Credit, customerLedgerAccount(""))] += e.AmountCents
-		return true
-	})
-	for _, id := range slices.Sorted(maps.Keys(totals)) {
-		a, ok := t.getAccount(id)
-		abortDamagedIf(!ok, "deposit of account "+id+", which is not there")
-		a.DepositedCents = totals[id]
-		t.putAccount(a)
 	}
 }
 

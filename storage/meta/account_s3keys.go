@@ -55,7 +55,7 @@ type CreateS3Key struct {
 	Days    int      `cbor:"7,keyasint,omitempty"` // 0: the key does not expire
 	Buckets []string `cbor:"8,keyasint,omitempty"` // see [Key].Buckets
 	// Chosen is true if a person chose the key's id or secret, instead of having it generated. Hash then covers both id
-	// and secret, so that several keys can share a secret. Nodes of older versions can't use such keys.
+	// and secret, so that several keys can share a secret. From Level3 on.
 	Chosen bool `cbor:"9,keyasint,omitempty"`
 	// Reassign lets the key take the id of a revoked S3 key of any account. It is set only for the operator.
 	Reassign bool       `cbor:"10,keyasint,omitempty"`

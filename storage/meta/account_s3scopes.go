@@ -8,6 +8,8 @@ import (
 	"ringbin/storage/table"
 )
 
+// The S3 keys that 1.0.0 and earlier have stored need this file, and so do the logs of their requests.
+//
 // Below Level4, every S3 key that can add objects may also lock and publish them. Level4 reserves both for the scope
 // write, and Level5 adds the scopes lock and publish. Keys from before Level4 keep the permission to lock, without a
 // change to the scopes that they report. Below Level8, Apply also lets them publish, but no node proposes that.

@@ -114,7 +114,7 @@ func (t *tx) removeSessions(keyID string) {
 // touchSession records the last use of a session.
 func (t *tx) touchSession(hash [32]byte, at int64) {
 	if t.level() < Level2 {
-		return // nodes of the first released version do not know the field LastUsed
+		return // logs of 0.1.0 must replay to sessions without LastUsed
 	}
 	if s, ok := sessions.Get(t, string(hash[:])); ok && at > s.LastUsed {
 		s.LastUsed = at

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"maps"
 	"slices"
 
 	"ringbin/storage"
@@ -163,24 +162,6 @@ func (t *tx) grantAdminRole(account string) {
 	}
 	a.Admin = true
 	t.putAccount(a)
-}
-
-// backfillAdminRoles makes every account that has a token with the scope "admin" an administrator. Below the feature
-// level Level2 such tokens worked without that role, and they must keep working. backfillAdminRoles reads all tokens,
-// but runs only once: when the cluster reaches that level.
-func (t *tx) backfillAdminRoles() {
-	accounts := map[string]bool{}
-	r := t
-	table.Scan(r, []byte{tableTokens}, func(_, id []byte) bool {
-		k, ok := keys.Get(r, string(id))
-		if ok && k.Revoked == 0 && slices.Contains(k.Scopes, TokenAdmin) {
-			accounts[k.Account] = true
-		}
-		return true
-	})
-	for _, id := range slices.Sorted(maps.Keys(accounts)) {
-		t.grantAdminRole(id)
-	}
 }
 
 // readToken returns the token with this number, even if the token is revoked.

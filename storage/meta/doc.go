@@ -26,4 +26,10 @@
 // Members of different versions apply the same log. Before you add a command or a
 // field, or change a default, or what Apply stores or decides, read [Level]. Each such
 // change gets a level, and takes effect only when every member knows that level.
+//
+// No node works below [LevelFloor], but Apply keeps the rules of all levels, because stored logs need them. Unapplied
+// entries, the archive of the Raft log, continuous backups and standbys can begin at any level, and must replay to the
+// same state hash. That is the reason for each comparison with a level up to the floor, and for each requiredLevel method
+// and minimum level that names one. The texts of refusals are stored, and so stay too. Records that were written at
+// those levels are never rewritten, so the comment of a field says from which level on it is set.
 package meta

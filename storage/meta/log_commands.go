@@ -262,15 +262,6 @@ type SetRing struct {
 	Ring storage.Ring `cbor:"2,keyasint"`
 }
 
-// RingSynced reports that a node has copied all content that the next placement ring assigns to it. When all nodes of
-// that ring have reported, the ring becomes current. Applying it returns nothing. Only older versions propose this
-// command; newer ones propose [PartitionsSynced].
-type RingSynced struct {
-	Node        storage.NodeID `cbor:"1,keyasint"`
-	Incarnation uint64         `cbor:"2,keyasint"`
-	Version     uint64         `cbor:"3,keyasint"`
-}
-
 // AbortRing cancels a change of the placement ring by discarding the pending ring, which must have the given Version.
 // Applying it returns nothing.
 type AbortRing struct {

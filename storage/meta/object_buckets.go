@@ -107,7 +107,8 @@ func (o InertOptions) Change(on bool) OptionChange {
 // Plain marks the type as safe to cache: changing a copy never changes the cached record. See [table.Plain].
 func (Bucket) Plain() {}
 
-// isExemptAt reports whether a cluster at this level spares the bucket the rules that Level6 added.
+// isExemptAt reports whether a cluster at this level spares the bucket the rules that Level6 added. It is for
+// the buckets that releases before 1.3.0 have created, and for the logs of their requests.
 func (b Bucket) isExemptAt(cluster Level) bool { return cluster < Level8 && b.Level < Level6 }
 
 // CreateBucket makes a bucket; applying it returns a [Bucket].

@@ -217,7 +217,7 @@ func (b *Bucket) appendRights(rights []access.Right, c *Client, publicACL bool) 
 }
 
 // policyInEffect reports whether the public access block leaves what the policy allows everybody, and named accounts.
-// Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, as released versions do.
+// Amazon suspends all of a public policy. A complete block leaves its grants to named accounts, because stored policies and logs rely on that.
 func (b *Bucket) policyInEffect() (public, named bool) {
 	if !b.Block.Has(RestrictPublicBuckets) {
 		return true, true

@@ -8,7 +8,7 @@ import (
 
 // A request needs the permission for each of its effects, whatever the operation is called. An upload can publish or
 // lock an object, and in a bucket with suspended versioning it can erase an old version. Apply checks these effects
-// from Level4 on. The service makes the same checks, so that they also hold during a rolling upgrade.
+// from Level4 on. Logs below that level contain commands that lack those permissions, and must still replay.
 
 // MissingScopes returns the scopes that the rights lack to give an object in a bucket the ACL and lock in p. `existing`
 // is true if the request does not write the object's content.

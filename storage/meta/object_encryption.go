@@ -81,7 +81,7 @@ func (m EncryptionMode) checkBlobSize(cid storage.CID) {
 }
 
 // EncryptionSetting is a value of the setting s3.encryption. In [Settings], "off" is stored as the empty value, which
-// is also what older clusters have.
+// is also what settings from before it existed have.
 type EncryptionSetting string
 
 // The values of EncryptionSetting.

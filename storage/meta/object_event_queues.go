@@ -24,9 +24,6 @@ const (
 	rowEvent         byte = 0xff
 )
 
-// SharedQueue is the number of the queue that holds a webhook's events from before [Level4], for all buckets.
-const SharedQueue = 0
-
 // EventQueue holds the events of one bucket for one webhook. It exists only while it is not empty.
 type EventQueue struct {
 	Number  int64         `cbor:"1,keyasint"` // of the bucket, which may have been deleted

@@ -286,23 +286,6 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 	return none{}
 }
 
-// dequeueSharedEvents removes the oldest events of the shared queue of v and returns their number; the caller must
-// store v. It stops after the position `through`, or after EventsPassedMax events. The scan starts after v.Passed, the
-// last event removed before, to skip the tombstones that would slow it down until the next compaction.
-func (t *tx) dequeueSharedEvents(v *Webhook, through EventPosition) int64 {
-	from, to := table.PrefixEnd(eventKey(v.Number, v.Passed)), table.PrefixEnd(eventKey(v.Number, through))
-	if bytes.Compare(from, to) >= 0 {
-		return 0
-	}
-	keys := table.Keys(t, from, to, EventsPassedMax)
-	for _, k := range keys {
-		t.Del(k)
-		v.Passed = positionFromEventKey(k)
-	}
-	v.Waiting -= int64(len(keys))
-	return int64(len(keys))
-}
-
 // queueObjectEvents queues an event about the change c to the object o, once for each webhook with a matching rule in
 // b.
 func (t *tx) queueObjectEvents(b Bucket, o Object, c EventChange) {
@@ -342,16 +325,6 @@ func (t *tx) newEvent(b Bucket, o Object, c EventChange) Event {
 		e.Guest = t.actor.Account
 	}
 	return e
-}
-
-// enqueueInSharedQueue queues an event by the rule of Level3; the caller must store v.
-func (t *tx) enqueueInSharedQueue(v *Webhook, e Event) {
-	if v.Waiting >= EventsMax {
-		v.Lost += t.dequeueSharedEvents(v, EventPosition{Index: t.index})
-	}
-	e.Guest, e.Meta = "", nil
-	table.Put(t, eventKey(v.Number, e.Position), e)
-	v.Waiting++
 }
 
 // checkEventRules refuses the command if a bucket's notification rules are invalid or exceed the limits.

@@ -38,7 +38,7 @@ type ExpiryRule struct {
 	OldKept int64 `cbor:"8,keyasint,omitempty"`
 	Markers bool  `cbor:"9,keyasint,omitempty"` // remove delete markers that hide no version
 
-	// The fields below are set from Level5 on. An older node would drop them, and apply the rule to more objects.
+	// The fields below are set from Level5 on. Rules that were stored earlier have none of them.
 
 	Date       int64      `cbor:"10,keyasint,omitempty"` // the midnight at which objects expire, instead of Days; 0: none
 	Tags       []Tag      `cbor:"11,keyasint,omitempty"` // the object must have all of them

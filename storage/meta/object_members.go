@@ -111,22 +111,6 @@ func (b Bucket) Guests() (accounts []string) {
 // IsShared reports whether the bucket has members or guests.
 func (b Bucket) IsShared() bool { return len(b.Members)+len(b.Guests()) > 0 }
 
-// backfillGuests indexes the policies from before Level6.
-func (t *tx) backfillGuests() {
-	var names []string
-	table.Scan(t, key(tableBuckets), func(k, v []byte) bool {
-		if b := table.Decode[Bucket](k, v); b.IsShared() {
-			names = append(names, b.Name)
-		}
-		return true
-	})
-	for _, name := range names {
-		b := buckets.MustGet(t, name)
-		b.GuestsIndexed = true
-		buckets.put(t, b)
-	}
-}
-
 // RoleIn returns the highest role that the client has in a bucket, by its account or by a group.
 func (c *Client) RoleIn(b *Bucket) (role MemberRole) {
 	for _, m := range b.Members {

@@ -50,8 +50,8 @@ func (b Bucket) hasForeignOwners() bool {
 	return (b.Ownership == OwnershipPreferred || b.Ownership == OwnershipWriter) && othersWrite
 }
 
-// admitForeignWriters is [Bucket.checkOwnership] for a command that shares the bucket. Released versions ignored the control
-// of a new bucket, so it must not make a policy fail that they accepted.
+// admitForeignWriters is [Bucket.checkOwnership] for a command that shares the bucket. The control of a new bucket
+// was ignored below Level5, so it must not make a policy fail that was accepted then. Later logs contain such policies.
 func (b *Bucket) admitForeignWriters() {
 	if b.InitialOwnership && b.hasForeignOwners() {
 		b.Ownership, b.InitialOwnership = OwnershipUnset, false

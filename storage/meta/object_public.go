@@ -6,20 +6,6 @@ import (
 	"ringbin/storage/access"
 )
 
-// Before [Level4], anonymous clients could read only through the S3 domain. On a node without a domain, a public
-// ACL or policy had no effect for them, and the dashboard showed the bucket as private. Such a permission must not
-// take effect merely because the node was upgraded. So each public permission that is granted from Level4 on
-// carries the flag AnyHost, and a node without a domain ignores those that lack it.
-
-// WithoutDomain returns b without the public permissions that need an S3 domain.
-func (b Bucket) WithoutDomain() Bucket {
-	b.Public = b.Public && b.AnyHost
-	if slices.ContainsFunc(b.Grants, Grant.NeedsDomain) {
-		b.Grants = slices.DeleteFunc(slices.Clone(b.Grants), Grant.NeedsDomain)
-	}
-	return b
-}
-
 // HasPublicAccess reports whether the bucket's ACL or policy allows anonymous clients anything. Single objects can be
 // public in any bucket without a public access block.
 func (b Bucket) HasPublicAccess() bool {
@@ -41,21 +27,10 @@ func (g Grant) publishesAll() bool {
 	return g.isPublic() && g.Acts&ActionGet != 0 && coversAllNames
 }
 
-// WithoutDomain returns s without a public ACL that needs an S3 domain.
-func (s ObjectProperties) WithoutDomain() ObjectProperties {
-	if s.Access == AccessPublic && !s.AnyHost {
-		s.Access = AccessAsBucket
-	}
-	return s
-}
-
 // ACL returns only the ACL of s, for a renamed or restored object.
 func (s ObjectProperties) ACL() ObjectProperties {
 	return ObjectProperties{Access: s.Access, AnyHost: s.AnyHost}
 }
-
-// NeedsDomain reports whether g is a public grant that is in effect only on nodes with an S3 domain.
-func (g Grant) NeedsDomain() bool { return g.Account == "" && !g.AnyHost }
 
 // requiredLevel returns the lowest feature level at which a bucket policy may contain g.
 func (g Grant) requiredLevel() Level {

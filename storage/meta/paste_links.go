@@ -31,7 +31,7 @@ type CreateLink struct {
 	Created   int64    `cbor:"5,keyasint"`
 	Expires   int64    `cbor:"6,keyasint"` // 0: never
 	DeleteKey [32]byte `cbor:"7,keyasint"`
-	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; older ringbin versions would not find it
+	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; from Level3 on
 	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 

@@ -141,31 +141,6 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	return none{}
 }
 
-// recordRingSynced records a node's report that it has copied all content that the next placement ring assigns to
-// it. When all nodes have reported, that ring becomes current. Only older versions send this command; newer
-// ones send [PartitionsSynced].
-func (t *tx) recordRingSynced(_ Header, c RingSynced) none {
-	next := t.cache.next
-	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
-	if n, ok := next.Node(c.Node); !ok || n.Incarnation != c.Incarnation {
-		refuse(storage.KindConflict, "ring_names_stranger", nil)
-	}
-	synced, _ := table.Get[syncedRecord](t, singletonKey(singleSynced))
-	if synced.Version != c.Version {
-		synced = syncedRecord{Version: c.Version}
-	}
-	if i, there := slices.BinarySearch(synced.Nodes, c.Node); !there {
-		synced.Nodes = slices.Insert(synced.Nodes, i, c.Node)
-	}
-	if len(synced.Nodes) < len(next.Nodes) {
-		table.Put(t, singletonKey(singleSynced), synced)
-		return none{}
-	}
-	t.finishRingChange(next)
-	t.reloadCache()
-	return none{}
-}
-
 // recordPartitionsSynced records which partitions a node has finished copying during a ring change. Each partition that
 // enough of its new owners have copied is then assigned to them in the current ring.
 func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {

@@ -7,7 +7,7 @@ import (
 )
 
 // CodingSetting is a value of the setting erasure_coding: the name of a [storage.Scheme]. In [Settings], "off" is
-// stored as the empty value, which is also what older clusters have.
+// stored as the empty value, which is also what settings from before it existed have.
 type CodingSetting string
 
 var codingChoices = []string{storage.Replicated.String(), storage.Scheme42.String(), storage.Scheme33.String()}

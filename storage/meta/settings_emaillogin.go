@@ -1,7 +1,7 @@
 package meta
 
 // EmailLogin is a value of the setting email_login. In [Settings], "off" is stored as the empty value, which is also
-// what older clusters have.
+// what settings from before it existed have.
 type EmailLogin string
 
 // The values of the setting email_login.

@@ -283,7 +283,7 @@ func checkSettings(s *Settings) error {
 // patch can be stored.
 func (p SettingsPatch) requiredLevel() (level Level) {
 	if p.HashBin != nil || p.S3 != nil {
-		level = Level2 // older versions lack the fields HashBin and S3, even if they are empty
+		level = Level2 // logs below that level have neither field, not even an empty one
 	}
 	set := map[string]bool{}
 	forEachSetting("", reflect.ValueOf(p), func(name string, _ reflect.Value) { set[name] = true })

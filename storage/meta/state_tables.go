@@ -256,10 +256,3 @@ type Counts struct {
 	Buckets int64 `cbor:"22,keyasint,omitempty" json:"buckets"`
 	Objects int64 `cbor:"23,keyasint,omitempty" json:"objects"`
 }
-
-// syncedRecord tracks a change of the hash ring. It lists the nodes that have finished copying the
-// content that the new ring assigns to them.
-type syncedRecord struct {
-	Version uint64           `cbor:"1,keyasint"`
-	Nodes   []storage.NodeID `cbor:"2,keyasint"` // sorted
-}
