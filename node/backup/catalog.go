@@ -19,8 +19,7 @@ import (
 // indexes. So the name of a backup is the number generation*generationUnit + index. The generation starts at 1, and
 // grows whenever the cluster's history does not continue that of an earlier backup.
 //
-// Released versions up to 1.0.0 name a backup by its index alone, and may write to the same target during an upgrade.
-// The name must stay a number: version 1.0.0 ignores manifests with other names, and would prune their blobs.
+// The backups that versions up to 1.0.0 have stored are named by their index alone, and share a target with newer ones.
 const (
 	generationUnit   = 1_000_000_000_000_000
 	generationsMax   = 18_000 // names fit into a uint64
@@ -104,7 +103,7 @@ func (tg *target) readManifest(ctx context.Context, file string) (Listed, error)
 			Text: fmt.Sprintf("%s of %s has format %d, but this version supports only %d: use a newer version", file, tg.address, m.Format, formatChunked),
 		}
 	}
-	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10))
+	m.Name = cmp.Or(m.Name, strconv.FormatUint(m.Index, 10)) // the manifests of versions up to 1.0.0 have none
 	number, err := strconv.ParseUint(m.Name, 10, 64)
 	ofSnapshot, _, ours := tg.parseSnapshotName(tg.storedName(m.snapshotName()))
 	if err != nil || !ours || ofSnapshot != number || number%generationUnit != m.Index || m.Format < datadir.FormatReleased ||
@@ -183,7 +182,7 @@ func (tg *target) readManifests(ctx context.Context) (catalog, error) {
 
 // sort puts the backups in order. `head` is the name of the backup in manifest.json.
 //
-// A backup of a released version has no generation in its name. It belongs to the last generation whose history it
+// A backup of a version up to 1.0.0 has no generation in its name. It belongs to the last generation whose history it
 // continues, or else to generation 0, of which manifest.json names the newest backup.
 func (c catalog) sort(head string) {
 	first := map[uint64]Manifest{} // the oldest readable backup of each generation

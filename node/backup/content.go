@@ -106,8 +106,8 @@ type round struct {
 }
 
 // hasNoNewMissingBlobs reports whether all missing blobs were already missing in the round before. That proves that
-// they are lost, because a snapshot taken after the failed read still refers to them. One round is no proof: nodes up
-// to version 1.0.0 respond in the same way for deleted and for lost content.
+// they are lost, because a snapshot taken after the failed read still refers to them. One round is no proof: a node
+// that cannot reach the leader responds in the same way for deleted and for lost content.
 func (r *round) hasNoNewMissingBlobs(before *round) bool {
 	return !slices.ContainsFunc(r.missing, func(cid storage.CID) bool {
 		_, found := slices.BinarySearchFunc(before.missing, cid, storage.CID.Compare)

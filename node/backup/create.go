@@ -445,8 +445,8 @@ func (b *backup) rereadCatalog(ctx context.Context) (catalog, error) {
 	return c, err
 }
 
-// writeLatestManifest copies the manifest of the newest complete backup to manifest.json, where the schedule and
-// released versions look for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
+// writeLatestManifest copies the manifest of the newest complete backup to manifest.json, where the schedule
+// looks for it. Overlapping runs can leave an older one there, so the catalog does not rely on it.
 func (tg *target) writeLatestManifest(ctx context.Context, c catalog) error {
 	at := c.defaultIndex()
 	if at < 0 || c[at].IncompleteReason() != "" {

@@ -362,6 +362,7 @@ func (b *backup) markNeededFiles(ctx context.Context, l Listed, to inventory) er
 		return b.markChunkedSnapshot(ctx, l.Manifest, to)
 	}
 
+	// The backup of a cluster below Level6 has no list of its blobs.
 	if err := b.copySnapshot(ctx, l.Manifest); err != nil {
 		return err
 	}

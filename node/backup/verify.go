@@ -141,6 +141,7 @@ func (tg *target) copySnapshot(ctx context.Context, m Manifest) error {
 	if m.Format >= formatChunked {
 		return tg.joinChunks(ctx, m)
 	}
+	// The backup of a cluster below Level6 has its snapshot in one file.
 	return tg.readFile(ctx, m.snapshotName(), func(r io.Reader) error {
 		f, err := os.OpenFile(tg.localSnapshotPath(), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 		if err != nil {

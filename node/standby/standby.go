@@ -177,7 +177,7 @@ func (s *site) openCurrent() (err error) {
 	if s.current.Successor == known.Successor {
 		return nil
 	}
-	// The record lacks the handover after a crash, or after version 1.3.0.
+	// The record lacks the handover after a crash, or if version 1.3.0 has written it.
 	return s.save(func(r *datadir.Standby) { r.State = s.current.StandbyState })
 }
 

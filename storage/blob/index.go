@@ -191,8 +191,8 @@ func (s *Store) loadIndexState() error {
 }
 
 // EnableIndex makes the store keep an index from now on, and index its existing blobs in the
-// background. It can't be undone. Released versions would not maintain the index, so the caller must
-// wait until the cluster level excludes them.
+// background. It can't be undone. The stores of versions up to 1.0.0 have no index, and those versions would not
+// maintain one, so a node must not call it while its upgrade can still be rolled back.
 func (s *Store) EnableIndex() error {
 	if s.index.enabled.Load() {
 		return nil

@@ -78,7 +78,7 @@ func (l layout) chunkKey(cid storage.CID, chunk uint32) []byte {
 
 // firstTableKey returns the first key in a large blob's SSTable. Its row (the "lead") has an empty value, and exists
 // only to keep the table's first block small. That block is read often: by Pebble when it ingests the
-// table, and by Store.List for every large blob. Tables written by older versions have no such row.
+// table, and by Store.List for every large blob. The tables of blobs that early releases stored have no such row.
 func (l layout) firstTableKey(cid storage.CID) []byte {
 	key := l.chunkKey(cid, 0)
 	return key[:len(key)-chunkNumberBytes]

@@ -27,8 +27,7 @@ const (
 	sweepPauseFactor = 20
 )
 
-// MoveMediumBlobs sets whether blobs above 64 KiB move to the store's drives. Those that have moved stay there. Version
-// 1.3.0 would not find them, so the caller must wait until the cluster level excludes it.
+// MoveMediumBlobs sets whether blobs above 64 KiB move to the store's drives. Those that have moved stay there.
 func (s *Store) MoveMediumBlobs(on bool) { s.medium.setEnabled(on && s.drives.hasDrives()) }
 
 // BelongsOnDrive reports whether a blob is written or moved to a drive, if the store has any.

@@ -150,7 +150,7 @@ func (c *Counter) Now(applied int64, term uint64, moment time.Time) int64 {
 	c.term = term
 	passed := moment.Sub(c.began)
 	now := c.applied + (passed - passed/slower).Milliseconds()
-	if applied > now { // below cluster level 3, the running time follows the clocks when they jump
+	if applied > now { // in entries below cluster level 3, the running time follows the clocks when they jump
 		c.applied, c.began = applied, moment
 		return applied
 	}

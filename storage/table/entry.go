@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// Format versions of a Raft log entry. Version 2 adds the wall-clock time. Entries without that time still
-	// use version 1, so that older releases can read them.
+	// Format versions of a Raft log entry. Version 2 adds the wall-clock time. Version 1 is in all logs below
+	// cluster level 3, which includes the first entries of a new cluster.
 	entryVersion = 1
 	entryDated   = 2
 
@@ -23,7 +23,7 @@ const (
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 // EncodeEntry encodes commands and the leader's timestamp as the data of one log entry. If s.Date is 0,
-// Pack uses the older format, which ringbin's first release can read.
+// the entry has version 1.
 func EncodeEntry(s clock.Stamp, commands [][]byte) []byte {
 	size := datedHead
 	for _, c := range commands {

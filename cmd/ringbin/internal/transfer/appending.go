@@ -20,7 +20,8 @@ import (
 // exportIdentity is importRecord.Source for an import that appends.
 const exportIdentity = "export"
 
-// unfinishedKey is the tag that releases up to 1.2.0 gave a bucket in place of that record.
+// unfinishedKey is the tag that releases up to 1.2.0 gave a bucket in place of that record. A bucket whose import
+// one of them left unfinished still has it.
 const unfinishedKey = "ringbin-import-unfinished"
 
 func hasUnfinishedTag(all map[string]string) bool {

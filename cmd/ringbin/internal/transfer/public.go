@@ -12,7 +12,7 @@ import (
 )
 
 // A node without an S3 domain ignores the public ACLs and policies that ringbin 1.0.0 stored. An import would activate
-// them, so an export sends this header to get only those that are in effect. Nodes before 1.2.0 do not return it.
+// them, so an export sends this header to get only those that are in effect.
 const effectiveHeader = "X-Ringbin-Effective-Access"
 
 func onlyEffective(r client.Request) client.Request {
@@ -57,6 +57,7 @@ func (r *run) addRemarkOnce(text string) {
 }
 
 // remarkUnverifiedAccess names the buckets with public access of which the export does not say whether it was in effect.
+// Exports from releases before 1.2.0 do not.
 func (im *importer) remarkUnverifiedAccess(entries []entry) {
 	hasPublicObject := map[string]bool{}
 	for _, e := range entries {
