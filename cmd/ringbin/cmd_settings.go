@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -85,9 +86,20 @@ refused while a node reads that secret from its data directory.`,
 		if err := confirmPlan(cmd, c, in, *yes); err != nil {
 			return err
 		}
-		return printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
+		err := printResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
+		return explainNewerValue(err, args)
 	})
 	return cmd
+}
+
+// explainNewerValue names the release that a refused value needs, because a node of 1.4.0 only calls it invalid.
+func explainNewerValue(err error, assignments []string) error {
+	const name = "paste69.keys_mode"
+	e, responded := errors.AsType[*client.Error](err)
+	if !responded || e.Detail(name) == nil || !slices.Contains(assignments, name+"="+meta.KeysModeMail) {
+		return err
+	}
+	return fmt.Errorf("%w. The value %s needs version %s on all nodes", err, meta.KeysModeMail, meta.Level8.Release())
 }
 
 func settingsResetCommand() *cobra.Command {

@@ -91,3 +91,16 @@ func TestPutReportsADroppedName(t *testing.T) {
 	file := filepath.Join(fileSet{"a": "text"}.write(t), "a")
 	userRig{t: t}.fails(exitcode.Failed, "without its name", "put", file, "--days=30", "--key=k", node)
 }
+
+func TestNewerValueNamesItsRelease(t *testing.T) {
+	t.Parallel()
+	node := serverOf(t, func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error":"Invalid","code":"invalid_parameter","details":{"paste69.keys_mode":"must be closed, log, open or off"}}`, http.StatusBadRequest)
+	})
+	for value, isNewer := range map[string]bool{"mail": true, "post": false} {
+		code, _, problems := failing("settings", "set", "paste69.keys_mode="+value, "--admin-token=t", node)
+		if code == exitcode.OK || strings.Contains(problems, "needs version 2.0.0 on all nodes") != isNewer {
+			t.Errorf("%s: exit code %d: %s", value, code, problems)
+		}
+	}
+}
