@@ -193,7 +193,7 @@ func uploadServer(t *testing.T, h http.HandlerFunc) (url string) {
 // acceptUpload answers an upload as a node does that knows no names.
 func acceptUpload(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String()})
+	_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String(), Filename: r.URL.Query().Get("filename")})
 }
 
 // TestPutSendsSeveralAtATime uses a server that answers only once three uploads have arrived.
