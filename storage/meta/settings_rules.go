@@ -125,7 +125,7 @@ var settingRules = []settingRule{
 	{name: "paste69.rates.read_key.per_second", maximum: rateMax, counts: "requests per second", text: "Reads per second for each key. 0: no limit."},
 	{name: "paste69.rates.read_key.burst", maximum: rateMax, floor: func(s *Settings) int64 { return s.Paste69.Rates.ReadKey.burstMin() }, counts: "requests", text: "Maximum burst of reads for each key."},
 	{name: "paste69.retention_never", choices: []string{"key", "nobody", "anyone"}, text: "Who may create pastes that never expire: clients with a key, nobody, or anyone."},
-	{name: "paste69.keys_mode", choices: keysModeChoices, wrong: checkKeysMode, text: "How a visitor gets a Paste69 key from POST /keys/request: closed refuses, mail sends a link to the visitor's address, log writes that link to the node's log, and open returns the key of a new account. mail needs a mail server and cluster level 8."},
+	{name: "paste69.keys_mode", choices: keysModeChoices, wrong: checkKeysMode, text: "How a visitor gets a Paste69 key from POST /keys/request: closed refuses, mail sends a link to the visitor's address, log writes that link to the node's log, and open returns the key of a new account. mail needs a mail server."},
 	{name: "paste69.fetch_deny", wrong: func(s *Settings) string {
 		// Check only the length. The proposing node has parsed the IP prefixes; Apply must not depend on a
 		// library's parser.
