@@ -23,7 +23,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
@@ -383,8 +383,8 @@ func addAdviceToError(err error) error {
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
 	case responded && e.FromS3() && sitePath.MatchString(e.Path):
 		return fmt.Errorf(`%w. %s is an S3 port: give the port of the node's site, such as 8080, or 9001 in the MinIO image`, err, e.Node)
-	case responded && oldnode.AdviceFor(e) != "":
-		return fmt.Errorf("%w. %s", err, oldnode.AdviceFor(e))
+	case responded && oldnodes.AdviceFor(e) != "":
+		return fmt.Errorf("%w. %s", err, oldnodes.AdviceFor(e))
 	case responded && e.Code() == "insufficient_balance" && e.Detail("payment_url") != nil: // the message includes the details
 		return fmt.Errorf("%w. Add funds at that URL", err)
 	case responded && e.Code() == "insufficient_balance":

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node"
 )
 
@@ -41,7 +41,7 @@ content. Later runs of "ringbin dev" start the new nodes too.`,
 			return err
 		}
 		if r.Nodes != count {
-			return exitcode.Attach(exitcode.Refused, errors.New("no node was added. "+oldnode.Advice(`The running "ringbin dev"`)))
+			return exitcode.Attach(exitcode.Refused, errors.New("no node was added. "+oldnodes.Advice(`The running "ringbin dev"`)))
 		}
 
 		return printResult(cmd, r, func(w io.Writer) {

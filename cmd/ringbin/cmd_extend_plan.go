@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage"
 )
 
@@ -58,7 +58,7 @@ func (u *plannedUpload) label() string {
 
 // selectUploads resolves all operands. Unless `before` is zero, it keeps only the uploads that expire before then.
 func (o *extendOptions) selectUploads(c *client.Client, args []string, before time.Time) ([]*plannedUpload, error) {
-	if err := oldnode.Check(o.cmd.Context(), c); err != nil {
+	if err := oldnodes.Check(o.cmd.Context(), c); err != nil {
 		return nil, err
 	}
 

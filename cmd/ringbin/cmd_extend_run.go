@@ -14,7 +14,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web/expiry"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/errcode"
 )
 
@@ -159,7 +159,7 @@ func (r *extensionRun) record(u *plannedUpload, failure error) error {
 // concernsOneUpload reports whether an upload was removed or extended since it was listed, or its bytes are missing.
 func concernsOneUpload(err error) bool {
 	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Foreign() || oldnode.IsMissingRoute(e) {
+	if !responded || e.Foreign() || oldnodes.IsMissingRoute(e) {
 		return false
 	}
 	return e.Status == http.StatusNotFound || e.Code() == "expiry_changed" || e.Code() == errcode.NotEnoughReplicas

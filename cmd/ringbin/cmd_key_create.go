@@ -14,7 +14,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
@@ -125,9 +125,9 @@ admin.`,
 
 // createKey creates a key and prints it. If an account is named, it uses the admin token even if there is an API key.
 func (o *clientOptions) createKey(account string, in keyRequest) error {
-	connect, check, path := o.accountClient, oldnode.Check, "/api/auth/credentials"
+	connect, check, path := o.accountClient, oldnodes.Check, "/api/auth/credentials"
 	if account != "" {
-		connect, check, path = o.operatorClientOrKey, oldnode.CheckCluster, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
+		connect, check, path = o.operatorClientOrKey, oldnodes.CheckCluster, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
 	}
 	c, err := connect()
 	switch {

@@ -16,7 +16,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/minioiam"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
@@ -80,7 +80,7 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	if err != nil {
 		return exitcode.Usagef(`cannot read the export: %v. Create it with "mc admin cluster iam export ALIAS"`, err)
 	}
-	if err := oldnode.CheckCluster(cmd.Context(), c); err != nil {
+	if err := oldnodes.CheckCluster(cmd.Context(), c); err != nil {
 		return err
 	}
 	keys := export.Keys(minioiam.Options{RootUser: r.rootUser, Now: time.Now()})

@@ -21,7 +21,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web/naming"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -209,7 +209,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
 	if s.Filename != f.name {
-		return stored{}, fmt.Errorf("it was stored as %s, but without its name. %s", s.CID, oldnode.Advice(c.URL()))
+		return stored{}, fmt.Errorf("it was stored as %s, but without its name. %s", s.CID, oldnodes.Advice(c.URL()))
 	}
 	if s.Former != "" {
 		s.renews, s.warning = checkRenewalMoved(u.cmd.Context(), c, s)

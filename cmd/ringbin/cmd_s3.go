@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 )
 
 const webhooksPath = "/api/admin/s3/targets"
@@ -64,7 +64,7 @@ off again, pass --overtaking=false.`,
 		if err != nil {
 			return err
 		}
-		if err := oldnode.CheckCluster(cmd.Context(), c); err != nil {
+		if err := oldnodes.CheckCluster(cmd.Context(), c); err != nil {
 			return err
 		}
 		if err := replaceEmailsByIDs(cmd.Context(), c, owners); err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 )
 
 func shortenCommand() *cobra.Command {
@@ -35,7 +35,7 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 	o.setRunWithClient(o.pasteClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in.URL = args[0]
 		if in.ID != "" {
-			if err := oldnode.Check(cmd.Context(), c); err != nil {
+			if err := oldnodes.Check(cmd.Context(), c); err != nil {
 				return err
 			}
 		}

@@ -22,7 +22,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage"
 )
 
@@ -134,7 +134,7 @@ func (n *note) post(ctx context.Context, reply, contentType string, once bool) (
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if !strings.HasPrefix(resp.Header.Get("Content-Type"), contentType) {
-		return nil, fmt.Errorf("the response is not the paste, so open the link in a browser. %s", oldnode.Advice(n.client.URL()))
+		return nil, fmt.Errorf("the response is not the paste, so open the link in a browser. %s", oldnodes.Advice(n.client.URL()))
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, encryptMax+1))
 	if err == nil && len(body) > encryptMax {

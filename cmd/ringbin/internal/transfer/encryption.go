@@ -9,7 +9,7 @@ import (
 
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage/meta"
 )
 
@@ -57,7 +57,7 @@ func readClusterLimits(ctx context.Context, s3 *client.Client) (s3api.ImportLimi
 func readTargetLimits(ctx context.Context, s3 *client.Client) (s3api.ImportLimits, error) {
 	limits, err := readClusterLimits(ctx, s3)
 	if isUnsupported(err) || err == nil && limits.Level < meta.LevelFloor {
-		return limits, oldnode.Refusal("A node of " + s3.URL())
+		return limits, oldnodes.Refusal("A node of " + s3.URL())
 	}
 	return limits, err
 }

@@ -17,7 +17,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnode"
+	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -440,7 +440,7 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 	defer im.mu.Unlock()
 	im.report.CostCents += response.Cents
 	if err == nil && response.Filename != e.Name {
-		return skipItemError("it is stored without its name. %s", oldnode.Advice(c.URL()))
+		return skipItemError("it is stored without its name. %s", oldnodes.Advice(c.URL()))
 	}
 	return err
 }

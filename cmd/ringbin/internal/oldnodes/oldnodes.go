@@ -1,8 +1,8 @@
-// Package oldnode recognizes nodes that are older than a command needs, and says what to do about them.
+// Package oldnodes recognizes nodes that are older than a command needs, and says what to do about them.
 //
 // Such a node refuses a route that it lacks, but ignores an unknown field. So a command whose request would then be
 // harmful, such as a key without its restriction, first calls [Check] or [CheckCluster].
-package oldnode
+package oldnodes
 
 import (
 	"context"
