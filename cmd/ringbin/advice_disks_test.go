@@ -216,6 +216,7 @@ func (o *operator) overfillDrive() {
 
 func (o *operator) eraseDeletedContent() {
 	o.t.Helper()
+	time.Sleep(2 * time.Minute) // the command asks only if the shorter period makes a deletion final
 	command := o.quoted("settings set deletion_grace_seconds")
 	if out, err := o.try(command...); err == nil || !strings.Contains(out+err.Error(), "--yes") {
 		o.t.Fatalf("the command does not ask for --yes: %v\n%s", err, out)
