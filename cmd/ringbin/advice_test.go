@@ -7,12 +7,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
+
+const day = 24 * time.Hour
 
 // adviceCase provokes a health reason, and follows the advice that "ringbin doctor" then gives. To add one, append it
 // to the table of its subject. TestAdviceHelps stores content first, and afterwards checks that the reason has cleared,

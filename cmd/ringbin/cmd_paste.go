@@ -227,8 +227,6 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	return parsePasteResponse(resp)
 }
 
-const day = 24 * time.Hour
-
 // parseNoteExpiry translates the value of --expires for PasteWizard.
 func parseNoteExpiry(text string) (string, error) {
 	if text == "" || isNever(text) {

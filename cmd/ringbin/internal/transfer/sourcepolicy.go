@@ -78,7 +78,7 @@ const bucketActions = access.ReadSettings | access.Configure | access.List | acc
 
 // parseExportedPolicy returns a bucket with a policy from ringbin, or without one if it is not valid.
 func parseExportedPolicy(text, bucket string) meta.Bucket {
-	b, _ := s3api.ImportLimits{Level: meta.LevelNewest}.ParsePolicy([]byte(text), bucket)
+	b, _ := s3api.ImportLimits{}.ParsePolicy([]byte(text), bucket)
 	return b
 }
 

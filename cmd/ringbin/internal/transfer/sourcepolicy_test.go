@@ -50,7 +50,6 @@ func TestReducePolicy(t *testing.T) {
 		"not an object":  {"", `7`, ",,abl", true, "stays private"},
 		"deny":           {"export", reads + denyB, "a,a,al", true, ""},
 		"escaped deny":   {"export", reads + strings.Replace(denyB, "D", `\u0044`, 1), "a,a,al", true, ""},
-		"deny on 1.2.0":  {"old", reads + denyB, ",,abl", true, "stays private"},
 		"deny by tag":    {"", reads + "," + statement("Deny", all, get, "/b", byTag), "a,a,abl", true, "more requests"},
 		"NotResource":    {"", reads + strings.Replace(denyB, "Resource", "NotResource", 1), ",,abl", true, "more requests"},
 		"NotPrincipal":   {"", reads + strings.Replace(denyB, "Principal", "NotPrincipal", 1), "a,a,abl", true, "more requests"},
@@ -64,9 +63,6 @@ func TestReducePolicy(t *testing.T) {
 		b := &bucketImport{
 			importRun: &importRun{account: "owner", appends: test.setup == "export", cluster: s3api.ImportLimits{Secure: test.setup == "secure"}},
 			name:      "pics", settings: *newSourceSettings("policy", text), isMinIO: test.setup == "minio",
-		}
-		if test.setup != "old" {
-			b.cluster.Level = meta.Level6
 		}
 		if b.appends {
 			b.accounts = []string{"other"}
