@@ -83,11 +83,11 @@ func (c *followedRig) awaitReached(moment time.Time) (index uint64) {
 
 func (c *followedRig) timeline() *backup.Timeline {
 	c.t.Helper()
-	timeline, err := backup.ReadTimeline(c.t.Context(), c.target.To, c.target.Access)
+	survey, err := backup.ReadSurvey(c.t.Context(), c.target.To, c.target.Access)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return timeline
+	return survey.Timeline
 }
 
 func (c *followedRig) verify(name, at string) backup.VerifyReport {

@@ -27,7 +27,7 @@ type Survey struct {
 	Unchecked []string `json:"unchecked"`
 }
 
-// ReadSurvey is [List] and [ReadTimeline] without what depends on a missing snapshot or a damaged segment. It takes no lock.
+// ReadSurvey is [List] and the [Timeline], without what depends on a missing snapshot or a damaged segment. It takes no lock.
 func ReadSurvey(ctx context.Context, address string, access Access) (*Survey, error) {
 	tg, err := openTarget(address, access, nil)
 	if err != nil {

@@ -53,16 +53,6 @@ func (p place) String() string { return fmt.Sprintf("%s@%d", p.base.Name, p.inde
 
 func toTime(ms int64) time.Time { return time.UnixMilli(ms).UTC() }
 
-// ReadTimeline returns the timeline of the target at an address. It reads only manifests, the names of files, and the last segment.
-func ReadTimeline(ctx context.Context, address string, access Access) (*Timeline, error) {
-	tg, err := openTarget(address, access, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer tg.files.close()
-	return tg.readTimeline(ctx)
-}
-
 func (tg *target) readTimeline(ctx context.Context) (*Timeline, error) {
 	c, err := tg.readCatalog(ctx) // first, because the segments that lead to a snapshot are older than its manifest
 	if err != nil {

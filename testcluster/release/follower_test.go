@@ -133,7 +133,7 @@ func (f *follower) reaches(t *testing.T) (time.Time, error) {
 		err := getJSON("http://"+f.admin+"/healthz", "", &status)
 		return status.Reaches, err
 	}
-	timeline, err := backup.ReadTimeline(t.Context(), f.dir, f.access)
+	timeline, err := backup.ReadSurvey(t.Context(), f.dir, f.access)
 	if err != nil || len(timeline.Ranges) == 0 {
 		return time.Time{}, err
 	}
@@ -143,7 +143,7 @@ func (f *follower) reaches(t *testing.T) (time.Time, error) {
 // checkUnbroken checks that a backup can restore every moment since a time.
 func checkUnbroken(t *testing.T, target string, access backup.Access, since time.Time) {
 	t.Helper()
-	timeline, err := backup.ReadTimeline(t.Context(), target, access)
+	timeline, err := backup.ReadSurvey(t.Context(), target, access)
 	if err != nil {
 		t.Fatal(err)
 	}
