@@ -89,8 +89,8 @@ func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raf
 	return l.state.RunCommand(ctx, set)
 }
 
-// initialSettings returns the settings of a new cluster. They depend on its feature level and on the disk sizes
-// of its founding nodes. `ready` is false while the leader waits for their answers, at most foundingWait.
+// initialSettings returns the settings of a new cluster. They depend on the disk sizes of its founding nodes.
+// `ready` is false while the leader waits for their answers and their level, at most foundingWait.
 func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
 	founders := l.view.MemberIDs(raft)
 	if founders == nil {
@@ -115,5 +115,5 @@ func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s
 	if (!responded || l.view.FSM.Level() < level) && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
-	return meta.NewClusterSettings(l.view.FSM.Level(), health.SmallestVolume(statuses)), true
+	return meta.NewClusterSettings(health.SmallestVolume(statuses)), true
 }

@@ -193,13 +193,13 @@ func isMalformedLink(link *string) bool {
 
 // DefaultSettings returns the settings that a new cluster would get on the current members' disks.
 func (s *Service) DefaultSettings() meta.Settings {
-	return meta.NewClusterSettings(s.n.fsm.Level(), s.n.manager.SmallestVolume())
+	return meta.NewClusterSettings(s.n.manager.SmallestVolume())
 }
 
 // ResetSettings gives the named settings their values in [Service.DefaultSettings], and returns all settings.
 // Only the operator may call it.
 func (s *Service) ResetSettings(ctx context.Context, c accounts.Caller, names []string) (meta.Settings, error) {
-	p, err := meta.ResetSettings(names, s.Settings(), s.DefaultSettings(), s.n.fsm.Level())
+	p, err := meta.ResetSettings(names, s.Settings(), s.DefaultSettings())
 	if err != nil {
 		return meta.Settings{}, err
 	}

@@ -108,7 +108,7 @@ func TestUsableCapacity(t *testing.T) {
 	}
 	var settings meta.Settings
 	a, err := c.Operator(0).Do(http.MethodGet, "/api/admin/settings", nil, nil)
-	if err != nil || a.JSON(&settings) != nil || settings.AnonymousQuotaBytes != meta.NewClusterSettings(meta.LevelNewest, smallest).AnonymousQuotaBytes {
+	if err != nil || a.JSON(&settings) != nil || settings.AnonymousQuotaBytes != meta.NewClusterSettings(smallest).AnonymousQuotaBytes {
 		t.Errorf("settings: %v %s", err, a.Body)
 	}
 	c.Stop(1)

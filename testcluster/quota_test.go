@@ -31,7 +31,7 @@ func TestSimOneAddressFillsNoDisk(t *testing.T) {
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
 		const size, paidEvery = 100_000, 10 * time.Minute
-		s := meta.NewClusterSettings(meta.Level2, 200_000_000)
+		s := meta.NewClusterSettings(200_000_000)
 		c := testcluster.Start(t, 3, testcluster.Options{})
 		body := fmt.Sprintf(`{"anonymous_daily_bytes":%d,"anonymous_quota_bytes":%d}`, s.AnonymousDailyBytes, s.AnonymousQuotaBytes)
 		c.Configure(body)

@@ -133,8 +133,7 @@ func PublicBlockDocument(flags meta.BlockFlags) string {
 	return string(text)
 }
 
-// CheckSetting returns an error if the cluster would refuse a document that [ParseSetting] parses. Without l.Level, it
-// cannot tell whether the webhooks of notifications exist.
+// CheckSetting returns an error if the cluster would refuse a document that [ParseSetting] parses. l must have its details.
 func (l ImportLimits) CheckSetting(subresource, text string) error {
 	s, err := ParseSetting(subresource, text)
 	if err != nil {
@@ -144,7 +143,7 @@ func (l ImportLimits) CheckSetting(subresource, text string) error {
 		return l.lockTooLongError()
 	}
 	for _, rule := range s.Events {
-		if l.Level != 0 && !slices.Contains(l.Targets, rule.Target) {
+		if !slices.Contains(l.Targets, rule.Target) {
 			return fmt.Errorf(`the account cannot use a webhook named %s: the operator can register it with "ringbin s3 target add"`, rule.Target)
 		}
 	}

@@ -118,7 +118,7 @@ func conditionRules() []HeaderRule {
 		rule(names("If-Unmodified-Since"), onPageForms, onObjects, onParts, onDeletions,
 			harmless("Content never changes", onContent.On...),
 			harmless("If-Match takes precedence").when("the request has `If-Match`", hasIfMatch),
-			applied("It fails for a bin that was last changed before 1.3.0, because that time is unknown", onBins.On...).when("it is a date", isDate),
+			applied("It fails if the time of the bin's last change is unknown", onBins.On...).when("it is a date", isDate),
 			applied("It is compared with the creation of a paste, and fails for a short link", onPastes.On...).when("it is a date", isDate),
 			harmless("Nothing has changed since then").when("it is not in the past", isNotInThePast), rejected(unchecked)),
 		rule(names("If-Modified-Since", "If-Range"), harmless("HTTP defines it only for reads, and caches add it automatically")),

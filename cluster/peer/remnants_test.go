@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"slices"
 	"testing"
 
@@ -42,13 +41,5 @@ func TestRemnants(t *testing.T) {
 	got, err := unsealed(7, 100, body)
 	if err = errors.Join(err, body.Close()); err != nil || !bytes.Equal(got, someContent[7:107]) {
 		t.Errorf("%d bytes, %v", len(got), err)
-	}
-}
-
-// TestOlderNodeRefusesRemnantsWithoutACode pins how callers tell such a node from one that is unreachable.
-func TestOlderNodeRefusesRemnantsWithoutACode(t *testing.T) {
-	t.Parallel()
-	if _, err := replyingClient(t, http.NotFound).Remnants(t.Context(), "server", []storage.CID{someCID}); err == nil || storage.CodeOf(err) != "" {
-		t.Error(err)
 	}
 }

@@ -311,7 +311,7 @@ var memberAdviceCases = []adviceCase{
 			o.restartWith(2, func(c *node.Config) { c.Secret = o.Config(0).Secret })
 		},
 	},
-	{code: health.CodeOlderNode, unprovoked: "a cluster that has served a request is past the floor, and each case begins with one"},
+	{code: health.CodeOlderNode, unprovoked: "each case begins past the floor, so package release follows this advice with a released program"},
 	{
 		code: health.CodeUpgrade, nodes: 2,
 		configure: func(_ *operator, i int, c *node.Config) {

@@ -111,7 +111,7 @@ func (s *oldState) createS3Key(id, secret string, scopes ...string) {
 func (s *oldState) toDataDir() string {
 	s.t.Helper()
 	s.raiseTo(meta.LevelFloor)
-	s.apply(meta.SetSettings{Patch: meta.NewClusterSettings(meta.LevelFloor, 0).Patch()})
+	s.apply(meta.SetSettings{Patch: meta.NewClusterSettings(0).Patch()})
 
 	saved, dataDir := s.t.TempDir(), filepath.Join(s.t.TempDir(), "data")
 	_, err := backup.Create(s.t.Context(), backup.CreateOptions{Dir: saved, Source: s})

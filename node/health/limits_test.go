@@ -23,7 +23,7 @@ func TestMissingLimits(t *testing.T) {
 			func(*meta.Settings) {}, 5,
 			command + " anonymous_quota_bytes=10737418240 anonymous_daily_bytes=1073741824 free_quota_bytes=10737418240 concurrent_requests_key=256 concurrent_requests_ip=64",
 		},
-		"a new cluster":         {func(s *meta.Settings) { *s = meta.NewClusterSettings(meta.Level2, 1<<40) }, 0, ""},
+		"a new cluster":         {func(s *meta.Settings) { *s = meta.NewClusterSettings(1 << 40) }, 0, ""},
 		"no anonymous uploads":  {func(s *meta.Settings) { bounded(s); s.Paste69.AnonymousUploads = false }, 1, command + " free_quota_bytes=10737418240"},
 		"accounts have a quota": {func(s *meta.Settings) { bounded(s); s.QuotaBytes = 1; s.Paste69.Enabled = false }, 0, ""},
 		"on purpose":            {func(s *meta.Settings) { s.UnlimitedOK = true }, 0, ""},

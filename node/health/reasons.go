@@ -103,7 +103,7 @@ func CountMissingLimits(s meta.Settings, statuses map[storage.NodeID]peer.Status
 	if s.UnlimitedOK {
 		return 0, ""
 	}
-	advised := meta.NewClusterSettings(meta.Level2, SmallestVolume(statuses))
+	advised := meta.NewClusterSettings(SmallestVolume(statuses))
 	anonymous := s.Paste69.Enabled && s.Paste69.AnonymousUploads
 	var set strings.Builder
 	for _, l := range []struct {

@@ -17,32 +17,32 @@ const (
 	volumeIfUnknown = 100 << 30 // bytes
 )
 
-// NewClusterSettings returns the settings of a new cluster that starts at a given
-// feature level. The leader stores them before the first ring. To change a default,
-// change it here; existing clusters keep theirs. Settings that were introduced at a
-// higher level are not set.
+// NewClusterSettings returns the settings of a new cluster, which must be valid at [LevelFloor]. The leader stores them
+// before the first ring. To change a default, change it here; existing clusters keep theirs.
 //
 // volumeBytes is the size of the smallest disk volume among the members; 0: unknown.
 // With up to three members each of them has a copy of everything, so the smallest
 // volume limits the whole cluster.
-func NewClusterSettings(at Level, volumeBytes int64) Settings {
-	s := ReleasedSettings()
-	if at < Level2 {
-		return s
-	}
+func NewClusterSettings(volumeBytes int64) Settings {
+	s := settingsWithQuotas(volumeBytes)
+	s.S3.UploadDays = uploadDaysDefault
+	s.ClockProofSeconds = clockProofDefault
+	s.Undo = true
+	s.MediumBlobsOnDrives = true
+	return s
+}
+
+// settingsWithQuotas adds quotas and concurrency limits to [ReleasedSettings]. The raise to Level8 applies them, so
+// they are as frozen as that level.
+func settingsWithQuotas(volumeBytes int64) Settings {
 	if volumeBytes <= 0 {
 		volumeBytes = volumeIfUnknown
 	}
+	s := ReleasedSettings()
 	s.AnonymousQuotaBytes = volumeBytes / unpaidShare
 	s.FreeQuotaBytes = min(volumeBytes/unpaidShare, freeQuotaMax)
 	s.AnonymousDailyBytes = min(volumeBytes/dailyShare, dailyMax)
 	s.ConcurrentKey, s.ConcurrentIP = 256, 64
-	s.S3.UploadDays = uploadDaysDefault
-	if at >= Level3 {
-		s.ClockProofSeconds = clockProofDefault
-	}
-	s.Undo = at >= Level7
-	s.MediumBlobsOnDrives = at >= Level7
 	return s
 }
 

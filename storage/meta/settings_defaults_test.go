@@ -47,14 +47,8 @@ func TestSettingsPatchIsWhole(t *testing.T) {
 	released := ReleasedPaste69()
 	released.PlainLinks = true // a setting that was added later is not in the patch
 	equal(t, "released", w.f.Settings().Paste69, released)
-	for _, level := range []Level{LevelReleased, LevelMembers, Level2} {
-		c := SetSettings{Patch: NewClusterSettings(level, 1<<40).Patch()}
-		if _, err := EncodeCommand(Header{}, c); err != nil {
-			t.Error(err)
-		}
-		if needs := RequiredLevel(c); needs > level {
-			t.Errorf("the settings of a new cluster at level %d need level %d", level, needs)
-		}
+	if needs := RequiredLevel(SetSettings{Patch: NewClusterSettings(1 << 40).Patch()}); needs > LevelFloor {
+		t.Errorf("the settings of a new cluster need level %d", needs)
 	}
 }
 
@@ -67,10 +61,9 @@ func TestNewClustersHaveQuotas(t *testing.T) {
 		{1000 << 30, 100 << 30, 10 << 30, 1 << 30},
 		{0, 10 << 30, 10 << 30, 1 << 30},
 	} {
-		s := NewClusterSettings(Level2, c.volume)
+		s := NewClusterSettings(c.volume)
 		equal(t, "quotas", []int64{s.AnonymousQuotaBytes, s.FreeQuotaBytes, s.AnonymousDailyBytes}, []int64{c.anonymous, c.free, c.daily})
 	}
-	equal(t, "below the level", NewClusterSettings(LevelMembers, 1<<40), ReleasedSettings())
 }
 
 // TestReleasedSettingsStay checks that the settings of a cluster that stores none

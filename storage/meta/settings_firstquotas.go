@@ -28,7 +28,7 @@ func (t *tx) migrateQuotas(volumeBytes *int64) {
 		return
 	}
 
-	usual := NewClusterSettings(Level2, *volumeBytes)
+	usual := settingsWithQuotas(*volumeBytes)
 	anonymousQuota := max(usual.AnonymousQuotaBytes, quotaHeadroom*s.unpaidUsage(readAnonymousAccount(t)))
 	p := SettingsPatch{
 		AnonymousQuotaBytes: new(cmp.Or(s.AnonymousQuotaBytes, anonymousQuota)),

@@ -100,12 +100,11 @@ type SettingInfo struct {
 
 	unit     settingUnit
 	typ      reflect.Type
-	level    Level
 	expected string // the valid values with their unit, as the end of an error message
 }
 
 // DescribeSettings describes all settings, in the order of their fields.
-func DescribeSettings() []SettingInfo { return describeSettings(NewClusterSettings(LevelNewest, 0)) }
+func DescribeSettings() []SettingInfo { return describeSettings(NewClusterSettings(0)) }
 
 // describeSettings describes all settings, with the defaults and the ranges that follow from s.
 func describeSettings(s Settings) (all []SettingInfo) {
@@ -116,7 +115,7 @@ func describeSettings(s Settings) (all []SettingInfo) {
 		}
 		info := SettingInfo{
 			Name: name, Text: rule.text, Range: cmp.Or(rule.expected, rule.describeRange(&s, v)),
-			unit: rule.unit, typ: v.Type(), level: rule.level, expected: rule.describeExpected(&s, v),
+			unit: rule.unit, typ: v.Type(), expected: rule.describeExpected(&s, v),
 		}
 		info.Default = cmp.Or(volumeDefaults[name], info.format(v))
 		all = append(all, info)
@@ -199,17 +198,14 @@ func (s Settings) CheckPatch(p SettingsPatch) error {
 	return nil
 }
 
-// ResetSettings returns the patch that gives the named settings their values in `defaults`. It skips settings that a
-// cluster at the given level cannot store, because those still have their defaults.
-func ResetSettings(names []string, current, defaults Settings, level Level) (p SettingsPatch, err error) {
+// ResetSettings returns the patch that gives the named settings their values in `defaults`.
+func ResetSettings(names []string, current, defaults Settings) (p SettingsPatch, err error) {
 	for _, name := range names {
 		info, found := FindSetting(name)
 		if !found {
 			return p, storage.Invalid("meta.ResetSettings", "invalid_parameter", "names", strconv.Quote(name)+" is not a setting")
 		}
-		if info.level <= level {
-			err = errors.Join(err, info.Set(&p, current, info.Value(defaults)))
-		}
+		err = errors.Join(err, info.Set(&p, current, info.Value(defaults)))
 	}
 	return p, err
 }

@@ -12,7 +12,7 @@ import (
 // TestSettingsReadBack prints every setting, parses the text, and expects the same settings again.
 func TestSettingsReadBack(t *testing.T) {
 	t.Parallel()
-	want := NewClusterSettings(LevelNewest, 1<<40)
+	want := NewClusterSettings(1 << 40)
 	want.CORSOrigins, want.MaxUploadBytes = []string{"https://a.example", "https://b.example"}, 1500_000_000
 	want.Paste69.FetchDeny = []string{"192.0.2.0/24"}
 	var p SettingsPatch
@@ -72,7 +72,7 @@ func TestEveryNumberHasUnit(t *testing.T) {
 
 func TestResetSettings(t *testing.T) {
 	t.Parallel()
-	defaults := NewClusterSettings(LevelNewest, 1<<40)
+	defaults := NewClusterSettings(1 << 40)
 	changed := defaults.patched(SettingsPatch{})
 	changed.CORSOrigins, changed.Contact, changed.FreeQuotaBytes, changed.S3.EncryptedVolumes = []string{"*"}, "ann@example.org", 0, true
 	changed.Paste69.Rates.ReadKey = Rate{PerSecond: 1, Burst: 2}
@@ -80,13 +80,11 @@ func TestResetSettings(t *testing.T) {
 	for _, info := range DescribeSettings() {
 		names = append(names, info.Name)
 	}
-	p, err := ResetSettings(names, changed, defaults, LevelNewest)
+	p, err := ResetSettings(names, changed, defaults)
 	equal(t, "error", err, nil)
 	for _, info := range DescribeSettings() {
 		equal(t, info.Name, string(info.Value(changed.patched(p))), string(info.Value(defaults)))
 	}
-	p, _ = ResetSettings(names, changed, ReleasedSettings(), Level(1))
-	equal(t, "level of a reset in an old cluster", p.requiredLevel() <= Level(1), true)
 }
 
 func TestParseSetting(t *testing.T) {

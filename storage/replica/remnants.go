@@ -126,7 +126,7 @@ func (r *Replicator) listRemnantsOn(ctx context.Context, id storage.NodeID, cont
 		} else {
 			found, err = r.o.Peers.Remnants(ctx, id, batch)
 		}
-		// Failures of the network have codes. Without one, the node is too old for the call, or its index is corrupt.
+		// Failures of the network have codes. Without one, the node's index is corrupt.
 		if err != nil && storage.CodeOf(err) == "" && ctx.Err() == nil {
 			partial = true
 			found, err = r.statRecordedNames(ctx, id, batch)

@@ -84,7 +84,7 @@ func (a FirstAccount) Normalized() FirstAccount {
 // Repeating a request that took effect changes nothing, and sets Repeated in the result. Any other request to a cluster
 // that has or had accounts returns KindConflict (already_initialized).
 func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, settings meta.SettingsPatch, scopes []string) (meta.InitResult, error) {
-	const op = "accounts.Init"
+	const op = "accounts.InitWithScopes"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.InitResult{}, err
 	}
