@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants chaos-teeth sim histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -46,7 +46,7 @@ try-kubernetes: ## the chart on real kubelets; needs make boxes, and the program
 	RINGBIN_CONTAINERS=box RINGBIN_KUBERNETES=1 $(CONTAINER_TESTS) -run '^TestKubernetes' ./testcluster/containers
 
 try-install: ## the commands of docs/start/install.md and the units, under real systemd; needs make boxes
-	sh cmd/ringbin/package/try/try.sh
+	sh cmd/ringbin/package/try/try.sh $(LAST_RELEASE) $(REFUSED_RELEASE)
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
 	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -parallel 3 -timeout 20m -run 'Machines$$' ./testcluster/manual
@@ -117,7 +117,7 @@ race-quick: ## the quick tests of RACE_PACKAGES with the race detector
 precompile: export GOGC := 300
 precompile: ## fills the build cache for the targets that compile with other flags or from other sources
 	$(GO) list -export ./cmd/ringbin >/dev/null
-	for release in $(RELEASES); do $(WITH_RELEASE) $$release true; done
+	for release in $(LAST_RELEASE) $(REFUSED_RELEASE); do $(WITH_RELEASE) $$release true; done
 	$(GO) list -export -test $(RACE_QUICK) >/dev/null
 
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
@@ -159,8 +159,6 @@ docs: ## the pages in docs/reference, from the program, and the Kubernetes manif
 mutants: ## deliberate bugs, enabled one by one: a test must catch each
 	RINGBIN_MUTANTS=$(or $(RINGBIN_MUTANTS),all) $(GO) test -vet=off -count=1 -v -parallel $(AT_ONCE) -timeout 180m -run '^TestMutants$$' ./testcluster/internal/mutants
 
-chaos-teeth: mutants ## deprecated name of make mutants
-
 POWER_CUTS ?= 100
 UNDO_RACES ?= 20
 
@@ -189,17 +187,19 @@ screens: ## every page in a real browser, in all sizes and schemes; pictures in 
 images: ## the screenshots in docs/images
 	RINGBIN_IMAGES=1 $(GO) test -vet=off -count=1 -v -run TestManualScreenshots ./api
 
-# The released versions that data and clients are held to: those with test data, or the one in RELEASE.
-RELEASES := $(or $(RELEASE),$(notdir $(wildcard testcluster/release/testdata/*)))
-WITH_RELEASE := GO=$(GO) sh testcluster/release/with-release.sh
+# The last release runs beside this version. The one before it is below the floor, so this version must refuse to run beside it.
+LAST_RELEASE    := f1a9cef9
+REFUSED_RELEASE := 0b7e62e4
+WITH_RELEASE    := GO=$(GO) sh testcluster/release/with-release.sh
 
 fixtures: ## data written by RELEASE, kept as test data: run it once for each release, see docs/internals/development.md
 	RINGBIN_FIXTURES=1 $(WITH_RELEASE) $(or $(RELEASE),$(error RELEASE=... must name a commit or tag)) $(GO) test -vet=off -count=1 -v -timeout 20m -run TestMakeFixtures ./testcluster/release
 
-upgrade: ## nodes, dialogues, commands and programs of all releases, or of RELEASE, beside this version
-	set -e; for release in $(RELEASES); do $(WITH_RELEASE) $$release sh -ec ' \
-		$(GO) test -vet=off -count=1 -v -timeout 20m -run "TestUpgrade|TestConsumer" ./testcluster/release; \
-		$(GO) test -vet=off -count=1 -parallel 4 -timeout 20m $(TEST_FLAGS) -run "^TestDialogues" ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3'; done
+upgrade: ## both ways to upgrade, and the dialogues, commands and Go program of the last release
+	$(WITH_RELEASE) $(REFUSED_RELEASE) sh -c 'RINGBIN_REFUSED_BIN=$$RINGBIN_RELEASE_BIN $(WITH_RELEASE) $(LAST_RELEASE) \
+		$(GO) test -vet=off -count=1 -v -timeout 30m -run "^TestUpgrade" ./testcluster/release'
+	$(WITH_RELEASE) $(LAST_RELEASE) \
+		$(GO) test -vet=off -count=1 -parallel 4 -timeout 20m $(TEST_FLAGS) -run '^TestDialogues' ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3
 
 MINIO ?= $(shell command -v minio)
 

@@ -242,43 +242,18 @@ func TestComposeSecrets(t *testing.T) {
 	}
 }
 
-// TestComposeUpgrade begins with the released file and image, whose nodes start only with a chosen secret.
+// TestComposeUpgrade begins with the released file and image.
 func TestComposeUpgrade(t *testing.T) {
-	startRelease := func(e *engine, env ...string) composeCluster {
-		c := newComposeCluster(e, e.releasedSource("compose.yaml"), env...)
-		e.docker("tag", e.releasedImage(), c.imageName())
-		c.run("up", "--no-build", "--detach")
-		return c
-	}
-	upgrade := func(e *engine, env ...string) composeCluster {
-		c := newComposeCluster(e, sourceRoot, env...)
-		c.run("up", "--build", "--wait", "--wait-timeout", "300")
-		c.checkPublishedPorts()
-		c.checkBallast()
-		return c
-	}
+	const secret = "a-secret-that-the-user-has-chosen"
+	e := newEngine(t)
+	released := newComposeCluster(e, e.releasedSource("compose.yaml"), "RINGBIN_INIT_SECRET="+secret)
+	e.docker("tag", e.releasedImage(), released.imageName())
+	released.up()
+	released.put(secret, "old")
 
-	t.Run("running", func(t *testing.T) {
-		const secret = "a-secret-that-the-user-has-chosen"
-		e := newEngine(t)
-		released := startRelease(e, "RINGBIN_INIT_SECRET="+secret)
-		released.up()
-		released.put(secret, "old")
-
-		upgrade(e, "RINGBIN_INIT_SECRET="+secret).checkAllNodesServe(secret, "old")
-	})
-
-	t.Run("broken", func(t *testing.T) {
-		e := newEngine(t)
-		released := startRelease(e)
-		wait.For(t, time.Minute, "n1 refuses the secret", func() bool {
-			log, err := released.try("logs", "n1")
-			return err == nil && strings.Contains(log, "has several lines")
-		})
-		secret := released.onSecretVolume(`tr -d '\n' <s3.secret`)
-
-		c := upgrade(e)
-		c.put(secret, "new")
-		c.checkAllNodesServe(secret, "new")
-	})
+	c := newComposeCluster(e, sourceRoot, "RINGBIN_INIT_SECRET="+secret)
+	c.run("up", "--build", "--wait", "--wait-timeout", "300")
+	c.checkPublishedPorts()
+	c.checkBallast()
+	c.checkAllNodesServe(secret, "old")
 }

@@ -38,7 +38,7 @@ func TestImageUpgradeOpensNoPort(t *testing.T) {
 	}
 	e.docker("stop", released)
 
-	// These options gave a node of the release everything but a reachable address.
+	// These options give a node everything but a reachable address.
 	closed := start("closed", "-e", "RINGBIN_BEHIND_TLS=true", e.image(""))
 	e.awaitOutput("a published port cannot reach it", "logs", closed)
 	if response, err := e.client().Get("http://" + e.address(closed, 8080) + "/livez"); err == nil {

@@ -27,7 +27,7 @@ import (
 )
 
 // releasedCommit is the release from which the tests upgrade.
-const releasedCommit = "0b7e62e4"
+const releasedCommit = "f1a9cef9"
 
 var sourceRoot = box.SourceRoot
 

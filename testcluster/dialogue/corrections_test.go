@@ -14,7 +14,7 @@ func TestCorrected(t *testing.T) {
 		{"another file's", []Correction{{"b/y.txtar", "=> 500", "=> 404", "it is not there"}}, "GET /x\n=> 500\n"},
 		{"one", []Correction{{"a/x.txtar", "=> 500", "=> 404", "it is not there"}}, "GET /x\n=> 404\n"},
 		{"without a reason", []Correction{{"a/x.txtar", "=> 500", "=> 404", " "}}, ""},
-		{"of another release", []Correction{{"a/x.txtar", "=> 501", "=> 404", "it is not there"}}, "GET /x\n=> 500\n"},
+		{"of another release", []Correction{{"a/x.txtar", "=> 501", "=> 404", "it is not there"}}, ""},
 		{"of what is there twice", []Correction{{"a/x.txtar", "GET /", "HEAD /", "it is a head"}}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -156,10 +156,6 @@ func LoadFolder(t *testing.T, below string) (all map[string]*txtar.Archive, rele
 	all = map[string]*txtar.Archive{}
 	for _, file := range files {
 		name := filepath.Join(below, strings.TrimSuffix(filepath.Base(file), ".txtar"))
-		// The corrections for earlier releases could damage a dialogue that is already right.
-		if ar, err := txtar.ParseFile(file); released && err == nil && isCurrent(name, ar) {
-			continue
-		}
 		ar, err := parse(file)
 		if err != nil {
 			t.Fatal(err)

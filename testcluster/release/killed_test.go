@@ -38,11 +38,11 @@ func (f *fixture) makeKilled(t *testing.T) {
 			return dir
 		},
 		Args: func(i int) []string {
-			args := []string{"--raft-log", raftLogs[i%len(raftLogs)], "--ballast-bytes", "0"}
-			if _, drives := memberPaths(root, i); releaseHasDrives() {
-				args = append(args, "--drive", addReleasedDrive(t, drives[0]), "--drive", addReleasedDrive(t, drives[1]))
+			_, drives := memberPaths(root, i)
+			return []string{
+				"--raft-log", raftLogs[i%len(raftLogs)], "--ballast-bytes", "0",
+				"--drive", addReleasedDrive(t, drives[0]), "--drive", addReleasedDrive(t, drives[1]),
 			}
-			return args
 		},
 	})
 	f.Secret, f.Level = string(p.Secret()), waitForLevel(p)

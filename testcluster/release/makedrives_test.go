@@ -16,12 +16,6 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// releaseHasDrives reports whether the released program can store blobs on drives.
-func releaseHasDrives() bool {
-	_, err := os.Stat(filepath.Join(releasedSource, "storage", "drive"))
-	return err == nil
-}
-
 // addReleasedDrive makes a directory a drive with the released program, and returns its path.
 func addReleasedDrive(t *testing.T, path string) string {
 	t.Helper()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -15,9 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/storage/meta"
 	"ringbin/testcluster"
-	"ringbin/testcluster/dialogue"
 	"ringbin/testcluster/processes"
 )
 
@@ -35,7 +32,6 @@ type matrix struct {
 	t         *testing.T
 	p         *processes.Cluster
 	transport *http.Transport
-	level     meta.Level // of the release
 	owner     s3Key
 	keys      map[string]s3Key // by a description; the zero key is an anonymous client
 	cells     []cell
@@ -66,19 +62,10 @@ const (
 )
 
 // TestUpgradeMatrix runs every S3 operation with every kind of key before, during and after an upgrade. What succeeded
-// must still succeed, what was denied must stay denied, and events must keep their order, except as listed in
-// [dialogue.PermissionCorrections]. RINGBIN_UPGRADE_TO names a program to upgrade to instead of this version.
+// must still succeed, what was denied must stay denied, and events must keep their order.
 func TestUpgradeMatrix(t *testing.T) {
-	if releasedBin == "" {
-		t.Skip("make upgrade runs it, with a released program")
-	}
-	if !releaseHasBuckets() {
-		t.Skip("the release has no S3 API")
-	}
-	now := os.Getenv("RINGBIN_UPGRADE_TO")
-	if now == "" {
-		now = processes.Build(t)
-	}
+	needRelease(t)
+	now := processes.Build(t)
 	m := startMatrix(t)
 	before := m.run(stages[0])
 	count := map[outcome]int{}
@@ -105,19 +92,15 @@ func startMatrix(t *testing.T) *matrix {
 		Args: func(int) []string { return []string{"--s3-domain", s3Domain} },
 	})
 	t.Cleanup(m.transport.CloseIdleConnections)
-	m.level = waitForLevel(m.p)
+	waitForLevel(m.p)
 	m.p.Clients().Configure(0, `{"rate_limit_ip_per_minute": 0, "rate_limit_key_per_minute": 0}`)
 	m.createBuckets(m.createKeys())
-	if m.level >= meta.Level3 {
-		m.p.Clients().Configure(0, `{"s3": {"encrypted_volumes": true}}`)
-		m.createTargets()
-	}
+	m.p.Clients().Configure(0, `{"s3": {"encrypted_volumes": true}}`)
+	m.createTargets()
 	for _, op := range matrixOperations(t) {
 		for bucket := range strings.FieldsSeq(op.buckets) {
 			for _, key := range slices.Sorted(maps.Keys(m.keys)) {
-				if matrixBuckets[bucket] <= m.level {
-					m.cells = append(m.cells, cell{op, len(m.cells), bucket, key})
-				}
+				m.cells = append(m.cells, cell{op, len(m.cells), bucket, key})
 			}
 		}
 	}
@@ -151,7 +134,7 @@ func (m *matrix) send(k s3Key, line, body string, header ...string) testcluster.
 	return a
 }
 
-// atS3Domain sets the host at which every release serves anonymous clients. Requests still go to the node's address.
+// atS3Domain sets the host at which a node serves anonymous clients. Requests still go to the node's address.
 type atS3Domain struct{ http.RoundTripper }
 
 func (d atS3Domain) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -229,38 +212,28 @@ func (m *matrix) runCell(c cell, stage string) outcome {
 	return succeeded
 }
 
-// newerWrites lists the operations that 1.0.0 does not have, besides those that read a bucket's settings.
-var newerWrites = []string{"PutBucketOwnershipControls", "GetImportLimits", "PutBucketImport"}
-
-// requireEveryOperation fails if 1.0.0 accepts one of its writes from no key. Those cells would test nothing.
+// requireEveryOperation fails if the release accepts one of the writes from no key. Those cells would test nothing.
 func (m *matrix) requireEveryOperation(outcomes map[string]outcome) {
 	for _, op := range matrixOperations(m.t) {
 		works := slices.ContainsFunc(m.cells, func(c cell) bool { return c.name == op.name && outcomes[c.String()] == succeeded })
-		if m.level == meta.Level3 && !works && !strings.HasPrefix(op.name, "GetBucket") && !slices.Contains(newerWrites, op.name) {
+		if !works && !strings.HasPrefix(op.name, "GetBucket") {
 			m.t.Errorf("%s succeeds with no key", op.name)
 		}
 	}
 }
 
 func (m *matrix) compare(stage string, before, after map[string]outcome) {
-	broken, corrected := map[string][]string{}, 0
+	broken := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		was, is := before[name], after[name]
 		lost, gained := was == succeeded && is != succeeded, was == denied && is == succeeded
-		switch {
-		case !lost && !gained:
-		case (gained || is == denied) && dialogue.IsPermissionCorrected(name, gained):
-			corrected++
-		default:
+		if lost || gained {
 			what, who, _ := strings.Cut(name, " by ")
 			change := fmt.Sprintf("%s was %s and is %s", what, was, is)
 			broken[change] = append(broken[change], who)
 		}
 	}
-	total := 0
 	for _, change := range slices.Sorted(maps.Keys(broken)) {
-		total += len(broken[change])
 		m.t.Errorf("%s: %s, for: %s", stage, change, strings.Join(broken[change], "; "))
 	}
-	m.t.Logf("%s: %d cells broken, %d corrected", stage, total, corrected)
 }

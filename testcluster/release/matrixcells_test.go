@@ -5,7 +5,6 @@ package release_test
 import (
 	"crypto/md5"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -16,14 +15,14 @@ import (
 	"ringbin/storage/meta"
 )
 
-// matrixBuckets are the buckets of the matrix, with the level of the first release that can configure them.
-var matrixBuckets = map[string]meta.Level{
-	"plain":     meta.Level2,
-	"public":    meta.Level2,
-	"scratch":   meta.Level2, // the cells change its configuration
-	"versioned": meta.Level3,
-	"suspended": meta.Level3, // each object has an old version null behind a delete marker
-	"locked":    meta.Level3, // with a default retention, and every other configuration
+// matrixBuckets are the buckets of the matrix.
+var matrixBuckets = []string{
+	"plain",
+	"public",
+	"scratch", // the cells change its configuration
+	"versioned",
+	"suspended", // each object has an old version null behind a delete marker
+	"locked",    // with a default retention, and every other configuration
 }
 
 // documents are valid configurations, by subresource.
@@ -149,15 +148,12 @@ func writeOperations() []operation {
 	}
 }
 
-// createKeys creates keys with each scope that the release knows and with the usual combinations, and keys of a second
+// createKeys creates keys with each scope and with the usual combinations, and keys of a second
 // account, whose id it returns.
 func (m *matrix) createKeys() (guest string) {
 	owner, _ := m.p.Clients().Account(0, 0)
 	guest, _ = m.p.Clients().Account(0, 0)
 	create := func(name, account, scopes, more string) {
-		if meta.RequiredLevel(meta.CreateS3Key{Scopes: strings.Split(scopes, ",")}) > m.level {
-			return
-		}
 		a := m.send(s3Key{Key: m.p.OperatorToken()}, "POST /api/admin/accounts/"+account+"/apikeys",
 			`{"name": "k", "api": "s3", "scopes": ["`+strings.ReplaceAll(scopes, ",", `","`)+`"]`+more+`}`)
 		var k s3Key
@@ -171,9 +167,7 @@ func (m *matrix) createKeys() (guest string) {
 	}
 	for _, scopes := range []string{"read,write", "write", "append", "put"} {
 		create(scopes+" of a guest", guest, scopes, "")
-		if m.level >= meta.Level3 {
-			create(scopes+" for a prefix", owner, scopes, `, "buckets": ["`+strings.Join(slices.Collect(maps.Keys(matrixBuckets)), `/in/","`)+`/in/"]`)
-		}
+		create(scopes+" for a prefix", owner, scopes, `, "buckets": ["`+strings.Join(matrixBuckets, `/in/","`)+`/in/"]`)
 	}
 	m.owner = m.keys["read,write"]
 	return guest
@@ -181,17 +175,14 @@ func (m *matrix) createKeys() (guest string) {
 
 func (m *matrix) createBuckets(guest string) {
 	const policy = `{"Statement": {"Effect": "Allow", "Principal": {"AWS": %q}, "Action": ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], "Resource": "arn:aws:s3:::%s/in/*"}}`
-	for bucket := range matrixBuckets {
+	for _, bucket := range matrixBuckets {
 		m.must(m.owner, "PUT /"+bucket, "")
-		if m.level >= meta.Level3 && bucket != "scratch" {
+		if bucket != "scratch" {
 			m.must(m.owner, "PUT /"+bucket+"?policy", fmt.Sprintf(policy, guest, bucket))
 		}
 	}
 	m.must(m.owner, "PUT /public?acl", "", publicRead...)
-	configured := "plain?lifecycle"
-	if m.level >= meta.Level3 {
-		configured += " scratch?versioning versioned?versioning locked?versioning locked?object-lock locked?cors locked?lifecycle locked?tagging locked?publicAccessBlock"
-	}
+	const configured = "plain?lifecycle scratch?versioning versioned?versioning locked?versioning locked?object-lock locked?cors locked?lifecycle locked?tagging locked?publicAccessBlock"
 	for path := range strings.FieldsSeq(configured) {
 		_, subresource, _ := strings.Cut(path, "?")
 		m.must(m.owner, "PUT /"+path, documents[subresource])
@@ -200,7 +191,7 @@ func (m *matrix) createBuckets(guest string) {
 
 // createObjects stores the objects that the cells of all stages expect.
 func (m *matrix) createObjects() {
-	for bucket := range matrixBuckets {
+	for _, bucket := range matrixBuckets {
 		m.must(m.owner, "PUT /"+bucket+"/in/shared", "old")
 	}
 	forEachObject := func(method, body, prefix string) {
@@ -213,9 +204,8 @@ func (m *matrix) createObjects() {
 		})
 	}
 	forEachObject(http.MethodPut, "old", "/")
-	if m.level >= meta.Level3 {
-		m.must(m.owner, "PUT /suspended?versioning", documents["versioning"])
-		forEachObject(http.MethodDelete, "", "/suspended/")
-		m.must(m.owner, "PUT /suspended?versioning", strings.Replace(documents["versioning"], "Enabled", "Suspended", 1))
-	}
+
+	m.must(m.owner, "PUT /suspended?versioning", documents["versioning"])
+	forEachObject(http.MethodDelete, "", "/suspended/")
+	m.must(m.owner, "PUT /suspended?versioning", strings.Replace(documents["versioning"], "Enabled", "Suspended", 1))
 }

@@ -68,9 +68,6 @@ func eventKeys(stage string) (all []string) {
 }
 
 func (m *matrix) causeEvents(stage string) {
-	if len(m.targets) == 0 {
-		return
-	}
 	for _, r := range m.targets {
 		r.mu.Lock()
 		r.stage, r.failures, r.queued, r.got = stage, r.outage, false, nil

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -34,6 +33,12 @@ var removedLabels = map[string]string{
 	`code="secret_ignored"`: "a node that would ignore its configured secret refuses to start",
 }
 
+// removedMetrics explains why no query needs a metric any more.
+var removedMetrics = map[string]string{
+	"ringbin_scrub_bytes":        "the release lists it as deprecated",
+	"ringbin_scrub_found_copies": "the release lists it as deprecated",
+}
+
 var (
 	labelPair  = regexp.MustCompile(`(\w+)="[^"]*"`)
 	metricName = regexp.MustCompile(`\b[a-z]+_\w+`)
@@ -44,10 +49,7 @@ var (
 // released program gave it.
 func metricsStay(t *testing.T, old, now string) {
 	t.Helper()
-	var flags []string
-	if releaseHasDrives() { // some metrics exist only for a drive
-		flags = []string{"--drive", addReleasedDrive(t, t.TempDir())}
-	}
+	flags := []string{"--drive", addReleasedDrive(t, t.TempDir())} // some metrics exist only for a drive
 	p := processes.Start(t, old, 1, processes.Options{Args: func(int) []string { return flags }})
 	before := scrape(t, p)
 	p.Replace(0, now)
@@ -64,11 +66,14 @@ func metricsStay(t *testing.T, old, now string) {
 	checked, gone := 0, []string{}
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		was, is := before[name], after[name]
-		// ringbin's own metrics count as documented, also those of the first release, which has no list of them.
+		// ringbin's own metrics all count as documented.
 		if !strings.HasPrefix(name, "ringbin_") && !slices.Contains(documented, name) {
 			if is == nil {
 				gone = append(gone, name)
 			}
+			continue
+		}
+		if removedMetrics[name] != "" {
 			continue
 		}
 		checked++
@@ -88,13 +93,13 @@ func metricsStay(t *testing.T, old, now string) {
 	}
 }
 
-// releasedManual returns the text of the release's files about monitoring. Earlier releases lack some of them.
+// releasedManual returns the text of the release's files about monitoring.
 func releasedManual(t *testing.T) string {
 	t.Helper()
 	var all []byte
-	for _, file := range []string{"reference/metrics.md", "monitoring.md", "operate/monitoring.md", "monitoring/alerts.yml", "monitoring/dashboard.json"} {
+	for _, file := range []string{"reference/metrics.md", "operate/monitoring.md", "monitoring/alerts.yml", "monitoring/dashboard.json"} {
 		b, err := os.ReadFile(filepath.Join(releasedSource, "docs", file))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, b...)

@@ -6,29 +6,19 @@ import (
 	cryptorand "crypto/rand"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"ringbin/storage"
 )
 
-// s3Key is a key of S3. It is zero if the released version has no buckets.
+// s3Key is a key of S3.
 type s3Key struct{ ID, Key string }
 
 // objectBucket is the path of the bucket for all objects of a load.
 const objectBucket = "/load"
 
-func releaseHasBuckets() bool {
-	_, err := os.Stat(filepath.Join(releasedSource, "api", "s3"))
-	return err == nil
-}
-
-// startObjects starts a client that stores objects, if the released version has buckets.
+// startObjects starts a client that stores objects.
 func (l *load) startObjects() {
-	if !releaseHasBuckets() {
-		return
-	}
 	l.repeat(func() error {
 		if l.objects == (s3Key{}) {
 			return l.makeBucket()
@@ -82,13 +72,9 @@ func (l *load) putObject(path, body string) error {
 // replaceObjects turns on versions after an upgrade, and replaces each object. From then on, the load expects the old
 // objects as versions with the id "null".
 func (l *load) replaceObjects() error {
-	if l.objects == (s3Key{}) {
-		return nil
+	if err := l.putObject("?versioning", documents["versioning"]); err != nil {
+		return err
 	}
-	l.p.WaitFor("a level that allows versions", func() bool {
-		a, err := l.once(0, l.objects.put("?versioning", `<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>`))
-		return err == nil && a.Status == http.StatusOK
-	})
 	for i, k := range l.kept {
 		if k.s3 == (s3Key{}) {
 			continue

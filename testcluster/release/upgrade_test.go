@@ -24,23 +24,21 @@ const (
 // raftLogs are the values of --raft-log.
 var raftLogs = []string{"bolt", "pebble"}
 
-// TestUpgrade runs this version together with a released one. "make upgrade" runs
-// it.
-func TestUpgrade(t *testing.T) {
+// needRelease skips a test that runs without the last release's program.
+func needRelease(t *testing.T) {
+	t.Helper()
 	if releasedBin == "" {
 		t.Skip("make upgrade runs it, with a released program")
 	}
+}
+
+// TestUpgrade runs this version together with the last release.
+func TestUpgrade(t *testing.T) {
+	needRelease(t)
 	now := processes.Build(t)
 	t.Run("node by node", func(t *testing.T) { nodeByNode(t, releasedBin, now) })
-	if releaseHasCoding() {
-		t.Run("coded and encrypted", func(t *testing.T) { codedDuringUpgrade(t, releasedBin, now) })
-	} else {
-		t.Run("coding", func(t *testing.T) { codingAfterUpgrade(t, releasedBin, now) })
-		t.Run("encryption", func(t *testing.T) { encryptionAfterUpgrade(t, releasedBin, now) })
-	}
-	if releaseHasFollowers() {
-		t.Run("followers", func(t *testing.T) { followersDuringUpgrade(t, releasedBin, now) })
-	}
+	t.Run("coded and encrypted", func(t *testing.T) { codedDuringUpgrade(t, releasedBin, now) })
+	t.Run("followers", func(t *testing.T) { followersDuringUpgrade(t, releasedBin, now) })
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
 	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
@@ -48,17 +46,14 @@ func TestUpgrade(t *testing.T) {
 
 // nodeByNode replaces three released nodes by this version, one at a time and
 // under load. Leaders of each version replicate to followers of the other.
-// The nodes alternate between the kinds of Raft log. Two of them have a drive, which they get with the new
-// version if the release has no drives.
+// The nodes alternate between the kinds of Raft log. Two of them have a drive.
 func nodeByNode(t *testing.T, old, now string) {
 	t.Helper()
 	p, drives := startReleased(t, old)
 	l := startLoad(t, p)
 	l.more()
-	if releaseHasDrives() {
-		for _, path := range drives {
-			p.WaitFor("a blob that the release stored on a drive", func() bool { return len(blobFiles(t, path)) > 0 })
-		}
+	for _, path := range drives {
+		p.WaitFor("a blob that the release stored on a drive", func() bool { return len(blobFiles(t, path)) > 0 })
 	}
 	began := time.Now()
 	status, err := p.Status(0)
@@ -68,9 +63,6 @@ func nodeByNode(t *testing.T, old, now string) {
 	releasedLevel := status.Newest
 	replace := func(i int) {
 		t.Helper()
-		if i < len(drives) && !releaseHasDrives() {
-			p.SetFlags(i, "--drive", drives[i])
-		}
 		p.Replace(i, now)
 		p.WaitFor("the new node is ready", func() bool { return p.Ready(i) })
 	}
@@ -78,10 +70,8 @@ func nodeByNode(t *testing.T, old, now string) {
 	first := (p.WaitLeader() + 1) % len(drives) // a follower with a drive
 	replace(first)
 	l.more() // an old leader with a new follower
-	if releaseHasDrives() {
-		rollBack(t, l, first, old)
-		replace(first)
-	}
+	rollBack(t, l, first, old)
+	replace(first)
 
 	restarts := 0
 	for ; p.WaitLeader() != first; restarts++ {
@@ -132,22 +122,14 @@ func nodeByNode(t *testing.T, old, now string) {
 	}
 }
 
-// startReleased starts three released nodes, and returns the drives of the first two. If the release has no drives, its
-// nodes do not list them.
+// startReleased starts three released nodes, and returns the drives of the first two.
 func startReleased(t *testing.T, old string) (*processes.Cluster, []string) {
 	t.Helper()
-	var drives []string
-	for range 2 {
-		if releaseHasDrives() {
-			drives = append(drives, addReleasedDrive(t, t.TempDir()))
-		} else {
-			drives = append(drives, newDrive(t))
-		}
-	}
+	drives := []string{addReleasedDrive(t, t.TempDir()), addReleasedDrive(t, t.TempDir())}
 	return processes.Start(t, old, 3, processes.Options{
 		Args: func(i int) []string {
 			args := []string{"--raft-log", raftLogs[i%len(raftLogs)]}
-			if i < len(drives) && releaseHasDrives() {
+			if i < len(drives) {
 				args = append(args, "--drive", drives[i])
 			}
 			return args

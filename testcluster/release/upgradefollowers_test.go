@@ -3,8 +3,6 @@
 package release_test
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,12 +11,6 @@ import (
 	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 )
-
-// releaseHasFollowers reports whether the released program has standbys and continuous backups.
-func releaseHasFollowers() bool {
-	_, err := os.Stat(filepath.Join(releasedSource, "node", "standby"))
-	return err == nil
-}
 
 // followedCluster is a cluster under load whose members are upgraded before its followers.
 type followedCluster struct {

@@ -1,6 +1,6 @@
 #!/bin/sh
-# try.sh runs the tests that install the files of dist/ on machines with systemd. It builds those files if they are
-# missing, and the package of 1.3.0, from which the tests upgrade.
+# try.sh LAST REFUSED runs the tests that install the files of dist/ on machines with systemd. It builds those files if
+# they are missing, and the packages of two releases: the last one, and one beside which this version refuses to start.
 set -eu
 
 left_out() {
@@ -15,7 +15,19 @@ export TARGETS=linux/amd64
 grep -qs '_amd64.deb$' dist/SHA256SUMS || ${MAKE:-make} dist IMAGES=
 (cd dist && sha256sum --quiet --check SHA256SUMS)
 
-exec sh testcluster/release/with-release.sh 0b7e62e4 sh -ec '
-	(cd "$RINGBIN_RELEASE_SOURCE" && VERSION= PACKAGES=deb sh cmd/ringbin/package/dist.sh)
-	export RINGBIN_RELEASE_DIST="$RINGBIN_RELEASE_SOURCE/dist"
-	"${GO:-go}" test -vet=off -count=1 -v -timeout 120m -run "UnderSystemd$" ./testcluster/manual'
+released=$(mktemp -d)
+trap 'rm -rf "$released"' EXIT
+trap 'exit 130' INT TERM
+
+# build_package COMMIT DIRECTORY
+build_package() {
+	mkdir -p "$2"
+	sh testcluster/release/with-release.sh "$1" sh -ec '
+		cd "$RINGBIN_RELEASE_SOURCE"
+		VERSION= IMAGES= PACKAGES=deb sh cmd/ringbin/package/dist.sh
+		cp dist/*.deb "$0"' "$2"
+}
+build_package "$1" "$released"
+build_package "$2" "$released/refused"
+
+RINGBIN_RELEASE_DIST=$released "${GO:-go}" test -vet=off -count=1 -v -timeout 120m -run 'UnderSystemd$' ./testcluster/manual
