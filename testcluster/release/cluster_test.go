@@ -225,6 +225,7 @@ func (f *fixture) openMembersIn(t *testing.T, network *simnet.Network, root stri
 			t.Fatal(err)
 		}
 	}
+	requireFloor(t, nodes[0])
 	unfollowReleasedBackups(t, nodes[0])
 	return nodes
 }

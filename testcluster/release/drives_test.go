@@ -46,7 +46,6 @@ func TestFixturesMoveToDrives(t *testing.T) {
 			withDrives := func(c *node.Config) { c.Drives, c.DriveCheckEvery = drives, 100*time.Millisecond }
 			t.Run("move", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time, withDrives)
-				// The cluster level can rise only after the absent members are removed.
 				data.RunFile(t, r, f.script("members"), maps.Clone(f.Vars))
 				wait.Until(t, time.Minute, "move to the drives", func() string { return unmoved(t, r.Node) })
 			})

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 	"ringbin/node/offline"
 	"ringbin/node/openid"
 	"ringbin/storage/meta"
@@ -151,6 +152,14 @@ func TestFixtures(t *testing.T) {
 				fsck(t, dir)
 				f.check(t, dir, f.reads(f.script("members"), f.script("write"))...)
 			})
+			t.Run("rebuilt", func(t *testing.T) {
+				t.Parallel()
+				dir := extractArchive(t, f.archive("data"))
+				if err := os.RemoveAll(filepath.Join(dir, datadir.Meta)); err != nil {
+					t.Fatal(err)
+				}
+				f.check(t, dir, f.reads(f.script("members"), f.script("write"))...)
+			})
 			t.Run("restored", func(t *testing.T) {
 				t.Parallel()
 				write := f.script("write")
@@ -229,6 +238,7 @@ func (f *fixture) open(t *testing.T, dir string, at time.Time, changes ...func(*
 			change(c)
 		}
 	})
+	requireFloor(t, r.Node)
 	unfollowReleasedBackups(t, r.Node)
 	return r, events
 }

@@ -40,6 +40,7 @@ type load struct {
 	p     *processes.Cluster
 	stop  chan struct{}
 	group errgroup.Group
+	turns []func() error // of each client
 
 	objects s3Key // of the account with a bucket
 
@@ -106,6 +107,19 @@ func startLoad(t *testing.T, p *processes.Cluster) *load {
 
 // repeat calls turn until the load ends.
 func (l *load) repeat(turn func() error) {
+	l.turns = append(l.turns, turn)
+	l.startClient(turn)
+}
+
+// resume starts the clients of a finished load again.
+func (l *load) resume() {
+	l.stop = make(chan struct{})
+	for _, turn := range l.turns {
+		l.startClient(turn)
+	}
+}
+
+func (l *load) startClient(turn func() error) {
 	l.group.Go(func() error {
 		for {
 			select {
@@ -246,6 +260,14 @@ func (l *load) refusedFor() (all time.Duration) {
 		}
 	}
 	return all
+}
+
+// checkUninterrupted checks that a finished load has seen no downtime.
+func (l *load) checkUninterrupted(t *testing.T) {
+	t.Helper()
+	if refused, allowed := l.refusedFor(), testenv.Scale(refusedMax); refused >= allowed {
+		t.Errorf("writes were refused for %s in all, %s is allowed", refused, allowed)
+	}
 }
 
 func (l *load) keep(k kept) {

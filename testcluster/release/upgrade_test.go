@@ -5,6 +5,7 @@ package release_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ func TestUpgrade(t *testing.T) {
 	t.Run("join", func(t *testing.T) { joinReleased(t, releasedBin, now) })
 	t.Run("metrics", func(t *testing.T) { metricsStay(t, releasedBin, now) })
 	t.Run("commands", func(t *testing.T) { commandsStay(t, releasedBin, now) })
+	t.Run("commands against the other version", func(t *testing.T) { crossCommands(t, releasedBin, now) })
 }
 
 // nodeByNode replaces three released nodes by this version, one at a time and
@@ -73,15 +75,7 @@ func nodeByNode(t *testing.T, old, now string) {
 	rollBack(t, l, first, old)
 	replace(first)
 
-	restarts := 0
-	for ; p.WaitLeader() != first; restarts++ {
-		if restarts == leadTries {
-			t.Fatal("the new node never led")
-		}
-		i := p.WaitLeader()
-		p.Replace(i, old) // stopping the leader transfers its leadership
-		p.WaitFor("the old node is ready again", func() bool { return p.Ready(i) })
-	}
+	restarts := makeLeader(t, p, first, old)
 	l.more() // a new leader with old followers
 	if got := level(p, first); got > releasedLevel {
 		t.Errorf("the cluster level rose to %d while members know only level %d", got, releasedLevel)
@@ -117,9 +111,21 @@ func nodeByNode(t *testing.T, old, now string) {
 	if l.reads == 0 || l.writes == 0 {
 		t.Error("there was no load")
 	}
-	if allowed := testenv.Scale(refusedMax); refused >= allowed {
-		t.Errorf("writes were refused for %s in all, %s is allowed", refused, allowed)
+	l.checkUninterrupted(t)
+}
+
+// makeLeader restarts the other nodes, which run the program `old`, until node i leads. It returns the number of restarts.
+func makeLeader(t *testing.T, p *processes.Cluster, i int, old string) (restarts int) {
+	t.Helper()
+	for ; p.WaitLeader() != i; restarts++ {
+		if restarts == leadTries {
+			t.Fatal("the new node never led")
+		}
+		leader := p.WaitLeader()
+		p.Replace(leader, old) // stopping the leader transfers its leadership
+		p.WaitFor("the old node is ready again", func() bool { return p.Ready(leader) })
 	}
+	return restarts
 }
 
 // startReleased starts three released nodes, and returns the drives of the first two.
@@ -185,7 +191,8 @@ func restartAll(t *testing.T, p *processes.Cluster) {
 }
 
 // joinReleased lets a node of this version join a released one, and then a
-// released one join both. All nodes must then have all data.
+// released one join both. All nodes must then have all data. A leader of this version must admit a
+// released node, too, and know the name that it asks for.
 func joinReleased(t *testing.T, old, now string) {
 	t.Helper()
 	flags := []string{fmt.Sprint("--raft-multiplier=", testenv.RaftMultiplierFor(3))}
@@ -204,5 +211,16 @@ func joinReleased(t *testing.T, old, now string) {
 	t.Logf("joined %s: %d of %d things lost, %d balances wrong", releasedName, lost, len(l.kept)+len(l.bins), wrong)
 	for _, f := range l.failed {
 		t.Error(f)
+	}
+
+	const upgraded = 1
+	makeLeader(t, p, upgraded, old)
+	admitted := p.Join(old, flags...)
+	p.WaitFor("the released node that joins is ready", func() bool { return p.Ready(admitted) })
+
+	namesake := p.Join(old, append(flags, "--name", "n0")...)
+	waitForExit(t, p, namesake)
+	if log := p.LogText(namesake); !strings.Contains(log, "name_taken") {
+		t.Errorf("a released node with a member's name was not told so:\n%s", log)
 	}
 }

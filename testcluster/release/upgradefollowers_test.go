@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/backup"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/processes"
 	"ringbin/testcluster/wait"
 )
 
@@ -21,14 +22,20 @@ type followedCluster struct {
 	releasedLevel meta.Level
 }
 
+func newFollowedCluster(t *testing.T, p *processes.Cluster, now string) followedCluster {
+	t.Helper()
+	secret := string(p.Secret())
+	c := followedCluster{primary: newPrimary(t, secret, p.Addr(0), p.Addr(1), p.Addr(2)), now: now, releasedLevel: waitForLevel(p)}
+	p.Clients().Configure(0, `{"rate_limit_ip_per_minute":0,"paste69":{"rates":{"read_addr":{"per_second":0}}}}`)
+	return c
+}
+
 // followersDuringUpgrade replaces all members while a standby and two continuous backups of the release keep running.
 // The level must wait until two of them are upgraded and the third is removed, and no follower may miss a write.
 func followersDuringUpgrade(t *testing.T, old, now string) {
 	t.Helper()
 	p, _ := startReleased(t, old)
-	secret := string(p.Secret())
-	c := followedCluster{primary: newPrimary(t, secret, p.Addr(0), p.Addr(1), p.Addr(2)), now: now, releasedLevel: waitForLevel(p)}
-	p.Clients().Configure(0, `{"rate_limit_ip_per_minute":0,"paste69":{"rates":{"read_addr":{"per_second":0}}}}`)
+	c := newFollowedCluster(t, p, now)
 	standby := c.startStandby(t, old, "second-site", t.TempDir())
 	continuous := c.startBackup(t, old, t.TempDir(), backup.Access{})
 	retired := c.startBackup(t, old, t.TempDir(), backup.Access{})
@@ -58,6 +65,15 @@ func followersDuringUpgrade(t *testing.T, old, now string) {
 	if err := c.load.finish(); err != nil {
 		t.Error(err)
 	}
+	checkUnbroken(t, retired.dir, retired.access, began)
+	c.checkFollowers(t, standby, continuous, began)
+}
+
+// checkFollowers lets the followers catch up with a finished load, and kills the cluster. Each must then have every
+// acknowledged write, and the backup must have no gap since a time.
+func (c followedCluster) checkFollowers(t *testing.T, standby, continuous *follower, since time.Time) {
+	t.Helper()
+	p := c.load.p
 	ended := time.Now()
 	for _, f := range []*follower{standby, continuous} {
 		f.waitPast(t, ended)
@@ -65,10 +81,9 @@ func followersDuringUpgrade(t *testing.T, old, now string) {
 	}
 	p.KillAll(0, 1, 2)
 
-	checkUnbroken(t, retired.dir, retired.access, began)
-	checkUnbroken(t, continuous.dir, continuous.access, began)
-	c.auditCopy(t, "backup", restoreMoment(t, continuous.dir, continuous.access, secret, backup.Latest))
-	c.run(t, now, "standby", "promote", "--data-dir", standby.dir, "--force")
+	checkUnbroken(t, continuous.dir, continuous.access, since)
+	c.auditCopy(t, "backup", restoreMoment(t, continuous.dir, continuous.access, string(p.Secret()), backup.Latest))
+	c.run(t, c.now, "standby", "promote", "--data-dir", standby.dir, "--force")
 	c.auditCopy(t, "standby", standby.dir)
 	for _, failure := range c.load.failed {
 		t.Error(failure)
@@ -120,6 +135,6 @@ func (c followedCluster) auditCopy(t *testing.T, kind, dir string) {
 	lost, wrong := l.audit()
 	l.p.Stop(0)
 	fsck(t, dir)
-	t.Logf("upgrade from %s, level %d to %d: its %s followed %d writes: %d of %d things lost, %d balances wrong",
-		releasedName, c.releasedLevel, meta.LevelNewest, kind, l.writes, lost, len(l.kept)+len(l.bins), wrong)
+	t.Logf("upgrade from level %d to %d: its %s followed %d writes: %d of %d things lost, %d balances wrong",
+		c.releasedLevel, meta.LevelNewest, kind, l.writes, lost, len(l.kept)+len(l.bins), wrong)
 }

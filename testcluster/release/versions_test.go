@@ -19,7 +19,7 @@ func TestVersionsOfReleasedObjects(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			dir := extractArchive(t, f.archive("restored")) // all members in it take part, so its level rises
+			dir := extractArchive(t, f.archive("restored"))
 			t.Run("open", func(t *testing.T) {
 				r, _ := f.open(t, dir, f.Time)
 				f.play(t, r, append([]string{"versions.txtar"}, f.reads()...)...)

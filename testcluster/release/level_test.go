@@ -8,8 +8,18 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 )
+
+// requireFloor checks the level of a ready node. Absent members and the release's followers must not have held it.
+func requireFloor(t *testing.T, n *node.Node) {
+	t.Helper()
+	s, err := n.Service().ClusterStatus(t.Context(), accounts.Caller{Operator: true})
+	if err != nil || meta.Level(s.Level) < meta.LevelFloor {
+		t.Fatalf("the node is ready at level %d, below the floor: %v", s.Level, err)
+	}
+}
 
 var backupJobAdvice = regexp.MustCompile(`^backup .*"ringbin backup unfollow ([^"]+)"`)
 
