@@ -11,7 +11,7 @@ import (
 
 // release is the version of this source code. Packages, archives and metrics get their version from
 // the built program. TestOneVersion checks that the manual names the same version.
-const release = "1.4.0"
+const release = "2.0.0"
 
 // programVersion returns the version that was set at build time, or else the constant `release`.
 func programVersion() string { return cmp.Or(version, release) }

@@ -90,7 +90,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: ringbin
-          image: ringbin:1.4.0
+          image: ringbin:2.0.0
           command: # a pod in maintenance has its volumes but runs no node, for a restore or a recovery
             - sh
             - -c
@@ -134,6 +134,7 @@ spec:
             - {name: gossip-tcp, containerPort: 8082}
             - {name: gossip-udp, containerPort: 8082, protocol: UDP}
             - {name: admin, containerPort: 8083}
+          terminationMessagePolicy: FallbackToLogsOnError # "kubectl describe pod" shows why a node has refused to start
           startupProbe: # opening a large store after a crash takes time, and a restore can take days
             httpGet: {path: /livez, port: http}
             periodSeconds: 2

@@ -246,7 +246,7 @@ func TestComposeSecrets(t *testing.T) {
 func TestComposeUpgrade(t *testing.T) {
 	const secret = "a-secret-that-the-user-has-chosen"
 	e := newEngine(t)
-	released := newComposeCluster(e, e.releasedSource("compose.yaml"), "RINGBIN_INIT_SECRET="+secret)
+	released := newComposeCluster(e, e.sourceOf(releasedCommit, "compose.yaml"), "RINGBIN_INIT_SECRET="+secret)
 	e.docker("tag", e.releasedImage(), released.imageName())
 	released.up()
 	released.put(secret, "old")

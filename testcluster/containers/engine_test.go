@@ -159,23 +159,29 @@ func (e *engine) image(target string) string {
 	return e.buildOnce(cmp.Or(target, "default"), func() []string { return []string{"--target=" + target, sourceRoot} })
 }
 
-// releasedImage returns the image of the newest release, built by that release's Dockerfile.
+// releasedImage returns the image of the newest release.
 func (e *engine) releasedImage() string {
 	e.t.Helper()
-	return e.buildOnce("released", func() []string {
+	return e.imageOf(releasedCommit, "RINGBIN_RELEASE_BIN")
+}
+
+// imageOf returns the image of a release, built by that release's Dockerfile. The variable can name its program.
+func (e *engine) imageOf(commit, variable string) string {
+	e.t.Helper()
+	return e.buildOnce(commit, func() []string {
 		if e.box == nil {
-			return []string{e.releasedSource()}
+			return []string{e.sourceOf(commit)}
 		}
 
-		const build = `sh testcluster/release/with-release.sh ` + releasedCommit + ` sh -c 'cp "$RINGBIN_RELEASE_BIN" "$0"' "$1"`
-		program, err := e.provideProgram("RINGBIN_RELEASE_BIN", build)
+		build := `sh testcluster/release/with-release.sh ` + commit + ` sh -c 'cp "$RINGBIN_RELEASE_BIN" "$0"' "$1"`
+		program, err := e.provideProgram(variable, build)
 		if err != nil {
 			e.t.Fatal(err)
 		}
 
 		// The release can name an older Go than the stand-in has.
 		builder := regexp.MustCompile(`golang:\S+`).FindString(e.sourceText("Dockerfile"))
-		return []string{"--from", builder, "--volume", program + ":/released:ro", e.releasedSource("Dockerfile", "go.mod", "go.sum")}
+		return []string{"--from", builder, "--volume", program + ":/released:ro", e.sourceOf(commit, "Dockerfile", "go.mod", "go.sum")}
 	})
 }
 
@@ -189,13 +195,13 @@ func (e *engine) sourceText(name string) string {
 	return string(text)
 }
 
-// releasedSource returns a directory with the given files of the newest release, or with all of them.
-func (e *engine) releasedSource(files ...string) string {
+// sourceOf returns a directory with the given files of a release, or with all of them.
+func (e *engine) sourceOf(commit string, files ...string) string {
 	e.t.Helper()
 	dir := e.dir()
 	archive := filepath.Join(e.dir(), "source.tar")
 
-	e.output(exec.Command("git", append([]string{"-C", sourceRoot, "archive", "--output", archive, releasedCommit}, files...)...))
+	e.output(exec.Command("git", append([]string{"-C", sourceRoot, "archive", "--output", archive, commit}, files...)...))
 	e.output(exec.Command("tar", "-C", dir, "-xf", archive))
 	return dir
 }

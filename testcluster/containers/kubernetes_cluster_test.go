@@ -38,24 +38,29 @@ func kubePrograms(t *testing.T) []box.Mount {
 	return mounts
 }
 
-// kubeFiles returns a directory with the newest release's manifest, this tree's program, and the images of both.
+// kubeFiles returns a directory with the manifests of two releases, this tree's program, and the images of all three.
 func kubeFiles(t *testing.T) string {
 	t.Helper()
 	e := newEngine(t)
 	e.needBox() // the images get fixed names
 
 	const manifest = "docs/kubernetes/ringbin.yaml"
-	dir := e.releasedSource(manifest)
+	dir := e.sourceOf(releasedCommit, manifest)
+	refusedManifest := filepath.Join(e.sourceOf(refusedCommit, manifest), manifest)
 	const script = `cd "$1"
 		mv ` + manifest + ` released.yaml
+		cp "$5" refused.yaml
+		refused=docker.io/library/$(sed -n 's/^ *image: //p' refused.yaml)
 		old=docker.io/library/$(sed -n 's/^ *image: //p' released.yaml)
 		new=registry.example/$(sed -n 's/^ *image: //p' "$2")
 		docker tag "$3" $old
 		docker tag "$4" $new
+		docker tag "$6" $refused
 		tar -C /usr/bin -ch catatonit | docker import --change 'ENTRYPOINT ["/catatonit", "-P"]' - localhost/pause
-		docker save --multi-image-archive --output images.tar $old $new localhost/pause
+		docker save --multi-image-archive --output images.tar $refused $old $new localhost/pause
 		cp /prebuilt ringbin`
-	e.output(e.command("bash", "-euc", script, "bash", dir, filepath.Join(sourceRoot, manifest), e.releasedImage(), e.image("")))
+	e.output(e.command("bash", "-euc", script, "bash", dir, filepath.Join(sourceRoot, manifest), e.releasedImage(), e.image(""),
+		refusedManifest, e.imageOf(refusedCommit, "RINGBIN_REFUSED_BIN")))
 	return dir
 }
 

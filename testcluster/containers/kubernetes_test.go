@@ -33,6 +33,7 @@ func TestKubernetes(t *testing.T) {
 		{"lifecycle", (*kubeUser).disruptPods},
 		{"single", (*kubeUser).runOneReplica},
 		{"upgrade", (*kubeUser).upgradeAndRestore},
+		{"refusal", (*kubeUser).upgradeFromRefusedRelease},
 	}
 	finished := 0
 	for _, scenario := range scenarios {
@@ -79,6 +80,27 @@ func (u *kubeUser) upgradeAndRestore() {
 	u.awaitMembers(3)
 	u.awaitBackup()
 	w.check("restore")
+}
+
+// upgradeFromRefusedRelease tries a rolling update with Helm and without it, and then stops all pods as advised.
+func (u *kubeUser) upgradeFromRefusedRelease() {
+	u.sh("kubectl apply -f /cluster/refused.yaml")
+	w := u.startWriter()
+	u.awaitMembers(3)
+	w.check("the refused release's manifest and image")
+
+	u.refused(u.block("--take-ownership"), "or upgrade to 1.4.0 first")
+	u.awaitField("statefulset ringbin", "{.metadata.generation}", "1")
+
+	apply, _, _ := strings.Cut(u.block("kubectl apply"), "kubectl rollout")
+	u.sh(apply)
+	u.await("kubectl describe pod ringbin-2 | grep 'stop all nodes.*upgrade the cluster to 1.4.0'")
+	u.awaitField("pods", "{..ready}", "true true false")
+	w.checkUninterrupted("a refused rolling update")
+
+	u.follow("--replicas=0", "kubectl apply")
+	u.awaitHealthy(3)
+	w.check("upgrade after stopping all pods")
 }
 
 func (u *kubeUser) runOneReplica() {

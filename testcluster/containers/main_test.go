@@ -26,8 +26,11 @@ import (
 	"ringbin/testcluster/internal/box"
 )
 
-// releasedCommit is the release from which the tests upgrade.
-const releasedCommit = "f1a9cef9"
+// The releases from which the tests upgrade.
+const (
+	releasedCommit = "f1a9cef9" // the last one
+	refusedCommit  = "0b7e62e4" // this version refuses to start beside it
+)
 
 var sourceRoot = box.SourceRoot
 

@@ -1,5 +1,5 @@
 apiVersion: v2
 name: ringbin
 description: Distributed storage cluster for files, pastes, JSON documents and S3
-version: 1.4.0
-appVersion: 1.4.0
+version: 2.0.0
+appVersion: 2.0.0

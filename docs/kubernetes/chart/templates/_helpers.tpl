@@ -30,6 +30,11 @@ spec:
 {{ if kindIs "float64" . }}{{ int64 . }}{{ else if kindIs "slice" . }}{{ join "," . }}{{ else }}{{ . }}{{ end }}
 {{- end }}
 
+{{/* The version in the tag of an image, or "" if the tag is something else, such as latest. */}}
+{{- define "ringbin.version" -}}
+{{ splitList "@" . | first | regexFind ":v?[0-9]+[.][0-9]+[.][0-9]+(-[^:/]*)?$" | regexFind "[0-9]+[.][0-9]+[.][0-9]+" }}
+{{- end }}
+
 {{/* Refuses what the schema cannot check, or cannot explain. */}}
 {{- define "ringbin.check" }}
   {{- $name := include "ringbin.name" . }}
@@ -40,9 +45,20 @@ spec:
   {{- if eq (int .Values.replicas) 2 }}
     {{- fail "replicas: two nodes stop when either fails; use 1, or 3 and more" }}
   {{- end }}
-  {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
+  {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $running := dig "spec" "replicas" 0 $installed }}
   {{- if gt (sub $running .Values.replicas) 1 }}
     {{- fail (printf "replicas: the cluster has %v pods; decommission one at a time, as in docs/operate/kubernetes.md#scaling" $running) }}
+  {{- end }}
+
+  {{- if and $running (gt (int .Values.replicas) 1) }}
+    {{- $image := (first $installed.spec.template.spec.containers).image }}
+    {{- $from := include "ringbin.version" $image }}
+    {{- $to := include "ringbin.version" (print ":" (.Values.image.tag | default .Chart.AppVersion)) | default .Chart.AppVersion }}
+    {{- if and $from (semverCompare "<1.4.0" $from) (semverCompare ">=2.0.0-0" $to) }}
+      {{- $stop := printf "kubectl --namespace %s scale statefulset %s --replicas=0" .Release.Namespace $name }}
+      {{- fail (printf "image: the pods run %s, beside which this version cannot start. Either stop all pods with %q and repeat this command, or upgrade to 1.4.0 first; see docs/operate/upgrading.md#kubernetes" $from $stop) }}
+    {{- end }}
   {{- end }}
 
   {{- $options := .Values.options | default dict }}

@@ -98,6 +98,7 @@ spec:
             - {name: gossip-tcp, containerPort: 8082}
             - {name: gossip-udp, containerPort: 8082, protocol: UDP}
             - {name: admin, containerPort: 8083}
+          terminationMessagePolicy: FallbackToLogsOnError # "kubectl describe pod" shows why a node has refused to start
           startupProbe: # opening a large store after a crash takes time, and a restore can take days
             httpGet: {path: /livez, port: http}
             periodSeconds: 2
