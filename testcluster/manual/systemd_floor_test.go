@@ -20,7 +20,7 @@ func TestRefusedUpgradeUnderSystemd(t *testing.T) {
 	}
 	a.wantOutput("dpkg-query --show --showformat '${Status}' ringbin", "install ok installed")
 
-	// By default, systemd gives up after five starts in ten seconds.
+	// The node alone stays just below the default limit of five starts in ten seconds, which one manual start would exceed.
 	a.eventually("[ $(" + property(nodeUnit, "NRestarts") + ") -gt 7 ]")
 	a.wantOutput(property(nodeUnit, "StartLimitIntervalUSec"), "0")
 	b.putObject("second")
