@@ -175,18 +175,28 @@ func throughLastRelease(t *testing.T, c *refusedCluster) {
 	c.finishUpgrade(t)
 }
 
-// throughLastReleaseWithHeldLevel leaves the cluster below the floor although all members support it. The first node
-// of this version must raise the level, although an older one leads.
+// throughLastReleaseWithHeldLevel leaves an old backup running, which keeps the cluster below the floor. The first node of
+// this version must wait for it, and raise the level once it has stopped, although an older node leads.
 func throughLastReleaseWithHeldLevel(t *testing.T, c *refusedCluster) {
 	t.Helper()
 	holder := c.startBackup(t, refusedBin, t.TempDir(), backup.Access{})
 	c.waitListed(t, holder, time.Time{})
-	holder.stop(t)
 
 	c.load.resume()
 	c.roll(releasedBin)
-	c.wantLevel(t, 0, c.releasedLevel)
-	c.raiseThroughFollower(t, c.p.Len())
+	c.pause(t)
+
+	first := (c.p.WaitLeader() + 1) % c.p.Len()
+	c.startUnready(c.now, first)
+	c.waitForOlderNodeReason(t, first)
+	holder.waitPast(t, time.Now())
+	c.wantLevel(t, first, c.releasedLevel)
+
+	holder.stop(t)
+	c.waitReady(first)
+	c.wantLevel(t, first, meta.LevelFloor)
+
+	c.load.resume()
 	c.roll(c.now)
 	c.pause(t)
 	c.load.checkUninterrupted(t)
@@ -195,7 +205,7 @@ func throughLastReleaseWithHeldLevel(t *testing.T, c *refusedCluster) {
 	c.finishUpgrade(t)
 }
 
-// throughLastReleaseWithDeadMember is the same for a level that a dead member holds.
+// throughLastReleaseWithDeadMember checks that one node of this version raises a level that a dead member holds.
 func throughLastReleaseWithDeadMember(t *testing.T, c *refusedCluster) {
 	t.Helper()
 	c.p.Kill(2)
@@ -204,19 +214,13 @@ func throughLastReleaseWithDeadMember(t *testing.T, c *refusedCluster) {
 	c.serve(t)
 	c.wantLevel(t, 0, c.releasedLevel)
 
-	c.raiseThroughFollower(t, 2)
+	first := 1 - c.p.WaitLeader()
+	c.start(c.now, first)
+	c.wantLevel(t, first, meta.LevelFloor)
 	c.serve(t)
 
 	c.start(c.now, 0, 1, 2)
 	c.finishUpgrade(t)
-}
-
-// raiseThroughFollower upgrades one of the first nodes that does not lead. It must become ready at the floor.
-func (c *refusedCluster) raiseThroughFollower(t *testing.T, running int) {
-	t.Helper()
-	follower := (c.p.WaitLeader() + 1) % running
-	c.start(c.now, follower)
-	c.wantLevel(t, follower, meta.LevelFloor)
 }
 
 // replaceOneAtATime installs this version as the packages do. The first node must refuse while the others serve, and
