@@ -23,8 +23,7 @@ import (
 
 // formats are the parts of a data directory that some release before the floor could not read if they changed.
 type formats struct {
-	identity  int
-	level     meta.Level // in node.json
+	identity  int // of node.json, in which every release ignores unknown fields
 	archive   bool
 	blobIndex bool
 }
@@ -94,5 +93,5 @@ func readFormats(t *testing.T, dir string) formats {
 	}
 
 	id := datadir.PeekIdentity(dir)
-	return formats{identity: id.Format, level: id.Level, archive: countFiles(t, logSegments(dir)) > 0, blobIndex: hasIndex}
+	return formats{identity: id.Format, archive: countFiles(t, logSegments(dir)) > 0, blobIndex: hasIndex}
 }
