@@ -34,7 +34,7 @@ func (n *Node) refuseOlderNodes(ctx context.Context) error {
 	}
 	trust, err := optionfile.LoadClusterSecret(secret, n.cfg.SecretFile)
 	if err != nil {
-		return nil //nolint:nilerr // openTrust reports it
+		return nil // openTrust reports it
 	}
 	visitor, err := trust.IssueIdentity(datadir.NewNodeID())
 	if err != nil {

@@ -61,7 +61,10 @@ func statusAsOperator(t *testing.T, n *node.Node, method, addr, path string) int
 	t.Helper()
 	r := must(http.NewRequestWithContext(t.Context(), method, "http://"+addr+path, strings.NewReader("{}")))(t)
 	r.Header.Set("Authorization", "Bearer "+n.AdminToken())
-	response := must(http.DefaultClient.Do(r))(t)
+	response, err := (&http.Client{Timeout: time.Minute}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
 	_ = response.Body.Close()
 	return response.StatusCode
 }

@@ -66,24 +66,24 @@ func filesRot(t *testing.T, bin string) {
 	if !long() {
 		kinds = []rot{rots[7], rots[8], rots[9]} // with a damaged table, Pebble searches for the flipped bit for seconds
 	}
-	const node = 1
+	const at = 1
 	for _, r := range kinds {
 		t.Run(r.kind, func(t *testing.T) {
 			upload(10, 2<<10)
-			p.Kill(node)
-			mend := flip(t, p.Dir(node), r)
-			logged := len(p.LogText(node))
-			p.Start(node)
-			became := observe(t, p, node, key)
+			p.Kill(at)
+			mend := flip(t, p.Dir(at), r)
+			logged := len(p.LogText(at))
+			p.Start(at)
+			became := observe(t, p, at, key)
 			t.Logf("%-24s %s", r.kind, became)
 			upload(5, 1<<10) // the cluster still takes writes
 			if strings.HasPrefix(became, "stopped") {
-				if text := p.LogText(node)[logged:]; !errorLine.MatchString(text) {
+				if text := p.LogText(at)[logged:]; !errorLine.MatchString(text) {
 					t.Errorf("I16: it stopped and did not say why: %s", tail(text))
 				}
-				p.Kill(node)
+				p.Kill(at)
 				mend()
-				p.Start(node)
+				p.Start(at)
 			}
 			p.WaitReady()
 		})
@@ -94,30 +94,30 @@ func filesRot(t *testing.T, bin string) {
 
 // observe describes what a node does after its start on damaged files: either it
 // serves only correct data, or it stops.
-func observe(t *testing.T, p *processes.Cluster, node int, key string) string {
+func observe(t *testing.T, p *processes.Cluster, at int, key string) string {
 	t.Helper()
 	from := time.Now()
-	for time.Since(from) < testenv.Scale(uploadMax) && !p.Ready(node) {
-		if ended, err := p.EndedWithin(node, 100*time.Millisecond); ended {
-			return fmt.Sprintf("stopped (%v): %s", err, lastError(p.LogText(node)))
+	for time.Since(from) < testenv.Scale(uploadMax) && !p.Ready(at) {
+		if ended, err := p.EndedWithin(at, 100*time.Millisecond); ended {
+			return fmt.Sprintf("stopped (%v): %s", err, lastError(p.LogText(at)))
 		}
 	}
 	wrong, refused := 0, 0
-	want, err := p.Client((node+1)%p.Len(), key).Balance()
+	want, err := p.Client((at+1)%p.Len(), key).Balance()
 	if err != nil {
 		t.Error(err)
 	}
 	for _, cid := range p.Acked() {
-		if ended, err := p.EndedWithin(node, 0); ended {
-			return fmt.Sprintf("stopped while it served (%v): %s", err, lastError(p.LogText(node)))
+		if ended, err := p.EndedWithin(at, 0); ended {
+			return fmt.Sprintf("stopped while it served (%v): %s", err, lastError(p.LogText(at)))
 		}
-		if _, err := p.Client(node, "").Get(cid); errors.Is(err, client.ErrWrongContent) {
+		if _, err := p.Client(at, "").Get(cid); errors.Is(err, client.ErrWrongContent) {
 			wrong++
 		} else if err != nil {
 			refused++
 		}
 	}
-	if got, err := p.Client(node, key).Balance(); err == nil && got != want {
+	if got, err := p.Client(at, key).Balance(); err == nil && got != want {
 		t.Errorf("I10: balance %d through the damaged node, %d through another", got, want)
 	}
 	if wrong > 0 {
@@ -126,7 +126,7 @@ func observe(t *testing.T, p *processes.Cluster, node int, key string) string {
 	if refused > 0 {
 		t.Errorf("I17: %d of %d reads refused, with two good copies elsewhere", refused, len(p.Acked()))
 	}
-	reasons, err := p.Reasons(node)
+	reasons, err := p.Reasons(at)
 	if err != nil {
 		return "serves; " + err.Error()
 	}
@@ -228,12 +228,12 @@ func diskIsReplaced(t *testing.T, bin string) {
 			t.Fatal(err)
 		}
 	}
-	const node = 2
-	before := statusRow(t, p, 0, node)
-	p.Kill(node)
-	p.Wipe(node)
+	const at = 2
+	before := statusRow(t, p, 0, at)
+	p.Kill(at)
+	p.Wipe(at)
 	from := time.Now()
-	p.Start(node)
+	p.Start(at)
 	// The dead member is removed by hand, unless the cluster has replaced it
 	// already because its name is back.
 	p.WaitFor("the new node a member, the old one gone", func() bool {
@@ -253,7 +253,7 @@ func diskIsReplaced(t *testing.T, bin string) {
 	})
 	p.WaitFor("all copies", p.Converged)
 	took := time.Since(from)
-	after := statusRow(t, p, 0, node)
+	after := statusRow(t, p, 0, at)
 	if after.ID == before.ID {
 		t.Error("I15: a node with a blank disk is its old self")
 	}
@@ -264,9 +264,9 @@ func diskIsReplaced(t *testing.T, bin string) {
 	stopProcesses(p)
 }
 
-func statusRow(t *testing.T, p *processes.Cluster, via, node int) (m node.MemberStatus) {
+func statusRow(t *testing.T, p *processes.Cluster, via, at int) (m node.MemberStatus) {
 	t.Helper()
-	name := fmt.Sprintf("n%d", node)
+	name := fmt.Sprintf("n%d", at)
 	p.WaitFor("status of "+name, func() bool {
 		s, err := p.Status(via)
 		if err != nil {

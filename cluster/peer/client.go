@@ -82,10 +82,9 @@ func (c *Client) CloseIdle() {
 // resolve host names again.
 func (c *Client) CloseIdleByAddr() { c.byAddr.CloseIdleConnections() }
 
-// CloseIdleByID closes the idle connections that were dialed by node id, as opposed to by address. Call it
-// after a node was removed from the cluster. It ignores its argument and closes the connections to all nodes,
-// because net/http can't close only those to one host.
-func (c *Client) CloseIdleByID(storage.NodeID) { c.byID.CloseIdleConnections() }
+// CloseIdleByID closes the idle connections that were dialed by node id, as opposed to by address. It closes those to
+// all nodes, because net/http can't close only those to one host.
+func (c *Client) CloseIdleByID() { c.byID.CloseIdleConnections() }
 
 func rpcURL(host, path string) string { return "https://" + host + path }
 

@@ -31,7 +31,7 @@ type Peers interface {
 	Status(ctx context.Context, id storage.NodeID) (peer.Status, error)
 	StatBlobs(ctx context.Context, to storage.NodeID, cids []storage.CID) ([]storage.CopyStatus, error)
 	RemoveMember(ctx context.Context, to, id storage.NodeID) error
-	CloseIdleByID(id storage.NodeID)
+	CloseIdleByID()
 }
 
 // Options are the dependencies of a Manager.
@@ -204,7 +204,7 @@ func (mm *Manager) RemoveNode(ctx context.Context, id storage.NodeID) error {
 		return err
 	}
 
-	mm.peers.CloseIdleByID(id)
+	mm.peers.CloseIdleByID()
 	return mm.state.RunCommand(ctx, meta.RemoveNode{ID: id})
 }
 

@@ -71,7 +71,7 @@ func (fakePeers) StatBlobs(context.Context, storage.NodeID, []storage.CID) ([]st
 	return nil, io.EOF
 }
 
-func (fakePeers) CloseIdleByID(storage.NodeID) {}
+func (fakePeers) CloseIdleByID() {}
 
 func TestRemovalKeepsAQuorum(t *testing.T) {
 	t.Parallel()

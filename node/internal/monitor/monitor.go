@@ -229,7 +229,7 @@ func (mon *Monitor) reactToSilentMembers(statuses map[storage.NodeID]peer.Status
 	}
 	for id := range mon.LastStatuses() {
 		if _, responded := statuses[id]; !responded {
-			mon.addresses.Peers().CloseIdleByID(id)
+			mon.addresses.Peers().CloseIdleByID()
 		}
 	}
 }
