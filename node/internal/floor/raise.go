@@ -119,21 +119,22 @@ func (g *Gate) askMembers(ctx context.Context, members []storage.NodeID) statuse
 	return responses
 }
 
-// findOlderFollowers names the running standbys and continuous backups that do not support the floor. Only members of
-// the previous release receive their reports.
+// findOlderFollowers names the running standbys and continuous backups that are not known to support the floor. Only
+// members of the previous release serve them. A follower's level is in the memory of the member that it reports to, so
+// it is unknown for a while if that was this node.
 func (g *Gate) findOlderFollowers(responses statuses) (names []string) {
-	running := map[string]bool{}
+	isServed, supports := false, map[string]bool{}
 	for _, st := range responses {
+		isServed = isServed || meta.Level(st.Level) == meta.LevelFloor
 		for _, report := range st.Followers {
-			isRecent := st.Clock-report.Date < runsFor.Milliseconds()
-			if isRecent && meta.Level(report.Level) < meta.LevelFloor {
-				running[report.Log] = true
-			}
+			supports[report.Log] = supports[report.Log] || meta.Level(report.Level) >= meta.LevelFloor
 		}
 	}
 
+	now := responses[g.o.View.SelfID()].Clock
 	for _, f := range g.o.View.Followers() {
-		if running[f.Last.Log] {
+		runs := isServed && now-f.Reported < runsFor.Milliseconds()
+		if runs && !supports[f.Last.Log] {
 			names = append(names, "the standby or continuous backup "+f.Last.Name)
 		}
 	}

@@ -42,34 +42,34 @@ func newOldCluster(t *testing.T, peers responders) (*Gate, *cluster.Raft) {
 		statetest.MustRun(t, st, meta.PutNode{Node: meta.Node{ID: id, Incarnation: 1, Level: level}})
 	}
 
-	return New(Options{
-		View: view, Peers: peers, State: st,
-		CatchUp:   func(context.Context) error { return nil },
-		OwnStatus: func() peer.Status { return peer.Status{ID: view.SelfID(), Level: uint64(meta.LevelNewest)} },
-	}), raft
+	return New(Options{View: view, Peers: peers, State: st, CatchUp: func(context.Context) error { return nil }}), raft
 }
 
 func TestWhatHoldsTheFloor(t *testing.T) {
 	t.Parallel()
-	const now, floor = 1_000_000, uint64(meta.LevelFloor)
-	reporting := func(r peer.FollowerReport) responders {
-		return responders{"other": {Level: floor, Clock: now, Followers: []peer.FollowerReport{r}}}
+	const floor, newest = uint64(meta.LevelFloor), uint64(meta.LevelNewest)
+	reporting := func(level uint64) responders {
+		return responders{"other": {Level: floor, Followers: []peer.FollowerReport{{Log: "1", Level: level}}}}
 	}
 	for name, c := range map[string]struct {
-		peers  responders
-		heldBy string
+		peers          responders
+		followerSilent time.Duration
+		heldBy         string
 	}{
-		"a dead member":            {},
-		"the previous release":     {peers: responders{"other": {Level: floor}}},
-		"an older member":          {responders{"other": {ID: "other", Level: floor - 1, Version: "0.8"}}, "other (version 0.8)"},
-		"a running older follower": {reporting(peer.FollowerReport{Log: "1", Date: now}), "backup remote"},
-		"a stopped older follower": {peers: reporting(peer.FollowerReport{Log: "1", Date: now - runsFor.Milliseconds()})},
-		"an upgraded follower":     {peers: reporting(peer.FollowerReport{Log: "1", Date: now, Level: floor})},
+		"a dead member":                      {},
+		"an upgraded member":                 {peers: responders{"other": {Level: newest}}},
+		"an older member":                    {peers: responders{"other": {ID: "other", Level: floor - 1, Version: "0.8"}}, heldBy: "other (version 0.8)"},
+		"a running older follower":           {peers: reporting(0), heldBy: "backup remote"},
+		"one that reported to this node":     {peers: responders{"other": {Level: floor}}, heldBy: "backup remote"},
+		"a stopped older follower":           {peers: reporting(0), followerSilent: runsFor},
+		"a follower of the previous release": {peers: reporting(floor)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			g, raft := newOldCluster(t, c.peers)
 			statetest.MustRun(t, g.o.State, meta.ReportFollower{Name: "remote", Log: "1", Index: 1})
+			now := g.o.View.Followers()[0].Reported + c.followerSilent.Milliseconds()
+			g.o.OwnStatus = func() peer.Status { return peer.Status{Level: newest, Clock: now} }
 
 			viewtest.Must(t, g.tryToRaise(t.Context(), raft))
 			raised, why := g.o.View.HasReachedFloor(), g.DescribeOlderNodes()

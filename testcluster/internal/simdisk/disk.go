@@ -17,9 +17,9 @@ import (
 
 // Disk is the simulated disk of a node. Only a bbolt Raft log is in real files.
 type Disk struct {
-	data  string        // the node's data directory
-	raft  string        // the folder of the Raft log
-	onSet func(Trouble) // may be nil
+	data  string         // the node's data directory
+	raft  string         // the folder of the Raft log
+	onSet *func(Trouble) // may be nil; a pointer keeps Disk comparable, as it was released
 
 	mu      sync.Mutex // protects the fields below
 	mem     Memory
@@ -51,13 +51,13 @@ func New(dataDir string, rng *rand.Rand) *Disk {
 }
 
 // Watch has a function called for each [Disk.Set]. The disk must not be in use yet.
-func Watch(d *Disk, onSet func(Trouble)) { d.onSet = onSet }
+func Watch(d *Disk, onSet func(Trouble)) { d.onSet = &onSet }
 
 // Set replaces the disk's faults. The zero value ends them.
 func (d *Disk) Set(t Trouble) {
 	d.requireExists()
 	if d.onSet != nil {
-		d.onSet(t)
+		(*d.onSet)(t)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
