@@ -78,6 +78,7 @@ func isNamed(target, name string) bool {
 // groupIntoJobs makes a job of each target with several backups. The other directories of a machine form one job, as
 // when their names have the date. It leaves out what the operator has unfollowed. All lists have the newest entry first.
 func groupIntoJobs(backups, events []meta.Activity) (jobs []health.BackupJob) {
+	backups = withoutSupersededUnnamed(backups)
 	uses := map[string]int{}
 	for _, a := range backups {
 		uses[a.Text]++
@@ -105,6 +106,20 @@ func groupIntoJobs(backups, events []meta.Activity) (jobs []health.BackupJob) {
 		}
 	}
 	return jobs
+}
+
+// withoutSupersededUnnamed drops the backups without a target that precede one with a target. Releases before 1.3.0
+// recorded none, so the same job has a name after its upgrade.
+func withoutSupersededUnnamed(backups []meta.Activity) (kept []meta.Activity) {
+	isSuperseded := false
+	for _, a := range backups {
+		hasTarget := a.Text != ""
+		if hasTarget || !isSuperseded {
+			kept = append(kept, a)
+		}
+		isSuperseded = isSuperseded || hasTarget
+	}
+	return kept
 }
 
 // jobSinceUnfollow describes the backups of a series that came after the operator has last unfollowed it.

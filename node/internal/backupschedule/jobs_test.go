@@ -19,6 +19,8 @@ func TestHowBackupsFormJobs(t *testing.T) {
 		"dated directories":    {[]string{"nas:/1", "pc:/1", "nas:/2"}, "nas:/2 nas 2, pc:/1 pc 1"},
 		"buckets":              {[]string{"s3:https://x/a", "s3:https://x/b"}, "s3:https://x/b  1, s3:https://x/a  1"},
 		"no target":            {[]string{""}, "unnamed  1"},
+		"a target from now on": {[]string{"", "", "nas:/a"}, "nas:/a nas 1"},
+		"no target again":      {[]string{"", "nas:/a", ""}, "unnamed  1, nas:/a nas 1"},
 		"unfollowed":           {[]string{"nas:/a", "nas:/a", "pc:/a", UnfollowEvent + "nas:/a"}, "pc:/a pc 1"},
 		"unfollowed and dated": {[]string{"nas:/1", "nas:/2", UnfollowEvent + "nas:/2"}, ""},
 		"a shared directory":   {[]string{"n1:/a", "n2:/a", UnfollowEvent + "/a"}, ""},
