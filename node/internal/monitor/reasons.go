@@ -50,6 +50,10 @@ func (mon *Monitor) collectHealthReasons(
 		})
 	}
 
+	if mon.floor.DescribeOlderNodes() != "" { // their statuses lack what the other checks need, and they have their own
+		return reasons
+	}
+
 	add(health.CodeNoTolerance, mon.countNoFaultTolerance(statuses), "writes will stop if one more voter fails")
 
 	coding := mon.view.Coding(statuses)
