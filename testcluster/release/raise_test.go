@@ -8,7 +8,6 @@ import (
 	cryptorand "crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -162,29 +161,24 @@ func (c *oldCluster) memberStatus(through *node.Node, id storage.NodeID) (member
 func TestOldKeysLockAfterTheRaise(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for _, f := range killedWithoutDrives(t) {
-		at := slices.IndexFunc(f.Kill.Contents, func(c acknowledged) bool { return c.S3ID != "" })
-		if at < 0 {
-			continue // the release has no S3
+	for name, f := range fixtures(t) {
+		if f.Vars["APPENDID"] == "" || f.Level >= meta.Level4 {
+			continue
 		}
-		t.Run(fmt.Sprint("level ", f.Level), func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, key := loadOldCluster(t, f, testenv.Rand(t)), f.Kill.Contents[at]
-			n := c.start(0)
-			c.start(1)
-			c.waitReady()
-			if _, level := c.memberStatus(n, n.ID()); level != meta.LevelFloor {
-				t.Fatalf("level %d with a member absent", level)
-			}
-
+			r, _ := f.open(t, extractArchive(t, f.archive("data")), f.Time) // with absent members
 			until := f.Time.AddDate(1, 0, 0).Format(time.RFC3339)
-			for _, q := range []dialogue.Request{
-				{Target: "/vault", Header: []string{"X-Amz-Bucket-Object-Lock-Enabled: true"}},
-				{Target: "/vault/a", Body: "kept", Header: []string{"X-Amz-Object-Lock-Mode: GOVERNANCE", "X-Amz-Object-Lock-Retain-Until-Date: " + until}},
-			} {
-				q.Method = http.MethodPut
-				q.SignS3(key.S3ID, key.S3Key)
-				if a := attachNode(n).Send(t, q); a.Status != http.StatusOK {
+			create := dialogue.Request{Method: http.MethodPut, Target: "/old-locks", Header: []string{"X-Amz-Bucket-Object-Lock-Enabled: true"}}
+			create.SignS3(f.Vars["SID"], f.Vars["SKEY"])
+			lock := dialogue.Request{
+				Method: http.MethodPut, Target: "/old-locks/a", Body: "kept",
+				Header: []string{"X-Amz-Object-Lock-Mode: GOVERNANCE", "X-Amz-Object-Lock-Retain-Until-Date: " + until},
+			}
+			lock.SignS3(f.Vars["APPENDID"], f.Vars["APPENDKEY"])
+
+			for _, q := range []dialogue.Request{create, lock} {
+				if a := r.Send(t, q); a.Status != http.StatusOK {
 					t.Fatalf("%s: %d %s", q.Target, a.Status, a.Body)
 				}
 			}

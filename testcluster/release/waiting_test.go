@@ -58,6 +58,7 @@ func (f *fixture) runAlone(t *testing.T, root string) {
 		HTTP: anyPort, Admin: anyPort, RPC: f.Members[0], Gossip: f.Members[0], Join: f.Members, Secret: []byte(f.Secret),
 		Network: memberNetwork{simnet.New(testenv.Rand(t)).Start(0)}, Clock: func() time.Time { return f.Time.Add(time.Since(began)) },
 		FreeFloorBytes: -1, CacheBytes: 1 << 20, Version: "test", Logger: slog.New(slog.DiscardHandler),
+		RaftMultiplier: testenv.RaftMultiplierFor(len(f.Members)),
 	}
 	cfg.DataDir, cfg.Drives = memberPaths(root, 0)
 	if _, err := os.Stat(cfg.Drives[0]); err != nil { // the release has no drives

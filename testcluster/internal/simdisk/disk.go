@@ -19,7 +19,7 @@ import (
 type Disk struct {
 	data  string         // the node's data directory
 	raft  string         // the folder of the Raft log
-	onSet *func(Trouble) // may be nil; a pointer keeps Disk comparable, as it was released
+	onSet *func(Trouble) // may be nil; a pointer, because the covered name testcluster.Disk is comparable
 
 	mu      sync.Mutex // protects the fields below
 	mem     Memory
