@@ -267,12 +267,11 @@ func (c *oldCluster) cutDuringRaise(nodes int, planned string, rng *rand.Rand) (
 	}
 	running := c.running()
 
-	key := slices.Min(slices.Collect(maps.Keys(c.fixture.Kill.Balances)))
 	ctx, hangUp := context.WithCancel(c.t.Context())
 	var client sync.WaitGroup
 	var hasStored atomic.Bool
 	client.Go(func() {
-		pasteUntilCut(ctx, running[0], key, func(paste acknowledged) {
+		pasteUntilCut(ctx, running[0], func(paste acknowledged) {
 			stored = append(stored, paste)
 			hasStored.Store(true)
 		})
@@ -309,11 +308,11 @@ func (c *oldCluster) cutDuringRaise(nodes int, planned string, rng *rand.Rand) (
 	return moment, stored
 }
 
-// pasteUntilCut creates pastes from before the node serves until ctx ends.
-func pasteUntilCut(ctx context.Context, n *node.Node, key string, onStored func(acknowledged)) {
+// pasteUntilCut creates anonymous pastes from before the node serves until ctx ends.
+func pasteUntilCut(ctx context.Context, n *node.Node, onStored func(acknowledged)) {
 	for ctx.Err() == nil {
 		text := strings.Repeat(cryptorand.Text(), 10)
-		if id, err := createPaste(ctx, n, key, text); err == nil {
+		if id, err := createPaste(ctx, n, text); err == nil {
 			onStored(acknowledged{Path: "/raw/" + id, CID: storage.SumCID([]byte(text)).String()})
 		} else {
 			time.Sleep(time.Millisecond)
@@ -321,12 +320,11 @@ func pasteUntilCut(ctx context.Context, n *node.Node, key string, onStored func(
 	}
 }
 
-func createPaste(ctx context.Context, n *node.Node, key, text string) (id string, err error) {
+func createPaste(ctx context.Context, n *node.Node, text string) (id string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+n.Addresses().HTTP+"/p", strings.NewReader(text))
 	if err != nil {
 		return "", err
 	}
-	r.Header.Set("Authorization", "Bearer "+key)
 	r.Header.Set("Content-Type", "text/plain")
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
