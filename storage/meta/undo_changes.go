@@ -74,7 +74,9 @@ type changeList struct {
 
 // add adds a group, and reports whether older ones can still change the list.
 func (l *changeList) add(g changeGroup, it *table.Iterator) bool {
-	if l.omittedUntil != 0 && g.slot < l.oldestSlot-1 {
+	mayJoin := g.slot >= l.oldestSlot-1
+	mayBeginNextPage := g.slot >= l.omittedUntil/undoSlotMillis // a slot is not sorted by time
+	if !mayJoin && !mayBeginNextPage {
 		return false
 	}
 	switch {
@@ -121,9 +123,10 @@ func (l *changeList) addBuckets(g changeGroup, it *table.Iterator) {
 		abortDamagedIf(d.Bucket == nil, "displaced bucket without its record")
 		emptied := d.Bucket.Emptied
 		since := min(cmp.Or(emptied.Since, o.time), o.time)
-		return l.begin(g, Change{
+		l.begin(g, Change{
 			Kind: InBuckets, Bucket: string(name), By: g.author, Since: since, Until: o.time, Deleted: emptied.Count, Restrictions: d.Bucket.restrictions(),
 		})
+		return true
 	})
 }
 

@@ -480,6 +480,33 @@ func TestListOfChanges(t *testing.T) {
 	equal(t, "the next page", []any{page.More, page.OlderUntil}, []any{true, began - 2*undoSlotMillis})
 }
 
+// TestNextPageOfChangesSkipsNothing ends a page before a pause. The slot before that pause has several changes, of which
+// each is the newest once.
+func TestNextPageOfChangesSkipsNothing(t *testing.T) {
+	t.Parallel()
+	names := []string{"aaa", "bbb", "ccc", "ddd"}
+	for first := range names {
+		w := newUndoWorld(t)
+		authors := []Header{asAnn, w.s3Key("backup", []string{S3Read, S3Write}, nil)}
+		for _, name := range names {
+			w.must(CreateBucket{Name: name, Account: "ann"})
+		}
+
+		w.wait(undoSlotMillis - w.now%undoSlotMillis)
+		for i := range names {
+			at := (first + i) % len(names)
+			w.wait(1)
+			w.mustAs(authors[at/2], DeleteBucket{Name: names[at]})
+		}
+		newest := w.now
+		w.wait(3 * undoSlotMillis)
+		w.mustAs(asAnn, DeleteBucket{Name: "one"})
+
+		page := w.changePage(asAnn, Selection{Kind: InBuckets}, 1)
+		equal(t, "the next page", []any{len(page.Changes), page.OlderUntil}, []any{1, newest})
+	}
+}
+
 func TestListingChangesReadsNoOtherObjects(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)
