@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -292,13 +293,13 @@ func TestSlowFieldsKeepTheContent(t *testing.T) {
 	c.ForgetAccount(key) // the journal does not have this upload
 }
 
-// TestSimReplicasStoredBeforeReplay uploads to a node that has lost its unsynced metadata and has not replayed its log,
+// TestSimReplicasStoredBeforeReplay uploads to a node that has lost its metadata and has not replayed its log,
 // so its new replicas have the time 0. They look expired, but the node must erase only the one that was never committed.
 func TestSimReplicasStoredBeforeReplay(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Simulate(t, 1, func(t *testing.T) {
 		t.Helper()
-		c := testcluster.Start(t, 3, testcluster.Options{Journal: true})
+		c := testcluster.Start(t, 3, testcluster.Options{Journal: true, Disks: true})
 		w := c.StartWorkload(1, 1)
 		if err := w.Stop(); err != nil {
 			t.Fatal(err)
@@ -306,7 +307,10 @@ func TestSimReplicasStoredBeforeReplay(t *testing.T) {
 		_, key := c.Account(100_000)
 		leader := c.WaitLeader()
 		through, behind := (leader+1)%3, (leader+2)%3
-		c.PowerLoss(behind)
+		c.Kill(behind)
+		if err := c.Disk(behind).Wipe(datadir.Meta); err != nil {
+			t.Fatal(err)
+		}
 		c.Partition(leader, behind)
 		c.Restart(behind)
 
