@@ -301,10 +301,6 @@ func (p *project) run(args ...string) string {
 	return p.e.output(p.command(args...))
 }
 
-func (p *project) try(args ...string) (string, error) {
-	return allOutput(p.command(args...))
-}
-
 func (p *project) container(service string) string {
 	p.e.t.Helper()
 	return p.run("ps", "--all", "--quiet", service)
