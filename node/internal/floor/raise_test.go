@@ -80,6 +80,41 @@ func TestWhatHoldsTheFloor(t *testing.T) {
 	}
 }
 
+func TestWhoDoesNotRaise(t *testing.T) {
+	t.Parallel()
+	upgraded := responders{"other": {Level: uint64(meta.LevelNewest)}}
+	for name, change := range map[string]func(*testing.T, *Gate){
+		"a node that is behind the log": func(_ *testing.T, g *Gate) {
+			g.o.CatchUp = func(context.Context) error { return io.EOF }
+		},
+		"a founder whose peers all respond": func(t *testing.T, g *Gate) {
+			t.Helper()
+			st, log := statetest.New(t)
+			g.o.State, g.o.View.FSM = st, log.FSM
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g, raft := newOldCluster(t, upgraded)
+			g.o.OwnStatus = func() peer.Status { return upgraded["other"] }
+			change(t, g)
+
+			err := g.tryToRaise(t.Context(), raft)
+			if g.o.View.HasReachedFloor() {
+				t.Errorf("the level is raised (%v)", err)
+			}
+		})
+	}
+}
+
+func TestOnlyVotersFormTheQuorum(t *testing.T) {
+	t.Parallel()
+	voters := []storage.NodeID{"a", "b", "c"}
+	if (statuses{"a": {}, "non-voter": {}}).haveQuorumOf(voters) || !(statuses{"a": {}, "c": {}}).haveQuorumOf(voters) {
+		t.Error("the quorum is not two of the three voters")
+	}
+}
+
 func TestSilentLeaderHoldsTheFloorForAWhile(t *testing.T) {
 	t.Parallel()
 	g, raft := newOldCluster(t, nil)
