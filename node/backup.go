@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

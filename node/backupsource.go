@@ -7,11 +7,11 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/feed"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/membership"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/node/health"
 	"ringbin/node/internal/printable"
 	"ringbin/node/mailbox"
@@ -15,6 +14,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

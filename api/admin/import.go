@@ -18,11 +18,11 @@ import (
 	"ringbin/api/web/naming"
 	"ringbin/api/web/rawjson"
 	"ringbin/api/web/weburl"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of imports.

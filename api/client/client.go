@@ -27,7 +27,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
-	"ringbin/node/errcode"
+	"ringbin/storage/errcode"
 )
 
 // Times and limits of a request.

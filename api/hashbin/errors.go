@@ -8,8 +8,8 @@ import (
 	"regexp"
 
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // messages has the default message of each error code that clients can get. Codes may be added, but

@@ -11,10 +11,10 @@ import (
 	"ringbin/api/jsonbin/jsonpath"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

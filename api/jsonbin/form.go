@@ -4,10 +4,10 @@ import (
 	"errors"
 	"net/http"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

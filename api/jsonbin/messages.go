@@ -3,8 +3,8 @@ package jsonbin
 import (
 	"fmt"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

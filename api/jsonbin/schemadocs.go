@@ -8,10 +8,10 @@ import (
 
 	"ringbin/api/jsonbin/schema"
 	"ringbin/api/web/rawjson"
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

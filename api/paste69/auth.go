@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // apiKey returns the API key of the request, or "" if it has none.

@@ -15,10 +15,10 @@ import (
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
-	"ringbin/node/errcode"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // framingMax is how many bytes an upload's body may have besides the content, for other fields and encoding.

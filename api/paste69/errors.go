@@ -9,8 +9,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // errorTexts are the messages for clients.

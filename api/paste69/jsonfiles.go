@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"ringbin/api/web/fields"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const textUnknownMember = "The JSON has members that are not fields of an upload, so it would be stored as a file, without its privacy or expiry. " +

@@ -5,8 +5,8 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // messages are the responses to a request for an API key, by the delivery mode that the operator has configured.

@@ -16,10 +16,10 @@ import (
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/node"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // OpenAPI is the OpenAPI description of this API. Nodes serve it to clients.

@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Error messages for clients, worded as in the original PasteWizard API, and the error codes that this package

@@ -7,10 +7,10 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/dashboard"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // loginKeyMax is the length of the longest API key that the login form accepts, in bytes.

@@ -14,10 +14,10 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

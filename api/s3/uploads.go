@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // partNumber is the query parameter that selects one part of a multipart upload.

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // ErrMethodNotAllowed means that the path is known, but not with this method.

@@ -15,7 +15,7 @@ import (
 	"ringbin/api/web/expiry"
 	"ringbin/cmd/ringbin/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
-	"ringbin/node/errcode"
+	"ringbin/storage/errcode"
 )
 
 // longRunUploads is the number of uploads from which a run says in advance how to resume it, in case it is killed.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/erasure"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/undo"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )

@@ -11,8 +11,8 @@ import (
 	"ringbin/api/s3"
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

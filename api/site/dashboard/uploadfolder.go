@@ -17,10 +17,10 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

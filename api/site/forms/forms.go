@@ -16,9 +16,9 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Page is a web page whose forms post to the page's own path. A form's field "do" selects the handler in the

@@ -9,8 +9,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // messages are the error texts that pages show to users, for errors that carry no text of their own.

@@ -10,10 +10,10 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

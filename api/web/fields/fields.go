@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of a field of a body.

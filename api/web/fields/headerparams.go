@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/net/html/charset"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // HeaderError describes a header of a multipart form, or of one of its parts, that can't be understood.

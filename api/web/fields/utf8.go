@@ -14,8 +14,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // StripBOM strips the byte order mark from text. If the mark indicates UTF-16, it converts the text to

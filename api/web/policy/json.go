@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"ringbin/api/web/rawjson"
-	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 func malformedError(element, want string) error {

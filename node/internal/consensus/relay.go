@@ -10,11 +10,11 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/errcode"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // A node may receive the leader's messages and still be unable to connect to it: a

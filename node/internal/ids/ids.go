@@ -10,8 +10,8 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )

@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"ringbin/cluster"
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -3,10 +3,10 @@ package accounts
 import (
 	"testing"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/state"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

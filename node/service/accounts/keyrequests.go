@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/openid"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

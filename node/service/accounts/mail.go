@@ -17,8 +17,8 @@ import (
 
 	"github.com/wneessen/go-mail"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Timeouts and limits for sending e-mail.

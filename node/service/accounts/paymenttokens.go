@@ -7,9 +7,9 @@ import (
 	"regexp"
 
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

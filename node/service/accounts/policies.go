@@ -3,10 +3,10 @@ package accounts
 import (
 	"context"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

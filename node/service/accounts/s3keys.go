@@ -13,11 +13,11 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -3,7 +3,6 @@ package bins
 import (
 	"context"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -11,6 +10,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"io"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

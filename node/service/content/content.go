@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
 )

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Refill stores the bytes of a blob that the metadata already refers to. It changes no metadata, so it affects neither

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // FindUnrevivable asks the nodes for the replicas or shards of deleted contents, and returns the error that

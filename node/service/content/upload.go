@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

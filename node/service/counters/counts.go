@@ -12,10 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

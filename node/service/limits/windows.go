@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Constants for per-minute limits. One node, the counter, counts a key's requests for the whole cluster, and the

@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

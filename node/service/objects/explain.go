@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

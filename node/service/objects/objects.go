@@ -6,12 +6,12 @@ import (
 	"io"
 
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

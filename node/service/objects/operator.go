@@ -6,12 +6,12 @@ import (
 	"io"
 
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -3,9 +3,9 @@ package objects
 import (
 	"context"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

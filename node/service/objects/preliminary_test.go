@@ -3,10 +3,10 @@ package objects
 import (
 	"testing"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -30,7 +30,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/service/accounts"
@@ -38,6 +37,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

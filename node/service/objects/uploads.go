@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
@@ -17,6 +16,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -8,7 +8,6 @@ import (
 	"crypto/subtle"
 	"io"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
@@ -16,6 +15,7 @@ import (
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage/blob"
+	"ringbin/storage/errcode"
 )
 
 // Service manages pastes and short links.

@@ -18,10 +18,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sync/semaphore"
 
-	"ringbin/node/errcode"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/errcode"
 )
 
 const op = "spool.Write"

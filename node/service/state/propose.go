@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"ringbin/node/audit"
-	"ringbin/node/errcode"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

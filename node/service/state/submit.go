@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
-	"ringbin/node/errcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/node/errcode"
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web"
-	"ringbin/node/errcode"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // The program's exit codes. [Table] gives the meaning of each.

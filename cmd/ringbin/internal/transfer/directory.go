@@ -25,9 +25,9 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/api/web/portable"
 	"ringbin/cmd/ringbin/internal/exitcode"
-	"ringbin/node/errcode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Names of the bookkeeping files in an export directory.
