@@ -71,7 +71,7 @@ ONE_LINKER := -ldflags='-linkmode=internal -libgcc=none' $(OWN_C_CODE:%=-ldflags
 endif
 
 # These packages only measure or test ringbin, and each of their tests would link nearly all of it.
-TEST_TOOLS := /internal/bench|/testcluster/(client|containers|dialogue|internal/box|internal/replay|soak|suites|workload)$$
+TEST_TOOLS := /cmd/(compare|scale|internal/(bench|slowdisk))$$|/testcluster/(client|containers|dialogue|internal/box|internal/replay|soak|suites|workload)$$
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 # The tag "quick" omits files that only long tests need, and the tests of node for which api would be compiled twice.
@@ -208,7 +208,7 @@ suites: ## runs the installed S3 clients, compares S3 with the program MINIO, im
 
 BENCH_RUNS ?= 3
 COMPARE    ?= -page docs/reference/performance.md
-COMPARER   := ./cmd/ringbin/internal/bench/compare
+COMPARER   := ./cmd/compare
 
 bench: build ## measures single requests on one node and on three nodes BENCH_RUNS times; needs no other programs
 	$(GO) build -o bin/compare $(COMPARER)
@@ -221,7 +221,7 @@ compare: build ## measures ringbin beside the installed S3 servers and the progr
 OBJECTS ?= 1e5 1e6
 
 scale: build ## fills three nodes with each number of OBJECTS, and measures how their costs grow; SCALE has further flags, such as -help
-	$(GO) build -o bin/scale ./cmd/ringbin/internal/bench/scale
+	$(GO) build -o bin/scale ./cmd/scale
 	bin/scale -objects '$(OBJECTS)' $(SCALE)
 
 fuzz: ## each fuzzer for FUZZTIME

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 const (

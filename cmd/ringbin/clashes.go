@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // A name clashes if it is both a file and a folder. The cluster can store that, but no file system can.

@@ -22,7 +22,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"

@@ -14,7 +14,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/mailbox"
 )

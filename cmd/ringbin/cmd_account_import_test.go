@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"

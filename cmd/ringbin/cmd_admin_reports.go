@@ -15,7 +15,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web/naming"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // reported is an item that was reported as abuse, as the API returns it.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // takedown is an entry in the list of takedowns, as the API returns it.

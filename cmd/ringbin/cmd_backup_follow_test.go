@@ -21,7 +21,7 @@ import (
 
 	"ringbin/api"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/storage"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 func TestSingleNodeRecoversFromRunningStandby(t *testing.T) { //nolint:paralleltest // a whole cluster, which looks for leaked goroutines

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/internal/bench"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/bench"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
 )

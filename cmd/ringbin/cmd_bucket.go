@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/service/objects"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/storage/quantity"

@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 func TestBucketImportOfAListingWithoutETags(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines

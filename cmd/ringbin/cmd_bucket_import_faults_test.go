@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"ringbin/api/s3"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/testcluster/testenv"
 )
 

@@ -23,7 +23,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"

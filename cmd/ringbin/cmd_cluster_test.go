@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/testcluster"
 )
 

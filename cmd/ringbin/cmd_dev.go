@@ -24,7 +24,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/offline"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // "ringbin dev stop", "start" and "grow" send a request, called an order, to the running

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/web/fields"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage"
 )

@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web/expiry"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage/errcode"
 )

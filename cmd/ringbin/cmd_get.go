@@ -20,7 +20,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web/portable"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/health"

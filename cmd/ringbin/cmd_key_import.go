@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/minioiam"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/service/accounts"

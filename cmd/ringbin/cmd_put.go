@@ -20,7 +20,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web/naming"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage"

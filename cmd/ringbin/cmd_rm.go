@@ -16,7 +16,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/api/web"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/undo"
 )
 

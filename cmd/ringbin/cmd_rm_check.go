@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // removalCheck finds removals that a node would refuse. It fetches each list at most once.

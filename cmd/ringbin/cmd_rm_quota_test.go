@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 func TestRemovalNeedsNoRoomForItsResult(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/loglines"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"

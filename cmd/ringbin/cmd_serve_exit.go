@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringbin/api"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
 )

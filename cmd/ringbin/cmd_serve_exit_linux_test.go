@@ -20,7 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"

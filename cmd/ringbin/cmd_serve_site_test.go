@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
 	"ringbin/node/standby"
 	"ringbin/testcluster/testenv"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/standby"
 	"ringbin/storage"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/backup"
 	"ringbin/node/service/accounts"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"ringbin/api/web"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/undo"
 	"ringbin/storage/meta"
 )

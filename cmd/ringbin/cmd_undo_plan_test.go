@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/service/undo"
 	"ringbin/storage/meta"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"

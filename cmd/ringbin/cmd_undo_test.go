@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
 )

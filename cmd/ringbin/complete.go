@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"

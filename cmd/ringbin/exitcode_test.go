@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 )
 

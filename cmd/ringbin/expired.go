@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/health"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 )

@@ -16,7 +16,7 @@ import (
 	"ringbin/api"
 	"ringbin/api/client"
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node"
 	"ringbin/node/backup"

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 	"golang.org/x/tools/txtar"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // examples has command lines for the help of each command.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
 	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/minioentry"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
 	"ringbin/storage/meta"
 )

@@ -21,7 +21,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/storage"
 )

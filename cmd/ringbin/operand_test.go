@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringbin/api/web/encrypted"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
 )

@@ -25,7 +25,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/signer"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/audit"
 	"ringbin/node/datadir"

@@ -21,7 +21,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringbin/api/hashbin"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/storage"

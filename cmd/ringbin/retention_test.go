@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // No node listens, so each command must fail before it sends a request.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/loglines"
 )
 

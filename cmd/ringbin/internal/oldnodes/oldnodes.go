@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )

@@ -24,7 +24,7 @@ import (
 
 	"ringbin/api/web/fields"
 	"ringbin/api/web/portable"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
 	"ringbin/storage/errcode"

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // BackupSource says that the source of an import is a node that serves a past moment from a backup.

@@ -19,7 +19,7 @@ import (
 
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage/meta"
 )
 

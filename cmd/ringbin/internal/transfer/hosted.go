@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/transfer"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage/meta"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // itemBytes is the number of quota bytes per item: a quota of n bytes allows n/itemBytes items.

@@ -14,7 +14,7 @@ import (
 	"ringbin/api/client"
 	s3api "ringbin/api/s3"
 	"ringbin/api/web/policy"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"

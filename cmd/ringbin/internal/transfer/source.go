@@ -17,7 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage/meta"
 )
 

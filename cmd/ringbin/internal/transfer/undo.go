@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/undo"
 	"ringbin/storage/meta"
 )

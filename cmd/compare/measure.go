@@ -12,8 +12,8 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
-	"ringbin/cmd/ringbin/internal/bench/slowdisk"
+	"ringbin/cmd/internal/bench"
+	"ringbin/cmd/internal/slowdisk"
 )
 
 // Servers are quiet when they use less than quietCPUs during quietWindow. Some never are, so the wait is limited.

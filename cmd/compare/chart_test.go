@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-const manualDir = "../../../../../docs/reference/"
+const manualDir = "../../docs/reference/"
 
 const sampleTable = chartMarker + "| Job | ringbin | A & B |\n|---|---|---|\n| Upload | 1.5 ±9% | 3.0 |\n\nText.\n"
 

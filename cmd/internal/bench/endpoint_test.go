@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 )
 
 // foreignKey is an object that the benchmark has not created.

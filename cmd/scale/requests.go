@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // Names of the systems.

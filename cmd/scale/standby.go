@@ -15,7 +15,7 @@ import (
 	"time"
 
 	api "ringbin/api/client"
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 	"ringbin/node/optionfile"
 )
 

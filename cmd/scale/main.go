@@ -19,7 +19,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // Limits of -objects. The fill sorts them in memory.

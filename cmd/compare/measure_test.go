@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 func TestOrderAlternates(t *testing.T) {

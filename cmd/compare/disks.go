@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
-	"ringbin/cmd/ringbin/internal/bench/slowdisk"
+	"ringbin/cmd/internal/bench"
+	"ringbin/cmd/internal/slowdisk"
 )
 
 // The jobs of these groups run in trials of their own, in which each node has a simulated disk.

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 	"ringbin/storage/quantity"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // results are the raw results, from which all tables are computed.

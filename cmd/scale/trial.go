@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // The nodes are quiet once they have used less than quietCPUs for quietPolls in a row. That outlasts the delay

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"ringbin/api/s3"
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // The manual describes the settings in this file.

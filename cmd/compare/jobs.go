@@ -10,7 +10,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // Names of jobs that other code refers to, and of the groups that -jobs accepts.

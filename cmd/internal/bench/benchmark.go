@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/cmd/ringbin/internal/exitcode"
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 	"ringbin/storage/quantity"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/cmd/ringbin/internal/bench"
+	"ringbin/cmd/internal/bench"
 )
 
 // sampleSystem returns a system with one run for each time, which all its jobs take.
