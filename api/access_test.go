@@ -18,7 +18,6 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"ringbin/api/s3"
-	"ringbin/node/service/accounts"
 )
 
 // accessDesk has the bucket photos with the object a/secret, and a key with all scopes. Its clients pass a trusted proxy.
@@ -297,7 +296,7 @@ func TestTemporaryCredentials(t *testing.T) {
 	d.expect(http.StatusForbidden, reader, read, "")
 
 	owner, _, err := d.n.Service().Accounts.Key(t.Context(), "app")
-	made, issueErr := accounts.IssueTemporary(t.Context(), d.n.Service().Accounts, owner, "past", 0, nil)
+	made, issueErr := d.n.Service().Accounts.IssueTemporary(t.Context(), owner, "past", 0, nil)
 	if err := cmp.Or(err, issueErr); err != nil {
 		t.Fatal(err)
 	}

@@ -44,10 +44,10 @@ func TestAddressesAsMailProgramsCopyThem(t *testing.T) {
 	}
 
 	service, operator := d.n.Service().Accounts, accounts.Caller{Operator: true}
-	if err := accounts.CreateGroup(t.Context(), service, operator, meta.Group{Name: "staff"}); err != nil {
+	if err := service.CreateGroup(t.Context(), operator, meta.Group{Name: "staff"}); err != nil {
 		t.Fatal(err)
 	}
-	if err := accounts.ChangeGroup(t.Context(), service, operator, "staff", []string{"Bob <ray@example.com>"}, nil); err != nil {
+	if err := service.ChangeGroup(t.Context(), operator, "staff", []string{"Bob <ray@example.com>"}, nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -167,7 +167,7 @@ func (d *desk) publishAsBefore110(t *testing.T, cookie string) {
 		d.putObject(cookie, objects.Write{Bucket: "files", Key: folder + "a"}, "OBJECT")
 		d.post("/dashboard/buckets/files", "do=share&folder="+folder, cookie)
 	}
-	b, text, err := objects.PolicyOf(t.Context(), s, c, "files")
+	b, text, err := s.PolicyOf(t.Context(), c, "files")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -175,7 +175,7 @@ func (d *desk) publishAsBefore110(t *testing.T, cookie string) {
 	for i := range grants {
 		grants[i].AnyHost = false
 	}
-	if err := objects.ReplacePolicy(t.Context(), s, c, "files", objects.Policy{Text: text, Grants: grants}, nil); err != nil {
+	if err := s.ReplacePolicy(t.Context(), c, "files", objects.Policy{Text: text, Grants: grants}, nil); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -76,7 +76,7 @@ type Initialized struct {
 	Missing  []SetupStep // what a public service still lacks
 }
 
-// Init creates the first account of a new cluster, as [accounts.InitWithScopes] describes. It also changes the
+// Init creates the first account of a new cluster, as [accounts.Service.Init] describes. It also changes the
 // settings to those of a private server, or with a.Public lets visitors request keys by mail.
 func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstAccount) (done Initialized, err error) {
 	var settings meta.SettingsPatch
@@ -93,7 +93,7 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 		settings.CORSOrigins = &origins
 	}
 
-	done.InitResult, err = accounts.InitWithScopes(ctx, s.Accounts, c, a, settings, s.n.cfg.Init.ExtraScopes)
+	done.InitResult, err = s.Accounts.Init(ctx, c, a, settings, s.n.cfg.Init.ExtraScopes)
 	if err == nil && a.Public {
 		done.Missing, err = s.n.missingSetupSteps(done.Account)
 	}

@@ -10,7 +10,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/datadir"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/testcluster/testenv"
 )
@@ -54,7 +53,7 @@ func TestAutoInitSurvivesAnInterruption(t *testing.T) {
 	if _, key, err := s.Accounts.Key(t.Context(), id); err != nil || !strings.HasSuffix(saved, "AWS_SECRET_ACCESS_KEY="+key+"\n") {
 		t.Errorf("the account does not have the saved key: %v", err)
 	}
-	if !s.Objects.Knows("files") || !accounts.IsPrivateServer(s.Accounts) {
+	if !s.Objects.Knows("files") || !s.Accounts.IsPrivateServer() {
 		t.Error("the node is ready, but is not a private server with a bucket")
 	}
 }

@@ -78,7 +78,7 @@ func TestInitWithAMailServerIsPrivate(t *testing.T) {
 		t.Fatal("an anonymous caller initialized the cluster")
 	}
 	done := must(n.Service().Init(t.Context(), accounts.Caller{Operator: true}, first))(t)
-	if len(done.Warnings) != 0 || !accounts.IsPrivateServer(n.Service().Accounts) {
+	if len(done.Warnings) != 0 || !n.Service().Accounts.IsPrivateServer() {
 		t.Errorf("the warnings are %q, or the server is not private", done.Warnings)
 	}
 	if got := n.Service().SiteURL(); got != "https://a.example" {

@@ -72,7 +72,7 @@ func (n *Node) serveHTTP(h Handlers) {
 		n.logger.Warn("pages in public buckets can set cookies for the site: if untrusted users have buckets, give s3-domain a registered domain of its own",
 			"s3_domain", n.cfg.S3Domain, "site", site)
 	}
-	public, descriptors := httpserver.LimitListeners(&n.listeners, n.cfg.TrustedProxies)
+	public, descriptors := n.listeners.Limit(n.cfg.TrustedProxies)
 	if descriptors < httpserver.DescriptorsMin {
 		n.logger.Warn("few file descriptors: raise the limit of this process", "limit", descriptors, "wanted", httpserver.DescriptorsMin)
 	}

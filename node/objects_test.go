@@ -301,7 +301,7 @@ func TestObjectsOfOthers(t *testing.T) {
 	code(t, "create", err, "bucket_exists")
 	_, err = s.Objects.Copy(t.Context(), c, objects.Source{Name: objects.Name{Bucket: "one", Key: "a"}}, objects.Write{Bucket: "one", Key: "b"}, false)
 	code(t, "copy", err, "access_denied")
-	if all := must(objects.Reachable(t.Context(), s.Objects, c, false))(t); len(all) != 0 {
+	if all := must(s.Objects.Reachable(t.Context(), c, false))(t); len(all) != 0 {
 		t.Errorf("buckets: %+v", all)
 	}
 
@@ -580,7 +580,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	code(t, "write without a policy", put(1, "in/b"), "access_denied")
 
 	all := meta.Grant{Account: a.ID, Acts: meta.ActionsOnObjects | meta.ActionList, Prefix: "in/"}
-	if err := objects.ReplacePolicy(t.Context(), r.s(1).Objects, owner, "one", objects.Policy{Text: []byte("{}"), Grants: []meta.Grant{all}}, nil); err != nil {
+	if err := r.s(1).Objects.ReplacePolicy(t.Context(), owner, "one", objects.Policy{Text: []byte("{}"), Grants: []meta.Grant{all}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	code(t, "read", read(2, "in/a"), "")
@@ -593,7 +593,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	}
 	_, err = r.s(0).Objects.List(t.Context(), c, objects.List{Bucket: "one", Limit: 10})
 	code(t, "list everything", err, "access_denied")
-	if own := must(objects.Reachable(t.Context(), r.s(0).Objects, c, false))(t); len(own) != 0 {
+	if own := must(r.s(0).Objects.Reachable(t.Context(), c, false))(t); len(own) != 0 {
 		t.Errorf("the guest's buckets are %+v", own)
 	}
 	u := must(r.s(1).Objects.Begin(t.Context(), guest.caller(t, r.s(1)), objects.Write{Bucket: "one", Key: "in/parts"}))(t)
@@ -604,7 +604,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 		t.Errorf("%d bytes count for the guest", got.UsedBytes)
 	}
 
-	if err := objects.ReplacePolicy(t.Context(), r.s(2).Objects, owner, "one", objects.Policy{}, nil); err != nil {
+	if err := r.s(2).Objects.ReplacePolicy(t.Context(), owner, "one", objects.Policy{}, nil); err != nil {
 		t.Fatal(err)
 	}
 	code(t, "read after the policy", read(0, "in/b"), "access_denied")

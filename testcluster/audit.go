@@ -46,7 +46,7 @@ type Audit = workload.Audit
 // succeed. All nodes must be up, and no client may be writing.
 func (w *clusterWorkload) Audit() workload.Audit {
 	w.c.tb.Helper()
-	w.c.require(!workload.IsActive(w.Clients), "Audit needs clients that do not write: call Stop or Pause first")
+	w.c.require(!w.IsActive(), "Audit needs clients that do not write: call Stop or Pause first")
 	defer w.c.faults.muteCalls()()
 	w.auditMetadata()
 	auditor := workload.NewAuditor(w.Clients)

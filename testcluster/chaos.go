@@ -169,11 +169,11 @@ func (c *Cluster) startClients(o Chaos) *clusterWorkload {
 		w.Pace(simTurnPause)
 	}
 	if o.Moves {
-		workload.AddMover(w.Clients)
+		w.AddMover()
 	}
 	for i, step := range o.Workloads {
 		name := fmt.Sprintf("Chaos.Workloads[%d]", i)
-		workload.AddClient(w.Clients, name, step, func() { c.faults.add("%s fails", name) })
+		w.AddClient(name, step, func() { c.faults.add("%s fails", name) })
 	}
 	return w
 }
@@ -351,7 +351,7 @@ func (c *Cluster) healAndStop(w *clusterWorkload) {
 	}
 	c.healAndRestart()
 	if err := w.Stop(); err != nil {
-		workload.ReportFailures(w.Clients)
+		w.ReportFailures()
 	}
 }
 

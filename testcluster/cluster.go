@@ -249,8 +249,8 @@ func (c *Cluster) prepareMachine(i int) node.Config {
 // newHandlers returns production's handlers, through which the journal sees the requests of the test's own clients.
 func (c *Cluster) newHandlers(s *node.Service) node.Handlers {
 	h := api.New(s)
-	h.Public = client.WatchOtherClients(c.clients.Journal, h.Public)
-	h.Admin = client.WatchOtherClients(c.clients.Journal, h.Admin)
+	h.Public = c.clients.Journal.WatchOtherClients(h.Public)
+	h.Admin = c.clients.Journal.WatchOtherClients(h.Admin)
 	return h
 }
 

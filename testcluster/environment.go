@@ -68,7 +68,7 @@ func newEnvironment(tb testing.TB, dir string) environment {
 // newDisk returns an empty simulated disk for node i.
 func (c *Cluster) newDisk(i int, dataDir string) *simdisk.Disk {
 	disk := simdisk.New(dataDir, rand.New(rand.NewPCG(c.environment.randomSeed(), uint64(i))))
-	simdisk.Watch(disk, func(t Trouble) { c.faults.addCall("Disk(%d).Set(%+v)", i, t) })
+	disk.Watch(func(t Trouble) { c.faults.addCall("Disk(%d).Set(%+v)", i, t) })
 	return disk
 }
 

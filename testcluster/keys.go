@@ -46,7 +46,7 @@ func (c *Cluster) Key(of API) Key {
 	c.require(known, "unknown API %q: the APIs are %q", of, slices.Sorted(maps.Keys(keyRequests)))
 
 	var key Key
-	key.Account, key.ID, key.Secret = client.CreateAccount(c.clients, c.servingNode(), keyBalanceCents, request)
+	key.Account, key.ID, key.Secret = c.clients.CreateAccount(c.servingNode(), keyBalanceCents, request)
 	return key
 }
 

@@ -3,7 +3,6 @@ package testcluster
 import (
 	"context"
 
-	"ringbin/testcluster/client"
 	"ringbin/testcluster/testenv"
 )
 
@@ -88,7 +87,7 @@ func (c *Cluster) checkLedger() {
 			if c.isGone(i) {
 				continue
 			}
-			balance, err := client.JournalledBalance(c.Client(i, a.Key))
+			balance, err := c.Client(i, a.Key).JournalledBalance()
 			if err != nil {
 				c.tb.Errorf("balance through node %d: %v; if the test has revoked the key or closed the account, call ForgetAccount", i, err)
 				continue

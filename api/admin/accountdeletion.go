@@ -8,7 +8,6 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -73,7 +72,7 @@ func (d *dialect) getAccount(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	reach, err := objects.ReachOf(r.Context(), d.s.Objects, c, a.ID)
+	reach, err := d.s.Objects.ReachOf(r.Context(), c, a.ID)
 	if err != nil {
 		return err
 	}

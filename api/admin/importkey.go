@@ -17,7 +17,7 @@ func (d *dialect) importKey(w http.ResponseWriter, r *http.Request, p httprouter
 	k, err := readKeyImport(r)
 	var outcome accounts.ImportOutcome
 	if err == nil {
-		outcome, err = accounts.ImportKey(r.Context(), d.s.Accounts, c, p.ByName("id"), k)
+		outcome, err = d.s.Accounts.ImportKey(r.Context(), c, p.ByName("id"), k)
 	}
 	if err != nil {
 		return policy.Describe(err)
@@ -36,7 +36,7 @@ func (d *dialect) rotateImportedKey(w http.ResponseWriter, r *http.Request, p ht
 		return err
 	}
 
-	if err := accounts.RotateImportedKey(r.Context(), d.s.Accounts, c, p.ByName("id"), p.ByName("key"), secret); err != nil {
+	if err := d.s.Accounts.RotateImportedKey(r.Context(), c, p.ByName("id"), p.ByName("key"), secret); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]accounts.ImportOutcome{"outcome": accounts.KeyUpdated})

@@ -8,7 +8,6 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
 
@@ -34,7 +33,7 @@ func (d *dialect) transferBucket(w http.ResponseWriter, r *http.Request, p httpr
 		err = rest.OnlyMembers(op, in, field)
 	}
 	if err == nil {
-		err = objects.Transfer(r.Context(), d.s.Objects, c, p.ByName("name"), account)
+		err = d.s.Objects.Transfer(r.Context(), c, p.ByName("name"), account)
 	}
 	if err != nil {
 		return rest.ExplainBucketError(p.ByName("name"), err)
@@ -60,7 +59,7 @@ func (d *dialect) getAccess(w http.ResponseWriter, r *http.Request, p httprouter
 	if err != nil {
 		return err
 	}
-	reach, err := objects.ReachOf(r.Context(), d.s.Objects, c, a.ID)
+	reach, err := d.s.Objects.ReachOf(r.Context(), c, a.ID)
 	if err != nil {
 		return err
 	}
@@ -71,7 +70,7 @@ func (d *dialect) getAccess(w http.ResponseWriter, r *http.Request, p httprouter
 		Groups   []membershipJSON `json:"groups"`
 	}{a.ID, a.Disabled, []reachedJSON{}, []membershipJSON{}}
 	for _, b := range reach.Buckets {
-		out.Buckets = append(out.Buckets, reachedJSON{b.Name, b.Role, b.Owner.Label(), b.Ways(), objects.WasImported(d.s.Objects, b.Bucket)})
+		out.Buckets = append(out.Buckets, reachedJSON{b.Name, b.Role, b.Owner.Label(), b.Ways(), d.s.Objects.WasImported(b.Bucket)})
 	}
 	for _, m := range reach.Groups {
 		out.Groups = append(out.Groups, membershipJSON{m.Group, rest.FormatTimeOrNull(m.Until)})
@@ -87,7 +86,7 @@ type groupJSON struct {
 func renderGroup(g meta.Group) groupJSON { return groupJSON{g.Name, web.OrNull(g.Role)} }
 
 func (d *dialect) listGroups(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, err := accounts.Groups(r.Context(), d.s.Accounts, c)
+	all, err := d.s.Accounts.Groups(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -107,14 +106,14 @@ func (d *dialect) createGroup(w http.ResponseWriter, r *http.Request, _ httprout
 	if err := rest.OnlyMembers("admin.createGroup", in, "name", "role"); err != nil {
 		return err
 	}
-	if err := accounts.CreateGroup(r.Context(), d.s.Accounts, c, g); err != nil {
+	if err := d.s.Accounts.CreateGroup(r.Context(), c, g); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusCreated, renderGroup(g))
 }
 
 func (d *dialect) getGroup(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	g, err := accounts.FindGroup(r.Context(), d.s.Accounts, c, p.ByName("name"))
+	g, err := d.s.Accounts.FindGroup(r.Context(), c, p.ByName("name"))
 	if err != nil {
 		return err
 	}
@@ -139,14 +138,14 @@ func (d *dialect) changeGroup(w http.ResponseWriter, r *http.Request, p httprout
 	if err := rest.OnlyMembers("admin.changeGroup", in, "add", "remove"); err != nil {
 		return err
 	}
-	if err := accounts.ChangeGroup(r.Context(), d.s.Accounts, c, p.ByName("name"), add, remove); err != nil {
+	if err := d.s.Accounts.ChangeGroup(r.Context(), c, p.ByName("name"), add, remove); err != nil {
 		return err
 	}
 	return d.getGroup(w, r, p, c)
 }
 
 func (d *dialect) deleteGroup(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	if err := accounts.DeleteGroup(r.Context(), d.s.Accounts, c, p.ByName("name")); err != nil {
+	if err := d.s.Accounts.DeleteGroup(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"deleted": true})

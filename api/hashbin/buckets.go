@@ -21,7 +21,7 @@ func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprout
 			return storage.Invalid("hashbin.listBuckets", web.CodeInvalidParameter, name, "true or false")
 		}
 	}
-	all, err := objects.Reachable(r.Context(), d.s.Objects, c, false)
+	all, err := d.s.Objects.Reachable(r.Context(), c, false)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (d *dialect) createBucket(w http.ResponseWriter, r *http.Request, _ httprou
 }
 
 func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	b, err := objects.Enter(r.Context(), d.s.Objects, c, p.ByName("name"))
+	b, err := d.s.Objects.Enter(r.Context(), c, p.ByName("name"))
 	if err == nil && b.Role == objects.RolePolicy { // a guest may not know its size
 		_, err = d.s.Objects.Bucket(r.Context(), c, b.Name)
 	}
@@ -75,10 +75,10 @@ func (d *dialect) getBucket(w http.ResponseWriter, r *http.Request, p httprouter
 
 func (d *dialect) leaveBucket(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	name := p.ByName("name")
-	if err := objects.Leave(r.Context(), d.s.Objects, c, name); err != nil {
+	if err := d.s.Objects.Leave(r.Context(), c, name); err != nil {
 		return rest.ExplainBucketError(name, err)
 	}
-	left, _ := objects.Enter(r.Context(), d.s.Objects, c, name) // it fails if no access remains
+	left, _ := d.s.Objects.Enter(r.Context(), c, name) // it fails if no access remains
 	return rest.RespondJSON(w, http.StatusOK, map[string][]string{"remaining_access": left.Ways()})
 }
 

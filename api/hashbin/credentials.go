@@ -73,7 +73,7 @@ func (d *dialect) issueTemporary(w http.ResponseWriter, r *http.Request, _ httpr
 	if len(scopes) == 0 || slices.ContainsFunc(scopes, func(s string) bool { return s != meta.S3Read && s != meta.S3Write }) {
 		return storage.Invalid(op, web.CodeInvalidParameter, "scopes", "read, write or both")
 	}
-	made, err := accounts.IssueTemporary(r.Context(), d.s.Accounts, c, "transfer", accounts.TemporaryLifeMax, meta.ScopePolicy(scopes...))
+	made, err := d.s.Accounts.IssueTemporary(r.Context(), c, "transfer", accounts.TemporaryLifeMax, meta.ScopePolicy(scopes...))
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/pastes"
 )
 
 // checkPasteConditions checks the conditions of a write to a paste. It checks the permission first, because the result
@@ -15,7 +14,7 @@ func (c *call) checkPasteConditions(caller accounts.Caller) error {
 	if h.Get("If-Match")+h.Get("If-None-Match")+h.Get("If-Unmodified-Since") == "" {
 		return nil
 	}
-	p, err := pastes.FindManaged(c.r.Context(), c.service().Pastes, caller, c.pasteID(), c.deleteKeyFromRequest())
+	p, err := c.service().Pastes.FindManaged(c.r.Context(), caller, c.pasteID(), c.deleteKeyFromRequest())
 	if err != nil {
 		return c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste))
 	}

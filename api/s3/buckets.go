@@ -26,7 +26,7 @@ func (c *call) listBuckets() error {
 	if err != nil {
 		return err
 	}
-	all, err := objects.Reachable(c.r.Context(), c.s.Objects, c.caller, false)
+	all, err := c.s.Objects.Reachable(c.r.Context(), c.caller, false)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (c *call) listBuckets() error {
 // bucket. Clients such as rclone send that request before an upload, and continue only after this error.
 func (c *call) acceptExisting(refusal error) error {
 	isRefused := storage.KindOf(refusal) == storage.KindForbidden || storage.CodeOf(refusal) == "bucket_exists"
-	if !isRefused || !objects.IsUploadTarget(c.r.Context(), c.s.Objects, c.caller, c.bucket) {
+	if !isRefused || !c.s.Objects.IsUploadTarget(c.r.Context(), c.caller, c.bucket) {
 		return refusal
 	}
 	return &storage.Error{Op: "s3.acceptExisting", Kind: storage.KindConflict, Code: "bucket_owned"}

@@ -96,7 +96,7 @@ func (m *team) newBucket(key string) (name string) {
 	m.t.Helper()
 	name = "of-" + strings.ToLower(cmp.Or(key, "anonymous"))
 	m.must("KEY", put, "/"+name, "", bucketHeader+": true")
-	check(m.t, objects.Share(m.t.Context(), m.Objects, theOperator, name, []objects.MemberChange{
+	check(m.t, m.Objects.Share(m.t.Context(), theOperator, name, []objects.MemberChange{
 		{Who: m.accounts["reader"], Role: meta.Reader}, {Who: m.accounts["writer"], Role: meta.Writer},
 	}))
 	m.must("KEY", put, "/"+name+"?policy", m.policyOf(name))
@@ -116,7 +116,7 @@ func (m *team) explains(key string, q access.Request) bool {
 		subject, _, err = m.Accounts.Key(m.t.Context(), key)
 		check(m.t, err)
 	}
-	decisions, err := objects.Explain(m.t.Context(), m.Objects, subject, q)
+	decisions, err := m.Objects.Explain(m.t.Context(), subject, q)
 	check(m.t, err)
 	return decisions[0].Allowed
 }
@@ -314,7 +314,7 @@ func TestImportedKeyPublishesOnlyWithoutTheID(t *testing.T) {
 	for id, publishes := range map[string]bool{accounts.ImportedPolicyID: false, "by-hand": true} {
 		p, err := policy.ForKey([]byte(`{"Id":"` + id + `","Statement":{"Effect":"Allow","Action":"s3:*","Resource":"*"}}`))
 		check(t, err)
-		_, err = accounts.ImportKey(t.Context(), m.Accounts, theOperator, m.owner.Account, accounts.KeyImport{AccessKey: id, Secret: testSecret, Name: id, Policy: p})
+		_, err = m.Accounts.ImportKey(t.Context(), theOperator, m.owner.Account, accounts.KeyImport{AccessKey: id, Secret: testSecret, Name: id, Policy: p})
 		check(t, err)
 
 		m.must(id, put, "/photos/uploaded", "text", "X-Amz-Acl: public-read")

@@ -102,7 +102,7 @@ type ImportLimits struct {
 }
 
 func (c *call) getImportLimits() error {
-	level, targets, err := objects.ImportSupport(c.r.Context(), c.s.Objects, c.caller)
+	level, targets, err := c.s.Objects.ImportSupport(c.r.Context(), c.caller)
 	if err != nil {
 		return err
 	}

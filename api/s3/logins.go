@@ -76,7 +76,7 @@ func (d *Dialect) newCallForUser(w http.ResponseWriter, r *http.Request, caller 
 // PresignURL returns a presigned URL with which anybody can read an object for the duration `life`, at most a
 // week. `base` is the URL of the site. The URL ends with the caller's key.
 func (d *Dialect) PresignURL(ctx context.Context, c accounts.Caller, base string, at objects.Name, life time.Duration) (string, error) {
-	signer, err := accounts.LinkCredentials(ctx, d.s.Accounts, c, life)
+	signer, err := d.s.Accounts.LinkCredentials(ctx, c, life)
 	if err != nil {
 		return "", err
 	}

@@ -38,9 +38,9 @@ func TestMinIORootPublishesNothingByACL(t *testing.T) {
 		}
 	}
 
-	temporary, err := accounts.IssueTemporary(t.Context(), m.Accounts, root, "job", accounts.TemporaryLifeShortest, nil)
+	temporary, err := m.Accounts.IssueTemporary(t.Context(), root, "job", accounts.TemporaryLifeShortest, nil)
 	check(t, err)
-	job, _, err := accounts.Signer(t.Context(), m.Accounts, temporary.ID, temporary.Token)
+	job, _, err := m.Accounts.Signer(t.Context(), temporary.ID, temporary.Token)
 	if err != nil || !job.KeepsUploadsPrivate() {
 		t.Errorf("the root user's temporary credentials can publish: %v", err)
 	}

@@ -180,7 +180,7 @@ func (c *call) openObject() (objects.Object, objects.Content, error) {
 	if c.r.Method == http.MethodHead && !c.query.Has(partNumber) {
 		o, err := c.s.Objects.Object(c.r.Context(), c.caller, c.objectName())
 		if err != nil {
-			return o, unread{}, objects.NotFoundIfFolder(c.r.Context(), c.s.Objects, c.caller, c.objectName(), err)
+			return o, unread{}, c.s.Objects.NotFoundIfFolder(c.r.Context(), c.caller, c.objectName(), err)
 		}
 		return o, unread{}, c.requireClientKey(o)
 	}

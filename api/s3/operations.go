@@ -250,13 +250,13 @@ func unsupportedParameterError(name string) error {
 
 // requireExists returns an error unless the bucket of a request exists, and the caller may know that.
 func (c *call) requireExists() error {
-	_, err := objects.Locate(c.r.Context(), c.s.Objects, c.caller, cmp.Or(c.op.needs.actions&access.Locate, access.Enter), c.bucket)
+	_, err := c.s.Objects.Locate(c.r.Context(), c.caller, cmp.Or(c.op.needs.actions&access.Locate, access.Enter), c.bucket)
 	return err
 }
 
 // bucketSettings returns the bucket of an operation that reads one of its settings.
 func (c *call) bucketSettings() (meta.Bucket, error) {
-	return objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, c.op.needs.actions, c.bucket)
+	return c.s.Objects.BucketFor(c.r.Context(), c.caller, c.op.needs.actions, c.bucket)
 }
 
 // notConfiguredHandler returns a handler that answers 404 with the given S3 error code, to report a configuration as
@@ -325,7 +325,7 @@ func (c *call) getACL() error {
 		Grantee    grantee
 		Permission string
 	}
-	acl, err := objects.ReadACL(c.r.Context(), c.s.Objects, c.caller, c.objectName())
+	acl, err := c.s.Objects.ReadACL(c.r.Context(), c.caller, c.objectName())
 	if err != nil {
 		return err
 	}

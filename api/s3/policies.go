@@ -23,14 +23,14 @@ func (c *call) putPolicy() error {
 	if err != nil {
 		return err
 	}
-	if err := objects.ReplacePolicy(c.r.Context(), c.s.Objects, c.caller, c.bucket, policy.OnAnyHost(p, nil), nil); err != nil {
+	if err := c.s.Objects.ReplacePolicy(c.r.Context(), c.caller, c.bucket, policy.OnAnyHost(p, nil), nil); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)
 }
 
 func (c *call) deletePolicy() error {
-	if err := objects.ReplacePolicy(c.r.Context(), c.s.Objects, c.caller, c.bucket, objects.Policy{}, nil); err != nil {
+	if err := c.s.Objects.ReplacePolicy(c.r.Context(), c.caller, c.bucket, objects.Policy{}, nil); err != nil {
 		return err
 	}
 	return c.respondEmpty(http.StatusNoContent)

@@ -141,7 +141,7 @@ func (c *call) checkACL() error {
 // blocksPublicACLs reports whether a partial public access block refuses all ACLs that Amazon counts as public. It only
 // chooses the response: Apply refuses those that make something public here, under a complete block too.
 func (c *call) blocksPublicACLs() bool {
-	b, err := objects.BucketFor(c.r.Context(), c.s.Objects, c.caller, access.Inspect, c.bucket)
+	b, err := c.s.Objects.BucketFor(c.r.Context(), c.caller, access.Inspect, c.bucket)
 	return err == nil && b.Block.IsPartial() && b.Block.Has(meta.BlockPublicACLs)
 }
 
@@ -180,7 +180,7 @@ func (c *call) putObjectACL(public bool) error {
 	}
 
 	if isDocument := parseCannedACL(c.r.Header) == nil; isDocument {
-		version, isRepeat, err := objects.RepeatACL(c.r.Context(), c.s.Objects, c.caller, c.objectName(), public, condition)
+		version, isRepeat, err := c.s.Objects.RepeatACL(c.r.Context(), c.caller, c.objectName(), public, condition)
 		if err != nil {
 			return err
 		}

@@ -129,7 +129,7 @@ func newRig(t *testing.T) *rig {
 		RateKeyPerMinute: new(int64(0)), RateIPPerMinute: new(int64(0)), CORSOrigins: &[]string{},
 		S3: &meta.S3Patch{EncryptedVolumes: new(false), RequireSignatureV4: new(false)},
 	})
-	buckets, err := objects.Reachable(t.Context(), r.Objects, r.owner, false)
+	buckets, err := r.Objects.Reachable(t.Context(), r.owner, false)
 	check(t, err)
 	for _, b := range buckets {
 		if !b.IsOwn() {

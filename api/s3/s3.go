@@ -151,7 +151,7 @@ func (d *Dialect) serve(c *call, rec *web.Record) (err error) {
 func (c *call) runOperation(op operation) error {
 	c.op = op
 	q := access.To(op.needs.actions, c.bucket, c.key).OfVersion(c.query.Get("versionId"))
-	if err := objects.Admit(c.r.Context(), c.s.Objects, c.caller, op.needs.on, q); err != nil {
+	if err := c.s.Objects.Admit(c.r.Context(), c.caller, op.needs.on, q); err != nil {
 		return err
 	}
 	return op.do(c)
@@ -174,7 +174,7 @@ const sessionToken = "X-Amz-Security-Token" //nolint:gosec // a name
 
 // findSigner returns the caller and the secret of the credentials that a request names.
 func (c *call) findSigner(ctx context.Context, id, token string) (accounts.Caller, string, error) {
-	caller, secret, err := accounts.Signer(ctx, c.s.Accounts, id, token)
+	caller, secret, err := c.s.Accounts.Signer(ctx, id, token)
 	caller.Facts = c.caller.Facts
 	return caller, secret, err
 }

@@ -116,7 +116,7 @@ func (c *call) assumeRole(form url.Values) error {
 	if err != nil {
 		return err
 	}
-	made, err := accounts.IssueTemporary(c.r.Context(), c.s.Accounts, c.caller, w.name, w.life, w.policy)
+	made, err := c.s.Accounts.IssueTemporary(c.r.Context(), c.caller, w.name, w.life, w.policy)
 	if err != nil {
 		return err
 	}

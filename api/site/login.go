@@ -148,7 +148,7 @@ func (l Logins) HeaderInfo(c accounts.Caller) Visitor {
 		return v
 	}
 	v.Name, v.Own, v.Out = "Account", DashboardPath+"/account", "/logout"
-	v.BucketsFirst = accounts.IsPrivateServer(l.Accounts) && c.May(accounts.UseBuckets)
+	v.BucketsFirst = l.Accounts.IsPrivateServer() && c.May(accounts.UseBuckets)
 	if a, err := l.Accounts.ByID(c.Account); err == nil {
 		if name := strings.TrimSpace(a.Name); name != "" {
 			v.Name = name

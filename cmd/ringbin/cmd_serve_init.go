@@ -61,7 +61,7 @@ func awaitNextStep(ctx context.Context, n *node.Node, cfg node.Config, hasOtherS
 
 	isClosed := inImage() && cfg.HTTP == defaultHTTP && cfg.S3 == ""
 	hasPeers := len(cfg.Join) > 0 || hasOtherSite
-	staysPublic := !isNew && !accounts.IsPrivateServer(n.Service().Accounts)
+	staysPublic := !isNew && !n.Service().Accounts.IsPrivateServer()
 
 	var steps []string
 	switch site := n.Service().SiteURL(); {

@@ -87,7 +87,7 @@ func (n pastNode) source() transfer.Source {
 // describeOmitted returns a line for each member of a bucket, its policy, and each rule that this node has disabled.
 func (n pastNode) describeOmitted(ctx context.Context, bucket string) (lines []string, err error) {
 	operator := accounts.Caller{Operator: true}
-	people, err := objects.People(ctx, n.service.Objects, operator, bucket)
+	people, err := n.service.Objects.People(ctx, operator, bucket)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func (n pastNode) describeOmitted(ctx context.Context, bucket string) (lines []s
 			lines = append(lines, fmt.Sprintf("the member %s (%s)", p.Who(), p.Role))
 		}
 	}
-	_, policy, err := objects.PolicyOf(ctx, n.service.Objects, operator, bucket)
+	_, policy, err := n.service.Objects.PolicyOf(ctx, operator, bucket)
 	var compact bytes.Buffer
 	if json.Compact(&compact, policy) == nil {
 		lines = append(lines, "the policy "+compact.String())

@@ -10,11 +10,10 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 )
 
 func (n pastNode) bucket(ctx context.Context, name string) (transfer.PastBucket, error) {
-	b, policy, err := objects.PolicyOf(ctx, n.service.Objects, accounts.Caller{Operator: true}, name)
+	b, policy, err := n.service.Objects.PolicyOf(ctx, accounts.Caller{Operator: true}, name)
 	return transfer.PastBucket{Time: n.Time, Created: time.UnixMilli(b.Created), Policy: policy}, err
 }
 

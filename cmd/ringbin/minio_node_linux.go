@@ -196,7 +196,7 @@ func (m *minioNode) provideBucket(ctx context.Context, b minioentry.Bucket) {
 		return
 	}
 
-	_, text, err := objects.PolicyOf(ctx, m.s.Objects, m.operator, b.Name)
+	_, text, err := m.s.Objects.PolicyOf(ctx, m.operator, b.Name)
 	if hasPolicy := len(text) > 0; err == nil && hasPolicy != b.Download {
 		m.s.Logger().Warn(`MINIO_DEFAULT_BUCKETS does not change the policy of an existing bucket: use "mc anonymous set"`, "bucket", b.Name)
 	}
@@ -219,7 +219,7 @@ func (m *minioNode) createBucket(ctx context.Context, b minioentry.Bucket) error
 	if err != nil {
 		return err
 	}
-	return objects.ReplacePolicy(ctx, m.s.Objects, root, b.Name, policy.OnAnyHost(p, nil), nil)
+	return m.s.Objects.ReplacePolicy(ctx, root, b.Name, policy.OnAnyHost(p, nil), nil)
 }
 
 // provideFolders creates a bucket for each empty folder that is new in the volume.

@@ -114,7 +114,7 @@ func fillStore(ctx context.Context, dir string, all []filler, mark blob.Mark) (e
 }
 
 func fillMetadata(ctx context.Context, f *meta.FSM, dir, bucket string, all []filler) error {
-	err := meta.Fill(f, bucket, modelKey, func(yield func(meta.FillObject) bool) {
+	err := f.Fill(bucket, modelKey, func(yield func(meta.FillObject) bool) {
 		for i := range all {
 			if ctx.Err() != nil || !yield(meta.FillObject{Key: keyOf(i), CID: all[i].cid, ETag: hex.EncodeToString(all[i].md5[:])}) {
 				return

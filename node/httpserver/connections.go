@@ -34,11 +34,11 @@ const (
 	keyShare       = 4       // the last 1/keyShare of the connections are kept alive only for known keys
 )
 
-// LimitListeners returns the listeners of the public port and, if it is open, of the S3 port. They share one limit on
+// Limit returns the listeners of the public port and, if it is open, of the S3 port. They share one limit on
 // connections, in total and per address. The limit per address does not apply to proxies and to programs on
-// this machine. LimitListeners also returns the process's file descriptor limit. The node logs a warning if that is
+// this machine. Limit also returns the process's file descriptor limit. The node logs a warning if that is
 // below [DescriptorsMin].
-func LimitListeners(l *Listeners, proxies []netip.Prefix) (limited []net.Listener, descriptors int) {
+func (l *Listeners) Limit(proxies []netip.Prefix) (limited []net.Listener, descriptors int) {
 	descriptors = DescriptorLimit()
 	public := limitConnections(l.HTTP, max(2, descriptors/publicShare), proxies) // each port holds a slot while it waits
 	if l.S3 == nil {

@@ -130,7 +130,7 @@ func forEachDayOfLink(r table.Reader, k []byte, each func(k, v []byte)) {
 	prefix, dayKeyBytes := key(tableClicks).str(id), len(linkDayKey(id, 0))
 
 	it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
-	defer table.Close(it)
+	defer it.Close()
 	for ok := it.First(); ok; {
 		row := it.Key()
 		if len(row) != dayKeyBytes {

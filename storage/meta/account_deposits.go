@@ -50,7 +50,7 @@ func readPageBackward[T any](r table.Reader, prefix []byte, cursor string, limit
 	}
 
 	it := table.Iterate(r, prefix, end)
-	defer table.Close(it)
+	defer it.Close()
 	var last []byte
 	for ok := it.Last(); ok; ok = it.Prev() {
 		if len(page) == limit {

@@ -108,7 +108,7 @@ func (f *FSM) NewestItems(account string, now int64, limit int) (all AccountItem
 func readNewestBins(r table.Reader, account string, limit int) (all []Bin) {
 	prefix := counterKey(counterBins, account)
 	it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
-	defer table.Close(it)
+	defer it.Close()
 
 	for ok := it.Last(); ok && len(all) < limit; ok = it.Prev() {
 		if b, found := readBin(r, string(it.Key()[len(prefix):])); found {

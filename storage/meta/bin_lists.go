@@ -70,7 +70,7 @@ func mergeIDLists(r table.Reader, prefixes [][]byte, l BinList) (ids []string) {
 	var all []*idList
 	defer func() {
 		for _, one := range all {
-			table.Close(one.it)
+			one.it.Close()
 		}
 	}()
 	for _, p := range prefixes {
@@ -152,7 +152,7 @@ func (f *FSM) ListBinsIn(account, collection string, each func(Listed)) error {
 
 	return f.view("ListBinsIn", func(r table.Reader) {
 		it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
-		defer table.Close(it)
+		defer it.Close()
 
 		for ok := it.Last(); ok; ok = it.Prev() {
 			row := it.Key()

@@ -267,7 +267,7 @@ func (f *FSM) Standings(self storage.NodeID, cids []storage.CID) ([]storage.Stan
 	all := make([]storage.Standing, len(cids))
 	err := f.view("Standings", func(r table.Reader) {
 		it := table.Iterate(r, []byte{tableBlobs}, []byte{tableBlobs + 1})
-		defer table.Close(it)
+		defer it.Close()
 		for i, cid := range cids {
 			content, b := seekContent(it, cid)
 			all[i] = s.erasureStanding(self, cid, content, b)

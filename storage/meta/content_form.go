@@ -249,7 +249,7 @@ func (f *FSM) Form(name storage.CID) (form storage.Form, err error) {
 			return
 		}
 		it := table.Iterate(r, []byte{tableBlobs}, []byte{tableBlobs + 1})
-		defer table.Close(it)
+		defer it.Close()
 		form = s.formOf(seekContent(it, name))
 	})
 	return form, err

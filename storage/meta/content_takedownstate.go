@@ -66,7 +66,7 @@ func (f *FSM) LastTakedown(cid storage.CID, target string) (last PastTakedown, e
 		last.Now = last.readState(r)
 
 		it := table.Iterate(r, []byte{tableTakedowns}, table.PrefixEnd([]byte{tableTakedowns}))
-		defer table.Close(it)
+		defer it.Close()
 		for ok, n := it.Last(), 0; ok && n < takedownsScanned; ok, n = it.Prev(), n+1 {
 			if k := it.Key(); len(k) > indexEnd && bytes.Equal(k[indexEnd:], subject) {
 				last.Takedown = decodeTakedown(k, it.Value())

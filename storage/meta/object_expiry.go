@@ -258,7 +258,7 @@ func (b Bucket) locateVersion(r table.Reader, o Object) (p versionPosition) {
 	}
 	of := noncurrentVersionsPrefix(b.Number).str(o.Key)
 	it := table.Iterate(r, of, table.PrefixEnd(of))
-	defer table.Close(it)
+	defer it.Close()
 	own := versionKey(b.Number, o.Key, o.Sequence)
 	current := currentVersion(r, b, o.Key)
 	if !it.SeekLT(own) {

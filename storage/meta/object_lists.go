@@ -39,7 +39,7 @@ func (f *FSM) Objects(l ObjectList) (page ObjectPage, err error) {
 		page.Bucket = b
 		names := bucketObjectsPrefix(b.Number).raw([]byte(l.Prefix))
 		it := table.Iterate(r, names, table.PrefixEnd(names))
-		defer table.Close(it)
+		defer it.Close()
 		page.fill(it, l, f.newListPosition(b, l), f.objectFilter(r, b, l.Detail, l.Budget))
 	})
 	return page, err

@@ -90,7 +90,7 @@ func (f *FSM) completedParts(r table.Reader, upload string) completeParts {
 // lastTakedownIndex returns the log index of the newest record of a takedown; 0 if there is none.
 func lastTakedownIndex(r table.Reader) uint64 {
 	it := table.Iterate(r, []byte{tableTakedowns}, []byte{tableTakedowns + 1})
-	defer table.Close(it)
+	defer it.Close()
 	if it.Last() {
 		return binary.BigEndian.Uint64(it.Key()[1:])
 	}

@@ -157,9 +157,9 @@ func (t *tx) moveVersions(b Bucket, work int) (done bool) {
 func (b Bucket) unmovedVersions(r table.Reader, limit int) (all []*Object) {
 	w := versionWalk{bucket: b}
 	w.its[0] = table.Iterate(r, b.objectKey(b.Transfer.Name), table.PrefixEnd(bucketObjectsPrefix(b.Number)))
-	defer table.Close(w.its[0])
+	defer w.its[0].Close()
 	w.its[1] = table.Iterate(r, versionKey(b.Number, b.Transfer.Name, b.Transfer.Sequence), table.PrefixEnd(noncurrentVersionsPrefix(b.Number)))
-	defer table.Close(w.its[1])
+	defer w.its[1].Close()
 	w.its[0].First()
 	w.its[1].First()
 	for o, _, step := w.next(); o != nil && len(all) < limit; o, _, step = w.next() {

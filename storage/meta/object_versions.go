@@ -368,7 +368,7 @@ func (f *FSM) ObjectVersions(l VersionList) (page VersionPage, err error) {
 		for i, rows := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
 			of := rows.raw([]byte(l.Prefix))
 			w.its[i] = table.Iterate(r, of, table.PrefixEnd(of))
-			defer table.Close(w.its[i])
+			defer w.its[i].Close()
 		}
 		w.start(r, l)
 		page.fill(&w, l, f.objectFilter(r, b, l.Detail, l.Budget))

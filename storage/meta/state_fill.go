@@ -11,7 +11,7 @@ import (
 // fillBatchRows is the number of rows that Fill commits together.
 const fillBatchRows = 2000
 
-// FillObject is an object for [Fill].
+// FillObject is an object for [FSM.Fill].
 type FillObject struct {
 	Key, ETag string
 	CID       storage.CID
@@ -20,7 +20,7 @@ type FillObject struct {
 // Fill adds objects to a stopped node's metadata without log entries, so that a benchmark gets millions in minutes. All
 // members must then start from a copy of the result. The objects resemble the unversioned object `like`, and need its size,
 // and new names and content. Fill is fastest if both ascend.
-func Fill(f *FSM, bucket, like string, objects iter.Seq[FillObject]) error {
+func (f *FSM) Fill(bucket, like string, objects iter.Seq[FillObject]) error {
 	return table.Try(func() {
 		was := f.state.Load()
 		t, rows := f.newTx(was), 0

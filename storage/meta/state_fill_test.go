@@ -15,7 +15,7 @@ func TestFilledStateIsSound(t *testing.T) {
 	w.must(w.raise(LevelNewest))
 	content := func(i int) storage.CID { return storage.SumCID(fmt.Appendf(nil, "%100d", i)) }
 	w.must(PutObject{Bucket: "one", Key: "model", CID: content(-1), ETag: "e", Receipts: w.receipts(content(-1), "n1", "n2")})
-	err := Fill(w.f, "one", "model", func(yield func(FillObject) bool) {
+	err := w.f.Fill("one", "model", func(yield func(FillObject) bool) {
 		for i := range fillBatchRows {
 			yield(FillObject{Key: fmt.Sprint(i), CID: content(i), ETag: "e"})
 		}

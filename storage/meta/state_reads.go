@@ -216,7 +216,7 @@ func (b blobRecord) latestExpiry(r table.Reader, cid storage.CID, kind byte) (in
 // lastTimeInIndex returns the time that follows the prefix in the last key that has this prefix.
 func lastTimeInIndex(r table.Reader, prefix []byte) (int64, bool) {
 	it := table.Iterate(r, prefix, table.PrefixEnd(prefix))
-	defer table.Close(it)
+	defer it.Close()
 	if !it.Last() {
 		return 0, false
 	}
@@ -304,7 +304,7 @@ func readLedgerHistory(r table.Reader, account, cursor string, limit int) ([]His
 		}
 	}
 	it := table.Iterate(r, prefix, to)
-	defer table.Close(it)
+	defer it.Close()
 	page := make([]HistoryEntry, 0, limit)
 	next := ""
 	var last []byte

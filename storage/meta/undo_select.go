@@ -93,7 +93,7 @@ func (s *selector) eachGroup(before []byte, visit func(changeGroup, *table.Itera
 	}
 
 	it := table.Iterate(s.r, from, to)
-	defer table.Close(it)
+	defer it.Close()
 	for it.SeekLT(before) {
 		g := splitDisplacedKey(it.Key()).group
 		before = s.nextPosition(g)

@@ -59,7 +59,7 @@ func compareMoves(rt *rapid.T, r Reader, model map[string]bool) {
 	}
 	rows := slices.DeleteFunc(slices.Sorted(maps.Keys(model)), func(k string) bool { return k < string(from) || k >= string(to) })
 	it := Iterate(r, from, to)
-	defer Close(it)
+	defer it.Close()
 	at, ok := -1, false
 	for range rapid.IntRange(1, 8).Draw(rt, "moves") {
 		key := smallKey(rt)
@@ -180,7 +180,7 @@ func TestEmptyingARangeIsLinear(t *testing.T) {
 	const rows = 2000
 	end := func(r Reader, move func(*Iterator) bool) []byte {
 		it := Iterate(r, []byte{testTable}, []byte{testTable + 1})
-		defer Close(it)
+		defer it.Close()
 		move(it)
 		return slices.Clone(it.Key())
 	}

@@ -20,7 +20,7 @@ type Iterator struct {
 	record func(gap)
 }
 
-// Iterate returns an iterator over the keys in the range [from, to). The caller must [Close] it.
+// Iterate returns an iterator over the keys in the range [from, to). The caller must call [Iterator.Close].
 func Iterate(r Reader, from, to []byte) *Iterator {
 	if to != nil && bytes.Compare(from, to) > 0 {
 		to = from
@@ -41,7 +41,7 @@ func (i *Iterator) openOn(r pebbledb.Reader) {
 }
 
 // Close closes an iterator. If one of its reads has failed, Close aborts with [ErrDamaged]; see [Try].
-func Close(i *Iterator) {
+func (i *Iterator) Close() {
 	if i.cache != nil {
 		i.cache.steps.Add(uint64(i.stepCount()))
 	}

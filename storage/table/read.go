@@ -99,7 +99,7 @@ func Scan(r Reader, prefix []byte, each func(key, value []byte) bool) {
 // ScanRange is like [Scan], for the keys in the range [from, to). If `to` is nil, the range has no upper bound.
 func ScanRange(r Reader, from, to []byte, each func(key, value []byte) bool) {
 	it := Iterate(r, from, to)
-	defer Close(it)
+	defer it.Close()
 	for ok := it.First(); ok && each(it.Key(), it.Value()); {
 		ok = it.Next()
 	}

@@ -391,7 +391,7 @@ func (t *Tx) firstRowFrom(from []byte, fresh bool) (k, v []byte) {
 	it := t.baseIterator()
 	if fresh {
 		withBatch := Iterate(t, from[:1], nil)
-		defer Close(withBatch)
+		defer withBatch.Close()
 		it = withBatch.it
 	}
 	for ok := it.SeekGE(from); ok && it.Key()[0] == from[0]; ok = it.Next() {

@@ -17,7 +17,7 @@ type Entry struct {
 }
 
 // FetchLedger returns all ledger entries of a client's account, the oldest first.
-func FetchLedger(cl *Client) ([]Entry, error) {
+func (cl *Client) FetchLedger() ([]Entry, error) {
 	var all []Entry
 	for cursor := ""; ; {
 		a, err := cl.Do(http.MethodGet, "/api/balance/history?limit=100&cursor="+url.QueryEscape(cursor), nil, nil)
@@ -42,12 +42,12 @@ func FetchLedger(cl *Client) ([]Entry, error) {
 
 // JournalledBalance returns the balance of a client's account without the effects of requests that the journal does
 // not record. The opening balance and the journal's uploads must explain the result.
-func JournalledBalance(cl *Client) (int64, error) {
+func (cl *Client) JournalledBalance() (int64, error) {
 	balance, err := cl.Balance()
 	if err != nil || !cl.f.Journal.hasOthers(cl.Key) {
 		return balance, err
 	}
-	entries, err := FetchLedger(cl)
+	entries, err := cl.FetchLedger()
 	if err != nil {
 		return 0, err
 	}

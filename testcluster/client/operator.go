@@ -14,13 +14,13 @@ import (
 // It returns the account's id and the key.
 func (f *Factory) Account(through int, balanceCents int64) (account, key string) {
 	f.tb.Helper()
-	account, _, key = CreateAccount(f, through, balanceCents, `{"name":"test"}`)
+	account, _, key = f.CreateAccount(through, balanceCents, `{"name":"test"}`)
 	return account, key
 }
 
 // CreateAccount is [Factory.Account] with the JSON body of the request that creates the key. The journal knows the
 // account if that is a HashBin key, because only such a key can spend and read the balance.
-func CreateAccount(f *Factory, through int, balanceCents int64, request string) (account, keyID, key string) {
+func (f *Factory) CreateAccount(through int, balanceCents int64, request string) (account, keyID, key string) {
 	f.tb.Helper()
 	account = f.newAccount(through, balanceCents)
 	keyID, key = f.newKey(through, account, request)

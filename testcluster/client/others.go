@@ -21,7 +21,7 @@ type otherRequests struct {
 
 // WatchOtherClients wraps a node's handler, so that the journal learns what the test's own clients may have changed.
 // It ignores the responses, because a request can take effect without one.
-func WatchOtherClients(j *Journal, next http.Handler) http.Handler {
+func (j *Journal) WatchOtherClients(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Header.Get(BuiltInHeader) != "":
@@ -37,7 +37,7 @@ func WatchOtherClients(j *Journal, next http.Handler) http.Handler {
 
 // AllowOtherClients is for nodes whose handlers cannot be wrapped. From now on, any account may have ledger entries
 // that do not concern the journal's uploads.
-func AllowOtherClients(j *Journal) {
+func (j *Journal) AllowOtherClients() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.unwatched = true

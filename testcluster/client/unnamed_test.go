@@ -40,7 +40,7 @@ func TestOtherUploadExcusesOnlyItsOwnContent(t *testing.T) {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/api/content", strings.NewReader(tt.body))
 		r.Header.Set("Content-Type", tt.contentType)
 		r.Header.Set("Authorization", "Bearer key")
-		WatchOtherClients(j, node).ServeHTTP(httptest.NewRecorder(), r)
+		j.WatchOtherClients(node).ServeHTTP(httptest.NewRecorder(), r)
 
 		charge := Entry{Type: "upload_payment", Amount: -1, CID: cid.String()}
 		if got := -j.movedByOthers("key", []Entry{charge, charge}); got != tt.excusedCents {

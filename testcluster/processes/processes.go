@@ -234,7 +234,7 @@ func (p *Cluster) Len() int { return len(p.procs) }
 // [Cluster.Check] then accepts ledger entries other than charges for the content of the built-in clients.
 func (p *Cluster) Addr(i int) string {
 	p.tb.Helper()
-	client.AllowOtherClients(p.clients.Journal)
+	p.clients.Journal.AllowOtherClients()
 	return p.process(i).public
 }
 
@@ -563,7 +563,7 @@ func (p *Cluster) checkBalances() {
 			p.tb.Errorf("the upload with the key %s was given up", u.Idem)
 		}
 		for i := range p.procs {
-			balance, err := client.JournalledBalance(p.Client(i, a.Key))
+			balance, err := p.Client(i, a.Key).JournalledBalance()
 			if err != nil {
 				p.tb.Errorf("balance through node %d: %v", i, err)
 			} else if balance != a.Opening-a.Charged {

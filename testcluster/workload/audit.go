@@ -190,7 +190,7 @@ func (a *Auditor) CheckLedger() {
 				continue
 			}
 			var entries []client.Entry
-			err := retryUntilSuccess(func() (err error) { entries, err = client.FetchLedger(a.w.factory.Client(i, key)); return err })
+			err := retryUntilSuccess(func() (err error) { entries, err = a.w.factory.Client(i, key).FetchLedger(); return err })
 			switch {
 			case err != nil:
 				a.w.tb.Errorf("account %s through node %d: %v", id, i, err)

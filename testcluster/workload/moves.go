@@ -34,7 +34,7 @@ type mover struct {
 }
 
 // AddMover starts a client that moves files. Its bucket is audited like those of the other clients.
-func AddMover(w *Clients) {
+func (w *Clients) AddMover() {
 	defer w.Pause()() // the mover must know its client before its first turn
 	m := &mover{}
 	m.worker = w.startClient(func(*worker) error { return m.act() })

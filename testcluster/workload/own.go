@@ -14,7 +14,7 @@ import (
 const returnWait = 5 * time.Second
 
 // AddClient starts a client of the test's own, which calls `step` repeatedly. It pauses and stops with the other clients.
-func AddClient(w *Clients, name string, step func(context.Context) error, onFailure func()) {
+func (w *Clients) AddClient(name string, step func(context.Context) error, onFailure func()) {
 	w.startClient(func(*worker) error {
 		if err := runStep(step); err != nil {
 			onFailure()

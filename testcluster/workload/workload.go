@@ -235,7 +235,7 @@ func (w *Clients) Pause() (resume func()) {
 }
 
 // IsActive reports whether the clients are neither stopped nor paused.
-func IsActive(w *Clients) bool { return w.running.Err() == nil && !w.paused.Load() }
+func (w *Clients) IsActive() bool { return w.running.Err() == nil && !w.paused.Load() }
 
 // Pace makes each client wait between two operations.
 func (w *Clients) Pace(pause time.Duration) {
@@ -256,7 +256,7 @@ func (w *Clients) More(n int) {
 		w.mu.Lock()
 		now := len(w.acks)
 		w.mu.Unlock()
-		broken := ReportFailures(w)
+		broken := w.ReportFailures()
 		if now >= until || broken {
 			return ""
 		}
@@ -265,7 +265,7 @@ func (w *Clients) More(n int) {
 }
 
 // ReportFailures fails the test once for each client that has failed, and reports whether any has.
-func ReportFailures(w *Clients) bool {
+func (w *Clients) ReportFailures() bool {
 	w.tb.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()

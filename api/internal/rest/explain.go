@@ -16,7 +16,6 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/policy"
 	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
 	"ringbin/storage/meta"
@@ -75,12 +74,12 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	var key meta.Key
 	var subject accounts.Caller
 	if id := query.Get("access_key"); id != "" && err == nil {
-		key, subject, err = accounts.S3Key(ctx, p.s.Accounts, c, id)
+		key, subject, err = p.s.Accounts.S3Key(ctx, c, id)
 	}
 	if err != nil {
 		return err
 	}
-	b, text, err := objects.PolicyOf(ctx, p.s.Objects, c, q.Bucket)
+	b, text, err := p.s.Objects.PolicyOf(ctx, c, q.Bucket)
 	foreign := storage.KindOf(err) == storage.KindForbidden
 	subject.Facts = facts
 	switch {
@@ -91,7 +90,7 @@ func (p policies) explain(w http.ResponseWriter, r *http.Request, _ httprouter.P
 	case err != nil && storage.KindOf(err) != storage.KindNotFound:
 		return err
 	}
-	decisions, err := objects.Explain(ctx, p.s.Objects, subject, q)
+	decisions, err := p.s.Objects.Explain(ctx, subject, q)
 	if err != nil {
 		return ExplainBucketError(q.Bucket, err)
 	}
@@ -132,7 +131,7 @@ func describeDecision(d access.Decision, key meta.Key, owns bool) string {
 
 // describeMembership explains the bucket's decision about one of its members. For others it returns "".
 func (p policies) describeMembership(ctx context.Context, subject accounts.Caller, bucket string, d access.Decision) string {
-	b, err := objects.Enter(ctx, p.s.Objects, subject, bucket)
+	b, err := p.s.Objects.Enter(ctx, subject, bucket)
 	if err != nil || len(b.Through) == 0 {
 		return ""
 	}

@@ -25,7 +25,7 @@ type PersonJSON struct {
 }
 
 func readPeople(ctx context.Context, s *node.Service, c accounts.Caller, bucket string) ([]PersonJSON, error) {
-	all, err := objects.People(ctx, s.Objects, c, bucket)
+	all, err := s.Objects.People(ctx, c, bucket)
 	shown := make([]PersonJSON, len(all))
 	for i, p := range all {
 		shown[i] = PersonJSON{Who: p.Who(), Role: p.Role, AccountID: p.ID, Name: p.Name, Disabled: p.Disabled}
@@ -51,7 +51,7 @@ func HandleMembers(rt *web.Router, s *node.Service, buckets string, guard func(C
 	change := func(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 		changes, err := readMemberChanges(r)
 		if err == nil {
-			err = objects.Share(r.Context(), s.Objects, c, p.ByName("name"), changes)
+			err = s.Objects.Share(r.Context(), c, p.ByName("name"), changes)
 		}
 		if err != nil {
 			return ExplainBucketError(p.ByName("name"), err)

@@ -83,11 +83,11 @@ func changePolicy[P any](r *http.Request, parse func([]byte) (P, error), set fun
 
 func (p policies) serveKey(w http.ResponseWriter, r *http.Request, params httprouter.Params, c accounts.Caller) error {
 	ctx, id := r.Context(), params.ByName("id")
-	err := changePolicy(r, policy.ForKey, func(parsed *meta.KeyPolicy) error { return accounts.SetKeyPolicy(ctx, p.s.Accounts, c, id, parsed) })
+	err := changePolicy(r, policy.ForKey, func(parsed *meta.KeyPolicy) error { return p.s.Accounts.SetKeyPolicy(ctx, c, id, parsed) })
 	if err != nil {
 		return err
 	}
-	k, holder, err := accounts.S3Key(ctx, p.s.Accounts, c, id)
+	k, holder, err := p.s.Accounts.S3Key(ctx, c, id)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (p policies) serveKey(w http.ResponseWriter, r *http.Request, params httpro
 	if k.Imported.ParentPolicy() != nil {
 		out.Inherited = k.Imported.Inherited.Text
 	}
-	if out.Expiring, err = objects.ExpiringDespite(ctx, p.s.Objects, holder); err != nil {
+	if out.Expiring, err = p.s.Objects.ExpiringDespite(ctx, holder); err != nil {
 		return err
 	}
 	return RespondJSON(w, http.StatusOK, out)
@@ -106,12 +106,12 @@ func (p policies) serveKey(w http.ResponseWriter, r *http.Request, params httpro
 
 func (p policies) serveBucket(w http.ResponseWriter, r *http.Request, params httprouter.Params, c accounts.Caller) error {
 	ctx, name := r.Context(), params.ByName("name")
-	_, text, err := objects.PolicyOf(ctx, p.s.Objects, c, name)
+	_, text, err := p.s.Objects.PolicyOf(ctx, c, name)
 	if err == nil {
 		parse := func(text []byte) (objects.Policy, error) { return policy.ForBucket(text, name) }
 		err = changePolicy(r, parse, func(parsed objects.Policy) error {
 			text = parsed.Text
-			return objects.ReplacePolicy(ctx, p.s.Objects, c, name, policy.OnAnyHost(parsed, nil), nil)
+			return p.s.Objects.ReplacePolicy(ctx, c, name, policy.OnAnyHost(parsed, nil), nil)
 		})
 	}
 	if err != nil {

@@ -41,7 +41,7 @@ func (d *Dashboard) showBuckets(v *forms.Visit) error {
 }
 
 func (d *Dashboard) listBuckets(v *forms.Visit) ([]bucket, error) {
-	found, err := objects.Reachable(v.R.Context(), d.s.Objects, v.Caller, true)
+	found, err := d.s.Objects.Reachable(v.R.Context(), v.Caller, true)
 	all := make([]bucket, len(found))
 	for i, b := range found {
 		all[i] = d.describeReached(b)

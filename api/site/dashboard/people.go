@@ -15,7 +15,7 @@ import (
 
 // enterBucket returns the bucket of a page that its members and guests can open too.
 func (d *Dashboard) enterBucket(v *forms.Visit) (objects.Reached, error) {
-	return objects.Enter(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
+	return d.s.Objects.Enter(v.R.Context(), v.Caller, v.Params.ByName("name"))
 }
 
 // HasSize reports whether the visitor may know how much the bucket contains.
@@ -70,7 +70,7 @@ func checkNotShared(b meta.Bucket, folders []string) error {
 }
 
 // MemberTerms keeps an older page from changing the role of a member who was removed since. `who` is an account's id,
-// or a group as in [objects.Share].
+// or a group as in [objects.Service.Share].
 func (p settingsPage) MemberTerms(who string) forms.Terms { return memberTerms(p.People, who) }
 
 func memberTerms(people []objects.Participant, who string) forms.Terms {
@@ -118,7 +118,7 @@ func (d *Dashboard) addMembers(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	before, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, b.Name)
+	before, err := d.s.Objects.People(v.R.Context(), v.Caller, b.Name)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (d *Dashboard) addMembers(v *forms.Visit) error {
 		return err
 	}
 
-	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, b.Name, changes); err != nil {
+	if err := d.s.Objects.Share(v.R.Context(), v.Caller, b.Name, changes); err != nil {
 		return err
 	}
 	return d.reportNewRoles(v, b.Name, role, before)
@@ -139,7 +139,7 @@ func (d *Dashboard) reportNewRoles(v *forms.Visit, bucket string, role meta.Memb
 		rights = "read, upload and delete files in " + bucket
 	}
 
-	after, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, bucket)
+	after, err := d.s.Objects.People(v.R.Context(), v.Caller, bucket)
 	if err != nil {
 		return v.Done("The members that you named can " + rights) // the change was made
 	}
@@ -158,7 +158,7 @@ func (d *Dashboard) reportNewRoles(v *forms.Visit, bucket string, role meta.Memb
 
 func (d *Dashboard) removeMember(v *forms.Visit) error {
 	name, who := v.Params.ByName("name"), v.Field("who")
-	people, err := objects.People(v.R.Context(), d.s.Objects, v.Caller, name)
+	people, err := d.s.Objects.People(v.R.Context(), v.Caller, name)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (d *Dashboard) removeMember(v *forms.Visit) error {
 		return v.Unchanged("This person or group is not a member of " + name + " any more")
 	}
 
-	if err := objects.Share(v.R.Context(), d.s.Objects, v.Caller, name, []objects.MemberChange{{Who: who}}); err != nil {
+	if err := d.s.Objects.Share(v.R.Context(), v.Caller, name, []objects.MemberChange{{Who: who}}); err != nil {
 		return err
 	}
 
@@ -183,7 +183,7 @@ func (d *Dashboard) removeMember(v *forms.Visit) error {
 
 func (d *Dashboard) leaveBucket(v *forms.Visit) error {
 	name := v.Params.ByName("name")
-	if err := objects.Leave(v.R.Context(), d.s.Objects, v.Caller, name); err != nil {
+	if err := d.s.Objects.Leave(v.R.Context(), v.Caller, name); err != nil {
 		return err
 	}
 

@@ -22,7 +22,7 @@ func (d *Dashboard) parsePlace(v *forms.Visit, text, base string) (places.Place,
 func (d *Dashboard) hasFolder(v *forms.Visit, bucket, folder string) (bool, error) {
 	ctx := v.R.Context()
 	defer fairshare.Mark(ctx)()
-	b, err := objects.Enter(ctx, d.s.Objects, v.Caller, bucket)
+	b, err := d.s.Objects.Enter(ctx, v.Caller, bucket)
 	if kind := storage.KindOf(err); kind == storage.KindNotFound || kind == storage.KindForbidden {
 		return false, nil
 	}

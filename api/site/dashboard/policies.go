@@ -7,7 +7,6 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/api/web/policy"
-	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage/meta"
 )
@@ -38,7 +37,7 @@ func typedKeyPolicy(v *forms.Visit) (p *meta.KeyPolicy, err error) {
 }
 
 func (d *Dashboard) showBucketPolicy(v *forms.Visit) error {
-	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
+	b, text, err := d.s.Objects.PolicyOf(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return err
 	}
@@ -75,7 +74,7 @@ func (d *Dashboard) saveBucketPolicy(v *forms.Visit) error {
 
 // editPolicy changes a bucket's policy. It fails on a concurrent change, which could otherwise lose a Deny.
 func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []byte) (objects.Policy, error)) (changed bool, err error) {
-	b, text, err := objects.PolicyOf(v.R.Context(), d.s.Objects, v.Caller, v.Params.ByName("name"))
+	b, text, err := d.s.Objects.PolicyOf(v.R.Context(), v.Caller, v.Params.ByName("name"))
 	if err != nil {
 		return false, err
 	}
@@ -84,15 +83,15 @@ func (d *Dashboard) editPolicy(v *forms.Visit, edit func(b meta.Bucket, text []b
 		return false, err
 	}
 
-	err = objects.ReplacePolicy(v.R.Context(), d.s.Objects, v.Caller, b.Name, p, &text)
+	err = d.s.Objects.ReplacePolicy(v.R.Context(), v.Caller, b.Name, p, &text)
 	return err == nil, err
 }
 
 func (d *Dashboard) readKeyPolicy(v *forms.Visit) (form policyForm, err error) {
-	k, holder, err := accounts.S3Key(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"))
+	k, holder, err := d.s.Accounts.S3Key(v.R.Context(), v.Caller, v.Params.ByName("id"))
 	if err == nil && k.Policy != nil {
 		form.Text = k.Policy.Text
-		form.Expiring, err = objects.ExpiringDespite(v.R.Context(), d.s.Objects, holder)
+		form.Expiring, err = d.s.Objects.ExpiringDespite(v.R.Context(), holder)
 	}
 	return form, err
 }
@@ -118,7 +117,7 @@ func (d *Dashboard) saveKeyPolicy(v *forms.Visit) error {
 		return v.Unchanged("The policy was not changed")
 	}
 
-	if err := accounts.SetKeyPolicy(v.R.Context(), d.s.Accounts, v.Caller, v.Params.ByName("id"), p); err != nil {
+	if err := d.s.Accounts.SetKeyPolicy(v.R.Context(), v.Caller, v.Params.ByName("id"), p); err != nil {
 		return err
 	}
 	if p == nil {

@@ -41,7 +41,7 @@ func (d *Dashboard) showSettings(v *forms.Visit) error {
 	page := settingsPage{bucket: d.describeBucket(b), CORS: withRefs(cors, corsRuleName), Origins: d.s.Settings().CORSOrigins}
 	setting := d.s.Settings().S3.Encryption
 	page.Encrypts, page.Encrypted = setting.IsOn(), setting.Requires(b)
-	if page.People, err = objects.People(v.R.Context(), d.s.Objects, v.Caller, b.Name); err != nil {
+	if page.People, err = d.s.Objects.People(v.R.Context(), v.Caller, b.Name); err != nil {
 		return err
 	}
 	if page.Space, err = d.bucketFreeSpace(v, b); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
 )
@@ -20,7 +19,7 @@ func (d *Dashboard) mayErase(v *forms.Visit, r undo.Request, plan *undoPlan) (bo
 	case undo.Buckets:
 		return plan.Buckets > 0 || plan.NameTaken, nil
 	case undo.Objects:
-		b, err := objects.Enter(v.R.Context(), d.s.Objects, v.Caller, r.Bucket)
+		b, err := d.s.Objects.Enter(v.R.Context(), v.Caller, r.Bucket)
 		return err == nil && plan.items > 0 && d.s.Undo.ObjectOutlook(v.Caller, b.Bucket, r.Prefix+r.Name).MayErase, err
 	}
 	return plan.items > 0, nil

@@ -198,7 +198,7 @@ func (p *Pages) addAccountLists(v *forms.Visit, page *accountPage) error {
 	}
 	page.Buckets = forms.PageOf(v.Position("buckets", bucketsPerAccountPage), owned.Items)
 
-	if page.Reach, err = objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, page.ID); err != nil {
+	if page.Reach, err = p.s.Objects.ReachOf(v.R.Context(), v.Caller, page.ID); err != nil {
 		return err
 	}
 	page.Access = forms.PageOf(v.Position("access", bucketsPerAccountPage), slices.DeleteFunc(page.Reach.Buckets, objects.Reached.IsOwn))

@@ -53,7 +53,7 @@ func (p *Pages) showBucket(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	people, err := objects.People(v.R.Context(), p.s.Objects, v.Caller, b.Name)
+	people, err := p.s.Objects.People(v.R.Context(), v.Caller, b.Name)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/node/mailbox"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -43,7 +42,7 @@ func (p *Pages) countContents(v *forms.Visit, a meta.Account) (contents, error) 
 		{"Schemas", n.SchemaDocs},
 		{"Keys", n.Keys},
 	}
-	reach, reachErr := objects.ReachOf(v.R.Context(), p.s.Objects, v.Caller, a.ID)
+	reach, reachErr := p.s.Objects.ReachOf(v.R.Context(), v.Caller, a.ID)
 	return contents{a.UsedBytes, slices.DeleteFunc(items, func(c itemCount) bool { return c.Count == 0 }), n.Locked, reach.SharedByOwner()}, cmp.Or(err, reachErr)
 }
 

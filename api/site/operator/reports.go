@@ -37,7 +37,7 @@ type report struct {
 func (p *Pages) newReport(v *forms.Visit, w meta.Waiting) report {
 	r := report{Waiting: w, Link: abuse.ItemPath(w.Item), URL: p.viewURL(v, w)}
 	if w.Shown.Account != "" {
-		r.Owner = accounts.PersonOf(p.s.Accounts, w.Shown.Account)
+		r.Owner = p.s.Accounts.PersonOf(w.Shown.Account)
 	}
 	return r
 }

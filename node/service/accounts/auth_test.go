@@ -66,7 +66,7 @@ func TestEveryCredentialNeedsAUsableKeyAndFreshMetadata(t *testing.T) {
 		_, master := r.key(APIJSONBin)
 		s3, _ := r.key(meta.APIS3)
 		login, cookie := r.login(secret)
-		temporary, err := IssueTemporary(t.Context(), r.s, login, "job", time.Hour, nil)
+		temporary, err := r.s.IssueTemporary(t.Context(), login, "job", time.Hour, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ func TestEveryCredentialNeedsAUsableKeyAndFreshMetadata(t *testing.T) {
 			"master key":            statetest.ErrorOf(r.s.AuthenticateBin(t.Context(), master, "")),
 			"S3 key":                statetest.ErrorOf3(r.s.Key(t.Context(), s3.ID)),
 			"login":                 statetest.ErrorOf(r.s.Session(t.Context(), cookie)),
-			"temporary credentials": statetest.ErrorOf3(Signer(t.Context(), r.s, temporary.ID, temporary.Token)),
+			"temporary credentials": statetest.ErrorOf3(r.s.Signer(t.Context(), temporary.ID, temporary.Token)),
 		} {
 			if (err == nil) != row.want {
 				t.Errorf("%s, %s: %v", name, kind, err)
@@ -203,11 +203,11 @@ func TestWhoObtainsTemporaryCredentials(t *testing.T) {
 	} {
 		c := r.with(secret)
 		row.change(&c)
-		statetest.ExpectCode(t, name, statetest.ErrorOf(IssueTemporary(t.Context(), r.s, c, "job", time.Hour, nil)), row.want)
+		statetest.ExpectCode(t, name, statetest.ErrorOf(r.s.IssueTemporary(t.Context(), c, "job", time.Hour, nil)), row.want)
 	}
 
 	r.setNow(key.Expires - 1)
-	made, err := IssueTemporary(t.Context(), r.s, r.with(secret), "job", time.Hour, nil)
+	made, err := r.s.IssueTemporary(t.Context(), r.with(secret), "job", time.Hour, nil)
 	if err != nil || made.Expires != key.Expires {
 		t.Errorf("they expire at %d, and their key at %d: %v", made.Expires, key.Expires, err)
 	}
@@ -228,12 +228,12 @@ func TestTemporaryCredentialsOnlyNarrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	made, err := IssueTemporary(ctx, r.s, parent, "job", 2*TemporaryLifeMax, meta.ScopePolicy("get", "list", "delete"))
+	made, err := r.s.IssueTemporary(ctx, parent, "job", 2*TemporaryLifeMax, meta.ScopePolicy("get", "list", "delete"))
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	c, _, err := Signer(ctx, r.s, made.ID, made.Token)
+	c, _, err := r.s.Signer(ctx, made.ID, made.Token)
 	q := access.To(access.GetObject|access.PutObject|access.ListObjects|access.DeleteObject, "photos", "a")
 	if d := c.Client().Decide(nil, q); err != nil || !d.Allowed || d.Actions != access.GetObject {
 		t.Errorf("%+v, %v", d, err)
@@ -253,12 +253,12 @@ func TestTemporaryCredentialsOnlyNarrow(t *testing.T) {
 		"no token":        {made.ID, "", 0, CodeTokenInvalid},
 	} {
 		r.setNow(start + row.age.Milliseconds())
-		statetest.ExpectCode(t, name, statetest.ErrorOf3(Signer(ctx, r.s, row.id, row.token)), row.want)
+		statetest.ExpectCode(t, name, statetest.ErrorOf3(r.s.Signer(ctx, row.id, row.token)), row.want)
 	}
 
 	r.setNow(start)
 	statetest.ExpectCode(t, "revoke", statetest.ErrorOf(r.s.RevokeKey(ctx, operator, r.account, key.AccessKey)), "")
 	key.Secret = "another-secret"
 	statetest.ExpectCode(t, "reassign", statetest.ErrorOf3(r.s.CreateKey(ctx, operator, r.account, key)), "")
-	statetest.ExpectCode(t, "a new key with the same id", statetest.ErrorOf3(Signer(ctx, r.s, made.ID, made.Token)), codeInvalidAccessKey)
+	statetest.ExpectCode(t, "a new key with the same id", statetest.ErrorOf3(r.s.Signer(ctx, made.ID, made.Token)), codeInvalidAccessKey)
 }

@@ -22,7 +22,7 @@ type Person struct {
 func (p Person) Label() string { return cmp.Or(p.Email, p.ID) }
 
 // PersonOf returns the account with an id. If that cannot be read, the result has only the id.
-func PersonOf(s *Service, id string) Person {
+func (s *Service) PersonOf(id string) Person {
 	a, _ := s.ByID(id)
 	return Person{id, a.Email, a.Name, a.Disabled, a.IsBeingDeleted()}
 }
@@ -71,7 +71,7 @@ func (s *Service) runGroupCommand(ctx context.Context, c Caller, name string, cm
 }
 
 // CreateGroup makes a group, for the operator.
-func CreateGroup(ctx context.Context, s *Service, c Caller, g meta.Group) error {
+func (s *Service) CreateGroup(ctx context.Context, c Caller, g meta.Group) error {
 	if g.Role != "" && s.provider == nil {
 		return &storage.Error{
 			Op: "accounts.CreateGroup", Kind: storage.KindInvalid, Text: "A group can follow a role only with single sign-on. Set oidc-issuer first, or omit the role",
@@ -81,7 +81,7 @@ func CreateGroup(ctx context.Context, s *Service, c Caller, g meta.Group) error 
 }
 
 // DeleteGroup removes a group and its access to buckets, for the operator.
-func DeleteGroup(ctx context.Context, s *Service, c Caller, name string) error {
+func (s *Service) DeleteGroup(ctx context.Context, c Caller, name string) error {
 	if !meta.IsGroupName(name) {
 		return NoSuchGroupError(name)
 	}
@@ -89,7 +89,7 @@ func DeleteGroup(ctx context.Context, s *Service, c Caller, name string) error {
 }
 
 // ChangeGroup adds and removes accounts by their ids or email addresses, for the operator.
-func ChangeGroup(ctx context.Context, s *Service, c Caller, name string, add, remove []string) error {
+func (s *Service) ChangeGroup(ctx context.Context, c Caller, name string, add, remove []string) error {
 	if !meta.IsGroupName(name) {
 		return NoSuchGroupError(name)
 	}
@@ -108,7 +108,7 @@ func ChangeGroup(ctx context.Context, s *Service, c Caller, name string, add, re
 }
 
 // Groups returns all groups, for the operator.
-func Groups(ctx context.Context, s *Service, c Caller) ([]meta.Group, error) {
+func (s *Service) Groups(ctx context.Context, c Caller) ([]meta.Group, error) {
 	if err := RequireOperator("accounts.Groups", c); err != nil {
 		return nil, err
 	}
@@ -119,14 +119,14 @@ func Groups(ctx context.Context, s *Service, c Caller) ([]meta.Group, error) {
 }
 
 // FindGroup returns a group, for the operator.
-func FindGroup(ctx context.Context, s *Service, c Caller, name string) (Group, error) {
+func (s *Service) FindGroup(ctx context.Context, c Caller, name string) (Group, error) {
 	if err := RequireOperator("accounts.FindGroup", c); err != nil {
 		return Group{}, err
 	}
 	found, err := state.LookUpLatest(ctx, s.state, NoSuchGroupError(name), func() (meta.GroupState, bool, error) { return s.state.Applied.Group(name) })
 	g := Group{Group: found.Group, Buckets: found.Buckets}
 	for _, m := range found.Accounts {
-		g.Accounts = append(g.Accounts, GroupMember{PersonOf(s, m.Account), m.Until})
+		g.Accounts = append(g.Accounts, GroupMember{s.PersonOf(m.Account), m.Until})
 	}
 	slices.SortFunc(g.Accounts, func(a, b GroupMember) int { return cmp.Compare(a.Label(), b.Label()) })
 	return g, err

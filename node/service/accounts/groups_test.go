@@ -15,10 +15,10 @@ func TestGroupsRefusesBeforeTheReadBarrier(t *testing.T) {
 		barriers++
 		return nil
 	}
-	if _, err := Groups(t.Context(), r.s, Caller{Account: r.account}); storage.KindOf(err) != storage.KindUnauthenticated || barriers != 0 {
+	if _, err := r.s.Groups(t.Context(), Caller{Account: r.account}); storage.KindOf(err) != storage.KindUnauthenticated || barriers != 0 {
 		t.Fatalf("an account got %v after %d barriers", err, barriers)
 	}
-	if _, err := Groups(t.Context(), r.s, operator); err != nil || barriers != 1 {
+	if _, err := r.s.Groups(t.Context(), operator); err != nil || barriers != 1 {
 		t.Errorf("the operator got %v after %d barriers", err, barriers)
 	}
 }

@@ -62,7 +62,7 @@ var importTexts = map[string]string{
 }
 
 // ImportKey creates, updates or suspends an imported key, for the operator.
-func ImportKey(ctx context.Context, s *Service, c Caller, account string, in KeyImport) (ImportOutcome, error) {
+func (s *Service) ImportKey(ctx context.Context, c Caller, account string, in KeyImport) (ImportOutcome, error) {
 	if _, err := s.Find(ctx, c, account); err != nil {
 		return "", err
 	}
@@ -101,7 +101,7 @@ var rotationTexts = map[string]string{
 }
 
 // RotateImportedKey gives an imported key another secret, for the operator; see [meta.RotateImportedKey].
-func RotateImportedKey(ctx context.Context, s *Service, c Caller, account, id, secret string) error {
+func (s *Service) RotateImportedKey(ctx context.Context, c Caller, account, id, secret string) error {
 	if _, err := s.Find(ctx, c, account); err != nil {
 		return err
 	}

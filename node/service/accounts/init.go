@@ -79,12 +79,12 @@ func (a FirstAccount) Normalized() FirstAccount {
 	return a
 }
 
-// InitWithScopes creates the first account of a new cluster and applies the settings, atomically. The account's S3 key
+// Init creates the first account of a new cluster and applies the settings, atomically. The account's S3 key
 // has `scopes` in addition to read and write.
 // Repeating a request that took effect changes nothing, and sets Repeated in the result. Any other request to a cluster
 // that has or had accounts returns KindConflict (already_initialized).
-func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, settings meta.SettingsPatch, scopes []string) (meta.InitResult, error) {
-	const op = "accounts.InitWithScopes"
+func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings meta.SettingsPatch, scopes []string) (meta.InitResult, error) {
+	const op = "accounts.Init"
 	if err := RequireOperator(op, c); err != nil {
 		return meta.InitResult{}, err
 	}
@@ -131,6 +131,6 @@ func InitWithScopes(ctx context.Context, s *Service, c Caller, a FirstAccount, s
 }
 
 // IsPrivateServer reports whether visitors can neither store anything nor get an account, as after "ringbin init".
-func IsPrivateServer(s *Service) bool {
+func (s *Service) IsPrivateServer() bool {
 	return !s.state.Settings().Paste69.AnonymousUploads && s.KeysMode() == meta.KeysModeClosed
 }

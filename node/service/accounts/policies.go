@@ -33,7 +33,7 @@ func explainKeyPolicyError(err error) error {
 }
 
 // S3Key returns a valid S3 key, and the caller that it identifies, to those who manage the keys of its account.
-func S3Key(ctx context.Context, s *Service, c Caller, id string) (meta.Key, Caller, error) {
+func (s *Service) S3Key(ctx context.Context, c Caller, id string) (meta.Key, Caller, error) {
 	const op = "accounts.S3Key"
 	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NotFound, Text: `There is no valid S3 key with this access key ID. "ringbin key list --all" shows the IDs`}
 	if !isAccessKeyID(id) {
@@ -54,8 +54,8 @@ func S3Key(ctx context.Context, s *Service, c Caller, id string) (meta.Key, Call
 }
 
 // SetKeyPolicy replaces the policy of an S3 key, or removes it if p is nil. The key keeps its secret and its scopes.
-func SetKeyPolicy(ctx context.Context, s *Service, c Caller, id string, p *meta.KeyPolicy) error {
-	k, _, err := S3Key(ctx, s, c, id)
+func (s *Service) SetKeyPolicy(ctx context.Context, c Caller, id string, p *meta.KeyPolicy) error {
+	k, _, err := s.S3Key(ctx, c, id)
 	if err != nil {
 		return err
 	}

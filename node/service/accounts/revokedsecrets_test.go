@@ -17,7 +17,7 @@ func TestNoPathTakesARevokedSecret(t *testing.T) {
 			}
 			reads := &meta.KeyPolicy{Text: "{}", Statements: meta.ScopePolicy(meta.S3Read)}
 			importKey := func(id, secret string) error {
-				return statetest.ErrorOf(ImportKey(ctx, r.s, operator, r.account, KeyImport{AccessKey: id, Secret: secret, Name: "k", Policy: reads}))
+				return statetest.ErrorOf(r.s.ImportKey(ctx, operator, r.account, KeyImport{AccessKey: id, Secret: secret, Name: "k", Policy: reads}))
 			}
 
 			first.API, first.Name = meta.APIS3, "k"
@@ -33,7 +33,7 @@ func TestNoPathTakesARevokedSecret(t *testing.T) {
 				"a generated id":   create("", leaked),
 				"an import":        importKey(k.ID, leaked),
 				"an import's news": importKey("other", leaked),
-				"a rotation":       RotateImportedKey(ctx, r.s, operator, r.account, "other", leaked),
+				"a rotation":       r.s.RotateImportedKey(ctx, operator, r.account, "other", leaked),
 			} {
 				statetest.ExpectCode(t, path, err, meta.CodeKeyRevoked)
 			}

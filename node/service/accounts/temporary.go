@@ -69,7 +69,7 @@ func (c Caller) ForPolicies() (*meta.Temporary, access.Facts) {
 
 // IssueTemporary returns S3 credentials with the rights of the caller's key, narrowed by a policy unless that is nil.
 // `name` appears in the audit log.
-func IssueTemporary(ctx context.Context, s *Service, c Caller, name string, life time.Duration, p access.Policy) (none S3Credentials, err error) {
+func (s *Service) IssueTemporary(ctx context.Context, c Caller, name string, life time.Duration, p access.Policy) (none S3Credentials, err error) {
 	const op = "accounts.IssueTemporary"
 	if c.objects == nil || c.temporary != nil {
 		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "Only a permanent key with access to buckets can obtain temporary credentials"}
@@ -128,7 +128,7 @@ func (s *Service) openToken(id, token string) (*sessionToken, error) {
 
 // Signer is like [Service.Key], and also accepts temporary credentials. It ignores a token that comes with a permanent
 // key, because clients pick up stray ones from their environment.
-func Signer(ctx context.Context, s *Service, id, token string) (c Caller, secret string, err error) {
+func (s *Service) Signer(ctx context.Context, id, token string) (c Caller, secret string, err error) {
 	if !strings.HasPrefix(id, temporaryIDPrefix) {
 		return s.Key(ctx, id)
 	}
@@ -149,6 +149,6 @@ func Signer(ctx context.Context, s *Service, id, token string) (c Caller, secret
 
 // LinkCredentials returns the credentials that sign one link to a file. Their secret never leaves the node, so they open
 // nothing but that link.
-func LinkCredentials(ctx context.Context, s *Service, c Caller, life time.Duration) (S3Credentials, error) {
-	return IssueTemporary(ctx, s, c, "link", life, meta.ScopePolicy(meta.S3Read))
+func (s *Service) LinkCredentials(ctx context.Context, c Caller, life time.Duration) (S3Credentials, error) {
+	return s.IssueTemporary(ctx, c, "link", life, meta.ScopePolicy(meta.S3Read))
 }

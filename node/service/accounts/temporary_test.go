@@ -26,13 +26,13 @@ func TestTemporaryCredentialsKeepAnInheritedPolicy(t *testing.T) {
 		r := newRig(t, meta.LevelNewest)
 		in := KeyImport{AccessKey: "imported", Secret: "a-secret-from-the-source", Name: "k", Policy: allowing("get")}
 		in.Inherited = row.inherited
-		statetest.ExpectCode(t, name, statetest.ErrorOf(ImportKey(t.Context(), r.s, operator, r.account, in)), "")
+		statetest.ExpectCode(t, name, statetest.ErrorOf(r.s.ImportKey(t.Context(), operator, r.account, in)), "")
 		parent, _, err := r.s.Key(t.Context(), "imported")
 		statetest.ExpectCode(t, name, err, "")
-		made, err := IssueTemporary(t.Context(), r.s, parent, "job", time.Hour, nil)
+		made, err := r.s.IssueTemporary(t.Context(), parent, "job", time.Hour, nil)
 		statetest.ExpectCode(t, name, err, "")
 
-		c, _, err := Signer(t.Context(), r.s, made.ID, made.Token)
+		c, _, err := r.s.Signer(t.Context(), made.ID, made.Token)
 		d := c.Client().Decide(nil, access.To(access.GetObject, "photos", "a"))
 		if err != nil || d.Allowed != row.want {
 			t.Errorf("%s: %+v, %v", name, d, err)

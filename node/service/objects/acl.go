@@ -16,9 +16,9 @@ type ACL struct {
 }
 
 // ReadACL returns the ACL of an object, or that of its bucket if n has no key.
-func ReadACL(ctx context.Context, s *Service, c accounts.Caller, n Name) (ACL, error) {
+func (s *Service) ReadACL(ctx context.Context, c accounts.Caller, n Name) (ACL, error) {
 	if n.Key == "" {
-		b, err := BucketFor(ctx, s, c, access.GetBucketACL, n.Bucket)
+		b, err := s.BucketFor(ctx, c, access.GetBucketACL, n.Bucket)
 		return ACL{Owner: b.Account, Public: b.Public, NeedsDomain: !b.WithoutDomain().IsPublic(meta.Object{})}, err
 	}
 

@@ -20,7 +20,7 @@ type authorizer struct {
 	hasDomain bool              // the node has an S3 domain
 }
 
-// Resource says what [Admit] checks a request against.
+// Resource says what [Service.Admit] checks a request against.
 type Resource uint8
 
 // The resources of a request.
@@ -33,7 +33,7 @@ const (
 
 // Admit rejects a caller that lacks a permission, so that no work is spent on the body of its request. It
 // does not replace the checks of the operation itself, which also depend on the body and on the latest state.
-func Admit(ctx context.Context, s *Service, c accounts.Caller, on Resource, q access.Request) error {
+func (s *Service) Admit(ctx context.Context, c accounts.Caller, on Resource, q access.Request) error {
 	return s.authorizer.admit(ctx, c, on, q)
 }
 

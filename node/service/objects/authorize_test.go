@@ -79,7 +79,7 @@ func TestAdmit(t *testing.T) {
 		"no bucket":               {owner, OnObject, access.To(access.PutObject, "two", "k"), "no_such_bucket"},
 		"no bucket for its key":   {confined, OnObject, access.To(access.PutObject, "two", "k"), denied},
 	} {
-		statetest.ExpectCode(t, name, Admit(t.Context(), s, row.c, row.on, row.q), row.want)
+		statetest.ExpectCode(t, name, s.Admit(t.Context(), row.c, row.on, row.q), row.want)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestWhoReadsAnObject(t *testing.T) {
 	} {
 		statetest.ExpectCode(t, name, statetest.ErrorOf(s.Object(t.Context(), row.c, Name{Bucket: row.bucket, Key: row.key})), row.want)
 	}
-	statetest.ExpectCode(t, "anonymous, for a missing bucket", statetest.ErrorOf(Locate(t.Context(), s, accounts.Caller{}, access.HeadBucket, "two")), denied)
+	statetest.ExpectCode(t, "anonymous, for a missing bucket", statetest.ErrorOf(s.Locate(t.Context(), accounts.Caller{}, access.HeadBucket, "two")), denied)
 
 	setPolicy(t, s, denying(access.GetObject))
 	for _, key := range []string{"k", "none"} {
@@ -222,8 +222,8 @@ func TestWhoSeesABucket(t *testing.T) {
 		"a stranger":            {newAccount(t, s, "b"), access.PutObject, denied, denied},
 	} {
 		setPolicy(t, s, denying(row.deny))
-		statetest.ExpectCode(t, name+" reads a setting", statetest.ErrorOf(BucketFor(t.Context(), s, row.c, access.GetLifecycle, "one")), row.settings)
-		statetest.ExpectCode(t, name+" enters", statetest.ErrorOf(Enter(t.Context(), s, row.c, "one")), row.enter)
+		statetest.ExpectCode(t, name+" reads a setting", statetest.ErrorOf(s.BucketFor(t.Context(), row.c, access.GetLifecycle, "one")), row.settings)
+		statetest.ExpectCode(t, name+" enters", statetest.ErrorOf(s.Enter(t.Context(), row.c, "one")), row.enter)
 	}
 }
 
@@ -274,8 +274,8 @@ func TestOperationsOfTheOperator(t *testing.T) {
 		"AllBuckets":      statetest.ErrorOf(s.AllBuckets(t.Context(), owner, "", 1, "")),
 		"AnyBucket":       statetest.ErrorOf(s.AnyBucket(t.Context(), owner, "one")),
 		"ReviewEncrypted": statetest.ErrorOf3(s.ReviewEncrypted(t.Context(), owner, Name{Bucket: "one", Key: "k"}, 1)),
-		"ReachOf":         statetest.ErrorOf(ReachOf(t.Context(), s, owner, "a")),
-		"Transfer":        Transfer(t.Context(), s, owner, "one", "a"),
+		"ReachOf":         statetest.ErrorOf(s.ReachOf(t.Context(), owner, "a")),
+		"Transfer":        s.Transfer(t.Context(), owner, "one", "a"),
 	} {
 		statetest.ExpectCode(t, name, err, "auth_invalid")
 	}
@@ -283,7 +283,7 @@ func TestOperationsOfTheOperator(t *testing.T) {
 	// Apply takes a command without an actor for the operator's, so only the node can refuse an anonymous client.
 	for c, want := range map[accounts.Caller]string{{}: denied, {Operator: true}: ""} {
 		statetest.ExpectCode(t, "SetQuota", statetest.ErrorOf(s.SetQuota(t.Context(), c, "one", 1<<20)), want)
-		statetest.ExpectCode(t, "ReplacePolicy", ReplacePolicy(t.Context(), s, c, "one", Policy{}, nil), want)
+		statetest.ExpectCode(t, "ReplacePolicy", s.ReplacePolicy(t.Context(), c, "one", Policy{}, nil), want)
 	}
 	for _, r := range slices.Concat(requests, ofBuckets) {
 		statetest.ExpectCode(t, "anonymous: "+r.name, r.do(t, s, owner, accounts.Caller{}, "one", "k"), denied)
@@ -404,7 +404,7 @@ func TestAdmitLeavesTheEncryptionOpen(t *testing.T) {
 	plain[0].Conditions = []access.Condition{{Key: access.ClusterKeyAlgorithm, Absent: true}}
 	setPolicy(t, s, plain)
 
-	statetest.ExpectCode(t, "before the choice", Admit(t.Context(), s, owner, OnObject, access.To(access.PutObject, "one", "k")), "")
+	statetest.ExpectCode(t, "before the choice", s.Admit(t.Context(), owner, OnObject, access.To(access.PutObject, "one", "k")), "")
 	statetest.ExpectCode(t, "after it", s.Check(t.Context(), owner, Write{Bucket: "one", Key: "k"}, 1), denied)
 }
 
@@ -413,7 +413,7 @@ func TestMayOverwrite(t *testing.T) {
 	t.Parallel()
 	s, _, owner := newService(t)
 	guest := newAccount(t, s, "guest")
-	statetest.ExpectCode(t, "grant", ReplacePolicy(t.Context(), s, owner, "one", Policy{Text: []byte("{}"), Grants: []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}}, nil), "")
+	statetest.ExpectCode(t, "grant", s.ReplacePolicy(t.Context(), owner, "one", Policy{Text: []byte("{}"), Grants: []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}}, nil), "")
 	statetest.ExpectCode(t, "put", put(t, s, owner, "one", "k", "old"), "")
 	statetest.ExpectCode(t, "enable", s.SetVersioning(t.Context(), owner, "one", true), "")
 	statetest.ExpectCode(t, "delete", statetest.ErrorOf(s.Delete(t.Context(), owner, Name{Bucket: "one", Key: "k"}, Condition{})), "")

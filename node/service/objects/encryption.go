@@ -113,7 +113,7 @@ func (c *cipher) hasMasterKey() bool { return len(c.state.Applied.MasterKeys()) 
 
 // EncryptionOf returns a bucket's encryption configuration to a caller with access to at least some names in it.
 func (s *Service) EncryptionOf(ctx context.Context, c accounts.Caller, bucket string) (meta.BucketEncryption, error) {
-	b, err := Locate(ctx, s, c, access.GetEncryption|access.PutEncryption, bucket)
+	b, err := s.Locate(ctx, c, access.GetEncryption|access.PutEncryption, bucket)
 	return b.Encryption, err
 }
 

@@ -15,7 +15,7 @@ import (
 // Explain decides a request of `subject` without carrying it out. If it is allowed, the result has the decision of the
 // key's policy, if any, and then that of the bucket. Otherwise it has only the refusal. An upload is taken to get the
 // bucket's default encryption.
-func Explain(ctx context.Context, s *Service, subject accounts.Caller, q access.Request) ([]access.Decision, error) {
+func (s *Service) Explain(ctx context.Context, subject accounts.Caller, q access.Request) ([]access.Decision, error) {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func effectsOf(q access.Request, found meta.ObjectState) (each []access.Actions)
 }
 
 // ExpiringDespite returns the buckets of a key's account whose lifecycle rules may delete what the key's policy protects.
-func ExpiringDespite(ctx context.Context, s *Service, key accounts.Caller) (names []string, err error) {
+func (s *Service) ExpiringDespite(ctx context.Context, key accounts.Caller) (names []string, err error) {
 	key.Facts.Any = true
 	all, err := fairshare.Load(ctx, "objects.ExpiringDespite", func(m *fairshare.Meter) ([]meta.Bucket, error) {
 		return s.state.Applied.BucketSummaries(key.Account, lists.Budget(m))

@@ -52,7 +52,7 @@ func importRecordOf(ctx context.Context) []byte {
 
 // ImportSupport returns the cluster's level, and the names of the webhooks that the caller's account may use. It
 // first waits until this node has applied all writes committed before the call.
-func ImportSupport(ctx context.Context, s *Service, c accounts.Caller) (level meta.Level, targets []string, err error) {
+func (s *Service) ImportSupport(ctx context.Context, c accounts.Caller) (level meta.Level, targets []string, err error) {
 	if err := s.state.CatchUp(ctx); err != nil {
 		return 0, nil, err
 	}

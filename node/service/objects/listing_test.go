@@ -81,7 +81,7 @@ func TestListedMetadataNeedsReadPermission(t *testing.T) {
 	for i := range grants {
 		grants[i].AnyHost = true
 	}
-	if err := ReplacePolicy(t.Context(), s, owner, "one", Policy{Text: []byte("{}"), Grants: grants}, nil); err != nil {
+	if err := s.ReplacePolicy(t.Context(), owner, "one", Policy{Text: []byte("{}"), Grants: grants}, nil); err != nil {
 		t.Fatal(err)
 	}
 	_, parts := uploadParts(t, s, owner, "parts", 2)

@@ -33,8 +33,8 @@ var memberTexts = map[string]string{
 }
 
 // Share changes the members of a bucket in one step, for its owner or the operator.
-func Share(ctx context.Context, s *Service, c accounts.Caller, bucket string, changes []MemberChange) error {
-	b, _, err := PolicyOf(ctx, s, c, bucket)
+func (s *Service) Share(ctx context.Context, c accounts.Caller, bucket string, changes []MemberChange) error {
+	b, _, err := s.PolicyOf(ctx, c, bucket)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s *Service) findMember(c accounts.Caller, b meta.Bucket, who string) (meta
 }
 
 // Leave removes the caller's account from the members of a bucket.
-func Leave(ctx context.Context, s *Service, c accounts.Caller, bucket string) error {
+func (s *Service) Leave(ctx context.Context, c accounts.Caller, bucket string) error {
 	const op = "objects.Leave"
 	if err := s.authorizer.requireCredentials(op, c, access.To(access.Enter, bucket, "")); err != nil {
 		return err
@@ -116,7 +116,7 @@ type Participant struct {
 	Some  []accounts.Person // the group's first accounts, if the caller is one of them or the operator
 }
 
-// Who returns the participant's name for [Share].
+// Who returns the participant's name for [Service.Share].
 func (p Participant) Who() string {
 	if p.Group != "" {
 		return GroupPrefix + p.Group
@@ -128,12 +128,12 @@ func (p Participant) Who() string {
 const namedInGroupMax = 20
 
 // People returns the owner, the members and the guests of a bucket, for its owner or the operator.
-func People(ctx context.Context, s *Service, c accounts.Caller, bucket string) ([]Participant, error) {
-	b, _, err := PolicyOf(ctx, s, c, bucket)
+func (s *Service) People(ctx context.Context, c accounts.Caller, bucket string) ([]Participant, error) {
+	b, _, err := s.PolicyOf(ctx, c, bucket)
 	if err != nil {
 		return nil, err
 	}
-	all := []Participant{{Person: accounts.PersonOf(s.accounts, b.Account), Role: RoleOwner}}
+	all := []Participant{{Person: s.accounts.PersonOf(b.Account), Role: RoleOwner}}
 	for _, m := range b.Members {
 		p, err := s.describeMember(c, m)
 		if err != nil {
@@ -147,7 +147,7 @@ func People(ctx context.Context, s *Service, c accounts.Caller, bucket string) (
 	for _, id := range b.Guests() {
 		guest := Participant{Person: accounts.Person{ID: id}, Role: RolePolicy}
 		if c.Operator {
-			guest.Person = accounts.PersonOf(s.accounts, id)
+			guest.Person = s.accounts.PersonOf(id)
 		}
 		all = append(all, guest)
 	}
@@ -156,13 +156,13 @@ func People(ctx context.Context, s *Service, c accounts.Caller, bucket string) (
 
 func (s *Service) describeMember(c accounts.Caller, m meta.Member) (Participant, error) {
 	if m.Group == "" {
-		return Participant{Person: accounts.PersonOf(s.accounts, m.Account), Role: m.Role.String()}, nil
+		return Participant{Person: s.accounts.PersonOf(m.Account), Role: m.Role.String()}, nil
 	}
 	g, _, err := s.state.Applied.Group(m.Group)
 	p := Participant{Role: m.Role.String(), Group: m.Group, Size: int64(len(g.Accounts))}
 	if client := c.Client(); c.Operator || client.IsAmong(m) {
 		for _, in := range g.Accounts[:min(len(g.Accounts), namedInGroupMax)] {
-			p.Some = append(p.Some, accounts.PersonOf(s.accounts, in.Account))
+			p.Some = append(p.Some, s.accounts.PersonOf(in.Account))
 		}
 	}
 	return p, err

@@ -296,7 +296,7 @@ func (m *model) configure() error {
 		const puts = meta.ActionAdd | meta.ActionReplace
 		actions := pick(m, meta.ActionGet, puts, meta.ActionDelete, puts|meta.ActionGet|meta.ActionDelete, meta.ActionsOnObjects)
 		grants := []meta.Grant{{Account: "b", Acts: actions, Prefix: pick(m, "", "in/")}, {Acts: meta.ActionGet, Prefix: "in/b"}}
-		return ReplacePolicy(ctx, m.s, c, m.bucket, Policy{Text: []byte("{}"), Grants: grants[:pick(m, 1, 2)]}, nil)
+		return m.s.ReplacePolicy(ctx, c, m.bucket, Policy{Text: []byte("{}"), Grants: grants[:pick(m, 1, 2)]}, nil)
 	}
 	return m.s.SetVersioning(ctx, c, m.bucket, pick(m, true, false))
 }

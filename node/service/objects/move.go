@@ -119,7 +119,7 @@ func (s *Service) newMoveJob(ctx context.Context, c accounts.Caller, m Move) (*m
 	if err != nil {
 		return nil, err
 	}
-	b, err := Locate(ctx, s, c, access.Enter, m.Bucket)
+	b, err := s.Locate(ctx, c, access.Enter, m.Bucket)
 	if err != nil {
 		return nil, err
 	}

@@ -57,7 +57,7 @@ func TestVersionNullWithholdsDeniedTags(t *testing.T) {
 		t.Fatal(err)
 	}
 	deny := access.Policy{{Number: 1, Deny: true, Accounts: []string{access.Everybody}, Actions: access.SeeTags, Resources: []string{"one/*"}}}
-	if err := ReplacePolicy(t.Context(), s, c, "one", Policy{Text: []byte("{}"), Statements: deny}, nil); err != nil {
+	if err := s.ReplacePolicy(t.Context(), c, "one", Policy{Text: []byte("{}"), Statements: deny}, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, version := range []string{"", meta.VersionNull} {

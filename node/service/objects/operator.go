@@ -105,7 +105,7 @@ var transferTexts = map[string]string{
 
 // Transfer gives a bucket to the account with an id or an email address, for the operator. The leader then moves the
 // charges; see [meta.Transfer].
-func Transfer(ctx context.Context, s *Service, c accounts.Caller, bucket, account string) error {
+func (s *Service) Transfer(ctx context.Context, c accounts.Caller, bucket, account string) error {
 	const op = "objects.Transfer"
 	to, err := s.accounts.Find(ctx, c, account)
 	if err != nil {

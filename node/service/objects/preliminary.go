@@ -14,9 +14,9 @@ import (
 
 // IsUploadTarget reports whether a bucket exists, and is one of those into which the caller is meant to upload. The name of an
 // object can still be refused. A key from MinIO has only what its policy names, so for such a key the result is false.
-func IsUploadTarget(ctx context.Context, s *Service, c accounts.Caller, bucket string) bool {
+func (s *Service) IsUploadTarget(ctx context.Context, c accounts.Caller, bucket string) bool {
 	client := c.Client()
-	b, err := Locate(ctx, s, c, access.Enter, bucket)
+	b, err := s.Locate(ctx, c, access.Enter, bucket)
 	if err != nil || client.Imported != nil {
 		return false
 	}
@@ -30,10 +30,10 @@ func IsUploadTarget(ctx context.Context, s *Service, c accounts.Caller, bucket s
 // RepeatACL handles a request for the ACL that an object already has, from a caller that may upload the object but not
 // change its ACL. It stores nothing, and returns the object's version or the failure of the condition. For any other
 // request, `isRepeat` is false and [Service.Update] must decide.
-func RepeatACL(
-	ctx context.Context, s *Service, c accounts.Caller, n Name, public bool, cond Condition,
+func (s *Service) RepeatACL(
+	ctx context.Context, c accounts.Caller, n Name, public bool, cond Condition,
 ) (version string, isRepeat bool, err error) {
-	if cond.Import != nil || !mayOnlyRepeatACL(ctx, s, c, n) {
+	if cond.Import != nil || !s.mayOnlyRepeatACL(ctx, c, n) {
 		return "", false, nil
 	}
 
@@ -47,9 +47,9 @@ func RepeatACL(
 
 // mayOnlyRepeatACL reports whether a caller may upload an object, but not change its ACL. It is false under a Deny, and
 // for a key from MinIO, which refused such a request.
-func mayOnlyRepeatACL(ctx context.Context, s *Service, c accounts.Caller, n Name) bool {
+func (s *Service) mayOnlyRepeatACL(ctx context.Context, c accounts.Caller, n Name) bool {
 	client := c.Client()
-	b, err := Locate(ctx, s, c, access.Enter, n.Bucket)
+	b, err := s.Locate(ctx, c, access.Enter, n.Bucket)
 	if err != nil || client.Imported != nil {
 		return false
 	}
@@ -62,13 +62,13 @@ func mayOnlyRepeatACL(ctx context.Context, s *Service, c accounts.Caller, n Name
 
 // NotFoundIfFolder replaces the refusal to read a name by no_such_key if that is the name of the caller's topmost folder,
 // whether or not there is such an object. Before it lists a folder, rclone asks whether that is a file.
-func NotFoundIfFolder(ctx context.Context, s *Service, c accounts.Caller, n Name, refusal error) error {
+func (s *Service) NotFoundIfFolder(ctx context.Context, c accounts.Caller, n Name, refusal error) error {
 	client, d := c.Client(), access.DecisionOf(refusal)
 	lacksAllow := d.Layer != 0 && !d.Denied
 	if !lacksAllow || n.Version != "" || c.Account == "" || client.Imported != nil {
 		return refusal
 	}
-	b, err := Locate(ctx, s, c, access.Enter, n.Bucket)
+	b, err := s.Locate(ctx, c, access.Enter, n.Bucket)
 	if err != nil {
 		return refusal
 	}

@@ -34,7 +34,7 @@ func withPolicy(t *testing.T, s *Service, p ...access.Statement) accounts.Caller
 func fromMinIO(t *testing.T, s *Service, p ...access.Statement) accounts.Caller {
 	t.Helper()
 	in := accounts.KeyImport{AccessKey: "imported", Secret: "a-long-enough-secret", Name: "k", Policy: &meta.KeyPolicy{Text: "{}", Statements: p}}
-	if _, err := accounts.ImportKey(t.Context(), s.accounts, accounts.Caller{Operator: true}, "a", in); err != nil {
+	if _, err := s.accounts.ImportKey(t.Context(), accounts.Caller{Operator: true}, "a", in); err != nil {
 		t.Fatal(err)
 	}
 	return callerOfKey(t, s, in.AccessKey)
@@ -85,7 +85,7 @@ func TestIsUploadTarget(t *testing.T) {
 		"a Deny of some names":    {withPolicy(t, s, uploads, denial(access.PutObject, "one/in/kept/*")), "one", true},
 		"a key from MinIO":        {fromMinIO(t, s, uploads), "one", false},
 	} {
-		if IsUploadTarget(t.Context(), s, row.c, row.bucket) != row.want {
+		if s.IsUploadTarget(t.Context(), row.c, row.bucket) != row.want {
 			t.Errorf("%s: want %t", name, row.want)
 		}
 	}
@@ -135,7 +135,7 @@ func TestRepeatACL(t *testing.T) {
 		in := input{c: writer, n: Name{Bucket: "one", Key: "k"}}
 		row.change(&in)
 
-		_, isRepeat, err := RepeatACL(t.Context(), s, in.c, in.n, in.public, in.cond)
+		_, isRepeat, err := s.RepeatACL(t.Context(), in.c, in.n, in.public, in.cond)
 		statetest.ExpectCode(t, name, err, row.code)
 		if isRepeat != row.isRepeat {
 			t.Errorf("%s: want %t", name, row.isRepeat)
@@ -178,6 +178,6 @@ func TestNotFoundIfFolder(t *testing.T) {
 		row.change(&in)
 
 		refusal := refusalError("test", in.c, in.decision)
-		statetest.ExpectCode(t, name, NotFoundIfFolder(t.Context(), s, in.c, in.n, refusal), row.want)
+		statetest.ExpectCode(t, name, s.NotFoundIfFolder(t.Context(), in.c, in.n, refusal), row.want)
 	}
 }

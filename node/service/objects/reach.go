@@ -50,7 +50,7 @@ func (r Reached) Ways() []string {
 // reached returns what the caller may know about a shared bucket. A policy may open only a single object, so a guest
 // learns neither the bucket's size nor its owner's address.
 func (s *Service) reached(c accounts.Caller, b meta.SharedBucket) Reached {
-	r := Reached{b.Bucket, cmp.Or(b.Role.String(), RolePolicy), accounts.PersonOf(s.accounts, b.Account), b.Through, b.ByPolicy}
+	r := Reached{b.Bucket, cmp.Or(b.Role.String(), RolePolicy), s.accounts.PersonOf(b.Account), b.Through, b.ByPolicy}
 	if b.Role == meta.NoRole && !c.Operator {
 		r.Owner, r.Rules = accounts.Person{ID: b.Account}, nil
 		r.Objects, r.Bytes, r.Versions, r.OldBytes, r.Uploads, r.PartBytes, r.QuotaBytes = 0, 0, 0, 0, 0, 0, 0
@@ -60,12 +60,12 @@ func (s *Service) reached(c accounts.Caller, b meta.SharedBucket) Reached {
 
 // Enter is like [Service.Bucket], and also returns a bucket of which the caller is a member or a guest. Those must not be
 // shown its policy or its other members.
-func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Reached, error) {
+func (s *Service) Enter(ctx context.Context, c accounts.Caller, name string) (Reached, error) {
 	b, refusal := s.Bucket(ctx, c, name)
 	if storage.KindOf(refusal) != storage.KindForbidden {
 		return Reached{Bucket: b, Role: RoleOwner}, refusal
 	}
-	b, err := Locate(ctx, s, c, access.Enter, name)
+	b, err := s.Locate(ctx, c, access.Enter, name)
 	if storage.KindOf(err) == storage.KindUnavailable {
 		return Reached{}, err
 	}
@@ -83,7 +83,7 @@ func Enter(ctx context.Context, s *Service, c accounts.Caller, name string) (Rea
 
 // Reachable returns the caller's own buckets and those of which it is a member or, if asGuest is set, a guest. They are
 // sorted by name, and in the form of [meta.FSM.BucketSummaries].
-func Reachable(ctx context.Context, s *Service, c accounts.Caller, asGuest bool) ([]Reached, error) {
+func (s *Service) Reachable(ctx context.Context, c accounts.Caller, asGuest bool) ([]Reached, error) {
 	client, visible := c.Client(), access.Request{Actions: access.Enter}
 	refusal := s.authorizer.requireCredentials("objects.Reachable", c, access.Request{Actions: access.ListBuckets})
 	if refusal != nil {
@@ -111,7 +111,7 @@ func (s *Service) readReachable(ctx context.Context, c accounts.Caller, account 
 	return fairshare.Load(ctx, "objects.Reachable", func(m *fairshare.Meter) ([]Reached, error) {
 		shared, sharedErr := s.state.Applied.SharedBuckets(account, asGuest, lists.Budget(m))
 		own, err := s.state.Applied.BucketSummaries(account, lists.Budget(m))
-		all, owner := make([]Reached, 0, len(own)+len(shared)), accounts.PersonOf(s.accounts, account)
+		all, owner := make([]Reached, 0, len(own)+len(shared)), s.accounts.PersonOf(account)
 		for _, b := range own {
 			all = append(all, Reached{Bucket: b, Role: RoleOwner, Owner: owner})
 		}
@@ -140,7 +140,7 @@ func (r Reach) SharedByOwner() (names []string) {
 }
 
 // ReachOf returns the access of any account, for the operator.
-func ReachOf(ctx context.Context, s *Service, c accounts.Caller, account string) (r Reach, err error) {
+func (s *Service) ReachOf(ctx context.Context, c accounts.Caller, account string) (r Reach, err error) {
 	if err := accounts.RequireOperator("objects.ReachOf", c); err != nil {
 		return r, err
 	}
@@ -151,7 +151,7 @@ func ReachOf(ctx context.Context, s *Service, c accounts.Caller, account string)
 }
 
 // WasImported reports whether an import has filled a bucket.
-func WasImported(s *Service, b meta.Bucket) bool {
+func (s *Service) WasImported(b meta.Bucket) bool {
 	record, err := s.state.Applied.BucketText(b, meta.TextImport)
 	return err == nil && len(record) > 0
 }

@@ -25,14 +25,14 @@ func TestEnterReportsAnOutageToAMember(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Enter(t.Context(), s, member, "one"); err != nil {
+	if _, err := s.Enter(t.Context(), member, "one"); err != nil {
 		t.Fatal(err)
 	}
 	st.CatchUp = func(context.Context) error {
 		st.CatchUp = func(context.Context) error { return state.NoLeaderError("test", nil) }
 		return nil
 	}
-	if _, err := Enter(t.Context(), s, member, "one"); storage.KindOf(err) != storage.KindUnavailable {
+	if _, err := s.Enter(t.Context(), member, "one"); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("without a leader, the member got %v", err)
 	}
 }

@@ -158,12 +158,12 @@ var requests = []request{
 var ofBuckets = []request{
 	{"list buckets", func(t *testing.T, s *Service, _, c accounts.Caller, _, _ string) error {
 		t.Helper()
-		_, err := Reachable(t.Context(), s, c, false)
+		_, err := s.Reachable(t.Context(), c, false)
 		return err
 	}},
 	{"head bucket", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
 		t.Helper()
-		_, err := Locate(t.Context(), s, c, access.HeadBucket, bucket)
+		_, err := s.Locate(t.Context(), c, access.HeadBucket, bucket)
 		return err
 	}},
 	{"read settings", func(t *testing.T, s *Service, _, c accounts.Caller, bucket, _ string) error {
@@ -302,7 +302,7 @@ func TestPlaces(t *testing.T) {
 			t.Errorf("%s of a bucket with a place: %v", r.name, err)
 		}
 	}
-	shown, err := Reachable(t.Context(), s, c, false)
+	shown, err := s.Reachable(t.Context(), c, false)
 	if err != nil || len(shown) != 2 || shown[0].Name != "backup" || shown[1].Name != "photos" {
 		t.Errorf("ListBuckets shows %+v, %v", shown, err)
 	}

@@ -126,12 +126,12 @@ func takenDownAsAccessDenied(op string, err error) error {
 
 // Bucket returns a bucket of the caller's account with its settings.
 func (s *Service) Bucket(ctx context.Context, c accounts.Caller, name string) (meta.Bucket, error) {
-	return BucketFor(ctx, s, c, access.ReadSettings&^access.GetVersioning, name) // others than the owner can read that one
+	return s.BucketFor(ctx, c, access.ReadSettings&^access.GetVersioning, name) // others than the owner can read that one
 }
 
 // BucketFor returns a bucket for a caller that needs only the setting which `actions` reads.
-func BucketFor(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
-	b, err := Locate(ctx, s, c, actions, name)
+func (s *Service) BucketFor(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
+	b, err := s.Locate(ctx, c, actions, name)
 	if err != nil {
 		return meta.Bucket{}, err
 	}

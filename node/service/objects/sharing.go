@@ -17,7 +17,7 @@ func newObjectProperties(w Write) meta.ObjectProperties {
 }
 
 // Locate returns a bucket of any account, if the caller has one of the actions on it.
-func Locate(ctx context.Context, s *Service, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
+func (s *Service) Locate(ctx context.Context, c accounts.Caller, actions access.Actions, name string) (meta.Bucket, error) {
 	const op = "objects.Locate"
 	q := access.To(actions, name, "")
 	if err := s.authorizer.authorizeAnonymousRead(ctx, op, c, q); err != nil {
@@ -32,7 +32,7 @@ func Locate(ctx context.Context, s *Service, c accounts.Caller, actions access.A
 
 // Owner returns the account that owns a bucket, if the caller has any right in the bucket.
 func (s *Service) Owner(ctx context.Context, c accounts.Caller, bucket string) (account string, err error) {
-	b, err := Locate(ctx, s, c, access.Enter, bucket)
+	b, err := s.Locate(ctx, c, access.Enter, bucket)
 	if err != nil {
 		return "", err
 	}
@@ -48,7 +48,7 @@ type Policy struct {
 
 // ReplacePolicy replaces the policy of a bucket, for its owner or the operator. Unless `old` is nil, the bucket must still
 // have that text, as in [Service.ReplaceText]. It returns KindInvalid (invalid_grants) for accounts that do not exist.
-func ReplacePolicy(ctx context.Context, s *Service, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
+func (s *Service) ReplacePolicy(ctx context.Context, c accounts.Caller, bucket string, p Policy, old *[]byte) error {
 	cmd := meta.SetBucketText{Bucket: bucket, Kind: meta.TextPolicy, Text: p.Text, Grants: p.Grants, Policy: p.Statements}
 	if old != nil {
 		cmd.IfText = condition(*old)
@@ -82,13 +82,13 @@ func (s *Service) bucketForAudit(ctx context.Context, name string) (meta.Bucket,
 }
 
 // PolicyOf returns a bucket and the text of its policy, for its owner or the operator.
-func PolicyOf(ctx context.Context, s *Service, c accounts.Caller, bucket string) (meta.Bucket, []byte, error) {
+func (s *Service) PolicyOf(ctx context.Context, c accounts.Caller, bucket string) (meta.Bucket, []byte, error) {
 	var b OwnedBucket
 	var err error
 	if c.Operator {
 		b, err = s.AnyBucket(ctx, c, bucket)
 	} else {
-		b.Bucket, err = BucketFor(ctx, s, c, access.GetPolicy, bucket)
+		b.Bucket, err = s.BucketFor(ctx, c, access.GetPolicy, bucket)
 	}
 	if err != nil {
 		return meta.Bucket{}, nil, err

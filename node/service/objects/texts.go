@@ -11,7 +11,7 @@ import (
 // bucket has no document of this kind.
 func (s *Service) Text(ctx context.Context, c accounts.Caller, bucket, kind string) ([]byte, error) {
 	get, _ := meta.TextActions(kind)
-	b, err := BucketFor(ctx, s, c, get, bucket)
+	b, err := s.BucketFor(ctx, c, get, bucket)
 	if err != nil {
 		return nil, err
 	}

@@ -247,7 +247,7 @@ func (s *Service) Content(ctx context.Context, p meta.Paste) (*content.Content, 
 }
 
 // FindManaged returns a paste that the caller may change, so that an API can check the conditions of a request.
-func FindManaged(ctx context.Context, s *Service, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
+func (s *Service) FindManaged(ctx context.Context, c accounts.Caller, id, deleteKey string) (meta.Paste, error) {
 	return s.findManagedPaste(ctx, "pastes.FindManaged", c, id, deleteKey)
 }
 

@@ -147,7 +147,7 @@ func (s *Service) admit(ctx context.Context, op string, c accounts.Caller, q Sel
 
 // enter returns a bucket in which the caller has any right.
 func (s *Service) enter(ctx context.Context, c accounts.Caller, bucket string) (meta.Bucket, error) {
-	return objects.Locate(ctx, s.objects, c, access.Enter, bucket)
+	return s.objects.Locate(ctx, c, access.Enter, bucket)
 }
 
 // Codes of the errors, and of [Changes].Off, for a place in which changes are final.

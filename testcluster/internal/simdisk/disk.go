@@ -51,7 +51,7 @@ func New(dataDir string, rng *rand.Rand) *Disk {
 }
 
 // Watch has a function called for each [Disk.Set]. The disk must not be in use yet.
-func Watch(d *Disk, onSet func(Trouble)) { d.onSet = &onSet }
+func (d *Disk) Watch(onSet func(Trouble)) { d.onSet = &onSet }
 
 // Set replaces the disk's faults. The zero value ends them.
 func (d *Disk) Set(t Trouble) {
