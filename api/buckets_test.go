@@ -63,7 +63,7 @@ func (b bucketDesk) put(key, text string, access ...meta.ObjectProperties) {
 	b.t.Helper()
 	w := objects.Write{Bucket: "photos", Key: key}
 	for _, a := range access {
-		w.Traits = a
+		w.Properties = a
 	}
 	b.putObject(b.cookie, w, text)
 }

@@ -53,7 +53,7 @@ func (d *desk) fillBuckets() {
 		}
 	}
 	held := meta.ObjectProperties{Lock: meta.ObjectLock{Hold: true}}
-	for i, w := range []objects.Write{{Bucket: "photos", Key: "a"}, {Bucket: "photos", Key: "b"}, {Bucket: "vault", Key: "a"}, {Bucket: "vault", Key: "b", Traits: held}} {
+	for i, w := range []objects.Write{{Bucket: "photos", Key: "a"}, {Bucket: "photos", Key: "b"}, {Bucket: "vault", Key: "a"}, {Bucket: "vault", Key: "b", Properties: held}} {
 		d.putObject(cookie, w, strings.Repeat(fmt.Sprint(i), 1024))
 	}
 }

@@ -161,7 +161,7 @@ func (d *desk) publishAsBefore110(t *testing.T, cookie string) {
 	if err := s.Configure(t.Context(), c, meta.UpdateBucket{Name: "site", Public: new(true)}); err != nil {
 		t.Fatal(err)
 	}
-	d.putObject(cookie, objects.Write{Bucket: "files", Key: "acl", Traits: meta.ObjectProperties{Access: meta.AccessPublic}}, "OBJECT")
+	d.putObject(cookie, objects.Write{Bucket: "files", Key: "acl", Properties: meta.ObjectProperties{Access: meta.AccessPublic}}, "OBJECT")
 
 	for _, folder := range []string{"one/", "two/"} {
 		d.putObject(cookie, objects.Write{Bucket: "files", Key: folder + "a"}, "OBJECT")
@@ -208,7 +208,7 @@ func TestUpgradePublishesNothing(t *testing.T) {
 		t.Errorf("the dashboard must call the bucket private: %s", page)
 	}
 	public := meta.ObjectProperties{Access: meta.AccessPublic, AnyHost: true}
-	d.putObject(cookie, objects.Write{Bucket: "files", Key: "new", Traits: public}, "OBJECT")
+	d.putObject(cookie, objects.Write{Bucket: "files", Key: "new", Properties: public}, "OBJECT")
 	expectGet(t, d.base+"/files/new", http.StatusOK, "OBJECT")
 	d.post("/dashboard/buckets/files", "do=share&folder=one/", cookie)
 	expect("/files/one/a")

@@ -94,7 +94,7 @@ func TestEventsArrive(t *testing.T) {
 	k := newObjectKey(t, r)
 	c := k.caller(t, r.s(0))
 	must(r.s(0).Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: "one"}))(t)
-	if err := r.s(0).Objects.SetEvents(t.Context(), c, "one", []byte("<a/>"), []meta.EventRule{{Target: "thumbs", Created: true, Removed: true}}); err != nil {
+	if err := r.s(0).Objects.SetEvents(t.Context(), c, "one", []byte("<a/>"), []meta.EventRule{{Webhook: "thumbs", Created: true, Removed: true}}); err != nil {
 		t.Fatal(err)
 	}
 	var want []string
@@ -160,7 +160,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 		if err := r.s(0).SetEventTargetWith(t.Context(), r.op, name, h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 			t.Fatal(err)
 		}
-		return meta.EventRule{Target: name, Created: true}
+		return meta.EventRule{Webhook: name, Created: true}
 	}
 	rules := []meta.EventRule{add("paused", paused)}
 	if err := r.nodes[0].Propose(t.Context(), meta.FenceEpoch{PauseEvents: true}); err != nil {
@@ -278,7 +278,7 @@ func startTwoBuckets(t *testing.T, receiver http.HandlerFunc) (setOvertaking fun
 	c := k.caller(t, r.s(0))
 	for _, bucket := range []string{"one", "two"} {
 		must(r.s(0).Objects.CreateBucket(t.Context(), c, objects.NewBucket{Name: bucket}))(t)
-		if err := r.s(0).Objects.SetEvents(t.Context(), c, bucket, []byte("<a/>"), []meta.EventRule{{Target: "thumbs", Created: true}}); err != nil {
+		if err := r.s(0).Objects.SetEvents(t.Context(), c, bucket, []byte("<a/>"), []meta.EventRule{{Webhook: "thumbs", Created: true}}); err != nil {
 			t.Fatal(err)
 		}
 	}

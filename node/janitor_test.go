@@ -16,7 +16,7 @@ func TestJanitorRemovesExpiredRecords(t *testing.T) {
 	j, now := newJanitor(p.View, p.Raft, p.State, p.Clock), p.Clock.NowForExpiry()
 	viewtest.Must(t, p.State.RunCommand(t.Context(), meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"}))
 	for id, expires := range map[string]int64{"link01": now + time.Hour.Milliseconds(), "link02": 0} {
-		viewtest.Must(t, p.State.RunCommand(t.Context(), meta.CreateLink{ID: id, Account: "a", Target: "https://example.com", Created: now, Expires: expires}))
+		viewtest.Must(t, p.State.RunCommand(t.Context(), meta.CreateLink{ID: id, Account: "a", Destination: "https://example.com", Created: now, Expires: expires}))
 	}
 	for _, want := range []int64{2, 1} {
 		j.runTasksOnce(t.Context())

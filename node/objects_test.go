@@ -525,8 +525,8 @@ func TestPublicBucket(t *testing.T) {
 	code(t, "make public", s.Objects.SetPublic(t.Context(), stranger, "two", true), "access_denied")
 
 	for bucket, access := range map[string]meta.ObjectProperties{"one": {Access: meta.AccessPrivate}, "two": {Access: meta.AccessPublic, AnyHost: true}} {
-		code(t, "object with an ACL", k.put(t, s, objects.Write{Bucket: bucket, Key: "b", Traits: access}, "text"), "")
-		u := must(s.Objects.Begin(t.Context(), c, objects.Write{Bucket: bucket, Key: "parts", Traits: access}))(t)
+		code(t, "object with an ACL", k.put(t, s, objects.Write{Bucket: bucket, Key: "b", Properties: access}, "text"), "")
+		u := must(s.Objects.Begin(t.Context(), c, objects.Write{Bucket: bucket, Key: "parts", Properties: access}))(t)
 		named := []objects.Part{k.part(t, s, u, 1, []byte("part"))}
 		must(s.Objects.CompleteUpload(t.Context(), c, objects.UploadName{Bucket: bucket, Key: "parts", ID: u.ID}, named, objects.Condition{}))(t)
 	}
@@ -579,7 +579,7 @@ func TestSharedBucketOfAccount(t *testing.T) {
 	code(t, "read without a policy", read(1, "in/a"), "access_denied")
 	code(t, "write without a policy", put(1, "in/b"), "access_denied")
 
-	all := meta.Grant{Account: a.ID, Acts: meta.ActionsOnObjects | meta.ActionList, Prefix: "in/"}
+	all := meta.Grant{Account: a.ID, Actions: meta.ActionsOnObjects | meta.ActionList, Prefix: "in/"}
 	if err := r.s(1).Objects.ReplacePolicy(t.Context(), owner, "one", objects.Policy{Text: []byte("{}"), Grants: []meta.Grant{all}}, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -213,7 +213,7 @@ func TestPasteIDs(t *testing.T) {
 	if err != nil || asked != 3 || len(p.ID) != 8 {
 		t.Fatalf("%q after %d draws: %v", p.ID, asked, err)
 	}
-	_, _, err = r.s.Pastes.CreateLink(t.Context(), r.a, pastes.NewLink{Target: "https://example.com", Reserved: func(string) bool { return true }})
+	_, _, err = r.s.Pastes.CreateLink(t.Context(), r.a, pastes.NewLink{Destination: "https://example.com", Reserved: func(string) bool { return true }})
 	code(t, "no id is free", err, "id_taken")
 }
 
@@ -364,13 +364,13 @@ func TestLinks(t *testing.T) {
 	t.Parallel()
 	r := openPasteRig(t)
 	ctx := t.Context()
-	_, _, err := r.s.Pastes.CreateLink(ctx, accounts.Caller{}, pastes.NewLink{Target: "https://example.com"})
+	_, _, err := r.s.Pastes.CreateLink(ctx, accounts.Caller{}, pastes.NewLink{Destination: "https://example.com"})
 	code(t, "without a key", err, "auth_missing")
-	l, deleteKey, err := r.s.Pastes.CreateLink(ctx, r.a, pastes.NewLink{Target: "https://example.com/ü", Title: "T"})
+	l, deleteKey, err := r.s.Pastes.CreateLink(ctx, r.a, pastes.NewLink{Destination: "https://example.com/ü", Title: "T"})
 	if err != nil || len(l.ID) != 6 || l.Expires != 0 || l.Title != "T" {
 		t.Fatalf("%+v %v", l, err)
 	}
-	if got, err := r.s.Pastes.Link(ctx, l.ID); err != nil || got.Target != "https://example.com/ü" {
+	if got, err := r.s.Pastes.Link(ctx, l.ID); err != nil || got.Destination != "https://example.com/ü" {
 		t.Fatalf("%+v %v", got, err)
 	}
 	_, err = r.s.Pastes.OwnLink(ctx, r.b, l.ID)
@@ -452,7 +452,7 @@ func TestStopWritesCounts(t *testing.T) {
 	}
 	r.a = r.owner(t, "a@example.com")
 	p, _ := r.paste(t, r.a, "seen", false)
-	l, _, err := r.s.Pastes.CreateLink(t.Context(), r.a, pastes.NewLink{Target: "https://example.com"})
+	l, _, err := r.s.Pastes.CreateLink(t.Context(), r.a, pastes.NewLink{Destination: "https://example.com"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,8 +49,8 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 		m.Paused = n.countPausedMoves()
 	}
 	for _, st := range statuses {
-		m.Blobs += st.MoveBlobs
-		m.Bytes += st.MoveBytes
+		m.Blobs += st.RebalanceBlobs
+		m.Bytes += st.RebalanceBytes
 	}
 	return m
 }

@@ -205,7 +205,7 @@ func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error
 	if err := s.n.requireMember(ctx); err != nil {
 		return nil, err
 	}
-	return s.n.service.Requests.Answer(ctx, query)
+	return s.n.service.Requests.Reply(ctx, query)
 }
 
 // RequestRateGrant counts API requests that another node serves, for a limit that applies

@@ -185,10 +185,10 @@ func (n *Node) clusterStatus(ctx context.Context, coding health.Coding) (Cluster
 		if st, ok := statuses[m.ID]; ok {
 			row.Alive, row.Applied, row.Blobs, row.Bytes, row.ShardBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.ShardBytes
 			row.setSpace(st)
-			row.MoveBlobs, row.MoveBytes, row.PulledBlobs, row.PulledBytes = st.MoveBlobs, st.MoveBytes, st.PulledBlobs, st.PulledBytes
+			row.MoveBlobs, row.MoveBytes, row.PulledBlobs, row.PulledBytes = st.RebalanceBlobs, st.RebalanceBytes, st.PulledBlobs, st.PulledBytes
 			row.Corrupt, row.Lost, row.Rebuilding, row.Level = st.Corrupt, st.Lost, st.Rebuilding, st.Level
 			row.Missing, row.StateIndex, row.StateHash = st.Missing, st.StateIndex, hex.EncodeToString(st.StateHash[:])
-			row.CertificateEnds, row.BackupRead = timeOrNil(st.CertificateEnds), timeOrNil(st.BackupRead)
+			row.CertificateEnds, row.BackupRead = timeOrNil(st.CertificateExpires), timeOrNil(st.BackupRead)
 		}
 		if m, silent := down[row.ID]; silent {
 			row.SilentSince, row.Replace = &m.Since, m.Replace

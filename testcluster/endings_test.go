@@ -30,7 +30,7 @@ func TestOneGetsTheCustomID(t *testing.T) {
 	for i := range int64(clients) {
 		group.Go(func() error {
 			s := c.Node(int(i) % c.Len()).Service()
-			_, _, err := s.Pastes.CreateLink(t.Context(), caller, pastes.NewLink{Target: fmt.Sprint("https://example.org/", i), Ending: "sale"})
+			_, _, err := s.Pastes.CreateLink(t.Context(), caller, pastes.NewLink{Destination: fmt.Sprint("https://example.org/", i), CustomID: "sale"})
 			switch {
 			case err == nil:
 				winner.Add(i + 1)
@@ -50,8 +50,8 @@ func TestOneGetsTheCustomID(t *testing.T) {
 	}
 	for i := range c.Len() {
 		l, err := c.Node(i).Service().Pastes.Link(t.Context(), "sale")
-		if want := fmt.Sprint("https://example.org/", winner.Load()-1); err != nil || l.Target != want {
-			t.Errorf("node %d: it leads to %q, want %q: %v", i, l.Target, want, err)
+		if want := fmt.Sprint("https://example.org/", winner.Load()-1); err != nil || l.Destination != want {
+			t.Errorf("node %d: it leads to %q, want %q: %v", i, l.Destination, want, err)
 		}
 	}
 }

@@ -33,10 +33,10 @@ type detailsJSON struct {
 
 func renderItemDetails(s meta.ItemDetails) detailsJSON {
 	out := detailsJSON{
-		Link: abuse.ItemPath(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Target), Name: web.OrNull(s.Name),
+		Link: abuse.ItemPath(s.Item), Kind: s.Item.Kind.String(), Target: web.OrNull(s.Destination), Name: web.OrNull(s.Name),
 		Account: web.OrNull(s.Account), Created: rest.FormatTimeOrNull(s.Created), Expires: rest.FormatTimeOrNull(s.Expires), Private: s.Private, Blocked: s.Blocked,
 	}
-	if s.Target == "" {
+	if s.Destination == "" {
 		out.CID = new(s.CID.String())
 	}
 	return out
@@ -103,7 +103,7 @@ func (d *dialect) listReports(w http.ResponseWriter, r *http.Request, _ httprout
 		Next     *string    `json:"next_cursor"`
 	}{Reported: make([]reported, 0, len(page.Items)), Next: web.OrNull(page.Next)}
 	for _, item := range page.Items {
-		one := reported{detailsJSON: renderItemDetails(item.Shown), encryptedJSON: encrypted, Hidden: item.Hidden}
+		one := reported{detailsJSON: renderItemDetails(item.Details), encryptedJSON: encrypted, Hidden: item.Hidden}
 		for _, by := range item.Reports {
 			one.Reports = append(one.Reports, report{rest.FormatTime(by.Time), by.Reason, web.OrNull(by.Contact)})
 		}
@@ -183,8 +183,8 @@ func (d *dialect) listTakedowns(w http.ResponseWriter, r *http.Request, _ httpro
 	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[meta.Takedown], error) {
 		return d.s.Content.Takedowns(r.Context(), c, limit, at)
 	}, func(t meta.Takedown) entry {
-		e := entry{Target: web.OrNull(t.Target), Blocked: t.Block, Reason: t.Reason, At: rest.FormatTime(t.Time), Index: t.Index}
-		if t.Target == "" {
+		e := entry{Target: web.OrNull(t.Destination), Blocked: t.Block, Reason: t.Reason, At: rest.FormatTime(t.Time), Index: t.Index}
+		if t.Destination == "" {
 			e.CID = new(t.CID.String())
 		}
 		return e

@@ -40,7 +40,7 @@ const (
 func (d *dialect) renderAccount(a meta.Account) accountJSON {
 	shown := accountJSON{
 		ID: a.ID, Email: a.Email, Name: a.Name, BalanceCents: a.BalanceCents, Disabled: a.Disabled, Role: roleUser, Created: rest.FormatTime(a.Created),
-		Number: web.OrNull(a.Number), UsedBytes: a.UsedBytes, Quotas: rest.RenderQuotas(d.s.Settings().Rooms(a)), Deletion: renderDeletion(d.s.Accounts.Deletion(a)),
+		Number: web.OrNull(a.Number), UsedBytes: a.UsedBytes, Quotas: rest.RenderQuotas(d.s.Settings().Quotas(a)), Deletion: renderDeletion(d.s.Accounts.Deletion(a)),
 		UnverifiedEmail: a.UnverifiedEmail,
 	}
 	if a.Admin {

@@ -76,7 +76,7 @@ func validateImportedFields(i *transfer.Item) error {
 		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
 	case i.Kind == transfer.Link:
 		i.Name = naming.CleanTitle(i.Name)
-		if _, err := weburl.Parse(i.Target); err != nil {
+		if _, err := weburl.Parse(i.Destination); err != nil {
 			return storage.Invalid(opImport, web.CodeInvalidParameter, "target", "an absolute URL with http or https")
 		}
 	case len([]rune(i.Name)) > itemNameMax && i.Kind != transfer.Paste:

@@ -16,7 +16,7 @@ import (
 
 // getQuota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
 func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	rooms, err := d.s.Moving.Rooms(r.Context(), c)
+	rooms, err := d.s.Moving.Quotas(r.Context(), c)
 	if err != nil {
 		return err
 	}

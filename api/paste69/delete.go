@@ -97,7 +97,7 @@ func (c *call) confirmLinkDeletion() error {
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
-	return c.showConfirmPage(pages.Confirm{ID: l.ID, Link: true, Name: l.Target, Created: l.Created, Expires: l.Expires})
+	return c.showConfirmPage(pages.Confirm{ID: l.ID, Link: true, Name: l.Destination, Created: l.Created, Expires: l.Expires})
 }
 
 func (c *call) showConfirmPage(page pages.Confirm) error {

@@ -19,14 +19,14 @@ import (
 func addLinkFields(u *responseBuilder, l meta.Link, deleteKey string) {
 	short := "/u/" + l.ID
 	u.add("id", l.ID)
-	u.addWithSeparateValues("url", l.Target, u.base+short)
+	u.addWithSeparateValues("url", l.Destination, u.base+short)
 	addRemainingLinkFields(u, l)
 	u.addURL("stats_url", short+"/stats")
 	u.addURL("delete_url", linkDeletionURLPath(l.ID, deleteKey))
 }
 
 func addRemainingLinkFields(u *responseBuilder, l meta.Link) {
-	u.add("original_url", l.Target)
+	u.add("original_url", l.Destination)
 	u.addURL("short_url", "/u/"+l.ID)
 	u.add("title", l.Title)
 	u.add("clicks", l.Clicks)
@@ -56,7 +56,7 @@ func (d *Dialect) ShortenForUser(r *http.Request, user accounts.Caller, destinat
 	if err := c.checkRateLimit(limits.RateWrites); err != nil {
 		return l, err
 	}
-	in := shortenForm{Title: naming.CleanTitle(title), Ending: customID}
+	in := shortenForm{Title: naming.CleanTitle(title), CustomID: customID}
 	if in.URL, err = weburl.Normalize(destination); err != nil {
 		return l, err
 	}
@@ -78,11 +78,11 @@ func (c *call) createLink(in shortenForm) (l meta.Link, deleteKey string, err er
 		in.Title = c.d.fetcher.FetchTitle(c.r.Context(), in.URL)
 	}
 	reserved := c.d.IsReservedID
-	if in.Ending != "" {
+	if in.CustomID != "" {
 		reserved = func(id string) bool { return id == "list" } // GET /u/list is another route
 	}
 	return c.service().Pastes.CreateLink(c.r.Context(), c.caller, pastes.NewLink{
-		Target: in.URL, Title: in.Title, Ending: in.Ending, Expiry: in.Expiry, Reserved: reserved,
+		Destination: in.URL, Title: in.Title, CustomID: in.CustomID, Expiry: in.Expiry, Reserved: reserved,
 	})
 }
 
@@ -146,7 +146,7 @@ func (c *call) followLink() error {
 		})
 	}
 	h := c.w.Header()
-	h.Set("Location", weburl.ToASCII(l.Target))
+	h.Set("Location", weburl.ToASCII(l.Destination))
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Length", "0")
 	c.w.WriteHeader(http.StatusTemporaryRedirect)
@@ -185,7 +185,7 @@ func (c *call) listLinks() error {
 // for a single link, "url" is always the link's destination; the short URL is in "short_url".
 func addListedLinkFields(u *responseBuilder, l meta.Link) {
 	u.add("id", l.ID)
-	u.add("url", l.Target)
+	u.add("url", l.Destination)
 	addRemainingLinkFields(u, l)
 	u.addURL("stats_url", "/u/"+l.ID+"/stats")
 	u.addURL("delete_url", linkDeletionURLPath(l.ID, ""))

@@ -36,7 +36,7 @@ func (c *call) serveLinkStats() error {
 	k := summarizeClicks(stats, from, to)
 	if isBrowser(c.r) {
 		return c.d.pages.Show(c.w, c.r, pages.LinkStats{
-			Site: c.siteData(), ID: k.link.ID, Target: k.link.Target, Title: k.link.Title, Clicks: k.link.Clicks, LastClick: k.link.LastClick,
+			Site: c.siteData(), ID: k.link.ID, Destination: k.link.Destination, Title: k.link.Title, Clicks: k.link.Clicks, LastClick: k.link.LastClick,
 			Created: k.link.Created, Expires: k.link.Expires, Range: k.days, Views: k.views, Unique: k.visitors,
 			Referrers: k.referrers, Countries: k.countries, Browsers: k.browsers, QueryKey: c.r.URL.Query().Get("api_key"),
 		})

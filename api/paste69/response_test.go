@@ -54,7 +54,7 @@ func TestUnionOfPaste(t *testing.T) {
 func TestUnionOfLink(t *testing.T) {
 	t.Parallel()
 	u := &responseBuilder{base: "https://H"}
-	addLinkFields(u, meta.Link{ID: "abc123", Target: "https://example.com", Title: "T", Created: made, Clicks: 9, LastClick: made}, "KEY")
+	addLinkFields(u, meta.Link{ID: "abc123", Destination: "https://example.com", Title: "T", Created: made, Clicks: 9, LastClick: made}, "KEY")
 	if got, want := encode(t, u.data), `{"id":"abc123","url":"https://example.com","original_url":"https://example.com","short_url":"/u/abc123","title":"T",`+
 		`"clicks":9,"last_click":"2024-03-20T15:30:00Z","created_at":"2024-03-20T15:30:00Z","expires_at":null,"stats_url":"/u/abc123/stats",`+
 		`"delete_url":"/delete/abc123/KEY"}`; got != want {

@@ -32,11 +32,11 @@ var (
 	tokenFields   = []string{"token"}
 )
 
-// shortenForm is the input of POST /u, which creates a short link. Ending is the custom id for the link, or ""
+// shortenForm is the input of POST /u, which creates a short link. CustomID is the id that the client chose for the link, or ""
 // for a random one. Title is already sanitised, and may be empty.
 type shortenForm struct {
-	URL, Title, Ending string
-	Expiry             pastes.Expiry
+	URL, Title, CustomID string
+	Expiry               pastes.Expiry
 }
 
 // readShortenRequest reads the input of POST /u and validates the destination URL. The caller must also check that the
@@ -66,7 +66,7 @@ func readShortenRequest(r *http.Request, now time.Time) (shortenForm, error) {
 	if private { // everybody can follow a short link
 		return form, fields.UnsupportedProtectionError("private")
 	}
-	if form.Ending, err = w.text("ending"); err != nil {
+	if form.CustomID, err = w.text("ending"); err != nil {
 		return form, err
 	}
 	form.Expiry, err = w.expiry(now)

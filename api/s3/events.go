@@ -41,9 +41,9 @@ const (
 // toEventRule validates a QueueConfiguration and converts it to an event rule.
 func (q queueRule) toEventRule() (out meta.EventRule, err error) {
 	name, is := strings.CutPrefix(q.Queue, "arn:minio:sqs::")
-	out.Target, _ = strings.CutSuffix(name, ":webhook")
+	out.Webhook, _ = strings.CutSuffix(name, ":webhook")
 	switch {
-	case !is || out.Target == name:
+	case !is || out.Webhook == name:
 		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownWebhook}
 	case len(q.ID) > ruleIDMax:
 		return out, invalidArgumentError("Id", "must not exceed 255 bytes")

@@ -218,7 +218,7 @@ func TestFormRedirects(t *testing.T) {
 		t.Errorf("%+v", response)
 	}
 	o := r.stored(t)["up/a"]
-	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.Traits.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
+	if o.Header.ContentType != "text/plain" || o.Header.Meta["colour"] != "blue" || !slices.Equal(o.Properties.Tags, []meta.Tag{{Key: "team", Value: "a & b"}}) {
 		t.Errorf("stored %+v", o)
 	}
 }

@@ -143,8 +143,8 @@ func (l ImportLimits) CheckSetting(subresource, text string) error {
 		return l.lockTooLongError()
 	}
 	for _, rule := range s.Events {
-		if !slices.Contains(l.Targets, rule.Target) {
-			return fmt.Errorf(`the account cannot use a webhook named %s: the operator can register it with "ringbin s3 target add"`, rule.Target)
+		if !slices.Contains(l.Targets, rule.Webhook) {
+			return fmt.Errorf(`the account cannot use a webhook named %s: the operator can register it with "ringbin s3 target add"`, rule.Webhook)
 		}
 	}
 	return asClientError(objects.CheckUploadDays(s.Rules, l.UploadDays))
@@ -164,7 +164,7 @@ func (l ImportLimits) CheckObject(key string, h http.Header) error {
 	if err == nil {
 		err = w.CheckLimits("s3.CheckObject")
 	}
-	if err == nil && time.UnixMilli(w.Traits.Lock.Until).After(time.Now().AddDate(0, 0, int(l.LockDays))) {
+	if err == nil && time.UnixMilli(w.Properties.Lock.Until).After(time.Now().AddDate(0, 0, int(l.LockDays))) {
 		return l.lockTooLongError()
 	}
 	return asClientError(err)

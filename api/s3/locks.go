@@ -195,7 +195,7 @@ func (c *call) objectLock() (meta.ObjectLock, error) {
 	if !o.Lockable {
 		return meta.ObjectLock{}, codedError("no_object_lock")
 	}
-	return o.Traits.Lock, nil
+	return o.Properties.Lock, nil
 }
 
 func (c *call) getRetention() error {

@@ -133,7 +133,7 @@ func (c *call) listedMetadata(o objects.Object) listedMetadata {
 			headers.Headers = append(headers.Headers, listedHeader{xml.Name{Local: element}, h[name][0]})
 		}
 	}
-	for _, tag := range o.Traits.Tags {
+	for _, tag := range o.Properties.Tags {
 		tags.Set(tag.Key, tag.Value)
 	}
 	return listedMetadata{UserMetadata: headers, UserTags: strings.ReplaceAll(tags.Encode(), "+", "%20")}

@@ -26,18 +26,18 @@ const deletionsMax = 1000
 func (c *call) parseWriteHeaders() (objects.Write, error) {
 	w := objects.Write{Bucket: c.bucket, Key: c.key, Protection: c.protection}
 	if public := c.initialACL(access.PutACL); public != nil && *public {
-		w.Traits.Access, w.Traits.AnyHost = meta.AccessPublic, true
+		w.Properties.Access, w.Properties.AnyHost = meta.AccessPublic, true
 	} else if public != nil {
-		w.Traits.Access = meta.AccessPrivate
+		w.Properties.Access = meta.AccessPrivate
 	}
 	var err error
 	if w.Header, err = storedHeaders(c.r.Header); err != nil {
 		return w, err
 	}
-	if w.Traits.Lock, err = parseLockHeaders(c.r.Header); err != nil {
+	if w.Properties.Lock, err = parseLockHeaders(c.r.Header); err != nil {
 		return w, err
 	}
-	if w.Traits.Tags, err = parseTaggingHeader(c.r.Header); err != nil {
+	if w.Properties.Tags, err = parseTaggingHeader(c.r.Header); err != nil {
 		return w, err
 	}
 	w.Condition, err = parsePrecondition(c.r.Header)
@@ -143,7 +143,7 @@ func (c *call) getObject() error {
 		c.forbidSharedCaches(h)
 	}
 	c.setVersionHeader(o.Version)
-	setLockHeaders(h, o.Traits.Lock)
+	setLockHeaders(h, o.Properties.Lock)
 	if o.Withheld && c.sign != nil {
 		h.Set(WithheldHeader, "true")
 	}

@@ -42,32 +42,32 @@ func TestPolicies(t *testing.T) {
 		code string // of the response if the policy is refused
 		says string // part of its message
 	}{
-		"everybody reads":  {text: statementOf(nil), want: []meta.Grant{{Acts: meta.ActionGet}}},
+		"everybody reads":  {text: statementOf(nil), want: []meta.Grant{{Actions: meta.ActionGet}}},
 		"a trailing comma": {text: `{"Statement":[],}`, code: malformed, says: "line 1, column 16 has a trailing comma"},
 		"a folder": {
 			text: statementOf(map[string]string{"Resource": `["arn:aws:s3:::b/pub/*","arn:aws:s3:::b/x*"]`}),
-			want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "pub/"}, {Acts: meta.ActionGet, Prefix: "x"}},
+			want: []meta.Grant{{Actions: meta.ActionGet, Prefix: "pub/"}, {Actions: meta.ActionGet, Prefix: "x"}},
 		},
-		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []meta.Grant{{Acts: meta.ActionGet}}},
+		"one statement without an array": {text: `{"Statement":{"Sid":"1","Effect":"Allow","Principal":{"AWS":"*"},"Action":["S3:getobject"],"Resource":"arn:aws:s3:::b/*"}}`, want: []meta.Grant{{Actions: meta.ActionGet}}},
 		"everybody reads and lists": {
 			text: statementOf(map[string]string{"Action": `["s3:GetObject","s3:ListBucket","s3:GetBucketLocation"]`, "Resource": both}),
-			want: []meta.Grant{{Acts: meta.ActionGet | meta.ActionList | meta.ActionLocate}},
+			want: []meta.Grant{{Actions: meta.ActionGet | meta.ActionList | meta.ActionLocate}},
 		},
 		"an account writes": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `["s3:PutObject","s3:DeleteObject"]`}),
-			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionAdd | meta.ActionReplace | meta.ActionDelete}},
+			want: []meta.Grant{{Account: "user_ann", Actions: meta.ActionAdd | meta.ActionReplace | meta.ActionDelete}},
 		},
 		"two accounts do everything": {
 			text: statementOf(map[string]string{"Principal": `{"AWS":["user_ann","user_bob"]}`, "Action": `"s3:*"`}),
-			want: []meta.Grant{{Account: "user_ann", Acts: meta.ActionsOnObjects | meta.ActionUpdate}, {Account: "user_bob", Acts: meta.ActionsOnObjects | meta.ActionUpdate}},
+			want: []meta.Grant{{Account: "user_ann", Actions: meta.ActionsOnObjects | meta.ActionUpdate}, {Account: "user_bob", Actions: meta.ActionsOnObjects | meta.ActionUpdate}},
 		},
 		"an account lists by two conditions": {
 			text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:List*"`, "Resource": bucketB, "Condition": prefix("StringLike", `["a/*","b"]`)}),
-			want: []meta.Grant{{Account: "user_ann", Acts: lists, Prefix: "a/"}, {Account: "user_ann", Acts: lists, Prefix: "b", Exact: true}},
+			want: []meta.Grant{{Account: "user_ann", Actions: lists, Prefix: "a/"}, {Account: "user_ann", Actions: lists, Prefix: "b", Exact: true}},
 		},
 		"lists of the highest folders": {
 			text: statementOf(map[string]string{"Action": `"s3:ListBucket"`, "Resource": bucketB, "Condition": prefix("StringEquals", `""`)}),
-			want: []meta.Grant{{Acts: meta.ActionList, Exact: true}},
+			want: []meta.Grant{{Actions: meta.ActionList, Exact: true}},
 		},
 
 		"no JSON":                  {text: "{", code: malformed},
@@ -95,8 +95,8 @@ func TestPolicies(t *testing.T) {
 		"strangers do everything":  {text: statementOf(map[string]string{"Action": `"s3:*"`}), code: "NotImplemented", says: "s3:*"},
 		"strangers among accounts": {text: statementOf(map[string]string{"Action": `"s3:DeleteObject"`, "Principal": `{"AWS":["user_ann","*"]}`}), code: "NotImplemented", says: "s3:DeleteObject"},
 		"settings of the bucket":   {text: statementOf(map[string]string{"Principal": ann, "Action": `"s3:PutBucketPolicy"`}), code: "NotImplemented", says: "s3:PutBucketPolicy"},
-		"one object":               {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/a.jpg"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "a.jpg", Exact: true}}},
-		"a pattern":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/*/a*"`}), want: []meta.Grant{{Acts: meta.ActionGet, Prefix: "*/a*", Pattern: true}}},
+		"one object":               {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/a.jpg"`}), want: []meta.Grant{{Actions: meta.ActionGet, Prefix: "a.jpg", Exact: true}}},
+		"a pattern":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/*/a*"`}), want: []meta.Grant{{Actions: meta.ActionGet, Prefix: "*/a*", Pattern: true}}},
 		"no object":                {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/"`}), code: malformed, says: "names no object"},
 		"a variable":               {text: statementOf(map[string]string{"Resource": `"arn:aws:s3:::b/${aws:username}/*"`}), code: "NotImplemented", says: "username"},
 	} {

@@ -80,7 +80,7 @@ func copiesSourceTags(h http.Header) (bool, error) {
 
 // setTagCountHeader tells a client how many tags an object has.
 func (c *call) setTagCountHeader(o objects.Object) {
-	if n := len(o.Traits.Tags); n > 0 {
+	if n := len(o.Properties.Tags); n > 0 {
 		c.w.Header().Set(tagCountHeader, strconv.Itoa(n))
 	}
 }
@@ -94,7 +94,7 @@ func (c *call) getObjectTags() error {
 		return codedError("access_denied")
 	}
 	c.setVersionHeader(o.Version)
-	return c.respond(newTagging(o.Traits.Tags))
+	return c.respond(newTagging(o.Properties.Tags))
 }
 
 func (c *call) putObjectTags() error {

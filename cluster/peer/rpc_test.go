@@ -142,7 +142,7 @@ func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.Dri
 
 func (s *stub) RequestRateGrant(_ context.Context, q WindowRequest) (WindowReply, error) {
 	s.record(q)
-	return WindowReply{Granted: q.Want, Window: 1 << 40, EndsMillis: 59_999}, s.err
+	return WindowReply{Granted: q.Want, Window: 1 << 40, RemainingMillis: 59_999}, s.err
 }
 
 // rpcTest is a server with a stub as its backend, and a client, over TLS on
@@ -263,7 +263,7 @@ func TestControlCalls(t *testing.T) {
 		t.Error(err)
 	}
 	counted := WindowRequest{Key: "rate/7", Limit: 60, Want: 1 << 40}
-	must0(t, WindowReply{Granted: 1 << 40, Window: 1 << 40, EndsMillis: 59_999})(r.RequestRateGrant(ctx, "server", counted))
+	must0(t, WindowReply{Granted: 1 << 40, Window: 1 << 40, RemainingMillis: 59_999})(r.RequestRateGrant(ctx, "server", counted))
 	for _, held := range []bool{true, false} {
 		r.back.held = held
 		if got, ok, err := r.ConfirmBlob(ctx, "server", someCID); err != nil || ok != held || got != r.back.receipt {

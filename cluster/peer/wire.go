@@ -124,9 +124,9 @@ type WindowRequest struct {
 
 // WindowReply answers a WindowRequest.
 type WindowReply struct {
-	Granted    int64 `cbor:"1,keyasint"`
-	Window     int64 `cbor:"2,keyasint"` // minutes since 1970
-	EndsMillis int64 `cbor:"3,keyasint"` // milliseconds until the window ends
+	Granted         int64 `cbor:"1,keyasint"`
+	Window          int64 `cbor:"2,keyasint"` // minutes since 1970
+	RemainingMillis int64 `cbor:"3,keyasint"` // milliseconds until the window ends
 }
 
 // ProposalBatch is a group of commands that a node sends to the leader.
@@ -218,13 +218,13 @@ type Status struct {
 
 	// The Move fields count the copies that the node must still fetch for a ring change. The Pulled
 	// fields count the copies that it has fetched since its start, for ring changes and repair.
-	MoveBlobs   int64 `cbor:"40,keyasint,omitempty"`
-	MoveBytes   int64 `cbor:"41,keyasint,omitempty"`
-	PulledBlobs int64 `cbor:"42,keyasint,omitempty"`
-	PulledBytes int64 `cbor:"43,keyasint,omitempty"`
+	RebalanceBlobs int64 `cbor:"40,keyasint,omitempty"`
+	RebalanceBytes int64 `cbor:"41,keyasint,omitempty"`
+	PulledBlobs    int64 `cbor:"42,keyasint,omitempty"`
+	PulledBytes    int64 `cbor:"43,keyasint,omitempty"`
 
-	MoveFault string `cbor:"44,keyasint,omitempty"` // why its last attempt to fetch copies for a ring change failed
-	RingHeld  string `cbor:"45,keyasint,omitempty"` // why this leader does not propose the next ring
+	RebalanceFault string `cbor:"44,keyasint,omitempty"` // why its last attempt to fetch copies for a ring change failed
+	RingHeld       string `cbor:"45,keyasint,omitempty"` // why this leader does not propose the next ring
 
 	// Early signs of trouble on this node, which the health check of the whole cluster uses.
 	BallastOut bool   `cbor:"57,keyasint,omitempty"` // it has deleted its ballast file (reserved space) to make room
@@ -240,8 +240,8 @@ type Status struct {
 	Level uint64 `cbor:"70,keyasint,omitempty"`
 
 	// The next two fields are times in Unix milliseconds. They are 0 if there is no such time or it is unknown.
-	CertificateEnds int64 `cbor:"71,keyasint,omitempty"` // when the public port's certificate expires
-	BackupRead      int64 `cbor:"72,keyasint,omitempty"` // when a backup last read all metadata through the node, since its start
+	CertificateExpires int64 `cbor:"71,keyasint,omitempty"` // when the public port's certificate expires
+	BackupRead         int64 `cbor:"72,keyasint,omitempty"` // when a backup last read all metadata through the node, since its start
 
 	CertificateFile  string `cbor:"80,keyasint,omitempty"` // path of the public port's certificate
 	CertificateFault string `cbor:"81,keyasint,omitempty"` // why reloading the certificate failed; "": no failure

@@ -179,7 +179,7 @@ func TestImportPublishesOnlyWhatWasPublic(t *testing.T) { //nolint:paralleltest 
 		meta.CreateBucket{Name: "old-bucket", Account: oldAccount, Public: true},
 		meta.CreateBucket{Name: "old-object", Account: oldAccount},
 		meta.CreateBucket{Name: "old-policy", Account: oldAccount},
-		meta.SetBucketText{Bucket: "old-policy", Kind: meta.TextPolicy, Text: []byte(policyOf("old-policy")), Grants: []meta.Grant{{Acts: meta.ActionGet}}},
+		meta.SetBucketText{Bucket: "old-policy", Kind: meta.TextPolicy, Text: []byte(policyOf("old-policy")), Grants: []meta.Grant{{Actions: meta.ActionGet}}},
 	)
 	old.putObject("old-bucket", "a", meta.ObjectProperties{})
 	old.putObject("old-object", "a", meta.ObjectProperties{Access: meta.AccessPublic})

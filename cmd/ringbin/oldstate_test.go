@@ -86,7 +86,7 @@ func (s *oldState) raiseTo(level meta.Level) {
 
 func (s *oldState) putObject(bucket, key string, p meta.ObjectProperties) {
 	s.t.Helper()
-	s.apply(meta.PutObject{Bucket: bucket, Key: key, CID: storage.SumCID([]byte("a")), ETag: "0cc175b9c0f1b6a831c399e269772661", Traits: p})
+	s.apply(meta.PutObject{Bucket: bucket, Key: key, CID: storage.SumCID([]byte("a")), ETag: "0cc175b9c0f1b6a831c399e269772661", Properties: p})
 }
 
 func (s *oldState) createS3Key(id, secret string, scopes ...string) {

@@ -33,7 +33,7 @@ func (t *Trail) addChangesOfAccess(target Target, changes []changeOfAccess) {
 // AddCompletion records the object that a multipart upload has written, because its command names only the upload.
 func (t *Trail) AddCompletion(n Name, p meta.ObjectProperties, err error) {
 	target := Target{Action: Write, Kind: Object, Name: n, Error: ErrorCode(err)}
-	t.addChangesOfAccess(target, changesOfAccess(meta.PutObject{Traits: p}, meta.Result{}))
+	t.addChangesOfAccess(target, changesOfAccess(meta.PutObject{Properties: p}, meta.Result{}))
 }
 
 // AddFormerPrincipals records those whom the policy of b allowed something, and whom its replacement omits.
@@ -100,9 +100,9 @@ func publicACLOf(cmd meta.Command) *bool {
 	case meta.CreateBucket:
 		isPublic = c.Public
 	case meta.PutObject:
-		isPublic = c.Traits.Access == meta.AccessPublic
+		isPublic = c.Properties.Access == meta.AccessPublic
 	case meta.CopyObject:
-		isPublic = c.Traits.Access == meta.AccessPublic
+		isPublic = c.Properties.Access == meta.AccessPublic
 	}
 
 	if !isPublic {

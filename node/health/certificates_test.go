@@ -13,7 +13,7 @@ func TestCertificateReasons(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	status := func(days int, file, fault string) peer.Status {
-		return peer.Status{Name: "b", CertificateEnds: now.AddDate(0, 0, days).UnixMilli(), CertificateFile: file, CertificateFault: fault}
+		return peer.Status{Name: "b", CertificateExpires: now.AddDate(0, 0, days).UnixMilli(), CertificateFile: file, CertificateFault: fault}
 	}
 	for name, c := range map[string]struct {
 		is   peer.Status

@@ -24,11 +24,11 @@ const certificateWarning = 14 * 24 * time.Hour
 func CertificateReasons(statuses map[storage.NodeID]peer.Status, now time.Time) []Reason {
 	var expiring, unread []string
 	for _, st := range statuses {
-		if st.CertificateEnds == 0 {
+		if st.CertificateExpires == 0 {
 			continue
 		}
 		file := st.CertificateFile
-		expires, verb := time.UnixMilli(st.CertificateEnds), "ends at"
+		expires, verb := time.UnixMilli(st.CertificateExpires), "ends at"
 		if !expires.After(now) {
 			verb = "expired at"
 		}

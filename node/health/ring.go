@@ -207,8 +207,8 @@ func (c Coding) DescribeRebalanceObstacles(next *storage.Ring) string {
 		switch st, responds := c.Statuses[n.ID]; {
 		case !responds && c.receivesContent(next, n):
 			named = append(named, c.name(n.ID)+" is not responding")
-		case st.MoveFault != "":
-			named = append(named, fmt.Sprintf("%s cannot fetch %s: %s", c.name(n.ID), formatBytes(st.MoveBytes), st.MoveFault))
+		case st.RebalanceFault != "":
+			named = append(named, fmt.Sprintf("%s cannot fetch %s: %s", c.name(n.ID), formatBytes(st.RebalanceBytes), st.RebalanceFault))
 		}
 	}
 	slices.Sort(named)

@@ -46,7 +46,7 @@ func (f *FSM) AccountContents(ctx context.Context, account string) (n AccountCon
 				return
 			}
 			for _, rows := range []keyBuilder{bucketObjectsPrefix(b.Number), noncurrentVersionsPrefix(b.Number)} {
-				scan(rows, func(k, v []byte) { n.Locked.countIfInForce(table.Decode[Object](k, v).Traits.Lock, now.Settled) })
+				scan(rows, func(k, v []byte) { n.Locked.countIfInForce(table.Decode[Object](k, v).Properties.Lock, now.Settled) })
 			}
 		})
 	})

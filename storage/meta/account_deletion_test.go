@@ -48,7 +48,7 @@ func (w *world) fillAccount(id string, n byte) {
 	}
 	for _, name := range []string{id, id + "-versions"} {
 		w.must(CreateBucket{Name: name, Account: id, Public: true, Lock: name != id, Tags: []byte("<tags/>")})
-		w.must(SetBucketText{Bucket: name, Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "eve", Acts: ActionAdd}}})
+		w.must(SetBucketText{Bucket: name, Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "eve", Actions: ActionAdd}}})
 		for _, k := range []string{"a", "a", "a", "a/b", "hidden", "hidden"} {
 			w.must(PutObject{Bucket: name, Key: k, CID: shared, ETag: "e", Receipts: w.proof(shared)})
 		}
@@ -247,7 +247,7 @@ func TestPurgeKeepsLockedVersions(t *testing.T) {
 	} {
 		w.must(PutObject{Bucket: "ann-versions", Key: k, CID: sized(1, 1), ETag: "e"})
 		put := w.object(k, 1000)
-		put.Bucket, put.Traits.Lock = "ann-versions", l
+		put.Bucket, put.Properties.Lock = "ann-versions", l
 		locked[k] = mustBe[ObjectWritten](w, put).Version
 	}
 	w.must(PutObject{Bucket: "ann-versions", Key: "compliance", CID: sized(1, 1), ETag: "e"})
@@ -486,7 +486,7 @@ func TestNoClientDeletesDuringTheGracePeriod(t *testing.T) {
 	t.Parallel()
 	w := newDeletionWorld(t)
 	w.must(w.raise(Level6))
-	w.must(SetBucketText{Bucket: "ann", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "eve", Acts: ActionAdd | ActionDelete | ActionAbort}}})
+	w.must(SetBucketText{Bucket: "ann", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "eve", Actions: ActionAdd | ActionDelete | ActionAbort}}})
 	changes := []Command{
 		DeleteObjects{Bucket: "ann", Objects: []ObjectDeletion{{Key: "a"}}},
 		AbortUpload{Upload: "ann-open"},

@@ -186,7 +186,7 @@ func (s *purgeStep) closeBucket(b Bucket) Bucket {
 // makes the next one current behind the walk's position.
 func (s *purgeStep) emptyBucket(b Bucket) (done bool) {
 	erase := func(o *Object) bool {
-		if o == nil || s.job.Locked.countIfInForce(o.Traits.Lock, s.now.Settled) {
+		if o == nil || s.job.Locked.countIfInForce(o.Properties.Lock, s.now.Settled) {
 			return false
 		}
 		s.eraseVersion(&b, *o)

@@ -10,7 +10,7 @@ func TestWrongClockPurgesNoLockedVersion(t *testing.T) {
 	w.ahead = 1
 	until := w.now + 30*dayMillis
 	put := w.object("locked", 1000)
-	put.Bucket, put.Traits.Lock = "ann-versions", ObjectLock{Mode: LockCompliance, Until: until}
+	put.Bucket, put.Properties.Lock = "ann-versions", ObjectLock{Mode: LockCompliance, Until: until}
 	version := mustBe[ObjectWritten](w, put).Version
 	w.must(DeleteAccount{ID: "ann"})
 

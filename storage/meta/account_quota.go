@@ -47,12 +47,12 @@ type Usage struct { //nolint:recvcheck // readers get copies, counters are chang
 	Bytes        int64 `cbor:"2,keyasint,omitempty"` // stored bytes of the referenced content
 	Deleted      int64 `cbor:"3,keyasint,omitempty"` // number of deleted CIDs that nodes must not erase yet
 	DeletedBytes int64 `cbor:"4,keyasint,omitempty"`
-	Answers      int64 `cbor:"5,keyasint,omitempty"` // results stored under Idempotency-Keys (from Level3 on) or a [Call] (from Level4 on)
+	Results      int64 `cbor:"5,keyasint,omitempty"` // results stored under Idempotency-Keys (from Level3 on) or a [Call] (from Level4 on)
 	Uploads      int64 `cbor:"6,keyasint,omitempty"` // unfinished multipart uploads, if begun at Level3 or above
 }
 
 // usageClass selects which of an account's counters a reference is added to: Account.Paid,
-// Account.Free or Account.Strangers.
+// Account.Free or Account.Anonymous.
 type usageClass uint8
 
 const (
@@ -88,7 +88,7 @@ func (a *Account) usageOfClass(c usageClass) *Usage {
 	case classFree:
 		return &a.Free
 	case classAnonymousWrite:
-		return &a.Strangers
+		return &a.Anonymous
 	case classNone:
 	}
 	return &Usage{}
@@ -111,7 +111,7 @@ func (u Usage) plus(o Usage) Usage {
 	return Usage{
 		References: u.References + o.References, Bytes: u.Bytes + o.Bytes,
 		Deleted: u.Deleted + o.Deleted, DeletedBytes: u.DeletedBytes + o.DeletedBytes,
-		Answers: u.Answers + o.Answers, Uploads: u.Uploads + o.Uploads,
+		Results: u.Results + o.Results, Uploads: u.Uploads + o.Uploads,
 	}
 }
 
@@ -223,9 +223,9 @@ func (t *tx) requireStoredResultQuota(a Account) {
 			allowed += spentCents
 		}
 
-		if q.bytes != 0 && q.used.Answers >= allowed {
+		if q.bytes != 0 && q.used.Results >= allowed {
 			table.AbortOnError(setRefusalOp(opResultQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
-				"reason": q.reason + "_answers", "quota_answers": allowed, "used_answers": q.used.Answers,
+				"reason": q.reason + "_answers", "quota_answers": allowed, "used_answers": q.used.Results,
 			})))
 		}
 	}
@@ -239,7 +239,7 @@ func (t *tx) adjustStoredResultCount(scope string, n int64) bool {
 	if !ok {
 		return false
 	}
-	a.Free.Answers += n
+	a.Free.Results += n
 	t.putQuotaAccount(a)
 	return true
 }
@@ -249,7 +249,7 @@ func (t *tx) adjustStoredResultCount(scope string, n int64) bool {
 // allowance for deleted content, as large as the owner's.
 func (a Account) quotaViewForAnonymousWrite() Account {
 	a.Paid.Deleted, a.Paid.DeletedBytes = 0, 0
-	a.Free.Deleted, a.Free.DeletedBytes = a.Strangers.Deleted, a.Strangers.DeletedBytes
+	a.Free.Deleted, a.Free.DeletedBytes = a.Anonymous.Deleted, a.Anonymous.DeletedBytes
 	return a
 }
 
@@ -258,7 +258,7 @@ func (a Account) quotaViewForAnonymousWrite() Account {
 func (s Settings) fitsAnonymousQuota(a Account, cid storage.CID) bool {
 	for _, q := range s.quotas(a, true) {
 		q.bytes = (q.bytes + anonymousWriteShare - 1) / anonymousWriteShare
-		q.used = Usage{References: a.Strangers.References, Bytes: a.Strangers.Bytes}
+		q.used = Usage{References: a.Anonymous.References, Bytes: a.Anonymous.Bytes}
 		if q.check(storedBytes(cid), 1) != nil {
 			return false
 		}
@@ -291,14 +291,14 @@ func (s Settings) quotas(a Account, free bool) []quota {
 	if a.ID == anonymous {
 		all.bytes = s.AnonymousQuotaBytes
 	}
-	all.used.References += a.Strangers.References
+	all.used.References += a.Anonymous.References
 	all.used.Bytes = a.UsedBytes // includes references from before Level2, which no class counts
 	if !free || a.ID == anonymous || a.QuotaBytes != 0 {
 		return []quota{all}
 	}
 	unpaid := quota{reason: freeQuotaReason, bytes: s.FreeQuotaBytes, used: a.Free}
-	unpaid.used.References += a.Strangers.References
-	unpaid.used.Bytes += a.Strangers.Bytes
+	unpaid.used.References += a.Anonymous.References
+	unpaid.used.Bytes += a.Anonymous.Bytes
 	return []quota{all, unpaid}
 }
 
@@ -451,13 +451,13 @@ func (a *audit) countDeletedContent(r table.Reader) {
 func (a *audit) countIdempotentResults(r table.Reader) {
 	table.Scan(r, []byte{tableCalls}, func(k, v []byte) bool {
 		if account := table.Decode[callRecord](k, v).Account; account != "" {
-			a.updateRecomputedUsage(account, func(u *Account) { u.Free.Answers++ })
+			a.updateRecomputedUsage(account, func(u *Account) { u.Free.Results++ })
 		}
 		return true
 	})
 	table.Scan(r, []byte{tableIdemAge}, func(k, v []byte) bool {
 		if len(v) > 0 {
-			a.updateRecomputedUsage(scopeFromIdempotencyExpiryKey(k), func(u *Account) { u.Free.Answers++ })
+			a.updateRecomputedUsage(scopeFromIdempotencyExpiryKey(k), func(u *Account) { u.Free.Results++ })
 		}
 		return true
 	})
@@ -466,8 +466,8 @@ func (a *audit) countIdempotentResults(r table.Reader) {
 // checkUsage returns an error if the stored counters of an account differ from what the
 // audit has counted.
 func (a *audit) checkUsage(acc Account) {
-	if want := a.usage[acc.ID]; acc.Paid != want.Paid || acc.Free != want.Free || acc.Strangers != want.Strangers {
+	if want := a.usage[acc.ID]; acc.Paid != want.Paid || acc.Free != want.Free || acc.Anonymous != want.Anonymous {
 		table.AbortOnError(fmt.Errorf("account %q counts %+v that it pays for, %+v that is free and %+v from anonymous clients, and has %+v, %+v and %+v",
-			acc.ID, acc.Paid, acc.Free, acc.Strangers, want.Paid, want.Free, want.Strangers))
+			acc.ID, acc.Paid, acc.Free, acc.Anonymous, want.Paid, want.Free, want.Anonymous))
 	}
 }

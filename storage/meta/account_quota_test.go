@@ -218,7 +218,7 @@ func TestRecordsCountAsReferences(t *testing.T) {
 		return PutObject{Bucket: "b", Key: key, CID: sized(5, 1), ETag: "e", Header: h}
 	}
 	link := func(id string, title int) CreateLink {
-		return CreateLink{ID: id, Account: "ann", Target: "https://example.org", Title: strings.Repeat("t", title), Created: w.now}
+		return CreateLink{ID: id, Account: "ann", Destination: "https://example.org", Title: strings.Repeat("t", title), Created: w.now}
 	}
 	counts := func(what string, references, uploads int64) {
 		t.Helper()
@@ -296,10 +296,10 @@ func TestStoredResultsHaveAQuota(t *testing.T) {
 	for n := range byte(5) {
 		w.mustAs(request("operator", n), Tick{})
 	}
-	equal(t, "answers", w.account("ann").Free.Answers, int64(3))
+	equal(t, "answers", w.account("ann").Free.Results, int64(3))
 	w.now += idemKept
 	w.must(Tick{})
-	equal(t, "answers after their time", w.account("ann").Free.Answers, int64(0))
+	equal(t, "answers after their time", w.account("ann").Free.Results, int64(0))
 	w.mustAs(request("ann", 0), Tick{})
 	if _, err := w.f.Audit(t.Context()); err != nil {
 		t.Error(err)
@@ -331,7 +331,7 @@ func TestAnonymousClientsLeaveTheQuota(t *testing.T) {
 	equal(t, "versions", made, []int64{1, 2, 0, 0, 0, 3, 4, 0, 5})
 	equal(t, "records", w.reads(id, 5), []storage.CID{record(0), record(13), record(1), record(5), record(10), record(12), record(13)})
 	a := w.account("ann")
-	equal(t, "of strangers", a.Strangers, Usage{References: 3, Bytes: 3000, Deleted: 4, DeletedBytes: 4000})
+	equal(t, "of strangers", a.Anonymous, Usage{References: 3, Bytes: 3000, Deleted: 4, DeletedBytes: 4000})
 	equal(t, "the owner's", a.Free, Usage{References: 3, Bytes: 3000})
 
 	// Deleted content of anonymous clients fills only their own quota.

@@ -8,8 +8,8 @@ type Quota struct {
 	Items, UsedItems int64
 }
 
-// Rooms returns each quota that limits an account, and how much of it is used.
-func (s Settings) Rooms(a Account) []Quota {
+// Quotas returns each quota that limits an account, and how much of it is used.
+func (s Settings) Quotas(a Account) []Quota {
 	var all []Quota
 	for i, q := range s.quotas(a, true) {
 		r := Quota{FreeOnly: i > 0, Bytes: q.bytes, UsedBytes: q.used.Bytes, Items: q.maxReferences(), UsedItems: q.used.References}

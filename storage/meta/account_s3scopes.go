@@ -39,15 +39,15 @@ func (t *tx) recordScopeUpgrade(to Level) {
 func (u scopeUpgrade) keyRights(k Key, level Level) ObjectRights {
 	r := k.ObjectRights()
 	if k.hasOnlyPolicy() {
-		r.Acts = OwnerRights.Acts | ActionBypass
+		r.Actions = OwnerRights.Actions | ActionBypass
 	}
 
 	switch {
 	case !r.Allow(ActionAdd):
 	case level < Level4:
-		r.Acts |= ActionRetain | ActionPublish
+		r.Actions |= ActionRetain | ActionPublish
 	case u.isFromBeforeLevel4(k):
-		r.Acts |= ActionRetain
+		r.Actions |= ActionRetain
 	}
 	return r
 }
@@ -57,7 +57,7 @@ func (t *tx) keyRights(k Key) ObjectRights {
 	u := t.cache.scopeUpgrade
 	r := u.keyRights(k, t.level())
 	if t.level() < Level8 && r.Allow(ActionAdd) && u.isFromBeforeLevel4(k) {
-		r.Acts |= ActionPublish
+		r.Actions |= ActionPublish
 	}
 	return r
 }

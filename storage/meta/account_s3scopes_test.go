@@ -14,7 +14,7 @@ func (w *world) allowedEffects(h Header) (allowed []string) {
 	w.t.Helper()
 	w.must(w.object("in/old", 100))
 	locked, public := w.object(fmt.Sprint("in/locked", w.ids), 100), w.object(fmt.Sprint("in/public", w.ids), 100)
-	locked.Traits.Lock.Hold, public.Traits.Access = true, AccessPublic
+	locked.Properties.Lock.Hold, public.Properties.Access = true, AccessPublic
 	for name, c := range map[string]Command{
 		"lock": locked, "lock-existing": UpdateObject{Bucket: "one", Key: "in/old", Hold: new(true)},
 		"publish": public, "publish-existing": UpdateObject{Bucket: "one", Key: "in/old", Access: new(AccessPublic)},

@@ -357,9 +357,9 @@ func TestTermsOfPurgingAnAccount(t *testing.T) {
 		{"not due", func() { p.Due++ }, "in a millisecond"},
 		{"within the grace period", func() { p.GraceEnd++ }, "in a millisecond"},
 		{"another epoch", func() { p.Epoch++ }, false},
-		{"a legal hold", func() { o.Traits.Lock.Hold = true }, false},
-		{"retained", func() { o.Traits.Lock = ObjectLock{Mode: LockGovernance, Until: atSettled + 1} }, "in a millisecond"},
-		{"no longer retained", func() { o.Traits.Lock = ObjectLock{Mode: LockCompliance, Until: atSettled} }, true},
+		{"a legal hold", func() { o.Properties.Lock.Hold = true }, false},
+		{"retained", func() { o.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: atSettled + 1} }, "in a millisecond"},
+		{"no longer retained", func() { o.Properties.Lock = ObjectLock{Mode: LockCompliance, Until: atSettled} }, true},
 	})
 }
 

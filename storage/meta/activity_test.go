@@ -43,7 +43,7 @@ func TestGoldenActivities(t *testing.T) {
 		Activity{Kind: ActivityDeposit, Number: 70_000, Slot: 300, Date: testStart, Subject: "acc_1", Text: "wire 17", Amount: 5000},
 		Observed{Since: testStart, Leader: "n1", Conditions: []Condition{{Code: "lost", Node: "n2", Count: 3, Since: testStart + 1}}},
 		Backup{Date: testStart, Node: "a"},
-		takedown{Block: true, Reason: "phishing", Time: testStart, Target: "https://example.org/", Name: "guard.go"},
+		takedown{Block: true, Reason: "phishing", Time: testStart, Destination: "https://example.org/", Name: "guard.go"},
 	} {
 		name := strings.TrimPrefix(fmt.Sprintf("%T", v), "meta.")
 		mustBeFilled(t, name, reflect.ValueOf(v))
@@ -80,7 +80,7 @@ func TestCommandsRecord(t *testing.T) {
 		{"left online", DismissReports{Items: []Item{paste}}, "report_dismissed|p1.txt||0"},
 		{"a takedown", BlockContent{CID: cid, Name: "guard.go", Block: true, Reason: "reported"}, "takedown|guard.go|reported|0"},
 		{"allowed again", BlockContent{CID: cid}, "allowed_again|" + cid.String() + "||0"},
-		{"a target", BlockDestination{Target: "https://example.org/", Block: true, Reason: "phishing"}, "takedown|https://example.org/|phishing|0"},
+		{"a target", BlockDestination{Destination: "https://example.org/", Block: true, Reason: "phishing"}, "takedown|https://example.org/|phishing|0"},
 		{"a setting", settings("ann@example.org"), "settings||contact|0"},
 		{"the same setting", settings("ann@example.org"), ""},
 		{"no setting", SetSettings{}, ""},

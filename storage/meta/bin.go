@@ -19,8 +19,8 @@ type Bin struct {
 	Versions   int64       `cbor:"7,keyasint,omitempty"` // number of versions after the base; they are numbered from 1
 	Created    int64       `cbor:"8,keyasint"`
 	Base       storage.CID `cbor:"9,keyasint"`
-	// BaseTaken is true if the operator took down the bin's initial content (Base), and its bytes are erased.
-	BaseTaken bool `cbor:"10,keyasint,omitempty"`
+	// BaseTakenDown is true if the operator took down the bin's initial content (Base), and its bytes are erased.
+	BaseTakenDown bool `cbor:"10,keyasint,omitempty"`
 	// Clearings counts how many times all versions were deleted in one step. Versions from before
 	// the last such deletion no longer belong to the bin, even if their records are not removed
 	// yet.

@@ -99,7 +99,7 @@ func TestCheckFindsWrongBins(t *testing.T) {
 		"one version unknown":  {alter(func(b *Bin) { b.Versions-- }), "does not belong to the bin, and its removal is not scheduled"},
 		"a clearing":           {alter(func(b *Bin) { b.Clearings++ }), "does not belong to the bin"},
 		"another base":         {alter(func(b *Bin) { b.Base = record(4) }), "the reference of"},
-		"a base taken":         {alter(func(b *Bin) { b.BaseTaken = true }), "has a reference to"},
+		"a base taken":         {alter(func(b *Bin) { b.BaseTakenDown = true }), "has a reference to"},
 		"another collection":   {alter(func(b *Bin) { b.Collection = "x" }), "in the index of bins by collection"},
 		"another account":      {alter(func(b *Bin) { b.Account = "bob" }), "account bob"},
 		"another version's record": {func(x *tx, b, _ Bin) {

@@ -52,11 +52,11 @@ func parseVersionHolderID(holder string) (v versionID) {
 }
 
 func (b Bin) baseContent() heldContent {
-	return heldContent{kind: refBin, holder: binBaseHolderID(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTaken}
+	return heldContent{kind: refBin, holder: binBaseHolderID(b.ID), account: b.Account, cid: b.Base, takenDown: b.BaseTakenDown}
 }
 
 func (d SchemaDoc) content() heldContent {
-	return heldContent{kind: refBin, holder: schemaHolderID(d.ID), account: d.Account, cid: d.CID, takenDown: d.Taken}
+	return heldContent{kind: refBin, holder: schemaHolderID(d.ID), account: d.Account, cid: d.CID, takenDown: d.TakenDown}
 }
 
 func (h heldContent) refID() refID { return refID{cid: h.cid, kind: h.kind, holder: h.holder} }
@@ -105,9 +105,9 @@ func (t *tx) markTakenDown(holder string) {
 	abortDamagedIf(holder == "", "reference without a holder")
 	switch id := holder[1:]; holder[0] {
 	case holderBase:
-		modifyRecord(t, binKey(id), func(b *Bin) { b.BaseTaken = true })
+		modifyRecord(t, binKey(id), func(b *Bin) { b.BaseTakenDown = true })
 	case holderSchema:
-		modifyRecord(t, schemaDocKey(id), func(d *SchemaDoc) { d.Taken = true })
+		modifyRecord(t, schemaDocKey(id), func(d *SchemaDoc) { d.TakenDown = true })
 	case holderVersion:
 		modifyRecord(t, parseVersionHolderID(holder).key(), func(r *versionRecord) { r.TakenDown = true })
 	default:

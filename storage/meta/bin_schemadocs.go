@@ -14,9 +14,9 @@ type SchemaDoc struct {
 	Created  int64       `cbor:"4,keyasint"`
 	CID      storage.CID `cbor:"5,keyasint"`
 	Revision uint64      `cbor:"6,keyasint"` // of the schema: 1 at creation, one more with each replacement
-	// Taken means that the operator took the schema down, and that its bytes are
+	// TakenDown means that the operator took the schema down, and that its bytes are
 	// erased.
-	Taken bool `cbor:"7,keyasint,omitempty"`
+	TakenDown bool `cbor:"7,keyasint,omitempty"`
 }
 
 // CreateSchemaDoc makes a schema doc, if the receipts from storage nodes prove that
@@ -98,20 +98,20 @@ func (t *tx) replaceSchema(d SchemaDoc, cid storage.CID, receipts []storage.Rece
 	a := t.mustGetOwner(d.Account)
 	old := d.content()
 	t.checkContentQuota(a, cid, &old)
-	d.CID, d.Taken = cid, false
+	d.CID, d.TakenDown = cid, false
 	d.Revision++
 	t.addContentRef(d.content(), content, known, &old)
 	return d
 }
 
-// SchemaDoc returns a schema doc. Its field Taken is set as soon as the operator takes
+// SchemaDoc returns a schema doc. Its field TakenDown is set as soon as the operator takes
 // the schema down, even while that can still be undone.
 func (f *FSM) SchemaDoc(id string) (d SchemaDoc, found bool, err error) {
 	err = f.view("SchemaDoc", func(r table.Reader) {
-		if d, found = schemaDocs.Get(r, id); !found || d.Taken {
+		if d, found = schemaDocs.Get(r, id); !found || d.TakenDown {
 			return
 		}
-		d.Taken = isTakenDown(r, d.CID)
+		d.TakenDown = isTakenDown(r, d.CID)
 	})
 	return d, found, err
 }

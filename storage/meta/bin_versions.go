@@ -83,7 +83,7 @@ func (b Bin) readVersionContent(r table.Reader, n int64) heldContent {
 func (t *tx) setVersionContent(b *Bin, n int64, cid storage.CID, taken bool, class usageClass, content blobRecord, known bool, old *heldContent) {
 	r := versionRecord{CID: cid, TakenDown: taken}
 	if n == 0 {
-		b.Base, b.BaseTaken = cid, taken
+		b.Base, b.BaseTakenDown = cid, taken
 	} else {
 		table.Put(t, b.versionID(n).key(), r)
 	}

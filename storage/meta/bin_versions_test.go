@@ -215,7 +215,7 @@ func TestBinTakedown(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return append(all, d.Taken)
+		return append(all, d.TakenDown)
 	}
 	w.must(BlockContent{CID: record(1), Block: true})
 	equal(t, "at once", blocked(), []bool{false, true, false, true, true})
@@ -268,7 +268,7 @@ func TestPreserveTakenDown(t *testing.T) {
 	w.now += ReleasedSettings().deletionGraceMillis()
 	w.must(Condemn{CIDs: []storage.CID{record(2)}})
 	b := mustBe[Cleared](w, ClearVersions{ID: id, PreserveLatest: true}).Bin
-	equal(t, "base", []any{b.Base, b.BaseTaken}, []any{record(2), true})
+	equal(t, "base", []any{b.Base, b.BaseTakenDown}, []any{record(2), true})
 	w.sweep(10)
 	equal(t, "left", []int64{w.f.RecordCounts().References, w.account("ann").UsedBytes}, []int64{0, 0})
 	w.sound(t)

@@ -74,7 +74,7 @@ func (s Settings) hasExcessDeleted(a Account, class usageClass, headroom bool) b
 
 // withoutDeleted returns a copy of the account that counts no deleted content.
 func (a Account) withoutDeleted() Account {
-	for _, u := range []*Usage{&a.Paid, &a.Free, &a.Strangers} {
+	for _, u := range []*Usage{&a.Paid, &a.Free, &a.Anonymous} {
 		u.Deleted, u.DeletedBytes = 0, 0
 	}
 	return a
@@ -136,7 +136,7 @@ func (f *FSM) ExcessDeleted(account string, at *DeletedCursor) (page []DeletedBl
 		if !bytes.HasPrefix(at.from, queue) {
 			at.scan(r, key(tableDeletedOf).str(account), account, add)
 		}
-		if len(page) < DeletedPageMax && at.visited < a.Paid.Deleted+a.Free.Deleted+a.Strangers.Deleted {
+		if len(page) < DeletedPageMax && at.visited < a.Paid.Deleted+a.Free.Deleted+a.Anonymous.Deleted {
 			at.scan(r, queue, account, add)
 		}
 	})

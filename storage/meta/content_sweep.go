@@ -244,10 +244,10 @@ func (c *check) isRemovalValid(at int64, kind byte, id []byte) bool {
 		return len(id) > 1
 	case dueNote:
 		n, ok := table.Get[Note](c.r, noteKey(string(id)))
-		return ok && n.Ends == at
+		return ok && n.RemovalTime == at
 	case dueUpload:
 		u, ok := table.Get[Upload](c.r, uploadKey(string(id)))
-		return ok && u.Ends == at
+		return ok && u.Expires == at
 	case duePurge:
 		p, ok := purges.Get(c.r, string(id))
 		return ok && p.Due == at

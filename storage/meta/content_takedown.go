@@ -47,16 +47,16 @@ func (t *tx) recordTakedown(name string, block bool, reason string) {
 }
 
 // Takedown records that the operator has taken something down (Block is true) or
-// allowed it again. Either CID identifies content, or Target is a URL to which short
+// allowed it again. Either CID identifies content, or Destination is a URL to which short
 // links must not lead.
 type Takedown struct {
-	CID    storage.CID
-	Target string
-	Name   string // of the file or paste that showed the content; empty if it is not known
-	Block  bool
-	Reason string
-	Time   int64
-	Index  uint64 // index of the log entry that recorded it
+	CID         storage.CID
+	Destination string
+	Name        string // of the file or paste that showed the content; empty if it is not known
+	Block       bool
+	Reason      string
+	Time        int64
+	Index       uint64 // index of the log entry that recorded it
 }
 
 // Takedowns lists all takedowns, oldest first. cursor is what the call for the previous
@@ -75,8 +75,8 @@ func decodeTakedown(k, v []byte) Takedown {
 		table.AbortDamaged("key %x", k)
 	}
 	rec := table.Decode[takedown](k, v)
-	t := Takedown{Target: rec.Target, Name: rec.Name, Block: rec.Block, Reason: rec.Reason, Time: rec.Time, Index: binary.BigEndian.Uint64(k[1:])}
-	if t.Target != "" {
+	t := Takedown{Destination: rec.Destination, Name: rec.Name, Block: rec.Block, Reason: rec.Reason, Time: rec.Time, Index: binary.BigEndian.Uint64(k[1:])}
+	if t.Destination != "" {
 		return t
 	}
 

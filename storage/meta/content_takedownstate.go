@@ -18,8 +18,8 @@ type TakedownState struct {
 }
 
 func (t Takedown) readState(r table.Reader) TakedownState {
-	if t.Target != "" {
-		return TakedownState{Blocked: isDestinationBlocked(r, t.Target)}
+	if t.Destination != "" {
+		return TakedownState{Blocked: isDestinationBlocked(r, t.Destination)}
 	}
 	b, _ := readBlobRecord(r, t.CID)
 	return TakedownState{Blocked: b.Blocked, Gone: b.References == 0}
@@ -61,7 +61,7 @@ func (f *FSM) LastTakedown(cid storage.CID, target string) (last PastTakedown, e
 		subject = destinationKey(target)[1:]
 	}
 
-	last.CID, last.Target = cid, target
+	last.CID, last.Destination = cid, target
 	err = f.viewSnapshot("LastTakedown", func(r table.Reader) {
 		last.Now = last.readState(r)
 

@@ -447,8 +447,8 @@ func TestTermsOfReadingPastesAndLinks(t *testing.T) {
 		x.putBlob(oneGiB, blobRecord{Blocked: blocked})
 		_, paste := readPaste(x, "p", atDate)
 
-		links.put(x.tx, Link{ID: "l", Target: target, Expires: expires})
-		x.blockDestination(Header{}, BlockDestination{Target: target, Block: blocked})
+		links.put(x.tx, Link{ID: "l", Destination: target, Expires: expires})
+		x.blockDestination(Header{}, BlockDestination{Destination: target, Block: blocked})
 		_, link := readLink(x, "l", atDate)
 
 		if paste != link {

@@ -154,7 +154,7 @@ func (w *useWalk) addNote(k, v []byte) {
 
 func (w *useWalk) addSchemaDoc(k, v []byte) {
 	d := table.Decode[SchemaDoc](k, v)
-	w.addWhole(ContentUser{Kind: UseSchema, ID: d.ID, Account: d.Account}, d.CID, d.Taken)
+	w.addWhole(ContentUser{Kind: UseSchema, ID: d.ID, Account: d.Account}, d.CID, d.TakenDown)
 }
 
 func (w *useWalk) addBin(k, v []byte) {
@@ -163,7 +163,7 @@ func (w *useWalk) addBin(k, v []byte) {
 		return ContentUser{Kind: UseBin, ID: b.ID, Version: strconv.FormatInt(n, 10), Account: b.Account}
 	}
 	if !w.wasVisited(0) {
-		w.addWhole(version(0), b.Base, b.BaseTaken)
+		w.addWhole(version(0), b.Base, b.BaseTakenDown)
 	}
 	w.scan(1, binVersionsPrefix(b.ID, b.Clearings), func(k, v []byte) {
 		r := table.Decode[versionRecord](k, v)
@@ -180,7 +180,7 @@ func (w *useWalk) addBucket(k, v []byte) {
 		w.addObject(UseObject, b, o)
 	})
 	w.scan(1, key(tableUploadsOf).u64(uint64(b.Number)), func(k, _ []byte) {
-		if u, ok := table.Get[Upload](w.r, uploadKey(uploadIDFromListKey(k))); ok && u.Ends > w.now {
+		if u, ok := table.Get[Upload](w.r, uploadKey(uploadIDFromListKey(k))); ok && u.Expires > w.now {
 			w.addParts(ContentUser{Kind: UseMultipart, ID: u.ID, Bucket: b.Name, Key: u.Key, Account: u.Account}, u.ID)
 		}
 	})
@@ -195,7 +195,7 @@ func (w *useWalk) addObject(kind UseKind, b Bucket, o Object) {
 		w.addParts(user, o.Upload)
 		return
 	}
-	w.add(ContentUse{ContentUser: user, CID: o.CID}, o.Taken || o.Marker) // the CID of an encrypted object has another size
+	w.add(ContentUse{ContentUser: user, CID: o.CID}, o.TakenDown || o.Marker) // the CID of an encrypted object has another size
 }
 
 func (w *useWalk) addParts(user ContentUser, upload string) {

@@ -156,12 +156,12 @@ func goldenCommands() []Command {
 		DeletePaste{ID: "abc12345"},
 		SetPasteExpiry{ID: "abc12345", Expires: testStart + minute},
 		CreateLink{
-			ID: "abc123", Account: "acc_1", Target: "https://example.org/?ä", Title: "Änn", Created: testStart,
+			ID: "abc123", Account: "acc_1", Destination: "https://example.org/?ä", Title: "Änn", Created: testStart,
 			Expires: testStart + minute, DeleteKey: hash,
 		},
 		DeleteLink{ID: "abc123"},
 		SetLinkExpiry{ID: "abc123", Expires: testStart + minute},
-		UpdateLink{ID: "abc123", Target: new("https://example.org/?ä"), Title: new("Änn")},
+		UpdateLink{ID: "abc123", Destination: new("https://example.org/?ä"), Title: new("Änn")},
 		AddCounts{
 			Views: []ViewCount{{ID: "abc12345", N: 3}},
 			Clicks: []ClickCount{{
@@ -205,7 +205,7 @@ func goldenValues() []any {
 			Private: true, Created: testStart, Expires: testStart + minute, DeleteKey: hash, Views: 7,
 		},
 		Link{
-			ID: "abc123", Target: "https://example.org/", Title: "Änn", Account: "acc_1", Created: testStart, Expires: testStart + minute,
+			ID: "abc123", Destination: "https://example.org/", Title: "Änn", Account: "acc_1", Created: testStart, Expires: testStart + minute,
 			DeleteKey: hash, Clicks: 300, LastClick: testStart + 5,
 		},
 		Salt{Day: 19_675, Salt: hash},
@@ -306,10 +306,10 @@ var laterFields = map[string]Command{
 	"Extend.Receipts":                        Extend{Account: "acc_1", CID: sized(100, 'x'), Days: 30, EntryID: "txn_3", Receipts: new(goldenLateReceipts())},
 	"DeleteReference.Filename":               DeleteReference{Account: "acc_1", CID: sized(5, 'x'), Filename: "trip/Änn.txt"},
 	"CreateAccount.Numbered":                 CreateAccount{ID: "acc_1", Email: "ann@example.org", Name: "Ann", Numbered: true},
-	"CreateLink.Chosen":                      CreateLink{ID: "my-talk", Account: "acc_1", Target: "https://example.org/", Created: testStart, Chosen: true},
+	"CreateLink.Chosen":                      CreateLink{ID: "my-talk", Account: "acc_1", Destination: "https://example.org/", Created: testStart, Chosen: true},
 	"CreatePaste.Imported":                   CreatePaste{ID: "old-paste", Account: "acc_1", CID: sized(5, 'x'), Created: testStart, Imported: true},
 	"CreatePaste.Charset":                    CreatePaste{ID: "abc12345", CID: sized(5, 'x'), Created: testStart, Charset: "koi8-r"},
-	"CreateLink.Imported":                    CreateLink{ID: "old-link", Account: "acc_1", Target: "https://example.org/", Created: testStart, Imported: true},
+	"CreateLink.Imported":                    CreateLink{ID: "old-link", Account: "acc_1", Destination: "https://example.org/", Created: testStart, Imported: true},
 	"CreateNote.Imported":                    CreateNote{Hash: "Ab3Xy9", Code: "XYZ123", Account: "acc_1", Language: "php", CID: sized(5, 'x'), Imported: true},
 	"CreateBin.Imported":                     CreateBin{Account: "acc_1", CID: sized(5, 'x'), Imported: &oldOrigin},
 	"CreateCollection.Imported":              CreateCollection{Account: "acc_1", Name: "old", Imported: &oldOrigin},
@@ -335,25 +335,25 @@ var laterFields = map[string]Command{
 	"UpdateBucket.Lock":                      UpdateBucket{Name: "photos", Lock: &BucketLock{On: true, Mode: LockGovernance, Days: 30}},
 	"UpdateBucket.Versioning":                UpdateBucket{Name: "photos", Versioning: new(VersionsSuspended)},
 	"UpdateBucket.Rules[0].OldDays":          UpdateBucket{Name: "photos", Rules: &[]ExpiryRule{{ID: "old", OldDays: 30, OldKept: 3, Markers: true}}},
-	"PutObject.Traits":                       PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Traits: goldenProperties()},
-	"CopyObject.Traits":                      CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Traits: goldenProperties()},
-	"BeginUpload.Traits":                     BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Traits: goldenProperties()},
+	"PutObject.Properties":                   PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Properties: goldenProperties()},
+	"CopyObject.Properties":                  CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Properties: goldenProperties()},
+	"BeginUpload.Properties":                 BeginUpload{ID: "upload1", Bucket: "photos", Key: "a", Properties: goldenProperties()},
 	"CreateS3Key.Buckets":                    CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Buckets: []string{"photos/2026/"}},
 	"CreateS3Key.Chosen":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Chosen: true},
 	"CreateS3Key.Reassign":                   CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Scopes: []string{S3Get}, Chosen: true, Reassign: true},
 	"UpdateBucket.Lock.InDays":               UpdateBucket{Name: "photos", Lock: &BucketLock{On: true, Mode: LockGovernance, Days: 365, InDays: true}},
 	"SetBucketText.Grants":                   SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: goldenGrants()},
-	"SetBucketText.Events":                   SetBucketText{Bucket: "photos", Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Target: "thumbs", Created: true, Removed: true, Prefix: "2026/", Suffix: ".jpg"}}},
+	"SetBucketText.Events":                   SetBucketText{Bucket: "photos", Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Webhook: "thumbs", Created: true, Removed: true, Prefix: "2026/", Suffix: ".jpg"}}},
 	"SetEventTarget.Accounts":                SetWebhook{Name: "thumbs", URL: "u", Accounts: []string{"acc_1"}},
 	"SetEventTarget.AllAccounts":             SetWebhook{Name: "thumbs", URL: "u", AllAccounts: true},
 	"SetEventTarget.Overtaking":              SetWebhook{Name: "thumbs", URL: "u", Overtaking: new(true)},
-	"PassEvents.Queues":                      PassEvents{Target: "thumbs", Number: 300, Through: EventPosition{Index: 70_000}, Queues: []int64{1, 300}},
+	"PassEvents.Queues":                      PassEvents{Webhook: "thumbs", Number: 300, Through: EventPosition{Index: 70_000}, Queues: []int64{1, 300}},
 	"CreateBucket.AnyHost":                   CreateBucket{Name: "photos", Account: "acc_1", Public: true, AnyHost: true},
 	"UpdateBucket.AnyHost":                   UpdateBucket{Name: "photos", Public: new(true), AnyHost: true},
 	"UpdateObject.AnyHost":                   UpdateObject{Bucket: "photos", Key: "a", Access: new(AccessPublic), AnyHost: true},
-	"PutObject.Traits.AnyHost":               PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Traits: ObjectProperties{Access: AccessPublic, AnyHost: true}},
-	"SetBucketText.Grants[0].AnyHost":        SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Acts: ActionGet, AnyHost: true}}},
-	"SetBucketText.Grants[0].Pattern":        SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Acts: ActionGet, Prefix: "*.jpg", Pattern: true}}},
+	"PutObject.Properties.AnyHost":           PutObject{Bucket: "photos", Key: "a", CID: sized(5, 'x'), ETag: "e", Properties: ObjectProperties{Access: AccessPublic, AnyHost: true}},
+	"SetBucketText.Grants[0].AnyHost":        SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Actions: ActionGet, AnyHost: true}}},
+	"SetBucketText.Grants[0].Pattern":        SetBucketText{Bucket: "photos", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Actions: ActionGet, Prefix: "*.jpg", Pattern: true}}},
 	"UpdateBucket.Block":                     UpdateBucket{Name: "photos", Block: new(BlockPublic)},
 	"CopyObject.Checksum":                    CopyObject{FromBucket: "photos", FromKey: "a", FromETag: "e", Bucket: "photos", Key: "b", Checksum: &ObjectChecksum{Algorithm: "crc32", Value: "AAAAAA=="}},
 	"SetSettings.Patch.S3.EncryptedVolumes":  SetSettings{Patch: SettingsPatch{S3: &S3Patch{EncryptedVolumes: new(true)}}},
@@ -442,11 +442,11 @@ var laterInValues = map[string]bool{
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
 	"Upload.Origin":     true,                            // in TestGoldenOrigins
 	"Upload.Encryption": true, "Bucket.Encryption": true, // in TestGoldenEncryption
-	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Traits": true, "Upload.LockedUntil": true, "Upload.Holds": true,
-	"Upload.References": true, "Link.References": true, "Account.Strangers": true, "Redeemed.Account.Strangers": true,
-	"Account.Paid.Answers": true, "Account.Paid.Uploads": true, "Account.Free.Answers": true, "Account.Free.Uploads": true,
-	"Redeemed.Account.Paid.Answers": true, "Redeemed.Account.Paid.Uploads": true,
-	"Redeemed.Account.Free.Answers": true, "Redeemed.Account.Free.Uploads": true,
+	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Properties": true, "Upload.LockedUntil": true, "Upload.Holds": true,
+	"Upload.References": true, "Link.References": true, "Account.Anonymous": true, "Redeemed.Account.Anonymous": true,
+	"Account.Paid.Results": true, "Account.Paid.Uploads": true, "Account.Free.Results": true, "Account.Free.Uploads": true,
+	"Redeemed.Account.Paid.Results": true, "Redeemed.Account.Paid.Uploads": true,
+	"Redeemed.Account.Free.Results": true, "Redeemed.Account.Free.Uploads": true,
 	"Paste.Index": true, "Paste.Charset": true, "Link.Index": true, "Paste69Patch.PlainLinks": true, "Settings.EmailLogin": true,
 	"Bucket.Versioning": true, "Bucket.Sequence": true, "Bucket.Versions": true, "Bucket.OldBytes": true, "Bucket.Lock": true, // in TestGoldenVersions
 	"Bucket.Rules[0].OldDays": true, "Bucket.Rules[0].OldKept": true, "Bucket.Rules[0].Markers": true, "ObjectWritten.Version": true, "ObjectsDeleted.Versions": true,
@@ -468,6 +468,9 @@ func TestGoldenMediumBlobs(t *testing.T) {
 	goldenRecord(t, "medium-blobs-settings", Settings{MediumBlobsOnDrives: true})
 }
 
+// pinnedPaths turns the path of a field into the name of its golden file, which stays when the field is renamed.
+var pinnedPaths = strings.NewReplacer(".Properties", ".Traits")
+
 // TestGoldenLaterMembers checks commands with a field that was added later.
 func TestGoldenLaterMembers(t *testing.T) {
 	t.Parallel()
@@ -479,7 +482,7 @@ func TestGoldenLaterMembers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d, err := decodeCommand(golden(t, fmt.Sprintf("command-%02d-%s", commandSpec(c).typ, path), b))
+		d, err := decodeCommand(golden(t, fmt.Sprintf("command-%02d-%s", commandSpec(c).typ, pinnedPaths.Replace(path)), b))
 		if err != nil {
 			t.Fatal(err)
 		}

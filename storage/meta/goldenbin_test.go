@@ -53,10 +53,10 @@ func goldenBinValues() []any {
 	cid := sized(1<<20, 0xab)
 	b := Bin{
 		ID: goldenBinID, Account: "acc_1", Name: "ä", Private: true, Collection: goldenCollectionID, Revision: 300, Versions: 7,
-		Created: testStart, Base: cid, BaseTaken: true, Clearings: 3,
+		Created: testStart, Base: cid, BaseTakenDown: true, Clearings: 3,
 	}
 	c := Collection{ID: goldenCollectionID, Account: "acc_1", Name: "ä", SchemaDoc: goldenSchemaID, Created: testStart + 1}
-	d := SchemaDoc{ID: goldenSchemaID, Account: "acc_1", Name: "User", Created: testStart + 2, CID: cid, Revision: 300, Taken: true}
+	d := SchemaDoc{ID: goldenSchemaID, Account: "acc_1", Name: "User", Created: testStart + 2, CID: cid, Revision: 300, TakenDown: true}
 	k := Key{
 		ID: goldenAccessID, Account: "acc_1", API: APIJSONBin, Name: "web", Hash: [32]byte{1}, Created: testStart + 3, Expires: testStart + minute,
 		Revoked: testStart + 4, LastUsed: testStart + 5, Scopes: []string{ScopeRead}, RatePerMinute: 600, Sealed: []byte{1, 2, 3},

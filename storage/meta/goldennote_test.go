@@ -47,7 +47,7 @@ func goldenNoteValues() []any {
 		Hash: goldenHash, Code: goldenCode, Account: "acc_1", Title: "Änn's", Language: "php", Privacy: PrivacyPrivate, Burn: true,
 		Password: goldenPHC, PasswordRevision: 300, CID: sized(1<<20, 0xab), Sealed: []byte{1, 2, 3}, Created: testStart,
 		Expires: testStart + minute, Revision: 70_000, Views: 7, Burned: testStart + 1, BurnedBy: RequestID{1, 2, 15: 0xff},
-		Ends: testStart + dayMillis,
+		RemovalTime: testStart + dayMillis,
 	}
 	return []any{
 		n,
@@ -106,7 +106,7 @@ func TestGoldenLaterInValues(t *testing.T) {
 			Paste{ID: "abc12345", Filename: "a.txt", CID: sized(1<<20, 0xab), Created: testStart, Index: 300}, commandSpec(DeletePaste{}).decodeValue,
 		},
 		"value-Link.Index": {
-			Link{ID: "abc123", Target: "https://example.org/", Account: "acc_1", Created: testStart, Index: 300}, commandSpec(SetLinkExpiry{}).decodeValue,
+			Link{ID: "abc123", Destination: "https://example.org/", Account: "acc_1", Created: testStart, Index: 300}, commandSpec(SetLinkExpiry{}).decodeValue,
 		},
 		"value-refRecord.Graceless": {
 			refRecord{Uploaded: testStart, Expires: never, Account: "acc_1", Graceless: true},

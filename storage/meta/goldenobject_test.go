@@ -26,7 +26,7 @@ func goldenProperties() ObjectProperties {
 }
 
 func goldenGrants() []Grant {
-	return []Grant{{Account: "acc_2", Acts: ActionGet | ActionAbort, Prefix: "2026/", Exact: true}, {Acts: ActionLocate}}
+	return []Grant{{Account: "acc_2", Actions: ActionGet | ActionAbort, Prefix: "2026/", Exact: true}, {Actions: ActionLocate}}
 }
 
 func goldenObjectCommands() []Command {
@@ -68,7 +68,7 @@ func goldenObjectCommands() []Command {
 		PutMasterKey{Key: MasterKey{Number: 300, Sealed: []byte{1, 2, 3}}, Was: []byte{4}},
 		SetWebhook{Name: "thumbs", URL: "https://thumbs.example.net/hook", Sealed: []byte{1, 2, 3}, Was: []byte{4}},
 		RemoveWebhook{Name: "thumbs"},
-		PassEvents{Target: "thumbs", Number: 300, Through: EventPosition{Index: 70_000, N: 300}, Lost: true, Told: 5},
+		PassEvents{Webhook: "thumbs", Number: 300, Through: EventPosition{Index: 70_000, N: 300}, Lost: true, Told: 5},
 	}
 }
 
@@ -87,7 +87,7 @@ func TestGoldenVersions(t *testing.T) {
 		},
 		"ObjectWritten":  ObjectWritten{ETag: "e", Version: "8c000000000000a"},
 		"ObjectsDeleted": ObjectsDeleted{Versions: map[int64]DeletedVersion{0: {ID: "8c000000000000a", Marker: true}}},
-		"Upload":         Upload{ID: "upload1", Traits: goldenProperties(), LockedUntil: testStart, Holds: 2},
+		"Upload":         Upload{ID: "upload1", Properties: goldenProperties(), LockedUntil: testStart, Holds: 2},
 	} {
 		stored, err := table.Marshal(v)
 		if err != nil {
@@ -173,7 +173,7 @@ func goldenObjectValues() []any {
 		ObjectWritten{Size: 1 << 20, ETag: "0cc175b9c0f1b6a831c399e269772661", Modified: testStart, Parts: 3, Checksum: sum},
 		ObjectsDeleted{Refused: map[int64]string{0: "no_such_key", 300: "append_only"}},
 		Upload{
-			ID: "upload1", Bucket: "photos", Number: 300, Account: "acc_1", Key: "film", Begun: testStart, Ends: testStart + minute, Revision: 4,
+			ID: "upload1", Bucket: "photos", Number: 300, Account: "acc_1", Key: "film", Begun: testStart, Expires: testStart + minute, Revision: 4,
 			Header: goldenObjectHeader(), Size: 1 << 30, Objects: 5,
 		},
 	}

@@ -15,7 +15,7 @@ func imports(account string) []Command {
 	cid := sized(5, 'x')
 	return []Command{
 		CreatePaste{ID: "old-paste", Account: account, CID: cid, Created: oldOrigin.Created, Imported: true},
-		CreateLink{ID: "old-link", Account: account, Target: "https://example.org/", Created: oldOrigin.Created, Imported: true},
+		CreateLink{ID: "old-link", Account: account, Destination: "https://example.org/", Created: oldOrigin.Created, Imported: true},
 		CreateNote{Hash: "Ab3Xy9", Code: "XYZ123", Account: account, Language: "php", CID: cid, Imported: true},
 		CreateCollection{Account: account, Name: "old", Imported: &oldOrigin},
 		CreateSchemaDoc{Account: account, Name: "old", CID: cid, Imported: &oldOrigin},

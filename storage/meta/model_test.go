@@ -171,7 +171,7 @@ func (m *model) resultsFull(scope string) bool {
 	if a := m.accounts[scope]; a != nil {
 		quota, own = a.quota, a.quota > 0
 	}
-	n := m.usage(scope, classFree).Answers
+	n := m.usage(scope, classFree).Results
 	return quota > 0 && n*1024 >= quota || !own && m.settings.FreeQuotaBytes > 0 && n*1024 >= m.settings.FreeQuotaBytes
 }
 
@@ -472,7 +472,7 @@ func (m *model) usage(account string, class usageClass) (u Usage) {
 	}
 	for k, i := range m.idem {
 		if k.scope == account && i.counted {
-			u.Answers++
+			u.Results++
 		}
 	}
 	return u

@@ -58,13 +58,13 @@ func newBinModel() *binModel {
 // head returns the bin as readers see it.
 func (b *binInModel) head() Bin {
 	h := b.Bin
-	h.Base, h.BaseTaken, h.Versions = b.base.cid, b.base.takenDown, int64(len(b.versions))
+	h.Base, h.BaseTakenDown, h.Versions = b.base.cid, b.base.takenDown, int64(len(b.versions))
 	return h
 }
 
 func (d *docInModel) doc() SchemaDoc {
 	s := d.SchemaDoc
-	s.CID, s.Taken = d.held.cid, d.held.takenDown
+	s.CID, s.TakenDown = d.held.cid, d.held.takenDown
 	return s
 }
 

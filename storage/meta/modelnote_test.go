@@ -255,13 +255,13 @@ func (m *noteModel) sweep() {
 			continue
 		case n.CID != storage.CID{}:
 			m.dropContent(n)
-			n.Ends = n.Expires + m.keep*dayMillis
+			n.RemovalTime = n.Expires + m.keep*dayMillis
 		}
 		switch {
-		case m.known(n.Hash) == nil && n.Ends <= m.time:
+		case m.known(n.Hash) == nil && n.RemovalTime <= m.time:
 			m.remove(n)
-		case n.Ends <= m.time: // the setting has grown in the meantime
-			n.Ends = n.Expires + m.keep*dayMillis
+		case n.RemovalTime <= m.time: // the setting has grown in the meantime
+			n.RemovalTime = n.Expires + m.keep*dayMillis
 		}
 	}
 }

@@ -34,7 +34,7 @@ type bucketInModel struct {
 	objects map[string]*objectInModel // including expired ones that are not removed yet
 	rules   []ExpiryRule
 	public  bool
-	guest   Grant // of the policy, for everything; without Acts there is no policy
+	guest   Grant // of the policy, for everything; without Actions there is no policy
 }
 
 // admits predicts whether the policy lets the actor of a command use a name.
@@ -44,7 +44,7 @@ func (b *bucketInModel) admits(h Header, name string) bool {
 
 // invites predicts whether the actor of a command may use any name.
 func (b *bucketInModel) invites(h Header) bool {
-	return b.guest.Acts != 0 && (b.guest.Account == "" || b.guest.Account == h.Actor.Account)
+	return b.guest.Actions != 0 && (b.guest.Account == "" || b.guest.Account == h.Actor.Account)
 }
 
 // expiry predicts the midnight at which something expires, or returns 0.
@@ -289,7 +289,7 @@ func (m *objectModel) put(h Header, c PutObject) (any, string) {
 	}
 	if old != nil && appends(h, c.Key) {
 		same := map[EncryptionMode]bool{Unencrypted: old.CID == c.CID, WithClusterKey: old.CID.Size() == c.CID.Size() && old.ETag == c.ETag}
-		if old.upload == nil && old.Encryption.Mode == c.Encryption.Mode && same[c.Encryption.Mode] && !old.Taken {
+		if old.upload == nil && old.Encryption.Mode == c.Encryption.Mode && same[c.Encryption.Mode] && !old.TakenDown {
 			return Bucket{}.objectWrittenResult(old.Object), ""
 		}
 		return nil, "append_only"
@@ -358,7 +358,7 @@ func (m *objectModel) copy(h Header, c CopyObject) (any, string) {
 	if o.Encryption = c.Encryption; c.Content != nil {
 		o.CID, o.ETag, o.Upload, o.Parts, o.upload = c.Content.CID, c.Content.ETag, "", 0, nil
 	}
-	if _, blocked := m.blocked[o.CID]; o.upload == nil && (blocked || o.Taken) {
+	if _, blocked := m.blocked[o.CID]; o.upload == nil && (blocked || o.TakenDown) {
 		return nil, "content_blocked"
 	}
 	o.Key, o.Modified = c.Key, m.time
@@ -507,12 +507,12 @@ func (m *objectModel) compare(t *testing.T, rt *rapid.T, w *world, pick func(int
 					rt.Errorf("expired object %s of %s: %+v, %v", key, name, got, err)
 				}
 				got.Object = o.Object
-			} else if err != nil || !got.Found || got.Blocked != (o.upload == nil && (blocked || o.Taken)) {
+			} else if err != nil || !got.Found || got.Blocked != (o.upload == nil && (blocked || o.TakenDown)) {
 				rt.Errorf("object %s of %s: %+v, %v", key, name, got, err)
 			}
 			equal(rt, "object", got.Object, o.Object)
 			references[b.account] += o.References
-			if bytes += o.Size; o.upload == nil && !o.Taken {
+			if bytes += o.Size; o.upload == nil && !o.TakenDown {
 				used[b.account] += stored(o.CID)
 			}
 		}

@@ -89,7 +89,7 @@ func (s *objectScript) command() (Header, Command) {
 		c := SetBucketText{Bucket: bucket, Kind: TextPolicy}
 		if s.m.dates && s.pick(4) > 0 {
 			c.Text = []byte("{}")
-			c.Grants = []Grant{{Account: []string{"", "ann", "bob"}[s.pick(3)], Acts: ActionsOnObjects, Prefix: []string{"", "a", "a/", "b"}[s.pick(4)]}}
+			c.Grants = []Grant{{Account: []string{"", "ann", "bob"}[s.pick(3)], Actions: ActionsOnObjects, Prefix: []string{"", "a", "a/", "b"}[s.pick(4)]}}
 		}
 		if s.m.dates {
 			return h, c
@@ -233,7 +233,7 @@ func (w *world) expire() {
 func (m *objectModel) take(cid storage.CID) {
 	for _, b := range m.buckets {
 		for _, o := range b.objects {
-			o.Taken = o.Taken || o.upload == nil && o.CID == cid
+			o.TakenDown = o.TakenDown || o.upload == nil && o.CID == cid
 		}
 	}
 	for _, u := range m.uploads {

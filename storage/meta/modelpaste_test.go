@@ -82,7 +82,7 @@ func (m *model) carryOutPaste(c Command) modelResult {
 	case SetLinkExpiry:
 		l := m.liveLink(c.ID)
 		switch {
-		case l == nil || m.destinations[l.Target]:
+		case l == nil || m.destinations[l.Destination]:
 			return modelResult{code: "not_found"}
 		case !m.ahead(c.Expires):
 			return modelResult{code: "expiry_not_future"}
@@ -94,24 +94,24 @@ func (m *model) carryOutPaste(c Command) modelResult {
 	case UpdateLink:
 		l, item := m.liveLink(c.ID), Item{Kind: ItemLink, ID: c.ID}
 		switch {
-		case l == nil || m.destinations[l.Target]:
+		case l == nil || m.destinations[l.Destination]:
 			return modelResult{code: "not_found"}
-		case m.destinations[*c.Target] && *c.Target != l.Target:
+		case m.destinations[*c.Destination] && *c.Destination != l.Destination:
 			return modelResult{code: "content_blocked"}
-		case m.reports[item] != nil && len(m.reports[item].Reports) > 0 && *c.Target != l.Target:
+		case m.reports[item] != nil && len(m.reports[item].Reports) > 0 && *c.Destination != l.Destination:
 			return modelResult{code: "link_reported"}
 		}
 		was := l.References
 		l.References = 0 // the link makes room for itself
-		references := int64(len(*c.Target)+len(*c.Title)+1023) / 1024
+		references := int64(len(*c.Destination)+len(*c.Title)+1023) / 1024
 		if m.exceedsQuota(l.Account, 0, references, true) {
 			l.References = was
 			return modelResult{code: "insufficient_storage"}
 		}
-		if *c.Target != l.Target {
+		if *c.Destination != l.Destination {
 			delete(m.reports, item) // it was dismissed, for the old target
 		}
-		l.Target, l.Title, l.References = *c.Target, *c.Title, references
+		l.Destination, l.Title, l.References = *c.Destination, *c.Title, references
 		return modelResult{value: *l}
 	case AddCounts:
 		m.addCounts(c)
@@ -197,19 +197,19 @@ func (m *model) createLink(c CreateLink) modelResult {
 		return modelResult{code: "expiry_not_future"}
 	case a == nil:
 		return modelResult{code: "not_found"}
-	case m.destinations[c.Target]:
+	case m.destinations[c.Destination]:
 		return modelResult{code: "content_blocked"}
 	}
 	references := int64(0)
 	if m.level >= Level3 {
-		references = int64(len(c.Target)+len(c.Title)+1023) / 1024
+		references = int64(len(c.Destination)+len(c.Title)+1023) / 1024
 		if m.exceedsQuota(c.Account, 0, references, true) {
 			return modelResult{code: "insufficient_storage"}
 		}
 	}
 	m.issued[c.ID] = true
 	a.links++
-	l := &Link{ID: c.ID, Target: c.Target, Title: c.Title, References: references, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
+	l := &Link{ID: c.ID, Destination: c.Destination, Title: c.Title, References: references, Account: c.Account, Created: c.Created, Expires: c.Expires, Index: m.made()}
 	m.links[c.ID] = l
 	m.await(l.Expires, dueLink, l.ID, 1)
 	return modelResult{value: *l}
@@ -394,7 +394,7 @@ func (s *script) pasteCommand(account string) Command {
 	case 1:
 		return SetPasteExpiry{ID: paste, Expires: expires}
 	case 2, 3, 12:
-		return CreateLink{ID: s.newer("link", &s.links, true), Account: account, Target: s.destination(), Title: strings.Repeat("t", 1500*s.pick(2)), Created: s.w.now, Expires: expires}
+		return CreateLink{ID: s.newer("link", &s.links, true), Account: account, Destination: s.destination(), Title: strings.Repeat("t", 1500*s.pick(2)), Created: s.w.now, Expires: expires}
 	case 4:
 		return DeleteLink{ID: link}
 	case 5:
@@ -413,7 +413,7 @@ func (s *script) pasteCommand(account string) Command {
 		return s.redeem()
 	case 11, 14:
 		if s.w.f.Level() >= Level3 {
-			return UpdateLink{ID: link, Target: new(s.destination()), Title: new(strings.Repeat("t", 1500*s.pick(2)))}
+			return UpdateLink{ID: link, Destination: new(s.destination()), Title: new(strings.Repeat("t", 1500*s.pick(2)))}
 		}
 	}
 	c := CreatePaste{ID: s.newer("paste", &s.pastes, true), Account: account, CID: s.cid(), Created: s.w.now, Expires: expires}
@@ -462,7 +462,7 @@ func (m *model) comparePastes(rt *rapid.T, w *world) {
 		}
 		link, found, err := w.f.Link(id, now)
 		l := m.liveLink(id)
-		if err != nil || found != (l != nil && !m.destinations[l.Target]) {
+		if err != nil || found != (l != nil && !m.destinations[l.Destination]) {
 			rt.Errorf("short link %s is found: %t, %v", id, found, err)
 		}
 		if found {
@@ -509,8 +509,8 @@ func (m *model) compareLists(rt *rapid.T, w *world, account string, now int64) {
 		}
 	}
 	for _, l := range m.links {
-		if l.Account == account && m.ahead(l.Expires) && !m.destinations[l.Target] {
-			links = append(links, Listed{ID: []byte(l.ID), Expires: cmp.Or(l.Expires, never), Uses: l.Clicks, Filename: []byte(l.Title + " " + l.Target)})
+		if l.Account == account && m.ahead(l.Expires) && !m.destinations[l.Destination] {
+			links = append(links, Listed{ID: []byte(l.ID), Expires: cmp.Or(l.Expires, never), Uses: l.Clicks, Filename: []byte(l.Title + " " + l.Destination)})
 		}
 	}
 	slices.SortFunc(pastes, func(a, b Listed) int {

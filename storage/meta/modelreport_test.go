@@ -29,7 +29,7 @@ func (m *model) shows(i Item) (cid storage.CID, shown bool) {
 		}
 	case ItemLink:
 		l := m.liveLink(i.ID)
-		return cid, l != nil && !m.destinations[l.Target]
+		return cid, l != nil && !m.destinations[l.Destination]
 	case ItemContent:
 		for k, r := range m.refs {
 			if k.cid.String() == i.ID && k.kind == refUpload && r.Expires > m.time {
@@ -50,7 +50,7 @@ func (m *model) carryOutReport(c Command) modelResult {
 	case DismissReports:
 		return m.dismissReports(c)
 	case BlockDestination:
-		m.destinations[c.Target] = c.Block
+		m.destinations[c.Destination] = c.Block
 		m.happens(map[bool]string{true: ActivityTakedown, false: ActivityAllowed}[c.Block], 0)
 	}
 	return modelResult{value: none{}}
@@ -121,7 +121,7 @@ func (s *script) item() Item {
 func (s *script) reportCommand() Command {
 	switch s.pick(8) {
 	case 0:
-		return BlockDestination{Target: s.destination(), Block: s.pick(2) == 0, Reason: "phishing"}
+		return BlockDestination{Destination: s.destination(), Block: s.pick(2) == 0, Reason: "phishing"}
 	case 1:
 		return DismissReports{Items: []Item{s.item(), s.item()}, Gone: s.pick(3) == 0}
 	}

@@ -43,7 +43,7 @@ type Note struct {
 	Burned   int64     `cbor:"16,keyasint,omitempty"` // when it was burned; 0: it was not
 	BurnedBy RequestID `cbor:"17,keyasint"`           // request that burned it
 
-	Ends int64 `cbor:"18,keyasint,omitempty"` // when the record of an expired note is removed; 0 while the note has content
+	RemovalTime int64 `cbor:"18,keyasint,omitempty"` // when the record of an expired note is removed; 0 while the note has content
 }
 
 // HasContent reports whether the note has content. An expired note keeps its content
@@ -211,7 +211,7 @@ func (t *tx) deleteNote(h Header, c DeleteNote) Note {
 // removeNote removes the record of a note whose content was removed before.
 func (t *tx) removeNote(n Note) {
 	t.counts.Notes--
-	t.cancelRemoval(n.Ends, dueNote, []byte(n.Hash))
+	t.cancelRemoval(n.RemovalTime, dueNote, []byte(n.Hash))
 	t.Del(noteCodeKey(n.Code))
 	t.Del(noteKey(n.Hash))
 }

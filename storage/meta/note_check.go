@@ -30,17 +30,17 @@ func (c *check) checkNoteContent(n Note) {
 // checkNoteState checks that a note's fields are consistent with its state: live, burned or expired.
 func (c *check) checkNoteState(n Note) {
 	switch {
-	case n.Burned != 0 && (!n.Burn || n.HasContent() || len(n.Sealed) > 0 || n.Title != "" || n.Password != "" || n.Ends != 0):
+	case n.Burned != 0 && (!n.Burn || n.HasContent() || len(n.Sealed) > 0 || n.Title != "" || n.Password != "" || n.RemovalTime != 0):
 		c.reportProblem("note %s was burned, and not all of it is gone", n.Hash)
 		return
-	case n.Burned == 0 && n.HasContent() && (n.Burn != (len(n.Sealed) > 0) || n.Ends != 0):
+	case n.Burned == 0 && n.HasContent() && (n.Burn != (len(n.Sealed) > 0) || n.RemovalTime != 0):
 		c.reportProblem("note %s has content, and not the key to it, or an end", n.Hash)
 		return
-	case n.Burned == 0 && !n.HasContent() && (n.Expires == 0 || n.Ends == 0 || len(n.Sealed) > 0):
+	case n.Burned == 0 && !n.HasContent() && (n.Expires == 0 || n.RemovalTime == 0 || len(n.Sealed) > 0):
 		c.reportProblem("note %s has no content, and neither was burned nor has expired", n.Hash)
 		return
 	}
-	c.expectScheduledRemoval(n.Ends, dueNote, []byte(n.Hash), "note "+n.Hash)
+	c.expectScheduledRemoval(n.RemovalTime, dueNote, []byte(n.Hash), "note "+n.Hash)
 }
 
 // checkNoteHolder checks that the note which holds the reference `id` exists and has the referenced content.

@@ -79,13 +79,13 @@ func TestCheckFindsWrongNotes(t *testing.T) {
 		"content of the burned": {alter("burned", func(n *Note) { n.CID = sized(5, 2) }), "was burned, and not all of it is gone"},
 		"key of the burned":     {alter("burned", func(n *Note) { n.Sealed = []byte{1} }), "was burned, and not all of it is gone"},
 		"title of the burned":   {alter("burned", func(n *Note) { n.Title = "x" }), "was burned, and not all of it is gone"},
-		"end of the burned":     {alter("burned", func(n *Note) { n.Ends = 1 }), "was burned, and not all of it is gone"},
+		"end of the burned":     {alter("burned", func(n *Note) { n.RemovalTime = 1 }), "was burned, and not all of it is gone"},
 		"burned by mistake":     {alter("old", func(n *Note) { n.Burned = 1 }), "was burned, and not all of it is gone"},
 		"no key":                {alter("burns", func(n *Note) { n.Sealed = nil }), "note burns has content, and not the key to it"},
-		"end of the open":       {alter("open", func(n *Note) { n.Ends = 1 }), "note open has content, and not the key to it, or an end"},
+		"end of the open":       {alter("open", func(n *Note) { n.RemovalTime = 1 }), "note open has content, and not the key to it, or an end"},
 		"content lost":          {alter("open", func(n *Note) { n.CID = storage.CID{} }), "note open has no content, and neither was burned nor has expired"},
 		"never expired":         {alter("old", func(n *Note) { n.Expires = 0 }), "note old has no content, and neither was burned nor has expired"},
-		"another end":           {alter("old", func(n *Note) { n.Ends++ }), "the end of note old is missing"},
+		"another end":           {alter("old", func(n *Note) { n.RemovalTime++ }), "the end of note old is missing"},
 		"a reference of nobody": {func(x *tx) {
 			n := Note{Hash: "nobody", CID: sized(1000, 1), Account: "ann"}
 			plantRef(x, n.refID(), n.toRefRecord())

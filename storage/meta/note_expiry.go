@@ -34,8 +34,8 @@ func (t *tx) clearExpiredNote(hash string) {
 
 // storeExpiredNote writes the record of an expired note, and schedules its removal.
 func (t *tx) storeExpiredNote(n Note) {
-	n.Ends = n.recordRemovalTime(t.cache.settings.PasteWizard.ExpiredKeepDays)
-	t.scheduleRemoval(n.Ends, dueNote, []byte(n.Hash))
+	n.RemovalTime = n.recordRemovalTime(t.cache.settings.PasteWizard.ExpiredKeepDays)
+	t.scheduleRemoval(n.RemovalTime, dueNote, []byte(n.Hash))
 	table.Put(t, noteKey(n.Hash), n)
 }
 

@@ -22,14 +22,14 @@ type Object struct {
 	Parts    int64          `cbor:"6,keyasint,omitempty"` // number of parts; 0: uploaded in one piece
 	Header   ObjectHeader   `cbor:"7,keyasint,omitzero"`
 	Checksum ObjectChecksum `cbor:"8,keyasint,omitzero"`
-	// Taken is true if the operator took the content down and its bytes are erased. In a multipart object the flag is
+	// TakenDown is true if the operator took the content down and its bytes are erased. In a multipart object the flag is
 	// set on the affected Part instead.
-	Taken bool `cbor:"9,keyasint,omitempty"`
+	TakenDown bool `cbor:"9,keyasint,omitempty"`
 	// References is the extra amount that a long name and long headers add to the account's Usage.References, which
 	// quotas limit. It is 0 for objects written before the cluster reached the feature level Level3.
 	References int64 `cbor:"10,keyasint,omitempty"`
 
-	Traits ObjectProperties `cbor:"11,keyasint,omitzero"`
+	Properties ObjectProperties `cbor:"11,keyasint,omitzero"`
 
 	// Sequence is the position of this version among all writes to its bucket. It is 0 for objects written before
 	// the bucket had versioning.
@@ -97,17 +97,17 @@ const (
 // PutObject creates or replaces an S3 object. Receipts must prove that enough storage nodes have stored its content.
 // Applying it returns an [ObjectWritten].
 type PutObject struct {
-	Bucket   string            `cbor:"1,keyasint"`
-	Key      string            `cbor:"2,keyasint"`
-	CID      storage.CID       `cbor:"3,keyasint"`
-	ETag     string            `cbor:"4,keyasint"`
-	Header   ObjectHeader      `cbor:"5,keyasint,omitzero"`
-	Checksum ObjectChecksum    `cbor:"6,keyasint,omitzero"`
-	Match    ObjectMatch       `cbor:"7,keyasint,omitzero"`
-	Call     Call              `cbor:"8,keyasint,omitzero"`
-	Receipts []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
-	Traits   ObjectProperties  `cbor:"10,keyasint,omitzero"`
-	Import   *Import           `cbor:"11,keyasint,omitempty"`
+	Bucket     string            `cbor:"1,keyasint"`
+	Key        string            `cbor:"2,keyasint"`
+	CID        storage.CID       `cbor:"3,keyasint"`
+	ETag       string            `cbor:"4,keyasint"`
+	Header     ObjectHeader      `cbor:"5,keyasint,omitzero"`
+	Checksum   ObjectChecksum    `cbor:"6,keyasint,omitzero"`
+	Match      ObjectMatch       `cbor:"7,keyasint,omitzero"`
+	Call       Call              `cbor:"8,keyasint,omitzero"`
+	Receipts   []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
+	Properties ObjectProperties  `cbor:"10,keyasint,omitzero"`
+	Import     *Import           `cbor:"11,keyasint,omitempty"`
 
 	Encryption Encryption `cbor:"12,keyasint,omitzero"`
 }
@@ -128,9 +128,9 @@ type CopyObject struct {
 	Header       *ObjectHeader `cbor:"7,keyasint,omitempty"` // nil: copy the header of the source
 	Match        ObjectMatch   `cbor:"8,keyasint,omitzero"`
 	Call         Call          `cbor:"9,keyasint,omitzero"`
-	// Traits are the lock, tags and ACL of the copy. From the source it inherits only a private ACL, from Level8 on.
-	Traits   ObjectProperties `cbor:"10,keyasint,omitzero"`
-	Checksum *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
+	// Properties are the lock, tags and ACL of the copy. From the source it inherits only a private ACL, from Level8 on.
+	Properties ObjectProperties `cbor:"10,keyasint,omitzero"`
+	Checksum   *ObjectChecksum  `cbor:"30,keyasint,omitempty"` // nil: copy the checksum of the source
 
 	// FromEncryption identifies the source too. Two uploads of the same bytes can have the same ETag and time, but the
 	// data key of one does not decrypt the other.
@@ -235,7 +235,7 @@ func (b Bucket) objectContentRef(name string, o Object) heldContent {
 	if o.Sequence != 0 {
 		holder = string(holderNumbered) + strconv.FormatInt(b.Number, numberBase) + "." + strconv.FormatInt(o.Sequence, numberBase)
 	}
-	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.payer(name, o.Sequence), cid: o.CID, takenDown: o.Taken}
+	return heldContent{kind: refObject, holder: holder + "/" + name, account: b.payer(name, o.Sequence), cid: o.CID, takenDown: o.TakenDown}
 }
 
 // rowKeyFromObjectHolder returns the database key of the object version or upload part that `holder`, the refID.holder
@@ -282,21 +282,21 @@ func checkObject(etag string, h ObjectHeader, sum ObjectChecksum, mode Encryptio
 }
 
 func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
-	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Traits)
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Properties)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
 	checkObjectKey(c.Key)
 	checkObject(c.ETag, c.Header, c.Checksum, c.Encryption.Mode)
 	c.Encryption.Mode.checkBlobSize(c.CID)
-	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits, false)
+	table.AbortOnError(b.CheckProperties(h.Actor, c.Properties))
+	t.checkProperties(h, b, c.Properties, false)
 	old := currentVersion(t, b, c.Key)
 	seen := t.objectUnlessExpired(b, old)
 	c.Match.check(seen)
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, c.Key, old, c.Import)
-		t.requireImportedLock(h, b, c.Traits.Lock)
+		t.requireImportedLock(h, b, c.Properties.Lock)
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	if seen != nil && !t.client(h).Decide(nil, access.To(access.Replace, b.Name, c.Key)).Allowed {
@@ -306,7 +306,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	t.checkEncryption(b, c.Encryption)
 	o := Object{
 		Key: c.Key, Size: c.Encryption.Mode.PlainSize(c.CID.Size()), ETag: c.ETag, Modified: t.now.Date, CID: c.CID, Header: c.Header,
-		Checksum: c.Checksum, Traits: c.Traits, Encryption: c.Encryption,
+		Checksum: c.Checksum, Properties: c.Properties, Encryption: c.Encryption,
 	}
 	c.Import.stamp(&o)
 	t.checkMayOverwrite(h, b, o.Key, false)
@@ -322,7 +322,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 // hasContentOf reports whether the command would store the same bytes as o, with the same protection. Each upload has
 // its own ciphertext, so only the digests of the plaintext can show that. WithClientKey, there are none.
 func (c PutObject) hasContentOf(o Object) bool {
-	if o.Upload != "" || o.Taken || o.Encryption.Mode != c.Encryption.Mode {
+	if o.Upload != "" || o.TakenDown || o.Encryption.Mode != c.Encryption.Mode {
 		return false
 	}
 	if c.Encryption.Mode == Unencrypted {
@@ -336,7 +336,7 @@ func (c PutObject) hasContentOf(o Object) bool {
 // references to its content. It must also remove `was`, the content reference of the overwritten version, if not nil.
 func (t *tx) writeObject(b Bucket, old, replaced *Object, o Object, call Call, refer func(was *heldContent)) ObjectWritten {
 	if old != nil && t.level() >= Level8 {
-		o.Traits = o.Traits.Replacing(old.Traits.Access, o.Origin.ID != "")
+		o.Properties = o.Properties.Replacing(old.Properties.Access, o.Origin.ID != "")
 	}
 
 	var was *heldContent
@@ -367,14 +367,14 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	if c.AsStored {
 		mode = c.FromEncryption.Mode
 	}
-	b := t.requireUploadAccess(h, c.Bucket, c.Key, mode, c.Traits)
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, mode, c.Properties)
 	refuseIf(b.Account != from.Account && t.client(h).System, storage.KindForbidden, codeDenied)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
 	checkObjectKey(c.Key)
-	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits, false)
+	table.AbortOnError(b.CheckProperties(h.Actor, c.Properties))
+	t.checkProperties(h, b, c.Properties, false)
 	if c.FromVersion == "" {
 		source = t.objectUnlessExpired(from, source)
 	}
@@ -409,7 +409,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	if c.Content != nil {
 		content, known = t.requireContentAllowed(o.CID, c.Content.Receipts)
 	}
-	refuseIf(content.Blocked || o.Taken, storage.KindForbidden, "content_blocked")
+	refuseIf(content.Blocked || o.TakenDown, storage.KindForbidden, "content_blocked")
 	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
 		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
@@ -419,7 +419,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 // newCopy returns the record that a command makes of `source` in the bucket b.
 func (t *tx) newCopy(b Bucket, source Object, c CopyObject) Object {
 	o := source
-	o.Key, o.Modified, o.Traits, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, t.propertiesOfCopy(c, source), 0, false, ObjectOrigin{}
+	o.Key, o.Modified, o.Properties, o.Sequence, o.Null, o.Origin = c.Key, t.now.Date, t.propertiesOfCopy(c, source), 0, false, ObjectOrigin{}
 	o.Earlier, o.WasPublic = EarlierName{}, PublicName{}
 	if c.FromBucket != c.Bucket || c.FromKey != c.Key {
 		o.File = 0
@@ -530,7 +530,7 @@ func (t *tx) metadataQuotaCost(o Object) int64 {
 		return 0
 	}
 	names := len(o.Key) + len(o.Earlier.Key) + len(o.WasPublic.Key)
-	return quotaCostOfText(names+o.Header.Bytes()+o.Traits.tagBytes()+len(o.Origin.ID)) - 1
+	return quotaCostOfText(names+o.Header.Bytes()+o.Properties.tagBytes()+len(o.Origin.ID)) - 1
 }
 
 // checkObjectQuota refuses an object of `size` stored bytes if it would exceed the quota of the bucket or of its
@@ -544,7 +544,7 @@ func (t *tx) checkObjectQuota(b Bucket, size int64, o, old *Object) {
 		a.Free.References -= old.References
 	}
 	switch {
-	case old == nil || old.Taken || old.Marker:
+	case old == nil || old.TakenDown || old.Marker:
 	case old.Upload != "":
 		u := t.completedUpload(old.Upload)
 		a.chargeMultipartCopies(u, -1)
@@ -613,7 +613,7 @@ func readObjectStateIn(r table.Reader, b Bucket, name, version string, now int64
 	if o == nil || version == "" && s.Bucket.isObjectExpired(*o, now) {
 		return s
 	}
-	s.Object, s.Found, s.Blocked = *o, !o.Marker, o.Taken
+	s.Object, s.Found, s.Blocked = *o, !o.Marker, o.TakenDown
 	if o.Upload == "" && s.Found && !s.Blocked {
 		s.Blocked = isTakenDown(r, o.CID)
 	}

@@ -11,14 +11,14 @@ import (
 func TestBlockFlags(t *testing.T) {
 	t.Parallel()
 	w := newLevel5Store(t)
-	named := Grant{Account: "ann", Acts: ActionGet}
+	named := Grant{Account: "ann", Actions: ActionGet}
 	for flags := range allBlockFlags + 1 {
 		block := NewPublicBlock(flags)
 		w.must(UpdateBucket{Name: "one", Block: &block})
 		accepts := func(c Command) bool { return w.do(Header{}, c).Err == nil }
 		public := w.object("a", 10)
-		public.Traits.Access = AccessPublic
-		byACL, byPolicy := Bucket{Block: block, Public: true}, Bucket{Block: block, Grants: []Grant{named, {Acts: ActionGet}}}
+		public.Properties.Access = AccessPublic
+		byACL, byPolicy := Bucket{Block: block, Public: true}, Bucket{Block: block, Grants: []Grant{named, {Actions: ActionGet}}}
 		lacks := func(flag BlockFlags) bool { return flags&flag == 0 }
 		for what, c := range map[string][2]bool{
 			"new bucket ACL":            {accepts(UpdateBucket{Name: "one", Public: new(true)}), lacks(BlockPublicACLs)},
@@ -44,7 +44,7 @@ func TestOwnership(t *testing.T) {
 	w.must(CreateAccount{ID: "guest", Email: "guest@example.org"})
 	set := func(o Ownership) Command { return UpdateBucket{Name: "one", Ownership: &o} }
 	public := w.object("a", 10)
-	public.Traits.Access = AccessPublic
+	public.Properties.Access = AccessPublic
 	w.must(public)
 	isPublic := func() bool {
 		s, err := w.f.Object("one", "a", "", w.now)
@@ -61,13 +61,13 @@ func TestOwnership(t *testing.T) {
 		public,
 		UpdateBucket{Name: "one", Public: new(true)},
 		UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)},
-		BeginUpload{ID: "u", Bucket: "one", Key: "b", Traits: public.Traits},
+		BeginUpload{ID: "u", Bucket: "one", Key: "b", Properties: public.Properties},
 	} {
 		w.refused(Header{}, c, storage.KindInvalid, CodeACLsDisabled)
 	}
 
 	policy := func(acts Actions) Command {
-		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Acts: acts}}}
+		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Actions: acts}}}
 	}
 	w.must(policy(ActionAdd))
 	w.refused(Header{}, set(OwnershipWriter), storage.KindInvalid, CodeForeignWriters)
@@ -84,7 +84,7 @@ func TestInitialOwnership(t *testing.T) {
 	w := newLevel5Store(t)
 	w.must(CreateAccount{ID: "guest", Email: "guest@example.org"})
 	policy := func(bucket string) Command {
-		return SetBucketText{Bucket: bucket, Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Acts: ActionAdd}}}
+		return SetBucketText{Bucket: bucket, Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Actions: ActionAdd}}}
 	}
 	for initial, want := range map[Ownership]Ownership{OwnershipEnforced: OwnershipEnforced, OwnershipPreferred: OwnershipUnset} {
 		name := fmt.Sprintf("new-%d", initial)

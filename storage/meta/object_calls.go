@@ -14,7 +14,7 @@ type Call [32]byte
 type callRecord struct {
 	Written ObjectWritten `cbor:"1,keyasint"`
 	Expires int64         `cbor:"2,keyasint"`
-	Account string        `cbor:"3,keyasint,omitempty"` // whose Usage.Answers counts the record; empty before Level4
+	Account string        `cbor:"3,keyasint,omitempty"` // whose Usage.Results counts the record; empty before Level4
 	// Deleted is the result of a [DeleteObjects], from Level5 on.
 	Deleted *ObjectsDeleted `cbor:"4,keyasint,omitempty"`
 }

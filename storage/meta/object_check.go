@@ -129,17 +129,17 @@ func (c *check) checkUploads() {
 	forEachRecord(c, tableUploads, func(_ []byte, u Upload) {
 		used := c.objects.users[u.ID]
 		delete(c.objects.users, u.ID)
-		if u.Objects != used || (u.Ends == 0) != (used > 0) {
-			c.reportProblem("upload %s counts %d objects, ends at %d, and %d objects have its parts", u.ID, u.Objects, u.Ends, used)
+		if u.Objects != used || (u.Expires == 0) != (used > 0) {
+			c.reportProblem("upload %s counts %d objects, ends at %d, and %d objects have its parts", u.ID, u.Objects, u.Expires, used)
 			return
 		}
 		if u.References != 0 {
 			c.expectRow(u.listKey(), nil, "upload %s, which its account counts, in the list of its bucket", u.ID)
 		}
-		if u.Ends > now.Settled {
+		if u.Expires > now.Settled {
 			c.expectRow(u.listKey(), nil, "upload %s in the list of its bucket", u.ID)
 		}
-		c.expectScheduledRemoval(u.Ends, dueUpload, []byte(u.ID), "upload "+u.ID)
+		c.expectScheduledRemoval(u.Expires, dueUpload, []byte(u.ID), "upload "+u.ID)
 	})
 	for id := range c.objects.users {
 		c.reportProblem("an object has the parts of upload %s, which is not there", id)
@@ -175,7 +175,7 @@ func (c *check) checkObjectHolder(id refID) {
 	} else {
 		var o Object
 		o, held = table.Get[Object](c.r, row)
-		held = held && !o.Taken && o.Upload == "" && o.CID == id.cid
+		held = held && !o.TakenDown && o.Upload == "" && o.CID == id.cid
 	}
 	if !held {
 		c.reportProblem("%q has a reference to %s, but no record", id.holder, id.cid)

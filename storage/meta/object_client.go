@@ -25,7 +25,7 @@ type Client struct { //nolint:recvcheck // callers have values, and a decision c
 }
 
 // unrestricted are the rights of a client whose credentials are not in question.
-var unrestricted = ObjectRights{Acts: ^Actions(0)}
+var unrestricted = ObjectRights{Actions: ^Actions(0)}
 
 // WithoutCredentials returns a client of c's principal that only the bucket restricts.
 func (c Client) WithoutCredentials() Client {
@@ -175,7 +175,7 @@ func ScopesAllowing(actions access.Actions) []string {
 func (r ObjectRights) statements() [3]access.Right {
 	const publish = access.PublishNew | access.PublishExisting
 	var onLocks, onBucket access.Actions
-	always, _ := r.Acts.translate(scopeMeanings)
+	always, _ := r.Actions.translate(scopeMeanings)
 	always |= access.Enter | access.Own
 	if r.Allow(ActionGet) && r.Allow(ActionManage|ActionPublish) {
 		always |= publish
@@ -228,7 +228,7 @@ func (b *Bucket) policyInEffect() (public, named bool) {
 
 // statement returns what g allows.
 func (g Grant) statement() access.Right {
-	actions, versions := g.Acts.translate(grantMeanings)
+	actions, versions := g.Actions.translate(grantMeanings)
 	r := access.Right{Text: g.Prefix}
 	r.Actions, r.Versions = access.WithImplied(actions, versions, !g.isPublic())
 	if g.Pattern {

@@ -11,9 +11,9 @@ import (
 // propertiesOfCopy returns the lock, tags and ACL of a copy. The proposer has kept a private ACL already, but the source
 // may have become private since then.
 func (t *tx) propertiesOfCopy(c CopyObject, source Object) ObjectProperties {
-	p := c.Traits
+	p := c.Properties
 	asksForACL := p.Access != AccessAsBucket && !c.AsStored
-	if t.level() >= Level8 && source.Traits.Access == AccessPrivate && !asksForACL {
+	if t.level() >= Level8 && source.Properties.Access == AccessPrivate && !asksForACL {
 		p.Access, p.AnyHost = AccessPrivate, false
 	}
 	return p
@@ -49,8 +49,8 @@ func (t *tx) protectUpload(h Header, c ProtectUpload) none {
 		t.checkEncryption(b, c.Encryption)
 		u.Encryption = c.Encryption
 	}
-	if c.Private && u.Traits.Access == AccessAsBucket {
-		u.Traits.Access = AccessPrivate
+	if c.Private && u.Properties.Access == AccessAsBucket {
+		u.Properties.Access = AccessPrivate
 	}
 	t.putUpload(u)
 	return none{}

@@ -26,12 +26,12 @@ func TestCopyOfObjectThatBecamePrivate(t *testing.T) {
 		w.must(UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPrivate)})
 		w.must(CopyObject{
 			FromBucket: "one", FromKey: "a", FromETag: source.ETag, FromModified: source.Modified,
-			Bucket: "one", Key: "b", Traits: ObjectProperties{Access: c.sent}, AsStored: c.asStored,
+			Bucket: "one", Key: "b", Properties: ObjectProperties{Access: c.sent}, AsStored: c.asStored,
 		})
 
 		copied, err := w.f.Object("one", "b", "", w.now)
 		equal(t, "error", err, nil)
-		equal(t, fmt.Sprint(c), copied.Object.Traits.Access, c.want)
+		equal(t, fmt.Sprint(c), copied.Object.Properties.Access, c.want)
 	}
 }
 
@@ -51,13 +51,13 @@ func TestOverwritingKeepsAnObjectPrivate(t *testing.T) {
 		w.must(w.raise(c.level))
 		for i, access := range []ObjectAccess{c.was, c.sent} {
 			put := w.object("a", int64(10+i))
-			put.Traits.Access = access
+			put.Properties.Access = access
 			w.must(put)
 		}
 
 		current, err := w.f.Object("one", "a", "", w.now)
 		equal(t, "error", err, nil)
-		equal(t, fmt.Sprint(c), current.Object.Traits.Access, c.want)
+		equal(t, fmt.Sprint(c), current.Object.Properties.Access, c.want)
 		w.sound(t)
 	}
 }

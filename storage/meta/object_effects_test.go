@@ -20,11 +20,11 @@ func TestEffectsOfCommands(t *testing.T) {
 		w.must(UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)})
 		w.must(w.object("a", 100))
 		public := w.object("b", 100)
-		public.Traits.Access = AccessPublic
+		public.Properties.Access = AccessPublic
 		for _, c := range []Command{
 			public,
 			UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)},
-			BeginUpload{ID: "u", Bucket: "one", Key: "a", Traits: public.Traits},
+			BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties},
 			w.object("hidden", 100),
 		} {
 			if got := w.refusal(puts, c); got != want {
@@ -90,7 +90,7 @@ func TestCallResultsCountTowardQuota(t *testing.T) {
 	w.sound(t)
 	w.wait(callKept + minute)
 	w.sweepAll()
-	equal(t, "results", w.account("ann").Free.Answers, int64(0))
+	equal(t, "results", w.account("ann").Free.Results, int64(0))
 	w.must(put(3))
 	w.sound(t)
 }

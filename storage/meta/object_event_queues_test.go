@@ -15,7 +15,7 @@ func (w *world) subscribe(bucket string) {
 }
 
 func subscription(bucket string) SetBucketText {
-	return SetBucketText{Bucket: bucket, Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Target: "a", Created: true}}}
+	return SetBucketText{Bucket: bucket, Kind: TextEvents, Text: []byte("<a/>"), Events: []EventRule{{Webhook: "a", Created: true}}}
 }
 
 // putEmpty writes empty objects.
@@ -34,7 +34,7 @@ func TestEventQueues(t *testing.T) {
 	w.subscribe("left")
 	w.subscribe("right")
 	w.putEmpty("left", "old")
-	w.refused(Header{}, PassEvents{Target: "a", Queues: []int64{1}}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, PassEvents{Webhook: "a", Queues: []int64{1}}, storage.KindUnavailable, CodeUpgradeUnfinished)
 	w.must(w.raise(Level4))
 	for n := range 3 {
 		w.putEmpty("left", fmt.Sprint("l", n))
@@ -124,7 +124,7 @@ func TestEventsNameTheWriter(t *testing.T) {
 		}
 		w.must(CreateAccount{ID: "kim", Email: "kim@example.com", Name: "Kim"})
 		w.must(subscription("one"))
-		w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "kim", Acts: ActionAdd}}})
+		w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "kim", Actions: ActionAdd}}})
 		put := w.object("scan", 1000)
 		put.Header.Meta = map[string]string{"order": "7"}
 		w.mustAs(Header{Actor: Actor{Account: "kim"}}, put)

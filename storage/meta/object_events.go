@@ -48,7 +48,7 @@ func (v Webhook) allowsAccount(account string) bool {
 
 // Pass returns the command that removes events, which must be the start of a result of [FSM.Events] and not empty.
 func (v Webhook) Pass(events []Event) PassEvents {
-	c := PassEvents{Target: v.Name, Number: v.Number, Through: events[len(events)-1].Position}
+	c := PassEvents{Webhook: v.Name, Number: v.Number, Through: events[len(events)-1].Position}
 	for _, e := range events {
 		if e.Queue != SharedQueue && !slices.Contains(c.Queues, e.Queue) {
 			c.Queues = append(c.Queues, e.Queue)
@@ -109,7 +109,7 @@ func (e Event) Sequencer() string {
 
 // EventRule selects which changes to a bucket's objects are posted to a webhook ([Webhook]).
 type EventRule struct {
-	Target  string `cbor:"1,keyasint"`
+	Webhook string `cbor:"1,keyasint"`
 	Created bool   `cbor:"2,keyasint,omitempty"` // objects that were written
 	Removed bool   `cbor:"3,keyasint,omitempty"` // objects that were deleted
 	Prefix  string `cbor:"4,keyasint,omitempty"` // of the names
@@ -169,7 +169,7 @@ type RemoveWebhook struct {
 // PassEvents removes the oldest events from queues of a webhook ([Webhook]). In each queue it stops after the
 // position Through, or after EventsPassedMax events. Applying it returns nothing.
 type PassEvents struct {
-	Target  string        `cbor:"1,keyasint"`
+	Webhook string        `cbor:"1,keyasint"`
 	Number  int64         `cbor:"2,keyasint"` // of the webhook; the command has no effect on another one of the same name
 	Through EventPosition `cbor:"3,keyasint"`
 	Lost    bool          `cbor:"4,keyasint,omitempty"` // count the removed events as lost: the webhook never accepted them
@@ -267,7 +267,7 @@ func (t *tx) setWebhooksPaused(paused bool) (changed []string) {
 }
 
 func (t *tx) passEvents(_ Header, c PassEvents) none {
-	v, ok := webhooks.Get(t, c.Target)
+	v, ok := webhooks.Get(t, c.Webhook)
 	if !ok || v.Number != c.Number { // removed by now
 		return none{}
 	}
@@ -290,11 +290,11 @@ func (t *tx) passEvents(_ Header, c PassEvents) none {
 // b.
 func (t *tx) queueObjectEvents(b Bucket, o Object, c EventChange) {
 	for i, r := range b.Events {
-		again := func(before EventRule) bool { return before.Target == r.Target && before.matches(c, o.Key) }
+		again := func(before EventRule) bool { return before.Webhook == r.Webhook && before.matches(c, o.Key) }
 		if !r.matches(c, o.Key) || slices.ContainsFunc(b.Events[:i], again) {
 			continue
 		}
-		v, ok := webhooks.Get(t, r.Target)
+		v, ok := webhooks.Get(t, r.Webhook)
 		if !ok || !v.allowsAccount(b.Account) {
 			continue
 		}
@@ -331,9 +331,9 @@ func (t *tx) newEvent(b Bucket, o Object, c EventChange) Event {
 func (t *tx) checkEventRules(rules []EventRule) {
 	text := 0
 	for _, r := range rules {
-		text += len(r.Target) + len(r.Prefix) + len(r.Suffix)
+		text += len(r.Webhook) + len(r.Prefix) + len(r.Suffix)
 		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
-		v, ok := webhooks.Get(t, r.Target)
+		v, ok := webhooks.Get(t, r.Webhook)
 		refuseIf(!ok, storage.KindInvalid, "unknown_target")
 		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, CodeTargetDenied) // only a bucket's owner sets its rules
 	}

@@ -61,11 +61,11 @@ func TestEventRules(t *testing.T) {
 		a, b  []string
 	}{
 		"none":                    {},
-		"written":                 {rules: []EventRule{{Target: "a", Created: true}}, a: created},
-		"deleted":                 {rules: []EventRule{{Target: "b", Removed: true}}, b: removed},
-		"to two":                  {rules: []EventRule{{Target: "a", Created: true}, {Target: "b", Created: true, Removed: true}}, a: created, b: slices.Concat(created, removed)},
-		"by name":                 {rules: []EventRule{{Target: "a", Created: true, Prefix: "in/", Suffix: ".jpg"}}, a: []string{created[0], created[3]}},
-		"two rules of one target": {rules: []EventRule{{Target: "a", Created: true}, {Target: "a", Created: true, Prefix: "in/"}}, a: created},
+		"written":                 {rules: []EventRule{{Webhook: "a", Created: true}}, a: created},
+		"deleted":                 {rules: []EventRule{{Webhook: "b", Removed: true}}, b: removed},
+		"to two":                  {rules: []EventRule{{Webhook: "a", Created: true}, {Webhook: "b", Created: true, Removed: true}}, a: created, b: slices.Concat(created, removed)},
+		"by name":                 {rules: []EventRule{{Webhook: "a", Created: true, Prefix: "in/", Suffix: ".jpg"}}, a: []string{created[0], created[3]}},
+		"two rules of one target": {rules: []EventRule{{Webhook: "a", Created: true}, {Webhook: "a", Created: true, Prefix: "in/"}}, a: created},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -96,14 +96,14 @@ func TestEventRules(t *testing.T) {
 func TestWebhooks(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
-	unknown := SetBucketText{Bucket: "one", Kind: TextEvents, Text: []byte("x"), Events: []EventRule{{Target: "c", Created: true}}}
+	unknown := SetBucketText{Bucket: "one", Kind: TextEvents, Text: []byte("x"), Events: []EventRule{{Webhook: "c", Created: true}}}
 	w.refused(Header{}, unknown, storage.KindInvalid, "unknown_target")
 	w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextEvents, Text: []byte("x")}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, SetWebhook{Name: "a:b", URL: "https://example.org"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, SetWebhook{Name: "a", URL: "x", Sealed: []byte{3}, Was: []byte{2}}, storage.KindConflict, "target_changed")
 	w.refused(Header{}, RemoveWebhook{Name: "c"}, storage.KindNotFound, "not_found")
 
-	w.eventRules(EventRule{Target: "a", Created: true})
+	w.eventRules(EventRule{Webhook: "a", Created: true})
 	for n := range 5 {
 		w.must(w.object(fmt.Sprint(n), 1000))
 	}
@@ -115,7 +115,7 @@ func TestWebhooks(t *testing.T) {
 	w.sound(t)
 	w.must(w.object("without a target", 1000))
 	w.must(SetWebhook{Name: "a", URL: "https://example.org"})
-	w.must(PassEvents{Target: "a", Number: first.Number, Through: waiting[1].Position, Lost: true}) // of the old webhook
+	w.must(PassEvents{Webhook: "a", Number: first.Number, Through: waiting[1].Position, Lost: true}) // of the old webhook
 	w.must(w.object("new", 1000))
 	equal(t, "events of a new target", w.events("a"), []string{"1 new"})
 	w.sweep(2)
@@ -130,19 +130,19 @@ func TestWebhooks(t *testing.T) {
 func TestPassEvents(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
-	w.eventRules(EventRule{Target: "a", Created: true}, EventRule{Target: "b", Created: true})
+	w.eventRules(EventRule{Webhook: "a", Created: true}, EventRule{Webhook: "b", Created: true})
 	for n := range 6 {
 		w.must(w.object(fmt.Sprint(n), 1000))
 	}
 	v, all := w.webhook("a")
 	for _, through := range []EventPosition{all[1].Position, all[1].Position, all[0].Position} { // a former leader may repeat it
-		w.must(PassEvents{Target: "a", Number: v.Number, Through: through})
+		w.must(PassEvents{Webhook: "a", Number: v.Number, Through: through})
 	}
 	equal(t, "after two", w.events("a"), []string{"1 2", "1 3", "1 4", "1 5"})
-	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[2].Position, Lost: true})
+	w.must(PassEvents{Webhook: "a", Number: v.Number, Through: all[2].Position, Lost: true})
 	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 0, 3})
-	w.must(PassEvents{Target: "a", Number: v.Number, Through: all[3].Position, Told: 1})
+	w.must(PassEvents{Webhook: "a", Number: v.Number, Through: all[3].Position, Told: 1})
 	v, _ = w.webhook("a")
 	equal(t, "lost, told, waiting", []int64{v.Lost, v.Told, v.Waiting}, []int64{1, 1, 2})
 	equal(t, "events of the other", len(w.events("b")), 6)

@@ -83,7 +83,7 @@ func (r ExpiryRule) Selects(o Object) bool {
 	if o.Marker {
 		return !r.HasConditions()
 	}
-	lacks := func(tag Tag) bool { return !slices.Contains(o.Traits.Tags, tag) }
+	lacks := func(tag Tag) bool { return !slices.Contains(o.Properties.Tags, tag) }
 	return o.Size >= r.MinBytes && (r.BelowBytes == 0 || o.Size < r.BelowBytes) && !slices.ContainsFunc(r.Tags, lacks)
 }
 
@@ -201,7 +201,7 @@ func (t *tx) objectUnlessExpired(b Bucket, o *Object) *Object {
 // isNoncurrentExpired reports whether a lifecycle rule has expired an old version or a delete marker. A locked version
 // does not expire until its lock ends. `locate` returns the place of o, and is called at most once.
 func (b Bucket) isNoncurrentExpired(o Object, now int64, locate func() versionPosition) bool {
-	if o.Traits.Lock.isInForce(now) {
+	if o.Properties.Lock.isInForce(now) {
 		return false
 	}
 	var position versionPosition
@@ -319,7 +319,7 @@ func (t *tx) expireObjects(_ Header, c ExpireObjects) none {
 
 // rulesAbort reports whether u is an unfinished upload of this bucket that a lifecycle rule has expired.
 func (b Bucket) rulesAbort(u Upload, settled int64) bool {
-	isUnfinished := u.Ends > settled
+	isUnfinished := u.Expires > settled
 	return u.Number == b.Number && isUnfinished && b.isUploadExpired(u, settled)
 }
 

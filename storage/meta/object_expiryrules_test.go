@@ -36,7 +36,7 @@ func TestRuleConditions(t *testing.T) {
 	w := newLevel5Store(t)
 	for name, tags := range map[string][]Tag{"both": {tagTeam, tagTmp}, "one": {tagTmp}, "other value": {tagTeam, {Key: "tmp"}}, "retagged": {tagTeam, tagTmp}} {
 		c := w.object(name, 10)
-		c.Traits.Tags = tags
+		c.Properties.Tags = tags
 		w.must(c)
 	}
 	for _, size := range []int64{99, 100, 199, 200} {
@@ -121,7 +121,7 @@ func (m *expiryModel) isDue(all []ListedVersion, i int) bool {
 	newer := int64(i-slices.IndexFunc(all, func(o ListedVersion) bool { return o.Key == v.Key })) - 1
 	return slices.ContainsFunc(m.rules, func(r ExpiryRule) bool {
 		for _, tag := range r.Tags {
-			if !slices.Contains(v.Traits.Tags, tag) {
+			if !slices.Contains(v.Properties.Tags, tag) {
 				return false
 			}
 		}
@@ -131,7 +131,7 @@ func (m *expiryModel) isDue(all []ListedVersion, i int) bool {
 		if v.Latest {
 			return r.Days > 0 && m.isOlderThan(v.Modified, r.Days) || r.Date > 0 && r.Date <= m.w.now && (v.Modified < m.set || m.isOlderThan(v.Modified, 0))
 		}
-		return !v.Traits.Lock.Hold && (r.OldDays > 0 || r.OldKept > 0) && newer >= r.OldKept && m.isOlderThan(all[i-1].Modified, r.OldDays)
+		return !v.Properties.Lock.Hold && (r.OldDays > 0 || r.OldKept > 0) && newer >= r.OldKept && m.isOlderThan(all[i-1].Modified, r.OldDays)
 	})
 }
 
@@ -162,11 +162,11 @@ func (m *expiryModel) change() {
 	case 2, 3:
 		if all = slices.DeleteFunc(all, func(v ListedVersion) bool { return v.Marker }); len(all) > 0 {
 			v := all[m.pick(len(all))]
-			w.must(UpdateObject{Bucket: "one", Key: v.Key, Version: v.ID, Tags: new(m.tags()), Hold: new(v.Traits.Lock.Hold || m.pick(4) == 3)})
+			w.must(UpdateObject{Bucket: "one", Key: v.Key, Version: v.ID, Tags: new(m.tags()), Hold: new(v.Properties.Lock.Hold || m.pick(4) == 3)})
 		}
 	default:
 		c := w.object(key, int64(m.pick(4)))
-		c.Traits.Tags = m.tags()
+		c.Properties.Tags = m.tags()
 		w.must(c)
 	}
 }

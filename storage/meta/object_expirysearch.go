@@ -120,7 +120,7 @@ func (p *expiryPage) addUploads() bool {
 	table.Scan(p.r, key(tableUploadsOf).u64(uint64(p.bucket.Number)), func(k, _ []byte) bool {
 		u, ok := table.Get[Upload](p.r, uploadKey(uploadIDFromListKey(k)))
 		abortDamagedIf(!ok, "list of an upload that is not there")
-		if u.Ends > p.now && p.bucket.isUploadExpired(u, p.now) {
+		if u.Expires > p.now && p.bucket.isUploadExpired(u, p.now) {
 			p.Uploads = append(p.Uploads, u.ID)
 			p.text += len(u.ID)
 		}

@@ -145,9 +145,9 @@ func TestImportKeepsTimesAndLocks(t *testing.T) {
 	equal(t, "a future time", w.code(backdates, w.imported(Import{Origin: "1", Modified: w.now + 2*dayMillis})), "invalid_parameter")
 	w.mustAs(backdates, w.imported(Import{Origin: "1", Modified: then}))
 	o := readVersion(w, "a", "")
-	equal(t, "time and lock", []any{o.Modified, o.Traits.Lock}, []any{then, ObjectLock{}})
+	equal(t, "time and lock", []any{o.Modified, o.Properties.Lock}, []any{then, ObjectLock{}})
 
-	w.mustAs(writes, BeginUpload{ID: "u", Bucket: "one", Key: "a", Origin: "2", Traits: ObjectProperties{Lock: passed}})
+	w.mustAs(writes, BeginUpload{ID: "u", Bucket: "one", Key: "a", Origin: "2", Properties: ObjectProperties{Lock: passed}})
 	cid := sized(100, 7)
 	w.mustAs(writes, PutPart{Upload: "u", Number: 1, CID: cid, ETag: "e", Receipts: w.proof(cid)})
 	complete := func(in *Import) CompleteUpload {
@@ -160,10 +160,10 @@ func TestImportKeepsTimesAndLocks(t *testing.T) {
 		w.mustAs(backdates, complete(&Import{Origin: "2", IfOrigin: "1", ETag: "bb-7", Modified: then}))
 	}
 	o = readVersion(w, "a", "")
-	equal(t, "ETag, time and lock", []any{o.ETag, o.Modified, o.Traits.Lock}, []any{"bb-7", then, passed})
+	equal(t, "ETag, time and lock", []any{o.ETag, o.Modified, o.Properties.Lock}, []any{"bb-7", then, passed})
 
 	direct := w.object("b", 100)
-	direct.Traits.Lock = passed
+	direct.Properties.Lock = passed
 	w.refused(Header{}, direct, storage.KindInvalid, "retain_until")
 	w.sound(t)
 }
@@ -207,7 +207,7 @@ func TestOnlyBackdateSkipsADefaultRetention(t *testing.T) {
 		w.must(UpdateBucket{Name: bucket, Lock: &BucketLock{On: true, Mode: LockCompliance, Days: 9}})
 		put := func(key string, lock ObjectLock) PutObject {
 			c := w.imported(Import{Origin: "1"})
-			c.Bucket, c.Key, c.Traits.Lock = bucket, key, lock
+			c.Bucket, c.Key, c.Properties.Lock = bucket, key, lock
 			return c
 		}
 		equal(t, "without a lock", w.code(writes, put("a", ObjectLock{})), want)

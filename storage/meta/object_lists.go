@@ -128,13 +128,13 @@ func (f *FSM) Uploads(l UploadList) (b Bucket, uploads []Upload, more bool, err 
 		table.ScanRange(r, from, to, func(k, _ []byte) bool {
 			u, ok := table.Get[Upload](r, uploadKey(uploadIDFromListKey(k)))
 			abortDamagedIf(!ok, "list of an upload that is not there")
-			if u.Ends <= now {
+			if u.Expires <= now {
 				return true
 			}
 			if l.Detail == DetailBrief {
-				u.Header, u.Traits.Tags = ObjectHeader{}, nil
+				u.Header, u.Properties.Tags = ObjectHeader{}, nil
 			}
-			if more = len(uploads) == l.Limit || !l.Budget.accepts(len(u.Key)+len(u.Origin)+MetadataBytes(u.Header, u.Traits.Tags)); !more {
+			if more = len(uploads) == l.Limit || !l.Budget.accepts(len(u.Key)+len(u.Origin)+MetadataBytes(u.Header, u.Properties.Tags)); !more {
 				uploads = append(uploads, u)
 			}
 			return !more

@@ -59,17 +59,17 @@ func (t *tx) checkLock(b Bucket, l ObjectLock, imported bool) {
 // checkNewVersionLock checks the tags and lock of a new version. If the client set no lock mode, it applies the
 // bucket's default.
 func (t *tx) checkNewVersionLock(b Bucket, o *Object) {
-	o.Traits.checkTags()
-	t.checkLock(b, o.Traits.Lock, o.Origin.ID != "")
+	o.Properties.checkTags()
+	t.checkLock(b, o.Properties.Lock, o.Origin.ID != "")
 	t.applyDefaultLock(b, o)
 }
 
 // applyDefaultLock skips imported versions, which keep exactly the lock that they had at their source.
 func (t *tx) applyDefaultLock(b Bucket, o *Object) {
-	if l := &o.Traits.Lock; l.Mode == LockNone && b.Lock.Mode != LockNone && o.Origin.ID == "" {
+	if l := &o.Properties.Lock; l.Mode == LockNone && b.Lock.Mode != LockNone && o.Origin.ID == "" {
 		l.Mode, l.Until = b.Lock.Mode, t.now.Date+b.Lock.Days*dayMillis
 	}
-	t.updateUploadLock(o.Upload, ObjectLock{}, o.Traits.Lock)
+	t.updateUploadLock(o.Upload, ObjectLock{}, o.Properties.Lock)
 }
 
 // updateUploadLock updates a multipart upload when the lock of a version that uses its parts changes from
@@ -98,7 +98,7 @@ func (t *tx) isProtectedByLock(id refID) bool {
 	row := rowKeyFromObjectHolder(t, id.holder)
 	if id.holder[0] != holderPart {
 		o, _ := table.Get[Object](t, row)
-		return o.Traits.Lock.isInForce(t.now.Settled)
+		return o.Properties.Lock.isInForce(t.now.Settled)
 	}
 	u, _ := table.Get[Upload](t, uploadKey(uploadIDFromPartKey(row)))
 	return u.Holds > 0 || u.LockedUntil > t.now.Settled
@@ -144,7 +144,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	} else if o.Origin.ID != "" {
 		o.Origin.Edited = true
 	}
-	was := o.Traits.Lock
+	was := o.Properties.Lock
 	if c.Retention != nil {
 		b.requireObjectLock()
 		t.checkRetention(*c.Retention, c.Import != nil)
@@ -153,17 +153,17 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	if c.Hold != nil {
 		b.requireObjectLock()
 		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
-		o.Traits.Lock.Hold = *c.Hold
+		o.Properties.Lock.Hold = *c.Hold
 	}
 	if c.Tags != nil {
-		o.Traits.Tags = *c.Tags
-		o.Traits.checkTags()
+		o.Properties.Tags = *c.Tags
+		o.Properties.checkTags()
 	}
 	if c.Access != nil {
-		table.AbortOnError(b.CheckTraits(h.Actor, ObjectProperties{Access: *c.Access}))
-		o.Traits.Access, o.Traits.AnyHost = *c.Access, c.AnyHost
+		table.AbortOnError(b.CheckProperties(h.Actor, ObjectProperties{Access: *c.Access}))
+		o.Properties.Access, o.Properties.AnyHost = *c.Access, c.AnyHost
 	}
-	t.updateUploadLock(o.Upload, was, o.Traits.Lock)
+	t.updateUploadLock(o.Upload, was, o.Properties.Lock)
 	more := t.metadataQuotaCost(*o) - o.References
 	if more > 0 {
 		t.requireWithinQuotas(t.mustGetOwner(b.Account), 0, more, true)
@@ -182,10 +182,10 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 // setRetention changes the mode and end date of an object version's lock. Any client that may lock can extend an active lock.
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, b Bucket, o *Object, l ObjectLock, bypass bool) {
-	if was := o.Traits.Lock; was.resistsChangeTo(l, t.now.Settled) {
+	if was := o.Properties.Lock; was.resistsChangeTo(l, t.now.Settled) {
 		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
 	}
-	o.Traits.Lock.Mode, o.Traits.Lock.Until = l.Mode, l.Until
+	o.Properties.Lock.Mode, o.Properties.Lock.Until = l.Mode, l.Until
 }
 
 // resistsChangeTo reports whether l has a retention period in force that `next` would shorten or give another mode.

@@ -10,7 +10,7 @@ func TestRulesSpareLocks(t *testing.T) {
 	w.must(CreateBucket{Name: "one", Account: "ann", Lock: true})
 	w.must(UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "old", OldDays: 1}}})
 	locked := w.object("a", 100)
-	locked.Traits.Lock = ObjectLock{Mode: LockGovernance, Until: w.now + 10*dayMillis}
+	locked.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: w.now + 10*dayMillis}
 	id := valueOf[ObjectWritten](t, w.must(locked)).Version
 	free := valueOf[ObjectWritten](t, w.must(w.object("a", 100))).Version
 	w.must(w.object("a", 100))

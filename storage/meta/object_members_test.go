@@ -157,10 +157,10 @@ func (w *world) purge(account string) {
 func TestUpgradeIndexesGuests(t *testing.T) {
 	t.Parallel()
 	w, share := newSharing(t)
-	share(Grant{Account: "bob", Acts: ActionGet}, Grant{Account: "bob", Acts: ActionList, Prefix: "in/"})
+	share(Grant{Account: "bob", Actions: ActionGet}, Grant{Account: "bob", Actions: ActionList, Prefix: "in/"})
 	equal(t, "rows that released versions lack", w.rows(tableSharedWith), 0)
 	w.must(w.raise(Level6))
 	equal(t, "after the upgrade", w.reaches("bob"), "policy")
-	share(Grant{Account: "eve", Acts: ActionGet})
+	share(Grant{Account: "eve", Actions: ActionGet})
 	equal(t, "with another policy", w.reaches("bob")+" "+w.reaches("eve"), " policy")
 }

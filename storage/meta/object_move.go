@@ -115,7 +115,7 @@ func (m *mover) checkNames(o Object, to string) {
 		m.client.Decide(b, from.For(access.DeleteObject)),
 		m.client.Decide(nil, from.For(access.Remove)),
 		m.client.Decide(b, put),
-		m.client.DecideProperties(b, put, ObjectProperties{Tags: o.Traits.Tags, Access: o.Traits.Access}),
+		m.client.DecideProperties(b, put, ObjectProperties{Tags: o.Properties.Tags, Access: o.Properties.Access}),
 	} {
 		if !d.Allowed {
 			refuse(storage.KindForbidden, codeDenied, d.Details())
@@ -130,8 +130,8 @@ func (m *mover) checkNames(o Object, to string) {
 func (m *mover) check(o Object, to string) MoveCount {
 	b := &m.bucket
 	m.checkNames(o, to)
-	table.AbortOnError(m.client.Rights.checkScopes(b.Name, o.Traits.ACL(), false))
-	refuseNameIf(o.Traits.Lock.isInForce(m.settled), storage.KindConflict, CodeLocked, o.Key)
+	table.AbortOnError(m.client.Rights.checkScopes(b.Name, o.Properties.ACL(), false))
+	refuseNameIf(o.Properties.Lock.isInForce(m.settled), storage.KindConflict, CodeLocked, o.Key)
 
 	moved := o
 	moved.Key, moved.Modified = to, m.date
@@ -143,11 +143,11 @@ func (m *mover) check(o Object, to string) MoveCount {
 	}
 	refuseNameIf(m.isTaken(to), storage.KindConflict, CodeNameTaken, to)
 
-	audience := b.audienceOf(to, o.Traits)
+	audience := b.audienceOf(to, o.Properties)
 	return MoveCount{
 		Files:        1,
 		Public:       countIf(audience > audienceNone),
-		Published:    countIf(audience > b.audienceOf(o.Key, o.Traits)),
+		Published:    countIf(audience > b.audienceOf(o.Key, o.Properties)),
 		Expiring:     countIf(b.hasRuleOnlyFor(moved, o, ExpiryRule.expiresObjects)),
 		WithVersions: countIf(b.hasOldVersionsOf(m.r, o)),
 	}
@@ -229,7 +229,7 @@ func (t *tx) moveObject(b Bucket, source Object, to string) {
 	if earlier.Key == to && old == nil {
 		o.Earlier = t.rejoinVersions(&b, earlier)
 	}
-	if b.audienceOf(source.Key, source.Traits) > audienceNone {
+	if b.audienceOf(source.Key, source.Properties) > audienceNone {
 		o.WasPublic = PublicName{Key: source.Key, Until: t.now.Date}
 	}
 	o.References = t.metadataQuotaCost(o)

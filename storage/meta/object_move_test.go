@@ -71,7 +71,7 @@ func (w *world) versionNames() string {
 
 func (w *world) publishFolder(folder string) {
 	w.t.Helper()
-	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Prefix: folder, Acts: ActionGet, AnyHost: true}}})
+	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Prefix: folder, Actions: ActionGet, AnyHost: true}}})
 }
 
 func TestMoveNeedsNoQuotaAndKeepsTheObject(t *testing.T) {
@@ -82,7 +82,7 @@ func TestMoveNeedsNoQuotaAndKeepsTheObject(t *testing.T) {
 			w.must(UpdateBucket{Name: "one", Versioning: &versioning})
 		}
 		file := w.encryptedObject("a/file", 1000, WithClientKey)
-		file.Traits = ObjectProperties{Access: AccessPrivate, Tags: []Tag{{Key: "k"}}}
+		file.Properties = ObjectProperties{Access: AccessPrivate, Tags: []Tag{{Key: "k"}}}
 		file.Header.ContentType = "text/plain"
 		w.must(file)
 		w.uploaded("a/parts", 5<<20, 100)
@@ -136,9 +136,9 @@ func TestMoveNeedsRightsOnBothNames(t *testing.T) {
 	w := newMoveWorld(t)
 	w.putFiles("own/a", "read/a", "other/a")
 	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{
-		{Account: "bob", Prefix: "own/", Acts: ActionGet | ActionAdd | ActionDelete},
-		{Account: "bob", Prefix: "read/", Acts: ActionGet},
-		{Account: "bob", Prefix: "other/", Acts: ActionAdd | ActionDelete},
+		{Account: "bob", Prefix: "own/", Actions: ActionGet | ActionAdd | ActionDelete},
+		{Account: "bob", Prefix: "read/", Actions: ActionGet},
+		{Account: "bob", Prefix: "other/", Actions: ActionAdd | ActionDelete},
 	}})
 	for _, r := range []Rename{{"own/a", "read/b"}, {"read/a", "own/b"}, {"other/a", "own/b"}} {
 		w.refused(asBob, w.moveOf(r.From, r.To), storage.KindForbidden, codeDenied)
@@ -294,7 +294,7 @@ func TestMoveQueuesEvents(t *testing.T) {
 	w := newMoveWorld(t)
 	w.putFiles("a")
 	w.must(SetWebhook{Name: "hook", URL: "https://example.org/"})
-	w.eventRules(EventRule{Target: "hook", Created: true, Removed: true})
+	w.eventRules(EventRule{Webhook: "hook", Created: true, Removed: true})
 	w.move("a", "b")
 	equal(t, "events", w.events("hook"), []string{fmt.Sprint(EventDelete, " a"), fmt.Sprint(EventCopy, " b")})
 }
@@ -336,7 +336,7 @@ func TestPastObjectGetsTheACLOfItsLaterName(t *testing.T) {
 	w.must(UpdateObject{Bucket: "one", Key: "b", Access: new(AccessPrivate)})
 
 	equal(t, "listed", past.keepAfterSnapshot(w, PastScope{}), "object: private")
-	equal(t, "ACL", past.current("a").Traits.Access, AccessPrivate)
+	equal(t, "ACL", past.current("a").Properties.Access, AccessPrivate)
 }
 
 func TestPowerLossDuringMoves(t *testing.T) {

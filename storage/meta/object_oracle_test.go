@@ -61,7 +61,7 @@ func (x oracle) covers(g Grant) bool {
 }
 
 func (x oracle) allows(actions Actions) bool {
-	return x.hasGrant(func(g Grant) bool { return g.Acts&actions != 0 && x.covers(g) })
+	return x.hasGrant(func(g Grant) bool { return g.Actions&actions != 0 && x.covers(g) })
 }
 
 func (x oracle) missingScopes(p ObjectProperties, existing bool) (missing []string) {
@@ -87,8 +87,8 @@ func drawOracle(random *rand.Rand) oracle {
 		return one("", "a", "a/", "a/b", "a*", "a*/b", "?/*", "*", "locks/x", "a/locks/x", "locks/a/x", "\x00\x01")
 	}
 	x := oracle{
-		r: ObjectRights{Acts: Actions(random.Uint32() & random.Uint32())}, account: one("", "ann", "bob", "bob"),
-		o: Object{Key: strings.Trim(name(), "\x00"), Traits: ObjectProperties{Access: ObjectAccess(random.IntN(3))}},
+		r: ObjectRights{Actions: Actions(random.Uint32() & random.Uint32())}, account: one("", "ann", "bob", "bob"),
+		o: Object{Key: strings.Trim(name(), "\x00"), Properties: ObjectProperties{Access: ObjectAccess(random.IntN(3))}},
 		b: Bucket{Name: "b", Account: "ann", Public: random.IntN(2) == 0, Block: NewPublicBlock(BlockFlags(random.IntN(16))), Ownership: Ownership(random.IntN(4))},
 	}
 	for range random.IntN(3) {
@@ -96,7 +96,7 @@ func drawOracle(random *rand.Rand) oracle {
 	}
 	for range random.IntN(4) {
 		kind := random.IntN(3)
-		x.b.Grants = append(x.b.Grants, Grant{Account: one("", "bob", "eve"), Acts: Actions(random.Uint32()) &^ ActionUpdate, Prefix: name(), Exact: kind == 1, Pattern: kind == 2})
+		x.b.Grants = append(x.b.Grants, Grant{Account: one("", "bob", "eve"), Actions: Actions(random.Uint32()) &^ ActionUpdate, Prefix: name(), Exact: kind == 1, Pattern: kind == 2})
 	}
 	return x
 }
@@ -113,7 +113,9 @@ func (x oracle) verdicts() []verdict {
 	version, upload := object.OfVersion(VersionNull), object
 	upload.OwnUpload = true
 	owner, shared := x.account == "ann", x.hasGrant(func(Grant) bool { return true })
-	tags := x.hasGrant(func(g Grant) bool { return g.Account != "" && g.Acts&(ActionGet|ActionGetVersions) != 0 && x.covers(g) })
+	tags := x.hasGrant(func(g Grant) bool {
+		return g.Account != "" && g.Actions&(ActionGet|ActionGetVersions) != 0 && x.covers(g)
+	})
 	return []verdict{
 		{object.For(content), x.scope(ActionGet) && (x.b.IsPublic(x.o) && !x.b.Block.Has(IgnorePublicACLs) || x.allows(ActionGet))},
 		{version.For(content), x.scope(ActionGet) && x.allows(ActionGetVersions)},
@@ -166,7 +168,7 @@ func TestDecideAgreesWithRelease(t *testing.T) {
 				allowed++
 			}
 		}
-		p, existing := ObjectProperties{Access: x.o.Traits.Access, Lock: ObjectLock{Hold: x.b.Public}}, random.IntN(2) == 0
+		p, existing := ObjectProperties{Access: x.o.Properties.Access, Lock: ObjectLock{Hold: x.b.Public}}, random.IntN(2) == 0
 		if got, want := x.r.MissingScopes("b", p, existing), x.missingScopes(p, existing); !slices.Equal(got, want) {
 			t.Fatalf("%+v lacks %q, want %q", x, got, want)
 		}

@@ -10,7 +10,7 @@ func TestWildcardLimit(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", GrantsWildcardMax)
 	for pattern, ok := range map[string]bool{"*" + long + "*a": true, long + "?*": true, "*?" + long[1:]: true, "*?" + long: false} {
-		if err := CheckGrantLimits([]Grant{{Acts: ActionGet, Prefix: pattern, Pattern: true}}); (err == nil) != ok {
+		if err := CheckGrantLimits([]Grant{{Actions: ActionGet, Prefix: pattern, Pattern: true}}); (err == nil) != ok {
 			t.Errorf("%s: %v", pattern, err)
 		}
 	}
@@ -19,22 +19,22 @@ func TestWildcardLimit(t *testing.T) {
 // TestPublicFeaturesNeedLevel4 checks that nodes of the previous release get no command that they would misread.
 func TestPublicFeaturesNeedLevel4(t *testing.T) {
 	t.Parallel()
-	policy := func(g Grant) Command { return SetBucketText{Grants: []Grant{{Acts: ActionList, Exact: true}, g}} }
+	policy := func(g Grant) Command { return SetBucketText{Grants: []Grant{{Actions: ActionList, Exact: true}, g}} }
 	public := ObjectProperties{Access: AccessPublic, AnyHost: true}
 	for _, c := range []Command{
 		CreateBucket{AnyHost: true},
 		UpdateBucket{AnyHost: true},
 		UpdateObject{AnyHost: true},
-		PutObject{Traits: public},
-		CopyObject{Traits: public},
-		BeginUpload{Traits: public},
+		PutObject{Properties: public},
+		CopyObject{Properties: public},
+		BeginUpload{Properties: public},
 		policy(Grant{AnyHost: true}), policy(Grant{Pattern: true}),
 	} {
 		if got := RequiredLevel(c); got != Level4 {
 			t.Errorf("%+v needs level %d", c, got)
 		}
 	}
-	if got := RequiredLevel(policy(Grant{Acts: ActionGet, Exact: true})); got != Level3 {
+	if got := RequiredLevel(policy(Grant{Actions: ActionGet, Exact: true})); got != Level3 {
 		t.Errorf("a policy of the previous release needs level %d", got)
 	}
 }

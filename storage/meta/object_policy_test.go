@@ -79,7 +79,7 @@ func TestDenyKeepsEveryVersion(t *testing.T) {
 	for i, c := range []Command{
 		remove("current", VersionNull), remove("current", ""), remove("hidden", ""), w.object("current", 200), w.object("hidden", 200),
 		UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "old", OldDays: 1}}},
-		SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "bob", Acts: ActionDeleteVersions}}},
+		SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "bob", Actions: ActionDeleteVersions}}},
 	} {
 		equal(t, fmt.Sprint("command ", i), w.refusal(h, c), codeDenied)
 	}
@@ -232,7 +232,7 @@ func TestGoldenPolicies(t *testing.T) {
 
 func TestGoldenImpliedRights(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]SetBucketText{"grant": {Grants: []Grant{{Acts: ActionUpdate}}}, "statement": {Policy: access.Policy{{Implies: true}}}} {
+	for name, c := range map[string]SetBucketText{"grant": {Grants: []Grant{{Actions: ActionUpdate}}}, "statement": {Policy: access.Policy{{Implies: true}}}} {
 		b, err := table.Marshal(c)
 		if err != nil {
 			t.Fatal(err)

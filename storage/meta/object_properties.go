@@ -39,21 +39,21 @@ func (s ObjectProperties) requiredLevel() Level {
 }
 
 func (c PutObject) requiredLevel() Level {
-	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), c.Import.requiredLevel(), c.Encryption.requiredLevel())
+	return max(c.Properties.requiredLevel(), c.Match.requiredLevel(), c.Import.requiredLevel(), c.Encryption.requiredLevel())
 }
 
 func (c CopyObject) requiredLevel() Level {
 	if !c.FromEncryption.IsZero() || !c.Encryption.IsZero() || c.Content != nil || c.AsStored {
 		return Level5
 	}
-	return max(c.Traits.requiredLevel(), c.Match.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
+	return max(c.Properties.requiredLevel(), c.Match.requiredLevel(), level3If(c.FromVersion != "" || c.Checksum != nil))
 }
 
 func (c BeginUpload) requiredLevel() Level {
 	if c.Match != (ObjectMatch{}) || c.Origin != "" || !c.Encryption.IsZero() {
 		return Level5
 	}
-	return max(c.Traits.requiredLevel(), level3If(c.Sums != UploadSums{}))
+	return max(c.Properties.requiredLevel(), level3If(c.Sums != UploadSums{}))
 }
 
 // ObjectLock is an S3 object lock, which protects an object version from deletion. The zero value is no lock.

@@ -21,7 +21,7 @@ func TestTagsCountAsMetadata(t *testing.T) {
 		return s.Object.References
 	}
 	c := w.object("a", 10)
-	c.Traits.Tags = []Tag{{Key: "team", Value: strings.Repeat("v", 3000)}}
+	c.Properties.Tags = []Tag{{Key: "team", Value: strings.Repeat("v", 3000)}}
 	w.must(c)
 	equal(t, "references with tags", references(), int64(2))
 	w.must(UpdateObject{Bucket: "one", Key: "a", Tags: &[]Tag{{Key: "team", Value: "a"}}})

@@ -24,7 +24,7 @@ func (g Grant) isPublic() bool { return g.Account == "" }
 
 func (g Grant) publishesAll() bool {
 	coversAllNames := g.Prefix == "" && !g.Exact && !g.Pattern
-	return g.isPublic() && g.Acts&ActionGet != 0 && coversAllNames
+	return g.isPublic() && g.Actions&ActionGet != 0 && coversAllNames
 }
 
 // ACL returns only the ACL of s, for a renamed or restored object.
@@ -41,7 +41,7 @@ func (g Grant) requiredLevel() Level {
 }
 
 func (c SetBucketText) requiredLevel() Level {
-	updates := func(g Grant) bool { return g.Acts&ActionUpdate != 0 }
+	updates := func(g Grant) bool { return g.Actions&ActionUpdate != 0 }
 	implies := func(s access.Statement) bool { return s.Implies }
 	if slices.ContainsFunc(c.Grants, updates) || slices.ContainsFunc(c.Policy, implies) {
 		return Level7

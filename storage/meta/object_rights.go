@@ -81,26 +81,26 @@ func ScopesFor(actions Actions) (names []string) {
 
 // ObjectRights is what a client may do with the buckets of its account.
 type ObjectRights struct {
-	Acts    Actions
+	Actions Actions
 	Buckets []string // see [Key].Buckets
 }
 
 // OwnerRights are the rights of web sessions, and of commands without a key. They lack ActionBypass,
 // which only a key can have.
-var OwnerRights = ObjectRights{Acts: ActionGet | ActionList | ActionAdd | ActionReplace | ActionDelete | ActionLocks | ActionManage}
+var OwnerRights = ObjectRights{Actions: ActionGet | ActionList | ActionAdd | ActionReplace | ActionDelete | ActionLocks | ActionManage}
 
 // ObjectRights returns the actions that an S3 key's scopes allow, and the buckets to which it is restricted. An old key
 // can have more; see [FSM.KeyRights].
 func (k Key) ObjectRights() ObjectRights {
 	r := ObjectRights{Buckets: k.Buckets}
 	for _, s := range k.Scopes {
-		r.Acts |= ActionsForScope(s)
+		r.Actions |= ActionsForScope(s)
 	}
 	return r
 }
 
 // Allow reports whether the rights include at least one of the actions in `actions`.
-func (r ObjectRights) Allow(actions Actions) bool { return r.Acts&actions != 0 }
+func (r ObjectRights) Allow(actions Actions) bool { return r.Actions&actions != 0 }
 
 // Reach reports whether the rights cover every object in the bucket whose name begins with prefix.
 func (r ObjectRights) Reach(bucket, prefix string) bool { return r.may(access.Own, bucket, prefix) }

@@ -15,11 +15,11 @@ import (
 //
 // [Client.Decide] evaluates them.
 
-// Grant is one permission of a bucket policy: it allows Account the actions Acts on objects whose names begin
+// Grant is one permission of a bucket policy: it allows Account the Actions on objects whose names begin
 // with Prefix. To list objects, a client needs a grant that covers the prefix in its request.
 type Grant struct {
 	Account string  `cbor:"1,keyasint,omitempty"` // empty: everybody, with or without a key
-	Acts    Actions `cbor:"2,keyasint"`
+	Actions Actions `cbor:"2,keyasint"`
 	Prefix  string  `cbor:"3,keyasint,omitempty"`
 	Exact   bool    `cbor:"4,keyasint,omitempty"` // only Prefix itself
 	Pattern bool    `cbor:"5,keyasint,omitempty"` // Prefix has the wildcards * or ?, and must match the whole name
@@ -97,7 +97,7 @@ func (b Bucket) Allows(account string, actions Actions, name string) bool {
 // IsPublic reports whether the ACL of an object, or else that of the bucket, lets everybody read
 // the object.
 func (b Bucket) IsPublic(o Object) bool {
-	return b.Ownership != OwnershipEnforced && (o.Traits.Access == AccessPublic || o.Traits.Access == AccessAsBucket && b.Public)
+	return b.Ownership != OwnershipEnforced && (o.Properties.Access == AccessPublic || o.Properties.Access == AccessAsBucket && b.Public)
 }
 
 // Shows reports whether an account may read an object. `account` is empty for a client without a
@@ -106,10 +106,10 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 	return clientOfAccount(account).DecideRead(&b, o, access.To(access.GetObject, b.Name, o.Key).OfVersion(version)).Allowed
 }
 
-// CheckTraits returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
+// CheckProperties returns KindForbidden if the client may not give an object the ACL or lock in s. Only the bucket's owner
 // may lock an object or make it public (access_denied). Nobody may make it public while the bucket's public access
 // block has BlockPublicACLs (public_blocked), or while ACLs are disabled (KindInvalid, acls_disabled).
-func (b Bucket) CheckTraits(a Actor, s ObjectProperties) error {
+func (b Bucket) CheckProperties(a Actor, s ObjectProperties) error {
 	switch {
 	case (s.Access == AccessPublic || s.Lock != (ObjectLock{})) && !clientOfActor(a).Decide(&b, access.To(access.Own, b.Name, "")).Allowed:
 		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))

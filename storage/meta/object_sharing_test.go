@@ -70,7 +70,7 @@ func TestSharedBucket(t *testing.T) {
 	for _, c := range commands[:4] {
 		refused("bob", c)
 	}
-	share(Grant{Account: "bob", Acts: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
+	share(Grant{Account: "bob", Actions: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
 	for _, c := range commands {
 		if r := w.do(by("bob"), c); r.Err != nil {
 			t.Fatalf("%T: %v", c, r.Err)
@@ -79,7 +79,7 @@ func TestSharedBucket(t *testing.T) {
 	refused("eve", commands[0])
 	for _, properties := range []ObjectProperties{{Access: AccessPublic}, {Lock: ObjectLock{Hold: true}}} { // those are up to the owner
 		c := w.object("in/b", 1000)
-		c.Traits = properties
+		c.Properties = properties
 		refused("bob", c)
 	}
 	for _, c := range []Command{
@@ -114,7 +114,7 @@ func TestSharedBucket(t *testing.T) {
 // TestRightsToRead checks for whom policies, ACLs and the public access block open an object.
 func TestRightsToRead(t *testing.T) {
 	t.Parallel()
-	everybody, bob := Grant{Acts: ActionGet, Prefix: "in/"}, Grant{Account: "bob", Acts: ActionGet, Prefix: "in/"}
+	everybody, bob := Grant{Actions: ActionGet, Prefix: "in/"}, Grant{Account: "bob", Actions: ActionGet, Prefix: "in/"}
 	for name, tt := range map[string]struct {
 		bucket Bucket
 		access ObjectAccess
@@ -127,14 +127,14 @@ func TestRightsToRead(t *testing.T) {
 		"policy for everybody":             {bucket: Bucket{Grants: []Grant{everybody}}, want: [3]bool{true, true, true}},
 		"a private object under it":        {bucket: Bucket{Grants: []Grant{everybody}}, access: AccessPrivate, want: [3]bool{true, true, true}},
 		"policy for bob":                   {bucket: Bucket{Grants: []Grant{bob}}, want: [3]bool{false, true, false}},
-		"policy for other names":           {bucket: Bucket{Grants: []Grant{{Acts: ActionGet, Prefix: "in/b"}, {Acts: ActionGet, Prefix: "in/", Exact: true}}}},
-		"policy for other acts":            {bucket: Bucket{Grants: []Grant{{Acts: ^ActionGet}}}},
+		"policy for other names":           {bucket: Bucket{Grants: []Grant{{Actions: ActionGet, Prefix: "in/b"}, {Actions: ActionGet, Prefix: "in/", Exact: true}}}},
+		"policy for other acts":            {bucket: Bucket{Grants: []Grant{{Actions: ^ActionGet}}}},
 		"everything public, and the block": {bucket: Bucket{Public: true, Grants: []Grant{everybody}, Block: BlockPublic}, access: AccessPublic},
 		"the block and a policy for bob":   {bucket: Bucket{Public: true, Grants: []Grant{everybody, bob}, Block: BlockPublic}, want: [3]bool{false, true, false}},
 		"the block was switched off":       {bucket: Bucket{Public: true, Block: BlockNothing}, want: [3]bool{true, true, true}},
 	} {
 		tt.bucket.Account = "ann"
-		o := Object{Key: "in/a", Traits: ObjectProperties{Access: tt.access}}
+		o := Object{Key: "in/a", Properties: ObjectProperties{Access: tt.access}}
 		equal(t, name, [3]bool{tt.bucket.Shows("", o, ""), tt.bucket.Shows("bob", o, ""), tt.bucket.Shows("eve", o, "")}, tt.want)
 		equal(t, name+", for its owner", tt.bucket.Shows("ann", o, ""), true)
 	}
@@ -145,25 +145,25 @@ func TestRightsToRead(t *testing.T) {
 func TestGrantsAreBounded(t *testing.T) {
 	t.Parallel()
 	w, share := newSharing(t)
-	old := Grant{Account: "bob", Acts: ActionGet}
+	old := Grant{Account: "bob", Actions: ActionGet}
 	share(old)
 	refused := func(code string, kind storage.Kind, grants ...Grant) {
 		t.Helper()
 		w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("new"), Grants: grants}, kind, code)
 	}
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Acts: ActionGet})
+	refused(codeInvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Actions: ActionGet})
 	refused(codeInvalidGrants, storage.KindInvalid, make([]Grant, GrantsMax+1)...)
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Acts: ActionGet})
+	refused(codeInvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Actions: ActionGet})
 	refused("invalid_parameter", storage.KindInvalid)
 	w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextCORS, Text: []byte("x"), Grants: []Grant{old}}, storage.KindInvalid, "invalid_parameter")
 
 	w.must(UpdateBucket{Name: "one", Block: new(BlockPublic)})
-	refused(codePublicBlocked, storage.KindForbidden, Grant{Acts: ActionGet})
+	refused(codePublicBlocked, storage.KindForbidden, Grant{Actions: ActionGet})
 	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, codePublicBlocked)
 	public := w.object("in/b", 1000)
-	public.Traits.Access = AccessPublic
+	public.Properties.Access = AccessPublic
 	w.refused(Header{}, public, storage.KindForbidden, codePublicBlocked)
-	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Traits: public.Traits}, storage.KindForbidden, codePublicBlocked)
+	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties}, storage.KindForbidden, codePublicBlocked)
 
 	b, _, err := w.f.Bucket("one")
 	if err != nil {
@@ -212,14 +212,14 @@ func TestVersionsOfGuests(t *testing.T) {
 	erase := DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "in/a", Version: VersionNull}}}
 	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
 
-	share(Grant{Account: "bob", Acts: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
+	share(Grant{Account: "bob", Actions: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
 	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
 	if r := w.do(by("bob"), erase); r.Err != nil || valueOf[ObjectsDeleted](t, r.Value).Refused[0] != codeDenied {
 		t.Errorf("without a right to versions: %+v", r)
 	}
 	w.refused(by("bob"), UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, codeDenied)
 
-	share(Grant{Account: "bob", Acts: ActionsOnObjects, Prefix: "in/"})
+	share(Grant{Account: "bob", Actions: ActionsOnObjects, Prefix: "in/"})
 	for _, c := range []Command{old, erase} {
 		if r := w.do(by("bob"), c); r.Err != nil {
 			t.Errorf("%T: %v", c, r.Err)

@@ -40,7 +40,7 @@ func TestTermsOfDeletingAVersion(t *testing.T) {
 		c = DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "a", Version: VersionNull}}, Bypass: true}
 		vary()
 
-		x.addObject(b, Object{Key: "a", Traits: ObjectProperties{Lock: lock}})
+		x.addObject(b, Object{Key: "a", Properties: ObjectProperties{Lock: lock}})
 		h.Actor = x.withKey(k).Actor
 		if code := x.deleteObjects(h, c).Refused[0]; code != "" {
 			return code
@@ -91,7 +91,7 @@ func TestTermsOfChangingALock(t *testing.T) {
 		c = UpdateObject{Bucket: "one", Key: "a", Retention: &next, Bypass: true}
 		vary()
 
-		x.addObject(x.requireBucket("one"), Object{Key: "a", Traits: ObjectProperties{Lock: was}})
+		x.addObject(x.requireBucket("one"), Object{Key: "a", Properties: ObjectProperties{Lock: was}})
 		x.updateObject(x.withKey(k), c)
 		return true
 	}, []term{
@@ -124,12 +124,12 @@ func TestTermsOfTheDefaultLock(t *testing.T) {
 		vary()
 
 		x.checkNewVersionLock(b, &o)
-		return o.Traits.Lock.Until == atDate+2*dayMillis
+		return o.Properties.Lock.Until == atDate+2*dayMillis
 	}, []term{
 		{"no default", func() { b.Lock.Mode = LockNone }, false},
-		{"its own retention", func() { o.Traits.Lock = ObjectLock{Mode: LockGovernance, Until: atDate + 1} }, false},
-		{"a legal hold", func() { o.Traits.Lock.Hold = true }, true},
-		{"a legal hold without locks", both(assign(&o.Traits.Lock.Hold, true), assign(&b.Lock.On, false)), "no_object_lock"},
+		{"its own retention", func() { o.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: atDate + 1} }, false},
+		{"a legal hold", func() { o.Properties.Lock.Hold = true }, true},
+		{"a legal hold without locks", both(assign(&o.Properties.Lock.Hold, true), assign(&b.Lock.On, false)), "no_object_lock"},
 		{"imported", func() { o.Origin.ID = "v1" }, false},
 	})
 }
@@ -146,7 +146,7 @@ func TestTermsOfErasingAfterATakedown(t *testing.T) {
 		x.putUpload(u)
 		vary()
 
-		x.addObject(x.requireBucket("one"), Object{Key: "a", Traits: ObjectProperties{Lock: lock}})
+		x.addObject(x.requireBucket("one"), Object{Key: "a", Properties: ObjectProperties{Lock: lock}})
 		part := Part{Number: 1, CID: oneGiB}
 		table.Put(x, partKey("u", 1), part)
 		content, _ := readBlobRecord(x, oneGiB)
@@ -180,7 +180,7 @@ func TestTermsOfExpiringAnObject(t *testing.T) {
 		b = Bucket{Name: "two", Account: "ann", Number: 2, DatesSet: atSettled + 1}
 		r = ExpiryRule{Prefix: "a", Days: 1, MinBytes: 5, BelowBytes: 6, Tags: []Tag{{"k", "1"}, {"l", "2"}}}
 		o = Object{Key: "ab", Size: 5, Modified: atSettled - dayMillis - 1}
-		o.Traits.Tags = slices.Clone(r.Tags)
+		o.Properties.Tags = slices.Clone(r.Tags)
 		vary()
 
 		b.Rules = append(b.Rules, r)
@@ -198,8 +198,8 @@ func TestTermsOfExpiringAnObject(t *testing.T) {
 		{"too small", func() { o.Size-- }, false},
 		{"too large", func() { o.Size++ }, false},
 		{"no largest size", func() { r.BelowBytes = 0 }, true},
-		{"a tag is missing", func() { o.Traits.Tags = o.Traits.Tags[:1] }, false},
-		{"a tag differs", func() { o.Traits.Tags[0].Value = "2" }, false},
+		{"a tag is missing", func() { o.Properties.Tags = o.Properties.Tags[:1] }, false},
+		{"a tag differs", func() { o.Properties.Tags[0].Value = "2" }, false},
 		{"a later rule too", func() { b.Rules = []ExpiryRule{{Days: 9}} }, true},
 		{"an earlier rule too", both(assign(&b.Rules, []ExpiryRule{{Days: 1}}), assign(&r.Days, 9)), true},
 		{"a future date", byDate(atSettled + dayMillis), false},
@@ -220,7 +220,7 @@ func (x *trial) expiresVersion(r ExpiryRule, versions []Object, at int) bool {
 	for i, o := range versions {
 		o.Key = "a"
 		o.Sequence = int64(i)
-		o.Taken = true // so it needs no content
+		o.TakenDown = true // so it needs no content
 		if i == len(versions)-1 && !o.Marker {
 			x.putCurrentVersion(&b, o)
 		} else {
@@ -241,7 +241,7 @@ func TestTermsOfExpiringAnOldVersion(t *testing.T) {
 
 	x.check(func(vary func()) any {
 		r = ExpiryRule{OldDays: 1, OldKept: 1}
-		old = Object{Traits: ObjectProperties{Lock: ObjectLock{Mode: LockGovernance, Until: atSettled}}}
+		old = Object{Properties: ObjectProperties{Lock: ObjectLock{Mode: LockGovernance, Until: atSettled}}}
 		next = Object{Modified: atSettled - dayMillis - 1}
 		newest = Object{Modified: atSettled}
 		vary()
@@ -256,8 +256,8 @@ func TestTermsOfExpiringAnOldVersion(t *testing.T) {
 		{"only a number", func() { r.OldDays = 0 }, true},
 		{"a rule for other things", func() { r = ExpiryRule{Days: 1, Markers: true} }, false},
 		{"not selected", func() { r.Prefix = "b" }, false},
-		{"retained", func() { old.Traits.Lock.Until++ }, false},
-		{"held", func() { old.Traits.Lock.Hold = true }, false},
+		{"retained", func() { old.Properties.Lock.Until++ }, false},
+		{"held", func() { old.Properties.Lock.Hold = true }, false},
 	})
 }
 
@@ -296,7 +296,7 @@ func TestTermsOfExpiringAMultipartUpload(t *testing.T) {
 	x.check(func(vary func()) any {
 		b := x.requireBucket("one")
 		r = ExpiryRule{Prefix: "a", UploadDays: 1}
-		u = Upload{ID: "u", Number: b.Number, Key: "ab", Begun: atSettled - dayMillis - 1, Ends: atSettled + 1}
+		u = Upload{ID: "u", Number: b.Number, Key: "ab", Begun: atSettled - dayMillis - 1, Expires: atSettled + 1}
 		vary()
 
 		b.Rules = []ExpiryRule{r}
@@ -307,8 +307,8 @@ func TestTermsOfExpiringAMultipartUpload(t *testing.T) {
 		return x.requireBucket("one").Uploads == 0
 	}, []term{
 		{"too young", func() { u.Begun++ }, false},
-		{"completed", func() { u.Ends = 0 }, false},
-		{"already aborted", func() { u.Ends-- }, false},
+		{"completed", func() { u.Expires = 0 }, false},
+		{"already aborted", func() { u.Expires-- }, false},
 		{"another bucket", func() { u.Number++ }, false},
 		{"another prefix", func() { u.Key = "ba" }, false},
 		{"disabled", func() { r.Disabled = true }, false},
@@ -324,7 +324,7 @@ func TestTermsOfAbortingAMultipartUpload(t *testing.T) {
 	foreign := assign(&u.By, "other")
 
 	x.check(func(vary func()) any {
-		u = Upload{ID: "u", Bucket: "one", Number: x.requireBucket("one").Number, Key: "a", By: "k", Ends: atDate + 1}
+		u = Upload{ID: "u", Bucket: "one", Number: x.requireBucket("one").Number, Key: "a", By: "k", Expires: atDate + 1}
 		k = keyOfAnn(S3Append)
 		vary()
 
@@ -332,8 +332,8 @@ func TestTermsOfAbortingAMultipartUpload(t *testing.T) {
 		x.abortUpload(x.withKey(k), AbortUpload{Upload: "u"})
 		return true
 	}, []term{
-		{"completed", func() { u.Ends = 0 }, "no_such_upload"},
-		{"expired", func() { u.Ends-- }, "no_such_upload"},
+		{"completed", func() { u.Expires = 0 }, "no_such_upload"},
+		{"expired", func() { u.Expires-- }, "no_such_upload"},
 		{"of an earlier bucket", func() { u.Number++ }, "no_such_upload"},
 		{"another account", func() { k.Account = "bob" }, codeDenied},
 		{"begun without a key", func() { u.By = "" }, true},
@@ -459,7 +459,7 @@ func TestTermsOfImportingOverTheNullVersion(t *testing.T) {
 		{"a client wrote it", func() { null.Origin.ID = "" }, "precondition_failed"},
 		{"a client edited it", func() { null.Origin.Edited = true }, "precondition_failed"},
 		{"deleting is denied", func() { b.Policy = denial(access.DeleteObject) }, codeDenied},
-		{"locked", func() { null.Traits.Lock = ObjectLock{Mode: LockGovernance, Until: atDate} }, codeLocked},
+		{"locked", func() { null.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: atDate} }, codeLocked},
 		{"a client wrote it, and it stays", both(assign(&null.Origin.ID, ""), assign(&in.Null, false)), true},
 	})
 }
@@ -470,7 +470,7 @@ func TestTermsOfPublicACLs(t *testing.T) {
 	var b Bucket
 	var o Object
 	var version string
-	ownACL := assign(&o.Traits, ObjectProperties{Access: AccessPublic, AnyHost: true})
+	ownACL := assign(&o.Properties, ObjectProperties{Access: AccessPublic, AnyHost: true})
 
 	x.check(func(vary func()) any {
 		b = Bucket{Name: "one", Account: "ann", Public: true, AnyHost: true}
@@ -478,14 +478,14 @@ func TestTermsOfPublicACLs(t *testing.T) {
 		version = ""
 		vary()
 
-		o.Traits = o.Traits.WithoutDomain()
+		o.Properties = o.Properties.WithoutDomain()
 		return b.WithoutDomain().Shows(anonymous, o, version)
 	}, []term{
 		{"a private bucket", func() { b.Public = false }, false},
-		{"a private object", func() { o.Traits.Access = AccessPrivate }, false},
+		{"a private object", func() { o.Properties.Access = AccessPrivate }, false},
 		{"a public object", both(assign(&b.Public, false), ownACL), true},
 		{"the bucket needs a domain", func() { b.AnyHost = false }, false},
-		{"the object needs a domain", both(assign(&b.Public, false), assign(&o.Traits.Access, AccessPublic)), false},
+		{"the object needs a domain", both(assign(&b.Public, false), assign(&o.Properties.Access, AccessPublic)), false},
 		{"ACLs are disabled", func() { b.Ownership = OwnershipEnforced }, false},
 		{"ACLs are ignored", func() { b.Block = NewPublicBlock(IgnorePublicACLs) }, false},
 		{"all is blocked", func() { b.Block = BlockPublic }, false},
@@ -513,7 +513,7 @@ func TestTermsOfBucketPolicies(t *testing.T) {
 		granting := Bucket{Name: "one", Account: "ann", Block: block}
 		stating := granting
 		for _, account := range readers {
-			granting.Grants = append(granting.Grants, Grant{Account: account, Acts: ActionGet})
+			granting.Grants = append(granting.Grants, Grant{Account: account, Actions: ActionGet})
 			s := ScopePolicy(S3Get)[0]
 			if account != anonymous {
 				s.Accounts = []string{account}
@@ -636,7 +636,7 @@ func TestTermsOfTransferringABucket(t *testing.T) {
 		{"a grant names the owner", func() { b.Grants = []Grant{{Account: "bob"}} }, CodePolicyNamesOwner},
 		{"a statement does", func() { b.Policy = access.Policy{{Accounts: []string{"bob"}}} }, CodePolicyNamesOwner},
 		{"above the quota", func() { b.OldBytes = 1 }, "insufficient_storage"},
-		{"its event target is only for the owner", func() { b.Events = []EventRule{{Target: "hook"}} }, CodeTargetDenied},
+		{"its event target is only for the owner", func() { b.Events = []EventRule{{Webhook: "hook"}} }, CodeTargetDenied},
 	})
 }
 
@@ -700,7 +700,7 @@ func TestTermsOfPublishingAndLocking(t *testing.T) {
 		p = ObjectProperties{Access: AccessPublic}
 		vary()
 
-		table.AbortOnError(b.CheckTraits(a, p))
+		table.AbortOnError(b.CheckProperties(a, p))
 		return true
 	}, []term{
 		{"a guest", guest, codeDenied},
@@ -753,7 +753,7 @@ func TestTermsOfRepeatingAWrite(t *testing.T) {
 		return c.hasContentOf(o)
 	}, []term{
 		{"multipart", func() { o.Upload = "u" }, false},
-		{"taken down", func() { o.Taken = true }, false},
+		{"taken down", func() { o.TakenDown = true }, false},
 		{"another mode", func() { o.Encryption.Mode = Unencrypted }, false},
 		{"the client's key", func() { o.Encryption.Mode, c.Encryption.Mode = WithClientKey, WithClientKey }, false},
 		{"another size", func() { c.CID = sized(gib+1, 2) }, false},

@@ -88,7 +88,7 @@ func (t *tx) checkTransfer(b Bucket, to Account) {
 	refuseIf(b.policyNames(b.Account), storage.KindConflict, CodePolicyNamesOwner)
 	refuseIf(hasRows(t, accountBucketsPrefix(to.ID), BucketsMax), storage.KindConflict, CodeTooManyBuckets)
 	for _, r := range b.Events {
-		v, _ := webhooks.Get(t, r.Target)
+		v, _ := webhooks.Get(t, r.Webhook)
 		refuseIf(!v.allowsAccount(to.ID), storage.KindConflict, CodeTargetDenied)
 	}
 	t.requireWithinQuotas(to.withoutDeleted(), b.UsedBytes(), b.Objects+b.Versions+b.Uploads+b.ExtraItems+b.References, true)
@@ -229,8 +229,8 @@ func (t *tx) moveParts(b Bucket, o *Object) {
 		return
 	}
 	o.Upload = t.retainTwin(u, b.Account)
-	t.updateUploadLock(o.Upload, ObjectLock{}, o.Traits.Lock)
-	t.updateUploadLock(u.ID, o.Traits.Lock, ObjectLock{})
+	t.updateUploadLock(o.Upload, ObjectLock{}, o.Properties.Lock)
+	t.updateUploadLock(u.ID, o.Properties.Lock, ObjectLock{})
 	t.releaseUpload(u.ID)
 	table.Put(t, versionRowKey(t, b.Number, o.Key, o.Sequence), *o)
 }

@@ -145,7 +145,7 @@ func TestTransferLeavesNoRights(t *testing.T) {
 	ann, give := withKeyOf("ann"), TransferBucket{"one", "bob"}
 	w.must(SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve", Role: Writer}}})
 	w.mustAs(ann, BeginUpload{ID: "u", Bucket: "one", Key: "big"})
-	share(Grant{Account: "ann", Acts: ActionGet})
+	share(Grant{Account: "ann", Actions: ActionGet})
 	w.refused(Header{}, give, storage.KindConflict, CodePolicyNamesOwner)
 	share()
 	w.must(UpdateAccount{ID: "bob", QuotaBytes: new(int64(1999))})

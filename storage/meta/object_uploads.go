@@ -23,8 +23,8 @@ type Upload struct {
 	Account string `cbor:"4,keyasint"`
 	Key     string `cbor:"5,keyasint"`
 	Begun   int64  `cbor:"6,keyasint"`
-	// Ends is when the upload expires. It is 0 while the upload is complete and at least one object uses its parts.
-	Ends     int64        `cbor:"7,keyasint,omitempty"`
+	// Expires is when the upload expires. It is 0 while the upload is complete and at least one object uses its parts.
+	Expires  int64        `cbor:"7,keyasint,omitempty"`
 	Revision uint64       `cbor:"8,keyasint,omitempty"` // grows with each change of its parts
 	Header   ObjectHeader `cbor:"9,keyasint,omitzero"`  // header of the future object; cleared on completion
 
@@ -38,7 +38,7 @@ type Upload struct {
 	// limit. It is 0 if the upload began before the cluster reached the feature level Level3.
 	References int64 `cbor:"13,keyasint,omitempty"`
 
-	Traits ObjectProperties `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
+	Properties ObjectProperties `cbor:"14,keyasint,omitzero"` // lock, tags and ACL of the future object; cleared on completion
 
 	// LockedUntil is the latest retention date that any object using these parts has had. Holds is how
 	// many of those objects have a legal hold.
@@ -95,14 +95,14 @@ const (
 
 // BeginUpload begins an upload in parts; applying it returns an [Upload].
 type BeginUpload struct {
-	ID     string           `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
-	Bucket string           `cbor:"2,keyasint"`
-	Key    string           `cbor:"3,keyasint"`
-	Header ObjectHeader     `cbor:"4,keyasint,omitzero"`
-	Traits ObjectProperties `cbor:"5,keyasint,omitzero"`
-	Match  ObjectMatch      `cbor:"6,keyasint,omitzero"` // checked now, and again on completion
-	Origin string           `cbor:"7,keyasint,omitempty"`
-	Sums   UploadSums       `cbor:"30,keyasint,omitzero"`
+	ID         string           `cbor:"1,keyasint"` // random; refused with id_taken if there is such an upload
+	Bucket     string           `cbor:"2,keyasint"`
+	Key        string           `cbor:"3,keyasint"`
+	Header     ObjectHeader     `cbor:"4,keyasint,omitzero"`
+	Properties ObjectProperties `cbor:"5,keyasint,omitzero"`
+	Match      ObjectMatch      `cbor:"6,keyasint,omitzero"` // checked now, and again on completion
+	Origin     string           `cbor:"7,keyasint,omitempty"`
+	Sums       UploadSums       `cbor:"30,keyasint,omitzero"`
 
 	Encryption Encryption `cbor:"8,keyasint,omitzero"`
 }
@@ -191,7 +191,7 @@ func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 // the client is allowed at least one of the actions in `actions`.
 func (t *tx) requireUnfinishedUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, b := t.requireUpload(h, id, actions)
-	refuseIf(u.Ends == 0, storage.KindNotFound, "no_such_upload")
+	refuseIf(u.Expires == 0, storage.KindNotFound, "no_such_upload")
 	return u, b
 }
 
@@ -199,7 +199,7 @@ func (t *tx) requireUnfinishedUpload(h Header, id string, actions access.Actions
 // the command unless the client is allowed at least one of the actions in `actions`.
 func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
-	refuseIf(!ok || u.Ends != 0 && u.Ends <= t.now.Date, storage.KindNotFound, "no_such_upload")
+	refuseIf(!ok || u.Expires != 0 && u.Expires <= t.now.Date, storage.KindNotFound, "no_such_upload")
 	b, ok := buckets.Get(t, u.Bucket)
 	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
 	h.requireFactsFor(b.Policy)
@@ -209,7 +209,7 @@ func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload,
 		t.require(t.client(h).Decide(nil, q.For(access.Replace)), codeAppendOnly)
 	}
 	t.requireOwnerNotDeleted(b.Account)
-	if u.Ends != 0 && b.Transfer != nil {
+	if u.Expires != 0 && b.Transfer != nil {
 		t.moveUpload(&u, b.Account)
 	}
 	return u, b
@@ -236,18 +236,18 @@ func (t *tx) completedUpload(id string) Upload {
 }
 
 func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
-	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Traits)
+	b := t.requireUploadAccess(h, c.Bucket, c.Key, c.Encryption.Mode, c.Properties)
 	checkObjectKey(c.Key)
-	table.AbortOnError(b.CheckTraits(h.Actor, c.Traits))
-	t.checkProperties(h, b, c.Traits, false)
+	table.AbortOnError(b.CheckProperties(h.Actor, c.Properties))
+	t.checkProperties(h, b, c.Properties, false)
 	refuseInvalidIf(c.ID == "" || len(c.ID) > uploadIDMax || bytes.ContainsAny([]byte(c.ID), "\x00."), "id", "1 to 64 bytes without NUL and dots")
 	refuseInvalidIf(c.Header.Bytes() > ObjectHeaderMax, "header", "at most 8192 bytes")
-	c.Traits.checkTags()
+	c.Properties.checkTags()
 	if c.Origin != "" {
 		t.requireMayImport(h, b, &Import{Origin: c.Origin})
-		t.requireImportedLock(h, b, c.Traits.Lock)
+		t.requireImportedLock(h, b, c.Properties.Lock)
 	}
-	t.checkLock(b, c.Traits.Lock, c.Origin != "")
+	t.checkLock(b, c.Properties.Lock, c.Origin != "")
 	refuseInvalidIf(len(c.Sums.Algorithm) > objectFieldMax, "sums", "at most 100 bytes")
 	if c.Match != (ObjectMatch{}) {
 		c.Match.checkLimits()
@@ -257,8 +257,8 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	requireBelowLimit(b.Uploads, uploadsMax)
 	t.requireRowAbsent(uploadKey(c.ID))
 	u := Upload{
-		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Traits: c.Traits, Sums: c.Sums,
-		Ends: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match, Origin: c.Origin, Encryption: c.Encryption,
+		ID: c.ID, Bucket: b.Name, Number: b.Number, Account: b.Account, Key: c.Key, Begun: t.now.Date, Header: c.Header, Properties: c.Properties, Sums: c.Sums,
+		Expires: t.now.Date + t.cache.settings.UploadDays()*dayMillis, Match: c.Match, Origin: c.Origin, Encryption: c.Encryption,
 	}
 	if t.level() >= Level3 {
 		u.By = h.Actor.Key
@@ -269,7 +269,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	t.addUploadItems(&b, &u, u.References-1)
 	t.putBucket(b)
 	t.Set(u.listKey(), nil)
-	t.scheduleRemoval(u.Ends, dueUpload, []byte(u.ID))
+	t.scheduleRemoval(u.Expires, dueUpload, []byte(u.ID))
 	t.putUpload(u)
 	return u
 }
@@ -281,7 +281,7 @@ func (t *tx) countUpload(u *Upload) {
 	if a.Free.Uploads >= UploadsMax {
 		refuse(storage.KindForbidden, "too_many_uploads", map[string]any{"limit": int64(UploadsMax)})
 	}
-	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Traits.tagBytes() + len(u.Origin))
+	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Properties.tagBytes() + len(u.Origin))
 	t.requireWithinQuotas(a, 0, u.References, true)
 	a.Free.Uploads++
 	a.Free.References += u.References
@@ -360,7 +360,7 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	seen := t.objectUnlessExpired(b, old)
 	in := cmp.Or(c.Import, &Import{})
 	c.ETag = cmp.Or(in.ETag, c.ETag)
-	if u.Ends == 0 {
+	if u.Expires == 0 {
 		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
 		return b.objectWrittenResult(*seen)
 	}
@@ -372,13 +372,13 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	refuseInvalidIf((in.Origin == "") != (u.Origin == ""), "origin", "only and always for an upload that began with one")
 	if c.Import != nil {
 		t.checkImportedVersion(h, b, u.Key, old, c.Import)
-		t.requireImportedLock(h, b, u.Traits.Lock)
+		t.requireImportedLock(h, b, u.Properties.Lock)
 	}
 	t.requireMayChange(h, b, seen, access.Replace)
-	requireByPolicies(t.client(h).DecideProperties(&b, u.Request(access.PutObject, h.Actor.Key), u.Traits))
+	requireByPolicies(t.client(h).DecideProperties(&b, u.Request(access.PutObject, h.Actor.Key), u.Properties))
 	t.checkMayOverwrite(h, b, u.Key, false)
 	o := Object{
-		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Traits: u.Traits,
+		Key: u.Key, Size: c.Size, ETag: c.ETag, Modified: t.now.Date, Upload: u.ID, Parts: c.Parts, Header: u.Header, Checksum: c.Checksum, Properties: u.Properties,
 		Encryption: u.Encryption,
 	}
 	c.Import.stamp(&o)
@@ -388,10 +388,10 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	for _, n := range c.Drop {
 		t.dropPart(u, n)
 	}
-	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
+	t.cancelRemoval(u.Expires, dueUpload, []byte(u.ID))
 	t.unlistAndUncountUpload(&u)
 	b.uncountUpload(u)
-	u.Ends, u.Header, u.Traits, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size+c.Overhead, 1, ""
+	u.Expires, u.Header, u.Properties, u.Size, u.Objects, u.By = 0, ObjectHeader{}, ObjectProperties{}, c.Size+c.Overhead, 1, ""
 	u.PartBytes, u.ExtraItems, u.Match, u.Origin, u.Encryption = 0, 0, ObjectMatch{}, "", Encryption{Mode: u.Encryption.Mode}
 	t.putUpload(u)
 	t.applyDefaultLock(b, &o)
@@ -416,13 +416,13 @@ func (t *tx) abortUpload(h Header, c AbortUpload) none {
 // remove its parts. The caller must update the bucket.
 func (t *tx) abortUploadNow(u Upload) {
 	t.unlistAndUncountUpload(&u)
-	if u.Ends <= t.now.Settled { // it has expired, and waits for the sweep already
+	if u.Expires <= t.now.Settled { // it has expired, and waits for the sweep already
 		t.putUpload(u)
 		return
 	}
-	t.cancelRemoval(u.Ends, dueUpload, []byte(u.ID))
-	u.Ends = t.now.Settled
-	t.scheduleRemoval(u.Ends, dueUpload, []byte(u.ID))
+	t.cancelRemoval(u.Expires, dueUpload, []byte(u.ID))
+	u.Expires = t.now.Settled
+	t.scheduleRemoval(u.Expires, dueUpload, []byte(u.ID))
 	t.putUpload(u)
 }
 
@@ -466,8 +466,8 @@ func (t *tx) releaseUpload(id string) {
 		t.adjustUploadRefCount(u, -1)
 		return
 	}
-	u.Objects, u.Ends = 0, t.now.Settled
-	t.scheduleRemoval(u.Ends, dueUpload, []byte(id))
+	u.Objects, u.Expires = 0, t.now.Settled
+	t.scheduleRemoval(u.Expires, dueUpload, []byte(id))
 	t.putUpload(u)
 }
 
@@ -516,7 +516,7 @@ func (t *tx) markObjectTakenDown(holder string) {
 		modifyRecord(t, row, func(p *Part) { p.TakenDown = true })
 		return
 	}
-	modifyRecord(t, row, func(o *Object) { o.Taken = true })
+	modifyRecord(t, row, func(o *Object) { o.TakenDown = true })
 }
 
 // UploadState is an upload and a page of its parts, read from one consistent view of the metadata.
@@ -528,11 +528,11 @@ type UploadState struct {
 }
 
 // Upload returns an upload with up to limit parts whose numbers are greater than `after`. It finds
-// completed uploads, too: their Ends is 0.
+// completed uploads, too: their Expires is 0.
 func (f *FSM) Upload(id string, after int64, limit int) (s UploadState, err error) {
 	err = f.viewSnapshot("Upload", func(r table.Reader) {
 		s.Upload, s.Found = table.Get[Upload](r, uploadKey(id))
-		if s.Found = s.Found && (s.Upload.Ends == 0 || s.Upload.Ends > f.Now()); !s.Found {
+		if s.Found = s.Found && (s.Upload.Expires == 0 || s.Upload.Expires > f.Now()); !s.Found {
 			return
 		}
 		s.Parts, s.More, _ = readParts(r, id, after, limit)

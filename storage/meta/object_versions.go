@@ -490,7 +490,7 @@ const codeLocked = "object_locked"
 // requireNotLocked refuses a client's deletion of a locked version, unless the client bypasses a lock in governance
 // mode.
 func (t *tx) requireNotLocked(h Header, b Bucket, o Object, bypass bool) {
-	lock := o.Traits.Lock
+	lock := o.Properties.Lock
 	if !lock.isInForce(t.now.Settled) {
 		return
 	}

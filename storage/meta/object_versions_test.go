@@ -69,7 +69,7 @@ func (s *versionScript) step() {
 		v := &versionInModel{etag: c.ETag, size: c.CID.Size()}
 		if s.lock && s.pick(2) == 0 {
 			v.locked = s.w.now + int64(1+s.pick(3))*dayMillis
-			c.Traits.Lock = ObjectLock{Mode: LockCompliance, Until: v.locked}
+			c.Properties.Lock = ObjectLock{Mode: LockCompliance, Until: v.locked}
 		}
 		s.written(name, v, s.w.must(c))
 	case 3: // one version becomes the newest again
@@ -347,7 +347,7 @@ func TestLocks(t *testing.T) {
 	} {
 		for key, may := range map[string]bool{"ann-writes": c.writes, "ann-bypasses": c.bypass} {
 			p := w.object("a", 100)
-			p.Traits.Lock = in(c.was)
+			p.Properties.Lock = in(c.was)
 			id := valueOf[ObjectWritten](t, w.must(p)).Version
 			if c.already {
 				w.now += 3 * dayMillis
@@ -381,11 +381,11 @@ func TestLocksOutlastTakedowns(t *testing.T) {
 	w.must(w.raise(LevelNewest))
 	w.must(CreateBucket{Name: "one", Account: "ann", Lock: true})
 	locked := w.object("a", 100)
-	locked.Traits.Lock = ObjectLock{Mode: LockCompliance, Until: w.now + 40*dayMillis}
+	locked.Properties.Lock = ObjectLock{Mode: LockCompliance, Until: w.now + 40*dayMillis}
 	w.must(locked)
 	free := w.object("b", 100)
 	w.must(free)
-	w.must(BeginUpload{ID: "up", Bucket: "one", Key: "parts", Traits: ObjectProperties{Lock: ObjectLock{Hold: true}}})
+	w.must(BeginUpload{ID: "up", Bucket: "one", Key: "parts", Properties: ObjectProperties{Lock: ObjectLock{Hold: true}}})
 	part := sized(200, 77)
 	w.must(PutPart{Upload: "up", Number: 1, CID: part, ETag: "p", Receipts: w.proof(part)})
 	w.must(CompleteUpload{Upload: "up", Revision: 1, Parts: 1, Size: 200, ETag: "p-1"})

@@ -12,9 +12,9 @@ import (
 // records of the links stay until they expire. So the links work again once the destination
 // is allowed again. Applying it returns nothing.
 type BlockDestination struct {
-	Target string `cbor:"1,keyasint"`
-	Block  bool   `cbor:"2,keyasint"`
-	Reason string `cbor:"3,keyasint"`
+	Destination string `cbor:"1,keyasint"`
+	Block       bool   `cbor:"2,keyasint"`
+	Reason      string `cbor:"3,keyasint"`
 }
 
 // Limits of a BlockDestination, in bytes.
@@ -63,16 +63,16 @@ func isDestinationBlocked(r table.Reader, destination string) bool {
 
 // blockDestination blocks or unblocks short links to a URL, and records the decision in tableTakedowns.
 func (t *tx) blockDestination(_ Header, c BlockDestination) none {
-	refuseInvalidIf(c.Target == "" || len(c.Target) > destinationMax, "target", "1 to 8192 bytes")
+	refuseInvalidIf(c.Destination == "" || len(c.Destination) > destinationMax, "target", "1 to 8192 bytes")
 	refuseInvalidIf(len(c.Reason) > reasonMax, "reason", "at most 4000 bytes")
-	k := destinationKey(c.Target)
+	k := destinationKey(c.Destination)
 	if !c.Block {
 		t.Del(k)
 	} else {
 		table.Put(t, k, t.now.Date)
 	}
-	record := takedown{Block: c.Block, Reason: c.Reason, Time: t.now.Date, Target: c.Target}
+	record := takedown{Block: c.Block, Reason: c.Reason, Time: t.now.Date, Destination: c.Destination}
 	table.Put(t, key(tableTakedowns).u64(t.index).raw(k[1:]), record)
-	t.recordTakedown(c.Target, c.Block, c.Reason)
+	t.recordTakedown(c.Destination, c.Block, c.Reason)
 	return none{}
 }

@@ -5,18 +5,18 @@ import (
 	"ringbin/storage/table"
 )
 
-// Link is the record of a short link, which redirects to its Target.
+// Link is the record of a short link, which redirects to its Destination.
 type Link struct {
-	ID        string   `cbor:"1,keyasint"`
-	Target    string   `cbor:"2,keyasint"`
-	Title     string   `cbor:"3,keyasint"`
-	Account   string   `cbor:"4,keyasint"` // id of the account that owns the link
-	Created   int64    `cbor:"5,keyasint"`
-	Expires   int64    `cbor:"6,keyasint,omitempty"` // 0: never
-	DeleteKey [32]byte `cbor:"7,keyasint"`           // SHA-256 of the delete key
-	Clicks    int64    `cbor:"8,keyasint,omitempty"`
-	LastClick int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
-	Index     uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below Level2
+	ID          string   `cbor:"1,keyasint"`
+	Destination string   `cbor:"2,keyasint"`
+	Title       string   `cbor:"3,keyasint"`
+	Account     string   `cbor:"4,keyasint"` // id of the account that owns the link
+	Created     int64    `cbor:"5,keyasint"`
+	Expires     int64    `cbor:"6,keyasint,omitempty"` // 0: never
+	DeleteKey   [32]byte `cbor:"7,keyasint"`           // SHA-256 of the delete key
+	Clicks      int64    `cbor:"8,keyasint,omitempty"`
+	LastClick   int64    `cbor:"9,keyasint,omitempty"`  // 0: none yet
+	Index       uint64   `cbor:"10,keyasint,omitempty"` // log index of the entry that made the link; 0 below Level2
 	// References is the amount that the link adds to its account's Usage.References, which quotas limit. It is 0 for
 	// links created before the cluster reached the feature level Level3.
 	References int64 `cbor:"11,keyasint,omitempty"`
@@ -24,15 +24,15 @@ type Link struct {
 
 // CreateLink makes a short link; applying it returns a [Link].
 type CreateLink struct {
-	ID        string   `cbor:"1,keyasint"`
-	Account   string   `cbor:"2,keyasint"`
-	Target    string   `cbor:"3,keyasint"`
-	Title     string   `cbor:"4,keyasint"`
-	Created   int64    `cbor:"5,keyasint"`
-	Expires   int64    `cbor:"6,keyasint"` // 0: never
-	DeleteKey [32]byte `cbor:"7,keyasint"`
-	Chosen    bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; from Level3 on
-	Imported  bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
+	ID          string   `cbor:"1,keyasint"`
+	Account     string   `cbor:"2,keyasint"`
+	Destination string   `cbor:"3,keyasint"`
+	Title       string   `cbor:"4,keyasint"`
+	Created     int64    `cbor:"5,keyasint"`
+	Expires     int64    `cbor:"6,keyasint"` // 0: never
+	DeleteKey   [32]byte `cbor:"7,keyasint"`
+	Chosen      bool     `cbor:"8,keyasint,omitempty"` // the owner chose the id; from Level3 on
+	Imported    bool     `cbor:"9,keyasint,omitempty"` // the id is from another host
 }
 
 func (c CreateLink) requiredLevel() Level { return level3If(c.Chosen || c.Imported) }
@@ -40,9 +40,9 @@ func (c CreateLink) requiredLevel() Level { return level3If(c.Chosen || c.Import
 // UpdateLink changes the fields of a short link that are not nil; applying it returns the [Link]. The target can't be
 // changed while an abuse report about the link awaits the operator's decision.
 type UpdateLink struct {
-	ID     string  `cbor:"1,keyasint"`
-	Target *string `cbor:"2,keyasint,omitempty"`
-	Title  *string `cbor:"3,keyasint,omitempty"`
+	ID          string  `cbor:"1,keyasint"`
+	Destination *string `cbor:"2,keyasint,omitempty"`
+	Title       *string `cbor:"3,keyasint,omitempty"`
 }
 
 // DeleteLink removes a short link; applying it returns the removed [Link].
@@ -99,13 +99,13 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	t.requireIDNeverIssued(c.ID)
 	t.requireFutureExpiry(c.Expires)
 	a := t.requireLiveAccount(c.Account)
-	refuseIf(isDestinationBlocked(t, c.Target), storage.KindForbidden, "content_blocked")
+	refuseIf(isDestinationBlocked(t, c.Destination), storage.KindForbidden, "content_blocked")
 	requireBelowItemLimit(a.Links)
 	l := Link{
-		ID: c.ID, Target: c.Target, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
+		ID: c.ID, Destination: c.Destination, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
 	}
 	if t.level() >= Level3 {
-		l.References = quotaCostOfText(len(l.Target) + len(l.Title))
+		l.References = quotaCostOfText(len(l.Destination) + len(l.Title))
 		t.requireWithinQuotas(a, 0, l.References, true)
 	}
 	t.adjustLinkCount(l, 1)
@@ -130,11 +130,11 @@ func (t *tx) deleteLink(_ Header, c DeleteLink) Link {
 
 func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	l, ok := t.findLiveLink(c.ID)
-	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
+	refuseMissingIf(!ok || isDestinationBlocked(t, l.Destination))
 	t.requireOwnerNotDeleted(l.Account)
 	t.adjustLinkCount(l, -1)
-	if c.Target != nil && *c.Target != l.Target {
-		refuseIf(isDestinationBlocked(t, *c.Target), storage.KindForbidden, "content_blocked")
+	if c.Destination != nil && *c.Destination != l.Destination {
+		refuseIf(isDestinationBlocked(t, *c.Destination), storage.KindForbidden, "content_blocked")
 		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
 		// that decision: it was about the old target.
 		reported := Item{Kind: ItemLink, ID: l.ID}.reportKey()
@@ -143,13 +143,13 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 		if r.Dismissed != 0 {
 			t.Del(reported)
 		}
-		l.Target = *c.Target
+		l.Destination = *c.Destination
 	}
 	if c.Title != nil {
 		l.Title = *c.Title
 	}
 	a := t.mustGetOwner(l.Account)
-	l.References = quotaCostOfText(len(l.Target) + len(l.Title))
+	l.References = quotaCostOfText(len(l.Destination) + len(l.Title))
 	t.requireWithinQuotas(a, 0, l.References, true)
 	t.adjustLinkCount(l, 1)
 	links.put(t, l)
@@ -158,7 +158,7 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 
 func (t *tx) setLinkExpiry(_ Header, c SetLinkExpiry) Link {
 	l, ok := t.findLiveLink(c.ID)
-	refuseMissingIf(!ok || isDestinationBlocked(t, l.Target))
+	refuseMissingIf(!ok || isDestinationBlocked(t, l.Destination))
 	t.requireOwnerNotDeleted(l.Account)
 	t.requireFutureExpiry(c.Expires)
 	l.Expires = c.Expires
@@ -177,7 +177,7 @@ func (f *FSM) Link(id string, now int64) (l Link, found bool, err error) {
 
 func readLink(r table.Reader, id string, now int64) (Link, bool) {
 	l, ok := links.Get(r, id)
-	if !ok || !l.isLive(now) || isDestinationBlocked(r, l.Target) {
+	if !ok || !l.isLive(now) || isDestinationBlocked(r, l.Destination) {
 		return Link{}, false
 	}
 	return l, true

@@ -11,7 +11,7 @@ import (
 func (w *world) link(id, account string) CreateLink {
 	now := w.now / 1000 * 1000
 	return CreateLink{
-		ID: id, Account: account, Target: "https://example.org/" + id, Title: "An example", Created: now, Expires: now + dayMillis,
+		ID: id, Account: account, Destination: "https://example.org/" + id, Title: "An example", Created: now, Expires: now + dayMillis,
 		DeleteKey: [32]byte{9},
 	}
 }
@@ -29,7 +29,7 @@ func TestLinks(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	want := Link{
-		ID: "l1", Target: "https://example.org/l1", Title: "An example", Account: "ann", Created: testStart, Expires: testStart + dayMillis,
+		ID: "l1", Destination: "https://example.org/l1", Title: "An example", Account: "ann", Created: testStart, Expires: testStart + dayMillis,
 		DeleteKey: [32]byte{9},
 	}
 	equal(t, "value", w.must(w.link("l1", "ann")), want)
@@ -121,17 +121,17 @@ func TestLinkLeadsElsewhere(t *testing.T) {
 	chosen.Chosen = true
 	w.must(chosen)
 	item := Item{ItemLink, "my-talk"}
-	second := UpdateLink{ID: "my-talk", Target: new("https://example.org/2")}
+	second := UpdateLink{ID: "my-talk", Destination: new("https://example.org/2")}
 	l, _ := w.must(second).(Link)
-	equal(t, "changed", []string{l.Target, l.Title}, []string{"https://example.org/2", "An example"})
+	equal(t, "changed", []string{l.Destination, l.Title}, []string{"https://example.org/2", "An example"})
 	l, _ = w.must(UpdateLink{ID: "my-talk", Title: new(strings.Repeat("t", 2000))}).(Link)
 	equal(t, "references", []int64{l.References, w.account("ann").Free.References}, []int64{2, 2})
 
 	// The owner of a reported link can't send visitors elsewhere before the decision.
 	w.must(report(item, 1))
-	third := UpdateLink{ID: "my-talk", Target: new("https://example.org/3")}
+	third := UpdateLink{ID: "my-talk", Destination: new("https://example.org/3")}
 	w.refused(none, third, storage.KindConflict, "link_reported")
-	w.must(UpdateLink{ID: "my-talk", Target: second.Target, Title: new("the same target")})
+	w.must(UpdateLink{ID: "my-talk", Destination: second.Destination, Title: new("the same target")})
 	w.must(DismissReports{Items: []Item{item}})
 	w.must(third)
 	r, _, err := w.f.ReportsOf(item)
@@ -139,9 +139,9 @@ func TestLinkLeadsElsewhere(t *testing.T) {
 		t.Errorf("the decision on the old target holds for the new one: %+v, %v", r, err)
 	}
 
-	w.must(BlockDestination{Target: "https://evil.example/", Block: true, Reason: "phishing"})
-	w.refused(none, UpdateLink{ID: "my-talk", Target: new("https://evil.example/")}, storage.KindForbidden, "content_blocked")
-	w.must(BlockDestination{Target: *third.Target, Block: true, Reason: "phishing"})
+	w.must(BlockDestination{Destination: "https://evil.example/", Block: true, Reason: "phishing"})
+	w.refused(none, UpdateLink{ID: "my-talk", Destination: new("https://evil.example/")}, storage.KindForbidden, "content_blocked")
+	w.must(BlockDestination{Destination: *third.Destination, Block: true, Reason: "phishing"})
 	w.refused(none, second, storage.KindNotFound, "not_found")
 	w.sound(t)
 }

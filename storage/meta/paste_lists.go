@@ -53,7 +53,7 @@ func listIndexRow(letter byte, record []byte) (k, v []byte) {
 	case tableLinks:
 		l := table.Decode[Link](nil, record)
 		k = listIndexPrefix(letter, l.Account).timeDesc(l.Created).u64(^l.Index).str(l.ID)
-		return k, encodeListValue(l.Expires, 0, l.Clicks, destinationKey(l.Target)[1:], l.Title+" "+l.Target)
+		return k, encodeListValue(l.Expires, 0, l.Clicks, destinationKey(l.Destination)[1:], l.Title+" "+l.Destination)
 	case tableNotes:
 		if n := table.Decode[Note](nil, record); n.HasContent() {
 			k = listIndexPrefix(letter, n.Account).timeDesc(n.Created).u64(0).str(n.Hash)

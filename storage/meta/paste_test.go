@@ -101,7 +101,7 @@ func TestCreatePasteRefuses(t *testing.T) {
 	w.must(SetSettings{Patch: SettingsPatch{AnonymousQuotaBytes: new(int64(1500))}})
 	w.must(BlockContent{CID: blocked, Block: true})
 	w.must(w.paste("taken", anonymous, cid))
-	w.must(CreateLink{ID: "link", Account: "ann", Target: "https://example.org/"})
+	w.must(CreateLink{ID: "link", Account: "ann", Destination: "https://example.org/"})
 	w.must(DeleteLink{ID: "link"})
 	none := Header{}
 	for name, c := range map[string]struct {
@@ -148,7 +148,7 @@ func TestOwnedLimit(t *testing.T) {
 		x.putAccount(a)
 	})
 	w.must(w.paste("p1", "ann", sized(5, 1)))
-	link := CreateLink{ID: "l1", Account: "ann", Target: "https://example.org/"}
+	link := CreateLink{ID: "l1", Account: "ann", Destination: "https://example.org/"}
 	w.must(link)
 	details := w.refused(Header{}, w.paste("p2", "ann", sized(5, 1)), storage.KindInvalid, "owned_limit_reached")
 	equal(t, "details", details, map[string]any{"limit": int64(ownedMax)})
@@ -198,7 +198,7 @@ func TestIDsAreNeverUsedAgain(t *testing.T) {
 	w := newCluster(t)
 	cid := sized(5, 1)
 	link := func(id string) CreateLink {
-		return CreateLink{ID: id, Account: "ann", Target: "https://example.org/", Created: w.now, Expires: w.now + dayMillis}
+		return CreateLink{ID: id, Account: "ann", Destination: "https://example.org/", Created: w.now, Expires: w.now + dayMillis}
 	}
 	for _, id := range []string{"lives", "deleted", "expired", "swept", "erased"} {
 		w.must(w.paste(id, "ann", cid))

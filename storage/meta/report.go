@@ -218,7 +218,7 @@ func (t *tx) dismissReports(_ Header, c DismissReports) int64 {
 // Waiting is a reported item that awaits the operator's decision, with a description of its content.
 type Waiting struct {
 	Reported
-	Shown ItemDetails
+	Details ItemDetails
 }
 
 // Reports lists the items reported as abuse that await the operator's decision. It omits items that
@@ -230,8 +230,8 @@ func (f *FSM) Reports(cursor string, limit int, now int64) (page []Waiting, next
 			if w.Reported = table.Decode[Reported](k, v); len(w.Reports) == 0 {
 				return w, false
 			}
-			w.Shown, ok = readItemDetails(r, w.Item, now)
-			return w, ok && !w.Shown.Blocked
+			w.Details, ok = readItemDetails(r, w.Item, now)
+			return w, ok && !w.Details.Blocked
 		})
 	})
 	return page, next, err

@@ -73,8 +73,8 @@ func (v BinVersion) Item() Item {
 type ItemDetails struct {
 	Item Item
 
-	CID    storage.CID // CID of the item's content; zero for a short link
-	Target string      // target URL of a short link; empty for other items
+	CID         storage.CID // CID of the item's content; zero for a short link
+	Destination string      // URL behind a short link; empty for other items
 
 	Name    string // file name, title, name of a bin, key of an object, or content type for ItemContent; empty: none
 	Account string // id of the owner's account; empty if the owner is anonymous, and for ItemContent, which can have several owners
@@ -92,7 +92,7 @@ func (s ItemDetails) Title() string {
 	if s.Item.Kind == ItemContent { // its Name is only a content type
 		return s.Item.ID
 	}
-	return cmp.Or(s.Name, s.Target, s.Item.ID)
+	return cmp.Or(s.Name, s.Destination, s.Item.ID)
 }
 
 // DescribeItem describes the content or link target behind the item i at the time `now`, in Unix milliseconds. The id
@@ -151,9 +151,9 @@ func linkDetails(r table.Reader, i Item, now int64) (ItemDetails, bool) {
 	if !ok || !l.isLive(now) {
 		return ItemDetails{}, false
 	}
-	blocked := isDestinationBlocked(r, l.Target)
+	blocked := isDestinationBlocked(r, l.Destination)
 	return ItemDetails{
-		Item: i, Target: l.Target, Name: l.Title, Account: l.Account, Created: l.Created, Expires: l.Expires, Blocked: blocked,
+		Item: i, Destination: l.Destination, Name: l.Title, Account: l.Account, Created: l.Created, Expires: l.Expires, Blocked: blocked,
 	}, true
 }
 

@@ -58,7 +58,7 @@ var reportables = map[string]func(*world) reportable{
 	},
 	"object": func(w *world) reportable {
 		c := w.object("o", 1000)
-		c.Traits.Access = AccessPublic
+		c.Properties.Access = AccessPublic
 		w.must(c)
 		return reportable{ObjectItem("one", "o", ""), inOne, DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "o"}}}}
 	},

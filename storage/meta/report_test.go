@@ -15,7 +15,7 @@ import (
 func goldenReportCommands() []Command {
 	item := Item{Kind: ItemPaste, ID: "abc12345"}
 	return []Command{
-		BlockDestination{Target: "https://evil.example/?ä", Block: true, Reason: "phishing"},
+		BlockDestination{Destination: "https://evil.example/?ä", Block: true, Reason: "phishing"},
 		AddReport{Item: item, From: [16]byte{1, 15: 0xff}, Reason: "This is Änn's\n", Contact: "ann@example.org"},
 		DismissReports{Items: []Item{item, {Kind: ItemBin, ID: "665c6a0e4f3a2b1c0d9e8f7a/300"}}, Gone: true},
 	}
@@ -70,14 +70,14 @@ func TestBlockDestination(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	evil, good := w.link("evil", "ann"), w.link("good", "ann")
-	evil.Target = "https://evil.example/"
-	block := BlockDestination{Target: "http://EVIL.example", Block: true, Reason: "phishing"}
+	evil.Destination = "https://evil.example/"
+	block := BlockDestination{Destination: "http://EVIL.example", Block: true, Reason: "phishing"}
 	w.must(evil)
 	w.must(good)
 	w.refused(Header{}, block, storage.KindUnavailable, CodeUpgradeUnfinished)
 	w.must(w.raise(Level2))
 	w.refused(Header{}, BlockDestination{Block: true}, storage.KindInvalid, "invalid_parameter")
-	w.refused(Header{}, BlockDestination{Target: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")
+	w.refused(Header{}, BlockDestination{Destination: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")
 
 	w.must(block)
 	again := evil
@@ -93,7 +93,7 @@ func TestBlockDestination(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.must(BlockDestination{Target: "https://evil.example/"})
+	w.must(BlockDestination{Destination: "https://evil.example/"})
 	_, found := w.linkNow("evil")
 	equal(t, "found once allowed", found, true)
 	w.must(again)
@@ -103,7 +103,7 @@ func TestBlockDestination(t *testing.T) {
 	if err != nil || len(all) != 3 {
 		t.Fatal(all, err)
 	}
-	equal(t, "record", all[0], Takedown{Target: block.Target, Block: true, Reason: "phishing", Time: testStart, Index: all[0].Index})
+	equal(t, "record", all[0], Takedown{Destination: block.Destination, Block: true, Reason: "phishing", Time: testStart, Index: all[0].Index})
 	equal(t, "record of content", all[2].CID, sized(5, 2))
 	w.sound(t)
 }
@@ -172,7 +172,7 @@ func TestReports(t *testing.T) {
 	if err != nil || len(rest) != 1 || next != "" {
 		t.Fatal(rest, next, err)
 	}
-	equal(t, "shown", rest[0].Shown, ItemDetails{Item: paste, CID: small, Name: "public.txt", Account: "ann", Created: testStart, Expires: rest[0].Shown.Expires})
+	equal(t, "shown", rest[0].Details, ItemDetails{Item: paste, CID: small, Name: "public.txt", Account: "ann", Created: testStart, Expires: rest[0].Details.Expires})
 
 	equal(t, "dismissed", w.must(DismissReports{Items: []Item{link, link, {ItemLink, "none"}}}), int64(1))
 	equal(t, "gone", w.must(DismissReports{Items: []Item{paste}, Gone: true}), int64(0))

@@ -77,7 +77,7 @@ func (w *world) issue(bin string) map[string]string {
 func TestNumbersGrowAcrossRestores(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
-	w.eventRules(EventRule{Target: "a", Created: true})
+	w.eventRules(EventRule{Webhook: "a", Created: true})
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
 	bin := valueOf[Bin](t, w.must(CreateBin{Account: "ann", Random: RandomID{1}, CID: sized(5, 'x')})).ID
 	first := w.issue(bin)
@@ -106,7 +106,7 @@ func TestNumbersGrowAcrossRestores(t *testing.T) {
 func TestUpgradeKeepsNumbers(t *testing.T) {
 	t.Parallel()
 	w := newEvents(t)
-	w.eventRules(EventRule{Target: "a", Created: true})
+	w.eventRules(EventRule{Webhook: "a", Created: true})
 	w.must(w.raise(Level4))
 	w.must(w.object("a", 1))
 	webhook, events := w.webhook("a")

@@ -39,7 +39,7 @@ func (b Bucket) summary() Bucket {
 	}
 	if slices.ContainsFunc(b.Grants, Grant.publishesAll) {
 		anyHost := slices.ContainsFunc(b.WithoutDomain().Grants, Grant.publishesAll)
-		s.Grants = append(s.Grants, Grant{Acts: ActionGet, AnyHost: anyHost})
+		s.Grants = append(s.Grants, Grant{Actions: ActionGet, AnyHost: anyHost})
 	}
 	if s.Members = nil; b.IsShared() {
 		s.Members = []Member{{}}
@@ -95,7 +95,7 @@ type ListDetail uint8
 const (
 	DetailStored  ListDetail = iota // the stored record
 	DetailBrief                     // no headers, and only the tags that lifecycle rules name
-	DetailChecked                   // the stored record, with Taken set if any of its content was taken down
+	DetailChecked                   // the stored record, with TakenDown set if any of its content was taken down
 )
 
 // objectFilter returns a function that reduces an object to the wanted detail, and reports whether the budget accepts it.
@@ -110,21 +110,21 @@ func (f *FSM) objectFilter(r table.Reader, b Bucket, detail ListDetail, budget B
 	return func(o *Object) bool {
 		switch {
 		case detail == DetailBrief:
-			tags := o.Traits.Tags
-			o.Header, o.Traits.Tags = ObjectHeader{}, nil
+			tags := o.Properties.Tags
+			o.Header, o.Properties.Tags = ObjectHeader{}, nil
 			for _, tag := range tags {
 				if inRules[tag] {
-					o.Traits.Tags = append(o.Traits.Tags, tag)
+					o.Properties.Tags = append(o.Properties.Tags, tag)
 				}
 			}
-		case !check, o.Marker, o.Taken:
+		case !check, o.Marker, o.TakenDown:
 		case o.Upload != "":
-			o.Taken = f.completedParts(r, o.Upload).blocked
+			o.TakenDown = f.completedParts(r, o.Upload).blocked
 		default:
-			o.Taken = isTakenDown(r, o.CID)
+			o.TakenDown = isTakenDown(r, o.CID)
 		}
 		names := len(o.Key) + len(o.Earlier.Key) + len(o.WasPublic.Key)
-		return budget.accepts(names + len(o.Origin.ID) + MetadataBytes(o.Header, o.Traits.Tags))
+		return budget.accepts(names + len(o.Origin.ID) + MetadataBytes(o.Header, o.Properties.Tags))
 	}
 }
 

@@ -35,7 +35,7 @@ func TestKeepProtections(t *testing.T) {
 		BlockContent{CID: note.CID, Block: true},
 		BlockContent{CID: sized(200, 'a'), Block: true},
 		BlockContent{CID: sized(200, 'a')},
-		BlockDestination{Target: "https://bad.example", Block: true},
+		BlockDestination{Destination: "https://bad.example", Block: true},
 		ChangeGroup{Name: "staff", Remove: []string{"bob"}},
 		SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve"}}},
 		UpdateAccount{ID: "eve", Admin: new(false)},

@@ -100,7 +100,7 @@ func (a *amendment) keepUndoRecords() {
 		case d.Object.IsVersion:
 			a.restrictVersion(objectVersion{name, d.Object.Was.Sequence}, ObjectProperties{Access: AccessPrivate})
 		default:
-			d.Object.Was.Traits.Access, d.Object.Was.Traits.AnyHost = AccessPrivate, false
+			d.Object.Was.Properties.Access, d.Object.Was.Properties.AnyHost = AccessPrivate, false
 			a.changedObject(objectChange{a.restrictions.pastBuckets[name.bucket].Name, "private if undo brings it back"}, name.name, "")
 		}
 		a.replaceDisplaced(row, d)
@@ -115,7 +115,7 @@ func (r *Restrictions) restrictsRecord(row displacedRow) (restricts bool) {
 		_, restricts = r.bins[d.Bin.ID]
 	case d.Object != nil:
 		reopened, wasClosed := r.closed[r.displacedName(splitDisplacedKey(row.key))]
-		restricts = wasClosed && !reopened[d.Object.Was.ETag] && d.Object.Was.Traits.Access != AccessPrivate
+		restricts = wasClosed && !reopened[d.Object.Was.ETag] && d.Object.Was.Properties.Access != AccessPrivate
 	}
 	return restricts
 }
@@ -134,14 +134,14 @@ func (a *amendment) keepTakedowns() {
 	table.Scan(a.later, []byte{tableTakedowns}, func(k, v []byte) bool {
 		switch d := table.Decode[takedown](k, v); {
 		case !d.Block:
-		case d.Target == "":
+		case d.Destination == "":
 			if cid := cidFromKey(k[1+8:]); isTakenDown(a.later, cid) && !isTakenDown(a, cid) {
 				a.blockContent(Header{}, BlockContent{CID: cid, Block: true, Reason: d.Reason, Name: d.Name})
 				a.changed("content", cid.String(), "taken down")
 			}
-		case isDestinationBlocked(a.later, d.Target) && !isDestinationBlocked(a, d.Target):
-			a.blockDestination(Header{}, BlockDestination{Target: d.Target, Block: true, Reason: d.Reason})
-			a.changed("destination", d.Target, "taken down")
+		case isDestinationBlocked(a.later, d.Destination) && !isDestinationBlocked(a, d.Destination):
+			a.blockDestination(Header{}, BlockDestination{Destination: d.Destination, Block: true, Reason: d.Reason})
+			a.changed("destination", d.Destination, "taken down")
 		}
 		return true
 	})

@@ -36,8 +36,8 @@ func (o observation) observeMove(id bucketEntry, later Object) {
 	o.origins[id] = origin
 
 	b := o.pastBuckets[id.bucket]
-	if b.audienceOf(id.name, later.Traits) < b.audienceOf(origin.name, was.Traits) {
-		o.moved[origin] = laterPlace{id.name, later.Traits.ACL()}
+	if b.audienceOf(id.name, later.Properties) < b.audienceOf(origin.name, was.Properties) {
+		o.moved[origin] = laterPlace{id.name, later.Properties.ACL()}
 	} else if was.ETag == later.ETag {
 		delete(o.moved, origin)
 	}
@@ -52,7 +52,7 @@ func (a *amendment) keepMoves() {
 		a.restrictVersion(objectVersion{origin, currentVersion(a, b, origin.name).Sequence}, later.acl)
 
 		o := currentVersion(a, b, origin.name)
-		if b.audienceOf(later.name, o.Traits) >= b.audienceOf(origin.name, o.Traits) {
+		if b.audienceOf(later.name, o.Properties) >= b.audienceOf(origin.name, o.Properties) {
 			continue
 		}
 		for currentVersion(a, b, later.name) != nil {

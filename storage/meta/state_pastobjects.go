@@ -132,7 +132,7 @@ func (o observation) observeNoncurrent(id bucketEntry, later Object) {
 // compareVersions stores or lifts the restriction of a past version, if the later one has its content.
 func (o observation) compareVersions(id bucketEntry, was, later Object) {
 	if was.ETag == later.ETag {
-		storeIf(later.Traits.isMorePrivateThan(was.Traits), o.versions, objectVersion{id, was.Sequence}, later.Traits.ACL())
+		storeIf(later.Properties.isMorePrivateThan(was.Properties), o.versions, objectVersion{id, was.Sequence}, later.Properties.ACL())
 	}
 }
 
@@ -149,27 +149,27 @@ func (o observation) observeCurrent(id bucketEntry, later Object) {
 		return
 	}
 
-	restricts := later.Traits.isMorePrivateThan(was.Traits)
+	restricts := later.Properties.isMorePrivateThan(was.Properties)
 	switch {
 	case !o.undoableNames[id]:
-	case restricts && later.Traits.Access == AccessPrivate: // undo drops a public ACL anyway
+	case restricts && later.Properties.Access == AccessPrivate: // undo drops a public ACL anyway
 		o.closed[id] = map[string]bool{}
-	case o.closed[id] != nil && later.Traits.Access != AccessPrivate:
+	case o.closed[id] != nil && later.Properties.Access != AccessPrivate:
 		o.closed[id][later.ETag] = true
 	}
 
 	switch {
 	case !found:
 	case was.ETag == later.ETag:
-		storeIf(restricts, o.names, id, later.Traits.ACL())
+		storeIf(restricts, o.names, id, later.Properties.ACL())
 		o.compareVersions(id, was, later)
 	case restricts:
-		tighten(o.names, id, later.Traits.ACL())
+		tighten(o.names, id, later.Properties.ACL())
 	}
 }
 
 func (o observation) observeDeletion(id bucketEntry) {
-	if was, _ := o.pastCurrent(id); was.Traits.Access == AccessPublic {
+	if was, _ := o.pastCurrent(id); was.Properties.Access == AccessPublic {
 		tighten(o.names, id, withoutACL)
 	}
 }
@@ -196,7 +196,7 @@ func (o observation) observeMissingObjects() {
 func (o observation) observeMissingFrom(number int64, later Bucket) (publishes bool) {
 	visit := func(k, v []byte) bool {
 		was := table.Decode[Object](k, v)
-		if was.Traits.Access != AccessPublic {
+		if was.Properties.Access != AccessPublic {
 			return true
 		}
 		publishes = true
@@ -235,10 +235,10 @@ func (a *amendment) keepObjects() {
 func (a *amendment) restrictVersion(version objectVersion, acl ObjectProperties) {
 	row := versionRowKey(a, version.bucket, version.name, version.sequence)
 	o, found := table.Get[Object](a, row)
-	if !found || !acl.isMorePrivateThan(o.Traits) {
+	if !found || !acl.isMorePrivateThan(o.Properties) {
 		return
 	}
-	o.Traits.Access, o.Traits.AnyHost = acl.Access, acl.AnyHost
+	o.Properties.Access, o.Properties.AnyHost = acl.Access, acl.AnyHost
 	table.Put(a, row, o)
 
 	b := a.restrictions.pastBuckets[version.bucket]

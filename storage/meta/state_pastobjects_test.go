@@ -32,7 +32,7 @@ func TestPastBucketIsNotThatOfAForkWithItsNumber(t *testing.T) {
 		fork.now += minute
 		fork.must(CreateBucket{Name: row.name, Account: row.author.Actor.Account})
 		for range 2 { // the first one leaves an undo record
-			fork.mustAs(row.author, PutObject{Bucket: row.name, Key: "a", CID: sized(1, 1), ETag: "e", Traits: ObjectProperties{Access: AccessPrivate}})
+			fork.mustAs(row.author, PutObject{Bucket: row.name, Key: "a", CID: sized(1, 1), ETag: "e", Properties: ObjectProperties{Access: AccessPrivate}})
 		}
 
 		equal(t, "listed", past.keepAfterSnapshot(fork, PastScope{}), "")
@@ -117,7 +117,7 @@ func TestPastVersionLosesItsPublicACLWithItsDeletion(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
-	public := PutObject{Bucket: "one", Key: "a", CID: sized(1, 1), ETag: "first", Traits: ObjectProperties{Access: AccessPublic}}
+	public := PutObject{Bucket: "one", Key: "a", CID: sized(1, 1), ETag: "first", Properties: ObjectProperties{Access: AccessPublic}}
 	version := mustBe[ObjectWritten](w, public).Version
 	w.putWithACL("a", "second", AccessPublic)
 

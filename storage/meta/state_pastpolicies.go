@@ -46,7 +46,7 @@ func (g Grant) isWithin(wide Grant) bool {
 	hasSameNames := g.Prefix == wide.Prefix && g.Exact == wide.Exact && g.Pattern == wide.Pattern
 	isBelow := !wide.Exact && !wide.Pattern && strings.HasPrefix(g.Prefix, wide.Prefix)
 	hasMoreHosts := g.AnyHost && !wide.AnyHost
-	return g.Account == wide.Account && g.Acts&^wide.Acts == 0 && (hasSameNames || isBelow) && !hasMoreHosts
+	return g.Account == wide.Account && g.Actions&^wide.Actions == 0 && (hasSameNames || isBelow) && !hasMoreHosts
 }
 
 func (p writtenPolicy) denials() writtenPolicy { return writtenPolicy{}.withDenialsOf(p) }

@@ -72,7 +72,7 @@ func (w *world) isShownToAll(name string) bool {
 
 func (w *world) putWithACL(name, etag string, acl ObjectAccess) {
 	w.t.Helper()
-	w.mustAs(asAnn, PutObject{Bucket: "one", Key: name, CID: sized(1, 1), ETag: etag, Traits: ObjectProperties{Access: acl}})
+	w.mustAs(asAnn, PutObject{Bucket: "one", Key: name, CID: sized(1, 1), ETag: etag, Properties: ObjectProperties{Access: acl}})
 }
 
 func TestPastObjectKeepsItsLastACL(t *testing.T) {
@@ -259,19 +259,19 @@ func TestPoliciesOfTwoStates(t *testing.T) {
 
 func TestGrantIsWithin(t *testing.T) {
 	t.Parallel()
-	wide := Grant{Acts: ActionGet | ActionList, Prefix: "a/"}
+	wide := Grant{Actions: ActionGet | ActionList, Prefix: "a/"}
 	for g, want := range map[Grant]bool{
 		wide: true,
-		{Acts: ActionGet, Prefix: "a/b", Exact: true}:     true,
-		{Acts: ActionGet, Prefix: "a/*.x", Pattern: true}: true,
-		{Acts: ActionGet, Prefix: "a"}:                    false,
-		{Acts: ActionAdd, Prefix: "a/"}:                   false,
-		{Acts: ActionGet, Prefix: "a/", Account: "bob"}:   false,
-		{Acts: ActionGet, Prefix: "a/", AnyHost: true}:    false,
+		{Actions: ActionGet, Prefix: "a/b", Exact: true}:     true,
+		{Actions: ActionGet, Prefix: "a/*.x", Pattern: true}: true,
+		{Actions: ActionGet, Prefix: "a"}:                    false,
+		{Actions: ActionAdd, Prefix: "a/"}:                   false,
+		{Actions: ActionGet, Prefix: "a/", Account: "bob"}:   false,
+		{Actions: ActionGet, Prefix: "a/", AnyHost: true}:    false,
 	} {
 		equal(t, fmt.Sprint(g), g.isWithin(wide), want)
 	}
-	equal(t, "below one name", wide.isWithin(Grant{Acts: wide.Acts, Prefix: "a/", Exact: true}), false)
+	equal(t, "below one name", wide.isWithin(Grant{Actions: wide.Actions, Prefix: "a/", Exact: true}), false)
 }
 
 func TestSuspendedKeyCanDoNothing(t *testing.T) {

@@ -39,9 +39,9 @@ type Account struct { //nolint:recvcheck // readers get copies, counters are cha
 	// LastUpload is the timestamp of the account's newest upload (refRecord.Uploaded). It keeps uploads made
 	// within the same second in order. It is 0 until the cluster is upgraded to feature level Level2.
 	LastUpload int64 `cbor:"18,keyasint,omitempty"`
-	// Strangers counts the content that anonymous clients have written to the account's public JSON
+	// Anonymous counts the content that anonymous clients have written to the account's public JSON
 	// documents (bins). It is zero until the cluster is upgraded to feature level Level3.
-	Strangers Usage `cbor:"19,keyasint,omitzero"`
+	Anonymous Usage `cbor:"19,keyasint,omitzero"`
 	// NewKeys counts the keys created since the last cleanup of the account's revoked and expired keys, from Level4 on.
 	NewKeys int64 `cbor:"20,keyasint,omitempty"`
 	// Deletion is zero unless the operator has deleted the account. From Level5 on.

@@ -225,11 +225,11 @@ type blobRecord struct {
 
 // takedown is an audit record: the operator blocked or unblocked some content or a short link's target URL.
 type takedown struct {
-	Block  bool   `cbor:"1,keyasint"`
-	Reason string `cbor:"2,keyasint"`
-	Time   int64  `cbor:"3,keyasint"`
-	Target string `cbor:"4,keyasint,omitempty"` // target of short links; empty: content was taken down, whose CID is in the key of this row
-	Name   string `cbor:"5,keyasint,omitempty"` // name of the file or paste that showed the content
+	Block       bool   `cbor:"1,keyasint"`
+	Reason      string `cbor:"2,keyasint"`
+	Time        int64  `cbor:"3,keyasint"`
+	Destination string `cbor:"4,keyasint,omitempty"` // destination of short links; empty: content was taken down, whose CID is in the key of this row
+	Name        string `cbor:"5,keyasint,omitempty"` // name of the file or paste that showed the content
 }
 
 // Counts are the numbers of records in the state.

@@ -25,12 +25,12 @@ func (b *Bucket) audienceOf(name string, acl ObjectProperties) audience {
 	anonymous := Client{Rights: unrestricted}
 	read := access.To(access.GetObject, b.Name, name)
 	anywhere := b.WithoutDomain()
-	if anonymous.DecideRead(&anywhere, Object{Traits: acl.WithoutDomain()}, read).Allowed {
+	if anonymous.DecideRead(&anywhere, Object{Properties: acl.WithoutDomain()}, read).Allowed {
 		return audienceAll
 	}
 
 	anonymous.Facts.Any = true
-	if anonymous.DecideRead(b, Object{Traits: acl}, read).Allowed {
+	if anonymous.DecideRead(b, Object{Properties: acl}, read).Allowed {
 		return audienceSome
 	}
 	return audienceNone
@@ -48,7 +48,7 @@ func (d displacedObject) knownAudience(old Object) audience {
 	switch {
 	case d.Audience != audienceUnknown:
 		return d.Audience
-	case old.Traits.Access == AccessPublic:
+	case old.Properties.Access == AccessPublic:
 		return audienceAll
 	}
 	return audienceNone

@@ -12,7 +12,7 @@ func TestUndoPublishesNothing(t *testing.T) {
 	policy := func(statements access.Policy, grants ...Grant) Command {
 		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: grants, Policy: statements}
 	}
-	folder := func(prefix string) Grant { return Grant{Acts: ActionGet, Prefix: prefix, AnyHost: true} }
+	folder := func(prefix string) Grant { return Grant{Actions: ActionGet, Prefix: prefix, AnyHost: true} }
 	acl := UpdateBucket{Name: "one", Public: new(true), AnyHost: true}
 	noACL := UpdateBucket{Name: "one", Public: new(false)}
 	block, unblock := UpdateBucket{Name: "one", Block: new(BlockPublic)}, UpdateBucket{Name: "one", Block: new(BlockNothing)}
@@ -61,7 +61,7 @@ func TestUndoPublishesNothing(t *testing.T) {
 				w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
 			}
 			first := w.object("d/a", 1000)
-			first.Traits = ObjectProperties{Access: row.own, AnyHost: row.own == AccessPublic}
+			first.Properties = ObjectProperties{Access: row.own, AnyHost: row.own == AccessPublic}
 			w.mustAs(ann, first)
 
 			for _, c := range row.before {
@@ -83,7 +83,7 @@ func TestUndoPublishesNothing(t *testing.T) {
 			if row.want != skipped {
 				equal(t, what+": restored", w.undo(ann, inOne), 1)
 				equal(t, what+": counted", p.StaysPrivate, row.want == private)
-				equal(t, what+": private", w.current("d/a").Traits.Access == AccessPrivate, row.want == private)
+				equal(t, what+": private", w.current("d/a").Properties.Access == AccessPrivate, row.want == private)
 				equal(t, what+": repeated", w.prospects(ann, inOne), "d/a unchanged")
 			}
 		}
@@ -100,7 +100,7 @@ func BenchmarkAudience(b *testing.B) {
 	for name, bucket := range map[string]*Bucket{
 		"private": {Name: "one"},
 		"ACL":     {Name: "one", Public: true, AnyHost: true},
-		"policy":  {Name: "one", Grants: []Grant{{Acts: ActionGet, Prefix: "e/", AnyHost: true}}},
+		"policy":  {Name: "one", Grants: []Grant{{Actions: ActionGet, Prefix: "e/", AnyHost: true}}},
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -179,7 +179,7 @@ func TestWhichObjectsRepeatAnother(t *testing.T) {
 		"no longer encrypted":   {sealed(WithClusterKey, 1), Object{ETag: "e", CID: sized(1000, 1)}, false},
 		"the same parts":        {Object{ETag: "e-2", Upload: "a"}, Object{ETag: "e-2", Upload: "b"}, true},
 		"a colliding ETag":      {Object{ETag: "e", CID: sized(1000, 1)}, Object{ETag: "e", CID: sized(1000, 2)}, false},
-		"a private one is open": {Object{Traits: ObjectProperties{Access: AccessPrivate}}, Object{}, false},
+		"a private one is open": {Object{Properties: ObjectProperties{Access: AccessPrivate}}, Object{}, false},
 	} {
 		equal(t, name, c.next.repeats(c.old), c.want)
 	}

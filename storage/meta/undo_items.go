@@ -38,7 +38,7 @@ func (rule itemRule) keeps(r table.Reader, d displaced) bool {
 		return false
 	case d.Note != nil && (!d.Note.HasContent() || d.Note.Expired(rule.now)):
 		return false
-	case d.Bin != nil && d.Bin.BaseTaken:
+	case d.Bin != nil && d.Bin.BaseTakenDown:
 		return rule.level >= Level8 && d.returnsWithoutBase(r)
 	}
 	return rule.level >= Level8 || !rule.isReported(r, d)
@@ -133,7 +133,7 @@ func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
 	}
 
 	if t.level() >= Level8 && s.returnsWithoutBase(t) {
-		s.Bin.BaseTaken = true
+		s.Bin.BaseTakenDown = true
 		t.restoreBin(s.displaced, blobRecord{}, false)
 		t.forget(owner.ID, s.row)
 		return ItemRestored{}
@@ -275,7 +275,7 @@ func (d displaced) restoredBin() Bin {
 // returnsWithoutBase reports whether d is a bin whose first record was taken down, and that has later versions. From
 // Level8 on, those return, as they would have stayed if the bin had not been deleted.
 func (d displaced) returnsWithoutBase(r table.Reader) bool {
-	return d.Bin != nil && d.Bin.Versions > 0 && (d.Bin.BaseTaken || isTakenDown(r, d.Bin.Base))
+	return d.Bin != nil && d.Bin.Versions > 0 && (d.Bin.BaseTakenDown || isTakenDown(r, d.Bin.Base))
 }
 
 // RestoreBinVersion adds a reference to one version of a deleted bin. The versions stay invisible until [RestoreItem]

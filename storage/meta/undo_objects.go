@@ -67,7 +67,7 @@ func (t *tx) rememberDeletion(b *Bucket, d ObjectDeletion, o *Object) {
 }
 
 func (t *tx) rememberObject(b *Bucket, what displacement, d displacedObject) {
-	if !t.remembersChangesIn(b) || d.Was.Taken {
+	if !t.remembersChangesIn(b) || d.Was.TakenDown {
 		return
 	}
 
@@ -79,7 +79,7 @@ func (t *tx) rememberObject(b *Bucket, what displacement, d displacedObject) {
 		b.Undo.Emptying.extend(t.now.Date)
 	}
 	if t.level() >= Level8 {
-		d.Audience = b.audienceOf(d.Was.Key, d.Was.Traits)
+		d.Audience = b.audienceOf(d.Was.Key, d.Was.Properties)
 	}
 	if d.IsVersion {
 		d.Was = Object{ETag: d.Was.ETag, Modified: d.Was.Modified, Sequence: d.Was.Sequence, File: d.Was.File}
@@ -122,8 +122,8 @@ func (d displacedObject) wrote(o Object) bool { return d.NextETag == o.ETag }
 // restoredProperties returns the tags and the ACL of an object that is restored. Access does not return with the data,
 // so a public ACL is dropped. The lock belonged to the old version.
 func (o Object) restoredProperties(staysPrivate bool) ObjectProperties {
-	p := ObjectProperties{Tags: o.Traits.Tags}
-	if o.Traits.Access == AccessPrivate || staysPrivate {
+	p := ObjectProperties{Tags: o.Properties.Tags}
+	if o.Properties.Access == AccessPrivate || staysPrivate {
 		p.Access = AccessPrivate
 	}
 	return p
@@ -146,8 +146,8 @@ func (o Object) repeats(old Object) bool {
 
 // hasPropertiesOf reports whether o has everything but the content that would return with `old`.
 func (o Object) hasPropertiesOf(old Object) bool {
-	sameTags := slices.Equal(o.Traits.Tags, old.Traits.Tags)
-	lostPrivacy := old.Traits.Access == AccessPrivate && o.Traits.Access != AccessPrivate
+	sameTags := slices.Equal(o.Properties.Tags, old.Properties.Tags)
+	lostPrivacy := old.Properties.Access == AccessPrivate && o.Properties.Access != AccessPrivate
 	return sameTags && !lostPrivacy && o.Header.equal(old.Header)
 }
 
@@ -260,7 +260,7 @@ func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 	}
 	return t.putObject(h, PutObject{
 		Bucket: b.Name, Key: s.id.name, CID: o.CID, ETag: o.ETag, Header: o.Header, Checksum: o.Checksum, Match: c.Match, Receipts: c.Receipts,
-		Traits: o.restoredProperties(c.Private), Encryption: o.Encryption,
+		Properties: o.restoredProperties(c.Private), Encryption: o.Encryption,
 	})
 }
 
@@ -270,7 +270,7 @@ func (t *tx) restoreVersion(h Header, b Bucket, o Object, c RestoreObject) Objec
 	if len(markers) == 0 || c.Private || !t.mayUncover(h, b, o) {
 		return t.copyObject(h, CopyObject{
 			FromBucket: b.Name, FromKey: o.Key, FromVersion: b.VersionID(o), FromETag: o.ETag, FromModified: o.Modified, FromEncryption: o.Encryption,
-			Bucket: b.Name, Key: o.Key, Match: c.Match, Traits: o.restoredProperties(c.Private), AsStored: true,
+			Bucket: b.Name, Key: o.Key, Match: c.Match, Properties: o.restoredProperties(c.Private), AsStored: true,
 		})
 	}
 
@@ -285,7 +285,7 @@ func (t *tx) restoreVersion(h Header, b Bucket, o Object, c RestoreObject) Objec
 // mayUncover reports whether a client may restore a version by removing the markers above it. That keeps the version's
 // date and ACL, so it would not last if a lifecycle rule has expired it, and would publish it again if it was public.
 func (t *tx) mayUncover(h Header, b Bucket, o Object) bool {
-	if b.isObjectExpired(o, t.now.Date) || o.Traits.Access == AccessPublic {
+	if b.isObjectExpired(o, t.now.Date) || o.Properties.Access == AccessPublic {
 		return false
 	}
 	return t.client(h).mayEraseVersions(&b, o.Key)
@@ -337,7 +337,7 @@ func (t *tx) restorePart(h Header, c RestorePart) none {
 
 	if !table.Has(t, uploadKey(c.Upload)) {
 		t.beginUpload(h, BeginUpload{
-			ID: c.Upload, Bucket: b.Name, Key: s.id.name, Header: o.Header, Traits: o.restoredProperties(c.Private), Encryption: o.Encryption,
+			ID: c.Upload, Bucket: b.Name, Key: s.id.name, Header: o.Header, Properties: o.restoredProperties(c.Private), Encryption: o.Encryption,
 			Sums: UploadSums{Algorithm: cmp.Or(o.Checksum.Algorithm, p.Checksum.Algorithm)},
 		})
 	}

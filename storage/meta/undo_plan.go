@@ -219,8 +219,8 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 		p.Prospect = VersionDeleted
 		return
 	}
-	p.Size, p.WasPublic = old.Size, old.Traits.Access == AccessPublic
-	p.modified, p.wasPrivate = old.Modified, old.Traits.Access == AccessPrivate
+	p.Size, p.WasPublic = old.Size, old.Properties.Access == AccessPublic
+	p.modified, p.wasPrivate = old.Modified, old.Properties.Access == AccessPrivate
 	p.IsVersion = record.Object.IsVersion
 	p.WasReadable = record.Object.knownAudience(*old) > audienceNone
 
@@ -229,7 +229,7 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	p.Match = ObjectMatch{Absent: true}
 	if p.Replaces {
 		p.Match = ObjectMatch{ETag: current.ETag, If: &ObjectConditions{Modified: &current.Modified}}
-		p.StaysPrivate = current.Traits.Access == AccessPrivate && !p.wasPrivate
+		p.StaysPrivate = current.Properties.Access == AccessPrivate && !p.wasPrivate
 	}
 	if p.Replaces && current.isRestorationOf(*old) {
 		p.Prospect = Unchanged
@@ -239,7 +239,7 @@ func (s *selector) planObject(p *Restoration, record storedRecord, last *displac
 	switch {
 	case !b.Undo.offers(record.id.rowOrder):
 		p.Prospect = VersionDeleted
-	case old.Taken:
+	case old.TakenDown:
 		p.Prospect = ContentTakenDown
 	case record.Object.IsVersion:
 		p.Prospect = Restorable

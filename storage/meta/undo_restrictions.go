@@ -117,7 +117,7 @@ func (d displacedObject) wasPrivateSince(r table.Reader, b Bucket, name string, 
 		return false
 	}
 	o := d.object(r, b, name)
-	return o != nil && o.Traits.Access == AccessPrivate
+	return o != nil && o.Properties.Access == AccessPrivate
 }
 
 // object returns nil if the record points to a version that was deleted.
@@ -161,7 +161,7 @@ func (s *selector) privacyOfName() NamePrivacy {
 			if row.sequence >= latest {
 				latest, endsDeleted = row.sequence, o != nil && row.what != wasOverwritten
 			}
-			wasPrivate = o != nil && o.Traits.Access == AccessPrivate
+			wasPrivate = o != nil && o.Properties.Access == AccessPrivate
 			return !wasPrivate
 		})
 		return !wasPrivate

@@ -111,7 +111,7 @@ func TestUndoKeepsANamePrivate(t *testing.T) {
 		}
 		w.mustAs(asAnn, w.object("a", 1000))
 		next := w.object("a", 1001)
-		next.Traits.Access = row.later
+		next.Properties.Access = row.later
 		w.mustAs(asAnn, next)
 
 		overwrite := Selection{Kind: InBucket, Bucket: "one", Until: w.f.Now()}
@@ -121,7 +121,7 @@ func TestUndoKeepsANamePrivate(t *testing.T) {
 		}
 		equal(t, name+": restored", w.undo(asAnn, overwrite), 1)
 		equal(t, name+": the size", w.current("a").Size, int64(1000))
-		equal(t, name+": the ACL", w.current("a").Traits.Access, row.want)
+		equal(t, name+": the ACL", w.current("a").Properties.Access, row.want)
 		w.sound(t)
 	}
 }

@@ -19,7 +19,7 @@ func TestUndoRestoresObjects(t *testing.T) {
 	w := newUndoWorld(t)
 	tagged := w.object("a", 1000)
 	tagged.Header = ObjectHeader{ContentType: "image/png", Meta: map[string]string{"mtime": "1"}}
-	tagged.Traits.Tags, tagged.Checksum = []Tag{{"k", "v"}}, ObjectChecksum{"crc32", "AAAAAA=="}
+	tagged.Properties.Tags, tagged.Checksum = []Tag{{"k", "v"}}, ObjectChecksum{"crc32", "AAAAAA=="}
 	w.must(tagged)
 	w.must(w.object("b", 2000))
 	w.must(w.object("tiny", 5))
@@ -170,15 +170,15 @@ func TestUndoKeepsEncryptionAndDropsAccess(t *testing.T) {
 	w := newUndoWorld(t)
 	w.must(PutMasterKey{Key: MasterKey{Number: 1, Sealed: []byte{1}}})
 	public, private := w.object("public", 1000), w.encryptedObject("private", 1000, WithClientKey)
-	public.Traits.Access, private.Traits.Access = AccessPublic, AccessPrivate
+	public.Properties.Access, private.Properties.Access = AccessPublic, AccessPrivate
 	w.must(public)
 	w.must(private)
 	w.deleteAs(asAnn, "public", "private")
 	w.must(SetSettings{Patch: SettingsPatch{S3: &S3Patch{Encryption: new(EncryptionAlways)}}})
 
 	w.undo(asAnn, inOne)
-	equal(t, "public ACL", w.current("public").Traits.Access, AccessAsBucket)
-	equal(t, "private ACL", w.current("private").Traits.Access, AccessPrivate)
+	equal(t, "public ACL", w.current("public").Properties.Access, AccessAsBucket)
+	equal(t, "private ACL", w.current("private").Properties.Access, AccessPrivate)
 	equal(t, "encryption", w.current("private").Encryption, private.Encryption)
 	w.refused(asAnn, w.object("new", 1000), storage.KindConflict, CodeEncryptionRequired)
 }
@@ -189,7 +189,7 @@ func TestUndoWithVersioning(t *testing.T) {
 	w.must(w.object("null", 900))
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
 	public := w.object("public", 800)
-	public.Traits.Access = AccessPublic
+	public.Properties.Access = AccessPublic
 	w.must(public)
 	for _, name := range []string{"deleted", "overwritten", "secret"} {
 		w.must(w.object(name, 1000))
@@ -206,7 +206,7 @@ func TestUndoWithVersioning(t *testing.T) {
 	equal(t, "the same version, which needs no quota", w.current("deleted"), deleted)
 	equal(t, "null version", w.current("null").Size, int64(900))
 	equal(t, "overwritten", w.current("overwritten").Size, int64(1000))
-	equal(t, "ACL", w.current("public").Traits.Access, AccessAsBucket)
+	equal(t, "ACL", w.current("public").Properties.Access, AccessAsBucket)
 	equal(t, "repeated", w.undo(asAnn, inOne), 0)
 
 	w.wait(minute)

@@ -198,7 +198,7 @@ type Tally struct {
 // LinkStats is the page for GET /u/:id/stats.
 type LinkStats struct {
 	Site
-	ID, Target, Title                   string
+	ID, Destination, Title              string
 	Clicks, LastClick, Created, Expires int64 // of all time; LastClick is 0 if there was none
 	Range                               chart.Range
 	Views, Unique                       int64   // in the range

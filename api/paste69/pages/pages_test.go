@@ -48,7 +48,7 @@ func samplePaste(at Site, name, mediaType, text string) Paste {
 
 func sampleClicks(at Site) LinkStats {
 	page := LinkStats{
-		Site: at, ID: "abc123", Target: "https://example.com/a/rather/long/path/that/somebody/wants/to/shorten?with=query", Title: "Example website",
+		Site: at, ID: "abc123", Destination: "https://example.com/a/rather/long/path/that/somebody/wants/to/shorten?with=query", Title: "Example website",
 		Clicks: 12_345, LastClick: at.Now - 60_000, Created: at.Now - 86_400_000*40, Range: chart.Range{From: 21_950, To: 21_979}, Views: 0, Unique: 411,
 		Referrers: []Tally{{"news.example", 301}, {"chat.example", 120}, {"a-very-long-host-name-of-a-forum.some-place.example", 33}},
 		Countries: []Tally{{"DE", 250}, {"FR", 200}, {"JP", 4}}, Browsers: []Tally{{"Firefox", 402}, {"Chrome", 51}, {"curl", 1}},
@@ -146,7 +146,7 @@ func samplePages(tb testing.TB) []samplePage {
 			return p.Show(w, r, sampleClicks(at))
 		}},
 		{"/no-clicks", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
-			return p.Show(w, r, LinkStats{Site: at, ID: "abc123", Target: "javascript:alert(1)", Title: evil, Created: at.Now, Range: chart.Range{From: 20_000, To: 21_979}, QueryKey: "p69_x"})
+			return p.Show(w, r, LinkStats{Site: at, ID: "abc123", Destination: "javascript:alert(1)", Title: evil, Created: at.Now, Range: chart.Range{From: 20_000, To: 21_979}, QueryKey: "p69_x"})
 		}},
 		{"/problem", func(p *Pages, w http.ResponseWriter, r *http.Request, at Site) error {
 			return p.ShowError(w, r, at, http.StatusNotFound, "Paste not found or expired", nil)

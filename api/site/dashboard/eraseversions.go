@@ -38,7 +38,7 @@ type erasePage struct {
 // isErasable reports whether deleting a version leaves its file as it is. The newest version is either the file, or a
 // delete marker without which an older version would return.
 func isErasable(o objects.Version, now int64) bool {
-	return !o.Latest && !isLocked(o.Traits.Lock, now)
+	return !o.Latest && !isLocked(o.Properties.Lock, now)
 }
 
 // IsEmpty reports whether there is nothing to delete.

@@ -22,7 +22,7 @@ func TestOnlyUnlockedOldVersionsAreErasable(t *testing.T) {
 		"legal hold":     {lock: meta.ObjectLock{Hold: true}},
 	} {
 		o := objects.Version{Latest: c.isLatest}
-		o.Traits.Lock = c.lock
+		o.Properties.Lock = c.lock
 		if got := isErasable(o, now); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}

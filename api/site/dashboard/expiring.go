@@ -88,7 +88,7 @@ func includes(wide, narrow meta.ExpiryRule) bool {
 
 // versionRecord returns what lifecycle rules need to know about a version.
 func versionRecord(o objects.Object) meta.Object {
-	return meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Traits: o.Traits}
+	return meta.Object{Key: o.Key, Size: o.Size, Modified: o.Modified, Properties: o.Properties}
 }
 
 // addObject counts an object if it expires sooner under the rules of `after` than it does now.

@@ -181,7 +181,7 @@ func chosenExpiry(v *forms.Visit, present func() (int64, error)) (*pastes.Expiry
 	if err != nil || e.Never || v.Field("sooner") == chosen {
 		return &e, err
 	}
-	end, err := e.End(state.TruncateToSecond(v.Now))
+	end, err := e.Resolve(state.TruncateToSecond(v.Now))
 	if err != nil {
 		return nil, err
 	}

@@ -149,7 +149,7 @@ func uploadLink(v *forms.Visit, cid storage.CID, filename string) string {
 
 func linkItem(v *forms.Visit, l meta.Link) item {
 	return item{
-		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Target)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
+		Kind: kindLink, What: "short link", Name: cmp.Or(l.Title, withoutScheme(l.Destination)), Link: v.URL("/u/" + l.ID), More: "/dashboard/links/" + l.ID,
 		Uses: site.Pluralize(l.Clicks, "click", "clicks"), Created: l.Created, Expires: l.Expires,
 	}
 }

@@ -45,7 +45,7 @@ type linkRow struct {
 func (l linkRow) ShortURLText() string { return withoutScheme(l.URL) }
 
 // DestinationText returns the target URL without its scheme.
-func (l linkRow) DestinationText() string { return withoutScheme(l.Target) }
+func (l linkRow) DestinationText() string { return withoutScheme(l.Destination) }
 
 func withoutScheme(url string) string {
 	_, rest, _ := strings.Cut(url, "://")
@@ -84,9 +84,9 @@ func (d *Dashboard) shorten(v *forms.Visit) error {
 type linkPage struct {
 	item
 
-	Target, Title, ID string
-	Ready             site.Ready
-	Delete            *site.DeleteForm
+	Destination, Title, ID string
+	Ready                  site.Ready
+	Delete                 *site.DeleteForm
 }
 
 func (d *Dashboard) showLink(v *forms.Visit) error {
@@ -96,7 +96,7 @@ func (d *Dashboard) showLink(v *forms.Visit) error {
 	}
 	shown := linkItem(v, l)
 	card := site.Ready{Link: shown.Link, Facts: []string{"Anyone can follow it"}, Expires: l.Expires}
-	return v.Show("link", shown.Name, linkPage{shown, l.Target, l.Title, l.ID, card, deletion.FinalForm(describeLink(v, l.ID), "")})
+	return v.Show("link", shown.Name, linkPage{shown, l.Destination, l.Title, l.ID, card, deletion.FinalForm(describeLink(v, l.ID), "")})
 }
 
 // changeDestination changes the destination and the title of a short link, as far as the user has edited them.
@@ -108,7 +108,7 @@ func (d *Dashboard) changeDestination(v *forms.Visit) error {
 
 	var destination, title *string
 	edits := v.Edits()
-	if edits.Has("target", "The destination", was.Target) {
+	if edits.Has("target", "The destination", was.Destination) {
 		destination = new(v.Field("target"))
 	}
 	if edits.Has("title", "The title", was.Title) {
@@ -126,10 +126,10 @@ func (d *Dashboard) changeDestination(v *forms.Visit) error {
 	}
 
 	switch {
-	case l.Target != was.Target && l.Title != was.Title:
-		return v.Done("Saved the title. The link now leads to " + l.Target)
-	case l.Target != was.Target:
-		return v.Done("The link now leads to " + l.Target)
+	case l.Destination != was.Destination && l.Title != was.Title:
+		return v.Done("Saved the title. The link now leads to " + l.Destination)
+	case l.Destination != was.Destination:
+		return v.Done("The link now leads to " + l.Destination)
 	case l.Title != was.Title:
 		return v.Done("Saved the title")
 	}

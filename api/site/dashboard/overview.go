@@ -56,7 +56,7 @@ func (d *Dashboard) showOverview(v *forms.Visit) error {
 		return err
 	}
 	page := overviewPage{
-		Billing: d.isBillingOn(), Stored: a.UsedBytes, Quotas: d.s.Settings().Rooms(a),
+		Billing: d.isBillingOn(), Stored: a.UsedBytes, Quotas: d.s.Settings().Quotas(a),
 		UsesBuckets: v.Caller.May(accounts.UseBuckets), ManagesKeys: v.Caller.ManagesKeys(a.ID),
 	}
 	if page.UsesBuckets {

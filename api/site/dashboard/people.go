@@ -49,7 +49,7 @@ func listableFolders(v *forms.Visit, b meta.Bucket, above string) (all []objects
 	for _, g := range b.Grants {
 		isBelow := g.Prefix != above && strings.HasPrefix(g.Prefix, above) && strings.HasSuffix(g.Prefix, "/")
 		isNew := !slices.ContainsFunc(all, func(e objects.Entry) bool { return e.Key == g.Prefix })
-		if g.Account == v.Caller.Account && g.Acts&meta.ActionList != 0 && isBelow && isNew {
+		if g.Account == v.Caller.Account && g.Actions&meta.ActionList != 0 && isBelow && isNew {
 			all = append(all, objects.Entry{Object: objects.Object{Bucket: b.Name, Key: g.Prefix}})
 		}
 	}

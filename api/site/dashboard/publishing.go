@@ -24,7 +24,7 @@ func (d *Dashboard) publicURL(v *forms.Visit, bucket, name string) string {
 func (p *folderPage) markSharedFolders(v *forms.Visit) {
 	p.Listed = p.Allows("", meta.ActionList, p.Folder)
 	for _, g := range p.Grants {
-		if g.Account != "" || g.Acts&meta.ActionGet == 0 {
+		if g.Account != "" || g.Actions&meta.ActionGet == 0 {
 			continue
 		}
 		if g.Exact || g.Pattern {

@@ -24,7 +24,7 @@ func (d *Dashboard) bucketFreeSpace(v *forms.Visit, b meta.Bucket) (least freeSp
 	if b.Account != a.ID { // its objects count toward the owner's quota
 		return least, nil
 	}
-	for _, q := range d.s.Settings().Rooms(a) {
+	for _, q := range d.s.Settings().Quotas(a) {
 		if free := max(0, q.Bytes-q.UsedBytes); least.Quota == 0 || free < least.Free {
 			least = freeSpace{free, q.Bytes, false}
 		}

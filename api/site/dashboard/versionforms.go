@@ -69,7 +69,7 @@ func (d *Dashboard) restoreVersion(v *forms.Visit) error {
 		return err
 	}
 
-	to := objects.Write{Bucket: b.Name, Key: old.Key, KeepTags: true, KeepACL: true, Traits: old.Traits.ACL()}
+	to := objects.Write{Bucket: b.Name, Key: old.Key, KeepTags: true, KeepACL: true, Properties: old.Properties.ACL()}
 	to.AsStored = old.Encryption != meta.Unencrypted // a plain version gets the encryption that the bucket requires now
 	if _, err := d.s.Objects.Copy(ctx, v.Caller, objects.Source{Name: chosen.name()}, to, false); err != nil {
 		return err
@@ -126,21 +126,21 @@ func (d *Dashboard) lockVersion(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if current := chosen.Traits.Lock; lock.Mode == current.Mode && lock.Until == current.Until && lock.Until > v.Now {
+	if current := chosen.Properties.Lock; lock.Mode == current.Mode && lock.Until == current.Until && lock.Until > v.Now {
 		return v.Unchanged(chosen.Label() + " has this lock already")
 	}
 
 	if _, err := d.s.Objects.Update(v.R.Context(), v.Caller, chosen.name(), objects.Change{Retention: &lock}); err != nil {
 		return err
 	}
-	chosen.Traits.Lock = lock
+	chosen.Properties.Lock = lock
 	return v.Done("Locked " + chosen.Label() + " until " + chosen.LockEndDate() + " in " + lockModeName(lock.Mode) + " mode")
 }
 
 // editedLock returns the retention of a version with the form's edits.
 func editedLock(v *forms.Visit, o version) (meta.ObjectLock, error) {
 	edits := v.Edits()
-	lock := meta.ObjectLock{Mode: meta.LockGovernance, Until: o.Traits.Lock.Until}
+	lock := meta.ObjectLock{Mode: meta.LockGovernance, Until: o.Properties.Lock.Until}
 	if edits.Tick("final", o.IsComplianceLocked()) {
 		lock.Mode = meta.LockCompliance
 	}

@@ -82,21 +82,21 @@ func (o version) NeedsKey() bool { return needsClientKey(o.Object) }
 
 // IsComplianceLocked reports whether the version's object lock is in compliance mode, in which nobody can end the lock
 // early.
-func (o version) IsComplianceLocked() bool { return o.Traits.Lock.Mode == meta.LockCompliance }
+func (o version) IsComplianceLocked() bool { return o.Properties.Lock.Mode == meta.LockCompliance }
 
 // HasFixedMode reports whether a retention period is running. Changing its mode needs the right to bypass it, which no
 // session has.
 func (o version) HasFixedMode(now int64) bool {
-	return o.Traits.Lock.Mode != meta.LockNone && o.Traits.Lock.Until > now
+	return o.Properties.Lock.Mode != meta.LockNone && o.Properties.Lock.Until > now
 }
 
 // LockEndDate returns the day on which the lock ends, in the format of an HTML date input. It returns "" without a
 // lock.
 func (o version) LockEndDate() string {
-	if o.Traits.Lock.Mode == meta.LockNone {
+	if o.Properties.Lock.Mode == meta.LockNone {
 		return ""
 	}
-	return time.UnixMilli(o.Traits.Lock.Until).UTC().Format(time.DateOnly)
+	return time.UnixMilli(o.Properties.Lock.Until).UTC().Format(time.DateOnly)
 }
 
 func versionsPath(bucket string) string { return bucketPath(bucket) + "/versions" }
@@ -159,7 +159,7 @@ func (d *Dashboard) versionRows(v *forms.Visit, page *versionsPage, found object
 		row := version{
 			Object: o.Object, Name: cmp.Or(strings.TrimPrefix(o.Key, page.Folder), "the folder itself"), Path: own + "/file?" + query, Bytes: own + "/object?" + query,
 			Latest: o.Latest, Marker: o.Marker, Hides: o.Marker && o.Latest && mayHaveOlder,
-			Locked: isLocked(o.Traits.Lock, v.Now), Public: !o.Marker && d.s.Objects.IsOpen(page.Bucket, o.Object),
+			Locked: isLocked(o.Properties.Lock, v.Now), Public: !o.Marker && d.s.Objects.IsOpen(page.Bucket, o.Object),
 		}
 		if row.Hides {
 			hidden, isListed := firstVersionBelow(found.Versions[i:])

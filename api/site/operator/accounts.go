@@ -76,7 +76,7 @@ func (p *Pages) showAccounts(v *forms.Visit) error {
 	page := accountsPage{Billing: settings.PriceCentsPerGiB > 0}
 	rows := make([]accountRow, len(found.Items))
 	for i, a := range found.Items {
-		rows[i] = accountRow{a, settings.Rooms(a)}
+		rows[i] = accountRow{a, settings.Quotas(a)}
 		page.Balances += a.BalanceCents
 	}
 
@@ -159,7 +159,7 @@ func (p *Pages) showAccount(v *forms.Visit) error {
 
 	a.Deletion = p.s.Accounts.Deletion(a)
 	settings := p.s.Settings()
-	page := accountPage{accountRow: accountRow{a, settings.Rooms(a)}, Billing: settings.PriceCentsPerGiB > 0, Defaults: settings.Rooms(meta.Account{ID: a.ID})}
+	page := accountPage{accountRow: accountRow{a, settings.Quotas(a)}, Billing: settings.PriceCentsPerGiB > 0, Defaults: settings.Quotas(meta.Account{ID: a.ID})}
 	page.CanMail = a.Email != "" && p.s.Accounts.CanMail()
 	if err := p.addAccountLists(v, &page); err != nil {
 		return err

@@ -36,21 +36,21 @@ type report struct {
 
 func (p *Pages) newReport(v *forms.Visit, w meta.Waiting) report {
 	r := report{Waiting: w, Link: abuse.ItemPath(w.Item), URL: p.viewURL(v, w)}
-	if w.Shown.Account != "" {
-		r.Owner = p.s.Accounts.PersonOf(w.Shown.Account)
+	if w.Details.Account != "" {
+		r.Owner = p.s.Accounts.PersonOf(w.Details.Account)
 	}
 	return r
 }
 
 // Title names the item.
-func (r report) Title() string { return cmp.Or(r.Shown.Name, r.Shown.Target, r.Link) }
+func (r report) Title() string { return cmp.Or(r.Details.Name, r.Details.Destination, r.Link) }
 
 // IsUpload reports whether the item is content that is served by its CID.
 func (r report) IsUpload() bool { return r.Item.Kind == meta.ItemContent }
 
 // IsNewerThanReport reports whether the item may have replaced the one that was reported.
 func (r report) IsNewerThanReport() bool {
-	return r.Item.Kind == meta.ItemObject && len(r.Reports) > 0 && r.Shown.Created > r.Reports[0].Time
+	return r.Item.Kind == meta.ItemObject && len(r.Reports) > 0 && r.Details.Created > r.Reports[0].Time
 }
 
 // DescribeTakedown explains what a takedown of the item would block and erase.
@@ -58,12 +58,12 @@ func (r report) DescribeTakedown() string {
 	const erases = ", and erases it after the deletion grace period"
 	title := "“" + r.Title() + "”"
 	switch {
-	case r.Shown.Target != "":
-		return "A takedown blocks the short links of all accounts to " + r.Shown.Target
-	case r.Shown.HasOwnKey:
+	case r.Details.Destination != "":
+		return "A takedown blocks the short links of all accounts to " + r.Details.Destination
+	case r.Details.HasOwnKey:
 		return "A takedown blocks " + title + erases + ", together with any server-side copies that share its key. " +
 			"It is encrypted, so other uploads of the same content are not blocked"
-	case r.Shown.HasParts:
+	case r.Details.HasParts:
 		return "A takedown blocks " + title + erases + ". It was uploaded in parts, so this applies to every upload with the same first part, and to no other"
 	}
 	return "A takedown blocks every unencrypted paste, upload, bin and object with the same content as " + title + erases +
@@ -72,7 +72,7 @@ func (r report) DescribeTakedown() string {
 
 // Terms tie a decision to the content that the operator has seen, because owners can replace it.
 func (r report) Terms() forms.Terms {
-	return forms.Terms{{Name: "content", Statement: "The item has other content or another destination", Basis: r.Shown.CID.String() + r.Shown.Target}}
+	return forms.Terms{{Name: "content", Statement: "The item has other content or another destination", Basis: r.Details.CID.String() + r.Details.Destination}}
 }
 
 // ReportTerms tie a decision to the reports that the operator has read.
@@ -95,7 +95,7 @@ func (p *Pages) viewURL(v *forms.Visit, w meta.Waiting) string {
 	bucket, key, version := w.Item.Object()
 	link := v.PublicObjectURL(p.s, bucket, key)
 	switch {
-	case link == "" || w.Shown.Private || w.Hidden:
+	case link == "" || w.Details.Private || w.Hidden:
 		return ""
 	case version != "":
 		return link + "?" + url.Values{"versionId": {version}}.Encode()
@@ -126,12 +126,12 @@ func (p *Pages) reviewItem(v *forms.Visit, link string) (report, error) {
 		return report{}, err
 	}
 	r := p.newReport(v, w)
-	if w.Shown.Blocked {
-		last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, w.Shown.CID, w.Shown.Target)
+	if w.Details.Blocked {
+		last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, w.Details.CID, w.Details.Destination)
 		r.Takedown = newTakedownRow(last)
 		return r, err
 	}
-	if len(w.Reports) == 0 || w.Shown.Target != "" {
+	if len(w.Reports) == 0 || w.Details.Destination != "" {
 		return r, nil
 	}
 

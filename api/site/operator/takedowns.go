@@ -55,8 +55,8 @@ func newTakedownRow(t meta.PastTakedown) takedownRow {
 
 // Title names what was taken down.
 func (t takedownRow) Title() string {
-	if t.Target != "" {
-		return "Short links to " + t.Target
+	if t.Destination != "" {
+		return "Short links to " + t.Destination
 	}
 	return cmp.Or(t.Name, t.CID.String())
 }
@@ -94,7 +94,7 @@ func (p *Pages) listTakedowns(v *forms.Visit) (list forms.List[takedownRow], err
 		if rows[i].Button == "" {
 			continue
 		}
-		last, err := p.s.Abuse.LastTakedown(ctx, v.Caller, t.CID, t.Target)
+		last, err := p.s.Abuse.LastTakedown(ctx, v.Caller, t.CID, t.Destination)
 		if err != nil {
 			return list, err
 		}
@@ -160,7 +160,7 @@ func (p *Pages) takeDownByURL(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if len(item.Reports) == 0 && !item.Shown.Blocked { // a decision may have closed the reports; further ones are no obstacle
+	if len(item.Reports) == 0 && !item.Details.Blocked { // a decision may have closed the reports; further ones are no obstacle
 		if err := v.Check(item.ReportTerms()); err != nil {
 			return err
 		}
@@ -204,16 +204,16 @@ func remarkOnHost(v *forms.Visit, item report) string {
 
 // checkUndo returns an error if the takedown in effect is not the one that the form's page showed.
 func (p *Pages) checkUndo(v *forms.Visit) error {
-	subject := meta.ItemDetails{Target: v.Field("destination")}
-	if subject.Target == "" {
+	subject := meta.ItemDetails{Destination: v.Field("destination")}
+	if subject.Destination == "" {
 		item, err := p.checkReviewedItem(v)
 		if err != nil {
 			return err
 		}
-		subject = item.Shown
+		subject = item.Details
 	}
 
-	last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, subject.CID, subject.Target)
+	last, err := p.s.Abuse.LastTakedown(v.R.Context(), v.Caller, subject.CID, subject.Destination)
 	if err != nil || !last.Now.Blocked {
 		return err
 	}
@@ -254,8 +254,8 @@ func (p *Pages) allow(v *forms.Visit) (abuse.Decision, error) {
 }
 
 func describeSubject(d abuse.Decision) string {
-	if d.Target != "" {
-		return "the short links to " + d.Target
+	if d.Destination != "" {
+		return "the short links to " + d.Destination
 	}
 	return "“" + d.Label + "”"
 }

@@ -40,7 +40,7 @@ func ParseDuration(text string, now time.Time) (pastes.Expiry, error) {
 	span, err := quantity.ParseSpan(text)
 	e := pastes.Expiry{Months: 12*span.Years + span.Months, Seconds: span.Seconds}
 	if err == nil {
-		_, err = e.End(now.UnixMilli())
+		_, err = e.Resolve(now.UnixMilli())
 	}
 	if err != nil {
 		return pastes.Expiry{}, InvalidError(err)

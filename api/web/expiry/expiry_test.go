@@ -102,7 +102,7 @@ func TestEndOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := e.End(at(tt.now).UnixMilli()); err != nil || got != at(tt.want).UnixMilli() {
+		if got, err := e.Resolve(at(tt.now).UnixMilli()); err != nil || got != at(tt.want).UnixMilli() {
 			t.Errorf("%s and %s is %v (%v), want %s", tt.now, tt.in, time.UnixMilli(got), err, tt.want)
 		}
 	}

@@ -51,10 +51,10 @@ func UnshareFolder(b meta.Bucket, text []byte, folder string) (objects.Policy, e
 		return objects.Policy{}, err
 	}
 	d.statements = dropLocationStatements(slices.DeleteFunc(d.statements, func(s statement) bool {
-		return s.hasOnlyPublicGrants(func(g meta.Grant) bool { return g.Prefix == folder && g.Acts != meta.ActionLocate })
+		return s.hasOnlyPublicGrants(func(g meta.Grant) bool { return g.Prefix == folder && g.Actions != meta.ActionLocate })
 	}))
 	p, err := d.encode(b)
-	if err == nil && slices.ContainsFunc(p.Grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Acts&meta.ActionGet != 0 }) {
+	if err == nil && slices.ContainsFunc(p.Grants, func(g meta.Grant) bool { return g.Account == "" && g.Prefix == folder && g.Actions&meta.ActionGet != 0 }) {
 		err = notEditableError("also covers other resources")
 	}
 	return p, err
@@ -107,7 +107,7 @@ func (s statement) hasOnlyPublicGrants(fits func(meta.Grant) bool) bool {
 // grants other public access. MinIO's client adds such a statement whenever it makes a folder public.
 func dropLocationStatements(all []statement) []statement {
 	for _, s := range all {
-		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Acts != meta.ActionLocate }) {
+		if slices.ContainsFunc(s.grants, func(g meta.Grant) bool { return g.Account == "" && g.Actions != meta.ActionLocate }) {
 			return all
 		}
 	}
@@ -117,7 +117,7 @@ func dropLocationStatements(all []statement) []statement {
 // isInFolders reports whether a grant is for one of the folders or for something in it. That includes the folder's
 // name without its slash, which MinIO's client writes, unless the grant is for an object with exactly that key.
 func isInFolders(g meta.Grant, folders []string) bool {
-	isObject := g.Exact && g.Acts&meta.ActionsOnObjects != 0
+	isObject := g.Exact && g.Actions&meta.ActionsOnObjects != 0
 	return slices.ContainsFunc(folders, func(folder string) bool {
 		return strings.HasPrefix(g.Prefix, folder) || g.Prefix != "" && g.Prefix+"/" == folder && !isObject
 	})
@@ -161,7 +161,7 @@ func (s statement) withoutFolders(folders []string) (statement, error) {
 	var left meta.Actions
 	for _, g := range s.grants {
 		if isKept(g) {
-			left |= g.Acts
+			left |= g.Actions
 		}
 	}
 	if left == 0 {
@@ -171,7 +171,7 @@ func (s statement) withoutFolders(folders []string) (statement, error) {
 	members["Resource"] = filterPolicyStrings(members["Resource"], func(arn string) bool {
 		_, key, _ := strings.Cut(arn, "/")
 		prefix, open := strings.CutSuffix(key, "*")
-		return isKept(meta.Grant{Acts: meta.ActionGet, Prefix: prefix, Exact: !open})
+		return isKept(meta.Grant{Actions: meta.ActionGet, Prefix: prefix, Exact: !open})
 	})
 	if json.Unmarshal(members["Condition"], &condition) == nil {
 		for _, keys := range condition {

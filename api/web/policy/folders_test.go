@@ -24,7 +24,7 @@ func TestSharedFolderInPolicy(t *testing.T) {
 		deny = `{"Effect":"Deny","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::b/2026/*"}`
 		end  = `]}`
 	)
-	everybody := meta.Grant{Acts: meta.ActionGet, Prefix: "2026/", AnyHost: true}
+	everybody := meta.Grant{Actions: meta.ActionGet, Prefix: "2026/", AnyHost: true}
 	for name, tt := range map[string]struct {
 		text, folder string
 		shared       bool
@@ -69,10 +69,10 @@ func TestPolicyWithoutFolders(t *testing.T) {
 		policy(ann, `"s3:*"`, `"b/team/*"`, ""):                                                                    nil,
 		policy(ann, `"s3:PutObject"`, `"b/team/in/*","b/team/*.jpg","b/team/a"`, ""):                               nil,
 		policy(`"*"`, `"s3:GetObject","s3:GetBucketLocation"`, `"b","b/team*"`, ""):                                nil,
-		policy(`"*"`, `"s3:GetObject"`, `"b/team/*","b/teams/*","b/team"`, ""):                                     {{Acts: meta.ActionGet, Prefix: "teams/"}, {Acts: meta.ActionGet, Prefix: "team", Exact: true}},
-		policy(ann, `"s3:GetObject"`, `"b/*"`, ""):                                                                 {{Account: "user_ann", Acts: meta.ActionGet}},
-		policy(ann, `"s3:GetObject","s3:ListBucket"`, `"b","b/team/*"`, ""):                                        {{Account: "user_ann", Acts: meta.ActionList}},
-		policy(ann, `"s3:ListBucket"`, `"b"`, `,"Condition":{"StringLike":{"s3:prefix":["team/*","team","x/*"]}}`): {{Account: "user_ann", Acts: meta.ActionList, Prefix: "x/"}},
+		policy(`"*"`, `"s3:GetObject"`, `"b/team/*","b/teams/*","b/team"`, ""):                                     {{Actions: meta.ActionGet, Prefix: "teams/"}, {Actions: meta.ActionGet, Prefix: "team", Exact: true}},
+		policy(ann, `"s3:GetObject"`, `"b/*"`, ""):                                                                 {{Account: "user_ann", Actions: meta.ActionGet}},
+		policy(ann, `"s3:GetObject","s3:ListBucket"`, `"b","b/team/*"`, ""):                                        {{Account: "user_ann", Actions: meta.ActionList}},
+		policy(ann, `"s3:ListBucket"`, `"b"`, `,"Condition":{"StringLike":{"s3:prefix":["team/*","team","x/*"]}}`): {{Account: "user_ann", Actions: meta.ActionList, Prefix: "x/"}},
 	} {
 		p, err := RevokeFolders(meta.Bucket{Name: "b"}, []byte(text), []string{"team/"})
 		d, _ := parseStored(p.Text, "b")

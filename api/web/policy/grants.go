@@ -52,7 +52,7 @@ func (s statement) asGrants() (grants []meta.Grant, err error) {
 	add := func(account string, actions meta.Actions, names []meta.Grant) {
 		for i := 0; i < len(names) && actions != 0 && err == nil; i++ {
 			g := names[i]
-			g.Account, g.Acts = strings.TrimPrefix(account, access.Everybody), actions
+			g.Account, g.Actions = strings.TrimPrefix(account, access.Everybody), actions
 			grants, err = mergeGrants(grants, g)
 		}
 	}
@@ -125,7 +125,7 @@ func (s statement) grantedPrefixes(actions meta.Actions) (lists []meta.Grant) {
 func mergeGrants(grants []meta.Grant, more ...meta.Grant) ([]meta.Grant, error) {
 	for _, g := range more {
 		if i := slices.IndexFunc(grants, func(has meta.Grant) bool { return sameAccountAndNames(has, g) }); i >= 0 {
-			grants[i].Acts |= g.Acts
+			grants[i].Actions |= g.Actions
 			continue
 		}
 		grants = append(grants, g)

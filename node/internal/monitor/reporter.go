@@ -143,7 +143,7 @@ func (sr *Reporter) Status() peer.Status {
 
 	st.BackupRead = sr.backupRead.Load()
 	if sr.certs != nil {
-		st.CertificateEnds = sr.certs.Expires()
+		st.CertificateExpires = sr.certs.Expires()
 		st.CertificateFile = sr.certs.File()
 		st.CertificateFault = sr.certs.LoadError()
 	}
@@ -163,11 +163,11 @@ func (sr *Reporter) Status() peer.Status {
 
 	left := sr.replicas.RebalanceLeft()
 	pulled := sr.replicas.FetchedTotals()
-	st.MoveBlobs = left.Blobs
-	st.MoveBytes = left.Bytes
+	st.RebalanceBlobs = left.Blobs
+	st.RebalanceBytes = left.Bytes
 	st.PulledBlobs = pulled.Blobs
 	st.PulledBytes = pulled.Bytes
-	st.MoveFault = left.Fault
+	st.RebalanceFault = left.Fault
 	if held := sr.ringHeld.Load(); held != nil {
 		st.RingHeld = *held
 	}

@@ -147,7 +147,7 @@ func (s *Service) ReportsOf(ctx context.Context, c accounts.Caller, link string)
 	if err == nil && !waits {
 		err = state.NotFoundError(op)
 	}
-	return meta.Waiting{Reported: r, Shown: details}, err
+	return meta.Waiting{Reported: r, Details: details}, err
 }
 
 // Dismiss closes the abuse reports about the item that a link points to, without taking the item

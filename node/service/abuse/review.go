@@ -24,7 +24,7 @@ func (s *Service) Describe(ctx context.Context, c accounts.Caller, link string) 
 
 	r, _, err := s.o.State.Applied.ReportsOf(t.Item)
 	r.Item = t.Item
-	return meta.Waiting{Reported: r, Shown: t.ItemDetails}, err
+	return meta.Waiting{Reported: r, Details: t.ItemDetails}, err
 }
 
 // ReadReported returns up to `limit` bytes from the beginning of a reported item, even if it is hidden or has a
@@ -34,12 +34,12 @@ func (s *Service) ReadReported(ctx context.Context, c accounts.Caller, link stri
 	if err != nil {
 		return nil, err
 	}
-	if w.Shown.Blocked || w.Shown.Target != "" {
+	if w.Details.Blocked || w.Details.Destination != "" {
 		return nil, state.NotFoundError("abuse.ReadReported")
 	}
 
-	body := s.o.Content.Open(ctx, w.Shown.CID, "")
+	body := s.o.Content.Open(ctx, w.Details.CID, "")
 	head, err := io.ReadAll(io.LimitReader(body, limit))
-	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Content, ID: w.Shown.CID.String(), Error: audit.ErrorCode(err)})
+	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Content, ID: w.Details.CID.String(), Error: audit.ErrorCode(err)})
 	return head, errors.Join(err, body.Close())
 }

@@ -60,18 +60,18 @@ func (s *Service) AllowDestination(ctx context.Context, c accounts.Caller, desti
 	if err := s.o.State.CatchUp(ctx); err != nil {
 		return Decision{}, err
 	}
-	return s.decide(ctx, c, meta.ItemDetails{Target: destination}, false, reason)
+	return s.decide(ctx, c, meta.ItemDetails{Destination: destination}, false, reason)
 }
 
 // decide blocks or allows the content or the destination of an item.
 func (s *Service) decide(ctx context.Context, c accounts.Caller, item meta.ItemDetails, block bool, reason string) (Decision, error) {
-	last, err := s.o.State.Applied.LastTakedown(item.CID, item.Target)
+	last, err := s.o.State.Applied.LastTakedown(item.CID, item.Destination)
 	if err != nil {
 		return Decision{}, err
 	}
 
 	item.Blocked = block
-	d := Decision{ItemDetails: item, Label: cmp.Or(item.Target, item.Title()), Was: last.Now, Now: last.Now}
+	d := Decision{ItemDetails: item, Label: cmp.Or(item.Destination, item.Title()), Was: last.Now, Now: last.Now}
 	if item.Item.Kind == meta.ItemContent {
 		d.Label = cmp.Or(last.Name, d.Label)
 	}
@@ -81,16 +81,16 @@ func (s *Service) decide(ctx context.Context, c accounts.Caller, item meta.ItemD
 		return d, nil
 	}
 
-	if item.Target == "" {
+	if item.Destination == "" {
 		_, err = s.o.Content.BlockContent(ctx, c, item.CID, d.Label, block, reason)
 	} else {
-		err = s.blockDestination(ctx, item.Target, block, reason)
+		err = s.blockDestination(ctx, item.Destination, block, reason)
 	}
 	if err != nil {
 		return Decision{}, err
 	}
 
-	last, err = s.o.State.Applied.LastTakedown(item.CID, item.Target)
+	last, err = s.o.State.Applied.LastTakedown(item.CID, item.Destination)
 	d.Now, d.Recorded = last.Now, true
 	return d, err
 }
@@ -102,7 +102,7 @@ func (s *Service) blockDestination(ctx context.Context, destination string, bloc
 			return err
 		}
 	}
-	return s.o.State.RunCommand(ctx, meta.BlockDestination{Target: destination, Block: block, Reason: reason})
+	return s.o.State.RunCommand(ctx, meta.BlockDestination{Destination: destination, Block: block, Reason: reason})
 }
 
 // RecentTakedowns returns a page of the takedown history, newest first, and its length as [meta.FSM.RecentTakedowns] does.

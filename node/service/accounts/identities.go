@@ -54,7 +54,7 @@ type Ticket struct {
 
 	Attempt openid.Attempt `json:"attempt"`
 	Key     string         `json:"key,omitempty"` // for ToConnect: id of the key that the user logged in with
-	Ends    int64          `json:"ends"`          // Unix milliseconds
+	Expires int64          `json:"ends"`          // Unix milliseconds
 }
 
 // ProviderName returns the name of the OpenID Connect provider, or "" if none can be used for the purpose p.
@@ -95,7 +95,7 @@ func (s *Service) BeginLogin(ctx context.Context, c Caller, p Purpose, to, callb
 	if err != nil {
 		return "", "", err
 	}
-	t := Ticket{Purpose: p, To: to, Key: c.Key, Ends: s.state.Now() + TicketLife.Milliseconds()}
+	t := Ticket{Purpose: p, To: to, Key: c.Key, Expires: s.state.Now() + TicketLife.Milliseconds()}
 	if t.Attempt, location, err = s.provider.BeginLogin(ctx, callback); err != nil {
 		return "", "", err
 	}
@@ -119,7 +119,7 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 	}
 	raw, _ := base64.RawURLEncoding.DecodeString(sealed) // a damaged text does not decrypt
 	text, _, damaged := sealer.Open(raw, []byte(s.provider.Issuer))
-	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.isLoginValid(t.Ends, TicketLife) || !t.Attempt.Answers(query) {
+	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.isLoginValid(t.Expires, TicketLife) || !t.Attempt.Answers(query) {
 		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: openid.CodeStale}
 	}
 	return t, nil

@@ -153,7 +153,7 @@ func TestOpenTicket(t *testing.T) {
 		"another login":  {"https://id.test", "x", 1001, openid.CodeStale},
 		"another issuer": {"https://x.test", "s", 1001, openid.CodeStale},
 	} {
-		text, err := json.Marshal(Ticket{Ends: row.ends, Attempt: openid.Attempt{State: row.state}})
+		text, err := json.Marshal(Ticket{Expires: row.ends, Attempt: openid.Attempt{State: row.state}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ func TestS3Key(t *testing.T) {
 		if err != nil || got != secret || c.Account != r.account || c.Key != k.ID {
 			t.Fatalf("%+v, another secret, or %v", c, err)
 		}
-		if got := c.Objects().Acts; got != want {
+		if got := c.Objects().Actions; got != want {
 			t.Errorf("scopes %q allow %b, want %b", scopes, got, want)
 		}
 		if _, err := r.s.RevokeKey(t.Context(), operator, r.account, k.ID); err != nil {

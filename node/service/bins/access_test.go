@@ -129,7 +129,7 @@ func TestOtherOperationsCheckTheirCaller(t *testing.T) {
 		"no record":            {statetest.ErrorOf(r.BinRecord(ctx, BinVersion{})), "version_not_found"},
 		"record taken down":    {statetest.ErrorOf(r.BinRecord(ctx, BinVersion{Found: true, blocked: true})), "content_blocked"},
 		"XL record taken down": {statetest.ErrorOf(r.XLRecord(ctx, BinVersion{Found: true, blocked: true})), "content_blocked"},
-		"schema taken down":    {statetest.ErrorOf(r.Schema(ctx, meta.SchemaDoc{Taken: true})), "content_blocked"},
+		"schema taken down":    {statetest.ErrorOf(r.Schema(ctx, meta.SchemaDoc{TakenDown: true})), "content_blocked"},
 	} {
 		statetest.ExpectCode(t, name, row.err, row.want)
 	}

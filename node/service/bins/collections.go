@@ -143,7 +143,7 @@ func (s *Service) SchemaDoc(ctx context.Context, c accounts.Caller, id string) (
 // Schema returns the stored bytes of a schema. It returns KindUnavailable if no copy can
 // be read, or if the schema was taken down (content_blocked).
 func (s *Service) Schema(ctx context.Context, d meta.SchemaDoc) ([]byte, error) {
-	if d.Taken {
+	if d.TakenDown {
 		return nil, &storage.Error{Op: "bins.Schema", Kind: storage.KindUnavailable, Code: errcode.ContentBlocked}
 	}
 	return s.content.ReadAll(ctx, d.CID)

@@ -30,7 +30,7 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 		return nil, err
 	}
 	claim := content.Claim{Account: c.Account}
-	if err := s.content.CheckRoom(ctx, claim, -1); err != nil {
+	if err := s.content.CheckLimits(ctx, claim, -1); err != nil {
 		return nil, err
 	}
 	if err := s.content.CheckLeader(); err != nil {

@@ -34,7 +34,7 @@ type storedContent struct {
 
 // Commit takes an upload slot, stores a body on its owner nodes, and proposes the command that `with` builds to
 // refer to it. T is the type of the command's result. If the quota or the daily allowance is exhausted, Commit
-// returns the same errors as CheckRoom.
+// returns the same errors as CheckLimits.
 func Commit[T any](
 	ctx context.Context, s *Service, c accounts.Caller, claim Claim, body Body, with func(storage.CID, []storage.Receipt) meta.Command,
 ) (T, error) {

@@ -40,12 +40,12 @@ func (c Claim) toMetaClaim(size, pending int64) meta.Claim {
 	}
 }
 
-// CheckRoom returns an error if there is no room for size more bytes of content that is
+// CheckLimits returns an error if the limits do not allow size more bytes of content that is
 // stored free of charge. Callers use it before they read a body. size is negative if it
-// is not known yet. CheckRoom returns KindFull (insufficient_storage) if the account's
+// is not known yet. CheckLimits returns KindFull (insufficient_storage) if the account's
 // quota is used up. It returns KindRateLimited (rate_limited) if the daily allowance of
 // the client's address is used up.
-func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
+func (s *Service) CheckLimits(ctx context.Context, c Claim, size int64) error {
 	size = max(size, 0)
 	if err := s.limits.CheckBytes(c.tenant(ctx), size); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (s *Service) CheckRoom(ctx context.Context, c Claim, size int64) error {
 }
 
 // reserveQuota reserves quota for content that is about to be sent to its owner nodes. It returns the
-// errors of CheckRoom. Until release is called, other uploads of the account through this node
+// errors of CheckLimits. Until release is called, other uploads of the account through this node
 // count the content as stored. So simultaneous uploads can't exceed a quota together.
 func (s *Service) reserveQuota(ctx context.Context, c Claim, size int64) (release func(), err error) {
 	if err := s.limits.TakeBytes(c.tenant(ctx), size); err != nil {

@@ -87,9 +87,9 @@ func TestReservationsShareTheQuota(t *testing.T) {
 	}
 
 	statetest.ExpectCode(t, "more than the rest", statetest.ErrorOf(s.reserveQuota(t.Context(), claim, 4001)), "insufficient_storage")
-	statetest.ExpectCode(t, "the rest", s.CheckRoom(t.Context(), claim, 4000), "")
+	statetest.ExpectCode(t, "the rest", s.CheckLimits(t.Context(), claim, 4000), "")
 	release()
-	statetest.ExpectCode(t, "after the release", s.CheckRoom(t.Context(), claim, 10_000), "")
+	statetest.ExpectCode(t, "after the release", s.CheckLimits(t.Context(), claim, 10_000), "")
 }
 
 // recorder is a log that applies nothing.

@@ -25,7 +25,7 @@ func open(t *testing.T) (*Counts, *statetest.Log) {
 	now := st.Now()
 	statetest.MustRun(t, st, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	statetest.MustRun(t, st, meta.CreatePaste{ID: "paste001", CID: storage.SumCID([]byte("inline")), Created: now})
-	statetest.MustRun(t, st, meta.CreateLink{ID: "link01", Account: "a", Target: "https://example.com", Created: now})
+	statetest.MustRun(t, st, meta.CreateLink{ID: "link01", Account: "a", Destination: "https://example.com", Created: now})
 	return New(st, &Countries{}, slog.New(slog.DiscardHandler)), l
 }
 

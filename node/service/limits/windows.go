@@ -93,7 +93,7 @@ func (w *windows) admitClusterWide(ctx context.Context, key string, limit int64)
 			k.unanswered = time.Now()
 			return errUnanswered
 		}
-		k.left, k.until = reply.Granted, now.Add(time.Duration(reply.EndsMillis)*time.Millisecond)
+		k.left, k.until = reply.Granted, now.Add(time.Duration(reply.RemainingMillis)*time.Millisecond)
 		return nil
 	})
 	switch {

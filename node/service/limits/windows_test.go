@@ -266,7 +266,7 @@ func TestQuestionsAreShared(t *testing.T) {
 			asked.Add(1)
 			granted.Add(want)
 			time.Sleep(10 * time.Millisecond)
-			return peer.WindowReply{Granted: want, EndsMillis: 30_000}, nil
+			return peer.WindowReply{Granted: want, RemainingMillis: 30_000}, nil
 		}
 		var wg sync.WaitGroup
 		for range requests {

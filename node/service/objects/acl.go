@@ -28,6 +28,6 @@ func (s *Service) ReadACL(ctx context.Context, c accounts.Caller, n Name) (ACL, 
 		return ACL{}, err
 	}
 	b, o := found.Bucket, found.Object
-	anyHost := b.WithoutDomain().IsPublic(meta.Object{Traits: o.Traits.WithoutDomain()})
+	anyHost := b.WithoutDomain().IsPublic(meta.Object{Properties: o.Properties.WithoutDomain()})
 	return ACL{Owner: b.Account, Public: b.IsPublic(o), NeedsDomain: !anyHost}, nil
 }

@@ -113,7 +113,7 @@ func anywhere(actions access.Actions) access.Request {
 
 // checkCredentials returns access_denied or append_only unless the caller's credentials allow a request. It reads no bucket.
 func checkCredentials(op string, c accounts.Caller, q access.Request) error {
-	if c.Objects().Acts == 0 {
+	if c.Objects().Actions == 0 {
 		return accessDeniedError(op)
 	}
 	return refusalError(op, c, c.Client().Decide(nil, q))
@@ -193,7 +193,7 @@ func (a *authorizer) decide(c meta.Client, b meta.Bucket, acl meta.ObjectPropert
 			acl = acl.WithoutDomain()
 		}
 	}
-	return c.DecideRead(&b, meta.Object{Traits: acl}, q)
+	return c.DecideRead(&b, meta.Object{Properties: acl}, q)
 }
 
 // noACL stands in for the ACL in a request that reads no object.
@@ -242,7 +242,7 @@ func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.E
 	case c.Objects().Allow(meta.ActionLocks):
 		e.Code = "append_only"
 		e.Text = "This key can only add objects, and lacks the required scope: " + names
-	case c.Objects().Acts != 0:
+	case c.Objects().Actions != 0:
 		e.Text = "This key lacks the required scope: " + names
 	}
 	return e
@@ -264,10 +264,10 @@ func (o *Object) withhold(c meta.Client, b meta.Bucket, n Name) {
 	o.Withheld = denies(access.SeeTags)
 	if denies(access.GetRetention) {
 		o.Withheld = true
-		o.Traits.Lock = meta.ObjectLock{Hold: o.Traits.Lock.Hold}
+		o.Properties.Lock = meta.ObjectLock{Hold: o.Properties.Lock.Hold}
 	}
 	if denies(access.GetLegalHold) {
 		o.Withheld = true
-		o.Traits.Lock.Hold = false
+		o.Properties.Lock.Hold = false
 	}
 }

@@ -104,7 +104,7 @@ func TestAnonymousRead(t *testing.T) {
 	} {
 		a := authorizer{hasDomain: row.hasDomain}
 		row.bucket.Name = "one"
-		if a.isOpen(row.bucket, Object{Key: "k", Traits: row.acl}) != row.want {
+		if a.isOpen(row.bucket, Object{Key: "k", Properties: row.acl}) != row.want {
 			t.Errorf("%s: want %t", name, row.want)
 		}
 	}
@@ -163,8 +163,8 @@ func TestDeniedTagsAreNeitherReadNorCopied(t *testing.T) {
 	statetest.ExpectCode(t, "tag", statetest.ErrorOf(s.Update(t.Context(), owner, n, Change{Tags: &[]meta.Tag{{Key: "a"}}})), "")
 	setPolicy(t, s, denying(access.SeeTags))
 
-	if o, err := s.Object(t.Context(), owner, n); err != nil || len(o.Traits.Tags) != 0 {
-		t.Errorf("read the tags %v, %v", o.Traits.Tags, err)
+	if o, err := s.Object(t.Context(), owner, n); err != nil || len(o.Properties.Tags) != 0 {
+		t.Errorf("read the tags %v, %v", o.Properties.Tags, err)
 	}
 	for keep, want := range map[bool]string{false: "", true: denied} {
 		_, err := s.Copy(t.Context(), owner, Source{Name: n}, Write{Bucket: "one", Key: "copy", KeepTags: keep}, false)
@@ -197,10 +197,10 @@ func TestWithhold(t *testing.T) {
 	} {
 		row.c.Account = "a"
 		row.c.Rights = meta.OwnerRights
-		o := Object{Traits: meta.ObjectProperties{Lock: lock}}
+		o := Object{Properties: meta.ObjectProperties{Lock: lock}}
 		o.withhold(row.c, meta.Bucket{Name: "one", Account: "a", Policy: row.policy}, Name{Bucket: "one", Key: "k"})
-		if o.Withheld != row.withheld || o.Traits.Lock != row.want {
-			t.Errorf("%s: withheld %t, lock %+v", name, o.Withheld, o.Traits.Lock)
+		if o.Withheld != row.withheld || o.Properties.Lock != row.want {
+			t.Errorf("%s: withheld %t, lock %+v", name, o.Withheld, o.Properties.Lock)
 		}
 	}
 }
@@ -296,9 +296,9 @@ func TestCheckRefusesBeforeTheBody(t *testing.T) {
 	setPolicy(t, s, denying(access.PutTagging))
 	public := meta.ObjectProperties{Access: meta.AccessPublic}
 	for name, row := range map[string]struct {
-		c      accounts.Caller
-		traits meta.ObjectProperties
-		want   string
+		c          accounts.Caller
+		properties meta.ObjectProperties
+		want       string
 	}{
 		"the owner":                {owner, noACL, ""},
 		"a reader":                 {newReader(t, s), noACL, denied},
@@ -306,7 +306,7 @@ func TestCheckRefusesBeforeTheBody(t *testing.T) {
 		"public":                   {withKey(t, s, "put,publish"), public, ""},
 		"public without the scope": {withKey(t, s, "put"), public, denied},
 	} {
-		statetest.ExpectCode(t, name, s.Check(t.Context(), row.c, Write{Bucket: "one", Key: "k", Traits: row.traits}, 1), row.want)
+		statetest.ExpectCode(t, name, s.Check(t.Context(), row.c, Write{Bucket: "one", Key: "k", Properties: row.properties}, 1), row.want)
 	}
 }
 
@@ -331,7 +331,7 @@ func TestUploadIsWritable(t *testing.T) {
 		"a member that writes": {writer, same, ""},
 		"a former owner":       {newAccount(t, s, "c"), func(u *meta.UploadState) { u.Upload.Account = "c" }, missing},
 		"not found":            {owner, func(u *meta.UploadState) { u.Found = false }, missing},
-		"complete":             {owner, func(u *meta.UploadState) { u.Upload.Ends = 0 }, missing},
+		"complete":             {owner, func(u *meta.UploadState) { u.Upload.Expires = 0 }, missing},
 		"another bucket":       {owner, func(u *meta.UploadState) { u.Upload.Bucket = "two" }, missing},
 		"another name":         {owner, func(u *meta.UploadState) { u.Upload.Key = "other" }, missing},
 	} {
@@ -384,7 +384,7 @@ func TestQuotaClaim(t *testing.T) {
 		"a replacement":  {func(*meta.ObjectState) {}, "owner", true, 0},
 		"unknown bucket": {func(o *meta.ObjectState) { o.Bucket.Account = "" }, "writer", true, 0},
 		"a new object":   {func(o *meta.ObjectState) { o.Found = false }, "owner", false, 0},
-		"taken down":     {func(o *meta.ObjectState) { o.Object.Taken = true }, "owner", false, 0},
+		"taken down":     {func(o *meta.ObjectState) { o.Object.TakenDown = true }, "owner", false, 0},
 		"versioned":      {func(o *meta.ObjectState) { o.Bucket.Versioning = meta.VersionsEnabled }, "owner", false, 0},
 		"multipart":      {func(o *meta.ObjectState) { o.Object.Upload = "u" }, "owner", false, 7},
 	} {
@@ -413,7 +413,7 @@ func TestMayOverwrite(t *testing.T) {
 	t.Parallel()
 	s, _, owner := newService(t)
 	guest := newAccount(t, s, "guest")
-	statetest.ExpectCode(t, "grant", s.ReplacePolicy(t.Context(), owner, "one", Policy{Text: []byte("{}"), Grants: []meta.Grant{{Account: "guest", Acts: meta.ActionDelete}}}, nil), "")
+	statetest.ExpectCode(t, "grant", s.ReplacePolicy(t.Context(), owner, "one", Policy{Text: []byte("{}"), Grants: []meta.Grant{{Account: "guest", Actions: meta.ActionDelete}}}, nil), "")
 	statetest.ExpectCode(t, "put", put(t, s, owner, "one", "k", "old"), "")
 	statetest.ExpectCode(t, "enable", s.SetVersioning(t.Context(), owner, "one", true), "")
 	statetest.ExpectCode(t, "delete", statetest.ErrorOf(s.Delete(t.Context(), owner, Name{Bucket: "one", Key: "k"}, Condition{})), "")

@@ -63,16 +63,16 @@ func (s *Service) copyOnce(ctx context.Context, c accounts.Caller, from Source, 
 	if err != nil {
 		return Object{}, err
 	}
-	if to.Traits, err = s.propertiesOfCopy(from, source, to); err != nil {
+	if to.Properties, err = s.propertiesOfCopy(from, source, to); err != nil {
 		return Object{}, err
 	}
 	to.decrypts = asksToDecrypt(from, to, replaceHeader, s.state.Settings().S3.Encryption)
 	cmd := meta.CopyObject{
 		FromBucket: from.Bucket, FromKey: from.Key, FromETag: source.ETag, FromModified: source.Modified, FromEncryption: source.Encryption,
-		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Traits: newObjectProperties(to),
+		Bucket: to.Bucket, Key: to.Key, Match: to.Condition.Match(), Call: to.copyID(from), Properties: newObjectProperties(to),
 		FromVersion: s.versionForCommand(found.Bucket, from.Version),
 	}
-	if cmd.Traits, err = s.propertiesAt(to.Bucket, to.Key, cmd.Traits, false); err != nil {
+	if cmd.Properties, err = s.propertiesAt(to.Bucket, to.Key, cmd.Properties, false); err != nil {
 		return Object{}, err
 	}
 	header := source.Header

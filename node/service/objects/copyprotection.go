@@ -14,9 +14,9 @@ import (
 
 // propertiesOfCopy returns the lock, tags and ACL that a copy of `source` gets.
 func (s *Service) propertiesOfCopy(from Source, source meta.Object, to Write) (meta.ObjectProperties, error) {
-	p := to.Traits
+	p := to.Properties
 	if to.KeepTags {
-		p.Tags = source.Traits.Tags
+		p.Tags = source.Properties.Tags
 	}
 	asksForACL := p.Access != meta.AccessAsBucket && !to.KeepACL
 	if asksForACL {
@@ -33,14 +33,14 @@ func (s *Service) propertiesOfCopy(from Source, source meta.Object, to Write) (m
 // isSourcePrivate reports whether the source of a copy has a private ACL. An old version that is copied to its own name
 // also counts if the current one has, because the owner has made that decision later.
 func (s *Service) isSourcePrivate(from Source, source meta.Object, to Write) (bool, error) {
-	if source.Traits.Access == meta.AccessPrivate {
+	if source.Properties.Access == meta.AccessPrivate {
 		return true, nil
 	}
 	if from.Version == "" || !from.hasNameOf(to) {
 		return false, nil
 	}
 	current, err := s.state.Applied.Object(to.Bucket, to.Key, "", s.state.ClusterTime())
-	return current.Object.Traits.Access == meta.AccessPrivate, err
+	return current.Object.Properties.Access == meta.AccessPrivate, err
 }
 
 func (from Source) hasNameOf(to Write) bool { return from.Bucket == to.Bucket && from.Key == to.Key }
@@ -63,7 +63,7 @@ func (c *cipher) keyForCopy(ctx context.Context, source objectKey, to Write) (ob
 // protectUpload gives an upload the private ACL and the SSE-S3 of the source of one of its parts, and reports whether
 // it lacked either.
 func (s *Service) protectUpload(ctx context.Context, c accounts.Caller, u meta.Upload, source meta.Object) (changed bool, err error) {
-	lacksACL := source.Traits.Access == meta.AccessPrivate && u.Traits.Access == meta.AccessAsBucket
+	lacksACL := source.Properties.Access == meta.AccessPrivate && u.Properties.Access == meta.AccessAsBucket
 	lacksEncryption := source.Encryption.Mode == meta.WithClusterKey && u.Encryption.Mode == meta.Unencrypted
 	if !lacksACL && !lacksEncryption {
 		return false, nil

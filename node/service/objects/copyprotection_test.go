@@ -66,7 +66,7 @@ func (r *copyRig) copy(version string, to Write, replaceHeader bool) Object {
 
 func (r *copyRig) begin(acl meta.ObjectAccess) meta.Upload {
 	r.t.Helper()
-	u, err := r.s.Begin(r.t.Context(), r.c, Write{Bucket: "one", Key: "parts", Traits: meta.ObjectProperties{Access: acl}})
+	u, err := r.s.Begin(r.t.Context(), r.c, Write{Bucket: "one", Key: "parts", Properties: meta.ObjectProperties{Access: acl}})
 	r.check(err)
 	return u
 }
@@ -108,8 +108,8 @@ func TestCopyOfPrivateObjectStaysPrivate(t *testing.T) {
 		want("new metadata", r.copy("", Write{Key: "k"}, true), false)
 		want("a private old version", r.copy(closed, Write{Key: "old"}, false), false)
 		want("a restored version without an ACL", r.copy(open, Write{Key: "k"}, false), false)
-		want("a restored version that was public", r.copy(open, Write{Key: "k", KeepACL: true, Traits: public}, false), false)
-		want("on request", r.copy("", Write{Key: "asked", Traits: public}, false), true)
+		want("a restored version that was public", r.copy(open, Write{Key: "k", KeepACL: true, Properties: public}, false), false)
+		want("on request", r.copy("", Write{Key: "asked", Properties: public}, false), true)
 	}
 }
 

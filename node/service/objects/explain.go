@@ -32,7 +32,7 @@ func (s *Service) Explain(ctx context.Context, subject accounts.Caller, q access
 		q.Encryption = mode.ForPolicies()
 	}
 	c := subject.Client()
-	d := s.authorizer.decide(c, found.Bucket, found.Object.Traits, q)
+	d := s.authorizer.decide(c, found.Bucket, found.Object.Properties, q)
 	if d.Allowed && q.Actions == access.GetTagging {
 		d = s.authorizer.decide(c, found.Bucket, noACL, q.For(access.SeeTags))
 	}

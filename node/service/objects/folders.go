@@ -64,7 +64,7 @@ func (s *Service) search(ctx context.Context, start folderWalk, o lists.Order) (
 		}
 		found, err := s.state.Applied.Object(bucket, key, "", now)
 		return Entry{s.listedObject(c, found.Bucket, found.Object, "", false)}, found.Found, err
-	}, func(e Entry) int { return len(e.Key) + meta.MetadataBytes(e.Header, e.Traits.Tags) })
+	}, func(e Entry) int { return len(e.Key) + meta.MetadataBytes(e.Header, e.Properties.Tags) })
 	return page, total, more, err
 }
 
@@ -229,6 +229,6 @@ func withoutTagsAndHeaders(o Object) Object {
 	const encodingMax = 64
 	encoding := o.Header.ContentEncoding
 	o.Header = meta.ObjectHeader{ContentEncoding: strings.Clone(encoding[:min(len(encoding), encodingMax)])}
-	o.Traits.Tags = nil
+	o.Properties.Tags = nil
 	return o
 }

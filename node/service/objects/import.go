@@ -22,7 +22,7 @@ func (s *Service) checkImportedLock(ctx context.Context, c accounts.Caller, w Wr
 		if b.Account != c.Account { // Apply refuses it, and reveals nothing about the bucket
 			return nil
 		}
-		return meta.CheckImportedLock(b, c.Objects(), w.Traits.Lock, s.state.Now())
+		return meta.CheckImportedLock(b, c.Objects(), w.Properties.Lock, s.state.Now())
 	})
 }
 
@@ -31,7 +31,7 @@ func (w Write) CheckLimits(op string) error {
 	if err := checkObjectKey(op, w.Key); err != nil {
 		return err
 	}
-	if err := CheckTags(op, w.Traits.Tags, ObjectTagsMax); err != nil {
+	if err := CheckTags(op, w.Properties.Tags, ObjectTagsMax); err != nil {
 		return err
 	}
 	return checkHeaderSize(op, w.Header)

@@ -61,12 +61,12 @@ func listDetail(brief bool) meta.ListDetail {
 func (s *Service) listedObject(c accounts.Caller, b meta.Bucket, stored meta.Object, version string, brief bool) Object {
 	o := objectFromRecord(b, stored)
 	q := access.To(access.GetObject, b.Name, o.Key).OfVersion(s.versionForCommand(b, version))
-	o.MetadataHidden = brief || stored.Taken || !s.authorizer.decide(c.Client(), b, stored.Traits, q).Allowed
+	o.MetadataHidden = brief || stored.TakenDown || !s.authorizer.decide(c.Client(), b, stored.Properties, q).Allowed
 	if o.MetadataHidden {
 		o.Header = meta.ObjectHeader{}
 	}
 	if o.MetadataHidden || !s.authorizer.decide(c.Client(), b, noACL, q.For(access.SeeTags)).Allowed {
-		o.Traits.Tags = nil
+		o.Properties.Tags = nil
 	}
 	return o
 }

@@ -21,7 +21,7 @@ func storeWithMetadata(t *testing.T, s *Service, c accounts.Caller, n int) (keys
 	t.Helper()
 	for i := range n {
 		w := Write{Bucket: "one", Key: fmt.Sprintf("%04d", i), Header: meta.ObjectHeader{ContentDisposition: strings.Repeat("&", 8000)}}
-		w.Traits.Tags = []meta.Tag{{Key: "a", Value: "b"}}
+		w.Properties.Tags = []meta.Tag{{Key: "a", Value: "b"}}
 		finish := func() (string, meta.ObjectChecksum, error) { return etag(w.Key), meta.ObjectChecksum{}, nil }
 		if _, err := s.Put(t.Context(), c, w, 4, strings.NewReader(w.Key), finish); err != nil {
 			t.Fatal(err)
@@ -77,7 +77,7 @@ func TestListedMetadataNeedsReadPermission(t *testing.T) {
 	t.Parallel()
 	s, st, owner := newService(t)
 	keys := storeWithMetadata(t, s, owner, 3)
-	grants := []meta.Grant{{Acts: meta.ActionList}, {Acts: meta.ActionGet, Prefix: keys[0]}}
+	grants := []meta.Grant{{Actions: meta.ActionList}, {Actions: meta.ActionGet, Prefix: keys[0]}}
 	for i := range grants {
 		grants[i].AnyHost = true
 	}
@@ -95,8 +95,8 @@ func TestListedMetadataNeedsReadPermission(t *testing.T) {
 		}
 		for _, got := range page.Objects {
 			want, err := s.Object(t.Context(), c, Name{Bucket: "one", Key: got.Key})
-			if got.MetadataHidden != (err != nil) || !reflect.DeepEqual(got.Header, want.Header) || !slices.Equal(got.Traits.Tags, want.Traits.Tags) {
-				t.Errorf("%s, %s: hidden %t, tags %v; a read returns %v, %v", name, got.Key, got.MetadataHidden, got.Traits.Tags, want.Traits.Tags, err)
+			if got.MetadataHidden != (err != nil) || !reflect.DeepEqual(got.Header, want.Header) || !slices.Equal(got.Properties.Tags, want.Properties.Tags) {
+				t.Errorf("%s, %s: hidden %t, tags %v; a read returns %v, %v", name, got.Key, got.MetadataHidden, got.Properties.Tags, want.Properties.Tags, err)
 			}
 		}
 	}

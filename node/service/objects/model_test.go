@@ -58,7 +58,7 @@ type snapshot struct {
 // granted reports whether the account owns the bucket or has a grant for the action.
 func (s snapshot) granted(account string, action meta.Actions, name string) bool {
 	return account == "a" || slices.ContainsFunc(s.bucket.Grants, func(g meta.Grant) bool {
-		return g.Account == account && g.Acts&action != 0 && strings.HasPrefix(name, g.Prefix)
+		return g.Account == account && g.Actions&action != 0 && strings.HasPrefix(name, g.Prefix)
 	})
 }
 
@@ -69,7 +69,7 @@ func (s snapshot) mayRead(p principal, v meta.ListedVersion, byID bool) bool {
 	}
 	action, public := meta.ActionGetVersions, false
 	if !byID {
-		action, public = meta.ActionGet, v.Traits.Access == meta.AccessPublic || v.Traits.Access == meta.AccessAsBucket && s.bucket.Public
+		action, public = meta.ActionGet, v.Properties.Access == meta.AccessPublic || v.Properties.Access == meta.AccessAsBucket && s.bucket.Public
 	}
 	public = public || s.granted("", action, v.Key)
 	return public && s.bucket.Block != meta.BlockPublic || account != "" && s.granted(account, action, v.Key)
@@ -82,7 +82,7 @@ func (s snapshot) mayDelete(p principal, action meta.Actions, name string) bool 
 // mayErase reports whether the principal may make v disappear. overwritten is true if a new object took its place.
 func (s snapshot) mayErase(p principal, v meta.ListedVersion, overwritten bool) bool {
 	switch {
-	case v.Traits.Lock.Hold || v.Traits.Lock.Mode != meta.LockNone && !p.has(v.Key, "bypass"):
+	case v.Properties.Lock.Hold || v.Properties.Lock.Mode != meta.LockNone && !p.has(v.Key, "bypass"):
 		return false
 	case s.mayDelete(p, meta.ActionDeleteVersions, v.Key):
 		return true
@@ -166,7 +166,7 @@ func (m *model) compare(after snapshot) {
 			overwritten = true
 			m.require(p.has(v.Key, "write", "put", "append") && before.granted(p.caller.Account, meta.ActionAdd, v.Key), "adds", v.Key)
 		}
-		m.compareProperties(v.Key, old.Traits, v.Traits, existed)
+		m.compareProperties(v.Key, old.Properties, v.Properties, existed)
 	}
 	for id, v := range before.versions {
 		if _, kept := after.versions[id]; !kept {
@@ -215,7 +215,7 @@ func (m *model) lock() meta.ObjectLock {
 
 func (m *model) write() Write {
 	access := pick(m, meta.AccessAsBucket, meta.AccessAsBucket, meta.AccessPrivate, meta.AccessPublic)
-	return Write{Bucket: m.bucket, Key: m.key(), Traits: meta.ObjectProperties{Access: access, Lock: m.lock(), Tags: []meta.Tag{{Key: "t"}}}}
+	return Write{Bucket: m.bucket, Key: m.key(), Properties: meta.ObjectProperties{Access: access, Lock: m.lock(), Tags: []meta.Tag{{Key: "t"}}}}
 }
 
 // content returns bytes that no other step writes, and the function that ends their upload.
@@ -260,7 +260,7 @@ func (m *model) get() error {
 		return err
 	}
 	m.read(n)
-	if len(o.Traits.Tags) > 0 {
+	if len(o.Properties.Tags) > 0 {
 		m.require(account != "" && m.before.granted(account, meta.ActionGet|meta.ActionGetVersions, n.Key), "sees the tags of", n.Key)
 	}
 	return content.Close()
@@ -295,7 +295,7 @@ func (m *model) configure() error {
 	case 2:
 		const puts = meta.ActionAdd | meta.ActionReplace
 		actions := pick(m, meta.ActionGet, puts, meta.ActionDelete, puts|meta.ActionGet|meta.ActionDelete, meta.ActionsOnObjects)
-		grants := []meta.Grant{{Account: "b", Acts: actions, Prefix: pick(m, "", "in/")}, {Acts: meta.ActionGet, Prefix: "in/b"}}
+		grants := []meta.Grant{{Account: "b", Actions: actions, Prefix: pick(m, "", "in/")}, {Actions: meta.ActionGet, Prefix: "in/b"}}
 		return m.s.ReplacePolicy(ctx, c, m.bucket, Policy{Text: []byte("{}"), Grants: grants[:pick(m, 1, 2)]}, nil)
 	}
 	return m.s.SetVersioning(ctx, c, m.bucket, pick(m, true, false))

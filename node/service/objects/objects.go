@@ -16,15 +16,15 @@ import (
 )
 
 func objectFromRecord(b meta.Bucket, o meta.Object) Object {
-	if b.Ownership == meta.OwnershipEnforced && o.Traits.Access == meta.AccessPublic { // so that a rename does not ask for it again
-		o.Traits.Access, o.Traits.AnyHost = meta.AccessPrivate, false
+	if b.Ownership == meta.OwnershipEnforced && o.Properties.Access == meta.AccessPublic { // so that a rename does not ask for it again
+		o.Properties.Access, o.Properties.AnyHost = meta.AccessPrivate, false
 	}
 	if o.Encryption.Mode == meta.WithClientKey { // it is sealed; see [objectWithKey]
 		o.Checksum = meta.ObjectChecksum{}
 	}
 	expires, rule := b.Expiry(o)
 	return Object{
-		Version: b.VersionID(o), Traits: o.Traits, Expires: expires, Rule: rule, Encryption: o.Encryption.Mode, Earlier: EarlierOf(b, o), MovedAway: o.MovedAway,
+		Version: b.VersionID(o), Properties: o.Properties, Expires: expires, Rule: rule, Encryption: o.Encryption.Mode, Earlier: EarlierOf(b, o), MovedAway: o.MovedAway,
 		Bucket: b.Name, Key: o.Key, Size: o.Size, ETag: o.ETag, Modified: o.Modified, Parts: int(o.Parts), Header: o.Header, Checksum: o.Checksum,
 	}
 }
@@ -104,7 +104,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		hidden, err = s.state.Applied.IsObjectHidden(n.Bucket, n.Key, n.Version)
 	}
 	q = q.OfVersion(s.versionForCommand(found.Bucket, n.Version))
-	read := s.authorizer.decide(client, found.Bucket, found.Object.Traits, q)
+	read := s.authorizer.decide(client, found.Bucket, found.Object.Properties, q)
 	mayList := func() bool {
 		return s.authorizer.decide(client.WithoutCredentials(), found.Bucket, noACL, q.For(access.ListObjects)).Allowed
 	}
@@ -120,8 +120,8 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		err = notFoundError(op, n, found)
 	case found.Blocked, hidden:
 		err = accessDeniedError(op)
-	case len(found.Object.Traits.Tags) > 0:
-		found.Object.Traits.Tags, err = s.readableTags(op, c, found, n)
+	case len(found.Object.Properties.Tags) > 0:
+		found.Object.Properties.Tags, err = s.readableTags(op, c, found, n)
 	}
 	// A name that an anonymous client got wrong may be a mangled link, with its signature or delete key.
 	if trail := audit.From(ctx); trail.WantsTargets() && (found.Found || c.Account != "") {
@@ -141,7 +141,7 @@ func (s *Service) readableTags(op string, c accounts.Caller, found meta.ObjectSt
 	copiesAsAtMinIO := n.copiesTags && client.Imported != nil && client.WithoutCredentials().Decide(&found.Bucket, n.request(access.SeeTags)).Allowed
 	switch {
 	case d.Allowed, copiesAsAtMinIO:
-		return found.Object.Traits.Tags, nil
+		return found.Object.Properties.Tags, nil
 	case n.copiesTags && d.RefusedByPolicy():
 		return nil, refusalError(op, c, d)
 	}
@@ -232,10 +232,10 @@ func (s *Service) checkWrite(ctx context.Context, op string, c accounts.Caller, 
 	if err := checkObjectKey(op, w.Key); err != nil {
 		return err
 	}
-	if err := s.authorizer.checkPolicies(ctx, op, c, toUpload(access.PutObject, w.Bucket, w.Key), w.Traits); err != nil {
+	if err := s.authorizer.checkPolicies(ctx, op, c, toUpload(access.PutObject, w.Bucket, w.Key), w.Properties); err != nil {
 		return err
 	}
-	if err := s.checkProperties(ctx, c, w.Bucket, w.Traits, false); err != nil {
+	if err := s.checkProperties(ctx, c, w.Bucket, w.Properties, false); err != nil {
 		return err
 	}
 	if err := s.checkImport(c, w.Bucket, w.Condition.Import); err != nil {
@@ -287,10 +287,10 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 		err = s.authorizer.checkAccess(op, c, found.Bucket, access.To(access.PutObject, w.Bucket, w.Key).With(mode.ForPolicies()))
 	}
 	if err == nil {
-		err = found.Bucket.CheckTraits(c.Actor(), w.Traits)
+		err = found.Bucket.CheckProperties(c.Actor(), w.Properties)
 	}
 	if err == nil && w.Condition.Import != nil {
-		err = meta.CheckImportedLock(found.Bucket, c.Objects(), w.Traits.Lock, s.state.Now())
+		err = meta.CheckImportedLock(found.Bucket, c.Objects(), w.Properties.Lock, s.state.Now())
 	}
 	if err != nil {
 		return content.Claim{}, err
@@ -303,7 +303,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 		return content.Claim{}, err
 	}
 	claim := quotaClaimFor(c, found, mode)
-	return claim, s.content.CheckRoom(ctx, claim, mode.StoredSize(size))
+	return claim, s.content.CheckLimits(ctx, claim, mode.StoredSize(size))
 }
 
 // quotaClaimFor describes how a write that replaces the object `old` affects the storage quota. The bucket's owner is
@@ -311,7 +311,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 func quotaClaimFor(c accounts.Caller, old meta.ObjectState, mode meta.EncryptionMode) content.Claim {
 	claim := content.Claim{Account: cmp.Or(old.Bucket.Account, c.Account), Bucket: old.Bucket.Name, Mode: mode}
 	switch {
-	case !old.Found || old.Object.Taken || old.Bucket.Versioning == meta.VersionsEnabled:
+	case !old.Found || old.Object.TakenDown || old.Bucket.Versioning == meta.VersionsEnabled:
 	case old.Object.Upload != "":
 		claim.Freed = old.Object.Encryption.Mode.StoredSize(old.Object.Size)
 	default:
@@ -370,11 +370,11 @@ func (s *Service) storeSpooled(ctx context.Context, c accounts.Caller, w Write, 
 
 // commitObject stores a received body as an object, in place of the object `old` if there is one.
 func (s *Service) commitObject(ctx context.Context, c accounts.Caller, w Write, old meta.ObjectState, in incoming) (Object, error) {
-	traits := s.keepPrivateACL(newObjectProperties(w), old, w.Condition.isImport())
+	properties := s.keepPrivateACL(newObjectProperties(w), old, w.Condition.isImport())
 	written, err := s.commitIncoming(ctx, c, quotaClaimFor(c, old, in.key.mode()), in, func(_ storage.CID, r []storage.Receipt) meta.Command {
 		return meta.PutObject{
 			Bucket: w.Bucket, Key: w.Key, CID: in.CID, ETag: in.etag, Header: w.Header, Checksum: in.sum,
-			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Traits: traits,
+			Match: w.Condition.Match(), Call: w.idempotencyID(), Receipts: r, Properties: properties,
 			Import: w.Condition.Import, Encryption: in.key.record,
 		}
 	})

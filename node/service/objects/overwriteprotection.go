@@ -15,7 +15,7 @@ func (s *Service) keepPrivateACL(p meta.ObjectProperties, old meta.ObjectState, 
 	if s.state.Applied.Level() >= meta.Level8 {
 		return p
 	}
-	return p.Replacing(old.Object.Traits.Access, isImport)
+	return p.Replacing(old.Object.Properties.Access, isImport)
 }
 
 // propertiesAt is [Service.keepPrivateACL] for a caller that has not read the object of that name.
@@ -30,8 +30,8 @@ func (s *Service) propertiesAt(bucket, key string, p meta.ObjectProperties, isIm
 // checkCompletionStaysPrivate refuses to publish a name that has become private since its upload began. Below Level8, no
 // command can add an ACL to an upload.
 func (s *Service) checkCompletionStaysPrivate(u meta.Upload) error {
-	needed, err := s.propertiesAt(u.Bucket, u.Key, u.Traits, u.Origin != "")
-	if err != nil || needed.Access == u.Traits.Access {
+	needed, err := s.propertiesAt(u.Bucket, u.Key, u.Properties, u.Origin != "")
+	if err != nil || needed.Access == u.Properties.Access {
 		return err
 	}
 

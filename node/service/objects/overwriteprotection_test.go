@@ -29,7 +29,7 @@ func TestOverwriteKeepsPrivateACLAtEveryLevel(t *testing.T) {
 		r := newCopyRig(t, level, Protection{})
 		r.copy("", Write{Key: "open"}, false)
 		copyOpen := func(acl meta.ObjectAccess) {
-			to := Write{Bucket: "one", Key: "k", Traits: meta.ObjectProperties{Access: acl}}
+			to := Write{Bucket: "one", Key: "k", Properties: meta.ObjectProperties{Access: acl}}
 			_, err := r.s.Copy(t.Context(), r.c, Source{Name: Name{Bucket: "one", Key: "open"}}, to, false)
 			r.check(err)
 		}

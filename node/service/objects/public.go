@@ -26,7 +26,7 @@ func (s *Service) IsOpen(b meta.Bucket, o Object) bool { return s.authorizer.isO
 func (a *authorizer) isOpen(b meta.Bucket, o Object) bool {
 	anonymous := meta.Client{Principal: access.Principal{Facts: access.Facts{Any: true}}}
 	read := access.To(access.GetObject, b.Name, o.Key)
-	return a.decide(anonymous, b, o.Traits, read).Allowed
+	return a.decide(anonymous, b, o.Properties, read).Allowed
 }
 
 // Knows reports whether this node's copy of the metadata has a bucket. It does not wait for the leader.

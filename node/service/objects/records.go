@@ -47,7 +47,7 @@ type Object struct {
 	Version string
 	// SourceVersion is the id of the version that was copied. Only [Service.Copy] sets it.
 	SourceVersion string
-	Traits        meta.ObjectProperties
+	Properties    meta.ObjectProperties
 	// TagsHidden is true if the caller may read the object but not its tags. Only [Service.Object] sets it.
 	TagsHidden bool
 	// MetadataHidden is true if a listing omits the headers and tags, because it is brief or the caller may not read them.
@@ -82,10 +82,10 @@ type Write struct {
 	Bucket, Key string
 	Header      meta.ObjectHeader
 	Condition   Condition
-	Traits      meta.ObjectProperties
-	// KeepTags gives a copy the tags of its source, and not those in Traits.
+	Properties  meta.ObjectProperties
+	// KeepTags gives a copy the tags of its source, and not those in Properties.
 	KeepTags bool
-	// KeepACL says that the ACL in Traits was read from the source, so the copy is private if the source is by now.
+	// KeepACL says that the ACL in Properties was read from the source, so the copy is private if the source is by now.
 	KeepACL bool
 	// Renew allows copying an object onto itself, with unchanged content and header.
 	Renew bool

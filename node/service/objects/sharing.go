@@ -11,7 +11,7 @@ import (
 
 // newObjectProperties returns the lock, tags and ACL to store with an object that is written.
 func newObjectProperties(w Write) meta.ObjectProperties {
-	t := w.Traits
+	t := w.Properties
 	t.AnyHost = t.AnyHost && t.Access == meta.AccessPublic
 	return t
 }

@@ -33,12 +33,12 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, w Write) (meta.U
 	if err := s.checkWrite(ctx, "objects.Begin", c, w); err != nil {
 		return meta.Upload{}, err
 	}
-	traits, err := s.propertiesAt(w.Bucket, w.Key, newObjectProperties(w), w.Condition.isImport())
+	properties, err := s.propertiesAt(w.Bucket, w.Key, newObjectProperties(w), w.Condition.isImport())
 	if err != nil {
 		return meta.Upload{}, err
 	}
 	cmd := meta.BeginUpload{
-		ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Traits: traits, Sums: w.Sums, Match: w.Condition.Match(),
+		ID: ids.Random(uploadIDSymbols), Bucket: w.Bucket, Key: w.Key, Header: w.Header, Properties: properties, Sums: w.Sums, Match: w.Condition.Match(),
 	}
 	if in := w.Condition.Import; in != nil {
 		cmd.Origin = in.Origin
@@ -85,7 +85,7 @@ func (s *Service) checkUploadMatches(op string, c accounts.Caller, u meta.Upload
 // checkUnfinished is like checkUploadMatches, and also returns no_such_upload if the upload is
 // complete.
 func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions access.Actions) error {
-	if u.Upload.Ends == 0 {
+	if u.Upload.Expires == 0 {
 		return missingError(op, errcode.NoSuchUpload)
 	}
 	return s.checkUploadMatches(op, c, u, bucket, key, actions)
@@ -147,7 +147,7 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 	if len(u.Parts) == 1 && u.Parts[0].Number == int64(number) && !u.Parts[0].TakenDown {
 		slot.claim.Replaces = &u.Parts[0].CID
 	}
-	return slot, s.content.CheckRoom(ctx, slot.claim, mode.StoredSize(size))
+	return slot, s.content.CheckLimits(ctx, slot.claim, mode.StoredSize(size))
 }
 
 // UploadPart reads a part of an upload to its end and stores it in place of an earlier part with
@@ -263,13 +263,13 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 			return Object{}, err
 		}
 		cmd := meta.CompleteUpload{Upload: upload, Revision: u.Upload.Revision, Parts: int64(len(parts)), ETag: etag, Match: cond.Match(), Import: cond.Import}
-		if u.Upload.Ends != 0 { // it is not complete yet
+		if u.Upload.Expires != 0 { // it is not complete yet
 			if err := s.prepareCompletion(unlockedUpload{u, data}, parts, cond, &cmd); err != nil {
 				return Object{}, err
 			}
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
-		audit.From(ctx).AddCompletion(audit.Name{Bucket: bucket, Key: key, Version: written.Version}, u.Upload.Traits, err)
+		audit.From(ctx).AddCompletion(audit.Name{Bucket: bucket, Key: key, Version: written.Version}, u.Upload.Properties, err)
 		if err == nil {
 			return s.writtenObject(bucket, key, u.Upload.Header, written, data), nil
 		}
@@ -291,7 +291,7 @@ func (s *Service) keyForCompletion(u meta.UploadState, client *ClientKey) (objec
 	e := u.Upload.Encryption
 	switch {
 	case e.Mode != meta.WithClientKey:
-	case u.Upload.Ends == 0: // a repeated completion finds the key in the object; without that, Apply refuses it
+	case u.Upload.Expires == 0: // a repeated completion finds the key in the object; without that, Apply refuses it
 		now, err := s.state.Applied.Object(u.Upload.Bucket, u.Upload.Key, "", s.state.ClusterTime())
 		if err != nil || now.Object.Upload != u.Upload.ID {
 			return objectKey{record: e}, err

@@ -25,7 +25,7 @@ func addPaste(t *testing.T, st *state.State, id, account string, private bool) {
 func addLink(t *testing.T, st *state.State, id string) {
 	t.Helper()
 	statetest.MustRun(t, st, meta.CreateLink{
-		ID: id, Account: "a", Target: "https://example.com/", Created: st.Now(), DeleteKey: sha256.Sum256([]byte("right")),
+		ID: id, Account: "a", Destination: "https://example.com/", Created: st.Now(), DeleteKey: sha256.Sum256([]byte("right")),
 	})
 }
 

@@ -32,16 +32,16 @@ func IsCustomID(id string) bool {
 
 // NewLink describes a short link to be made.
 type NewLink struct {
-	Target, Title string
-	Ending        string // the id that the owner chose; "": a random id
-	Expiry        Expiry
-	Reserved      func(id string) bool // reports ids that must not be used; may be nil
+	Destination, Title string
+	CustomID           string // the id that the owner chose; "": a random id
+	Expiry             Expiry
+	Reserved           func(id string) bool // reports ids that must not be used; may be nil
 }
 
 // CreateLink makes a short link for the caller's account and returns it with its delete key, which
 // can't be shown again. It returns KindUnauthenticated (auth_missing) if the caller has no account.
 // It returns KindInvalid if the expiry is not valid (expiry_invalid) or not in the future
-// (expiry_not_future). A custom id (l.Ending) goes to the first caller who asks for it. Later
+// (expiry_not_future). A custom id (l.CustomID) goes to the first caller who asks for it. Later
 // callers get KindConflict (ending_taken), even after the link is gone.
 func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) (meta.Link, string, error) {
 	const op = "pastes.CreateLink"
@@ -59,13 +59,13 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	deleteKey := ids.Random(deleteKeySymbols)
 	create := func(id string) (meta.Link, error) {
 		made, err := state.Submit[meta.Link](ctx, s.state, c, meta.CreateLink{
-			ID: id, Account: c.Account, Target: l.Target, Title: l.Title, Created: now, Expires: expires,
-			DeleteKey: sha256.Sum256([]byte(deleteKey)), Chosen: l.Ending != "",
+			ID: id, Account: c.Account, Destination: l.Destination, Title: l.Title, Created: now, Expires: expires,
+			DeleteKey: sha256.Sum256([]byte(deleteKey)), Chosen: l.CustomID != "",
 		})
 		return made, content.ExplainQuotaError(err)
 	}
 	var made meta.Link
-	if l.Ending == "" {
+	if l.CustomID == "" {
 		made, err = ids.CreateWithRandomID(op, linkIDSymbols, l.Reserved, create)
 	} else {
 		made, err = createWithCustomID(op, l, create)
@@ -77,19 +77,19 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 	return made, deleteKey, nil
 }
 
-// createWithCustomID creates a link under the custom id in l.Ending.
+// createWithCustomID creates a link under the custom id in l.CustomID.
 func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
-	if !IsCustomID(l.Ending) {
+	if !IsCustomID(l.CustomID) {
 		return made, &storage.Error{
 			Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: "ending",
 			Text: "An ending has 3 to 64 letters, digits, hyphens and underscores",
 		}
 	}
 	taken := &storage.Error{Op: op, Kind: storage.KindConflict, Code: "ending_taken", Text: "This ending is taken, or was: choose another one"}
-	if l.Reserved != nil && l.Reserved(l.Ending) {
+	if l.Reserved != nil && l.Reserved(l.CustomID) {
 		return made, taken
 	}
-	if made, err = create(l.Ending); storage.CodeOf(err) == errcode.IDTaken {
+	if made, err = create(l.CustomID); storage.CodeOf(err) == errcode.IDTaken {
 		return made, taken
 	}
 	return made, err
@@ -153,7 +153,7 @@ func (s *Service) UpdateLink(ctx context.Context, c accounts.Caller, id, deleteK
 	if _, err := s.findManagedLink(ctx, op, c, id, deleteKey, accounts.Change); err != nil {
 		return meta.Link{}, err
 	}
-	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Target: destination, Title: title})
+	l, err := state.Submit[meta.Link](ctx, s.state, c, meta.UpdateLink{ID: id, Destination: destination, Title: title})
 	if storage.CodeOf(err) == errcode.LinkReported {
 		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.LinkReported, Text: "This link has been reported and cannot be changed until the operator has reviewed it"}
 	}
@@ -179,7 +179,7 @@ func (s *Service) Links(ctx context.Context, c accounts.Caller, o ListOrder) (pa
 	}
 	now := s.state.Now()
 	return lists.SelectPage(ctx, o, lists.Links, func(each func(meta.Listed)) error { return s.state.Applied.ListLinks(c.Account, now, each) },
-		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) }, func(l meta.Link) int { return len(l.Target) + len(l.Title) })
+		func(id string) (meta.Link, bool, error) { return s.state.Applied.Link(id, now) }, func(l meta.Link) int { return len(l.Destination) + len(l.Title) })
 }
 
 // LinkStats is a short link with the numbers of its clicks.

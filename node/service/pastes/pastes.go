@@ -68,7 +68,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 		}
 	}
 	claim := content.Claim{Account: c.Account, Anonymous: c.Account == ""}
-	if err := s.content.CheckRoom(ctx, claim, a.ContentLength); err != nil {
+	if err := s.content.CheckLimits(ctx, claim, a.ContentLength); err != nil {
 		return nil, err
 	}
 	if err := s.content.CheckLeader(); err != nil {
@@ -112,7 +112,7 @@ func (s *Service) precheckPaste(c accounts.Caller, a Announcement) error {
 			return err
 		}
 	case a.Expiry.isSet():
-		if _, err := a.Expiry.End(state.TruncateToSecond(s.state.Now())); err != nil {
+		if _, err := a.Expiry.Resolve(state.TruncateToSecond(s.state.Now())); err != nil {
 			return err
 		}
 	}

@@ -29,11 +29,11 @@ type Expiry struct {
 // isSet reports whether the client asked for a lifetime.
 func (e Expiry) isSet() bool { return e != Expiry{} }
 
-// End returns the time of expiry in Unix milliseconds. The argument `now` has the same unit, and
-// must be a whole second. End must not be called if Never is set. End returns KindInvalid if the
+// Resolve returns the time of expiry in Unix milliseconds. The argument `now` has the same unit, and
+// must be a whole second. Resolve must not be called if Never is set. Resolve returns KindInvalid if the
 // fields are not valid (expiry_invalid) or if the time is not in the future (expiry_not_future).
-func (e Expiry) End(now int64) (int64, error) {
-	const op = "pastes.End"
+func (e Expiry) Resolve(now int64) (int64, error) {
+	const op = "pastes.Resolve"
 	if e.At != 0 {
 		if e.At > unixMax {
 			return 0, invalidExpiryError(op)
@@ -103,7 +103,7 @@ func pasteExpiry(p meta.Paste69Settings, withKey bool, size int64, e Expiry, now
 	case e.Never:
 		return 0, checkMayNeverExpire(op, p, withKey)
 	}
-	expires, err := e.End(now)
+	expires, err := e.Resolve(now)
 	if err != nil {
 		return 0, err
 	}
@@ -130,5 +130,5 @@ func linkExpiry(e Expiry, now int64) (int64, error) {
 	if !e.isSet() || e.Never {
 		return 0, nil
 	}
-	return e.End(now)
+	return e.Resolve(now)
 }

@@ -91,7 +91,7 @@ func TestExpiryEnds(t *testing.T) {
 		{"2024-03-20T15:30:00Z", Expiry{Months: -1, Seconds: day}, "expiry_invalid"},
 		{"2024-03-20T15:30:00Z", Expiry{}, "expiry_invalid"},
 	} {
-		end, err := c.e.End(at(c.now))
+		end, err := c.e.Resolve(at(c.now))
 		got := storage.CodeOf(err)
 		if err == nil {
 			got = time.UnixMilli(end).UTC().Format(time.RFC3339)

@@ -195,9 +195,9 @@ func (s *Service) queryNodeLog(ctx context.Context, id storage.NodeID, q apilog.
 	return found, nil
 }
 
-// Answer answers a query from another node.
-func (s *Service) Answer(ctx context.Context, query []byte) ([]byte, error) {
-	const op = "requestlog.Answer"
+// Reply returns the reply to a query from another node.
+func (s *Service) Reply(ctx context.Context, query []byte) ([]byte, error) {
+	const op = "requestlog.Reply"
 	var q apilog.Query
 	if err := cbor.Unmarshal(query, &q); err != nil {
 		return nil, storage.E(op, storage.KindInvalid, err)

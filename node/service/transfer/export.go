@@ -112,7 +112,7 @@ func (s *Service) readItems(account string, kind Kind, first []string, budget me
 		}
 		for version, more := int64(0), true; more; version++ {
 			item, found, err := s.findItem(account, kind, id, version)
-			textBytes := len(item.Name) + len(item.Target)
+			textBytes := len(item.Name) + len(item.Destination)
 			if err != nil || found && !budget(textBytes) {
 				return page, err
 			}
@@ -174,7 +174,7 @@ func (s *Service) describeItem(kind Kind, id string, version int64) (item Item, 
 	case Link:
 		l, _, err := applied.Link(id, now)
 		return Item{
-			Name: l.Title, Created: timeFromMillis(l.Created), Expires: timeFromMillis(l.Expires), Uses: l.Clicks, Target: l.Target,
+			Name: l.Title, Created: timeFromMillis(l.Created), Expires: timeFromMillis(l.Expires), Uses: l.Clicks, Destination: l.Destination,
 			DeleteKey: hex.EncodeToString(l.DeleteKey[:]),
 		}, l.Account, err
 	case Note:
@@ -188,7 +188,7 @@ func (s *Service) describeItem(kind Kind, id string, version int64) (item Item, 
 		}, n.Account, err
 	case Schema:
 		d, _, err := applied.SchemaDoc(id)
-		return Item{Name: d.Name, Created: timeFromMillis(d.Created), CID: d.CID, Withheld: reasonIf(d.Taken, withheldTakenDown)}, d.Account, err
+		return Item{Name: d.Name, Created: timeFromMillis(d.Created), CID: d.CID, Withheld: reasonIf(d.TakenDown, withheldTakenDown)}, d.Account, err
 	case Collection:
 		c, _, err := applied.Collection(id)
 		return Item{Name: c.Name, Created: timeFromMillis(c.Created), Schema: c.SchemaDoc}, c.Account, err
@@ -230,11 +230,11 @@ func (s *Service) Content(ctx context.Context, c accounts.Caller, kind Kind, id 
 	return s.content.Open(ctx, item.CID, "application/octet-stream"), nil
 }
 
-// Rooms returns the quotas of the caller's account.
-func (s *Service) Rooms(ctx context.Context, c accounts.Caller) ([]meta.Quota, error) {
+// Quotas returns the quotas of the caller's account.
+func (s *Service) Quotas(ctx context.Context, c accounts.Caller) ([]meta.Quota, error) {
 	a, err := s.accounts.Account(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	return s.state.Settings().Rooms(a), nil
+	return s.state.Settings().Quotas(a), nil
 }

@@ -163,7 +163,7 @@ func (s *Service) createItem(ctx context.Context, c accounts.Caller, in Incoming
 		})
 	case Link:
 		return s.state.RunCommandFor(ctx, c, meta.CreateLink{
-			ID: in.ID, Account: in.Account, Target: in.Target, Title: in.Name, Created: created, Expires: expires, DeleteKey: deleteKey, Imported: true,
+			ID: in.ID, Account: in.Account, Destination: in.Destination, Title: in.Name, Created: created, Expires: expires, DeleteKey: deleteKey, Imported: true,
 		})
 	case Note:
 		privacy := meta.PrivacyPrivate

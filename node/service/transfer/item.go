@@ -35,10 +35,10 @@ type Item struct {
 	CID     storage.CID `json:"cid,omitzero"`      // of the content
 	Uses    int64       `json:"uses,omitempty"`    // views or clicks; an import does not keep them
 
-	Extension string `json:"extension,omitempty"`         // of a paste
-	Charset   string `json:"charset,omitempty"`           // of a paste that is text, but not valid UTF-8
-	Target    string `json:"target,omitempty"`            // of a link
-	DeleteKey string `json:"delete_key_sha256,omitempty"` // of a paste or link, in hexadecimal
+	Extension   string `json:"extension,omitempty"`         // of a paste
+	Charset     string `json:"charset,omitempty"`           // of a paste that is text, but not valid UTF-8
+	Destination string `json:"target,omitempty"`            // of a link
+	DeleteKey   string `json:"delete_key_sha256,omitempty"` // of a paste or link, in hexadecimal
 
 	Code     string `json:"code,omitempty"` // the short code of a note
 	Language string `json:"language,omitempty"`
@@ -74,7 +74,7 @@ func (k Kind) HasContent() bool { return k != Link && k != Collection }
 // Same reports whether i and o have the same content and, for short links, the same target URL. The content of
 // burn-after-read notes is not compared, because it is never exported.
 func (i Item) Same(o Item) bool {
-	return i.Target == o.Target && (i.CID == o.CID || i.Burn && o.Burn)
+	return i.Destination == o.Destination && (i.CID == o.CID || i.Burn && o.Burn)
 }
 
 // timeFromMillis returns the time for Unix milliseconds, and the zero time for 0.

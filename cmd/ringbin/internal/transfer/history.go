@@ -151,7 +151,7 @@ func overdueOld(rules []meta.ExpiryRule, all []version, i int, now time.Time, as
 	for _, r := range rules {
 		o := meta.Object{Key: all[i].Key, Size: all[i].Size, Marker: all[i].Marker}
 		if assumeTags {
-			o.Traits.Tags = r.Tags
+			o.Properties.Tags = r.Tags
 		}
 		if displacing := i + 1 + int(r.OldKept); r.OldDays+r.OldKept > 0 && displacing < len(all) && r.Selects(o) {
 			sinceAge := now.Sub(time.UnixMilli(all[i+1].Modified)) - time.Duration(r.OldDays)*day

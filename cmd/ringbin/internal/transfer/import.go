@@ -308,7 +308,7 @@ func (e entry) itemQuotaCost() int64 {
 	case kindFile:
 		length = 2 * len(e.Name) // the metadata stores each name twice
 	case transfer.Link:
-		length = len(e.Target) + len(e.Name)
+		length = len(e.Destination) + len(e.Name)
 	case kindObject:
 		length = len(e.ID)
 		for name, value := range e.Headers {

@@ -147,7 +147,7 @@ func (r *run) fetchPaste69(ctx context.Context, ids []string) error {
 	r.reportListError(transfer.Paste, pastesErr, len(ids) > 0)
 	r.reportListError(transfer.Link, linksErr, len(ids) > 0)
 	for _, l := range links {
-		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Target: l.URL}
+		item := transfer.Item{Kind: transfer.Link, ID: l.ID, Name: l.Title, Created: l.Created, Expires: l.Expires, Uses: l.Clicks, Destination: l.URL}
 		if err := r.saveMetadataOnly(entry{Item: item}); err != nil {
 			return err
 		}
