@@ -37,17 +37,29 @@ func (c *codedRig) countCoded() (coded int) {
 
 func TestSimOnlyOldLargeContentIsCoded(t *testing.T) {
 	withCoded(t, 3, storage.Replicated, testcluster.Options{}, func(c *codedRig) {
+		const grace = 20 * time.Second
 		small := content(100, storage.CodedMin-1)
 		c.upload(small)
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
 		c.WaitFor("the count of recent content", func() bool { _, recent, _, _ := c.coderTotals(); return recent == 6 })
-		time.Sleep(10 * time.Second)
-		c.upload(c.contents[c.cids[0]])
-		c.WaitFor("five coded contents", func() bool { return c.countCoded() >= 5 })
-		if c.Shards(c.cids[0]) != nil {
-			c.t.Error("content was coded less than a grace period after its last upload")
+
+		// Ticks and passes each delay the coder by up to a quarter of the grace period. The second upload comes late
+		// enough for the content to be coded too early if only the first one counted.
+		time.Sleep(grace * 3 / 4)
+		uploaded := time.Now()
+		c.upload(small) // a replica gets the running time of the last applied entry, which this makes current
+		for _, i := range c.running() {
+			if err := c.CatchUp(c.t.Context(), i); err != nil {
+				c.t.Fatal(err)
+			}
 		}
-		c.WaitFor("the sixth", func() bool { return c.countCoded() == 6 })
+		c.upload(c.contents[c.cids[0]])
+		c.WaitFor("the coding of the repeated upload", func() bool { return c.Shards(c.cids[0]) != nil })
+		if waited := time.Since(uploaded); waited < grace {
+			c.t.Errorf("content was coded %v after its last upload, which is less than the grace period", waited)
+		}
+
+		c.WaitFor("six coded contents", func() bool { return c.countCoded() == 6 })
 		c.WaitCoded(storage.Scheme42)
 		if due, recent, converted, obstacles := c.coderTotals(); due+recent != 0 || converted != 6 || obstacles != "" || c.Shards(storage.SumCID(small)) != nil {
 			c.t.Errorf("%d are due, %d recent and %d converted: %s", due, recent, converted, obstacles)
