@@ -15,6 +15,7 @@ import (
 	"ringbin/node/audit"
 	"ringbin/node/httpserver"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of the requests that a node handles at a time. The node refuses further requests before it
@@ -163,7 +164,7 @@ func floorGate(s *node.Service) func(*http.Request) error {
 	}
 }
 
-var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: "overloaded"}
+var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 
 // requestID returns the client's own id if it is safe to log, or else a new one.
 func requestID(given string) string {

@@ -8,6 +8,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // headerMax limits the size of a request's URL and headers, in bytes.
@@ -54,7 +55,7 @@ func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !headerFitsLimit(r) {
-			web.RecordOf(r).Err = storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "headers", "smaller")
+			web.RecordOf(r).Err = storage.Invalid("api.setSecurityHeaders", errcode.InvalidHeader, "headers", "smaller")
 			http.Error(w, "The request headers are too large", http.StatusRequestHeaderFieldsTooLarge)
 			return
 		}
@@ -67,7 +68,7 @@ func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc
 			w.Header()["Strict-Transport-Security"] = hsts
 		}
 		if r.Header.Get("Service-Worker") == "script" {
-			err := storage.Invalid("api.setSecurityHeaders", web.CodeInvalidHeader, "Service-Worker", "absent")
+			err := storage.Invalid("api.setSecurityHeaders", errcode.InvalidHeader, "Service-Worker", "absent")
 			err.Text = "Service workers are not allowed on this host"
 			web.RecordOf(r).Err = err
 			render(w, r, err)

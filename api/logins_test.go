@@ -18,6 +18,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -168,7 +169,7 @@ func TestProviderLoginsThatAreRefused(t *testing.T) {
 		o.refused(c.name, o.callback(ticket, query), c.status, c.message)
 		o.logs(c.logged)
 	}
-	for _, code := range []string{openid.CodeStale, openid.CodeUnusable, meta.CodeIdentityUnknown} { // the manual names them
+	for _, code := range []string{errcode.LoginStale, errcode.ProviderUnusable, errcode.IdentityUnknown} { // the manual names them
 		o.logs(code)
 	}
 	o.refused("the operator without a role for it", o.get(asOperator, ""), http.StatusNotFound, "is not configured")

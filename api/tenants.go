@@ -15,6 +15,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // tenants limits how many requests each tenant may have open on this node. A tenant is an
@@ -140,7 +141,7 @@ func (c *tenants) acquireSlot(who fairshare.Tenant, limit int64, scope string) (
 	leave, ok := c.open.TryAcquire(who, limit, networkMax)
 	if !ok {
 		return nil, &storage.Error{
-			Op: "api.acquireSlot", Kind: storage.KindRateLimited, Code: "rate_limited", RetryAfter: time.Second,
+			Op: "api.acquireSlot", Kind: storage.KindRateLimited, Code: errcode.RateLimited, RetryAfter: time.Second,
 			Details: map[string]any{"limit": limit, "scope": scope, "reason": "requests at a time"},
 		}
 	}

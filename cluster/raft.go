@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/watch"
 )
 
@@ -194,7 +195,7 @@ func (r *Raft) Apply(ctx context.Context, data []byte) (uint64, error) {
 	}
 	if r.inFlight.Add(1) > inFlightMax {
 		r.inFlight.Add(-1)
-		return 0, &storage.Error{Op: "cluster.Apply", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return 0, &storage.Error{Op: "cluster.Apply", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
 	defer time.AfterFunc(commitPatience, r.expediteToVoters).Stop()
 	var f raft.ApplyFuture
@@ -251,12 +252,12 @@ func classifyError(op string, err error) error {
 		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, errClosing):
 		return notLeaderError(op, err)
 	default:
-		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown, Err: err}
 	}
 }
 
 func notLeaderError(op string, err error) error {
-	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader", Err: err}
+	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.NotLeader, Err: err}
 }
 
 // ReadIndex returns the index of the newest command that this node knows to be committed, or 0 if

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -98,7 +99,7 @@ func (s *Service) CountedEvents(c accounts.Caller, limit int, cursor string) (pa
 	}
 	before, wrong := strconv.ParseInt(cmp.Or(cursor, "0"), 10, 64)
 	if wrong != nil {
-		return page, 0, storage.Invalid(op, "invalid_parameter", "cursor", "the cursor from the previous page")
+		return page, 0, storage.Invalid(op, errcode.InvalidParameter, "cursor", "the cursor from the previous page")
 	}
 
 	all, _, err := s.n.fsm.Activities(0, math.MaxInt, s.Now()) // meta.ActivityMax limits them

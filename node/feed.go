@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -47,7 +48,7 @@ func readFeedAlone(s *Service, after feed.Position) (feed.Batch, error) {
 	isAhead := after.Index > s.n.fsm.AppliedIndex()
 	if b.Break != "" && !isAhead {
 		const text = "the cluster has no leader, and the backup cannot continue its log without a new snapshot"
-		return feed.Batch{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: "no_leader", Text: text}
+		return feed.Batch{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: errcode.NoLeader, Text: text}
 	}
 	b.Break, b.StateHash = "", nil
 	return b, nil
@@ -113,7 +114,7 @@ func ReadBundle(ctx context.Context, s *Service, c accounts.Caller, cids []stora
 		size += cid.Size()
 	}
 	if len(cids) > storage.BundleBlobsMax || size > storage.FetchBytesMax {
-		return nil, storage.Invalid(op, "invalid_parameter", "cids", fmt.Sprintf("at most %d, of %d bytes in total", storage.BundleBlobsMax, storage.FetchBytesMax))
+		return nil, storage.Invalid(op, errcode.InvalidParameter, "cids", fmt.Sprintf("at most %d, of %d bytes in total", storage.BundleBlobsMax, storage.FetchBytesMax))
 	}
 	ctx, cancel := context.WithTimeout(ctx, bundleTimeMax)
 	defer cancel()
@@ -198,7 +199,7 @@ func (r feedReader) head() (feed.Position, error) {
 	for i := r.applied; ; i-- {
 		switch e, _, err := r.read(i); {
 		case err != nil: // as after the installation of a snapshot, until the next command
-			return feed.Position{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: "no_leader", Err: err}
+			return feed.Position{}, &storage.Error{Op: "node.ReadFeed", Kind: storage.KindUnavailable, Code: errcode.NoLeader, Err: err}
 		case e.Data != nil:
 			return e.Position(), nil
 		}
@@ -212,10 +213,10 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 		return err
 	}
 	if backup.MayHaveCredentials(p.Name) {
-		return storage.Invalid(op, "invalid_parameter", "name", "a path, or a URL without @, ? and #")
+		return storage.Invalid(op, errcode.InvalidParameter, "name", "a path, or a URL without @, ? and #")
 	}
 	if p.Cluster != "" && p.Cluster != s.n.view.ClusterID() {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "The report has reached another cluster than the one that is followed: check the URLs"}
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.Conflict, Text: "The report has reached another cluster than the one that is followed: check the URLs"}
 	}
 	p.Name, p.Problem = printable.Text(p.Name), printable.Text(p.Problem)
 	p.Warning = printable.Text(p.Warning)
@@ -230,7 +231,7 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 	err := s.state.RunCommand(ctx, meta.ReportFollower{Name: p.Name, Log: p.Log, Index: p.Index, Reaches: p.Reaches, Problem: p.Problem, Standby: p.Standby})
 	if storage.KindOf(err) == storage.KindConflict {
 		text := fmt.Sprintf(`The cluster already has %d followers: stop one, and remove it with "ringbin backup unfollow"`, meta.FollowersMax)
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: text}
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.Conflict, Text: text}
 	}
 	return err
 }
@@ -251,7 +252,7 @@ func RemoveFollower(ctx context.Context, s *Service, c accounts.Caller, name str
 
 	err := s.state.RunCommand(ctx, meta.RemoveFollower{Name: name})
 	if storage.KindOf(err) == storage.KindNotFound {
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No follower and no recent backup has this name: "ringbin cluster status" lists them`}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NotFound, Text: `No follower and no recent backup has this name: "ringbin cluster status" lists them`}
 	}
 	return err
 }

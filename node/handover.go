@@ -11,6 +11,7 @@ import (
 	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -42,11 +43,11 @@ func CheckNotHandedOver(ctx context.Context, s *Service) error {
 	if s.n.fsm.Handover().Index == 0 {
 		return nil
 	}
-	return &storage.Error{Op: "node.CheckNotHandedOver", Kind: storage.KindUnavailable, Code: meta.CodeHandedOver}
+	return &storage.Error{Op: "node.CheckNotHandedOver", Kind: storage.KindUnavailable, Code: errcode.HandedOver}
 }
 
 func handoverConflict(format string, args ...any) error {
-	return &storage.Error{Op: "node.handoverConflict", Kind: storage.KindConflict, Code: "conflict", Text: fmt.Sprintf(format, args...)}
+	return &storage.Error{Op: "node.handoverConflict", Kind: storage.KindConflict, Code: errcode.Conflict, Text: fmt.Sprintf(format, args...)}
 }
 
 // BeginHandover stops serving clients, so that a standby can take over without a loss. Unless it is forced, it first
@@ -67,7 +68,7 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 
 	err := s.state.RunCommand(ctx, meta.BeginHandover{Name: to})
 	if storage.KindOf(err) == storage.KindNotFound {
-		err = &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found", Text: `No standby has this name: "ringbin cluster status" lists them`}
+		err = &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NotFound, Text: `No standby has this name: "ringbin cluster status" lists them`}
 	} else if storage.KindOf(err) == storage.KindConflict {
 		err = handoverConflict(`The cluster is handed over to another standby: first run "ringbin cluster handover --cancel"`)
 	}

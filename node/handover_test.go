@@ -8,6 +8,7 @@ import (
 	"ringbin/node/internal/viewtest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -48,7 +49,7 @@ func TestUnreadyStandbyNeedsForce(t *testing.T) {
 
 	_, err := BeginHandover(t.Context(), n.service, operator, "b", true)
 	viewtest.Must(t, err)
-	if err := CheckNotHandedOver(t.Context(), n.service); storage.CodeOf(err) != meta.CodeHandedOver {
+	if err := CheckNotHandedOver(t.Context(), n.service); storage.CodeOf(err) != errcode.HandedOver {
 		t.Errorf("a client after the handover: %v", err)
 	}
 

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -210,13 +211,13 @@ func (n *Node) createFirstAccount(ctx context.Context) {
 				n.logger.Warn("the server is not completely private", "why", warning)
 			}
 			return
-		case code == meta.CodeAlreadyInitialized && n.cfg.Init.Maintain != nil:
+		case code == errcode.AlreadyInitialized && n.cfg.Init.Maintain != nil:
 			return
-		case code == meta.CodeAlreadyInitialized:
+		case code == errcode.AlreadyInitialized:
 			n.logger.Warn("the init options are ignored, because the cluster was initialized with other values or has had accounts: " +
 				`use "ringbin key create" and "ringbin bucket create" instead`)
 			return
-		case code == meta.CodeKeyRevoked:
+		case code == errcode.KeyRevoked:
 			n.faults.RecordFatal("can't apply the init options", err)
 			return
 		default:

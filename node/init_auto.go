@@ -10,6 +10,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -44,7 +45,7 @@ func (n *Node) applyInitOptions(ctx context.Context) (Initialized, error) {
 		return Initialized{InitResult: meta.InitResult{Account: known.Account, Repeated: true}}, nil
 	}
 	if !known.New {
-		return Initialized{}, &storage.Error{Op: "node.applyInitOptions", Kind: storage.KindConflict, Code: meta.CodeAlreadyInitialized}
+		return Initialized{}, &storage.Error{Op: "node.applyInitOptions", Kind: storage.KindConflict, Code: errcode.AlreadyInitialized}
 	}
 
 	first, err = n.withSavedKeys(first)

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
@@ -210,7 +211,7 @@ func TestMailedKeysNeedLevel8(t *testing.T) {
 	t.Parallel()
 	r := openWith(t, func(c *node.Config) { c.Level = new(meta.Level7) })
 	_, err := r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("mail")}})
-	code(t, "mail", err, meta.CodeUpgradeUnfinished)
+	code(t, "mail", err, errcode.UpgradeUnfinished)
 	_, err = r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("off")}})
 	code(t, "off", err, "invalid_parameter")
 

@@ -13,6 +13,7 @@ import (
 
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -72,7 +73,7 @@ func TestOldMemberHoldsLevel(t *testing.T) {
 					t.Errorf("%s: node %d reports level %d of %d, held back by %q", what, i, s.Level, s.Newest, s.Behind)
 				}
 				err := c.Node(i).Propose(t.Context(), gated())
-				if storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != meta.CodeUpgradeUnfinished || !strings.Contains(err.Error(), why) {
+				if storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != errcode.UpgradeUnfinished || !strings.Contains(err.Error(), why) {
 					t.Errorf("%s: a new command through node %d: %v", what, i, err)
 				}
 			}
@@ -112,7 +113,7 @@ func TestHealthNamesUnfinishedUpgrade(t *testing.T) {
 				t.Fatalf("not ready: %+v", h)
 			}
 			for _, r := range h.Reasons {
-				if r.Code == meta.CodeUpgradeUnfinished {
+				if r.Code == errcode.UpgradeUnfinished {
 					return r.Text
 				}
 			}

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -70,11 +71,11 @@ type ObjectAddress struct{ Bucket, Key, Version string }
 func (a ObjectAddress) check(op string) error {
 	switch {
 	case !meta.IsBucketName(a.Bucket):
-		return storage.Invalid(op, "invalid_parameter", "bucket", "the name of a bucket")
+		return storage.Invalid(op, errcode.InvalidParameter, "bucket", "the name of a bucket")
 	case a.Key == "" || len(a.Key) > meta.ObjectKeyMax || strings.Contains(a.Key, "\x00"):
-		return storage.Invalid(op, "invalid_parameter", "key", "1 to 1024 bytes without NUL")
+		return storage.Invalid(op, errcode.InvalidParameter, "key", "1 to 1024 bytes without NUL")
 	case a.Version != "" && !meta.IsVersionID(a.Version):
-		return storage.Invalid(op, "invalid_parameter", "version", "a version ID of the object")
+		return storage.Invalid(op, errcode.InvalidParameter, "version", "a version ID of the object")
 	}
 	return nil
 }
@@ -146,7 +147,7 @@ func pageOfContents(o meta.ObjectState, cursor string) (page []LocatedContent, n
 		index, sameUpload := strings.CutPrefix(cursor, o.Object.Upload+".")
 		first, err = strconv.Atoi(index)
 		if !sameUpload || err != nil || first < 0 || first >= len(o.Parts) {
-			return nil, nil, storage.Invalid("node.pageOfContents", "invalid_parameter", "cursor", "the previous page's next_cursor; start again if the object was replaced")
+			return nil, nil, storage.Invalid("node.pageOfContents", errcode.InvalidParameter, "cursor", "the previous page's next_cursor; start again if the object was replaced")
 		}
 	}
 

@@ -36,7 +36,7 @@ func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (
 	}
 
 	m, err := membership.FindMember(op, s.n.fsm.Nodes(), ref)
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == membership.CodeNoMember {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.NoSuchMember {
 		return "", state.NotFoundError(op)
 	}
 	return m.ID, err

@@ -10,6 +10,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // rpcServer handles the RPCs that this node receives from other nodes.
@@ -227,7 +228,7 @@ func (n *Node) requireMember(ctx context.Context) error {
 	if n.view.IsMember(id) || n.view.InRaftConfiguration(id) {
 		return nil
 	}
-	return &storage.Error{Op: "node.requireMember", Kind: storage.KindForbidden, Code: "not_a_member"}
+	return &storage.Error{Op: "node.requireMember", Kind: storage.KindForbidden, Code: errcode.NotAMember}
 }
 
 // RecordWithdrawal makes this node's local reads wait for a log index.

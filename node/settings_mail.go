@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -11,7 +12,7 @@ import (
 func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) error {
 	mailsKeyLinks := wantedKeysMode(p) != nil && *p.Paste69.KeysMode == meta.KeysModeMail
 	if mailsKeyLinks && s.n.fsm.Level() < meta.Level8 {
-		return &storage.Error{Op: "node.checkMailSettings", Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished}
+		return &storage.Error{Op: "node.checkMailSettings", Kind: storage.KindUnavailable, Code: errcode.UpgradeUnfinished}
 	}
 
 	now := s.Settings()

@@ -10,6 +10,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -33,11 +34,11 @@ func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, nam
 	unprintable := func(r rune) bool { return r < ' ' || r > '~' }
 	switch {
 	case !meta.IsWebhookName(name):
-		return storage.Invalid(op, "invalid_parameter", "name", "1 to 64 letters, digits, hyphens and underscores")
+		return storage.Invalid(op, errcode.InvalidParameter, "name", "1 to 64 letters, digits, hyphens and underscores")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.WebhookURLMax:
-		return storage.Invalid(op, "invalid_parameter", "url", "an absolute http or https URL without a user, at most 1024 bytes")
+		return storage.Invalid(op, errcode.InvalidParameter, "url", "an absolute http or https URL without a user, at most 1024 bytes")
 	case len(token) > webhookTokenMax || strings.ContainsFunc(token, unprintable):
-		return storage.Invalid(op, "invalid_parameter", "token", "at most 512 printable ASCII characters")
+		return storage.Invalid(op, errcode.InvalidParameter, "token", "at most 512 printable ASCII characters")
 	}
 	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
 	if owners := o.Accounts; owners != nil {
@@ -65,7 +66,7 @@ func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, nam
 	if slices.ContainsFunc(all, func(w meta.Webhook) bool { return w.Name == name }) {
 		return nil
 	}
-	return storage.Invalid("node.requireEventTarget", "invalid_parameter", "accounts",
+	return storage.Invalid("node.requireEventTarget", errcode.InvalidParameter, "accounts",
 		"required for the new target "+name+": name the accounts that may use it (--account), or allow all with an empty list (--all-accounts)")
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+
+	"ringbin/storage/errcode"
 )
 
 // Digest is the CID of some content together with a CRC-32C of the same bytes. A node that has hashed a
@@ -107,14 +109,11 @@ func (c *Check) Err() error {
 	return err
 }
 
-// CodeHashMismatch is the code of the errors for content that does not match its CID.
-const CodeHashMismatch = "hash_mismatch"
-
 // LengthMismatchError returns the error for a body that is longer or shorter than its CID says. The
 // argument `actual` is the number of bytes read so far.
 func LengthMismatchError(expected, actual int64) error {
 	return &Error{
-		Op: "storage.LengthMismatchError", Kind: KindInvalid, Code: CodeHashMismatch,
+		Op: "storage.LengthMismatchError", Kind: KindInvalid, Code: errcode.HashMismatch,
 		Details: map[string]any{"reason": "length", "expected": expected, "actual": actual},
 	}
 }
@@ -122,7 +121,7 @@ func LengthMismatchError(expected, actual int64) error {
 // DigestMismatchError returns the error for a body that has the right length but a wrong digest.
 func DigestMismatchError(expected, actual CID) error {
 	return &Error{
-		Op: "storage.DigestMismatchError", Kind: KindInvalid, Code: CodeHashMismatch,
+		Op: "storage.DigestMismatchError", Kind: KindInvalid, Code: errcode.HashMismatch,
 		Details: map[string]any{"reason": "digest", "expected": expected.String(), "actual": actual.String()},
 	}
 }

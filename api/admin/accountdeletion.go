@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -89,7 +90,7 @@ func (d *dialect) getAccount(w http.ResponseWriter, r *http.Request, p httproute
 
 func (d *dialect) deleteAccount(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
 	if r.URL.RawQuery != "" { // such as dry_run=true, which must not be ignored
-		return storage.Invalid("admin.deleteAccount", web.CodeInvalidParameter, "query", "none; GET on this path shows what would be deleted")
+		return storage.Invalid("admin.deleteAccount", errcode.InvalidParameter, "query", "none; GET on this path shows what would be deleted")
 	}
 	a, err := d.s.Accounts.Delete(r.Context(), c, p.ByName("id"))
 	if err != nil {

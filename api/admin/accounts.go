@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -129,12 +130,12 @@ func (d *dialect) updateAccount(w http.ResponseWriter, r *http.Request, p httpro
 	}
 	if role != nil {
 		if *role != roleUser && *role != roleAdmin {
-			return storage.Invalid(op, "invalid_parameter", "role", "one of: user, admin")
+			return storage.Invalid(op, errcode.InvalidParameter, "role", "one of: user, admin")
 		}
 		patch.Admin = new(*role == roleAdmin)
 	}
 	if patch == (accounts.AccountPatch{}) {
-		return storage.Invalid(op, "invalid_parameter", "disabled", "any of disabled, name, email, quota_bytes, role is required")
+		return storage.Invalid(op, errcode.InvalidParameter, "disabled", "any of disabled, name, email, quota_bytes, role is required")
 	}
 	a, err := d.s.Accounts.UpdateAccount(r.Context(), c, p.ByName("id"), patch)
 	if err != nil {

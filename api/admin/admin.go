@@ -14,6 +14,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // dialect serves the admin API on one node.
@@ -121,7 +122,7 @@ func (d *dialect) requireBackupToken(h rest.CallerHandler) web.Handler {
 func (d *dialect) requireToken(authenticate func(ctx context.Context, token string) (accounts.Caller, error), h rest.CallerHandler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if !d.adminPort && !d.s.Settings().AdminAPI {
-			return &storage.Error{Op: "admin.requireToken", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+			return &storage.Error{Op: "admin.requireToken", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 		}
 		rest.AllowListedOrigin(d.s, w, r)
 		token := requestToken(r)
@@ -147,7 +148,7 @@ func requiredMember(op string, in *web.Object, v *string, name string) (string, 
 		return "", err
 	}
 	if v == nil {
-		return "", storage.Invalid(op, "invalid_parameter", name, "required")
+		return "", storage.Invalid(op, errcode.InvalidParameter, name, "required")
 	}
 	return *v, nil
 }

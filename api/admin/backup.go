@@ -13,6 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -44,7 +45,7 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 	query := r.URL.Query()
 	level, err := strconv.ParseUint(cmp.Or(query.Get("level"), "0"), 10, 64)
 	if err != nil {
-		return storage.Invalid("admin.finishBackup", "invalid_parameter", "level", "a cluster level, such as 8")
+		return storage.Invalid("admin.finishBackup", errcode.InvalidParameter, "level", "a cluster level, such as 8")
 	}
 
 	finished := node.FinishedBackup{Target: query.Get("target"), FoundEmpty: query.Get("found_empty") == "true", Level: meta.Level(level)}

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // getLog sends a follower the committed entries after its position.
@@ -44,7 +45,7 @@ func (d *dialect) getBundle(w http.ResponseWriter, r *http.Request, _ httprouter
 	cids := make([]storage.CID, len(texts))
 	for i, text := range texts {
 		if cids[i], err = storage.ParseCID(text); err != nil {
-			return storage.Invalid("admin.getBundle", "invalid_parameter", "cids", "a list of CIDs")
+			return storage.Invalid("admin.getBundle", errcode.InvalidParameter, "cids", "a list of CIDs")
 		}
 	}
 	bundle, err := node.ReadBundle(r.Context(), d.s, c, cids)
@@ -70,11 +71,11 @@ func respondEncoded(w http.ResponseWriter, encode func() ([]byte, error)) error 
 func parsePosition(query url.Values) (p feed.Position, err error) {
 	const op = "admin.parsePosition"
 	if p.Index, err = strconv.ParseUint(cmp.Or(query.Get("after"), "0"), 10, 64); err != nil {
-		return p, storage.Invalid(op, "invalid_parameter", "after", "the index of a log entry")
+		return p, storage.Invalid(op, errcode.InvalidParameter, "after", "the index of a log entry")
 	}
 	digest, err := hex.DecodeString(query.Get("digest"))
 	if err != nil || p.Index != 0 && len(digest) != len(p.Digest) {
-		return p, storage.Invalid(op, "invalid_parameter", "digest", "the SHA-256 of that entry, in hexadecimal")
+		return p, storage.Invalid(op, errcode.InvalidParameter, "digest", "the SHA-256 of that entry, in hexadecimal")
 	}
 	copy(p.Digest[:], digest)
 	return p, nil
@@ -97,7 +98,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 		return err
 	}
 	if index <= 0 {
-		return storage.Invalid("admin.reportProgress", "invalid_parameter", "index", "the index of a log entry")
+		return storage.Invalid("admin.reportProgress", errcode.InvalidParameter, "index", "the index of a log entry")
 	}
 	p.Index = uint64(index)
 	if err := node.ReportProgress(r.Context(), d.s, c, p); err != nil {

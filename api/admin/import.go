@@ -13,7 +13,6 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/jsonbin/schema"
-	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/api/web/naming"
 	"ringbin/api/web/rawjson"
@@ -73,14 +72,14 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 func validateImportedFields(i *transfer.Item) error {
 	switch {
 	case !languageName.MatchString(i.Language):
-		return storage.Invalid(opImport, web.CodeInvalidParameter, "language", "at most 32 letters, digits and +#._-")
+		return storage.Invalid(opImport, errcode.InvalidParameter, "language", "at most 32 letters, digits and +#._-")
 	case i.Kind == transfer.Link:
 		i.Name = naming.CleanTitle(i.Name)
 		if _, err := weburl.Parse(i.Destination); err != nil {
-			return storage.Invalid(opImport, web.CodeInvalidParameter, "target", "an absolute URL with http or https")
+			return storage.Invalid(opImport, errcode.InvalidParameter, "target", "an absolute URL with http or https")
 		}
 	case len([]rune(i.Name)) > itemNameMax && i.Kind != transfer.Paste:
-		return storage.Invalid(opImport, web.CodeInvalidParameter, "name", "at most 255 characters")
+		return storage.Invalid(opImport, errcode.InvalidParameter, "name", "at most 255 characters")
 	}
 	return nil
 }
@@ -91,10 +90,10 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 	release = func() {}
 	size, sent := in.CID.Size(), storage.NewHasher()
 	if size == 0 {
-		return release, storage.Invalid(opImport, web.CodeInvalidParameter, "cid", "the CID of the content, which must not be empty")
+		return release, storage.Invalid(opImport, errcode.InvalidParameter, "cid", "the CID of the content, which must not be empty")
 	}
 	if size > sizeMax {
-		return release, &storage.Error{Op: opImport, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": sizeMax}}
+		return release, &storage.Error{Op: opImport, Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: map[string]any{"max_bytes": sizeMax}}
 	}
 	var text naming.UTF8
 	body = io.TeeReader(io.TeeReader(io.LimitReader(body, size+1), sent), textWriter{&text})
@@ -114,10 +113,10 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 		in.Content, err = io.ReadAll(body)
 	}
 	switch {
-	case errors.Is(err, rawjson.ErrInvalid), errors.Is(err, rawjson.ErrBlank), errors.Is(err, rawjson.ErrTooDeep), storage.CodeOf(err) == web.CodeInvalidJSON:
-		return release, storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a JSON object or list")
+	case errors.Is(err, rawjson.ErrInvalid), errors.Is(err, rawjson.ErrBlank), errors.Is(err, rawjson.ErrTooDeep), storage.CodeOf(err) == errcode.InvalidJSON:
+		return release, storage.Invalid(opImport, errcode.InvalidParameter, "content", "a JSON object or list")
 	case err != nil && storage.CodeOf(err) == "":
-		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: web.CodeIncompleteBody, Err: err}
+		return release, &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
 	case err != nil:
 		return release, err
 	}
@@ -132,12 +131,12 @@ func (d *dialect) receiveItemContent(ctx context.Context, in *transfer.Incoming,
 func (d *dialect) deriveContentFields(in *transfer.Incoming, text *naming.UTF8) error {
 	if in.Kind == transfer.Schema {
 		if err := schema.Check(in.Content); err != nil {
-			return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "a supported JSON Schema: "+err.Error())
+			return storage.Invalid(opImport, errcode.InvalidParameter, "content", "a supported JSON Schema: "+err.Error())
 		}
 	}
 	switch {
 	case in.Kind == transfer.Note && !text.Valid():
-		return storage.Invalid(opImport, web.CodeInvalidParameter, "content", "text in UTF-8")
+		return storage.Invalid(opImport, errcode.InvalidParameter, "content", "text in UTF-8")
 	case in.Kind == transfer.Paste:
 		encoding := naming.DetectEncoding(text, in.Received.Head, in.Charset)
 		in.UTF8, in.Charset = encoding.UTF8, encoding.Charset

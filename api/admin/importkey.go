@@ -11,6 +11,7 @@ import (
 	"ringbin/api/web/policy"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func (d *dialect) importKey(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
@@ -55,7 +56,7 @@ func readKeyImport(r *http.Request) (k accounts.KeyImport, err error) {
 	if until := text("expires_at"); until != "" {
 		at, err := fields.ParseTime(until)
 		if k.Expires = at.UnixMilli(); err != nil || k.Expires <= 0 {
-			return k, storage.Invalid(op, web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z")
+			return k, storage.Invalid(op, errcode.InvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z")
 		}
 	}
 	err = rest.OnlyMembers(op, in, "access_key", "secret", "name", "policy", "parent", "parent_policy", "expires_at", "no_temporary_credentials", "suspend", "dry_run")

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // plainSpaces replaces non-breaking spaces, which only web pages need, by ordinary ones.
@@ -139,7 +140,7 @@ func (d *dialect) readDriveRequest(r *http.Request, p httprouter.Params, c accou
 		return q, err
 	}
 	if q.path == "" {
-		return q, storage.Invalid("admin.readDriveRequest", "invalid_parameter", "path", "required: the path of one of the member's drives")
+		return q, storage.Invalid("admin.readDriveRequest", errcode.InvalidParameter, "path", "required: the path of one of the member's drives")
 	}
 	q.member, err = d.s.MemberID(r.Context(), c, p.ByName("id"))
 	return q, err
@@ -183,9 +184,9 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 	var accepted *string
 	switch {
 	case hold == nil:
-		return storage.Invalid(op, "invalid_parameter", "hold", "required: true or false")
+		return storage.Invalid(op, errcode.InvalidParameter, "hold", "required: true or false")
 	case *hold && force:
-		return storage.Invalid(op, "invalid_parameter", "force", "applies only if hold is false")
+		return storage.Invalid(op, errcode.InvalidParameter, "force", "applies only if hold is false")
 	case force:
 		accepted = new(string)
 		*accepted, err = node.ForceRebalance(r.Context(), d.s, c)
@@ -209,7 +210,7 @@ func readQueryFlag(r *http.Request, name string) (bool, error) {
 	case "true", "1":
 		return true, nil
 	}
-	return false, storage.Invalid("admin.readQueryFlag", web.CodeInvalidParameter, name, "true or false")
+	return false, storage.Invalid("admin.readQueryFlag", errcode.InvalidParameter, name, "true or false")
 }
 
 func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -40,13 +41,12 @@ func (d *dialect) requirePaymentToken(h rest.CallerHandler) web.Handler {
 
 // advisePaymentToken replaces the advice to get the admin token, which a payment script should not have.
 func advisePaymentToken(err error, token string) error {
-	const code = "auth_invalid"
 	meantAdminToken := accounts.KindOfSecret(token) == accounts.KindAdminToken
-	if err == nil || storage.CodeOf(err) != code || meantAdminToken {
+	if err == nil || storage.CodeOf(err) != errcode.AuthInvalid || meantAdminToken {
 		return err
 	}
 	return &storage.Error{
-		Op: "admin.requirePaymentToken", Kind: storage.KindUnauthenticated, Code: code,
+		Op: "admin.requirePaymentToken", Kind: storage.KindUnauthenticated, Code: errcode.AuthInvalid,
 		Text: `Invalid token: this request takes a payment token. The operator can create one with "ringbin admin payment-token create NAME"`,
 	}
 }
@@ -71,7 +71,7 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 		return err
 	}
 	if amount == nil {
-		return storage.Invalid(op, "invalid_parameter", "amount_cents", "required: a positive integer")
+		return storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "required: a positive integer")
 	}
 	idem, err := rest.ParseIdempotency(r, in.CanonicalJSON())
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -68,7 +69,7 @@ func (d *dialect) resetSettings(w http.ResponseWriter, r *http.Request, _ httpro
 	}
 	var names []string
 	if members := in.Members(); json.Unmarshal(members["names"], &names) != nil || len(names) == 0 || len(members) > 1 {
-		return storage.Invalid("admin.resetSettings", web.CodeInvalidParameter, "names", `must be the only member, and list the settings to reset, such as ["quota_bytes"]`)
+		return storage.Invalid("admin.resetSettings", errcode.InvalidParameter, "names", `must be the only member, and list the settings to reset, such as ["quota_bytes"]`)
 	}
 	s, err := d.s.ResetSettings(r.Context(), c, names)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -29,10 +30,10 @@ func readSettingsPatch(in *web.Object, current meta.Settings) (meta.SettingsPatc
 	const op = "admin.readSettingsPatch"
 	r := patchReader{settings: meta.DescribeSettings(), current: current, given: map[string]json.RawMessage{}, faults: map[string][]web.Fault{}}
 	r.readGroup("", in.Members())
-	if err := web.InvalidFieldsError(op, web.CodeInvalidJSON, r.faults[web.CodeInvalidJSON]...); err != nil {
+	if err := web.InvalidFieldsError(op, errcode.InvalidJSON, r.faults[errcode.InvalidJSON]...); err != nil {
 		return r.patch, err
 	}
-	return r.patch, web.InvalidFieldsError(op, web.CodeInvalidParameter, r.faults[web.CodeInvalidParameter]...)
+	return r.patch, web.InvalidFieldsError(op, errcode.InvalidParameter, r.faults[errcode.InvalidParameter]...)
 }
 
 // readGroup reads the members of a group of settings. The prefix is "" or the group's name with a dot. A member's
@@ -47,10 +48,10 @@ func (r *patchReader) readGroup(prefix string, members map[string]json.RawMessag
 		case string(members[key]) == "null":
 		case r.readMember(name, members[key]):
 		case prefix == "":
-			r.addFault(web.CodeInvalidParameter, cmp.Or(key, `""`), "is not a setting")
+			r.addFault(errcode.InvalidParameter, cmp.Or(key, `""`), "is not a setting")
 		default:
 			group, _, _ := strings.Cut(prefix, ".")
-			r.addFault(web.CodeInvalidJSON, group, prefix+key+" is not a setting")
+			r.addFault(errcode.InvalidJSON, group, prefix+key+" is not a setting")
 		}
 	}
 }
@@ -61,7 +62,7 @@ func (r *patchReader) readMember(name string, value json.RawMessage) (known bool
 		switch {
 		case info.Name == name:
 			if earlier, given := r.given[name]; given && !bytes.Equal(earlier, value) {
-				r.addFault(web.CodeInvalidParameter, name, "is given twice, with different values")
+				r.addFault(errcode.InvalidParameter, name, "is given twice, with different values")
 			}
 			r.given[name] = value
 			if e, ok := errors.AsType[*storage.Error](info.Set(&r.patch, r.current, value)); ok {
@@ -72,7 +73,7 @@ func (r *patchReader) readMember(name string, value json.RawMessage) (known bool
 		case strings.HasPrefix(info.Name, name+"."):
 			var members map[string]json.RawMessage
 			if json.Unmarshal(value, &members) != nil {
-				r.addFault(web.CodeInvalidJSON, name, "must be an object with settings such as "+info.Name)
+				r.addFault(errcode.InvalidJSON, name, "must be an object with settings such as "+info.Name)
 			}
 			r.readGroup(name+".", members)
 			return true

@@ -6,6 +6,7 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // readStrictObject reads a JSON body that has only the known fields, and no null. Ignoring either would apply a
@@ -23,7 +24,7 @@ func readStrictObject(r *http.Request, known ...string) (*web.Object, error) {
 
 	for _, name := range known {
 		if _, isSent := in.Members()[name]; isSent && !in.Has(name) {
-			return nil, storage.Invalid(op, web.CodeInvalidParameter, name, "must not be null")
+			return nil, storage.Invalid(op, errcode.InvalidParameter, name, "must not be null")
 		}
 	}
 	return in, nil

@@ -119,9 +119,6 @@ func (c *Client) TrustCA(roots *x509.CertPool) error {
 	return nil
 }
 
-// CodeHTTPSOnly is the code of the error for a request in plain HTTP to a port that speaks HTTPS.
-const CodeHTTPSOnly = "https_only"
-
 // Error is a response with a status of 300 or more, or a request that could not be sent.
 type Error struct {
 	Status  int    // 0: the client failed, and no answer came
@@ -187,7 +184,7 @@ func (e *Error) Plain() string {
 	}
 	var facts []string
 	for name, value := range e.eachDetail {
-		isCode := name == "reason" && e.code != "invalid_parameter" // there, a detail has the name of its parameter
+		isCode := name == "reason" && e.code != errcode.InvalidParameter // there, a detail has the name of its parameter
 		if !isCode && !containsWords(e.message, value) {
 			facts = append(facts, name+": "+value)
 		}
@@ -225,7 +222,7 @@ func (e *Error) eachDetail(yield func(name, value string) bool) {
 
 // isRetryable reports whether the same request may succeed later or through another node.
 func (e *Error) isRetryable() bool {
-	if e.Detail("reason") == "content_lost" {
+	if e.Detail("reason") == errcode.ContentLost {
 		return false
 	}
 	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == errcode.IdempotencyInProgress
@@ -561,7 +558,7 @@ func ReadError(resp *http.Response) *Error {
 		e.message, e.code, e.locked = b.Error, b.Code, b.Locked
 		e.details, _ = b.Details.(map[string]any)
 	case resp.StatusCode == http.StatusBadRequest && slices.ContainsFunc(httpsOnly, func(s string) bool { return strings.Contains(string(text), s) }):
-		e.message, e.code = "the port requires HTTPS, but the request was plain HTTP", CodeHTTPSOnly
+		e.message, e.code = "the port requires HTTPS, but the request was plain HTTP", errcode.HTTPSOnly
 	}
 	e.foreign = len(text) == 0 || bytes.HasPrefix(text, []byte("<"))
 	e.noRoute = resp.StatusCode == http.StatusNotFound && string(text) == "404 page not found\n" // from net/http

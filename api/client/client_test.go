@@ -15,6 +15,8 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
+
+	"ringbin/storage/errcode"
 )
 
 const patience = time.Minute // far above the time of any test, so that a needless retry shows
@@ -184,7 +186,7 @@ func TestSchemes(t *testing.T) {
 	defer secure.Close()
 	defer plain.Close()
 	err := newClient(t, strings.Replace(secure.URL, "https", "http", 1)).Call(t.Context(), http.MethodGet, "/", nil, nil)
-	if e, ok := errors.AsType[*Error](err); !ok || e.Code() != CodeHTTPSOnly || e.Node != strings.Replace(secure.URL, "https", "http", 1) {
+	if e, ok := errors.AsType[*Error](err); !ok || e.Code() != errcode.HTTPSOnly || e.Node != strings.Replace(secure.URL, "https", "http", 1) {
 		t.Errorf("plain HTTP to HTTPS: %v", err)
 	}
 	err = newClient(t, strings.Replace(plain.URL, "http", "https", 1)).Call(t.Context(), http.MethodGet, "/", nil, nil)

@@ -16,6 +16,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/progress"
 )
@@ -121,7 +122,7 @@ func (s *Source) BlobFrom(ctx context.Context, cid storage.CID, offset int64) (b
 	switch {
 	case !responded:
 	case offset > 0 && e.Code() == "": // a node has begun to send the blob, and now a proxy does not reach it
-	case e.Code() == "content_not_found":
+	case e.Code() == errcode.ContentNotFound:
 		return nil, storage.E(op, storage.KindGone, err)
 	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
 		return nil, storage.E(op, storage.KindNotFound, err)

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -67,7 +68,7 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	// that asks for one must not get a key with all rights.
 	for _, limit := range []string{"scopes", "caveats"} {
 		if in.Has(limit) {
-			return storage.Invalid("hashbin.createKey", web.CodeInvalidParameter, limit, "not supported, because a key has all permissions of its account; omit this field")
+			return storage.Invalid("hashbin.createKey", errcode.InvalidParameter, limit, "not supported, because a key has all permissions of its account; omit this field")
 		}
 	}
 	made, err := rest.CreateKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})
@@ -169,7 +170,7 @@ func (d *dialect) servePriceFromQuery(w http.ResponseWriter, r *http.Request, _ 
 		return &n
 	}
 	q := priceQuery{integer("size_bytes"), integer("retention_months"), integer("retention_days")}
-	if err := web.InvalidFieldsError("hashbin.respondWithPrice", web.CodeInvalidParameter, faults...); err != nil {
+	if err := web.InvalidFieldsError("hashbin.respondWithPrice", errcode.InvalidParameter, faults...); err != nil {
 		return err
 	}
 	return d.respondWithPrice(w, q)
@@ -178,7 +179,7 @@ func (d *dialect) servePriceFromQuery(w http.ResponseWriter, r *http.Request, _ 
 func (d *dialect) respondWithPrice(w http.ResponseWriter, q priceQuery) error {
 	const op = "hashbin.respondWithPrice"
 	if q.size == nil || *q.size < 0 || *q.size > storage.ContentMax {
-		return storage.Invalid(op, "invalid_parameter", "size_bytes", "integer from 0 to 2^48-1")
+		return storage.Invalid(op, errcode.InvalidParameter, "size_bytes", "integer from 0 to 2^48-1")
 	}
 	days, err := retentionDays(op, q)
 	if err != nil {
@@ -204,14 +205,14 @@ const (
 func retentionDays(op string, q priceQuery) (int, error) {
 	switch {
 	case q.months != nil && q.days != nil:
-		return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "cannot be combined with retention_months")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "retention_days", "cannot be combined with retention_months")
 	case q.days != nil:
 		if *q.days < 1 || *q.days%daysOfMonth != 0 || *q.days > monthsMax*daysOfMonth {
-			return 0, storage.Invalid(op, "invalid_parameter", "retention_days", "a positive multiple of 30, at most 36480")
+			return 0, storage.Invalid(op, errcode.InvalidParameter, "retention_days", "a positive multiple of 30, at most 36480")
 		}
 		return int(*q.days), nil
 	case q.months == nil || *q.months < 1 || *q.months > monthsMax:
-		return 0, storage.Invalid(op, "invalid_parameter", "retention_months", "integer from 1 to 1216")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "retention_months", "integer from 1 to 1216")
 	}
 	return int(*q.months) * daysOfMonth, nil
 }

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // listBuckets includes the details and the buckets of other accounts only on request, because released clients expect neither.
@@ -18,7 +19,7 @@ func (d *dialect) listBuckets(w http.ResponseWriter, r *http.Request, _ httprout
 	query := r.URL.Query()
 	for _, name := range []string{"details", "shared"} {
 		if !slices.Contains([]string{"", "true", "false"}, query.Get(name)) {
-			return storage.Invalid("hashbin.listBuckets", web.CodeInvalidParameter, name, "true or false")
+			return storage.Invalid("hashbin.listBuckets", errcode.InvalidParameter, name, "true or false")
 		}
 	}
 	all, err := d.s.Objects.Reachable(r.Context(), c, false)

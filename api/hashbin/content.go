@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -36,7 +37,7 @@ func (d *dialect) getContentAtRoot(w http.ResponseWriter, r *http.Request, p htt
 	name, ext, dotted := strings.Cut(p.ByName("file"), ".")
 	cid, err := storage.ParseCID(name)
 	if err != nil || dotted && !isExtension(ext) && !naming.IsCompressedTar(ext) {
-		return &storage.Error{Op: "hashbin.getContentAtRoot", Kind: storage.KindNotFound, Code: "endpoint_not_found"}
+		return &storage.Error{Op: "hashbin.getContentAtRoot", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 	}
 	return d.serveContent(w, r, cid, ext)
 }
@@ -135,7 +136,7 @@ func (d *dialect) uploadPageReader(r *http.Request, c accounts.Caller) func(limi
 // also reports the numbers of uploads and downloads, which ringbin does not count.
 func (d *dialect) listUploads(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	if sort := r.URL.Query().Get("sort"); sort != "" && sort != "uploaded_at_desc" {
-		return storage.Invalid("hashbin.listUploads", "invalid_parameter", "sort", "uploaded_at_desc (the only supported order)")
+		return storage.Invalid("hashbin.listUploads", errcode.InvalidParameter, "sort", "uploaded_at_desc (the only supported order)")
 	}
 	type upload struct {
 		CID        string `json:"cid"`
@@ -217,15 +218,15 @@ func requestedExtraDays(in *web.Object) (int, error) {
 	}
 	switch {
 	case field == conditionalDays && (in.Has("days") || months != nil):
-		return 0, storage.Invalid(op, "invalid_parameter", field, "not together with days or additional_months")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, field, "not together with days or additional_months")
 	case (days == nil) == (months == nil):
-		return 0, storage.Invalid(op, "invalid_parameter", "days", "exactly one of days and additional_months is required")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "days", "exactly one of days and additional_months is required")
 	case days != nil && (*days < 1 || *days%daysOfMonth != 0 || *days > retentionMax):
-		return 0, storage.Invalid(op, "invalid_parameter", field, "a positive multiple of 30, at most 36480")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, field, "a positive multiple of 30, at most 36480")
 	case days != nil:
 		return int(*days), nil
 	case *months < 1 || *months > monthsMax:
-		return 0, storage.Invalid(op, "invalid_parameter", "additional_months", "integer from 1 to 1216")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "additional_months", "integer from 1 to 1216")
 	}
 	return int(*months) * daysOfMonth, nil
 }

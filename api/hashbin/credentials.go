@@ -10,6 +10,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -71,7 +72,7 @@ func (d *dialect) issueTemporary(w http.ResponseWriter, r *http.Request, _ httpr
 		return err
 	}
 	if len(scopes) == 0 || slices.ContainsFunc(scopes, func(s string) bool { return s != meta.S3Read && s != meta.S3Write }) {
-		return storage.Invalid(op, web.CodeInvalidParameter, "scopes", "read, write or both")
+		return storage.Invalid(op, errcode.InvalidParameter, "scopes", "read, write or both")
 	}
 	made, err := d.s.Accounts.IssueTemporary(r.Context(), c, "transfer", accounts.TemporaryLifeMax, meta.ScopePolicy(scopes...))
 	if err != nil {

@@ -15,55 +15,55 @@ import (
 // messages has the default message of each error code that clients can get. Codes may be added, but
 // never removed, because clients rely on them.
 var messages = map[string]string{
-	"invalid_json":            "The request body is not a valid JSON object for this endpoint",
-	"invalid_parameter":       "Missing or invalid parameter",
-	"missing_header":          "Required headers are missing",
-	"invalid_header":          "Invalid header",
-	"invalid_cid":             "Invalid CID in the path",
-	"hash_mismatch":           "The request body does not match X-Content-Hash",
-	"incomplete_body":         "The request body is incomplete",
-	"missing_content":         "The form must have exactly one part named content",
-	"key_limit_reached":       "The account has reached its limit of active keys: revoke one first",
-	"auth_missing":            "Authentication is required",
-	"auth_invalid":            "The credentials are not valid",
-	"auth_expired":            "The API key has expired",
-	"auth_revoked":            "The API key was revoked",
-	"account_disabled":        "The account is disabled",
-	"backups_only":            "This token only reads backups: use the admin token",
-	"payments_only":           "This token only records and reverses deposits: use the admin token",
-	"deposit_spent":           "The balance does not cover the reversal",
-	"insufficient_balance":    "Insufficient balance",
-	"content_not_found":       "Content not found",
-	"not_found":               "The requested resource was not found",
-	"endpoint_not_found":      "Endpoint not found",
-	"method_not_allowed":      "Method not allowed for this endpoint",
-	"idempotency_in_progress": "A request with this Idempotency-Key is still in progress",
-	"account_uses_sso":        "No login link opens an account that is managed by single sign-on",
-	"email_unverified":        "No login link opens an account that was created under an unverified address",
-	"email_ambiguous":         "The account's address differs from this one in a non-ASCII letter",
-	"no_mail_server":          "This node has no mail server: set the option smtp-host",
-	"no_site_url":             "Login links need the site's HTTPS address: set the option paste-base-url, or plain-http on a trusted network",
-	"mail_failed":             "The mail server did not accept the email",
-	"email_taken":             "Another account already uses this email address",
-	"already_initialized":     "The cluster already has or had accounts, so nothing was changed",
-	"max_cost_exceeded":       "The upload would cost more than max_cost_cents",
-	"expiry_changed":          "The upload's expiry differs from if_expires, so nothing was charged",
-	"conflict":                "The request conflicts with the current state",
-	"precondition_failed":     "A precondition of the request failed",
-	"payload_too_large":       "The request body is too large",
-	"range_not_satisfiable":   "The requested range is outside the content",
-	"idempotency_conflict":    "The Idempotency-Key or reference was already used for a different request",
-	"rate_limited":            "Too many requests",
-	"internal_error":          "Internal server error",
-	"handed_over":             "This cluster was handed over to its standby: retry, or use the new address",
-	"no_leader":               "This node cannot reach a quorum of the cluster",
-	"outcome_unknown":         "The outcome of the request is unknown: retry with the same Idempotency-Key",
-	"not_enough_replicas":     "Too few nodes are available to store the content",
-	"content_unavailable":     "No replica of the content can be read at the moment",
-	"overloaded":              "The node is busy",
-	"shutting_down":           "The node is shutting down",
-	"upgrade_unfinished":      "This feature is unavailable until all members of the cluster are upgraded",
-	"insufficient_storage":    "There is not enough free space for the content",
+	errcode.InvalidJSON:           "The request body is not a valid JSON object for this endpoint",
+	errcode.InvalidParameter:      "Missing or invalid parameter",
+	"missing_header":              "Required headers are missing",
+	errcode.InvalidHeader:         "Invalid header",
+	errcode.InvalidCID:            "Invalid CID in the path",
+	errcode.HashMismatch:          "The request body does not match X-Content-Hash",
+	errcode.IncompleteBody:        "The request body is incomplete",
+	"missing_content":             "The form must have exactly one part named content",
+	errcode.KeyLimitReached:       "The account has reached its limit of active keys: revoke one first",
+	errcode.AuthMissing:           "Authentication is required",
+	errcode.AuthInvalid:           "The credentials are not valid",
+	errcode.AuthExpired:           "The API key has expired",
+	errcode.AuthRevoked:           "The API key was revoked",
+	errcode.AccountDisabled:       "The account is disabled",
+	errcode.BackupsOnly:           "This token only reads backups: use the admin token",
+	errcode.PaymentsOnly:          "This token only records and reverses deposits: use the admin token",
+	errcode.DepositSpent:          "The balance does not cover the reversal",
+	errcode.InsufficientBalance:   "Insufficient balance",
+	errcode.ContentNotFound:       "Content not found",
+	errcode.NotFound:              "The requested resource was not found",
+	errcode.EndpointNotFound:      "Endpoint not found",
+	errcode.MethodNotAllowed:      "Method not allowed for this endpoint",
+	errcode.IdempotencyInProgress: "A request with this Idempotency-Key is still in progress",
+	errcode.AccountUsesSSO:        "No login link opens an account that is managed by single sign-on",
+	errcode.EmailUnverified:       "No login link opens an account that was created under an unverified address",
+	errcode.EmailAmbiguous:        "The account's address differs from this one in a non-ASCII letter",
+	errcode.NoMailServer:          "This node has no mail server: set the option smtp-host",
+	errcode.NoSiteURL:             "Login links need the site's HTTPS address: set the option paste-base-url, or plain-http on a trusted network",
+	errcode.MailFailed:            "The mail server did not accept the email",
+	errcode.EmailTaken:            "Another account already uses this email address",
+	errcode.AlreadyInitialized:    "The cluster already has or had accounts, so nothing was changed",
+	errcode.MaxCostExceeded:       "The upload would cost more than max_cost_cents",
+	errcode.ExpiryChanged:         "The upload's expiry differs from if_expires, so nothing was charged",
+	errcode.Conflict:              "The request conflicts with the current state",
+	errcode.PreconditionFailed:    "A precondition of the request failed",
+	errcode.PayloadTooLarge:       "The request body is too large",
+	errcode.RangeNotSatisfiable:   "The requested range is outside the content",
+	errcode.IdempotencyConflict:   "The Idempotency-Key or reference was already used for a different request",
+	errcode.RateLimited:           "Too many requests",
+	"internal_error":              "Internal server error",
+	errcode.HandedOver:            "This cluster was handed over to its standby: retry, or use the new address",
+	errcode.NoLeader:              "This node cannot reach a quorum of the cluster",
+	errcode.OutcomeUnknown:        "The outcome of the request is unknown: retry with the same Idempotency-Key",
+	errcode.NotEnoughReplicas:     "Too few nodes are available to store the content",
+	errcode.ContentUnavailable:    "No replica of the content can be read at the moment",
+	errcode.Overloaded:            "The node is busy",
+	"shutting_down":               "The node is shutting down",
+	errcode.UpgradeUnfinished:     "This feature is unavailable until all members of the cluster are upgraded",
+	errcode.InsufficientStorage:   "There is not enough free space for the content",
 }
 
 // notFoundMessages names the object that a route looks up; the first match applies. The replicated state reports only
@@ -88,24 +88,24 @@ func ErrorTexts() map[string]string { return maps.Clone(messages) }
 
 // kindCodes has a fallback code for each error kind. It applies to errors whose own code is not in the map `messages`.
 var kindCodes = map[storage.Kind]string{
-	storage.KindInvalid:         "invalid_parameter",
-	storage.KindUnauthenticated: "auth_invalid",
-	storage.KindPayment:         "insufficient_balance",
-	storage.KindNotFound:        "not_found",
-	storage.KindConflict:        "conflict",
-	storage.KindPrecondition:    "precondition_failed",
-	storage.KindTooLarge:        "payload_too_large",
-	storage.KindRange:           "range_not_satisfiable",
-	storage.KindMismatch:        "idempotency_conflict",
-	storage.KindRateLimited:     "rate_limited",
-	storage.KindUnavailable:     "overloaded",
-	storage.KindUnknown:         "outcome_unknown",
-	storage.KindFull:            "insufficient_storage",
+	storage.KindInvalid:         errcode.InvalidParameter,
+	storage.KindUnauthenticated: errcode.AuthInvalid,
+	storage.KindPayment:         errcode.InsufficientBalance,
+	storage.KindNotFound:        errcode.NotFound,
+	storage.KindConflict:        errcode.Conflict,
+	storage.KindPrecondition:    errcode.PreconditionFailed,
+	storage.KindTooLarge:        errcode.PayloadTooLarge,
+	storage.KindRange:           errcode.RangeNotSatisfiable,
+	storage.KindMismatch:        errcode.IdempotencyConflict,
+	storage.KindRateLimited:     errcode.RateLimited,
+	storage.KindUnavailable:     errcode.Overloaded,
+	storage.KindUnknown:         errcode.OutcomeUnknown,
+	storage.KindFull:            errcode.InsufficientStorage,
 }
 
 // codeAliases replaces error codes that nodes use among themselves by codes that clients know.
 var codeAliases = map[string]string{
-	"not_leader": "no_leader", "unreachable": "no_leader", "too_late": "no_leader",
+	errcode.NotLeader: errcode.NoLeader, errcode.Unreachable: errcode.NoLeader, errcode.TooLate: errcode.NoLeader,
 }
 
 type errorBody struct {
@@ -140,7 +140,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 // no details.
 func errorResponse(path string, err error) (int, errorBody) {
 	if errors.Is(err, web.ErrMethodNotAllowed) {
-		return http.StatusMethodNotAllowed, newErrorBody("method_not_allowed", "", nil)
+		return http.StatusMethodNotAllowed, newErrorBody(errcode.MethodNotAllowed, "", nil)
 	}
 	status := web.StatusForError(err)
 	e, ok := errors.AsType[*storage.Error](err)
@@ -150,7 +150,7 @@ func errorResponse(path string, err error) (int, errorBody) {
 	if e.Kind == storage.KindForbidden {
 		// Here KindForbidden means that the operator has taken the content down. The HashBin API never uses
 		// status 403, so report it as a 400 for the header X-Content-Hash, which names the content.
-		return http.StatusBadRequest, newErrorBody("invalid_header", "This content is refused", map[string]any{
+		return http.StatusBadRequest, newErrorBody(errcode.InvalidHeader, "This content is refused", map[string]any{
 			"field": "X-Content-Hash", "X-Content-Hash": "names content that was taken down",
 		})
 	}
@@ -175,7 +175,7 @@ func errorResponse(path string, err error) (int, errorBody) {
 // if it has nothing to add to the code's default message.
 func specificMessage(code, field, path string) string {
 	switch {
-	case field != "" && (code == web.CodeInvalidHeader || code == web.CodeInvalidParameter):
+	case field != "" && (code == errcode.InvalidHeader || code == errcode.InvalidParameter):
 		return messages[code] + ": " + field
 	case code == errcode.NotFound:
 		for _, m := range notFoundMessages {

@@ -12,6 +12,7 @@ import (
 	"ringbin/api/hashbin"
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/dialogue"
 )
 
@@ -94,9 +95,9 @@ func TestMessagesNameTheirSubject(t *testing.T) {
 		{"/api/auth/apikeys/key_1", missing, "Key not found"},
 		{"/api/balance", missing, "The requested resource was not found"},
 		{"/api/admin/accounts/user_1", &storage.Error{Kind: storage.KindNotFound, Text: "Its own text"}, "Its own text"},
-		{"/api/admin/accounts/user_1/x", &storage.Error{Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}, "Endpoint not found"},
-		{"/api/content", storage.Invalid("", web.CodeInvalidHeader, "X-Retention-Days", "30"), "Invalid header: X-Retention-Days"},
-		{"/api/content", storage.Invalid("", web.CodeInvalidParameter, "limit", "1"), "Missing or invalid parameter: limit"},
+		{"/api/admin/accounts/user_1/x", &storage.Error{Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}, "Endpoint not found"},
+		{"/api/content", storage.Invalid("", errcode.InvalidHeader, "X-Retention-Days", "30"), "Invalid header: X-Retention-Days"},
+		{"/api/content", storage.Invalid("", errcode.InvalidParameter, "limit", "1"), "Missing or invalid parameter: limit"},
 	} {
 		w := httptest.NewRecorder()
 		hashbin.WriteError(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, tt.path, http.NoBody), tt.err)

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +25,7 @@ func queryParameter(r *http.Request, name string) (text string, sent bool, err e
 			continue
 		}
 		if text, err = url.QueryUnescape(value); err != nil || sent {
-			return "", false, storage.Invalid("hashbin.queryParameter", web.CodeInvalidParameter, name, web.OneEscapedValue)
+			return "", false, storage.Invalid("hashbin.queryParameter", errcode.InvalidParameter, name, web.OneEscapedValue)
 		}
 		sent = true
 	}

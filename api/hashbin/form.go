@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -31,7 +32,7 @@ type formBody struct {
 func newFormReader(r *http.Request, keep *retentionChoice) (*formBody, error) {
 	parts, err := fields.NewMultipartReader(r.Body, r.Header.Get("Content-Type"))
 	if err != nil {
-		return nil, storage.Invalid("hashbin.newFormReader", "invalid_header", "Content-Type", "a multipart form needs a boundary")
+		return nil, storage.Invalid("hashbin.newFormReader", errcode.InvalidHeader, "Content-Type", "a multipart form needs a boundary")
 	}
 	return &formBody{parts: parts, keep: keep}, nil
 }
@@ -101,7 +102,7 @@ func (f *formBody) readField(part *fields.Field) error {
 	case len(b) > fields.ValueMax:
 		details := map[string]any{part.Name: "at most 64 KiB"} // the next line wins if the part is named max_bytes
 		details["max_bytes"] = fields.ValueMax
-		tooLarge := &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: "payload_too_large", Field: part.Name, Details: details}
+		tooLarge := &storage.Error{Op: "hashbin.readField", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Field: part.Name, Details: details}
 		if part.HoldsFile() && f.content == nil {
 			tooLarge.Text = "The file must be in the form's part named content; other parts may have at most 64 KiB"
 		}
@@ -177,7 +178,7 @@ func (f *formBody) readTrailingFields() error {
 // of wrapping it, because callers would mistake a wrapped io.EOF for the normal end of the content.
 func malformedFormError(err error) error {
 	if e, ok := errors.AsType[*fields.HeaderError](err); ok {
-		return storage.Invalid("hashbin.malformedFormError", "invalid_header", e.Header, e.Want)
+		return storage.Invalid("hashbin.malformedFormError", errcode.InvalidHeader, e.Header, e.Want)
 	}
-	return &storage.Error{Op: "hashbin.malformedFormError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: errors.New(err.Error())}
+	return &storage.Error{Op: "hashbin.malformedFormError", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: errors.New(err.Error())}
 }

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/transfer"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // getQuota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
@@ -42,7 +43,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	text := r.URL.Query().Get("version")
 	version, ok := web.ParseUint(text, math.MaxInt32)
 	if text != "" && !ok {
-		return storage.Invalid("hashbin.readItem", web.CodeInvalidParameter, "version", "a non-negative integer")
+		return storage.Invalid("hashbin.readItem", errcode.InvalidParameter, "version", "a non-negative integer")
 	}
 	content, err := d.s.Moving.Content(r.Context(), c, transfer.Kind(p.ByName("kind")), p.ByName("id"), version)
 	if err != nil {

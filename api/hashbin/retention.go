@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -25,7 +26,7 @@ func includesExpired(r *http.Request) (bool, error) {
 		return false, err
 	}
 	if sent && text != "true" && text != "false" {
-		return false, storage.Invalid("hashbin.includesExpired", web.CodeInvalidParameter, "include_expired", "true or false")
+		return false, storage.Invalid("hashbin.includesExpired", errcode.InvalidParameter, "include_expired", "true or false")
 	}
 	return text == "true", nil
 }
@@ -73,10 +74,10 @@ func parseIfExpires(values []string) (int64, error) {
 	for _, text := range values {
 		expires, err := time.Parse(time.RFC3339, text)
 		if err != nil || expires.Unix() < 1 {
-			return 0, storage.Invalid(op, web.CodeInvalidParameter, "if_expires", "the upload's expiry, such as 2027-11-20T06:34:30Z")
+			return 0, storage.Invalid(op, errcode.InvalidParameter, "if_expires", "the upload's expiry, such as 2027-11-20T06:34:30Z")
 		}
 		if millis != 0 && millis != expires.UnixMilli() {
-			return 0, storage.Invalid(op, web.CodeInvalidParameter, "if_expires", "one value, in the body or in the query")
+			return 0, storage.Invalid(op, errcode.InvalidParameter, "if_expires", "one value, in the body or in the query")
 		}
 		millis = expires.UnixMilli()
 	}
@@ -105,10 +106,10 @@ func (d *dialect) chooseRenewal(w http.ResponseWriter, r *http.Request, p httpro
 		return err
 	}
 	if in.Has(costMaxName) || r.URL.Query().Has(costMaxName) {
-		return storage.Invalid("hashbin.chooseRenewal", web.CodeInvalidParameter, costMaxName, "absent, because each renewal is charged at that day's price")
+		return storage.Invalid("hashbin.chooseRenewal", errcode.InvalidParameter, costMaxName, "absent, because each renewal is charged at that day's price")
 	}
 	if days == nil || *days < 1 || *days > retentionMax {
-		return storage.Invalid("hashbin.chooseRenewal", web.CodeInvalidParameter, "days", "a positive multiple of 30, at most 36480")
+		return storage.Invalid("hashbin.chooseRenewal", errcode.InvalidParameter, "days", "a positive multiple of 30, at most 36480")
 	}
 	return d.setRenewal(w, r, p, c, int(*days))
 }

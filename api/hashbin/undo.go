@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func (d *dialect) addUndoRoutes(rt *web.Router) {
@@ -39,7 +40,7 @@ func parseOptionalTime(field, text string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil || t.Unix() < 1 {
-		return time.Time{}, storage.Invalid("hashbin.parseOptionalTime", web.CodeInvalidParameter, field, "a time such as 2027-11-20T06:34:30Z")
+		return time.Time{}, storage.Invalid("hashbin.parseOptionalTime", errcode.InvalidParameter, field, "a time such as 2027-11-20T06:34:30Z")
 	}
 	return t, nil
 }

@@ -18,6 +18,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -116,7 +117,7 @@ func parseUploadHeaders(r *http.Request) (content.Upload, error) {
 	var f headerFaults
 	if t := r.Header.Values("Content-Type"); len(t) > 0 {
 		if mediaType, ok := web.MediaType(t[0]); !ok || len(t) > 1 || mediaType != rawType {
-			f.add("invalid_header", "Content-Type", "must be application/octet-stream")
+			f.add(errcode.InvalidHeader, "Content-Type", "must be application/octet-stream")
 		}
 	}
 	u := content.Upload{ContentLength: r.ContentLength}
@@ -141,7 +142,7 @@ func parseContentHash(h http.Header, required bool, f *headerFaults) *storage.CI
 	}
 	cid, err := storage.ParseCID(value)
 	if err != nil || len(h.Values(name)) > 1 {
-		f.add("invalid_header", name, "must be one 256t CID, without quotes")
+		f.add(errcode.InvalidHeader, name, "must be one 256t CID, without quotes")
 		return nil
 	}
 	return &cid
@@ -159,7 +160,7 @@ func parseRetentionDays(h http.Header, required bool, f *headerFaults) int {
 	}
 	days, ok := web.ParseUint(value, retentionMax)
 	if !ok || days == 0 || days%daysOfMonth != 0 || len(h.Values(name)) > 1 {
-		f.add("invalid_header", name, "must be a positive multiple of 30, at most 36480")
+		f.add(errcode.InvalidHeader, name, "must be a positive multiple of 30, at most 36480")
 		return 0
 	}
 	return int(days)
@@ -174,7 +175,7 @@ func parseCostMax(values []string, f *headerFaults) *int64 {
 	}
 	cents, ok := web.ParseUint(values[0], math.MaxInt64)
 	if !ok || len(values) > 1 {
-		f.add(web.CodeInvalidParameter, costMaxName, "a non-negative integer: the maximum cost in cents")
+		f.add(errcode.InvalidParameter, costMaxName, "a non-negative integer: the maximum cost in cents")
 		return nil
 	}
 	return &cents
@@ -184,7 +185,7 @@ func parseCostMax(values []string, f *headerFaults) *int64 {
 func parseFilename(r *http.Request, f *headerFaults) string {
 	name, _, err := queryParameter(r, "filename")
 	if err != nil {
-		f.add(web.CodeInvalidParameter, "filename", web.OneEscapedValue)
+		f.add(errcode.InvalidParameter, "filename", web.OneEscapedValue)
 	}
 	return name
 }
@@ -194,7 +195,7 @@ func parseFilename(r *http.Request, f *headerFaults) string {
 func rejectCompressed(h http.Header, f *headerFaults) {
 	for _, v := range h.Values("Content-Encoding") {
 		if !strings.EqualFold(v, "identity") {
-			f.add("invalid_header", "Content-Encoding", "must be absent or identity, because the CID is computed from the bytes as sent")
+			f.add(errcode.InvalidHeader, "Content-Encoding", "must be absent or identity, because the CID is computed from the bytes as sent")
 			return
 		}
 	}
@@ -206,7 +207,7 @@ func rejectCompressed(h http.Header, f *headerFaults) {
 func parseIdempotencyKey(r *http.Request, form string, f *headerFaults) *state.Idempotency {
 	idem, err := rest.ParseIdempotency(r, form)
 	if err != nil {
-		f.add("invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
+		f.add(errcode.InvalidHeader, "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
 	return idem
 }
@@ -306,7 +307,7 @@ func (k *retentionChoice) add(days int) {
 func (k *retentionChoice) addMonths(text string) error {
 	months, err := strconv.Atoi(text)
 	if err != nil || months < 1 || months > monthsMax {
-		return storage.Invalid("hashbin.upload", "invalid_parameter", "retention_months", "integer from 1 to 1216")
+		return storage.Invalid("hashbin.upload", errcode.InvalidParameter, "retention_months", "integer from 1 to 1216")
 	}
 	k.add(months * daysOfMonth)
 	return nil
@@ -317,7 +318,7 @@ func (k *retentionChoice) addMonths(text string) error {
 func (k *retentionChoice) days() (int, error) {
 	switch {
 	case k.differs:
-		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_months", "repeated with different values")
+		return 0, storage.Invalid("hashbin.upload", errcode.InvalidParameter, "retention_months", "repeated with different values")
 	case k.chosen != 0:
 		return k.chosen, nil
 	case k.inDays == "":
@@ -326,7 +327,7 @@ func (k *retentionChoice) days() (int, error) {
 
 	days, ok := web.ParseUint(k.inDays, monthsMax*daysOfMonth)
 	if !ok || days == 0 {
-		return 0, storage.Invalid("hashbin.upload", "invalid_parameter", "retention_days", "integer from 1 to 36480")
+		return 0, storage.Invalid("hashbin.upload", errcode.InvalidParameter, "retention_days", "integer from 1 to 36480")
 	}
 	months := (int(days) + daysOfMonth - 1) / daysOfMonth
 	return months * daysOfMonth, nil

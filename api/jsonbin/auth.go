@@ -10,13 +10,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// Error codes of the node's services for missing and invalid keys.
-const (
-	codeMissing = errcode.AuthMissing
-	codeMaster  = "master_invalid"
-	codeAccess  = "access_invalid"
-)
-
 // requireMasterKey sets c.caller from a valid master key. Like all functions here that
 // accept a key, it counts the request against the limits of the account.
 func (c *call) requireMasterKey() error {
@@ -100,9 +93,9 @@ func (c *call) rewordAuthError(err error) error {
 	code := storage.CodeOf(err)
 	text, advice := c.keys.messageFor(code), ""
 	switch code {
-	case codeMaster:
+	case errcode.MasterInvalid:
 		advice = accounts.WrongKindAdvice(accounts.KindMasterKey, c.header("X-Master-Key"))
-	case codeAccess:
+	case errcode.AccessInvalid:
 		advice = accounts.WrongKindAdvice(accounts.KindAccessKey, c.header("X-Access-Key"))
 	}
 	if advice != "" {
@@ -113,9 +106,9 @@ func (c *call) rewordAuthError(err error) error {
 
 // notOwnerError returns the authentication error for a request whose key is valid but is not a key of the bin's owner.
 func (c *call) notOwnerError() error {
-	code := codeAccess
+	code := errcode.AccessInvalid
 	if c.caller.Master {
-		code = codeMaster
+		code = errcode.MasterInvalid
 	}
 	return &storage.Error{Op: "jsonbin.notOwnerError", Kind: storage.KindUnauthenticated, Code: code}
 }

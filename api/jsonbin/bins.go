@@ -320,7 +320,7 @@ func (c *call) updateBin() error {
 		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
 	})
 	if storage.CodeOf(err) == errcode.NotAuthorized { // the bin became private after the check above
-		err = &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindUnauthenticated, Code: codeMissing, Err: err}
+		err = &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing, Err: err}
 	}
 	if err != nil {
 		return c.shortenNotFoundMessage(err)

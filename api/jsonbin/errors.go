@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
-	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // codeMismatch is the code for a record that does not match its schema doc. The error's
@@ -71,7 +71,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 func (d *Dialect) errorResponse(err error) (status int, message string) {
 	e, ok := errors.AsType[*storage.Error](err)
 	switch {
-	case errors.Is(err, web.ErrMethodNotAllowed), ok && e.Code == web.CodeEndpointNotFound:
+	case errors.Is(err, web.ErrMethodNotAllowed), ok && e.Code == errcode.EndpointNotFound:
 		return http.StatusNotFound, noRoute
 	case !ok:
 		return http.StatusInternalServerError, internal
@@ -88,7 +88,7 @@ func (d *Dialect) errorResponse(err error) (status int, message string) {
 	case http.StatusTooManyRequests:
 		return status, tooMany
 	case http.StatusRequestEntityTooLarge:
-		if e.Code != fairshare.CodeExceedsMemory {
+		if e.Code != errcode.ExceedsMemory {
 			return status, fmt.Sprintf("%s cannot be larger than %v bytes", e.Field, e.Details["max_bytes"])
 		}
 	}

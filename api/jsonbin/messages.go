@@ -76,9 +76,9 @@ type keyMessages struct {
 // messageFor returns the message for an authentication error, by its code.
 func (t keyMessages) messageFor(code string) string {
 	switch code {
-	case codeMaster:
+	case errcode.MasterInvalid:
 		return t.master
-	case codeAccess:
+	case errcode.AccessInvalid:
 		return t.access
 	}
 	return t.none

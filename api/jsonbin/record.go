@@ -6,6 +6,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // readBody reads the whole request body, of at most limit bytes, as UTF-8 text. The argument `name` is the noun, such
@@ -23,7 +24,7 @@ func rewordBodyError(err error, name string) error {
 	case !ok:
 	case e.Kind == storage.KindTooLarge:
 		e.Field = name
-	case e.Code == web.CodeIncompleteBody:
+	case e.Code == errcode.IncompleteBody:
 		e.Text = invalidJSON + ": the request body is incomplete"
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/requestlog"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // withRequestLog calls the handler of a route. If the request was about a bin, it adds the request to the
@@ -110,7 +111,7 @@ func (c *call) downloadUsageLog() error {
 	}
 	text := c.params.ByName("day")
 	if strings.Trim(text, "0123456789-") != "" {
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 	}
 	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Text: fmt.Sprintf(noLogsOfDay, text)}
 	day, err := time.Parse(dayForm, text)

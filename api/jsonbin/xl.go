@@ -11,6 +11,7 @@ import (
 	"ringbin/api/web/rawjson"
 	"ringbin/node/service/bins"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const (
@@ -119,7 +120,7 @@ func (c *call) readXLRecord(in *bins.IncomingXL, f *fields.Field) error {
 		return badRequestError(blankBin)
 	case errors.Is(err, rawjson.ErrTooDeep):
 		return badRequestError(fmt.Sprintf(tooDeep, rawjson.DepthMax))
-	case errors.Is(err, rawjson.ErrInvalid) && storage.CodeOf(err) != web.CodeInvalidJSON: // that error names the charset
+	case errors.Is(err, rawjson.ErrInvalid) && storage.CodeOf(err) != errcode.InvalidJSON: // that error names the charset
 		return explainedError(invalidJSON, record.Explain())
 	}
 	return rewordBodyError(err, "Record")

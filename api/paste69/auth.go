@@ -85,7 +85,7 @@ func (c *call) checkKey(key string) (caller accounts.Caller, err error) {
 	} else {
 		caller, err = c.service().Accounts.Authenticate(c.r.Context(), accounts.APIPaste69, key)
 	}
-	return caller, accounts.ExplainWrongKind(err, errorTexts.Codes["auth_invalid"], want, key)
+	return caller, accounts.ExplainWrongKind(err, errorTexts.Codes[errcode.AuthInvalid], want, key)
 }
 
 // requireKey returns an error if the request is anonymous.

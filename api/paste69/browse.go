@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -109,7 +110,7 @@ func (c *call) serveToolConfig() error {
 
 // serveAsset answers 404 for assets that do not exist. Package api serves the existing ones.
 func (c *call) serveAsset() error {
-	return &storage.Error{Op: "paste69.serveAsset", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+	return &storage.Error{Op: "paste69.serveAsset", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 }
 
 // serveKeyForm answers GET /keys/request. Browsers get the form, and other clients get 405.

@@ -228,7 +228,7 @@ func rejectProtectedForm(body io.Reader) (io.Reader, error) {
 		return nil, err
 	}
 	if fields.RejectQueryProtections(form) != nil {
-		return nil, badRequestError("invalid_body", textUnknownField, nil)
+		return nil, badRequestError(errcode.InvalidBody, textUnknownField, nil)
 	}
 	return buffered, rejectKeyInQuery(form)
 }
@@ -295,7 +295,7 @@ func (c *upload) useQueryAsContent() {
 	c.source, c.value, c.declared = contentField, strings.NewReader(c.query), int64(len(c.query))
 }
 
-func tooManySourcesError() error { return badRequestError("too_many_sources", textOneSource, nil) }
+func tooManySourcesError() error { return badRequestError(errcode.TooManySources, textOneSource, nil) }
 
 // advanceToContent reads the fields before the content and stops at the content.
 func (c *upload) advanceToContent() error {

@@ -1,6 +1,9 @@
 package paste69
 
-import "ringbin/storage"
+import (
+	"ringbin/storage"
+	"ringbin/storage/errcode"
+)
 
 // Texts of errors. Clients may compare them, so they must not change.
 const (
@@ -32,7 +35,7 @@ func badRequestError(code, text string, err error) error {
 
 func tooLargeError(limit int64) error {
 	return &storage.Error{
-		Op: "paste69", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: textTooLarge,
+		Op: "paste69", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textTooLarge,
 		Details: map[string]any{"max_bytes": limit},
 	}
 }

@@ -61,7 +61,7 @@ func rejectProtectedContent(body io.Reader) error {
 		hasContent = hasContent || isContent && f.Kind == fields.Text
 		isProtected = isProtected || rejectPublishing(f) != nil
 	}
-	return badRequestError("invalid_body", textUndeclaredJSON, nil)
+	return badRequestError(errcode.InvalidBody, textUndeclaredJSON, nil)
 }
 
 // namesJSONFile reports whether the query or the headers give the body a file name, or a JSON extension. Another
@@ -102,7 +102,7 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 			}
 			return hasSource, nil
 		case err != nil && storage.CodeOf(fields.ClientError(err)) == errcode.InvalidBody:
-			return false, badRequestError("invalid_body", textMalformedJSON, nil)
+			return false, badRequestError(errcode.InvalidBody, textMalformedJSON, nil)
 		case err != nil:
 			return false, fields.ClientError(err)
 		}
@@ -140,7 +140,7 @@ func rejectPublishing(f *fields.Field) error {
 		return err
 	}
 	if errors.Is(f.RejectProtection(), fields.ErrUnsupportedProtection) {
-		return badRequestError("invalid_body", textUnknownMember, nil)
+		return badRequestError(errcode.InvalidBody, textUnknownMember, nil)
 	}
 	return nil
 }

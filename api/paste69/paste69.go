@@ -87,7 +87,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !settings.Enabled {
 		rec := web.RecordOf(r)
 		rec.Dialect, rec.Render = accounts.APIPaste69, d.WriteError
-		rec.Err = &storage.Error{Op: "paste69.ServeHTTP", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		rec.Err = &storage.Error{Op: "paste69.ServeHTTP", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 		d.WriteError(w, r, rec.Err)
 		return
 	}

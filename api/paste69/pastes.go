@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -109,7 +110,7 @@ func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) err
 		}
 	}
 	if anonymous && !s.Settings().Paste69.AnonymousUploads {
-		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: "anonymous_disabled"}
+		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: errcode.AnonymousDisabled}
 	}
 	formPost := !c.plain && isBrowser(c.r) && isFormPost(c.r)
 	limit := s.Pastes.UploadLimit(c.caller)

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/mailbox"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // smallMax is the largest body of the routes in this file.
@@ -202,7 +203,7 @@ func (w *options) addBodyFields(src fields.Reader, names []string) error {
 		case slices.Contains(names, f.Name), f.Name == fields.CharsetField:
 			err = w.addField(f)
 		case f.HoldsFile():
-			return badRequestError("invalid_body", textUnwantedFile, nil)
+			return badRequestError(errcode.InvalidBody, textUnwantedFile, nil)
 		case f.Name == "created_at":
 			isResponse = true
 		case f.Name == "private", f.Name == "expires_at":
@@ -251,7 +252,7 @@ func smallBodyReader(body []byte, contentType string, names []string) (fields.Re
 // error that states the limit.
 func isURL(body string) bool {
 	_, err := weburl.Normalize(body)
-	return err == nil || storage.CodeOf(err) == weburl.CodeTooLong
+	return err == nil || storage.CodeOf(err) == errcode.URLTooLong
 }
 
 func checkXMLForm(body []byte, names []string) error {

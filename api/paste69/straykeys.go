@@ -10,6 +10,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Clients that were set up for other file hosts send their key in other ways. An upload must then not become anonymous,
@@ -106,7 +107,7 @@ func rejectKeyInField(f *fields.Field) error {
 func strayKeyError(place, key string) error {
 	text := "API key required: the key in " + accounts.MaskSecrets(place) + ` was not used, so nothing was stored. Send it to /p as "Authorization: Bearer KEY"`
 	if advice := accounts.WrongKindAdvice(accounts.KindPaste69Key, key); advice != "" {
-		text = errorTexts.Codes["auth_invalid"] + ": " + advice
+		text = errorTexts.Codes[errcode.AuthInvalid] + ": " + advice
 	}
-	return &storage.Error{Op: "paste69.strayKeyError", Kind: storage.KindUnauthenticated, Code: "auth_invalid", Text: text}
+	return &storage.Error{Op: "paste69.strayKeyError", Kind: storage.KindUnauthenticated, Code: errcode.AuthInvalid, Text: text}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/web/fields"
+	"ringbin/storage/errcode"
 )
 
 // curl joins all its -d arguments with "&", so options that accompany a file end up before or after its text.
@@ -36,11 +37,11 @@ func rejectStrayOptions(head, end []byte) error {
 	}
 
 	if isMislabeledForm(head, end) {
-		return badRequestError("invalid_body", textMislabeled, nil)
+		return badRequestError(errcode.InvalidBody, textMislabeled, nil)
 	}
 
 	if beginsWithProtection(strings.Split(string(head), "&"), strayProtections) || endsWithProtection(end) {
-		return badRequestError("invalid_body", textStrayOptions, nil)
+		return badRequestError(errcode.InvalidBody, textStrayOptions, nil)
 	}
 	return nil
 }

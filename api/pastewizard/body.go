@@ -13,6 +13,7 @@ import (
 	"ringbin/api/web/rawjson"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // parsedCopies is how many copies of a paste's text are in memory in addition to the body. A burn-after-read paste
@@ -29,11 +30,11 @@ func readBody(r *http.Request, limit, contentMax int64) ([]byte, func(), error) 
 	fairshare.Expect(r.Context(), (1+parsedCopies+1)*min(r.ContentLength, limit))
 	body, freeBody, err := read(r, limit, func(size int64) int64 { return max(size, parsedCopies*min(size, contentMax)) })
 	switch {
-	case storage.CodeOf(err) == fairshare.CodeExceedsMemory:
+	case storage.CodeOf(err) == errcode.ExceedsMemory:
 		return nil, freeBody, err
 	case storage.KindOf(err) == storage.KindTooLarge:
 		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
-	case storage.CodeOf(err) == web.CodeIncompleteBody:
+	case storage.CodeOf(err) == errcode.IncompleteBody:
 		return nil, freeBody, unparsableBodyError(r.Header.Get("Content-Type"), err)
 	case err != nil:
 		return nil, freeBody, err

@@ -19,6 +19,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // show returns a value as text. JSON other than text is in brackets; text that is
@@ -161,7 +162,7 @@ func TestReadBody(t *testing.T) {
 	ctx, _ := fairshare.New(2*size, 2*size).WithReservation(t.Context())
 	_, release, err = readBody(post(strings.NewReader(strings.Repeat("a", size))).WithContext(ctx), size, size)
 	release()
-	if storage.CodeOf(err) != fairshare.CodeExceedsMemory {
+	if storage.CodeOf(err) != errcode.ExceedsMemory {
 		t.Error("memory for parsing was not reserved:", err)
 	}
 }

@@ -13,43 +13,38 @@ import (
 // Error messages for clients, worded as in the original PasteWizard API, and the error codes that this package
 // checks for. Messages about invalid fields are not listed here: the function explain builds them.
 const (
-	missingHash        = "Missing hash"
-	contentRequired    = "Content is required"
-	contentNotUTF8     = "Content is not valid UTF-8"
-	titleTooLong       = "Title is too long"
-	passwordTooLong    = "Password is too long"
-	invalidJSON        = "Invalid JSON"
-	invalidRequest     = "Invalid request"
-	unsupportedType    = "Unsupported content type"
-	missingToken       = "Missing API token" //nolint:gosec // a message
-	invalidToken       = "Invalid API token" //nolint:gosec // a message
-	insufficientScope  = "Insufficient scope"
-	needsScope         = insufficientScope + ": this request needs a token with the scope "
-	noPaste            = "Paste not found"
-	tooLarge           = "Content is too large"
-	rateLimited        = "Rate limit exceeded"
-	internalError      = "Internal error"
-	tryAgain           = "Try again later"
-	codeNeedsPassword  = "password_required"
-	codeWrongPassword  = "password_invalid"
-	codeManyPasswords  = "password_attempts"
-	codeTokenMissing   = errcode.AuthMissing
-	codeContentBlocked = errcode.ContentBlocked
+	missingHash       = "Missing hash"
+	contentRequired   = "Content is required"
+	contentNotUTF8    = "Content is not valid UTF-8"
+	titleTooLong      = "Title is too long"
+	passwordTooLong   = "Password is too long"
+	invalidJSON       = "Invalid JSON"
+	invalidRequest    = "Invalid request"
+	unsupportedType   = "Unsupported content type"
+	missingToken      = "Missing API token" //nolint:gosec // a message
+	invalidToken      = "Invalid API token" //nolint:gosec // a message
+	insufficientScope = "Insufficient scope"
+	needsScope        = insufficientScope + ": this request needs a token with the scope "
+	noPaste           = "Paste not found"
+	tooLarge          = "Content is too large"
+	rateLimited       = "Rate limit exceeded"
+	internalError     = "Internal error"
+	tryAgain          = "Try again later"
 )
 
 // messages are the API's texts for errors.
 var messages = web.Messages{Codes: map[string]string{
-	codeTokenMissing:         missingToken,
-	"not_owner":              "You do not own this paste",
-	codeNeedsPassword:        "Password required",
-	codeWrongPassword:        "Invalid password",
-	codeManyPasswords:        "Too many password attempts",
-	"token_not_found":        "Token not found",
-	"user_not_found":         "User not found",
-	"key_limit_reached":      "User has too many tokens",
-	"note_expired":           "Paste has expired",
-	"note_burned":            "Paste has already been burned",
-	web.CodeEndpointNotFound: "Unknown endpoint",
+	errcode.AuthMissing:      missingToken,
+	errcode.NotOwner:         "You do not own this paste",
+	errcode.PasswordRequired: "Password required",
+	errcode.PasswordInvalid:  "Invalid password",
+	errcode.PasswordAttempts: "Too many password attempts",
+	errcode.TokenNotFound:    "Token not found",
+	errcode.UserNotFound:     "User not found",
+	errcode.KeyLimitReached:  "User has too many tokens",
+	errcode.NoteExpired:      "Paste has expired",
+	errcode.NoteBurned:       "Paste has already been burned",
+	errcode.EndpointNotFound: "Unknown endpoint",
 }, Kinds: map[storage.Kind]string{
 	storage.KindInvalid:         invalidRequest,
 	storage.KindUnauthenticated: invalidToken,
@@ -98,7 +93,7 @@ func writeErrorBody(w http.ResponseWriter, err error) {
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", "Bearer")
 	case http.StatusForbidden:
-		body.PasswordRequired = e.Code == codeNeedsPassword || e.Code == codeWrongPassword
+		body.PasswordRequired = e.Code == errcode.PasswordRequired || e.Code == errcode.PasswordInvalid
 	case http.StatusRequestEntityTooLarge:
 		h.Set("Connection", "close")
 	case http.StatusTooManyRequests:
@@ -126,7 +121,7 @@ func errorResponse(err error) (status int, message string) {
 	if scope, ok := e.Details[accounts.DetailMissingScope].(string); ok {
 		return http.StatusForbidden, needsScope + scope
 	}
-	if e.Code == codeContentBlocked {
+	if e.Code == errcode.ContentBlocked {
 		return http.StatusBadRequest, "Invalid content"
 	}
 	switch status = web.StatusForKind(e.Kind); status {

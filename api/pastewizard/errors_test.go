@@ -8,6 +8,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func TestExplain(t *testing.T) {
@@ -35,7 +36,7 @@ func TestExplain(t *testing.T) {
 		{coded(storage.KindNotFound, "not_found"), 404, "Paste not found"},
 		{coded(storage.KindNotFound, "token_not_found"), 404, "Token not found"},
 		{coded(storage.KindNotFound, "user_not_found"), 404, "User not found"},
-		{coded(storage.KindNotFound, web.CodeEndpointNotFound), 404, "Unknown endpoint"},
+		{coded(storage.KindNotFound, errcode.EndpointNotFound), 404, "Unknown endpoint"},
 		{web.ErrMethodNotAllowed, 405, "Method not allowed"},
 		{coded(storage.KindGone, "note_expired"), 410, "Paste has expired"},
 		{coded(storage.KindGone, "note_burned"), 410, "Paste has already been burned"},

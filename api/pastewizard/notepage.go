@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/notes"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -154,7 +155,7 @@ func (v *visit) shareLinkCard(n meta.Note) (*site.Ready, error) {
 // or wrong.
 func isPasswordError(err error) bool {
 	code := storage.CodeOf(err)
-	return code == codeNeedsPassword || code == codeWrongPassword
+	return code == errcode.PasswordRequired || code == errcode.PasswordInvalid
 }
 
 // handleReadError handles an error from reading a note. If the password is missing or wrong, it asks
@@ -163,7 +164,7 @@ func (v *visit) handleReadError(err error, hash string) error {
 	if !isPasswordError(err) {
 		return err
 	}
-	return v.askPassword(hash, storage.CodeOf(err) == codeWrongPassword)
+	return v.askPassword(hash, storage.CodeOf(err) == errcode.PasswordInvalid)
 }
 
 func (v *visit) askPassword(hash string, wrong bool) error {

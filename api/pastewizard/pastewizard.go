@@ -12,6 +12,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -128,7 +129,7 @@ func (c *call) dispatch() error {
 		return err
 	}
 	if !c.known {
-		return &storage.Error{Op: "pastewizard.dispatch", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		return &storage.Error{Op: "pastewizard.dispatch", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 	}
 	if !slices.Contains(c.endpoint.methods, c.r.Method) {
 		c.w.Header().Set("Allow", strings.Join(append(slices.Clone(c.endpoint.methods), http.MethodOptions), ", "))

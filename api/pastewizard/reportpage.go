@@ -5,6 +5,7 @@ import (
 
 	"ringbin/node/service/abuse"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -58,7 +59,7 @@ func (v *visit) submitReport() error {
 	switch e, _ := errors.AsType[*storage.Error](err); {
 	case storage.KindOf(err) == storage.KindNotFound:
 		page.Wrong = nothingThere
-	case storage.CodeOf(err) == meta.CodeReportTooLong:
+	case storage.CodeOf(err) == errcode.ReportTooLong:
 		page.Wrong = reportIsFull
 	case storage.KindOf(err) == storage.KindInvalid && e.Field != "":
 		want, _ := e.Details[e.Field].(string)

@@ -35,13 +35,10 @@ const (
 
 // Codes of errors about bodies.
 const (
-	codeBadChunk    = "invalid_chunk"
-	codeBadDigest   = "bad_digest"
-	codeBadSHA256   = "sha256_mismatch"
-	codeIncomplete  = web.CodeIncompleteBody
-	codeInvalidMD5  = "invalid_digest"
-	codeNoLength    = "length_missing"
-	codeUnsupported = errcode.NotImplemented
+	codeBadChunk   = "invalid_chunk"
+	codeBadSHA256  = "sha256_mismatch"
+	codeInvalidMD5 = "invalid_digest"
+	codeNoLength   = "length_missing"
 )
 
 // checksumHeader is the start of the names of the headers and trailers with a checksum.
@@ -200,7 +197,7 @@ func (b *body) Read(p []byte) (int, error) {
 }
 
 func incompleteBodyError(text string) error {
-	return &storage.Error{Op: "s3.incompleteBodyError", Kind: storage.KindInvalid, Code: codeIncomplete, Text: text}
+	return &storage.Error{Op: "s3.incompleteBodyError", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Text: text}
 }
 
 // verify verifies the content against the size and checksums in the request, and returns the ETag and the client's
@@ -227,7 +224,7 @@ func (b *body) verify() (etag string, sum meta.ObjectChecksum, err error) {
 }
 
 func badDigestError(header string) error {
-	return &storage.Error{Op: "s3.badDigestError", Kind: storage.KindInvalid, Code: codeBadDigest, Field: header}
+	return &storage.Error{Op: "s3.badDigestError", Kind: storage.KindInvalid, Code: errcode.BadDigest, Field: header}
 }
 
 // verifyChecksum compares the client's checksum with the computed one. It also rejects a checksum in the body's

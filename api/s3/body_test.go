@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const (
@@ -268,7 +269,7 @@ func TestSignedPayloadWithSHA256Checksum(t *testing.T) {
 		{"hello", checksumOf("hello"), ""},
 		{"hello", "", ""}, // the server chooses the algorithm
 		{"other", checksumOf("hello"), codeBadSHA256},
-		{"hello", checksumOf("other"), codeBadDigest},
+		{"hello", checksumOf("other"), errcode.BadDigest},
 		{"other", checksumOf("other"), codeBadSHA256},
 	} {
 		r := request(put, "/photos/a", "X-Amz-Checksum-Sha256: "+tt.checksum)
@@ -295,7 +296,7 @@ func TestEndlessBody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, err := io.Copy(io.Discard, b); storage.CodeOf(err) != codeIncomplete || n > 1<<20 {
+	if n, err := io.Copy(io.Discard, b); storage.CodeOf(err) != errcode.IncompleteBody || n > 1<<20 {
 		t.Errorf("read %d bytes: %v", n, err)
 	}
 }
@@ -361,7 +362,7 @@ func TestUnknownChecksum(t *testing.T) {
 		if err == nil {
 			_, err = newBody(r, &signature{payload: payload}, true)
 		}
-		if e, ok := errors.AsType[*storage.Error](err); !ok || e.Code != codeUnsupported || e.Field != "x-amz-checksum-md5" {
+		if e, ok := errors.AsType[*storage.Error](err); !ok || e.Code != errcode.NotImplemented || e.Field != "x-amz-checksum-md5" {
 			t.Errorf("%s: %v", header, err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -59,11 +60,11 @@ func (c *call) listBuckets() error {
 // acceptExisting replaces the refusal of CreateBucket by BucketAlreadyOwnedByYou if the caller may upload into the existing
 // bucket. Clients such as rclone send that request before an upload, and continue only after this error.
 func (c *call) acceptExisting(refusal error) error {
-	isRefused := storage.KindOf(refusal) == storage.KindForbidden || storage.CodeOf(refusal) == "bucket_exists"
+	isRefused := storage.KindOf(refusal) == storage.KindForbidden || storage.CodeOf(refusal) == errcode.BucketExists
 	if !isRefused || !c.s.Objects.IsUploadTarget(c.r.Context(), c.caller, c.bucket) {
 		return refusal
 	}
-	return &storage.Error{Op: "s3.acceptExisting", Kind: storage.KindConflict, Code: "bucket_owned"}
+	return &storage.Error{Op: "s3.acceptExisting", Kind: storage.KindConflict, Code: errcode.BucketOwned}
 }
 
 // createBucket creates a bucket with the tags in the request's body. It accepts any region.

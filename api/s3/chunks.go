@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of a body in chunks.
@@ -55,7 +56,7 @@ func malformedChunksError(text string) error {
 }
 
 func truncatedBodyError(err error) error {
-	return &storage.Error{Op: "s3.truncatedBodyError", Kind: storage.KindInvalid, Code: codeIncomplete, Err: err}
+	return &storage.Error{Op: "s3.truncatedBodyError", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
 }
 
 // Read returns bytes of the content. It returns io.EOF only after the trailer, when all signatures

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -81,7 +82,7 @@ func EncodeCORS(rules []CORSRule) ([]byte, error) {
 	}
 	text, err := xml.Marshal(corsRules{Namespace: namespace, Rules: rules})
 	if err != nil || len(rules) == 0 || len(rules) > corsRulesMax || len(text) > corsBytesMax {
-		return nil, &storage.Error{Op: "s3.EncodeCORS", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "A bucket has 1 to 100 CORS rules, with at most 16 KiB", Err: err}
+		return nil, &storage.Error{Op: "s3.EncodeCORS", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Text: "A bucket has 1 to 100 CORS rules, with at most 16 KiB", Err: err}
 	}
 	return text, nil
 }

@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"ringbin/api/site"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // showDeadLink responds to a browser with a page instead of S3's XML. The page does not name a logged-in visitor,
@@ -28,7 +28,7 @@ func deadLinkMessage(r *http.Request, response errorResponse, err error) string 
 	switch {
 	case code == codeExpired:
 		return response.text + ". " + askAgain
-	case code == accounts.CodeTokenExpired:
+	case code == errcode.SessionTokenExpired:
 		return "The URL has expired. " + askAgain
 	case code == codeMismatch || code == codeURLParameter || code == codeUnsigned && IsSigned(r):
 		return "This link is incomplete or was altered. Check that you copied all of it"

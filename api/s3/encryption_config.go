@@ -4,6 +4,7 @@ import (
 	"encoding/xml"
 	"net/http"
 
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -59,13 +60,13 @@ func (c *call) putEncryption() (err error) {
 		return err
 	}
 	if len(in.Rules) != 1 {
-		return codedError(codeInvalidXML)
+		return codedError(errcode.InvalidXML)
 	}
 	rule, config := in.Rules[0], meta.BucketEncryption{}
 	switch d := rule.Default; {
 	case d == nil && rule.Blocked != nil:
 	case d == nil || d.Algorithm == "":
-		return codedError(codeInvalidXML)
+		return codedError(errcode.InvalidXML)
 	case d.Key != "":
 		return unsupportedError("KMSMasterKeyID")
 	default:

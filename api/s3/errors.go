@@ -7,12 +7,8 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
-	"ringbin/node/service/accounts"
-	"ringbin/node/service/objects"
 	"ringbin/storage"
-	"ringbin/storage/access"
 	"ringbin/storage/errcode"
-	"ringbin/storage/meta"
 )
 
 // errorResponse is how the S3 API reports an error. Clients act on status and code: they repeat requests after
@@ -26,39 +22,39 @@ type errorResponse struct {
 // errorResponses maps internal error codes to the status, S3 error code and message that the client gets.
 var errorResponses = map[string]errorResponse{
 	// About the request.
-	web.CodeInvalidParameter:    {400, "InvalidArgument", "Invalid argument"},
+	errcode.InvalidParameter:    {400, "InvalidArgument", "Invalid argument"},
 	codeInvalidRequest:          {400, "InvalidRequest", "The request is not valid"},
-	codeInvalidXML:              {400, "MalformedXML", "The XML body is malformed or does not match the operation's schema"},
-	codeUnsupported:             {501, "NotImplemented", "This server does not have this function"},
+	errcode.InvalidXML:          {400, "MalformedXML", "The XML body is malformed or does not match the operation's schema"},
+	errcode.NotImplemented:      {501, "NotImplemented", "This server does not have this function"},
 	codeNotConfigured:           {404, "NoSuchConfiguration", "The bucket or object has no such configuration"},
-	"upgrade_unfinished":        {501, "NotImplemented", "upgrade_unfinished: this feature is unavailable until all nodes of the cluster are upgraded"},
-	"handed_over":               {503, "ServiceUnavailable", "This cluster was handed over to its standby: retry, or use the new address"},
-	"no_such_version":           {404, "NoSuchVersion", "The specified version does not exist"},
+	errcode.UpgradeUnfinished:   {501, "NotImplemented", "upgrade_unfinished: this feature is unavailable until all nodes of the cluster are upgraded"},
+	errcode.HandedOver:          {503, "ServiceUnavailable", "This cluster was handed over to its standby: retry, or use the new address"},
+	errcode.NoSuchVersion:       {404, "NoSuchVersion", "The specified version does not exist"},
 	codeInvalidVersion:          {400, "InvalidArgument", "versionId must be a version id from a response or a listing"},
-	codeIsMarker:                {405, "MethodNotAllowed", "This version is a delete marker, which can only be deleted"},
-	"bucket_state":              {409, "InvalidBucketState", "Object lock requires versioning to be enabled, and prevents suspending it"},
-	"no_object_lock":            {400, "InvalidRequest", "Object lock is not enabled for this bucket: enable it with PUT /BUCKET?object-lock"},
-	"object_locked":             {403, "AccessDenied", lockedText},
-	"retain_until":              {400, "InvalidArgument", "The retain-until date must be in the future and within the limit set by s3.lock_days"},
-	codeRetentionDays:           {400, "InvalidRetentionPeriod", "The default retention must be between 1 day and the limit set by s3.lock_days"},
+	errcode.IsMarker:            {405, "MethodNotAllowed", "This version is a delete marker, which can only be deleted"},
+	errcode.BucketState:         {409, "InvalidBucketState", "Object lock requires versioning to be enabled, and prevents suspending it"},
+	errcode.NoObjectLock:        {400, "InvalidRequest", "Object lock is not enabled for this bucket: enable it with PUT /BUCKET?object-lock"},
+	errcode.ObjectLocked:        {403, "AccessDenied", lockedText},
+	errcode.RetainUntil:         {400, "InvalidArgument", "The retain-until date must be in the future and within the limit set by s3.lock_days"},
+	errcode.RetentionDays:       {400, "InvalidRetentionPeriod", "The default retention must be between 1 day and the limit set by s3.lock_days"},
 	codeACL:                     {400, "AccessControlListNotSupported", "The ACL must be private or public-read. Use a bucket policy to give access to other accounts"},
-	access.CodeMalformed:        {400, "MalformedPolicy", "The policy is not valid"},
-	"upload_days":               {400, "InvalidArgument", "The period exceeds the maximum lifetime of incomplete multipart uploads"},
+	errcode.MalformedPolicy:     {400, "MalformedPolicy", "The policy is not valid"},
+	errcode.UploadDays:          {400, "InvalidArgument", "The period exceeds the maximum lifetime of incomplete multipart uploads"},
 	codeStorageClass:            {400, "InvalidStorageClass", "Invalid storage class"},
-	web.CodePreconditionFailed:  {412, "PreconditionFailed", "A precondition of the request failed"},
-	web.CodeRangeNotSatisfiable: {416, "InvalidRange", "The requested range is outside the object"},
+	errcode.PreconditionFailed:  {412, "PreconditionFailed", "A precondition of the request failed"},
+	errcode.RangeNotSatisfiable: {416, "InvalidRange", "The requested range is outside the object"},
 
 	// About the signature.
-	codeVersion:               {400, "InvalidRequest", ""},
-	codeMalformed:             {400, "AuthorizationHeaderMalformed", ""},
-	codeURLParameter:          {400, "AuthorizationQueryParametersError", ""},
-	codeExpired:               {403, "AccessDenied", ""},
-	codeUnsigned:              {403, "AccessDenied", ""},
-	codeSkewed:                {403, "RequestTimeTooSkewed", ""},
-	codeMismatch:              {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
-	accounts.CodeTokenInvalid: {403, "InvalidToken", "These temporary credentials need their own session token, and it is missing or not valid in this cluster"},
-	accounts.CodeTokenExpired: {403, "ExpiredToken", "The link or the temporary credentials have expired: obtain new ones"},
-	"invalid_access_key":      {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired, or its account is disabled"},
+	codeVersion:                 {400, "InvalidRequest", ""},
+	codeMalformed:               {400, "AuthorizationHeaderMalformed", ""},
+	codeURLParameter:            {400, "AuthorizationQueryParametersError", ""},
+	codeExpired:                 {403, "AccessDenied", ""},
+	codeUnsigned:                {403, "AccessDenied", ""},
+	codeSkewed:                  {403, "RequestTimeTooSkewed", ""},
+	codeMismatch:                {403, "SignatureDoesNotMatch", "The signature does not match: check the secret, and whether a proxy changes Host or another signed header"},
+	errcode.SessionTokenInvalid: {403, "InvalidToken", "These temporary credentials need their own session token, and it is missing or not valid in this cluster"},
+	errcode.SessionTokenExpired: {403, "ExpiredToken", "The link or the temporary credentials have expired: obtain new ones"},
+	errcode.InvalidAccessKey:    {403, "InvalidAccessKeyId", "The access key does not exist, was revoked or has expired, or its account is disabled"},
 
 	// Errors of browser form uploads and of CORS.
 	codeFormRefused:  {403, "AccessDenied", "The POST policy does not allow this upload"},
@@ -68,54 +64,54 @@ var errorResponses = map[string]errorResponse{
 	codePageRefused:  {403, "AccessForbidden", "No CORS rule of the bucket allows this origin with this method and these headers"},
 
 	// About the body.
-	codeBadChunk:        {400, "InvalidChunkSizeError", "The chunks of the body are malformed"},
-	codeBadDigest:       {400, "BadDigest", "The body does not have this checksum"},
-	"checksum_missing":  {400, "InvalidRequest", ""},
-	codeBadSHA256:       {400, "XAmzContentSHA256Mismatch", "The body does not match the signed SHA-256"},
-	codeIncomplete:      {400, "IncompleteBody", "The body ended early"},
-	codeInvalidMD5:      {400, "InvalidDigest", "Content-MD5 must be a base64-encoded MD5 digest"},
-	codeNoLength:        {411, "MissingContentLength", "Send Content-Length or x-amz-decoded-content-length"},
-	"payload_too_large": {400, "EntityTooLarge", "The body is larger than this server allows: use a multipart upload"},
+	codeBadChunk:            {400, "InvalidChunkSizeError", "The chunks of the body are malformed"},
+	errcode.BadDigest:       {400, "BadDigest", "The body does not have this checksum"},
+	errcode.ChecksumMissing: {400, "InvalidRequest", ""},
+	codeBadSHA256:           {400, "XAmzContentSHA256Mismatch", "The body does not match the signed SHA-256"},
+	errcode.IncompleteBody:  {400, "IncompleteBody", "The body ended early"},
+	codeInvalidMD5:          {400, "InvalidDigest", "Content-MD5 must be a base64-encoded MD5 digest"},
+	codeNoLength:            {411, "MissingContentLength", "Send Content-Length or x-amz-decoded-content-length"},
+	errcode.PayloadTooLarge: {400, "EntityTooLarge", "The body is larger than this server allows: use a multipart upload"},
 
 	// About encryption.
-	codeKeyAlgorithm:           {400, "InvalidEncryptionAlgorithmError", ""},
-	objects.CodeEncryptionOff:  {501, "NotImplemented", ""},
-	objects.CodeKeyMissing:     {400, "InvalidRequest", ""},
-	objects.CodeKeyUnexpected:  {400, "InvalidRequest", "The object or upload is not encrypted with a client's key (SSE-C): send the request without one"},
-	objects.CodeKeyWrong:       {400, "InvalidArgument", "The key is not the one with which the object or upload was encrypted"},
-	meta.CodeClientKeysBlocked: {403, "AccessDenied", "The bucket's encryption configuration blocks SSE-C: upload without a key, or remove BlockedEncryptionTypes"},
+	codeKeyAlgorithm:            {400, "InvalidEncryptionAlgorithmError", ""},
+	errcode.EncryptionOff:       {501, "NotImplemented", ""},
+	errcode.ClientKeyMissing:    {400, "InvalidRequest", ""},
+	errcode.ClientKeyUnexpected: {400, "InvalidRequest", "The object or upload is not encrypted with a client's key (SSE-C): send the request without one"},
+	errcode.ClientKeyWrong:      {400, "InvalidArgument", "The key is not the one with which the object or upload was encrypted"},
+	errcode.ClientKeysBlocked:   {403, "AccessDenied", "The bucket's encryption configuration blocks SSE-C: upload without a key, or remove BlockedEncryptionTypes"},
 
 	// About buckets, objects and uploads.
-	"access_denied":       {403, "AccessDenied", "Access denied: the resource is private, or the key lacks the permission"},
-	"account_deleted":     {403, "AccessDenied", "The account that owns this bucket is being deleted"},
-	"acls_disabled":       {400, "AccessControlListNotSupported", "The bucket's object ownership is BucketOwnerEnforced, which disables ACLs: use a bucket policy for public access"},
-	"foreign_writers":     {501, "NotImplemented", "The bucket's owner always owns all objects, so ObjectWriter and BucketOwnerPreferred cannot be combined with a policy that lets other accounts upload, or with members who may write: use BucketOwnerEnforced"},
-	"public_bucket_acl":   {400, "InvalidBucketAclWithObjectOwnership", "BucketOwnerEnforced disables ACLs, so the bucket's ACL must be private: use a bucket policy for public access"},
-	"append_only":         {403, "AccessDenied", "This key can only add objects: replacing or deleting one requires the scope write"},
-	"bucket_exists":       {409, "BucketAlreadyExists", "Another account has a bucket of this name: choose another name"},
-	"bucket_not_empty":    {409, "BucketNotEmpty", "The bucket is not empty: delete its objects first"},
-	"bucket_owned":        {409, "BucketAlreadyOwnedByYou", "You have this bucket already"},
-	"copy_onto_itself":    {400, "InvalidRequest", "An object can be copied onto itself only to change its headers, with x-amz-metadata-directive: REPLACE"},
-	"invalid_grants":      {400, "MalformedPolicy", "The policy is not valid"},
-	"invalid_bucket_name": {400, "InvalidBucketName", "A bucket name must be 3 to 63 characters long, contain only a-z, 0-9, dots and hyphens, and begin and end with a letter or digit"},
-	"invalid_key":         {400, "InvalidArgument", "An object key must be valid UTF-8 without NUL characters"},
-	codeUnknownWebhook:    {400, "InvalidArgument", "Queue must be arn:minio:sqs::NAME:webhook, with the name of a target that the operator has added"},
-	"target_denied":       {403, "AccessDenied", "This account may not use the event target; ask the operator to add the account to it"},
-	"invalid_tag":         {400, "InvalidTag", "A tag is not valid"},
-	"invalid_part":        {400, "InvalidPart", "A part is missing or has a different ETag: upload it again"},
-	codeNoPart:            {416, "InvalidPartNumber", "The object has no part with this number"},
-	"invalid_part_order":  {400, "InvalidPartOrder", "The parts must be listed in ascending order"},
-	"key_too_long":        {400, "KeyTooLongError", "An object key must not exceed 1024 bytes"},
-	"metadata_too_large":  {400, "MetadataTooLarge", "The x-amz-meta- headers must not exceed 2048 bytes in total"},
-	"no_such_bucket":      {404, "NoSuchBucket", "The bucket does not exist. Clients must use path-style addressing unless the nodes run with --s3-domain"},
-	"no_such_key":         {404, "NoSuchKey", "There is no object of this name"},
-	"no_such_upload":      {404, "NoSuchUpload", "The multipart upload does not exist. It may have been completed or aborted, or have expired"},
-	"other_owner":         {501, "NotImplemented", "A multipart object can't be copied to another owner's bucket in one request: use a multipart copy"},
-	"public_blocked":      {403, "AccessDenied", "The public access block of the bucket refuses rights for everybody"},
-	"part_too_small":      {400, "EntityTooSmall", "Every part except the last must be at least 5 MiB"},
-	"size_mismatch":       {400, "InvalidRequest", "The total size of the parts does not match x-amz-mp-object-size"},
-	"too_many_buckets":    {400, "TooManyBuckets", "The account has reached its limit of buckets: delete one first"},
-	"too_many_uploads":    {403, "AccessDenied", "The account has 1000 incomplete multipart uploads: complete or abort some"},
+	errcode.AccessDenied:      {403, "AccessDenied", "Access denied: the resource is private, or the key lacks the permission"},
+	errcode.AccountDeleted:    {403, "AccessDenied", "The account that owns this bucket is being deleted"},
+	errcode.ACLsDisabled:      {400, "AccessControlListNotSupported", "The bucket's object ownership is BucketOwnerEnforced, which disables ACLs: use a bucket policy for public access"},
+	errcode.ForeignWriters:    {501, "NotImplemented", "The bucket's owner always owns all objects, so ObjectWriter and BucketOwnerPreferred cannot be combined with a policy that lets other accounts upload, or with members who may write: use BucketOwnerEnforced"},
+	errcode.PublicBucketACL:   {400, "InvalidBucketAclWithObjectOwnership", "BucketOwnerEnforced disables ACLs, so the bucket's ACL must be private: use a bucket policy for public access"},
+	errcode.AppendOnly:        {403, "AccessDenied", "This key can only add objects: replacing or deleting one requires the scope write"},
+	errcode.BucketExists:      {409, "BucketAlreadyExists", "Another account has a bucket of this name: choose another name"},
+	errcode.BucketNotEmpty:    {409, "BucketNotEmpty", "The bucket is not empty: delete its objects first"},
+	errcode.BucketOwned:       {409, "BucketAlreadyOwnedByYou", "You have this bucket already"},
+	errcode.CopyOntoItself:    {400, "InvalidRequest", "An object can be copied onto itself only to change its headers, with x-amz-metadata-directive: REPLACE"},
+	errcode.InvalidGrants:     {400, "MalformedPolicy", "The policy is not valid"},
+	errcode.InvalidBucketName: {400, "InvalidBucketName", "A bucket name must be 3 to 63 characters long, contain only a-z, 0-9, dots and hyphens, and begin and end with a letter or digit"},
+	errcode.InvalidKey:        {400, "InvalidArgument", "An object key must be valid UTF-8 without NUL characters"},
+	errcode.UnknownTarget:     {400, "InvalidArgument", "Queue must be arn:minio:sqs::NAME:webhook, with the name of a target that the operator has added"},
+	errcode.TargetDenied:      {403, "AccessDenied", "This account may not use the event target; ask the operator to add the account to it"},
+	errcode.InvalidTag:        {400, "InvalidTag", "A tag is not valid"},
+	errcode.InvalidPart:       {400, "InvalidPart", "A part is missing or has a different ETag: upload it again"},
+	codeNoPart:                {416, "InvalidPartNumber", "The object has no part with this number"},
+	errcode.InvalidPartOrder:  {400, "InvalidPartOrder", "The parts must be listed in ascending order"},
+	errcode.KeyTooLong:        {400, "KeyTooLongError", "An object key must not exceed 1024 bytes"},
+	errcode.MetadataTooLarge:  {400, "MetadataTooLarge", "The x-amz-meta- headers must not exceed 2048 bytes in total"},
+	errcode.NoSuchBucket:      {404, "NoSuchBucket", "The bucket does not exist. Clients must use path-style addressing unless the nodes run with --s3-domain"},
+	errcode.NoSuchKey:         {404, "NoSuchKey", "There is no object of this name"},
+	errcode.NoSuchUpload:      {404, "NoSuchUpload", "The multipart upload does not exist. It may have been completed or aborted, or have expired"},
+	errcode.OtherOwner:        {501, "NotImplemented", "A multipart object can't be copied to another owner's bucket in one request: use a multipart copy"},
+	errcode.PublicBlocked:     {403, "AccessDenied", "The public access block of the bucket refuses rights for everybody"},
+	errcode.PartTooSmall:      {400, "EntityTooSmall", "Every part except the last must be at least 5 MiB"},
+	errcode.SizeMismatch:      {400, "InvalidRequest", "The total size of the parts does not match x-amz-mp-object-size"},
+	errcode.TooManyBuckets:    {400, "TooManyBuckets", "The account has reached its limit of buckets: delete one first"},
+	errcode.TooManyUploads:    {403, "AccessDenied", "The account has 1000 incomplete multipart uploads: complete or abort some"},
 }
 
 const lockedText = "The version is locked until its date, or has a legal hold. Only a key with the scope bypass can remove a legal hold, " +
@@ -244,7 +240,7 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		out.StringToSign, _ = e.Details[detailStringToSign].(string)
 		out.CanonicalRequest, _ = e.Details[detailRequest].(string)
 	}
-	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == web.CodeRangeNotSatisfiable {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.RangeNotSatisfiable {
 		if size, ok := e.Details["size"].(int64); ok {
 			out.ActualObjectSize = &size
 		}
@@ -255,28 +251,26 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 const (
 	codeACL            = "acl_unsupported"
 	codeInvalidRequest = "invalid_request"
-	codeInvalidXML     = errcode.InvalidXML
 	codeNoPart         = "no_such_part"
 	codeNotConfigured  = "not_configured"
 	codeStorageClass   = "invalid_storage_class"
-	codeUnknownWebhook = "unknown_target"
 )
 
 // invalidArgumentError returns the error for an invalid header, parameter or XML element. `want` describes a valid
 // value.
 func invalidArgumentError(field, want string) error {
-	return storage.Invalid("s3.invalidArgumentError", web.CodeInvalidParameter, field, want)
+	return storage.Invalid("s3.invalidArgumentError", errcode.InvalidParameter, field, want)
 }
 
 // unsupportedError returns the error for an S3 feature that this server lacks.
 func unsupportedError(what string) error {
-	return &storage.Error{Op: "s3.unsupportedError", Kind: storage.KindInvalid, Code: codeUnsupported, Field: what}
+	return &storage.Error{Op: "s3.unsupportedError", Kind: storage.KindInvalid, Code: errcode.NotImplemented, Field: what}
 }
 
 // malformedXMLError returns the error for a body whose XML elements do not fit the operation. `text` describes
 // what is expected.
 func malformedXMLError(text string) error {
-	return &storage.Error{Op: "s3.malformedXMLError", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: text}
+	return &storage.Error{Op: "s3.malformedXMLError", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Text: text}
 }
 
 // codedError returns an error of KindInvalid with a code. The client's message comes from the table `errorResponses`.

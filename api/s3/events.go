@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -44,7 +45,7 @@ func (q queueRule) toEventRule() (out meta.EventRule, err error) {
 	out.Webhook, _ = strings.CutSuffix(name, ":webhook")
 	switch {
 	case !is || out.Webhook == name:
-		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeUnknownWebhook}
+		return out, &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: errcode.UnknownTarget}
 	case len(q.ID) > ruleIDMax:
 		return out, invalidArgumentError("Id", "must not exceed 255 bytes")
 	case len(q.Events) == 0:
@@ -111,7 +112,7 @@ func (c *call) putNotification() error {
 	var text []byte
 	if len(rules) > 0 {
 		if text, err = xml.Marshal(notification{Namespace: namespace, Queues: in.Queues}); err != nil {
-			return &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: codeInvalidXML, Err: err}
+			return &storage.Error{Op: "s3.putNotification", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Err: err}
 		}
 	}
 	if err := c.s.Objects.SetEvents(c.r.Context(), c.caller, c.bucket, text, rules); err != nil {

@@ -23,6 +23,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -103,7 +104,7 @@ func (c *call) postObject(now time.Time) error {
 	}
 	c.r.ContentLength = -1
 	c.r.Body = io.NopCloser(web.LimitReader(io.MultiReader(file.Value, formEnd{sent.Body}), policy.maximum, &storage.Error{
-		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: "payload_too_large",
+		Op: "s3.postObject", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge,
 		Text: fmt.Sprintf("The POST policy allows files of up to %d bytes", policy.maximum),
 	}))
 	if err := c.checkHeaders("PostObject"); err != nil {

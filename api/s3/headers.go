@@ -12,6 +12,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -54,7 +55,7 @@ func (c *call) checkHeaders(operation string) error {
 func checkHeaderTable(r *http.Request, operation string) error {
 	err := web.CheckHeaders(r, web.APIS3, operation)
 	if e, ok := errors.AsType[*storage.Error](err); ok && hasAnyPrefix(e.Field, []string{"If", "x-amz-", "X-Minio-"}) {
-		e.Code = codeUnsupported
+		e.Code = errcode.NotImplemented
 	}
 	return err
 }
@@ -109,7 +110,7 @@ func storedHeaders(h http.Header) (meta.ObjectHeader, error) {
 			return invalidArgumentError(strings.ToLower(name), "must not contain control characters")
 		}
 		if total += len(name) + len(value); total > keptHeadersMax {
-			return codedError("metadata_too_large")
+			return codedError(errcode.MetadataTooLarge)
 		}
 		return nil
 	}

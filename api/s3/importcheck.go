@@ -13,6 +13,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/api/web/policy"
 	"ringbin/node/service/objects"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +25,7 @@ func asClientError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errors.New(strings.Replace(errorResponseFor(err).text, errorResponses[codeUnsupported].text+":", "ringbin does not support", 1))
+	return errors.New(strings.Replace(errorResponseFor(err).text, errorResponses[errcode.NotImplemented].text+":", "ringbin does not support", 1))
 }
 
 // ParsePolicy returns a bucket that has only this name and this policy.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -124,7 +125,7 @@ func (c *call) putLifecycle() error {
 
 func (in lifecycle) toRules() (rules []meta.ExpiryRule, err error) {
 	if len(in.Rules) == 0 {
-		return nil, codedError(codeInvalidXML)
+		return nil, codedError(errcode.InvalidXML)
 	}
 	rules = make([]meta.ExpiryRule, len(in.Rules))
 	for i, r := range in.Rules {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/node/service/objects"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -19,9 +20,6 @@ const (
 	governanceHeader = "X-Amz-Bypass-Governance-Retention"
 	bucketHeader     = "X-Amz-Bucket-Object-Lock-Enabled"
 )
-
-// codeRetentionDays is the error code for a default retention that is too short or too long.
-const codeRetentionDays = "retention_days"
 
 // lockModes has S3's names of the modes.
 var lockModes = map[string]meta.LockMode{"GOVERNANCE": meta.LockGovernance, "COMPLIANCE": meta.LockCompliance}
@@ -171,7 +169,7 @@ func (in bucketLock) toRecord() (l meta.BucketLock, err error) {
 		return l, malformedXMLError("Days and Years must be numbers")
 	}
 	if n < 1 {
-		return l, codedError(codeRetentionDays)
+		return l, codedError(errcode.RetentionDays)
 	}
 	l.Days, l.InDays = n*times, d.Days != nil && n%yearDays == 0
 	return l, nil
@@ -193,7 +191,7 @@ func (c *call) objectLock() (meta.ObjectLock, error) {
 		return meta.ObjectLock{}, err
 	}
 	if !o.Lockable {
-		return meta.ObjectLock{}, codedError("no_object_lock")
+		return meta.ObjectLock{}, codedError(errcode.NoObjectLock)
 	}
 	return o.Properties.Lock, nil
 }

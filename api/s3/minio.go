@@ -12,6 +12,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // This file handles what MinIO's clients expect beyond Amazon's API.
@@ -50,7 +51,7 @@ func setErrorHeaders(h http.Header, e errorResponse) {
 
 // notImplementedError returns a 501 error for a feature, with advice on what to use instead.
 func notImplementedError(feature, advice string) error {
-	return &storage.Error{Op: "s3.notImplementedError", Kind: storage.KindInvalid, Code: codeUnsupported, Text: "ringbin does not support " + feature + ". " + advice}
+	return &storage.Error{Op: "s3.notImplementedError", Kind: storage.KindInvalid, Code: errcode.NotImplemented, Text: "ringbin does not support " + feature + ". " + advice}
 }
 
 // rejectMinIOExtensions rejects requests for MinIO extensions that would otherwise be mistaken for S3 operations. It

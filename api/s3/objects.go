@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -129,7 +130,7 @@ func (c *call) getObject() error {
 	h := c.w.Header()
 	if o.Size == 0 && c.isUnconditionalSingleRange() {
 		h.Set("Content-Range", "bytes */0")
-		return &storage.Error{Op: "s3.getObject", Kind: storage.KindRange, Code: web.CodeRangeNotSatisfiable, Details: map[string]any{"size": int64(0)}}
+		return &storage.Error{Op: "s3.getObject", Kind: storage.KindRange, Code: errcode.RangeNotSatisfiable, Details: map[string]any{"size": int64(0)}}
 	}
 	before, size := maps.Clone(h), o.Size
 	if c.query.Has(partNumber) {
@@ -185,7 +186,7 @@ func (c *call) openObject() (objects.Object, objects.Content, error) {
 		return o, unread{}, c.requireClientKey(o)
 	}
 	o, content, err := c.s.Objects.Open(c.r.Context(), c.caller, c.objectName())
-	if storage.CodeOf(err) != objects.CodeKeyMissing {
+	if storage.CodeOf(err) != errcode.ClientKeyMissing {
 		return o, content, err
 	}
 	_, number, _ := c.parsePartQuery() // 0 without a part
@@ -199,7 +200,7 @@ func (c *call) openObject() (objects.Object, objects.Content, error) {
 // suite also expects it without the key. Other objects keep the released one, which is Amazon's.
 func noPartError(o objects.Object) error {
 	if o.Encryption == meta.WithClientKey {
-		return &storage.Error{Op: "s3.noPartError", Kind: storage.KindInvalid, Code: "invalid_part", Text: errorResponses[codeNoPart].text}
+		return &storage.Error{Op: "s3.noPartError", Kind: storage.KindInvalid, Code: errcode.InvalidPart, Text: errorResponses[codeNoPart].text}
 	}
 	return &storage.Error{Op: "s3.noPartError", Kind: storage.KindRange, Code: codeNoPart}
 }
@@ -383,7 +384,7 @@ type deletions []deletion
 // UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each object, which it appends to the list.
 func (all *deletions) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == deletionsMax {
-		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "One request can delete at most 1000 objects"}
+		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Text: "One request can delete at most 1000 objects"}
 	}
 	var one deletion
 	if err := d.DecodeElement(&one, &start); err != nil {
@@ -430,7 +431,7 @@ func (c *call) deleteObjects() error {
 		return err
 	}
 	if len(in.Object) == 0 {
-		return codedError(codeInvalidXML)
+		return codedError(errcode.InvalidXML)
 	}
 	out := deletionResult{Namespace: namespace}
 	var wanted []meta.ObjectDeletion

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -245,7 +246,7 @@ func subresourceOf(q map[string][]string, at level) (string, error) {
 }
 
 func unsupportedParameterError(name string) error {
-	return storage.Invalid("s3.unsupportedParameterError", codeUnsupported, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
+	return storage.Invalid("s3.unsupportedParameterError", errcode.NotImplemented, "query", fmt.Sprintf("this server does not have the function %q with this method", name))
 }
 
 // requireExists returns an error unless the bucket of a request exists, and the caller may know that.

@@ -130,7 +130,7 @@ var cannedACLs = map[string]meta.ObjectAccess{
 func (c *call) checkACL() error {
 	acl := c.r.Header.Get("X-Amz-Acl")
 	if (acl == "authenticated-read" || acl == "public-read-write") && c.blocksPublicACLs() {
-		return codedError("public_blocked")
+		return codedError(errcode.PublicBlocked)
 	}
 	if _, ofObjects := cannedACLs[acl]; acl == "" || acl == aclOwner || acl == aclPrivate || acl == aclPublic || ofObjects && c.key != "" {
 		return nil

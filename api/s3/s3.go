@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -303,7 +304,7 @@ func (c *call) checkExpectedOwner() error {
 			owner = c.caller.Account
 		}
 		if owner != expected {
-			return &storage.Error{Op: "s3.checkExpectedOwner", Kind: storage.KindForbidden, Code: "access_denied", Text: strings.ToLower(name) + " names another account than that of the bucket"}
+			return &storage.Error{Op: "s3.checkExpectedOwner", Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: strings.ToLower(name) + " names another account than that of the bucket"}
 		}
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of an XML document besides its size, which depends on the operation. The nesting depth is limited by
@@ -75,7 +76,7 @@ func decodeXML(ctx context.Context, text []byte, v any) error {
 	if err == nil || storage.CodeOf(err) != "" {
 		return err
 	}
-	return &storage.Error{Op: "s3.decodeXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Err: err}
+	return &storage.Error{Op: "s3.decodeXML", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Err: err}
 }
 
 // schema describes what an element may contain: either text or child elements.
@@ -147,7 +148,7 @@ type openElement struct {
 // Token implements xml.TokenReader.
 func (s *strictTokens) Token() (xml.Token, error) {
 	if err := s.cancelled(); err != nil {
-		return nil, &storage.Error{Op: "s3.Token", Kind: storage.KindUnavailable, Code: codeIncomplete, Err: err}
+		return nil, &storage.Error{Op: "s3.Token", Kind: storage.KindUnavailable, Code: errcode.IncompleteBody, Err: err}
 	}
 	s.source.tokenBytes = 0
 	token, err := s.decoder.Token()

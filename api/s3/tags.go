@@ -10,6 +10,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -47,7 +48,7 @@ func parseTaggingHeader(h http.Header) (tags []meta.Tag, err error) {
 			value, err = url.QueryUnescape(value)
 		}
 		if err != nil {
-			return nil, &storage.Error{Op: "s3.parseTaggingHeader", Kind: storage.KindInvalid, Code: "invalid_tag", Text: "x-amz-tagging must be percent-encoded, as a=1&b=2"}
+			return nil, &storage.Error{Op: "s3.parseTaggingHeader", Kind: storage.KindInvalid, Code: errcode.InvalidTag, Text: "x-amz-tagging must be percent-encoded, as a=1&b=2"}
 		}
 		tags = append(tags, meta.Tag{Key: key, Value: value})
 	}
@@ -58,7 +59,7 @@ func parseTaggingHeader(h http.Header) (tags []meta.Tag, err error) {
 func formTaggingToHeader(field string) (string, error) {
 	var in tagging
 	if err := decodeXML(context.Background(), []byte(field), &in); err != nil { // a field is too short to need cancelling
-		return "", &storage.Error{Op: "s3.formTaggingToHeader", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging. " + errorResponseFor(err).text, Err: err}
+		return "", &storage.Error{Op: "s3.formTaggingToHeader", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Text: "The field tagging must be XML, as for PutObjectTagging. " + errorResponseFor(err).text, Err: err}
 	}
 	var pairs []string
 	for _, t := range in.Set.Tags {
@@ -91,7 +92,7 @@ func (c *call) getObjectTags() error {
 		return err
 	}
 	if o.TagsHidden {
-		return codedError("access_denied")
+		return codedError(errcode.AccessDenied)
 	}
 	c.setVersionHeader(o.Version)
 	return c.respond(newTagging(o.Properties.Tags))

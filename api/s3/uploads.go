@@ -147,7 +147,7 @@ func (all *partList) parts() []objects.Part {
 // UnmarshalXML implements xml.Unmarshaler. The decoder calls it once for each part, which it appends to the list.
 func (all *partList) UnmarshalXML(d *xml.Decoder, start xml.StartElement) error {
 	if len(*all) == partNumberMax {
-		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: codeInvalidXML, Text: "An upload has at most 10000 parts"}
+		return &storage.Error{Op: "s3.UnmarshalXML", Kind: storage.KindInvalid, Code: errcode.InvalidXML, Text: "An upload has at most 10000 parts"}
 	}
 	var one completedPart
 	if err := d.DecodeElement(&one, &start); err != nil {
@@ -170,7 +170,7 @@ func (c *call) completeMultipartUpload() error {
 		return err
 	}
 	if len(in.Part) == 0 {
-		return codedError(codeInvalidXML)
+		return codedError(errcode.InvalidXML)
 	}
 	if cond.Size, err = headerField(c.r.Header, "x-amz-mp-object-size").parseSize(); err != nil {
 		return err

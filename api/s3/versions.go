@@ -9,6 +9,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -64,14 +65,11 @@ func setDeleteMarkerHeaders(h http.Header, err error) {
 	modified, _ := e.Details[objects.DetailModified].(int64)
 	h.Set(markerHeader, "true")
 	h.Set(versionHeader, id)
-	if e.Code == codeIsMarker {
+	if e.Code == errcode.IsMarker {
 		h.Set("Allow", del)
 		h.Set("Last-Modified", time.UnixMilli(modified).UTC().Format(http.TimeFormat))
 	}
 }
-
-// codeIsMarker is the error code for a read of a version that is a delete marker.
-const codeIsMarker = "is_marker"
 
 // versioning is a bucket's versioning configuration. PUT and GET use the same XML.
 type versioning struct {

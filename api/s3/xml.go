@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // namespace is the XML namespace of all answers except errors.
@@ -76,7 +77,7 @@ func (c *call) readVerifiedBody(ofBody bool) (text []byte, release func(), err e
 	text, release, err = web.ReadBody(plain.WithContext(c.r.Context()), limit, web.OneCopy)
 	if storage.KindOf(err) == storage.KindTooLarge {
 		return nil, release, &storage.Error{
-			Op: "s3.readVerifiedBody", Kind: storage.KindTooLarge, Code: "payload_too_large", Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),
+			Op: "s3.readVerifiedBody", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: fmt.Sprintf("The body of %s must have at most %d KiB", c.op.name, limit>>10),
 		}
 	}
 	if err != nil {

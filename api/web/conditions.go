@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // UnmodifiedSince returns the time in If-Unmodified-Since. It returns zero if there is nothing to check: If-Match takes
@@ -25,7 +26,7 @@ func CheckConditions(h http.Header, etag string, created time.Time) error {
 	excluded := MatchesETag(h.Values("If-None-Match"), etag)
 	tooNew := !since.IsZero() && created.Unix() > since.Unix()
 	if unmatched || excluded || tooNew {
-		return &storage.Error{Op: "web.CheckConditions", Kind: storage.KindPrecondition, Code: CodePreconditionFailed}
+		return &storage.Error{Op: "web.CheckConditions", Kind: storage.KindPrecondition, Code: errcode.PreconditionFailed}
 	}
 	return nil
 }

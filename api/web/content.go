@@ -13,6 +13,7 @@ import (
 
 	"ringbin/api/internal/syntax"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // rangesMax limits the ranges of one request, since each range may open another replica of the content. If a
@@ -225,11 +226,11 @@ func (w *contentWriter) WriteHeader(status int) {
 	switch status {
 	case http.StatusNotModified:
 	case http.StatusPreconditionFailed:
-		w.err = &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: CodePreconditionFailed}
+		w.err = &storage.Error{Op: op, Kind: storage.KindPrecondition, Code: errcode.PreconditionFailed}
 	case http.StatusRequestedRangeNotSatisfiable:
 		h.Set("Content-Range", fmt.Sprintf("bytes */%d", w.source.size))
 		w.err = &storage.Error{
-			Op: op, Kind: storage.KindRange, Code: CodeRangeNotSatisfiable, Details: map[string]any{"size": w.source.size},
+			Op: op, Kind: storage.KindRange, Code: errcode.RangeNotSatisfiable, Details: map[string]any{"size": w.source.size},
 		}
 	default:
 		if w.err = w.source.openReplica(); w.err != nil {

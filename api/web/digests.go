@@ -15,6 +15,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"ringbin/storage/errcode"
 )
 
 const contentMD5 = "Content-Md5"
@@ -54,7 +56,7 @@ func parseDigests(header, value string) (all []digest, err error) {
 		d.want = decodeDigest(strings.Trim(text, ":"), d.got.Size())
 		switch first := seen[algorithm]; {
 		case d.want == nil || first != nil && !bytes.Equal(first, d.want):
-			return nil, headerError(CodeInvalidHeader, header, "Send one "+algorithm+" digest of the body, in base64")
+			return nil, headerError(errcode.InvalidHeader, header, "Send one "+algorithm+" digest of the body, in base64")
 		case first == nil:
 			seen[algorithm], all = d.want, append(all, d)
 		}
@@ -77,9 +79,9 @@ func decodeDigest(text string, size int) []byte {
 
 // verifyBody replaces the body by a [verifiedBody] if the headers state a digest, or a size that only reading can confirm.
 func verifyBody(w write) error {
-	b := verifiedBody{size: -1, code: CodeInvalidHeader}
+	b := verifiedBody{size: -1, code: errcode.InvalidHeader}
 	if w.api == APIS3 {
-		b.code = "bad_digest"
+		b.code = errcode.BadDigest
 	}
 	for _, header := range digestHeaders {
 		value := strings.Join(w.Header[header], ",")

@@ -122,18 +122,8 @@ func (m Messages) MessageFor(e *storage.Error) string {
 	return cmp.Or(e.Text, m.Codes[e.Code], m.Kinds[e.Kind])
 }
 
-// Codes of the errors that this package returns.
-const (
-	CodeEndpointNotFound    = "endpoint_not_found"
-	CodeIncompleteBody      = "incomplete_body"
-	CodeInvalidEncoding     = "invalid_encoding"
-	CodeInvalidHeader       = "invalid_header"
-	CodeInvalidJSON         = errcode.InvalidJSON
-	CodeInvalidParameter    = errcode.InvalidParameter
-	CodePayloadTooLarge     = "payload_too_large"
-	CodePreconditionFailed  = errcode.PreconditionFailed
-	CodeRangeNotSatisfiable = "range_not_satisfiable"
-)
+// CodeInvalidEncoding is the error code for a body whose Content-Encoding cannot be decoded.
+const CodeInvalidEncoding = "invalid_encoding"
 
 // Fault describes one invalid input field: Field is its name, and Want describes a valid value.
 type Fault struct {

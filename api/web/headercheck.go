@@ -10,6 +10,7 @@ import (
 
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // HeaderRule is a row of the table of request headers.
@@ -126,7 +127,7 @@ func CheckHeaders(r *http.Request, api, route string) error {
 	}
 	switch {
 	case first != "":
-		return headerError(CodeInvalidHeader, first, advice)
+		return headerError(errcode.InvalidHeader, first, advice)
 	case isRead(r):
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/iotest"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // TestCheckHeaders reads exactly the five bytes of a body, as a parser does that never asks for the end.
@@ -62,7 +63,7 @@ func TestCheckHeaders(t *testing.T) {
 			if err == nil {
 				_, err = io.ReadFull(r.Body, make([]byte, 5))
 			}
-			if (err == nil) != accepted || err != nil && storage.CodeOf(err) != CodeInvalidHeader {
+			if (err == nil) != accepted || err != nil && storage.CodeOf(err) != errcode.InvalidHeader {
 				t.Errorf("%s with length %d: %v", header, length, err)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/api/web/rawjson"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // JSONMax is the largest JSON body of a request, in bytes.
@@ -75,10 +76,10 @@ func ReadJSONObject(r *http.Request) (*Object, error) {
 	if r.Body != nil {
 		var err error
 		text := fields.JSONToUTF8(r.Body, r.Header.Get("Content-Type"))
-		if body, err = io.ReadAll(io.LimitReader(text, JSONMax+1)); storage.CodeOf(err) == CodeInvalidJSON {
+		if body, err = io.ReadAll(io.LimitReader(text, JSONMax+1)); storage.CodeOf(err) == errcode.InvalidJSON {
 			return nil, err
 		} else if err != nil {
-			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
+			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
 		}
 	}
 	if len(body) > JSONMax {
@@ -92,7 +93,7 @@ func tooLargeError(op string, limit, size int64) error {
 	if size >= 0 {
 		details["size_bytes"] = size
 	}
-	return &storage.Error{Op: op, Kind: storage.KindTooLarge, Code: CodePayloadTooLarge, Details: details}
+	return &storage.Error{Op: op, Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: details}
 }
 
 func parseObject(body []byte) (*Object, error) {
@@ -103,7 +104,7 @@ func parseObject(body []byte) (*Object, error) {
 	}
 	if err != nil {
 		text := "The request body is not a valid JSON object: " + rawjson.ExplainObject(body)
-		return nil, &storage.Error{Op: "web.ReadJSONObject", Kind: storage.KindInvalid, Code: CodeInvalidJSON, Text: text, Err: err}
+		return nil, &storage.Error{Op: "web.ReadJSONObject", Kind: storage.KindInvalid, Code: errcode.InvalidJSON, Text: text, Err: err}
 	}
 	return o, nil
 }
@@ -184,10 +185,10 @@ func (o *Object) IntMember(name string) *int64 {
 // Err returns an error that lists the invalid members among those read so far, or nil. If some have the wrong
 // type, it lists only those. Otherwise it lists the integers that are out of range.
 func (o *Object) Err() error {
-	if err := InvalidFieldsError("web.Err", CodeInvalidJSON, o.wrong...); err != nil {
+	if err := InvalidFieldsError("web.Err", errcode.InvalidJSON, o.wrong...); err != nil {
 		return err
 	}
-	return InvalidFieldsError("web.Err", CodeInvalidParameter, o.invalid...)
+	return InvalidFieldsError("web.Err", errcode.InvalidParameter, o.invalid...)
 }
 
 // CanonicalJSON returns the members that the handler has read so far, as JSON with a fixed order and spacing.

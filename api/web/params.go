@@ -13,6 +13,7 @@ import (
 
 	"ringbin/api/internal/syntax"
 	"ringbin/node/service/limits"
+	"ringbin/storage/errcode"
 )
 
 // ParseUint parses a number that has decimal digits only. It returns false if s is not a number, or
@@ -26,7 +27,7 @@ func ParsePaging(q url.Values, standard, maximum int) (limit int, cursor string,
 	if q.Has("limit") {
 		n, ok := ParseUint(q.Get("limit"), int64(maximum))
 		if !ok || n < 1 {
-			return 0, "", InvalidFieldsError("web.ParsePaging", CodeInvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(maximum)})
+			return 0, "", InvalidFieldsError("web.ParsePaging", errcode.InvalidParameter, Fault{"limit", "integer from 1 to " + strconv.Itoa(maximum)})
 		}
 		limit = int(n)
 	}

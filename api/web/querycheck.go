@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // URL.Query silently drops a parameter that it cannot decode. A write would then lose its limit, condition or key.
@@ -72,13 +73,13 @@ func badlyEscapedValueError(op, name string) error {
 	if !isPlainName {
 		return malformedQueryError(op, "A query parameter is badly escaped, so nothing was changed: write %25 for a percent sign")
 	}
-	e := storage.Invalid(op, CodeInvalidParameter, name, OneEscapedValue)
+	e := storage.Invalid(op, errcode.InvalidParameter, name, OneEscapedValue)
 	e.Text = "The query parameter " + name + " is badly escaped, so nothing was changed: write %25 for a percent sign"
 	return e
 }
 
 func malformedQueryError(op, text string) error {
-	e := storage.Invalid(op, CodeInvalidParameter, "query", "percent-encoded parameters")
+	e := storage.Invalid(op, errcode.InvalidParameter, "query", "percent-encoded parameters")
 	e.Text = text
 	return e
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func TestWriteLosesNoQueryParameter(t *testing.T) {
@@ -39,7 +40,7 @@ func TestWriteLosesNoQueryParameter(t *testing.T) {
 			got = r.URL.Query().Get("limit")
 			return nil
 		})
-		if got != c.want || (storage.CodeOf(err) == CodeInvalidParameter) != (c.want == refused) {
+		if got != c.want || (storage.CodeOf(err) == errcode.InvalidParameter) != (c.want == refused) {
 			t.Errorf("%s %s ?%.40s: %q, %v; want %q", c.api, c.method, c.query, got, err, c.want)
 		}
 	}

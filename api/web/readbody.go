@@ -13,6 +13,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of ReadBody.
@@ -110,10 +111,10 @@ func readReserved(ctx context.Context, from io.Reader, declared, limit int64, pa
 			return body, nil
 		case errors.Is(err, io.EOF):
 			return body, fairshare.Require(ctx, op, parse(int64(len(body))), 0)
-		case storage.CodeOf(err) == CodeInvalidEncoding, storage.CodeOf(err) == CodeInvalidJSON:
+		case storage.CodeOf(err) == CodeInvalidEncoding, storage.CodeOf(err) == errcode.InvalidJSON:
 			return nil, err
 		case err != nil:
-			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
+			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
 		}
 	}
 }
@@ -154,7 +155,7 @@ func Decompress(r *http.Request, limit int64) (body io.Reader, compressed bool, 
 	case errors.Is(err, gzip.ErrHeader):
 		return nil, true, badEncodingError(notGzip)
 	}
-	return nil, true, &storage.Error{Op: "web.Decompress", Kind: storage.KindInvalid, Code: CodeIncompleteBody, Err: err}
+	return nil, true, &storage.Error{Op: "web.Decompress", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
 }
 
 // gzipBody reads the content of a compressed body. It turns gzip's format errors into errors for clients.

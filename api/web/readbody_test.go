@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // reserving gives a request a reservation in a pool.
@@ -74,7 +75,7 @@ func TestReadBody(t *testing.T) {
 		_, _, err := ReadBody(reserving(post(t, bytes.NewReader(make([]byte, size)), "").WithContext(ctx), p), limit, OneCopy)
 		return err
 	}
-	if err := read(limit, fairshare.New(limit, limit)); storage.CodeOf(err) != fairshare.CodeExceedsMemory {
+	if err := read(limit, fairshare.New(limit, limit)); storage.CodeOf(err) != errcode.ExceedsMemory {
 		t.Error("a body that can never fit:", err)
 	}
 	if _, err := m.Acquire(t.Context(), "test", 8*BodyStep, 0); err != nil {
@@ -103,9 +104,9 @@ func TestUnreadableBodies(t *testing.T) {
 		"not packed, short":  {post(t, strings.NewReader("{}"), "gzip"), CodeInvalidEncoding},
 		"wrong checksum":     {post(t, bytes.NewReader(append(zip(t, []byte("x"))[:len(zip(t, []byte("x")))-8], make([]byte, 8)...)), "gzip"), CodeInvalidEncoding},
 		"a wrong bit":        {post(t, bytes.NewReader(append(zip(t, nil)[:10], 0xff, 0xff, 0xff, 0xff)), "gzip"), CodeInvalidEncoding},
-		"half a packed body": {post(t, bytes.NewReader(zip(t, []byte("hello"))[:15]), "gzip"), CodeIncompleteBody},
-		"nothing for ever":   {post(t, io.MultiReader(endless(nothing)), "gzip"), CodeIncompleteBody},
-		"broken off":         {post(t, iotest.ErrReader(errors.New("gone")), ""), CodeIncompleteBody},
+		"half a packed body": {post(t, bytes.NewReader(zip(t, []byte("hello"))[:15]), "gzip"), errcode.IncompleteBody},
+		"nothing for ever":   {post(t, io.MultiReader(endless(nothing)), "gzip"), errcode.IncompleteBody},
+		"broken off":         {post(t, iotest.ErrReader(errors.New("gone")), ""), errcode.IncompleteBody},
 	} {
 		if _, _, err := ReadBody(tt.r, limit, OneCopy); storage.CodeOf(err) != tt.code {
 			t.Errorf("%s: %v, want %s", name, err, tt.code)

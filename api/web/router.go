@@ -10,6 +10,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Handler answers a request or returns an error. If it returns an error, it must not have written
@@ -136,7 +137,7 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	allow := rt.allowedMethods(trees, path)
 	if len(allow) == 0 {
-		rt.writeError(w, r, &storage.Error{Op: "web.ServeHTTP", Kind: storage.KindNotFound, Code: CodeEndpointNotFound})
+		rt.writeError(w, r, &storage.Error{Op: "web.ServeHTTP", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound})
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))

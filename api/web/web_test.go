@@ -15,6 +15,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func get(t *testing.T, target string) *http.Request {
@@ -99,18 +100,18 @@ func TestObjectFaults(t *testing.T) {
 		code   string
 		fields []string
 	}{
-		``:                                 {web.CodeInvalidJSON, nil},
-		`[]`:                               {web.CodeInvalidJSON, nil},
-		`null`:                             {web.CodeInvalidJSON, nil},
-		`{"a":1}x`:                         {web.CodeInvalidJSON, nil},
-		"{\"s\":\"\xff\"}":                 {web.CodeInvalidJSON, nil},
-		`{"s":1,"n":"1","b":0,"l":[1]}`:    {web.CodeInvalidJSON, []string{"s", "n", "b", "l"}},
-		`{"n":1.0}`:                        {web.CodeInvalidJSON, []string{"n"}},
-		`{"n":1e2}`:                        {web.CodeInvalidJSON, []string{"n"}},
-		`{"l":[null]}`:                     {web.CodeInvalidJSON, []string{"l"}},
-		`{"l":"a"}`:                        {web.CodeInvalidJSON, []string{"l"}},
-		`{"n":9223372036854775808}`:        {web.CodeInvalidParameter, []string{"n"}},
-		`{"n":99999999999999999999,"s":1}`: {web.CodeInvalidJSON, []string{"s"}},
+		``:                                 {errcode.InvalidJSON, nil},
+		`[]`:                               {errcode.InvalidJSON, nil},
+		`null`:                             {errcode.InvalidJSON, nil},
+		`{"a":1}x`:                         {errcode.InvalidJSON, nil},
+		"{\"s\":\"\xff\"}":                 {errcode.InvalidJSON, nil},
+		`{"s":1,"n":"1","b":0,"l":[1]}`:    {errcode.InvalidJSON, []string{"s", "n", "b", "l"}},
+		`{"n":1.0}`:                        {errcode.InvalidJSON, []string{"n"}},
+		`{"n":1e2}`:                        {errcode.InvalidJSON, []string{"n"}},
+		`{"l":[null]}`:                     {errcode.InvalidJSON, []string{"l"}},
+		`{"l":"a"}`:                        {errcode.InvalidJSON, []string{"l"}},
+		`{"n":9223372036854775808}`:        {errcode.InvalidParameter, []string{"n"}},
+		`{"n":99999999999999999999,"s":1}`: {errcode.InvalidJSON, []string{"s"}},
 	} {
 		t.Run(body, func(t *testing.T) {
 			t.Parallel()

@@ -17,6 +17,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
 )
 
@@ -116,9 +117,9 @@ func classifySendError(op string, err error) error {
 		err = about.Err // without the URL, which may contain a CID
 	}
 	if errors.Is(err, errUnsent) {
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "unreachable", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Unreachable, Err: err}
 	}
-	return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: "outcome_unknown", Err: err}
+	return &storage.Error{Op: op, Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown, Err: err}
 }
 
 // callControlRPC makes a control call, which is any call that does not transfer content. It sends q in

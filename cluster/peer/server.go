@@ -17,6 +17,7 @@ import (
 
 	"ringbin/cluster/drain"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
 )
 
@@ -160,7 +161,7 @@ func (s *Server) wrapHandler(slots chan struct{}, h handler) http.HandlerFunc {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			s.writeError(w, &storage.Error{Op: "peer.wrapHandler", Kind: storage.KindUnavailable, Code: "overloaded"})
+			s.writeError(w, &storage.Error{Op: "peer.wrapHandler", Kind: storage.KindUnavailable, Code: errcode.Overloaded})
 			return
 		}
 		if err := h(w, r); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/storage/errcode"
 )
 
 const (
@@ -143,7 +144,7 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 // isFatalForBatch reports whether err should stop the batch, because the remaining files would fail the same way.
 func isFatalForBatch(ctx context.Context, err error) bool {
 	if e, ok := errors.AsType[*client.Error](err); ok {
-		if e.Code() == "content_unavailable" {
+		if e.Code() == errcode.ContentUnavailable {
 			return ctx.Err() != nil
 		}
 		switch e.Status {

@@ -27,6 +27,7 @@ import (
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
 
@@ -377,7 +378,7 @@ func addAdviceToError(err error) error {
 	}
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
-	case responded && e.Code() == client.CodeHTTPSOnly:
+	case responded && e.Code() == errcode.HTTPSOnly:
 		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
 	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
 		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
@@ -385,9 +386,9 @@ func addAdviceToError(err error) error {
 		return fmt.Errorf(`%w. %s is an S3 port: give the port of the node's site, such as 8080, or 9001 in the MinIO image`, err, e.Node)
 	case responded && oldnodes.AdviceFor(e) != "":
 		return fmt.Errorf("%w. %s", err, oldnodes.AdviceFor(e))
-	case responded && e.Code() == "insufficient_balance" && e.Detail("payment_url") != nil: // the message includes the details
+	case responded && e.Code() == errcode.InsufficientBalance && e.Detail("payment_url") != nil: // the message includes the details
 		return fmt.Errorf("%w. Add funds at that URL", err)
-	case responded && e.Code() == "insufficient_balance":
+	case responded && e.Code() == errcode.InsufficientBalance:
 		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return exitcode.Usagef("%s serves plain HTTP, but the URL is HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))

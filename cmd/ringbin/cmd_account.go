@@ -17,6 +17,7 @@ import (
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/mailbox"
+	"ringbin/storage/errcode"
 )
 
 func adminCommand() *cobra.Command {
@@ -193,7 +194,7 @@ func accountDepositCommand() *cobra.Command {
 // explainUsedReference adds to the server's message, which also has to cover the header Idempotency-Key.
 func explainUsedReference(err error, text string) error {
 	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Code() != "idempotency_conflict" {
+	if !responded || e.Code() != errcode.IdempotencyConflict {
 		return err
 	}
 	return fmt.Errorf("%w. %s", err, text)

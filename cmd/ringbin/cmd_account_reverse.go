@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/storage/meta"
+	"ringbin/storage/errcode"
 )
 
 // reversal is a reversal of a deposit as the API returns it.
@@ -67,7 +67,7 @@ works in place of the admin token.`,
 
 func adviseUpToBalance(err error) error {
 	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Code() != meta.CodeDepositSpent {
+	if !responded || e.Code() != errcode.DepositSpent {
 		return err
 	}
 	if left, _ := e.Detail("balance_cents").(float64); left == 0 {

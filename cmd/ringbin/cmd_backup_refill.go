@@ -16,6 +16,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func backupRefillCommand() *cobra.Command {
@@ -140,11 +141,11 @@ func (r *refill) upload(ctx context.Context, cid storage.CID, open func() (io.Re
 	}
 	switch e, ok := errors.AsType[*client.Error](err); {
 	case !ok:
-	case e.Code() == "content_not_found":
+	case e.Code() == errcode.ContentNotFound:
 		return backup.Deleted, nil
-	case e.Code() == "insufficient_storage":
+	case e.Code() == errcode.InsufficientStorage:
 		return backup.NoRoom, nil
-	case e.Code() == "conflict":
+	case e.Code() == errcode.Conflict:
 		return backup.NoOwner, nil
 	}
 	return "", err

@@ -21,6 +21,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/storage/errcode"
 )
 
 // Limits of the checks of "ringbin doctor".
@@ -184,7 +185,7 @@ func connectionFinding(err error) health.Finding {
 	if _, distrusted := errors.AsType[*tls.CertificateVerificationError](err); distrusted {
 		f.Meaning = "A server responds at this address, but this machine does not trust its TLS certificate."
 		f.Do = "Pass a self-signed certificate, or that of its authority, with --ca-file. Use a host name that the certificate lists, and renew it if it has expired."
-	} else if errors.Is(err, http.ErrSchemeMismatch) || responded && refused.Code() == client.CodeHTTPSOnly {
+	} else if errors.Is(err, http.ErrSchemeMismatch) || responded && refused.Code() == errcode.HTTPSOnly {
 		f.Meaning = "A server responds at this address, but the URL has the wrong scheme."
 		f.Do = "Correct the scheme in --admin-url. The public port uses https:// if the node has a certificate, and the admin port uses http://."
 	}
@@ -234,7 +235,7 @@ func fetchHealth(ctx context.Context, c *client.Client, path string) (h healthRe
 	}
 	if h.Health, err = parseHealth(b); err != nil {
 		resp.Body = io.NopCloser(bytes.NewReader(b))
-		if refused := client.ReadError(resp); refused.Code() == client.CodeHTTPSOnly {
+		if refused := client.ReadError(resp); refused.Code() == errcode.HTTPSOnly {
 			return h, refused
 		}
 		return h, err

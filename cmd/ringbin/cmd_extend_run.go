@@ -147,7 +147,7 @@ func (r *extensionRun) record(u *plannedUpload, failure error) error {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if e, responded := errors.AsType[*client.Error](failure); responded && e.Code() == "expiry_changed" {
+	if e, responded := errors.AsType[*client.Error](failure); responded && e.Code() == errcode.ExpiryChanged {
 		r.overtaken++
 		return nil
 	}
@@ -162,5 +162,5 @@ func concernsOneUpload(err error) bool {
 	if !responded || e.Foreign() || oldnodes.IsMissingRoute(e) {
 		return false
 	}
-	return e.Status == http.StatusNotFound || e.Code() == "expiry_changed" || e.Code() == errcode.NotEnoughReplicas
+	return e.Status == http.StatusNotFound || e.Code() == errcode.ExpiryChanged || e.Code() == errcode.NotEnoughReplicas
 }

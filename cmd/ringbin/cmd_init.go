@@ -25,7 +25,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
-	"ringbin/storage/meta"
+	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
 
@@ -193,7 +193,7 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	}
 	if report := c.Waiting; report != nil {
 		c.Waiting = func(last error, left time.Duration) {
-			if e, ok := errors.AsType[*client.Error](last); ok && e.Code() == "no_leader" { // normal while the nodes start
+			if e, ok := errors.AsType[*client.Error](last); ok && e.Code() == errcode.NoLeader { // normal while the nodes start
 				warn(cmd, "waiting up to %s for the nodes to form the cluster", quantity.FormatDuration(left))
 				return
 			}
@@ -213,7 +213,7 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	err = c.Call(cmd.Context(), http.MethodPost, "/api/admin/init", in, &r)
 	refused, responded := errors.AsType[*client.Error](err)
 	switch {
-	case responded && refused.Code() == meta.CodeAlreadyInitialized:
+	case responded && refused.Code() == errcode.AlreadyInitialized:
 		guide := ""
 		if first.Public {
 			guide = `. For the remaining steps, see "Run a public service" in the manual`

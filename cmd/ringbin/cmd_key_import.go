@@ -19,7 +19,7 @@ import (
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
-	"ringbin/storage/meta"
+	"ringbin/storage/errcode"
 )
 
 // keyImport is one run of "ringbin key import".
@@ -136,7 +136,7 @@ func findImportedKeys(ctx context.Context, c *client.Client, account string, exc
 
 func isRevokedSecret(err error) bool {
 	e, responded := errors.AsType[*client.Error](err)
-	return responded && e.Detail("reason") == meta.CodeKeyRevoked
+	return responded && e.Detail("reason") == errcode.KeyRevoked
 }
 
 // importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.

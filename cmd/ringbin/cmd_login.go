@@ -23,6 +23,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/errcode"
 )
 
 // loginFile is the name of the file of "ringbin login" in the user's configuration directory.
@@ -381,7 +382,7 @@ func (o *clientOptions) checkOperatorLogin(l *login) (who string, err error) {
 	}
 	var status node.ClusterStatus
 	err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == "backups_only" {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == errcode.BackupsOnly {
 		return "a token that only reads backups", nil
 	}
 	if err != nil {
@@ -406,7 +407,7 @@ func findPublicURL(ctx context.Context, c *client.Client, status node.ClusterSta
 	if err == nil {
 		err = public.Call(ctx, http.MethodGet, "/livez", nil, nil)
 	}
-	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == client.CodeHTTPSOnly {
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == errcode.HTTPSOnly {
 		return "https://" + address
 	}
 	if err != nil {

@@ -24,6 +24,7 @@ import (
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -194,7 +195,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		r.Header["Expect"] = "100-continue"
 	}
 	resp, err := sendWithBody(u.cmd, c, in, r, u.sending)
-	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == "max_cost_exceeded" {
+	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.MaxCostExceeded {
 		return stored{}, fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
 	}
 	if err != nil {
@@ -327,7 +328,7 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 	resp, err := c.Do(cmd.Context(), r)
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
-	case errors.Is(err, client.ErrChanged), responded && e.Code() == storage.CodeHashMismatch:
+	case errors.Is(err, client.ErrChanged), responded && e.Code() == errcode.HashMismatch:
 		err = fmt.Errorf("%w. To upload what is there now: cat FILE | ringbin %s -", err, cmd.Name())
 	case responded && e.Status == http.StatusRequestEntityTooLarge:
 		err = exitcode.Attach(exitcode.Refused, explainTooLarge(e, in.cid.Size()))

@@ -14,6 +14,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/node/standby"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // connectToEach returns an endpoint for each URL, so that one node's silence does not delay the others.
@@ -70,7 +71,7 @@ func isTLSAlert(err error) bool {
 func isRejection(err error) bool {
 	if e, responded := errors.AsType[*client.Error](err); responded {
 		statuses := []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}
-		return slices.Contains(statuses, e.Status) || e.Code() == client.CodeHTTPSOnly
+		return slices.Contains(statuses, e.Status) || e.Code() == errcode.HTTPSOnly
 	}
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return distrusted || errors.Is(err, http.ErrSchemeMismatch)

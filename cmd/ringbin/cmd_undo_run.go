@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/node/service/undo"
+	"ringbin/storage/errcode"
 )
 
 // stepCopyBytes is what a node may have to copy in one step: a blob of the default maximum size, if it is erasure-coded.
@@ -124,7 +125,7 @@ func (o *undoOptions) takeStep(c *client.Client, r undo.Request) (step undo.Step
 }
 
 func adviseOtherName(err error) error {
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Detail("reason") == undo.CodeNameTaken {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Detail("reason") == errcode.BucketNameTaken {
 		return fmt.Errorf("%w: add --as NAME", err)
 	}
 	return err

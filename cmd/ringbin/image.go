@@ -17,6 +17,7 @@ import (
 	"ringbin/node/optionfile"
 	"ringbin/node/pathcheck"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // imageVolumeVariable is set by the Dockerfile, to the path of the volume. The image cannot use the variables of the
@@ -107,7 +108,7 @@ func checkBackupVolume(cmd *cobra.Command, args []string) error {
 // even the user's id can mean something else, so the command that it names runs in a container, too.
 func adviseForContainer(cmd *cobra.Command, err error) error {
 	dir := flagText(cmd, "data-dir")
-	if !inImage() || dir == "" || storage.CodeOf(err) != "data_dir_access" || !errors.Is(err, fs.ErrPermission) {
+	if !inImage() || dir == "" || storage.CodeOf(err) != errcode.DataDirAccess || !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
 

@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -104,7 +105,7 @@ func (k rootKeyState) needsCreation() bool { return !k.works && !k.isDefault }
 
 func (m *minioNode) applyKey(ctx context.Context) error {
 	_, secret, err := m.s.Accounts.Key(ctx, m.user)
-	if storage.CodeOf(err) == "no_leader" { // other errors mean that the key is missing or cannot be decrypted
+	if storage.CodeOf(err) == errcode.NoLeader { // other errors mean that the key is missing or cannot be decrypted
 		return err
 	}
 	key := rootKeyState{isDefault: m.IsDefaultKey, works: err == nil && secret == m.password}
@@ -131,7 +132,7 @@ func (m *minioNode) applyKey(ctx context.Context) error {
 
 func explainRootKeyError(err error) error {
 	return state.Explain(err, map[string]string{
-		meta.CodeKeyRevoked: "MINIO_ROOT_PASSWORD has a password that was revoked or replaced, and no key can have it again: set another one, and start again",
+		errcode.KeyRevoked: "MINIO_ROOT_PASSWORD has a password that was revoked or replaced, and no key can have it again: set another one, and start again",
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/client"
+	"ringbin/storage/errcode"
 )
 
 const (
@@ -16,20 +17,20 @@ const (
 
 // nextSteps completes the responses that name no next step, by their reason, code or message.
 var nextSteps = map[string]string{
-	"account_disabled":    "Ask the operator to enable it",
-	"auth_expired":        stepLogin,
-	"auth_invalid":        stepLogin,
-	"auth_revoked":        stepLogin,
-	"bucket_owned":        "Use it, or choose another name",
-	"no_such_bucket":      `"ringbin bucket list" shows the buckets`,
-	"content_lost":        "Until then, it cannot be extended",
-	"content_not_found":   `It may have expired; "ringbin ls" shows your uploads`,
-	"content_unavailable": stepDoctor,
-	"email_taken":         "Choose another one",
-	"no_leader":           stepDoctor,
-	"not_enough_replicas": stepDoctor,
-	"Key not found":       `"ringbin key list --all" shows your keys. For another account's, the operator also names the ACCOUNT`,
-	"Member not found":    `"ringbin cluster status" shows the members`,
+	errcode.AccountDisabled:    "Ask the operator to enable it",
+	errcode.AuthExpired:        stepLogin,
+	errcode.AuthInvalid:        stepLogin,
+	errcode.AuthRevoked:        stepLogin,
+	errcode.BucketOwned:        "Use it, or choose another name",
+	errcode.NoSuchBucket:       `"ringbin bucket list" shows the buckets`,
+	errcode.ContentLost:        "Until then, it cannot be extended",
+	errcode.ContentNotFound:    `It may have expired; "ringbin ls" shows your uploads`,
+	errcode.ContentUnavailable: stepDoctor,
+	errcode.EmailTaken:         "Choose another one",
+	errcode.NoLeader:           stepDoctor,
+	errcode.NotEnoughReplicas:  stepDoctor,
+	"Key not found":            `"ringbin key list --all" shows your keys. For another account's, the operator also names the ACCOUNT`,
+	"Member not found":         `"ringbin cluster status" shows the members`,
 }
 
 // errorLineFor is [errorLine] for a stream. Scripts match the codes in a server's response,

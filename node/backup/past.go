@@ -13,6 +13,7 @@ import (
 
 	"ringbin/node/mailbox"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -188,7 +189,7 @@ func (r *blobRange) nextPiece() ([]byte, error) {
 func explainUnreadable(err error) error {
 	const op = "backup.openRange"
 	if source, ok := errors.AsType[sourceError](err); ok && isMissingOrCorrupt(source.error) {
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: "conflict", Text: "Its content is missing or damaged in the backup", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.Conflict, Text: "Its content is missing or damaged in the backup", Err: err}
 	}
-	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable", Err: err}
+	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.ContentUnavailable, Err: err}
 }

@@ -22,6 +22,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -119,7 +120,7 @@ func (tg *target) loadSnapshot(ctx context.Context, r *VerifyReport) (fsm *meta.
 	if err == nil {
 		fsm, err = tg.openLocalSnapshot()
 	}
-	if storage.CodeOf(err) == meta.CodeNewerLevel || drive.IsFull(err) {
+	if storage.CodeOf(err) == errcode.NewerLevel || drive.IsFull(err) {
 		return nil, err // the backup is not damaged: this program is too old, or this machine's disk is full
 	}
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/storage"
-	"ringbin/storage/meta"
+	"ringbin/storage/errcode"
 )
 
 // Coverage says which part of a target [Verify] has read.
@@ -146,7 +146,7 @@ func (v *verifier) checkBackup(ctx context.Context, l Listed) error {
 		err = v.checkStretch(ctx, s, end)
 	}
 	isSelected := l.Name == r.Name
-	needsNewerVersion := l.err != nil || storage.CodeOf(err) == meta.CodeNewerLevel
+	needsNewerVersion := l.err != nil || storage.CodeOf(err) == errcode.NewerLevel
 	switch {
 	case needsNewerVersion && !isSelected:
 		r.Coverage.omit("backup %s: %s", l.Name, ErrorMessage(err))

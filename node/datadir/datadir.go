@@ -24,6 +24,7 @@ import (
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -154,7 +155,7 @@ func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 	}
 	if err != nil {
 		return nil, &storage.Error{
-			Op: "datadir.lockDataDir", Kind: storage.KindConflict, Code: "data_dir_in_use",
+			Op: "datadir.lockDataDir", Kind: storage.KindConflict, Code: errcode.DataDirInUse,
 			Text: fmt.Sprintf("data directory %s is used by another process", path), Err: err,
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/node/pathcheck"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/pebbledb"
 )
 
@@ -58,9 +59,8 @@ func (d *Dir) suggestedJoinAddresses() string {
 // data directory: missing permissions or a read-only file system. It returns other
 // errors, and errors about files outside the directory, unchanged.
 func ExplainAccessError(path string, err error) error {
-	const code = "data_dir_access"
 	at, ok := errors.AsType[*iofs.PathError](err)
-	if !ok || storage.CodeOf(err) == code {
+	if !ok || storage.CodeOf(err) == errcode.DataDirAccess {
 		return err
 	}
 	missing := at.Op == "mkdir" && isUnder(path, at.Path) // mkdir failed for the directory or for a parent
@@ -79,7 +79,7 @@ func ExplainAccessError(path string, err error) error {
 		text = fmt.Sprintf(
 			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), pathcheck.BehindLink(path))
 	}
-	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: code, Text: text, Err: err}
+	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: errcode.DataDirAccess, Text: text, Err: err}
 }
 
 // isUnder reports whether a path is dir or inside it.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // A request has one memory reservation, which its context carries. The functions in this file change it, and do nothing
@@ -17,8 +18,6 @@ const (
 	Allowance = 64 << 10
 	// MemoryWait is how long a reservation waits to grow.
 	MemoryWait = 5 * time.Second
-	// CodeExceedsMemory is the error code of a request that needs more than the whole pool.
-	CodeExceedsMemory = "exceeds_memory"
 )
 
 type reservationKey struct{}
@@ -91,7 +90,7 @@ func Require(ctx context.Context, op string, size, later int64) error {
 }
 
 func (p *Pool) exceededError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindTooLarge, Code: CodeExceedsMemory, Text: fmt.Sprintf(
+	return &storage.Error{Op: op, Kind: storage.KindTooLarge, Code: errcode.ExceedsMemory, Text: fmt.Sprintf(
 		"This request needs more than the %d MiB of memory that the node has for requests: send or request less, or ask the operator to raise --memory-limit-bytes",
 		p.total>>20)}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const mib = 1 << 20
@@ -171,7 +172,7 @@ func TestLoad(t *testing.T) {
 		if reserved, err := load(3 * mib); reserved != 3*mib || err != nil {
 			t.Error("after a wait:", reserved, err)
 		}
-		if reserved, err := load(65 * mib); reserved != 0 || storage.CodeOf(err) != CodeExceedsMemory {
+		if reserved, err := load(65 * mib); reserved != 0 || storage.CodeOf(err) != errcode.ExceedsMemory {
 			t.Error("more than the pool:", reserved, err)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // reservation is all that one piece of work holds in a pool. Only one goroutine at a time may grow it.
@@ -74,7 +75,7 @@ func (r *reservation) grow(ctx context.Context, op string, n int64, wait time.Du
 		err = <-g.result
 	}
 	if err != nil {
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Overloaded, Err: err}
 	}
 	return nil
 }

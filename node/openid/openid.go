@@ -23,14 +23,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
-)
-
-// Error codes of a login.
-const (
-	CodeDown     = "provider_down"     // the provider does not answer, or reports an error of its own
-	CodeUnusable = "provider_unusable" // its answer is invalid, or does not fit the node's options
-	CodeDenied   = "provider_denied"   // the person or the provider has declined the login
-	CodeStale    = "login_stale"       // the callback matches no pending login of this browser
+	"ringbin/storage/errcode"
 )
 
 // Limits of the requests to the provider.
@@ -74,7 +67,7 @@ type Attempt struct {
 }
 
 // BeginLogin returns a new attempt, and the URL at the provider that the browser must open. Its errors have the codes
-// CodeDown and CodeUnusable.
+// errcode.ProviderDown and errcode.ProviderUnusable.
 func (p *Provider) BeginLogin(ctx context.Context, callback string) (a Attempt, location string, err error) {
 	a = Attempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Callback: callback}
 	err = p.withDiscovery(ctx, "openid.BeginLogin", func(_ context.Context, found *oidc.Provider, _ *watched) error {
@@ -99,9 +92,9 @@ func (p *Provider) FinishLogin(ctx context.Context, a Attempt, query url.Values)
 	const op = "openid.FinishLogin"
 	switch refusal := query.Get("error"); {
 	case !a.Answers(query):
-		return who, loginError(op, CodeStale, errors.New("the state parameter belongs to another login"))
+		return who, loginError(op, errcode.LoginStale, errors.New("the state parameter belongs to another login"))
 	case query.Has("iss") && query.Get("iss") != p.Issuer:
-		return who, loginError(op, CodeUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
+		return who, loginError(op, errcode.ProviderUnusable, fmt.Errorf("the response comes from the issuer %q", query.Get("iss")))
 	case refusal != "":
 		return who, loginError(op, callbackErrorCode(refusal), fmt.Errorf("the provider reports %q: %q", refusal, query.Get("error_description")))
 	}
@@ -124,11 +117,11 @@ func (p *Provider) FinishLogin(ctx context.Context, a Attempt, query url.Values)
 func callbackErrorCode(refusal string) string {
 	switch refusal {
 	case "access_denied", "login_required", "consent_required", "interaction_required":
-		return CodeDenied
+		return errcode.ProviderDenied
 	case "server_error", "temporarily_unavailable":
-		return CodeDown
+		return errcode.ProviderDown
 	}
-	return CodeUnusable
+	return errcode.ProviderUnusable
 }
 
 // oauthConfig returns the OAuth 2 configuration for the provider, without the client secret.
@@ -155,7 +148,7 @@ func (p *Provider) withDiscovery(ctx context.Context, op string, do func(context
 	defer cancel()
 	release, err := p.steps.Acquire(ctx, op, 1, stepTimeout)
 	if err != nil {
-		return loginError(op, CodeDown, errors.New("too many logins are waiting for the provider"))
+		return loginError(op, errcode.ProviderDown, errors.New("too many logins are waiting for the provider"))
 	}
 	defer release()
 	requests := &watched{step: ctx, next: p.transport}
@@ -172,17 +165,17 @@ func (p *Provider) withDiscovery(ctx context.Context, op string, do func(context
 	case err == nil:
 		return nil
 	case requests.down.Load() || ctx.Err() != nil:
-		return loginError(op, CodeDown, err)
+		return loginError(op, errcode.ProviderDown, err)
 	case refused != nil && refused.ErrorCode == "invalid_grant": // the code was used, or has expired
-		return loginError(op, CodeStale, errors.New("the provider reports invalid_grant"))
+		return loginError(op, errcode.LoginStale, errors.New("the provider reports invalid_grant"))
 	}
-	return loginError(op, CodeUnusable, err)
+	return loginError(op, errcode.ProviderUnusable, err)
 }
 
 // loginError returns an error with a code. It shortens the cause, which may quote a whole page of the provider.
 func loginError(op, code string, cause error) error {
 	kind := storage.KindForbidden
-	if code == CodeDown || code == CodeUnusable {
+	if code == errcode.ProviderDown || code == errcode.ProviderUnusable {
 		kind = storage.KindUnavailable
 	}
 	return &storage.Error{Op: op, Kind: kind, Code: code, Err: fmt.Errorf("%.*s", causeMax, cause.Error())}

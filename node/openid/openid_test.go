@@ -18,6 +18,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func fileWith(t *testing.T, content string) string {
@@ -117,8 +118,8 @@ func TestProviderHangs(t *testing.T) {
 		})
 		failsAfter := func(want time.Duration) {
 			start := time.Now()
-			if _, _, err := p.BeginLogin(t.Context(), "https://paste.example/"); storage.CodeOf(err) != CodeDown || time.Since(start) != want {
-				t.Errorf("%v after %s, want %s after %s", err, time.Since(start), CodeDown, want)
+			if _, _, err := p.BeginLogin(t.Context(), "https://paste.example/"); storage.CodeOf(err) != errcode.ProviderDown || time.Since(start) != want {
+				t.Errorf("%v after %s, want %s after %s", err, time.Since(start), errcode.ProviderDown, want)
 			}
 		}
 		var logins sync.WaitGroup

@@ -12,6 +12,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"ringbin/storage/errcode"
 )
 
 // subjectMax is the size in bytes of the longest subject that the standard allows.
@@ -27,7 +29,7 @@ type Person struct {
 	Roles         []string
 
 	// RolesErr and EmailErr are set if the ID token lacks these claims and the UserInfo request has failed. Their code is
-	// CodeDown for an outage, and CodeUnusable for a refusal. The caller decides whether the login needs the claims.
+	// errcode.ProviderDown for an outage, and errcode.ProviderUnusable for a refusal. The caller decides whether the login needs the claims.
 	RolesErr, EmailErr error
 }
 
@@ -67,7 +69,7 @@ func (p *Provider) personFromTokens(ctx context.Context, found *oidc.Provider, r
 	return who, nil
 }
 
-// fetchUserInfo returns the claims of the UserInfo endpoint. Its errors have the codes CodeDown and CodeUnusable.
+// fetchUserInfo returns the claims of the UserInfo endpoint. Its errors have the codes errcode.ProviderDown and errcode.ProviderUnusable.
 func fetchUserInfo(ctx context.Context, found *oidc.Provider, requests *watched, tokens *oauth2.Token) (asked claims, err error) {
 	info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
 	if err == nil {
@@ -76,9 +78,9 @@ func fetchUserInfo(ctx context.Context, found *oidc.Provider, requests *watched,
 	if err == nil {
 		return asked, nil
 	}
-	code := CodeUnusable
+	code := errcode.ProviderUnusable
 	if requests.down.Load() || ctx.Err() != nil {
-		code = CodeDown
+		code = errcode.ProviderDown
 	}
 	return nil, loginError("openid.fetchUserInfo", code, fmt.Errorf("UserInfo endpoint: %w", err))
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const issuer = "https://id.test"
@@ -80,20 +81,20 @@ func TestLoginIsVerified(t *testing.T) {
 		want   string
 	}{
 		"valid":                {func(*login) {}, ""},
-		"another state":        {func(l *login) { l.query.Set("state", "other") }, CodeStale},
-		"no state at all":      {func(l *login) { *l = login{key: providerKey} }, CodeStale},
-		"callback of another":  {func(l *login) { l.query.Set("iss", "https://other.test") }, CodeUnusable},
+		"another state":        {func(l *login) { l.query.Set("state", "other") }, errcode.LoginStale},
+		"no state at all":      {func(l *login) { *l = login{key: providerKey} }, errcode.LoginStale},
+		"callback of another":  {func(l *login) { l.query.Set("iss", "https://other.test") }, errcode.ProviderUnusable},
 		"callback without iss": {func(l *login) { l.query.Del("iss") }, ""},
-		"declined":             {func(l *login) { l.query.Set("error", "access_denied") }, CodeDenied},
-		"another signer":       {func(l *login) { l.key = otherKey }, CodeUnusable},
-		"UserInfo of another":  {func(l *login) { l.userInfo["sub"] = "bob" }, CodeUnusable},
-		"another issuer":       {claim("iss", "https://other.test"), CodeUnusable},
-		"another audience":     {claim("aud", "other"), CodeUnusable},
-		"expired":              {claim("exp", loginTime.Unix()-1), CodeUnusable},
-		"another nonce":        {claim("nonce", "other"), CodeUnusable},
-		"no nonce":             {claim("nonce", nil), CodeUnusable},
+		"declined":             {func(l *login) { l.query.Set("error", "access_denied") }, errcode.ProviderDenied},
+		"another signer":       {func(l *login) { l.key = otherKey }, errcode.ProviderUnusable},
+		"UserInfo of another":  {func(l *login) { l.userInfo["sub"] = "bob" }, errcode.ProviderUnusable},
+		"another issuer":       {claim("iss", "https://other.test"), errcode.ProviderUnusable},
+		"another audience":     {claim("aud", "other"), errcode.ProviderUnusable},
+		"expired":              {claim("exp", loginTime.Unix()-1), errcode.ProviderUnusable},
+		"another nonce":        {claim("nonce", "other"), errcode.ProviderUnusable},
+		"no nonce":             {claim("nonce", nil), errcode.ProviderUnusable},
 		"this party":           {claim("azp", "client"), ""},
-		"another party":        {claim("azp", "other"), CodeUnusable},
+		"another party":        {claim("azp", "other"), errcode.ProviderUnusable},
 	} {
 		l := validLogin()
 		row.change(&l)

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/errcode"
 )
 
 // fetchersMax limits the concurrent requests for single blobs.
@@ -117,7 +118,7 @@ func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
 	switch {
 	case blobfetch.IsErased(err):
 		d.note(&d.short.erased, cid)
-	case blobfetch.IsUnreadable(err), storage.CodeOf(err) == storage.CodeHashMismatch:
+	case blobfetch.IsUnreadable(err), storage.CodeOf(err) == errcode.HashMismatch:
 		d.note(&d.short.unreadable, cid)
 	default:
 		return err

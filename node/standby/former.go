@@ -11,6 +11,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -248,7 +249,7 @@ func (s *site) openRange(ctx context.Context, cid storage.CID, offset, length in
 	r, err := s.store.Open(ctx, cid, offset, length)
 	if err != nil {
 		const text = "This machine has no whole copy of its content, but the other nodes of the old cluster may have one"
-		return nil, &storage.Error{Op: "standby.openRange", Kind: storage.KindConflict, Code: "conflict", Text: text, Err: err}
+		return nil, &storage.Error{Op: "standby.openRange", Kind: storage.KindConflict, Code: errcode.Conflict, Text: text, Err: err}
 	}
 	return r, nil
 }

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/durable"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -80,7 +81,7 @@ func Promote(ctx context.Context, o PromoteOptions) (Promotion, error) {
 		return p.commit()
 	})
 
-	if o.DryRun && storage.CodeOf(err) == codeInUse {
+	if o.DryRun && storage.CodeOf(err) == errcode.DataDirInUse {
 		id := datadir.PeekIdentity(o.DataDir)
 		if id.Format == datadir.FormatStandby {
 			err = p.checkRunning(id)

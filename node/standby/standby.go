@@ -28,6 +28,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/errcode"
 	"ringbin/storage/pebbledb"
 )
 
@@ -136,14 +137,12 @@ func withStopped(ctx context.Context, o Options, work func(context.Context, *sit
 		return work(ctx, s)
 	})
 
-	if storage.CodeOf(err) == codeInUse {
+	if storage.CodeOf(err) == errcode.DataDirInUse {
 		text := o.DataDir + ` is in use: first stop the standby ("ringbin serve" or "ringbin standby follow")`
-		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: codeInUse, Text: text}
+		return &storage.Error{Op: "standby.withStopped", Kind: storage.KindConflict, Code: errcode.DataDirInUse, Text: text}
 	}
 	return err
 }
-
-const codeInUse = "data_dir_in_use"
 
 func (s *site) record() datadir.Standby { return s.dir.Identity().Standby }
 

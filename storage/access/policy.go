@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Everybody is the account in a [Statement] that stands for all principals, including anonymous ones.
@@ -213,9 +214,6 @@ const (
 	valuesMax      = 200 // of all conditions
 )
 
-// CodeMalformed is the error code for an invalid policy.
-const CodeMalformed = "malformed_policy"
-
 // CheckLimits returns KindInvalid if p is too large. bytesMax limits [Policy.Size].
 func (p Policy) CheckLimits(bytesMax int) error {
 	var resources, values []string
@@ -229,7 +227,7 @@ func (p Policy) CheckLimits(bytesMax int) error {
 	for _, pattern := range slices.Concat(resources, values) {
 		wildcards += WildcardBytes(pattern)
 	}
-	e := &storage.Error{Kind: storage.KindInvalid, Code: CodeMalformed}
+	e := &storage.Error{Kind: storage.KindInvalid, Code: errcode.MalformedPolicy}
 	switch {
 	case len(resources) > resourcesMax || len(values) > valuesMax:
 		e.Text = "A policy can have at most 200 resources and 200 values in conditions: combine some with wildcards"

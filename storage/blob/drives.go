@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 )
 
 // openDrives opens the registry with the drives that the database knows.
@@ -117,7 +118,7 @@ func (s *Store) noDriveError(cid storage.CID) error {
 	}
 
 	err := errors.New("no drive has enough free space")
-	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: err}
+	return &storage.Error{Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage, Err: err}
 }
 
 // ForEachFileOnDrive calls `each` with the CIDs of the files on a drive, in batches, whether or not the index has them.

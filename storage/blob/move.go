@@ -15,6 +15,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 )
 
 // moveToDrives moves the large blobs in the database to the drives.
@@ -191,7 +192,7 @@ func (s *Store) copyToStagedTable(ctx context.Context, t *stagedTable, m Mark) e
 	}
 	defer func() { _ = r.Close() }()
 	err = s.writeChunks(ctx, t, newVerifier(t.cid, r), m, nil)
-	if storage.CodeOf(err) == storage.CodeHashMismatch {
+	if storage.CodeOf(err) == errcode.HashMismatch {
 		return s.quarantineCorrupt(t.cid, err)
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 	"ringbin/storage/internal/directfile"
 )
 
@@ -50,7 +51,7 @@ func (s *Store) PutResumable(ctx context.Context, cid storage.CID, download Down
 	return info, err
 }
 
-func isMismatch(err error) bool { return storage.CodeOf(err) == storage.CodeHashMismatch }
+func isMismatch(err error) bool { return storage.CodeOf(err) == errcode.HashMismatch }
 
 // putPartial completes a blob's partial file. It also returns how many bytes of content that file had.
 func (s *Store) putPartial(ctx context.Context, cid storage.CID, download Download, m Mark) (storage.BlobInfo, int64, error) {

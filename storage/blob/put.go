@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/pebbledb"
 )
 
@@ -22,7 +23,7 @@ func (s *Store) Put(ctx context.Context, cid storage.CID, body io.Reader, m Mark
 		return storage.BlobInfo{CID: cid, Generation: m.Generation, Time: m.Time}, s.verifyAndDiscardBody(ctx, cid, body)
 	}
 	if !cid.Storable() {
-		return storage.BlobInfo{}, &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: "insufficient_storage", Err: errors.New("no blob can be that large")}
+		return storage.BlobInfo{}, &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: errcode.InsufficientStorage, Err: errors.New("no blob can be that large")}
 	}
 	if s.lay.isMedium(cid) { // its file can vanish with a drive, so the body is kept until the copy is confirmed
 		return s.putMedium(ctx, cid, body, m)

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/durable"
+	"ringbin/storage/errcode"
 	"ringbin/storage/pebbledb"
 )
 
@@ -124,7 +125,7 @@ func (s *Store) SalvageBlob(ctx context.Context, cid storage.CID) error {
 	}
 	_, err = s.Put(ctx, cid, r, Mark{Generation: info.Generation, Time: info.Time})
 	_ = r.Close() // never fails
-	if storage.CodeOf(err) == storage.CodeHashMismatch {
+	if storage.CodeOf(err) == errcode.HashMismatch {
 		return old.quarantineCorrupt(cid, err)
 	}
 	return err

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 )
 
 // A drive that rejects writes can often still be read, for example after the kernel has remounted it
@@ -61,7 +62,7 @@ func (s *Store) copySpareFile(ctx context.Context, cid storage.CID) error {
 	}
 	defer func() { _ = r.Close() }()
 	_, err = s.Put(ctx, cid, r, m)
-	if storage.CodeOf(err) == storage.CodeHashMismatch {
+	if storage.CodeOf(err) == errcode.HashMismatch {
 		r.from.RecordBadFile(cid, err, 0)
 	}
 	if bad, _ := r.from.BadFile(cid); bad && err != nil {

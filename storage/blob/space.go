@@ -10,6 +10,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/errcode"
 )
 
 // Limits for the free space of a volume, and the time for which its usage is cached.
@@ -66,7 +67,7 @@ func DefaultFloor(total int64) int64 { return max(total/100*floorPercent, floorB
 // or its quota is full, otherwise KindInternal.
 func DiskError(op string, err error) *storage.Error {
 	if drive.IsFull(err) {
-		return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage", Err: err}
+		return &storage.Error{Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage, Err: err}
 	}
 	return storage.E(op, storage.KindInternal, err)
 }
@@ -74,7 +75,7 @@ func DiskError(op string, err error) *storage.Error {
 // checkNotFull returns KindFull while SetFull(true) is in effect.
 func (w *spaceWatch) checkNotFull() error {
 	if w.full.Load() {
-		return &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: "insufficient_storage"}
+		return &storage.Error{Op: "blob.Put", Kind: storage.KindFull, Code: errcode.InsufficientStorage}
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func (w *spaceWatch) checkSpaceFor(size int64) error {
 	if !known || free-size >= w.minFreeBytes(total) {
 		return nil
 	}
-	return &storage.Error{Op: op, Kind: storage.KindFull, Code: "insufficient_storage"}
+	return &storage.Error{Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage}
 }
 
 // FreeBytes returns the free and total bytes of the data directory's volume, at most a second old.

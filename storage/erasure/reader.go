@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Source opens stored shards. Its readers return only bytes that passed their checksums.
@@ -111,7 +112,7 @@ func (r *Reader) openSpan() error {
 			errs = append(errs, fmt.Errorf("shard %d: %w", i, storage.WithoutEOF(err)))
 		}
 	}
-	return &storage.Error{Op: "erasure.openSpan", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(errs...)}
+	return &storage.Error{Op: "erasure.openSpan", Kind: storage.KindUnavailable, Code: errcode.ContentUnavailable, Err: errors.Join(errs...)}
 }
 
 // candidates returns the shards that have not failed, in the order in which to open them: the span's own shard, then

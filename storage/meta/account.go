@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -69,7 +70,7 @@ func emailKey(email string) []byte { return key(tableEmails).str(strings.ToLower
 
 func (t *tx) requireEmailFree(email, by string) {
 	if owner, ok := table.Value(t, emailKey(email)); ok && string(owner) != by {
-		table.AbortOnError(setRefusalOp(opEmailTaken, refusalError(storage.KindConflict, "email_taken", nil)))
+		table.AbortOnError(setRefusalOp(opEmailTaken, refusalError(storage.KindConflict, errcode.EmailTaken, nil)))
 	}
 }
 
@@ -95,7 +96,7 @@ func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 // requireAccountIDUnused refuses an account id that is taken or malformed.
 func (t *tx) requireAccountIDUnused(id string) {
 	if _, taken := t.getAccount(id); taken || id == "" || strings.ContainsRune(id, 0) {
-		refuse(storage.KindConflict, "id_taken", nil)
+		refuse(storage.KindConflict, errcode.IDTaken, nil)
 	}
 }
 
@@ -198,7 +199,7 @@ func (t *tx) requireKeyUniqueAndWithinLimit(k Key) {
 		limit = keysCeiling
 	}
 	if active >= limit {
-		refuse(storage.KindInvalid, "key_limit_reached", map[string]any{"limit": limit, "active": active})
+		refuse(storage.KindInvalid, errcode.KeyLimitReached, map[string]any{"limit": limit, "active": active})
 	}
 }
 

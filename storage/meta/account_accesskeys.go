@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -117,7 +118,7 @@ func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	}, c.Random)
 	limit := cmp.Or(t.cache.settings.JSONBin.AccessKeysMax, AccessKeysMax)
 	if int64(len(filterAccessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {
-		refuse(storage.KindForbidden, "access_key_limit", map[string]any{"limit": limit})
+		refuse(storage.KindForbidden, errcode.AccessKeyLimit, map[string]any{"limit": limit})
 	}
 	t.addKey(k)
 	t.putBinAccount(c.Account, has)
@@ -135,7 +136,7 @@ func filterAccessKeys(all []Key) []Key {
 func (t *tx) requireAccessKey(h Header, account, id string) Key {
 	requireOwnAccount(h, account)
 	k, ok := keys.Get(t, id)
-	refuseIf(!ok || !k.isAccessKeyOf(account), storage.KindNotFound, "key_not_found")
+	refuseIf(!ok || !k.isAccessKeyOf(account), storage.KindNotFound, errcode.KeyNotFound)
 	return k
 }
 

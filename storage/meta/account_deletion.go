@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -53,15 +54,8 @@ func (a Account) IsBeingDeleted() bool { return a.Deletion.Requested != 0 && !a.
 // IsDeleted reports whether only the record for the ledger remains of the account.
 func (a Account) IsDeleted() bool { return a.Deletion.Finished != 0 }
 
-// Error codes about deleted accounts.
-const (
-	CodeAccountDeleted = "account_deleted" // the account is deleted, or is being deleted
-	CodeRemovalStarted = "removal_started" // the account cannot be restored completely
-	CodeNotDeleted     = "not_deleted"     // there is nothing to restore
-)
-
 func (a Account) requireNotDeleted() {
-	refuseIf(a.Deletion.Requested != 0, storage.KindConflict, CodeAccountDeleted)
+	refuseIf(a.Deletion.Requested != 0, storage.KindConflict, errcode.AccountDeleted)
 }
 
 // requireOwnerNotDeleted refuses another client's change to an item of an account that is being deleted, so that
@@ -169,9 +163,9 @@ func (f *FSM) UndoDeadline(a Account) (date int64, err error) {
 
 func (t *tx) restoreAccount(h Header, c RestoreAccount) Account {
 	a := t.requireAccountForOperator(h, c.ID)
-	refuseIf(a.IsDeleted(), storage.KindConflict, CodeAccountDeleted)
-	refuseIf(!a.IsBeingDeleted(), storage.KindConflict, CodeNotDeleted)
-	refuseIf(a.Deletion.Started && !c.Partly, storage.KindConflict, CodeRemovalStarted)
+	refuseIf(a.IsDeleted(), storage.KindConflict, errcode.AccountDeleted)
+	refuseIf(!a.IsBeingDeleted(), storage.KindConflict, errcode.NotDeleted)
+	refuseIf(a.Deletion.Started && !c.Partly, storage.KindConflict, errcode.RemovalStarted)
 	a.Disabled, a.Deletion = purges.MustGet(t, a.ID).WasDisabled, AccountDeletion{}
 	t.putAccount(a)
 	purges.remove(t, a.ID)

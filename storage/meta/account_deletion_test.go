@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -126,7 +127,7 @@ func TestDeletingAnAccountRemovesAllOfItAndNothingElse(t *testing.T) {
 		w.must(CreateBucket{Name: "ann", Account: "new"})
 		w.refused(Header{}, CreateAccount{ID: "ann", Email: "x@example.org"}, storage.KindConflict, "id_taken")
 		for _, c := range []Command{RestoreAccount{ID: "ann", Partly: true}, UpdateAccount{ID: "ann", Name: new("x")}, Deposit{Account: "ann", AmountCents: 1}} {
-			w.refused(Header{}, c, storage.KindConflict, CodeAccountDeleted)
+			w.refused(Header{}, c, storage.KindConflict, errcode.AccountDeleted)
 		}
 		w.sound(t)
 	}
@@ -190,13 +191,13 @@ func TestNothingIsAddedToAnAccountThatIsBeingDeleted(t *testing.T) {
 	anonymous.Keyless = true
 	w.mustAs(by("eve"), BeginUpload{ID: "guest", Bucket: "ann", Key: "guest"})
 	w.mustAs(by("eve"), w.part("guest", 1, 100))
-	w.refused(by("ann"), DeleteAccount{ID: "ann"}, storage.KindForbidden, codeDenied)
+	w.refused(by("ann"), DeleteAccount{ID: "ann"}, storage.KindForbidden, errcode.AccessDenied)
 	w.must(DeleteAccount{ID: "ann"})
 
 	object := PutObject{Bucket: "ann", Key: "new", CID: sized(1, 1), ETag: "e"}
 	w.refused(by("ann"), object, storage.KindUnauthenticated, "account_disabled")
 	for _, c := range []Command{object, w.part("guest", 2, 100), CompleteUpload{Upload: "guest", Revision: 1, Parts: 1, Size: 100, ETag: "e"}} {
-		w.refused(by("eve"), c, storage.KindConflict, CodeAccountDeleted)
+		w.refused(by("eve"), c, storage.KindConflict, errcode.AccountDeleted)
 	}
 	for _, c := range []Command{
 		anonymous, w.newBin(4), w.paste("new", "ann", sized(5, 1)), w.link("new", "ann"), w.note("new", "ann", sized(5, 1)), w.upload("ann", sized(1000, 1), 60),
@@ -207,7 +208,7 @@ func TestNothingIsAddedToAnAccountThatIsBeingDeleted(t *testing.T) {
 		Deposit{EntryID: "new", Account: "ann", AmountCents: 1},
 		UpdateAccount{ID: "ann", Disabled: new(false)},
 	} {
-		w.refused(Header{}, c, storage.KindConflict, CodeAccountDeleted)
+		w.refused(Header{}, c, storage.KindConflict, errcode.AccountDeleted)
 	}
 }
 
@@ -217,7 +218,7 @@ func TestRestoringAnAccountLeavesNoTrace(t *testing.T) {
 		w := newDeletionWorld(t)
 		w.must(UpdateAccount{ID: "ann", Disabled: &disabled})
 		w.sweep(sweepMax)
-		w.refused(Header{}, RestoreAccount{ID: "ann"}, storage.KindConflict, CodeNotDeleted)
+		w.refused(Header{}, RestoreAccount{ID: "ann"}, storage.KindConflict, errcode.NotDeleted)
 		before := w.content()
 		first := mustBe[Account](w, DeleteAccount{ID: "ann"})
 		w.wait(minute - 1)
@@ -271,7 +272,7 @@ func TestPurgeKeepsLockedVersions(t *testing.T) {
 	w.wait(400 * dayMillis)
 	w.sweep(3)
 	equal(t, "locks after the retention", w.account("ann").Deletion.Locked, Locks{Versions: 1, Holds: 1})
-	w.refused(Header{}, RestoreAccount{ID: "ann"}, storage.KindConflict, CodeRemovalStarted)
+	w.refused(Header{}, RestoreAccount{ID: "ann"}, storage.KindConflict, errcode.RemovalStarted)
 	w.must(RestoreAccount{ID: "ann", Partly: true})
 	s, err := w.f.Object("ann-versions", "hold", "", w.now)
 	equal(t, "the deleted object is found, error", []any{s.Found, err}, []any{false, nil})
@@ -497,7 +498,7 @@ func TestNoClientDeletesDuringTheGracePeriod(t *testing.T) {
 	}
 	w.must(DeleteAccount{ID: "ann"})
 	for _, c := range changes {
-		w.refused(by("eve"), c, storage.KindConflict, CodeAccountDeleted)
+		w.refused(by("eve"), c, storage.KindConflict, errcode.AccountDeleted)
 	}
 	w.must(RestoreAccount{ID: "ann"})
 	equal(t, "contents", w.contentsOf("ann"), filledAccount)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -78,7 +79,7 @@ func TestIdentitiesAreCapped(t *testing.T) {
 		w.must(RevokeKey{Account: "ann", ID: c.KeyID})
 	}
 	equal(t, "keys", w.rows(tableKeys), keyRecordsKept)
-	w.refused(Header{}, connect(1, -1), storage.KindForbidden, CodeIdentityRevoked)
+	w.refused(Header{}, connect(1, -1), storage.KindForbidden, errcode.IdentityRevoked)
 	if r := w.do(h, connect(identitiesMax+1, -1)); r.Err == nil {
 		t.Error("an identity above the limit is connected")
 	}

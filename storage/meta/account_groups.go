@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -30,16 +31,6 @@ const (
 	// RoleDays is how long a login vouches for a role. The provider reports nothing in between, and keys need no login.
 	RoleDays     = 30
 	groupNameMax = 64
-)
-
-// Error codes about groups.
-const (
-	CodeNoSuchGroup   = "no_such_group"
-	CodeGroupExists   = "group_exists"
-	CodeTooManyGroups = "too_many_groups"
-	CodeGroupFull     = "group_full"
-	CodeFollowsRole   = "group_follows_role"
-	CodeNotMember     = "not_a_member" // of a group or a bucket
 )
 
 // CreateGroup makes a group without accounts. Applying it returns nothing.
@@ -108,11 +99,13 @@ func hasRows(r table.Reader, prefix []byte, n int) bool {
 	return len(table.Keys(r, prefix, table.PrefixEnd(prefix), n)) == n
 }
 
-func requireOperator(h Header) { refuseIf(h.Actor != (Actor{}), storage.KindForbidden, codeDenied) }
+func requireOperator(h Header) {
+	refuseIf(h.Actor != (Actor{}), storage.KindForbidden, errcode.AccessDenied)
+}
 
 func (t *tx) requireGroup(name string) Group {
 	g, found := groups.Get(t, name)
-	refuseIf(!found, storage.KindNotFound, CodeNoSuchGroup)
+	refuseIf(!found, storage.KindNotFound, errcode.NoSuchGroup)
 	return g
 }
 
@@ -120,8 +113,8 @@ func (t *tx) createGroup(h Header, c CreateGroup) none {
 	requireOperator(h)
 	refuseInvalidIf(!IsGroupName(c.Group.Name), "name", "1 to 64 lowercase letters, digits and ._-, beginning with a letter or digit")
 	refuseInvalidIf(len(c.Group.Role) > identityTextMax, "role", "at most 255 bytes")
-	refuseIf(table.Has(t, groups.Key(c.Group.Name)), storage.KindConflict, CodeGroupExists)
-	refuseIf(hasRows(t, key(tableGroups), GroupsMax), storage.KindConflict, CodeTooManyGroups)
+	refuseIf(table.Has(t, groups.Key(c.Group.Name)), storage.KindConflict, errcode.GroupExists)
+	refuseIf(hasRows(t, key(tableGroups), GroupsMax), storage.KindConflict, errcode.TooManyGroups)
 	groups.put(t, c.Group)
 	return none{}
 }
@@ -129,9 +122,9 @@ func (t *tx) createGroup(h Header, c CreateGroup) none {
 func (t *tx) changeGroup(h Header, c ChangeGroup) none {
 	requireOperator(h)
 	g := t.requireGroup(c.Name)
-	refuseIf(g.Role != "" && len(c.Add) > 0, storage.KindConflict, CodeFollowsRole)
+	refuseIf(g.Role != "" && len(c.Add) > 0, storage.KindConflict, errcode.GroupFollowsRole)
 	for _, account := range c.Remove {
-		refuseIf(!t.leaveGroup(account, g.Name), storage.KindConflict, CodeNotMember)
+		refuseIf(!t.leaveGroup(account, g.Name), storage.KindConflict, errcode.NotAMember)
 	}
 	for _, account := range c.Add {
 		t.requireLiveAccount(account)
@@ -142,7 +135,7 @@ func (t *tx) changeGroup(h Header, c ChangeGroup) none {
 
 func (t *tx) joinGroup(m Membership) {
 	isNew := !table.Has(t, memberships.Key(m.id()))
-	refuseIf(isNew && hasRows(t, groupAccountsPrefix(m.Group), GroupAccountsMax), storage.KindConflict, CodeGroupFull)
+	refuseIf(isNew && hasRows(t, groupAccountsPrefix(m.Group), GroupAccountsMax), storage.KindConflict, errcode.GroupFull)
 	memberships.put(t, m)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -70,14 +71,6 @@ type BarIdentity struct {
 	Subject string `cbor:"2,keyasint"`
 }
 
-// Error codes of [AdmitIdentity].
-const (
-	CodeIdentityUnknown = "identity_unknown" // no account is found, and none may be made
-	CodeIdentityRevoked = "identity_revoked"
-	CodeIdentityTaken   = "identity_taken" // it is connected with another account than the client's
-	CodeIdentityOther   = "identity_other" // the account with this email address has another identity
-)
-
 func identityID(issuer, subject string) string { return issuer + "\x00" + subject }
 
 func accountIdentitiesPrefix(account string) keyBuilder { return key(tableIdentitiesOf).str(account) }
@@ -120,15 +113,15 @@ func (t *tx) admitIdentity(h Header, c AdmitIdentity) Key {
 	own := h.Actor.Account
 	switch {
 	case known && k.Revoked == 0:
-		refuseIf(own != "" && own != k.Account, storage.KindConflict, CodeIdentityTaken)
+		refuseIf(own != "" && own != k.Account, storage.KindConflict, errcode.IdentityTaken)
 	case own != "":
 		k = t.connectIdentity(h, c, own)
 	case known:
-		refuse(storage.KindForbidden, CodeIdentityRevoked, nil)
+		refuse(storage.KindForbidden, errcode.IdentityRevoked, nil)
 	default:
 		k = t.connectIdentity(h, c, t.accountForIdentity(c))
 	}
-	refuseIf(t.mustGetOwner(k.Account).Disabled, storage.KindUnauthenticated, "account_disabled")
+	refuseIf(t.mustGetOwner(k.Account).Disabled, storage.KindUnauthenticated, errcode.AccountDisabled)
 	if !c.RolesUnknown {
 		t.followRoles(k.Account, c.Roles)
 	}
@@ -141,10 +134,10 @@ func (t *tx) accountForIdentity(c AdmitIdentity) string {
 		// A provider may reassign an email address to another person, who has a different subject.
 		// That person must not get the account.
 		others := issuerIdentitiesPrefix(a.ID, c.Issuer)
-		refuseIf(len(table.Keys(t, others, table.PrefixEnd(others), 1)) > 0, storage.KindConflict, CodeIdentityOther)
+		refuseIf(len(table.Keys(t, others, table.PrefixEnd(others), 1)) > 0, storage.KindConflict, errcode.IdentityOther)
 		return a.ID
 	}
-	refuseIf(c.NewAccount == "", storage.KindForbidden, CodeIdentityUnknown)
+	refuseIf(c.NewAccount == "", storage.KindForbidden, errcode.IdentityUnknown)
 	t.requireAccountIDUnused(c.NewAccount)
 	a := Account{ID: c.NewAccount, Email: c.Email, UnverifiedEmail: c.UnverifiedEmail, Name: c.Name, Created: t.now.Date}
 	t.assignAccountNumber(&a)

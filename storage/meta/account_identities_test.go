@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -47,12 +48,12 @@ func TestFirstLoginOfAnIdentity(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(w.raise(Level2))
-	w.refused(Header{}, person("a", 1, withAnnsAddress), storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, person("a", 1, withAnnsAddress), storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the clocks
 
-	w.refused(Header{}, person("a", 1, nil), storage.KindForbidden, CodeIdentityUnknown)
-	w.refused(Header{}, person("a", 1, func(c *AdmitIdentity) { c.UnverifiedEmail = "ann@example.org" }), storage.KindForbidden, CodeIdentityUnknown)
+	w.refused(Header{}, person("a", 1, nil), storage.KindForbidden, errcode.IdentityUnknown)
+	w.refused(Header{}, person("a", 1, func(c *AdmitIdentity) { c.UnverifiedEmail = "ann@example.org" }), storage.KindForbidden, errcode.IdentityUnknown)
 	for _, subject := range []string{"", "a\x00b", strings.Repeat("a", identityTextMax+1)} {
 		w.refused(Header{}, person(subject, 1, withAnnsAddress), storage.KindInvalid, "invalid_parameter")
 	}
@@ -63,7 +64,7 @@ func TestFirstLoginOfAnIdentity(t *testing.T) {
 	first := mustBe[Key](w, person("a", 1, withAnnsAddress))
 	equal(t, "account by the address", first.Account, "ann")
 	equal(t, "key after a change of the address", mustBe[Key](w, person("a", 2, func(c *AdmitIdentity) { c.Email = "new@example.org" })), first)
-	w.refused(Header{}, person("b", 3, withAnnsAddress), storage.KindConflict, CodeIdentityOther)
+	w.refused(Header{}, person("b", 3, withAnnsAddress), storage.KindConflict, errcode.IdentityOther)
 
 	moved := mustBe[Key](w, person("a", 4, func(c *AdmitIdentity) { c.Issuer, c.Email = "https://new.example.org", "ann@example.org" }))
 	equal(t, "the subject of another issuer", []any{moved.Account, moved.ID == first.ID}, []any{"ann", false})
@@ -80,14 +81,14 @@ func TestIdentityIsConnectedAndRevoked(t *testing.T) {
 	w.must(testKey("key", 9))
 	ann := Header{Actor: Actor{Account: "ann", Key: "key"}}
 	w.must(person("e", 1, func(c *AdmitIdentity) { c.NewAccount = "eve" }))
-	w.refused(ann, person("e", 2, nil), storage.KindConflict, CodeIdentityTaken)
+	w.refused(ann, person("e", 2, nil), storage.KindConflict, errcode.IdentityTaken)
 
 	k := valueOf[Key](t, w.mustAs(ann, person("a", 3, nil)))
 	equal(t, "connected", []string{k.Account, k.CreatedWith}, []string{"ann", "key"})
 	w.must(w.newSession(k.ID, 1))
 	w.must(RevokeKey{Account: "ann", ID: k.ID})
 	equal(t, "session of a revoked identity", w.hasSession(1), false)
-	w.refused(Header{}, person("a", 4, func(c *AdmitIdentity) { c.Email, c.NewAccount = "ann@example.org", "other" }), storage.KindForbidden, CodeIdentityRevoked)
+	w.refused(Header{}, person("a", 4, func(c *AdmitIdentity) { c.Email, c.NewAccount = "ann@example.org", "other" }), storage.KindForbidden, errcode.IdentityRevoked)
 
 	again := valueOf[Key](t, w.mustAs(ann, person("a", 5, nil)))
 	equal(t, "connected again", mustBe[Key](w, person("a", 6, nil)), again)

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // ImportedKey marks an S3 key that came from MinIO, from Level6 on. Such a key has only what its policy names, and none
@@ -43,13 +44,6 @@ type RotateImportedKey struct {
 	Hash    [32]byte `cbor:"3,keyasint"`
 	Sealed  []byte   `cbor:"4,keyasint"`
 }
-
-// Error codes of [ImportS3Key] and [RotateImportedKey].
-const (
-	CodeKeyNotImported = "key_not_imported" // another key has the id
-	CodeKeyRevoked     = "key_revoked"
-	CodeParentRevoked  = "parent_revoked"
-)
 
 // IsImportOf reports whether an import has created the key for this account, and it is not revoked.
 func (k Key) IsImportOf(account string) bool {
@@ -92,11 +86,11 @@ func (c ImportS3Key) Conflict(old, parent Key) string {
 	switch {
 	case c.Suspend:
 	case slices.Contains(old.revokedImportsOf(c.Key.Account), c.Key.Hash):
-		return CodeKeyRevoked
+		return errcode.KeyRevoked
 	case old.ID != "" && old.Revoked == 0 && !old.IsImportOf(c.Key.Account):
-		return CodeKeyNotImported
+		return errcode.KeyNotImported
 	case parent.isRevokedImportOf(c.Key.Account):
-		return CodeParentRevoked
+		return errcode.ParentRevoked
 	}
 	return ""
 }
@@ -145,9 +139,9 @@ func (t *tx) rotateImportedKey(h Header, c RotateImportedKey) none {
 	refuseMissingIf(!found || k.Account != c.Account)
 	switch {
 	case k.Imported == nil:
-		refuse(storage.KindConflict, CodeKeyNotImported, nil)
+		refuse(storage.KindConflict, errcode.KeyNotImported, nil)
 	case k.Revoked != 0, slices.Contains(k.RevokedImports, c.Hash):
-		refuse(storage.KindConflict, CodeKeyRevoked, nil)
+		refuse(storage.KindConflict, errcode.KeyRevoked, nil)
 	case k.Hash == c.Hash: // a repeated request
 		return none{}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -23,18 +24,18 @@ func TestServiceAccountFollowsItsUser(t *testing.T) {
 		command         Command
 		refusal, upload string
 	}{
-		{imported("ann-key", 52), CodeKeyNotImported, "auth_invalid"},
+		{imported("ann-key", 52), errcode.KeyNotImported, "auth_invalid"},
 		{user, "", "auth_invalid"},
 		{service, "", ""},
-		{SetKeyPolicy{"ann", "user", reads}, "", codeDenied},
+		{SetKeyPolicy{"ann", "user", reads}, "", errcode.AccessDenied},
 		{user, "", ""},
 		{ImportS3Key{Key: user.Key, Suspend: true}, "", "auth_expired"},
 		{user, "", "auth_expired"},
 		{service, "", ""},
 		{RevokeKey{"ann", "user"}, "", "auth_revoked"},
-		{user, CodeKeyRevoked, "auth_revoked"},
+		{user, errcode.KeyRevoked, "auth_revoked"},
 		{imported("user", 53), "", "auth_revoked"},
-		{service, CodeKeyRevoked, "auth_revoked"},
+		{service, errcode.KeyRevoked, "auth_revoked"},
 	} {
 		got := []string{w.code(Header{}, step.command), w.code(Header{Actor: Actor{"ann", "service"}}, w.object("new", 1))}
 		equal(t, fmt.Sprint("step ", i), got, []string{step.refusal, step.upload})
@@ -54,7 +55,7 @@ func TestRevocationOutlivesTheReuseOfItsID(t *testing.T) {
 
 	for i, c := range []Command{key(51), revoke, key(50), revoke, ImportS3Key{Key: key(52)}, revoke} {
 		w.must(c)
-		equal(t, fmt.Sprint("the import after step ", i), w.code(Header{}, leaked), CodeKeyRevoked)
+		equal(t, fmt.Sprint("the import after step ", i), w.code(Header{}, leaked), errcode.KeyRevoked)
 		w.sound(t)
 	}
 }
@@ -80,9 +81,9 @@ func TestRotationChangesOnlyTheSecret(t *testing.T) {
 		{rotate("service", 53), ""},
 		{rotate("service", 53), ""},
 		{rotate("user", 54), ""},
-		{leaked, CodeKeyRevoked},
-		{rotate("service", 51), CodeKeyRevoked},
-		{rotate("own", 55), CodeKeyNotImported},
+		{leaked, errcode.KeyRevoked},
+		{rotate("service", 51), errcode.KeyRevoked},
+		{rotate("own", 55), errcode.KeyNotImported},
 		{rotate("nobody", 55), "not_found"},
 		{RotateImportedKey{"bob", "service", secret(55), []byte{1}}, "not_found"},
 	} {
@@ -97,7 +98,7 @@ func TestRotationChangesOnlyTheSecret(t *testing.T) {
 	equal(t, "the key", got, want)
 
 	w.must(RevokeKey{"ann", "user"})
-	equal(t, "after its user's revocation", w.code(Header{}, rotate("service", 56)), CodeKeyRevoked)
+	equal(t, "after its user's revocation", w.code(Header{}, rotate("service", 56)), errcode.KeyRevoked)
 }
 
 func TestGoldenRevokedImports(t *testing.T) {

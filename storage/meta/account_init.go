@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -28,9 +29,6 @@ type InitResult struct {
 // InitBucketsMax is the largest number of buckets in an InitCluster command.
 const InitBucketsMax = 100
 
-// CodeAlreadyInitialized is the error code for an InitCluster command in a cluster that has or had accounts.
-const CodeAlreadyInitialized = "already_initialized"
-
 // singleInit is the key of the initRecord in tableSingles.
 const singleInit = "init"
 
@@ -49,7 +47,7 @@ func (t *tx) initCluster(h Header, c InitCluster) InitResult {
 	if recorded && first.Fingerprint == c.Fingerprint {
 		return InitResult{Account: first.Account, Repeated: true}
 	}
-	refuseIf(hadAccounts(t), storage.KindConflict, CodeAlreadyInitialized)
+	refuseIf(hadAccounts(t), storage.KindConflict, errcode.AlreadyInitialized)
 	refuseInvalidIf(len(c.Buckets) > InitBucketsMax, "buckets", "at most 100")
 	t.setSettings(h, SetSettings{Patch: c.Settings})
 	a := t.createAccount(h, c.Account)

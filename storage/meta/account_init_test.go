@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -53,7 +54,7 @@ func TestInitTakesEffectOnce(t *testing.T) {
 	w.must(SetSettings{Patch: SettingsPatch{PriceCentsPerGiB: new(int64(5))}})
 	w.must(DeleteBucket{Name: "photos"})
 	equal(t, "repetition", w.must(testInit("2", 7)), InitResult{Account: "acc_1", Repeated: true})
-	w.refused(Header{}, testInit("3", 8), storage.KindConflict, CodeAlreadyInitialized)
+	w.refused(Header{}, testInit("3", 8), storage.KindConflict, errcode.AlreadyInitialized)
 	counts := w.f.RecordCounts()
 	equal(t, "accounts, keys, buckets", []int64{counts.Accounts, counts.Keys, counts.Buckets}, []int64{1, 2, 1})
 	equal(t, "changed price", w.f.Settings().PriceCentsPerGiB, int64(5))
@@ -61,7 +62,7 @@ func TestInitTakesEffectOnce(t *testing.T) {
 
 func TestRefusedInitChangesNothing(t *testing.T) {
 	t.Parallel()
-	newEmptyCluster(t, Level4).refused(Header{}, testInit("1", 7), storage.KindUnavailable, CodeUpgradeUnfinished)
+	newEmptyCluster(t, Level4).refused(Header{}, testInit("1", 7), storage.KindUnavailable, errcode.UpgradeUnfinished)
 
 	w := newEmptyCluster(t, Level5)
 	twice := testInit("1", 7)
@@ -72,7 +73,7 @@ func TestRefusedInitChangesNothing(t *testing.T) {
 
 	w.must(CreateAccount{ID: "ann", Email: "ann@example.org"})
 	equal(t, "state with an account", w.initState(), InitState{})
-	w.refused(Header{}, testInit("1", 0), storage.KindConflict, CodeAlreadyInitialized)
+	w.refused(Header{}, testInit("1", 0), storage.KindConflict, errcode.AlreadyInitialized)
 }
 
 func TestClusterStaysInitializedWithoutAccounts(t *testing.T) {
@@ -85,7 +86,7 @@ func TestClusterStaysInitializedWithoutAccounts(t *testing.T) {
 		w.sweep(sweepMax)
 		equal(t, "accounts", w.f.RecordCounts().Accounts, int64(0))
 		equal(t, "new", w.initState().New, false)
-		w.refused(Header{}, testInit("2", 8), storage.KindConflict, CodeAlreadyInitialized)
+		w.refused(Header{}, testInit("2", 8), storage.KindConflict, errcode.AlreadyInitialized)
 		if _, byInit := first.(InitCluster); byInit {
 			equal(t, "repetition", w.must(testInit("3", 7)), InitResult{Account: "acc_1", Repeated: true})
 			equal(t, "counts after it", []int64{w.f.RecordCounts().Accounts, w.f.RecordCounts().Buckets}, []int64{0, 0})

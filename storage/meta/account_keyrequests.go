@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -139,8 +140,8 @@ func (t *tx) storeKeyRequest(r KeyRequest) {
 		keyRequests.remove(t, string(old))
 	}
 	_, taken := keyRequests.Get(t, string(r.Token[:]))
-	refuseIf(taken, storage.KindConflict, "id_taken")
-	refuseIf(byVisitor && t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, "rate_limited")
+	refuseIf(taken, storage.KindConflict, errcode.IDTaken)
+	refuseIf(byVisitor && t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, errcode.RateLimited)
 
 	r.Created = t.nowInWholeSeconds()
 	keyRequests.put(t, r)
@@ -155,8 +156,8 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 		requireKeyLinkWorks(t, t.cache, r)
 	} else {
 		refuseMissingIf(t.cache.settings.Paste69.KeysMode == keysModeOff)
-		refuseIf(a.Disabled, storage.KindUnauthenticated, "account_disabled")
-		refuseIf(a.NoKeyLinks, storage.KindUnauthenticated, CodeAccountUsesSSO)
+		refuseIf(a.Disabled, storage.KindUnauthenticated, errcode.AccountDisabled)
+		refuseIf(a.NoKeyLinks, storage.KindUnauthenticated, errcode.AccountUsesSSO)
 	}
 
 	if !joins {
@@ -176,10 +177,6 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	t.addKey(k)
 	return Redeemed{Key: k, Account: a}
 }
-
-// CodeAccountPrivileged is the error code for a key link to the first account or to an administrator's, which a
-// mailbox opens only while the setting email_login is on.
-const CodeAccountPrivileged = "account_privileged"
 
 // requireKeyLinkWorks refuses unless a link may open the account with its address, or create that account.
 func requireKeyLinkWorks(r table.Reader, c *cached, link KeyRequest) {
@@ -201,7 +198,7 @@ func requireKeyLinkWorks(r table.Reader, c *cached, link KeyRequest) {
 
 	first, _ := table.Get[initRecord](r, singletonKey(singleInit))
 	isPrivileged := a.Admin || a.ID == first.Account
-	refuseIf(isPrivileged && !c.settings.EmailLogin.IsOn(), storage.KindForbidden, CodeAccountPrivileged)
+	refuseIf(isPrivileged && !c.settings.EmailLogin.IsOn(), storage.KindForbidden, errcode.AccountPrivileged)
 }
 
 // quotaOfVisitor returns the own quota of an account that a visitor creates, or 0. On a server where neither a quota

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func (w *world) request(email string, token byte) RequestKey {
@@ -228,7 +229,7 @@ func TestCheckKeyLinkBelowLevel8(t *testing.T) {
 	equal(t, "log", w.f.CheckKeyLink(link), nil)
 
 	w.must(person("a", 1, withAnnsAddress))
-	equal(t, "an identity of Level6", storage.CodeOf(w.f.CheckKeyLink(link)), CodeAccountUsesSSO)
+	equal(t, "an identity of Level6", storage.CodeOf(w.f.CheckKeyLink(link)), errcode.AccountUsesSSO)
 }
 
 func TestAccountOfVisitorHasAQuota(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -76,7 +77,7 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) Entry {
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
-			table.AbortOnError(setRefusalOp(opPost, refusalError(storage.KindConflict, "id_taken", nil)))
+			table.AbortOnError(setRefusalOp(opPost, refusalError(storage.KindConflict, errcode.IDTaken, nil)))
 		}
 	}
 	if e.Kind == kindDeposit && t.level() >= Level2 {
@@ -147,7 +148,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 // are the same, it returns the result of the first deposit. Otherwise it refuses the command.
 func handleDuplicateDeposit(c Deposit, e Entry) DepositResult {
 	if e.Credit != customerLedgerAccount(c.Account) || e.AmountCents != c.AmountCents {
-		refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference"})
+		refuse(storage.KindMismatch, errcode.IdempotencyConflict, map[string]any{"field": "reference"})
 	}
 	return DepositResult{
 		EntryID: e.ID, Account: c.Account, AmountCents: e.AmountCents, BalanceAfterCents: e.Balance, Reference: e.Reference, Created: e.Time,
@@ -171,7 +172,7 @@ func requireAffordable(a Account, cost int64) {
 	if a.BalanceCents >= cost {
 		return
 	}
-	refuse(storage.KindPayment, "insufficient_balance", shortfallDetails(a, cost))
+	refuse(storage.KindPayment, errcode.InsufficientBalance, shortfallDetails(a, cost))
 }
 
 func shortfallDetails(a Account, cents int64) map[string]any {

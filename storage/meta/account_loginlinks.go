@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -37,23 +38,13 @@ type RedeemLogin struct {
 	KeyHash    [32]byte `cbor:"7,keyasint"` // random, so that no secret matches the key
 }
 
-// Error codes of [RequestLogin] and [RedeemLogin], besides account_disabled.
-const (
-	CodeLinkInvalid     = "login_link_invalid" // unknown, used, replaced or expired, or the account's address has changed
-	CodeEmailLoginOff   = "email_login_off"
-	CodeSignUpOff       = "signup_off"
-	CodeAccountUsesSSO  = "account_uses_sso"
-	CodeEmailUnverified = "email_unverified"
-	CodeEmailAmbiguous  = "email_ambiguous" // the account's address is the same only in lower case
-)
-
 func (t *tx) requestLogin(_ Header, c RequestLogin) none {
 	r := KeyRequest{Email: c.Email, Account: c.Account, Token: c.Token, Expires: c.Expires, Epoch: t.cache.epoch.Number}
 	if c.Account != "" {
 		r.Purpose = forInvitation
 		requireOpensByLink(t, t.requireLiveAccount(c.Account), c.Email)
 	} else {
-		refuseIf(!t.cache.settings.EmailLogin.IsOn(), storage.KindForbidden, CodeEmailLoginOff)
+		refuseIf(!t.cache.settings.EmailLogin.IsOn(), storage.KindForbidden, errcode.EmailLoginOff)
 		r.Purpose = forLogin
 		r.Account, _ = readString(t, emailKey(c.Email))
 	}
@@ -80,23 +71,23 @@ func (t *tx) redeemLogin(_ Header, c RedeemLogin) Session {
 func accountOfLink(r table.Reader, c *cached, token [32]byte, now int64) Account {
 	link, found := keyRequests.Get(r, string(token[:]))
 	isPending := found && link.Purpose != forKey && link.Expires > now
-	refuseIf(!isPending || link.Epoch != c.epoch.Number, storage.KindNotFound, CodeLinkInvalid)
+	refuseIf(!isPending || link.Epoch != c.epoch.Number, storage.KindNotFound, errcode.LoginLinkInvalid)
 	if link.Purpose == forLogin {
-		refuseIf(!c.settings.EmailLogin.IsOn(), storage.KindForbidden, CodeEmailLoginOff)
+		refuseIf(!c.settings.EmailLogin.IsOn(), storage.KindForbidden, errcode.EmailLoginOff)
 	}
 
 	if link.Email != "" {
 		owner, _ := readString(r, emailKey(link.Email))
-		refuseIf(owner != link.Account, storage.KindNotFound, CodeLinkInvalid)
+		refuseIf(owner != link.Account, storage.KindNotFound, errcode.LoginLinkInvalid)
 	}
 	if link.Account == "" {
-		refuseIf(c.settings.EmailLogin != EmailLoginSignUp, storage.KindForbidden, CodeSignUpOff)
+		refuseIf(c.settings.EmailLogin != EmailLoginSignUp, storage.KindForbidden, errcode.SignupOff)
 		return Account{Email: link.Email}
 	}
 
 	a, found := table.Get[Account](r, key(tableAccounts).str(link.Account))
 	gotAddress := link.Email == "" && a.Email != ""
-	refuseIf(!found || gotAddress, storage.KindNotFound, CodeLinkInvalid)
+	refuseIf(!found || gotAddress, storage.KindNotFound, errcode.LoginLinkInvalid)
 	requireOpensByLink(r, a, link.Email)
 	return a
 }
@@ -104,14 +95,14 @@ func accountOfLink(r table.Reader, c *cached, token [32]byte, now int64) Account
 // requireOpensByLink refuses unless a link for the address `email` may open the account.
 func requireOpensByLink(r table.Reader, a Account, email string) {
 	// An account that is being deleted is disabled too.
-	refuseIf(a.Disabled, storage.KindForbidden, "account_disabled")
+	refuseIf(a.Disabled, storage.KindForbidden, errcode.AccountDisabled)
 
 	// Revoked and barred identities count, or a link would readmit a person who was locked out.
-	refuseIf(firstIdentityKey(r, a.ID) != "", storage.KindConflict, CodeAccountUsesSSO)
+	refuseIf(firstIdentityKey(r, a.ID) != "", storage.KindConflict, errcode.AccountUsesSSO)
 
 	// The stranger who created the account may still have a key, whatever address it has been given since.
-	refuseIf(a.UnverifiedEmail != "", storage.KindConflict, CodeEmailUnverified)
-	refuseIf(lowerASCII(a.Email) != lowerASCII(email), storage.KindConflict, CodeEmailAmbiguous)
+	refuseIf(a.UnverifiedEmail != "", storage.KindConflict, errcode.EmailUnverified)
+	refuseIf(lowerASCII(a.Email) != lowerASCII(email), storage.KindConflict, errcode.EmailAmbiguous)
 }
 
 // firstIdentityKey returns the id of a key that shows that an account has or had an [Identity], or "". Unlike the

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
@@ -69,15 +70,15 @@ func TestLoginLinkIsCheckedWhenRedeemed(t *testing.T) {
 		kind  storage.Kind
 		code  string
 	}{
-		"expired":          {nil, dayMillis, storage.KindNotFound, CodeLinkInvalid},
+		"expired":          {nil, dayMillis, storage.KindNotFound, errcode.LoginLinkInvalid},
 		"disabled":         {[]Command{UpdateAccount{ID: "ann", Disabled: new(true)}}, 0, storage.KindForbidden, "account_disabled"},
 		"being deleted":    {[]Command{DeleteAccount{ID: "ann"}}, 0, storage.KindForbidden, "account_disabled"},
-		"single sign-on":   {[]Command{connect}, 0, storage.KindConflict, CodeAccountUsesSSO},
-		"barred":           {[]Command{connect, BarIdentity{Issuer: testIssuer, Subject: "a"}}, 0, storage.KindConflict, CodeAccountUsesSSO},
-		"identity revoked": {[]Command{connect, RevokeKey{Account: "ann", ID: connect.KeyID}}, 0, storage.KindConflict, CodeAccountUsesSSO},
-		"address changed":  {[]Command{move}, 0, storage.KindNotFound, CodeLinkInvalid},
-		"address reused":   {[]Command{move, CreateAccount{ID: "other", Email: "ann@example.org"}}, 0, storage.KindNotFound, CodeLinkInvalid},
-		"restored":         {[]Command{NewEpoch{Node: testNode("n9", 1), Ring: testRing(9, 1, "n9")}}, 0, storage.KindNotFound, CodeLinkInvalid},
+		"single sign-on":   {[]Command{connect}, 0, storage.KindConflict, errcode.AccountUsesSSO},
+		"barred":           {[]Command{connect, BarIdentity{Issuer: testIssuer, Subject: "a"}}, 0, storage.KindConflict, errcode.AccountUsesSSO},
+		"identity revoked": {[]Command{connect, RevokeKey{Account: "ann", ID: connect.KeyID}}, 0, storage.KindConflict, errcode.AccountUsesSSO},
+		"address changed":  {[]Command{move}, 0, storage.KindNotFound, errcode.LoginLinkInvalid},
+		"address reused":   {[]Command{move, CreateAccount{ID: "other", Email: "ann@example.org"}}, 0, storage.KindNotFound, errcode.LoginLinkInvalid},
+		"restored":         {[]Command{NewEpoch{Node: testNode("n9", 1), Ring: testRing(9, 1, "n9")}}, 0, storage.KindNotFound, errcode.LoginLinkInvalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -103,19 +104,19 @@ func TestLoginLinksFollowTheSetting(t *testing.T) {
 	w.must(w.requestLogin("", "ANN@example.org", 2))
 
 	w.must(setEmailLogin(EmailLoginOff))
-	w.refused(Header{}, w.redeemLogin(2), storage.KindForbidden, CodeEmailLoginOff)
-	w.refused(Header{}, w.requestLogin("", katesAddress, 3), storage.KindForbidden, CodeEmailLoginOff)
+	w.refused(Header{}, w.redeemLogin(2), storage.KindForbidden, errcode.EmailLoginOff)
+	w.refused(Header{}, w.requestLogin("", katesAddress, 3), storage.KindForbidden, errcode.EmailLoginOff)
 	w.must(CreateAccount{ID: "no-address"})
 	w.must(w.requestLogin("no-address", "", 3))
 	equal(t, "invited", w.mustLogIn(3).Account, "no-address")
 
 	w.must(setEmailLogin(EmailLoginOnly))
-	w.refused(Header{}, w.redeemLogin(1), storage.KindForbidden, CodeSignUpOff)
+	w.refused(Header{}, w.redeemLogin(1), storage.KindForbidden, errcode.SignupOff)
 	equal(t, "logged in", w.mustLogIn(2).Account, "ann")
 
 	w.must(setEmailLogin(EmailLoginSignUp))
 	equal(t, "signed up", w.account(w.mustLogIn(1).Account).Email, katesAddress)
-	w.refused(Header{}, w.redeemLogin(1), storage.KindNotFound, CodeLinkInvalid)
+	w.refused(Header{}, w.redeemLogin(1), storage.KindNotFound, errcode.LoginLinkInvalid)
 }
 
 func TestLoginLinksAndKeyLinksStayApart(t *testing.T) {
@@ -129,13 +130,13 @@ func TestLoginLinksAndKeyLinksStayApart(t *testing.T) {
 	w.must(w.request(katesAddress, 6))
 
 	for _, replacedOrForKey := range []byte{1, 3, 4, 6} {
-		w.refused(Header{}, w.redeemLogin(replacedOrForKey), storage.KindNotFound, CodeLinkInvalid)
+		w.refused(Header{}, w.redeemLogin(replacedOrForKey), storage.KindNotFound, errcode.LoginLinkInvalid)
 	}
 	for _, token := range []byte{2, 5} {
 		equal(t, "shown as a key request", w.waits(token), false)
 		w.refused(Header{}, redeem(token, 1), storage.KindNotFound, "not_found")
 		w.mustLogIn(token)
-		w.refused(Header{}, w.redeemLogin(token), storage.KindNotFound, CodeLinkInvalid)
+		w.refused(Header{}, w.redeemLogin(token), storage.KindNotFound, errcode.LoginLinkInvalid)
 	}
 	w.must(redeem(3, 1))
 }
@@ -149,9 +150,9 @@ func TestLoginLinkNeverOpensAStrangersAccount(t *testing.T) {
 		create []Command
 		code   string
 	}{
-		{[]Command{open, UpdateAccount{ID: "new1", Email: new(katesAddress)}}, CodeEmailUnverified},
-		{[]Command{logged, redeem(9, 1)}, CodeEmailUnverified},
-		{[]Command{kelvin, redeem(9, 1)}, CodeEmailAmbiguous},
+		{[]Command{open, UpdateAccount{ID: "new1", Email: new(katesAddress)}}, errcode.EmailUnverified},
+		{[]Command{logged, redeem(9, 1)}, errcode.EmailUnverified},
+		{[]Command{kelvin, redeem(9, 1)}, errcode.EmailAmbiguous},
 	} {
 		w := newClusterWithSignUp(t)
 		for _, step := range c.create {
@@ -184,7 +185,7 @@ func TestLoginLinkStaysRefusedAfterAnIdentityMoves(t *testing.T) {
 		w.must(numberedKey(n))
 		w.must(RevokeKey{Account: "ann", ID: numberedKey(n).ID})
 	}
-	w.refused(Header{}, w.redeemLogin(2), storage.KindConflict, CodeAccountUsesSSO)
+	w.refused(Header{}, w.redeemLogin(2), storage.KindConflict, errcode.AccountUsesSSO)
 }
 
 func TestNewAddressClosesLoginLinkSessions(t *testing.T) {
@@ -213,7 +214,7 @@ func TestRestoreKeepsLinksFromAChangedAccount(t *testing.T) {
 	past.sound(t)
 	past.skipAppliedEntries()
 	equal(t, "address", past.account("ann").Email, "")
-	past.refused(Header{}, past.requestLogin("ann", "", 1), storage.KindConflict, CodeAccountUsesSSO)
+	past.refused(Header{}, past.requestLogin("ann", "", 1), storage.KindConflict, errcode.AccountUsesSSO)
 }
 
 func TestLoginLinksWorkAtTheLimits(t *testing.T) {
@@ -253,9 +254,9 @@ func TestKeyLinksEndWithAnIdentityFromLevel7(t *testing.T) {
 	w := newClusterWithSignUp(t)
 	w.must(w.request("ann@example.org", 1))
 	w.must(connect)
-	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, CodeAccountUsesSSO)
+	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, errcode.AccountUsesSSO)
 	w.must(RevokeKey{Account: "ann", ID: connect.KeyID})
-	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, CodeAccountUsesSSO)
+	w.refused(Header{}, redeem(1, 1), storage.KindUnauthenticated, errcode.AccountUsesSSO)
 
 	older := newCluster(t)
 	older.must(older.raise(Level6))

@@ -4,17 +4,12 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
 // PaymentTokensMax is the maximum number of payment tokens in a cluster.
 const PaymentTokensMax = 20
-
-// Error codes of [CreatePaymentToken].
-const (
-	CodePaymentTokenExists = "payment_token_exists"
-	CodePaymentTokenLimit  = "payment_token_limit"
-)
 
 // singlePaymentTokens is the key of the valid payment tokens in tableSingles, oldest first.
 const singlePaymentTokens = "payment-tokens"
@@ -55,8 +50,8 @@ func findPaymentToken(r table.Reader, hash [32]byte) (PaymentToken, bool) {
 func (t *tx) createPaymentToken(_ Header, c CreatePaymentToken) PaymentToken {
 	all := readPaymentTokens(t)
 	isTaken := slices.ContainsFunc(all, func(token PaymentToken) bool { return token.Name == c.Name })
-	refuseIf(isTaken, storage.KindConflict, CodePaymentTokenExists)
-	refuseIf(len(all) >= PaymentTokensMax, storage.KindConflict, CodePaymentTokenLimit)
+	refuseIf(isTaken, storage.KindConflict, errcode.PaymentTokenExists)
+	refuseIf(len(all) >= PaymentTokensMax, storage.KindConflict, errcode.PaymentTokenLimit)
 
 	token := PaymentToken{Name: c.Name, Hash: c.Hash, Created: t.now.Date}
 	table.Put(t, singletonKey(singlePaymentTokens), append(all, token))
@@ -79,7 +74,7 @@ func (t *tx) requirePaymentToken(hash [32]byte) string {
 		return ""
 	}
 	token, found := findPaymentToken(t, hash)
-	refuseIf(!found, storage.KindUnauthenticated, "auth_invalid")
+	refuseIf(!found, storage.KindUnauthenticated, errcode.AuthInvalid)
 	return token.Name
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -224,7 +225,7 @@ func (t *tx) requireStoredResultQuota(a Account) {
 		}
 
 		if q.bytes != 0 && q.used.Results >= allowed {
-			table.AbortOnError(setRefusalOp(opResultQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
+			table.AbortOnError(setRefusalOp(opResultQuota, refusalError(storage.KindFull, errcode.InsufficientStorage, map[string]any{
 				"reason": q.reason + "_answers", "quota_answers": allowed, "used_answers": q.used.Results,
 			})))
 		}
@@ -323,7 +324,7 @@ func (q quota) checkBytes(size int64) *storage.Error {
 	if q.bytes == 0 || size == 0 || q.used.Bytes+size <= q.bytes {
 		return nil
 	}
-	return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
+	return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, errcode.InsufficientStorage, map[string]any{
 		"reason": q.reason, "quota_bytes": q.bytes, "used_bytes": q.used.Bytes, "size_bytes": size,
 	}))
 }
@@ -335,11 +336,11 @@ func (q quota) check(size, more int64) *storage.Error {
 	references := q.maxReferences()
 	switch {
 	case q.used.References+more > references:
-		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
+		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, errcode.InsufficientStorage, map[string]any{
 			"reason": q.reason + "_references", "quota_references": references, "used_references": q.used.References,
 		}))
 	case q.used.Deleted > references, size > 0 && q.used.DeletedBytes > q.bytes:
-		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, "insufficient_storage", map[string]any{
+		return setRefusalOp(opWithinQuota, refusalError(storage.KindFull, errcode.InsufficientStorage, map[string]any{
 			"reason": q.reason + "_deleted", "quota_bytes": q.bytes, "deleted_bytes": q.used.DeletedBytes, "deleted_contents": q.used.Deleted,
 		}))
 	}

@@ -4,10 +4,8 @@ import (
 	"cmp"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
-
-// CodeDepositSpent is the error code for a reversal that the account's balance does not cover.
-const CodeDepositSpent = "deposit_spent"
 
 // ReverseDeposit takes a deposit back, at most once. The deposit stays in the ledger, so its Reference is never
 // credited again. Applying it returns a [Reversal].
@@ -42,7 +40,7 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 	if first, reversed := findPayment(t, EntryReversal, c.Reference); reversed {
 		satisfiesRequest := first.AmountCents == cents || c.UpToBalance && first.RequestedCents == cents
 		if !satisfiesRequest {
-			refuse(storage.KindMismatch, "idempotency_conflict", map[string]any{"field": "reference", "reversed_cents": first.AmountCents})
+			refuse(storage.KindMismatch, errcode.IdempotencyConflict, map[string]any{"field": "reference", "reversed_cents": first.AmountCents})
 		}
 		return newReversal(c.Account, deposit, first)
 	}
@@ -55,7 +53,7 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 		cents = min(cents, a.BalanceCents)
 	}
 	if cents > a.BalanceCents {
-		refuse(storage.KindConflict, CodeDepositSpent, shortfallDetails(a, cents))
+		refuse(storage.KindConflict, errcode.DepositSpent, shortfallDetails(a, cents))
 	}
 
 	e := Entry{

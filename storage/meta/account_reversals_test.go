@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
@@ -36,9 +37,9 @@ func TestReversalAmounts(t *testing.T) {
 		"a part":                  {spent: 30, amount: 270, taken: 270},
 		"a part, up to balance":   {spent: 30, amount: 100, upToBalance: true, taken: 100},
 		"what is left":            {spent: 30, upToBalance: true, taken: 270},
-		"partly spent":            {spent: 30, kind: storage.KindConflict, code: CodeDepositSpent},
-		"one cent short":          {spent: 30, amount: 271, kind: storage.KindConflict, code: CodeDepositSpent},
-		"nothing left":            {spent: 300, upToBalance: true, kind: storage.KindConflict, code: CodeDepositSpent},
+		"partly spent":            {spent: 30, kind: storage.KindConflict, code: errcode.DepositSpent},
+		"one cent short":          {spent: 30, amount: 271, kind: storage.KindConflict, code: errcode.DepositSpent},
+		"nothing left":            {spent: 300, upToBalance: true, kind: storage.KindConflict, code: errcode.DepositSpent},
 		"more than was deposited": {amount: 301, upToBalance: true, kind: storage.KindInvalid, code: "invalid_parameter"},
 		"negative":                {amount: -1, kind: storage.KindInvalid, code: "invalid_parameter"},
 	} {
@@ -116,7 +117,7 @@ func TestPaymentsNeedLevel7(t *testing.T) {
 	w.must(w.raise(Level6))
 	w.must(Tick{}) // the first entry at this level stores the clocks
 	for _, c := range []Command{ReverseDeposit{}, CreatePaymentToken{}, RevokePaymentToken{}, Deposit{Token: secret(1)}} {
-		w.refused(Header{}, c, storage.KindUnavailable, CodeUpgradeUnfinished)
+		w.refused(Header{}, c, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	}
 }
 
@@ -126,7 +127,7 @@ func TestRevokedPaymentTokenStaysRevoked(t *testing.T) {
 	for i := range PaymentTokensMax {
 		w.must(CreatePaymentToken{Name: strconv.Itoa(i), Hash: [32]byte{1, byte(i)}})
 	}
-	w.refused(Header{}, CreatePaymentToken{Name: "more", Hash: [32]byte{2}}, storage.KindConflict, CodePaymentTokenLimit)
+	w.refused(Header{}, CreatePaymentToken{Name: "more", Hash: [32]byte{2}}, storage.KindConflict, errcode.PaymentTokenLimit)
 	past := newWorld(t)
 	if err := restore(past.f, snapshotOf(t, w.f)); err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -41,7 +42,7 @@ func (t *tx) requireSecretNotRevoked(id string, hash [32]byte) {
 		return
 	}
 	holder, _ := keys.Get(t, id)
-	refuseIf(isSecretRevoked(t, holder, hash), storage.KindConflict, CodeKeyRevoked)
+	refuseIf(isSecretRevoked(t, holder, hash), storage.KindConflict, errcode.KeyRevoked)
 }
 
 // replaceSecret returns a key with another secret, and bars the old one.

@@ -3,6 +3,8 @@ package meta
 import (
 	"fmt"
 	"testing"
+
+	"ringbin/storage/errcode"
 )
 
 func chosenKey(account string, n byte) CreateS3Key {
@@ -37,7 +39,7 @@ func TestRevokedSecretNeverReturns(t *testing.T) {
 		}
 
 		for _, c := range []Command{leaked, chosenKey("bob", 50), ImportS3Key{Key: leaked}} {
-			equal(t, fmt.Sprintf("%s: %T", name, c), w.code(Header{}, c), CodeKeyRevoked)
+			equal(t, fmt.Sprintf("%s: %T", name, c), w.code(Header{}, c), errcode.KeyRevoked)
 		}
 		w.sound(t)
 	}
@@ -54,7 +56,7 @@ func TestRevokedSecretOutlivesItsAccount(t *testing.T) {
 	w.sweep(sweepMax)
 
 	equal(t, "deleted", w.account("bob").IsDeleted(), true)
-	equal(t, "the old secret", w.code(Header{}, chosenKey("ann", 50)), CodeKeyRevoked)
+	equal(t, "the old secret", w.code(Header{}, chosenKey("ann", 50)), errcode.KeyRevoked)
 	w.must(chosenKey("ann", 51))
 	w.sound(t)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Keys of the S3 API are in the same table as all other keys, with API set to APIS3. The id of such
@@ -122,7 +123,7 @@ func (t *tx) createS3Key(h Header, c CreateS3Key) Key {
 
 func (t *tx) resealS3Key(_ Header, c ResealS3Key) none {
 	k, ok := keys.Get(t, c.ID)
-	refuseIf(!ok || k.API != APIS3 || k.Revoked != 0, storage.KindNotFound, "not_found")
+	refuseIf(!ok || k.API != APIS3 || k.Revoked != 0, storage.KindNotFound, errcode.NotFound)
 	refuseInvalidIf(len(c.Sealed) == 0 || len(c.Sealed) > sealedMax, "sealed", "1 to 1024 bytes")
 	k.Sealed = c.Sealed
 	keys.put(t, k)

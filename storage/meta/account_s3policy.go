@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // KeyPolicy restricts an S3 key, from Level6 on. The key's scopes, if it has any, restrict it as well.
@@ -26,9 +27,6 @@ type SetKeyPolicy struct {
 	Policy  *KeyPolicy `cbor:"3,keyasint,omitempty"`
 }
 
-// CodeKeyWithoutRights is the error code for a key without scopes whose policy is missing, or has no Allow.
-const CodeKeyWithoutRights = "key_without_rights"
-
 func (t *tx) setKeyPolicy(_ Header, c SetKeyPolicy) none {
 	k, ok := keys.Get(t, c.ID)
 	refuseMissingIf(!ok || k.Account != c.Account || k.API != APIS3 || k.Revoked != 0 || k.revokedOrExpiresAt() <= t.now.Date)
@@ -41,7 +39,7 @@ func (t *tx) setKeyPolicy(_ Header, c SetKeyPolicy) none {
 
 func (k Key) checkPolicy() {
 	p := k.Policy
-	refuseIf(len(k.Scopes) == 0 && (p == nil || p.Statements.OnlyDenies()), storage.KindInvalid, CodeKeyWithoutRights)
+	refuseIf(len(k.Scopes) == 0 && (p == nil || p.Statements.OnlyDenies()), storage.KindInvalid, errcode.KeyWithoutRights)
 	if p != nil {
 		tooLarge := len(p.Text) > access.PolicyBytesMax || p.Statements.CheckLimits(access.PolicyBytesMax) != nil
 		refuseInvalidIf(len(p.Statements) == 0 || tooLarge, "policy", "at least one statement, within the limits")

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -83,7 +84,7 @@ func CheckGrantable(scopes []string) error {
 	if len(scopes) == 1 && isGrantable(scopes[0]) || len(scopes) == 2 && slices.Contains(scopes, S3Lock) && slices.Contains(scopes, S3Publish) {
 		return nil
 	}
-	return storage.Invalid("", "invalid_parameter", "scopes", "lock, publish or both")
+	return storage.Invalid("", errcode.InvalidParameter, "scopes", "lock, publish or both")
 }
 
 func withScopes(scopes, more []string) []string {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // allowedEffects returns which of four effects Apply accepts from a key, in a bucket "one" with object lock.
@@ -107,7 +108,7 @@ func TestScopeRefusals(t *testing.T) {
 		return all
 	}
 	refuseKey("a", lock, false)
-	w.refused(Header{}, CreateS3Key{Scopes: lock}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, CreateS3Key{Scopes: lock}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level5))
 	w.s3Key("n", []string{S3Put}, nil)
 	refuseKey("n", lock, false)

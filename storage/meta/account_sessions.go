@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -79,14 +80,14 @@ var sessions = declareTable(records[Session]{
 
 func (t *tx) openSession(_ Header, c OpenSession) Session {
 	k, ok := keys.Get(t, c.Key)
-	refuseIf(!ok, storage.KindUnauthenticated, "auth_invalid")
+	refuseIf(!ok, storage.KindUnauthenticated, errcode.AuthInvalid)
 	t.checkDeadline(Header{Actor: Actor{Account: k.Account, Key: c.Key}})
 	refuseInvalidIf(c.Expires <= t.now.Date || c.Expires > t.now.Date+sessionAheadMax, "expires", "within 7 days")
 	_, taken := sessions.Get(t, string(c.Hash[:]))
-	refuseIf(taken, storage.KindConflict, "id_taken")
+	refuseIf(taken, storage.KindConflict, errcode.IDTaken)
 	open := table.Keys(t, keySessionsPrefix(k.ID), table.PrefixEnd(keySessionsPrefix(k.ID)), sessionsMax)
 	if len(open) == sessionsMax {
-		refuse(storage.KindRateLimited, "session_limit", map[string]any{"limit": int64(sessionsMax)})
+		refuse(storage.KindRateLimited, errcode.SessionLimit, map[string]any{"limit": int64(sessionsMax)})
 	}
 	s := Session{Hash: c.Hash, Account: k.Account, Key: k.ID, Created: c.Created, Expires: c.Expires}
 	if k.Expires != 0 {

@@ -3,6 +3,7 @@ package meta
 import (
 	"testing"
 
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -210,17 +211,17 @@ func TestTermsOfImportingAKey(t *testing.T) {
 		x.importS3Key(h, c)
 		return keys.MustGet(x, "k").Revoked == 0
 	}, []term{
-		{"sent by a client", func() { h.Actor.Account = "ann" }, codeDenied},
-		{"not imported", func() { old.Imported = nil }, CodeKeyNotImported},
-		{"another account's key", func() { old.Account = "bob" }, CodeKeyNotImported},
-		{"revoked", revoke, CodeKeyRevoked},
+		{"sent by a client", func() { h.Actor.Account = "ann" }, errcode.AccessDenied},
+		{"not imported", func() { old.Imported = nil }, errcode.KeyNotImported},
+		{"another account's key", func() { old.Account = "bob" }, errcode.KeyNotImported},
+		{"revoked", revoke, errcode.KeyRevoked},
 		{"revoked, with another secret", both(revoke, assign(&old.Hash, [32]byte{2})), true},
-		{"revoked, of another account", both(revoke, assign(&old.Account, "bob")), CodeKeyRevoked},
-		{"revoked, not imported", both(revoke, assign(&old.Imported, nil)), CodeKeyRevoked},
+		{"revoked, of another account", both(revoke, assign(&old.Account, "bob")), errcode.KeyRevoked},
+		{"revoked, not imported", both(revoke, assign(&old.Imported, nil)), errcode.KeyRevoked},
 		{"revoked, not imported, at level 7", both(both(revoke, assign(&old.Imported, nil)), x.atLevel(Level7)), true},
-		{"its id had this secret when it was revoked", func() { old.Hash, old.RevokedImports = [32]byte{2}, [][32]byte{{}} }, CodeKeyRevoked},
+		{"its id had this secret when it was revoked", func() { old.Hash, old.RevokedImports = [32]byte{2}, [][32]byte{{}} }, errcode.KeyRevoked},
 		{"its id had another secret when it was revoked", func() { old.RevokedImports = [][32]byte{{2}} }, true},
-		{"its parent is revoked", func() { parent.Revoked = 1 }, CodeParentRevoked},
+		{"its parent is revoked", func() { parent.Revoked = 1 }, errcode.ParentRevoked},
 		{"a new key", func() { old = Key{ID: "other", Hash: [32]byte{2}} }, true},
 	})
 }
@@ -245,21 +246,21 @@ func TestTermsOfLoginLinks(t *testing.T) {
 		x.redeemLogin(Header{}, RedeemLogin{NewAccount: "eve", KeyID: "k", KeyHash: [32]byte{1}, Expires: atDate + 1})
 		return !table.Has(x, r.slot())
 	}, []term{
-		{"unknown", func() { r.Token[0]++ }, CodeLinkInvalid},
-		{"a link to a key", func() { r.Purpose = forKey }, CodeLinkInvalid},
-		{"expired", func() { r.Expires-- }, CodeLinkInvalid},
-		{"another epoch", func() { r.Epoch++ }, CodeLinkInvalid},
-		{"turned off", func() { setting = EmailLoginOff }, CodeEmailLoginOff},
+		{"unknown", func() { r.Token[0]++ }, errcode.LoginLinkInvalid},
+		{"a link to a key", func() { r.Purpose = forKey }, errcode.LoginLinkInvalid},
+		{"expired", func() { r.Expires-- }, errcode.LoginLinkInvalid},
+		{"another epoch", func() { r.Epoch++ }, errcode.LoginLinkInvalid},
+		{"turned off", func() { setting = EmailLoginOff }, errcode.EmailLoginOff},
 		{"turned off, an invitation", both(assign(&setting, EmailLoginOff), assign(&r.Purpose, forInvitation)), true},
-		{"another account's address", func() { r.Email = "bob@example.org" }, CodeLinkInvalid},
+		{"another account's address", func() { r.Email = "bob@example.org" }, errcode.LoginLinkInvalid},
 		{"no address", func() { r.Email, a.Email = "", "" }, true},
-		{"the account got an address", func() { r.Email = "" }, CodeLinkInvalid},
-		{"a sign-up", signUp, CodeSignUpOff},
+		{"the account got an address", func() { r.Email = "" }, errcode.LoginLinkInvalid},
+		{"a sign-up", signUp, errcode.SignupOff},
 		{"an allowed sign-up", both(signUp, assign(&setting, EmailLoginSignUp)), true},
 		{"disabled", func() { a.Disabled = true }, "account_disabled"},
-		{"single sign-on", func() { keys.put(x.tx, Key{ID: "i", Account: "ann", API: APIIdentity}) }, CodeAccountUsesSSO},
-		{"unverified", func() { a.UnverifiedEmail = a.Email }, CodeEmailUnverified},
-		{"another mailbox", func() { a.Email = "änn@example.org" }, CodeEmailAmbiguous},
+		{"single sign-on", func() { keys.put(x.tx, Key{ID: "i", Account: "ann", API: APIIdentity}) }, errcode.AccountUsesSSO},
+		{"unverified", func() { a.UnverifiedEmail = a.Email }, errcode.EmailUnverified},
+		{"another mailbox", func() { a.Email = "änn@example.org" }, errcode.EmailAmbiguous},
 	})
 }
 
@@ -292,13 +293,13 @@ func TestTermsOfKeyLinks(t *testing.T) {
 		{"the address had another account", func() { r.Account = "bob" }, "not_found"},
 		{"requested below Level8", func() { r.Bound, r.Account, r.Epoch = false, "", r.Epoch+1 }, true},
 		{"disabled", func() { a.Disabled = true }, "account_disabled"},
-		{"single sign-on", func() { keys.put(x.tx, Key{ID: "i", Account: "ann", API: APIIdentity}) }, CodeAccountUsesSSO},
-		{"unverified", unverified, CodeEmailUnverified},
+		{"single sign-on", func() { keys.put(x.tx, Key{ID: "i", Account: "ann", API: APIIdentity}) }, errcode.AccountUsesSSO},
+		{"unverified", unverified, errcode.EmailUnverified},
 		{"unverified, from the log", both(unverified, assign(&r.Unmailed, true)), true},
-		{"created under another address", func() { a.UnverifiedEmail, r.Unmailed = "eve@example.org", true }, CodeEmailUnverified},
-		{"another mailbox", func() { a.Email = "änn@example.org" }, CodeEmailAmbiguous},
-		{"an administrator", func() { a.Admin = true }, CodeAccountPrivileged},
-		{"the first account", initAsAnn, CodeAccountPrivileged},
+		{"created under another address", func() { a.UnverifiedEmail, r.Unmailed = "eve@example.org", true }, errcode.EmailUnverified},
+		{"another mailbox", func() { a.Email = "änn@example.org" }, errcode.EmailAmbiguous},
+		{"an administrator", func() { a.Admin = true }, errcode.AccountPrivileged},
+		{"the first account", initAsAnn, errcode.AccountPrivileged},
 		{"the first account, with email_login", both(initAsAnn, func() { x.cache.settings.EmailLogin = EmailLoginOnly }), true},
 		{"a new address", func() { r.Email, r.Account = "eve@example.org", "" }, false},
 	})
@@ -321,13 +322,13 @@ func TestTermsOfSingleSignOn(t *testing.T) {
 		return x.admitIdentity(h, c).Account == "ann"
 	}, []term{
 		{"logged in", func() { h.Actor.Account = "ann" }, true},
-		{"logged in to another account", func() { h.Actor.Account = "bob" }, CodeIdentityTaken},
-		{"revoked", revoke, CodeIdentityRevoked},
+		{"logged in to another account", func() { h.Actor.Account = "bob" }, errcode.IdentityTaken},
+		{"revoked", revoke, errcode.IdentityRevoked},
 		{"revoked and connected again", both(revoke, assign(&h.Actor.Account, "ann")), true},
 		{"disabled", x.disableAnn, "account_disabled"},
-		{"another subject", func() { c.Subject = "other" }, CodeIdentityOther},
+		{"another subject", func() { c.Subject = "other" }, errcode.IdentityOther},
 		{"another issuer", func() { c.Issuer = "other" }, true},
-		{"unverified", both(assign(&c.Issuer, "other"), func() { c.Email, c.UnverifiedEmail = "", c.Email }), CodeIdentityUnknown},
+		{"unverified", both(assign(&c.Issuer, "other"), func() { c.Email, c.UnverifiedEmail = "", c.Email }), errcode.IdentityUnknown},
 	})
 }
 
@@ -379,11 +380,11 @@ func TestTermsOfRestoringAnAccount(t *testing.T) {
 		x.putAccount(a)
 		return !x.restoreAccount(h, c).Disabled
 	}, []term{
-		{"sent by a client", func() { h.Actor.Account = "ann" }, codeDenied},
-		{"not deleted", func() { c.ID = "bob" }, CodeNotDeleted},
-		{"started", func() { a.Deletion.Started = true }, CodeRemovalStarted},
+		{"sent by a client", func() { h.Actor.Account = "ann" }, errcode.AccessDenied},
+		{"not deleted", func() { c.ID = "bob" }, errcode.NotDeleted},
+		{"started", func() { a.Deletion.Started = true }, errcode.RemovalStarted},
 		{"started, partly", both(assign(&a.Deletion.Started, true), assign(&c.Partly, true)), true},
-		{"finished", func() { a.Deletion.Finished = 1 }, CodeAccountDeleted},
+		{"finished", func() { a.Deletion.Finished = 1 }, errcode.AccountDeleted},
 		{"disabled before", func() { purges.put(x.tx, purge{Account: "ann", WasDisabled: true}) }, false},
 	})
 }
@@ -411,7 +412,7 @@ func TestTermsOfDepositing(t *testing.T) {
 		{"repeated", func() { earlier("ann", 1) }, true},
 		{"repeated with another amount", func() { earlier("ann", 2) }, "idempotency_conflict"},
 		{"repeated for another account", func() { earlier("bob", 1) }, "idempotency_conflict"},
-		{"being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"being deleted", x.deleteAnn, errcode.AccountDeleted},
 	})
 }
 
@@ -444,7 +445,7 @@ func TestTermsOfReversing(t *testing.T) {
 		{"repeated for more", both(earlier(1, 9), assign(&c.UpToBalance, true)), "idempotency_conflict"},
 		{"after a shortfall", earlier(2, 1), "idempotency_conflict"},
 		{"after an accepted shortfall", both(earlier(2, 1), assign(&c.UpToBalance, true)), false},
-		{"a shortfall", func() { x.putAccount(Account{ID: "ann", BalanceCents: 1}) }, CodeDepositSpent},
+		{"a shortfall", func() { x.putAccount(Account{ID: "ann", BalanceCents: 1}) }, errcode.DepositSpent},
 	})
 }
 
@@ -542,7 +543,7 @@ func TestTermsOfChangingAnAccountsItem(t *testing.T) {
 		return true
 	}, []term{
 		{"anonymous", both(assign(&owner, anonymous), func() { x.actor.Account = "bob" }), true},
-		{"being deleted", func() { owner = "ann" }, CodeAccountDeleted},
+		{"being deleted", func() { owner = "ann" }, errcode.AccountDeleted},
 		{"being deleted, at level 5", both(assign(&owner, "ann"), x.atLevel(Level5)), true},
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func TestAccounts(t *testing.T) {
@@ -145,7 +146,7 @@ func TestRenameKey(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	w.must(testKey("key", 1))
-	w.refused(Header{}, RenameKey{Account: "ann", ID: "key", Name: "desk"}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, RenameKey{Account: "ann", ID: "key", Name: "desk"}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level2))
 	w.refused(Header{}, RenameKey{Account: "bob", ID: "key", Name: "desk"}, storage.KindNotFound, "not_found")
 	w.refused(Header{}, RenameKey{Account: "ann", ID: "key"}, storage.KindInvalid, "invalid_parameter")

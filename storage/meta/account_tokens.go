@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -145,7 +146,7 @@ func (t *tx) requireAdmin(h Header) {
 	}
 	k, _ := keys.Get(t, h.Actor.Key)
 	a, _ := t.getAccount(h.Actor.Account)
-	refuseIf(!a.Admin || !k.hasAdminScope(), storage.KindForbidden, "scope_missing")
+	refuseIf(!a.Admin || !k.hasAdminScope(), storage.KindForbidden, errcode.ScopeMissing)
 }
 
 // hasAdminScope reports whether k has the scope admin, and is of a kind in which that scope has a meaning.

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
@@ -109,7 +110,7 @@ func TestCommandsRecord(t *testing.T) {
 				newest = before[0].Number
 			}
 			if RequiredLevel(s.command) > level {
-				w.refused(Header{}, s.command, storage.KindUnavailable, CodeUpgradeUnfinished)
+				w.refused(Header{}, s.command, storage.KindUnavailable, errcode.UpgradeUnfinished)
 				continue
 			}
 			if w.must(s.command); level < Level3 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -140,7 +141,7 @@ var bins = declareTable(records[Bin]{
 // client's key belongs to another account.
 func (t *tx) requireBin(h Header, id string) Bin {
 	b, ok := readBin(t, id)
-	refuseIf(!ok, storage.KindNotFound, "bin_not_found")
+	refuseIf(!ok, storage.KindNotFound, errcode.BinNotFound)
 	requireOwnAccount(h, b.Account)
 	return b
 }
@@ -176,7 +177,7 @@ func (m *Match) requireRevision(b Bin) {
 	case slices.Contains(m.Revisions, b.Revision):
 		return
 	}
-	refuse(storage.KindPrecondition, "revision_mismatch", map[string]any{"revision": int64(b.Revision)})
+	refuse(storage.KindPrecondition, errcode.RevisionMismatch, map[string]any{"revision": int64(b.Revision)})
 }
 
 func (t *tx) createBin(h Header, c CreateBin) Bin {

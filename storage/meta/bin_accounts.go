@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -76,7 +77,7 @@ func (a *binAccount) newID(now int64, random RandomID) (id string, created int64
 // unlikely: two accounts get the same id only in the same millisecond and with the same
 // random part.
 func (t *tx) requireRowAbsent(k []byte) {
-	refuseIf(table.Has(t, k), storage.KindConflict, "id_taken")
+	refuseIf(table.Has(t, k), storage.KindConflict, errcode.IDTaken)
 }
 
 // requireBelowLimit refuses a new record if the account already has as many as the limit
@@ -85,7 +86,7 @@ func requireBelowLimit(has, limit int64) {
 	if has < limit {
 		return
 	}
-	refuse(storage.KindForbidden, "owned_limit_reached", map[string]any{"limit": limit})
+	refuse(storage.KindForbidden, errcode.OwnedLimitReached, map[string]any{"limit": limit})
 }
 
 func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
@@ -103,7 +104,7 @@ func (t *tx) reserveRequests(h Header, c ReserveRequests) RequestBlock {
 	}
 	left := quota - a.Requests
 	if left <= 0 {
-		refuse(storage.KindForbidden, "quota_exhausted", map[string]any{"quota": quota, "until": end})
+		refuse(storage.KindForbidden, errcode.QuotaExhausted, map[string]any{"quota": quota, "until": end})
 	}
 	granted := min(c.Requests, left)
 	a.Requests += granted

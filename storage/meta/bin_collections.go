@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -75,7 +76,7 @@ var collections = declareTable(records[Collection]{
 // another account.
 func (t *tx) requireCollection(account, id string) Collection {
 	c, ok := collections.Get(t, id)
-	refuseIf(!ok || c.Account != account, storage.KindNotFound, "collection_not_found")
+	refuseIf(!ok || c.Account != account, storage.KindNotFound, errcode.CollectionNotFound)
 	return c
 }
 
@@ -95,7 +96,7 @@ func requireSchemaValidated(r table.Reader, collection, doc string, revision uin
 	if c.SchemaDoc != "" {
 		d, _ = table.Get[SchemaDoc](r, schemaDocKey(c.SchemaDoc))
 	}
-	refuseIf(doc != d.ID || revision != d.Revision, storage.KindConflict, "schema_changed")
+	refuseIf(doc != d.ID || revision != d.Revision, storage.KindConflict, errcode.SchemaChanged)
 }
 
 func (t *tx) createCollection(h Header, c CreateCollection) Collection {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func (w *world) collection(name string) Collection {
@@ -263,7 +264,7 @@ func TestXLBins(t *testing.T) {
 	w := newCluster(t)
 	c := w.newBin(1)
 	c.XL = true
-	w.refused(Header{}, c, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, c, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level2))
 	b := mustBe[Bin](w, c)
 	equal(t, "made", []any{b.XL, w.bin(b.ID)}, []any{true, b})

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -59,7 +60,7 @@ var schemaDocs = declareTable(records[SchemaDoc]{
 // another account.
 func (t *tx) requireSchemaDoc(account, id string) SchemaDoc {
 	d, ok := schemaDocs.Get(t, id)
-	refuseIf(!ok || d.Account != account, storage.KindNotFound, "schema_not_found")
+	refuseIf(!ok || d.Account != account, storage.KindNotFound, errcode.SchemaNotFound)
 	return d
 }
 

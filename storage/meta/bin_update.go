@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -50,9 +51,9 @@ func (f *FSM) CheckBinUpdate(c UpdateBin) (replaces *storage.CID, err error) {
 	err = f.viewSnapshot("CheckBinUpdate", func(r table.Reader) {
 		rules := binRules{r, &s.cached}
 		b, found := readBin(r, c.ID)
-		refuseIf(!found, storage.KindNotFound, "bin_not_found")
+		refuseIf(!found, storage.KindNotFound, errcode.BinNotFound)
 		rules.requireUpdateAllowed(b, c)
-		refuseIf(isTakenDown(r, c.CID), storage.KindForbidden, "content_blocked")
+		refuseIf(isTakenDown(r, c.CID), storage.KindForbidden, errcode.ContentBlocked)
 
 		a, _ := table.Get[Account](r, key(tableAccounts).str(b.Account))
 		a.requireNotDeleted()
@@ -67,9 +68,9 @@ func (f *FSM) CheckBinUpdate(c UpdateBin) (replaces *storage.CID, err error) {
 // do not allow.
 func (x binRules) requireUpdateAllowed(b Bin, c UpdateBin) {
 	s := x.settings.JSONBin
-	refuseIf(c.Keyless && (b.Private || !s.PublicUpdate), storage.KindUnauthenticated, "key_needed")
+	refuseIf(c.Keyless && (b.Private || !s.PublicUpdate), storage.KindUnauthenticated, errcode.KeyNeeded)
 	requireSchemaValidated(x.r, b.Collection, c.SchemaDoc, c.SchemaRevision)
-	refuseIf(!s.Versioning && c.Versioning != nil && *c.Versioning, storage.KindForbidden, "versioning_off")
+	refuseIf(!s.Versioning && c.Versioning != nil && *c.Versioning, storage.KindForbidden, errcode.VersioningOff)
 	c.IfMatch.requireRevision(b)
 }
 

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -66,7 +67,7 @@ func (c Extend) receipts() []storage.Receipt {
 // CheckConditions returns KindConflict unless the upload's expiry and the cost are what the command accepts.
 func (c Extend) CheckConditions(expires, cost int64) error {
 	if c.IfExpires != 0 && c.IfExpires != expires {
-		return refusalError(storage.KindConflict, "expiry_changed", nil)
+		return refusalError(storage.KindConflict, errcode.ExpiryChanged, nil)
 	}
 	return CheckCostLimit(cost, c.CostMax)
 }
@@ -74,7 +75,7 @@ func (c Extend) CheckConditions(expires, cost int64) error {
 // CheckCostLimit returns KindConflict (max_cost_exceeded) if a cost is above a client's limit, where nil is no limit.
 func CheckCostLimit(cost int64, limit *int64) error {
 	if limit != nil && cost > *limit {
-		return refusalError(storage.KindConflict, "max_cost_exceeded", map[string]any{"cost_cents": cost, "max_cost_cents": *limit})
+		return refusalError(storage.KindConflict, errcode.MaxCostExceeded, map[string]any{"cost_cents": cost, "max_cost_cents": *limit})
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func newNaming(t *testing.T) *world {
@@ -105,7 +106,7 @@ func TestFilenamesRefused(t *testing.T) {
 	t.Parallel()
 	cid := sized(5, 1)
 	w := newLimited(t, SettingsPatch{QuotaBytes: new(int64(3 * referenceBytes))})
-	w.refused(Header{}, w.named("ann", "a", cid), storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, w.named("ann", "a", cid), storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the clocks
 	for _, name := range []string{"/a", "../a", "a/../b", "a//b", ".", "./", "/", "a\x00b", "folder/", strings.Repeat("a", FilenameMax+1)} {

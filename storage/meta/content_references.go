@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -178,7 +179,7 @@ func (b blobRecord) uploadExpiry(r table.Reader, cid storage.CID, now int64) (ex
 // the record of the content; known is false if there is none.
 func (t *tx) requireContentAllowed(cid storage.CID, receipts []storage.Receipt) (b blobRecord, known bool) {
 	b, known = readBlobRecord(t, cid)
-	refuseIf(b.Blocked, storage.KindForbidden, "content_blocked")
+	refuseIf(b.Blocked, storage.KindForbidden, errcode.ContentBlocked)
 	if t.level() >= Level8 && t.areShardsConfirmed(cid, receipts, b) {
 		t.committed = append(t.committed, b.Shards.names(cid)...) // so that owners rebuild those that they lack
 		return b, known
@@ -211,7 +212,7 @@ func (t *tx) checkReceipts(cid storage.CID, receipts []storage.Receipt, b blobRe
 	enough := func(got, wanted int) {
 		if got < wanted {
 			details := map[string]any{"wanted": int64(wanted), "got": int64(got)}
-			table.AbortOnError(setRefusalOp(opCheckReceipts, refusalError(storage.KindUnavailable, "not_enough_replicas", details)))
+			table.AbortOnError(setRefusalOp(opCheckReceipts, refusalError(storage.KindUnavailable, errcode.NotEnoughReplicas, details)))
 		}
 	}
 	if t.cache.ring == nil {

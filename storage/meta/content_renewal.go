@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -90,7 +91,7 @@ func (t *tx) setRenewal(h Header, c SetRenewal) none {
 	case u.ref.Renewal.Days != 0:
 		next.State = u.ref.Renewal.State
 	case u.hasExpired(t.now.Date):
-		table.AbortOnError(&storage.Error{Kind: storage.KindConflict, Code: "conflict", Text: "The upload has expired: extend it first"})
+		table.AbortOnError(&storage.Error{Kind: storage.KindConflict, Code: errcode.Conflict, Text: "The upload has expired: extend it first"})
 	}
 	t.putRenewal(u, next)
 	return none{}

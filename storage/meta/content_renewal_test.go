@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
@@ -84,7 +85,7 @@ func TestUploadsByExpiryBelowLevel7(t *testing.T) {
 		equal(t, "restore", restore(w.f, snapshotOf(t, w.f)), nil)
 	}
 	w.refused(Header{}, Extend{Account: "ann", CID: sized(1, 1), Days: 30}, storage.KindNotFound, "not_found")
-	w.refused(Header{}, SetRenewal{Account: "ann", CID: sized(2, 1), Days: 30}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, SetRenewal{Account: "ann", CID: sized(2, 1), Days: 30}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.sound(t)
 }
 
@@ -104,7 +105,7 @@ func TestLateExtension(t *testing.T) {
 		"one replica":      {func(_ *world, e *Extend) { e.Receipts = new(e.receipts()[:1]) }, "not_enough_replicas"},
 		"another account":  {func(_ *world, e *Extend) { e.Account = "bob" }, "not_found"},
 		"taken down":       {func(w *world, _ *Extend) { w.must(BlockContent{CID: cid, Block: true}) }, "not_found"},
-		"account deleted":  {func(w *world, _ *Extend) { w.must(DeleteAccount{ID: "ann"}) }, CodeAccountDeleted},
+		"account deleted":  {func(w *world, _ *Extend) { w.must(DeleteAccount{ID: "ann"}) }, errcode.AccountDeleted},
 		"beyond the quota": {func(w *world, _ *Extend) { w.must(smallQuota) }, "insufficient_storage"},
 		"condemned": {func(w *world, _ *Extend) {
 			w.passTime(dayMillis)

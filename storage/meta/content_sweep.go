@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -65,7 +66,7 @@ const expiryMax = 253_402_300_799_000
 // never and is allowed.
 func (t *tx) requireFutureExpiry(at int64) {
 	if at != 0 && (at <= t.now.Date || at > expiryMax) {
-		table.AbortOnError(&storage.Error{Kind: storage.KindInvalid, Code: "expiry_not_future", Field: "expires"})
+		table.AbortOnError(&storage.Error{Kind: storage.KindInvalid, Code: errcode.ExpiryNotFuture, Field: "expires"})
 	}
 }
 

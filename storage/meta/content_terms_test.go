@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -205,7 +206,7 @@ func TestTermsOfChargingAnUpload(t *testing.T) {
 		{"anonymous", func() { h.Actor.Account, c.Account = anonymous, anonymous }, 1000},
 		{"anonymous, with a key", func() { c.Account = anonymous }, "not_own_account"},
 		{"another account's key", func() { h.Actor.Account = "bob" }, "not_own_account"},
-		{"being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"being deleted", x.deleteAnn, errcode.AccountDeleted},
 	})
 }
 
@@ -235,7 +236,7 @@ func TestTermsOfExtending(t *testing.T) {
 		{"another expiry", func() { c.IfExpires = atDate }, "expiry_changed"},
 		{"another account's key", func() { h.Actor.Account = "bob" }, "not_own_account"},
 		{"another account's upload", func() { c.Account = "bob" }, "not_found"},
-		{"being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"being deleted", x.deleteAnn, errcode.AccountDeleted},
 		{"taken down", x.takeDown, "not_found"},
 		{"expired", expire, "not_enough_replicas"},
 		{"expired, with receipts", both(expire, prove), true},
@@ -280,7 +281,7 @@ func TestTermsOfRenewing(t *testing.T) {
 		{"lost", func() { c.Lost = []storage.CID{oneGiB} }, renewalPaused},
 		{"other content is lost", func() { c.Lost = []storage.CID{sized(gib, 2)} }, true},
 		{"revoked", func() { x.setRenewal(h, SetRenewal{Account: "ann", CID: oneGiB}) }, renewalState(0)},
-		{"sent by a client", func() { h.Actor.Account = "ann" }, codeDenied},
+		{"sent by a client", func() { h.Actor.Account = "ann" }, errcode.AccessDenied},
 	})
 }
 
@@ -307,7 +308,7 @@ func TestTermsOfRetryingARenewal(t *testing.T) {
 		{"disabled", x.disableAnn, renewalUnpaid},
 		{"lost", func() { c.Lost = true }, renewalUnpaid},
 		{"lost before its expiry", both(assign(&c.Lost, true), assign(&r.Expires, atDate+1)), renewalPaused},
-		{"sent by a client", func() { h.Actor.Account = "ann" }, codeDenied},
+		{"sent by a client", func() { h.Actor.Account = "ann" }, errcode.AccessDenied},
 	})
 }
 
@@ -337,7 +338,7 @@ func TestTermsOfChoosingARenewal(t *testing.T) {
 		{"negative", func() { c.Days = -30 }, "invalid_parameter"},
 		{"another account's key", func() { h.Actor.Account = "bob" }, "not_own_account"},
 		{"another account's upload", func() { c.Account = "bob" }, "not_found"},
-		{"being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"being deleted", x.deleteAnn, errcode.AccountDeleted},
 		{"taken down", func() { blocked = true }, "not_found"},
 		{"too long", func() { c.Days = 36_510 }, "invalid_parameter"},
 	})
@@ -427,7 +428,7 @@ func TestTermsOfDeletingANote(t *testing.T) {
 		{"almost forgotten", func() { n.Expires = atDate - dayMillis + 1 }, true},
 		{"forgotten", forgotten, "not_found"},
 		{"burned long ago", both(forgotten, assign(&n.Burned, 1)), true},
-		{"its owner is being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"its owner is being deleted", x.deleteAnn, errcode.AccountDeleted},
 	})
 }
 

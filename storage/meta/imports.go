@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -28,7 +29,7 @@ func (c CreateSchemaDoc) requiredLevel() Level  { return level3If(c.Imported != 
 
 // requireOperatorImport refuses an import unless the operator sent it and it names an account.
 func requireOperatorImport(h Header, account string, imported bool) {
-	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, "not_authorized")
+	refuseIf(imported && (h.Actor != Actor{} || account == anonymous), storage.KindForbidden, errcode.NotAuthorized)
 }
 
 // assignIDAndTime returns the id and creation time for a new bin, collection or schema. It takes them from `from` if

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // oldOrigin has an id whose first digits are no time of ringbin's.
@@ -29,7 +30,7 @@ func TestOnlyTheOperatorImports(t *testing.T) {
 	w.must(CreateKey{ID: "key_1", Account: "ann", API: "hashbin", Name: "laptop", Hash: [32]byte{1}})
 	for _, c := range imports("ann") {
 		equal(t, fmt.Sprintf("level of %T", c), RequiredLevel(c), Level3)
-		w.refused(Header{}, c, storage.KindUnavailable, CodeUpgradeUnfinished)
+		w.refused(Header{}, c, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	}
 	w.must(w.raise(Level3))
 	w.must(Tick{}) // the first entry at this level stores the date

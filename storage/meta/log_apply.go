@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -72,7 +73,7 @@ func (t *tx) executeCommand(d decoded) Result {
 			return
 		}
 		if d.spec.requiredLevel(d.body) > t.level() {
-			table.AbortOnError(setRefusalOp(opCarryOut, refusalError(storage.KindUnavailable, CodeUpgradeUnfinished, nil)))
+			table.AbortOnError(setRefusalOp(opCarryOut, refusalError(storage.KindUnavailable, errcode.UpgradeUnfinished, nil)))
 		}
 		t.checkNotHandedOver(d.body)
 		t.checkIdempotencyQuota(d.header)
@@ -123,16 +124,16 @@ func (t *tx) checkDeadline(h Header) {
 			table.AbortOnError(setRefusalOp(opAdmit, refusalError(kind, code, nil)))
 		}
 	}
-	deny(h.NotAfter != 0 && t.now.Running > h.NotAfter, storage.KindUnavailable, "too_late")
+	deny(h.NotAfter != 0 && t.now.Running > h.NotAfter, storage.KindUnavailable, errcode.TooLate)
 	if h.Actor.Key == "" {
 		return
 	}
 	k, ok := keys.Get(t, h.Actor.Key)
-	deny(!ok || k.Account != h.Actor.Account, storage.KindUnauthenticated, "auth_invalid")
-	deny(k.Revoked != 0 || h.Temporary != nil && h.Temporary.KeyIndex != k.Index, storage.KindUnauthenticated, "auth_revoked")
-	deny(k.Expires != 0 && k.Expires <= t.now.Date, storage.KindUnauthenticated, "auth_expired")
+	deny(!ok || k.Account != h.Actor.Account, storage.KindUnauthenticated, errcode.AuthInvalid)
+	deny(k.Revoked != 0 || h.Temporary != nil && h.Temporary.KeyIndex != k.Index, storage.KindUnauthenticated, errcode.AuthRevoked)
+	deny(k.Expires != 0 && k.Expires <= t.now.Date, storage.KindUnauthenticated, errcode.AuthExpired)
 	a, ok := t.getAccount(k.Account)
-	deny(!ok || a.Disabled, storage.KindUnauthenticated, "account_disabled")
+	deny(!ok || a.Disabled, storage.KindUnauthenticated, errcode.AccountDisabled)
 }
 
 // replayIdempotent returns the stored result if the client's Idempotency-Key was used
@@ -147,7 +148,7 @@ func (t *tx) replayIdempotent(d decoded) (Result, bool) {
 		return Result{}, false
 	}
 	if string(known.Fingerprint) != string(idem.Fingerprint[:]) || known.Type != d.spec.typ {
-		table.AbortOnError(setRefusalOp(opReplay, refusalError(storage.KindMismatch, "idempotency_conflict", nil)))
+		table.AbortOnError(setRefusalOp(opReplay, refusalError(storage.KindMismatch, errcode.IdempotencyConflict, nil)))
 	}
 	r := known.toResult()
 	r.Replayed = true

@@ -36,7 +36,7 @@ type Header struct {
 	// The fields below are set from Level6 on.
 
 	Temporary *Temporary    `cbor:"5,keyasint,omitempty"`
-	Facts     *access.Facts `cbor:"6,keyasint,omitempty"` // see [CodeFactsNeeded]
+	Facts     *access.Facts `cbor:"6,keyasint,omitempty"` // see [Header.requireFactsFor]
 
 	Initiator *Initiator `cbor:"7,keyasint,omitempty"` // from Level8 on
 }

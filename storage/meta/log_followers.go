@@ -6,6 +6,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -58,7 +59,7 @@ func (t *tx) reportFollower(_ Header, c ReportFollower) none {
 			all = append(all, other)
 		}
 	}
-	refuseIf(len(all) >= FollowersMax, storage.KindConflict, "conflict")
+	refuseIf(len(all) >= FollowersMax, storage.KindConflict, errcode.Conflict)
 	if c.Problem != "" {
 		f.ProblemAt = t.now.Date
 	}

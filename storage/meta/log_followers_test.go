@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -92,8 +93,8 @@ func TestHandover(t *testing.T) {
 	conflicts(CompleteHandover{Successor: "next"})
 	w.must(BeginHandover{"b"})
 	at := w.f.Handover().Index
-	w.refused(Header{}, Deposit{EntryID: "e1", Account: "ann", AmountCents: 500, Reference: "r1"}, storage.KindUnavailable, CodeHandedOver)
-	w.refused(Header{}, Sweep{Limit: 1}, storage.KindUnavailable, CodeHandedOver)
+	w.refused(Header{}, Deposit{EntryID: "e1", Account: "ann", AmountCents: 500, Reference: "r1"}, storage.KindUnavailable, errcode.HandedOver)
+	w.refused(Header{}, Sweep{Limit: 1}, storage.KindUnavailable, errcode.HandedOver)
 	conflicts(BeginHandover{"c"})
 	conflicts(CompleteHandover{"c", at, "next", "x", false})
 	conflicts(CompleteHandover{"b", at - 1, "next", "x", false})

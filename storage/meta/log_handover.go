@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -39,9 +40,6 @@ type CompleteHandover struct {
 	Forced    bool   `cbor:"5,keyasint,omitempty"` // accepts any Applied
 }
 
-// CodeHandedOver is the error code for a request that a [SiteHandover] prevents.
-const CodeHandedOver = "handed_over"
-
 const singleHandover = "handover"
 
 func (t *tx) beginHandover(_ Header, c BeginHandover) none {
@@ -49,14 +47,14 @@ func (t *tx) beginHandover(_ Header, c BeginHandover) none {
 	at := slices.IndexFunc(all, func(f Follower) bool { return f.Last.Standby && f.Last.Name == c.Name })
 	refuseMissingIf(at < 0)
 	if was := t.cache.handover; was.Index != 0 {
-		refuseIf(was.Log != all[at].Last.Log, storage.KindConflict, "conflict")
+		refuseIf(was.Log != all[at].Last.Log, storage.KindConflict, errcode.Conflict)
 		return none{}
 	}
 	return t.putHandover(SiteHandover{Name: c.Name, Log: all[at].Last.Log, Index: t.index, Date: t.now.Date})
 }
 
 func (t *tx) cancelHandover(_ Header, c CancelHandover) none {
-	refuseIf(t.cache.handover.Successor != "" && !c.Force, storage.KindConflict, "conflict")
+	refuseIf(t.cache.handover.Successor != "" && !c.Force, storage.KindConflict, errcode.Conflict)
 	t.Del(singletonKey(singleHandover))
 	t.reloadCache()
 	return none{}
@@ -66,11 +64,11 @@ func (t *tx) completeHandover(_ Header, c CompleteHandover) none {
 	refuseInvalidIf(c.Successor == "" || len(c.Successor)+len(c.Copy) > formerBytesMax, "cluster_id", "the id of a cluster")
 	h := t.cache.handover
 	isChosen := h.Index != 0 && h.Log == c.Log
-	refuseIf(!isChosen, storage.KindConflict, "conflict")
+	refuseIf(!isChosen, storage.KindConflict, errcode.Conflict)
 	lacksWrites := c.Applied < h.Index
-	refuseIf(lacksWrites && !c.Forced, storage.KindConflict, "conflict")
+	refuseIf(lacksWrites && !c.Forced, storage.KindConflict, errcode.Conflict)
 	isRepeated := h.Successor == c.Successor && h.Copy == c.Copy
-	refuseIf(h.Successor != "" && !isRepeated, storage.KindConflict, "conflict")
+	refuseIf(h.Successor != "" && !isRepeated, storage.KindConflict, errcode.Conflict)
 	h.Successor, h.Copy, h.Forced = c.Successor, c.Copy, c.Forced
 	return t.putHandover(h)
 }
@@ -93,7 +91,7 @@ func (t *tx) checkNotHandedOver(command Command) {
 	case ReportFollower, RemoveFollower, BeginHandover, CancelHandover, CompleteHandover:
 	case RecordActivity, ObserveCluster, TouchKeys, AddCounts, PassEvents:
 	default:
-		table.AbortOnError(setRefusalOp(opAdmit, refusalError(storage.KindUnavailable, CodeHandedOver, nil)))
+		table.AbortOnError(setRefusalOp(opAdmit, refusalError(storage.KindUnavailable, errcode.HandedOver, nil)))
 	}
 }
 

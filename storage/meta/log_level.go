@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -170,14 +171,6 @@ func MayPrecedeFloor(c Command) bool {
 	return false
 }
 
-// CodeUpgradeUnfinished is the error code for a command that needs a feature level which the
-// cluster has not reached yet.
-const CodeUpgradeUnfinished = "upgrade_unfinished"
-
-// CodeNewerLevel is the error code for metadata that a newer program wrote, at a feature level that this
-// program does not support.
-const CodeNewerLevel = "newer_level"
-
 // RequiredLevel returns the feature level that the cluster must have reached before c may be proposed.
 func RequiredLevel(c Command) Level { return commandSpec(c).requiredLevel(c) }
 
@@ -241,7 +234,7 @@ func (f *FSM) checkLevelSupported(r table.Reader) error {
 			return
 		}
 		table.AbortOnError(&storage.Error{
-			Op: "meta.checkLevelSupported", Kind: storage.KindConflict, Code: CodeNewerLevel,
+			Op: "meta.checkLevelSupported", Kind: storage.KindConflict, Code: errcode.NewerLevel,
 			Text: fmt.Sprintf("this state is at cluster level %d, but this version supports levels up to %d: use %s", level, f.KnownLevel(), versionForLevel(r, level)),
 		})
 	})

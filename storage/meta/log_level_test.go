@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -98,7 +99,7 @@ func TestNewerStateIsRefused(t *testing.T) {
 	check := func(what string, err error) {
 		t.Helper()
 		e, _ := errors.AsType[*storage.Error](err)
-		if e == nil || e.Code != CodeNewerLevel || e.Kind != storage.KindConflict || !strings.Contains(e.Text, "use ringbin 1.7") {
+		if e == nil || e.Code != errcode.NewerLevel || e.Kind != storage.KindConflict || !strings.Contains(e.Text, "use ringbin 1.7") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -134,7 +135,7 @@ func TestFieldWaitsForItsLevel(t *testing.T) {
 	knows.Level = LevelMembers
 	equal(t, "needed without the field", RequiredLevel(PutNode{Node: testNode("n4", 1)}), LevelReleased)
 	equal(t, "needed with it", RequiredLevel(PutNode{Node: knows}), LevelMembers)
-	w.refused(Header{}, PutNode{Node: knows}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, PutNode{Node: knows}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 
 	w.must(w.raise(LevelMembers))
 	w.refused(Header{}, PutNode{Node: testNode("n4", 1)}, storage.KindForbidden, "old_version")
@@ -156,7 +157,7 @@ func TestCommandWaitsForItsLevel(t *testing.T) {
 		return r
 	}
 	w.must(w.raise(2))
-	if r := carryOut(); r.Err == nil || r.Err.Kind != storage.KindUnavailable || r.Err.Code != CodeUpgradeUnfinished {
+	if r := carryOut(); r.Err == nil || r.Err.Kind != storage.KindUnavailable || r.Err.Code != errcode.UpgradeUnfinished {
 		t.Errorf("below its level: %+v", r)
 	}
 	w.must(w.raise(3))

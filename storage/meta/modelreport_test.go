@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // modelReports is the part of the model for reports of abuse and blocked targets.
@@ -42,7 +43,7 @@ func (m *model) shows(i Item) (cid storage.CID, shown bool) {
 
 func (m *model) carryOutReport(c Command) modelResult {
 	if !m.limits {
-		return modelResult{code: CodeUpgradeUnfinished}
+		return modelResult{code: errcode.UpgradeUnfinished}
 	}
 	switch c := c.(type) {
 	case AddReport:

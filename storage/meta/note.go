@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -161,7 +162,7 @@ func (t *tx) requireNoteIDsNeverIssued(n Note) {
 	for _, id := range []string{n.Hash, n.Code} {
 		t.requireIDNeverIssued(id)
 	}
-	refuseIf(n.Hash == n.Code, storage.KindConflict, "id_taken")
+	refuseIf(n.Hash == n.Code, storage.KindConflict, errcode.IDTaken)
 }
 
 // putNote stores a note and the reference to its content. `was` is the note before the change, or nil for a
@@ -191,7 +192,7 @@ func (t *tx) requireOwnNote(hash, account string, admin bool) Note {
 	case !ok || n.Forgotten(t.now.Date, t.cache.settings.PasteWizard.ExpiredKeepDays) || !own && n.Privacy == PrivacyPrivate:
 		refuseMissingIf(true)
 	case !own:
-		refuse(storage.KindForbidden, "not_owner", nil)
+		refuse(storage.KindForbidden, errcode.NotOwner, nil)
 	}
 	return n
 }

@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -32,14 +33,14 @@ type NoteContent struct {
 func (t *tx) requireNoteReadable(n Note) {
 	switch {
 	case n.Burned != 0:
-		refuse(storage.KindGone, "note_burned", nil)
+		refuse(storage.KindGone, errcode.NoteBurned, nil)
 	case n.Expired(t.now.Date):
-		refuse(storage.KindGone, "note_expired", nil)
+		refuse(storage.KindGone, errcode.NoteExpired, nil)
 	}
 }
 
 func refuseStaleRevision(n Note) {
-	refuse(storage.KindConflict, "revision_changed", map[string]any{"revision": int64(n.Revision)})
+	refuse(storage.KindConflict, errcode.RevisionChanged, map[string]any{"revision": int64(n.Revision)})
 }
 
 func (t *tx) editNote(h Header, c EditNote) Note {

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -300,7 +301,7 @@ func (t *tx) putObject(h Header, c PutObject) ObjectWritten {
 	}
 	content, known := t.requireContentAllowed(c.CID, c.Receipts)
 	if seen != nil && !t.client(h).Decide(nil, access.To(access.Replace, b.Name, c.Key)).Allowed {
-		refuseIf(!c.hasContentOf(*old), storage.KindForbidden, codeAppendOnly)
+		refuseIf(!c.hasContentOf(*old), storage.KindForbidden, errcode.AppendOnly)
 		return b.objectWrittenResult(*old) // same content: succeed, since this may be a retry after a lost answer
 	}
 	t.checkEncryption(b, c.Encryption)
@@ -368,7 +369,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 		mode = c.FromEncryption.Mode
 	}
 	b := t.requireUploadAccess(h, c.Bucket, c.Key, mode, c.Properties)
-	refuseIf(b.Account != from.Account && t.client(h).System, storage.KindForbidden, codeDenied)
+	refuseIf(b.Account != from.Account && t.client(h).System, storage.KindForbidden, errcode.AccessDenied)
 	if known, ok := t.storedS3Result(c.Call); ok {
 		return known
 	}
@@ -378,12 +379,12 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	if c.FromVersion == "" {
 		source = t.objectUnlessExpired(from, source)
 	}
-	refuseIf(source == nil || source.Marker, storage.KindNotFound, "no_such_key")
+	refuseIf(source == nil || source.Marker, storage.KindNotFound, errcode.NoSuchKey)
 	// All copies that share an upload are charged to one account, so a copy for another needs a twin of it. That writes a
 	// row for each part, and is offered only to teams.
 	needsTwin := b.Account != from.Account && source.Upload != "" && c.Content == nil
-	refuseIf(needsTwin && len(from.Members)+len(b.Members) == 0, storage.KindInvalid, "other_owner")
-	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption), storage.KindConflict, "source_changed")
+	refuseIf(needsTwin && len(from.Members)+len(b.Members) == 0, storage.KindInvalid, errcode.OtherOwner)
+	refuseIf(source.ETag != c.FromETag || source.Modified != c.FromModified || !source.Encryption.Equal(c.FromEncryption), storage.KindConflict, errcode.SourceChanged)
 	if from.Transfer != nil && source.Upload != "" {
 		t.moveParts(from, source)
 	}
@@ -409,7 +410,7 @@ func (t *tx) copyObject(h Header, c CopyObject) ObjectWritten {
 	if c.Content != nil {
 		content, known = t.requireContentAllowed(o.CID, c.Content.Receipts)
 	}
-	refuseIf(content.Blocked || o.TakenDown, storage.KindForbidden, "content_blocked")
+	refuseIf(content.Blocked || o.TakenDown, storage.KindForbidden, errcode.ContentBlocked)
 	t.checkObjectQuota(b, storedBytes(o.CID), &o, replaced)
 	return t.writeObject(b, old, replaced, o, c.Call, func(was *heldContent) {
 		t.addContentRef(b.objectContentRef(o.Key, o), content, known, was)
@@ -503,7 +504,7 @@ func (t *tx) checkDeletion(h Header, b Bucket, d ObjectDeletion, o *Object, bypa
 	if d.Version == "" {
 		seen = t.objectUnlessExpired(b, o)
 	}
-	t.require(t.admittedClient(h).Decide(&b, access.To(access.DeleteObject, b.Name, d.Key).OfVersion(d.Version)), codeDenied)
+	t.require(t.admittedClient(h).Decide(&b, access.To(access.DeleteObject, b.Name, d.Key).OfVersion(d.Version)), errcode.AccessDenied)
 	t.checkDeletionMatch(b, d, seen)
 	t.checkVersionRole(b, d, o)
 	if d.Import != nil {

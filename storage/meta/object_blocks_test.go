@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // TestBlockFlags checks each combination of the four flags.
@@ -51,9 +52,9 @@ func TestOwnership(t *testing.T) {
 		return err == nil && s.Bucket.Shows("", s.Object, "")
 	}
 
-	w.refused(Header{}, CreateBucket{Name: "two", Account: "ann", Public: true, Ownership: OwnershipEnforced}, storage.KindInvalid, CodePublicACL)
+	w.refused(Header{}, CreateBucket{Name: "two", Account: "ann", Public: true, Ownership: OwnershipEnforced}, storage.KindInvalid, errcode.PublicBucketACL)
 	w.must(UpdateBucket{Name: "one", Public: new(true)})
-	w.refused(Header{}, set(OwnershipEnforced), storage.KindInvalid, CodePublicACL)
+	w.refused(Header{}, set(OwnershipEnforced), storage.KindInvalid, errcode.PublicBucketACL)
 	w.must(UpdateBucket{Name: "one", Public: new(false)})
 	w.must(set(OwnershipEnforced))
 	equal(t, "public while ACLs are disabled", isPublic(), false)
@@ -63,17 +64,17 @@ func TestOwnership(t *testing.T) {
 		UpdateObject{Bucket: "one", Key: "a", Access: new(AccessPublic)},
 		BeginUpload{ID: "u", Bucket: "one", Key: "b", Properties: public.Properties},
 	} {
-		w.refused(Header{}, c, storage.KindInvalid, CodeACLsDisabled)
+		w.refused(Header{}, c, storage.KindInvalid, errcode.ACLsDisabled)
 	}
 
 	policy := func(acts Actions) Command {
 		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Actions: acts}}}
 	}
 	w.must(policy(ActionAdd))
-	w.refused(Header{}, set(OwnershipWriter), storage.KindInvalid, CodeForeignWriters)
+	w.refused(Header{}, set(OwnershipWriter), storage.KindInvalid, errcode.ForeignWriters)
 	w.must(policy(ActionGet))
 	w.must(set(OwnershipPreferred))
-	w.refused(Header{}, policy(ActionAdd), storage.KindInvalid, CodeForeignWriters)
+	w.refused(Header{}, policy(ActionAdd), storage.KindInvalid, errcode.ForeignWriters)
 	equal(t, "public again", isPublic(), true)
 	w.sound(t)
 }
@@ -95,5 +96,5 @@ func TestInitialOwnership(t *testing.T) {
 	}
 	w.must(CreateBucket{Name: "two", Account: "ann", Ownership: OwnershipWriter})
 	w.must(UpdateBucket{Name: "two", Ownership: new(OwnershipWriter)})
-	w.refused(Header{}, policy("two"), storage.KindInvalid, CodeForeignWriters)
+	w.refused(Header{}, policy("two"), storage.KindInvalid, errcode.ForeignWriters)
 }

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -202,9 +203,6 @@ func IsBucketName(name string) bool {
 		strings.Contains(edge, name[:1]) && strings.Contains(edge, name[len(name)-1:])
 }
 
-// codeBucketState is the error code for a change that would leave a bucket with object locks but without versioning.
-const codeBucketState = "bucket_state"
-
 // codeConfigChanged is the error code for a conditional change of a configuration that another client has changed.
 const codeConfigChanged = "configuration_changed"
 
@@ -259,7 +257,7 @@ func (t *tx) putBucket(b Bucket) { table.Put(t, bucketKey(b.Name), b) }
 
 func (t *tx) requireBucket(name string) Bucket {
 	b, ok := buckets.Get(t, name)
-	refuseIf(!ok, storage.KindNotFound, "no_such_bucket")
+	refuseIf(!ok, storage.KindNotFound, errcode.NoSuchBucket)
 	return b
 }
 
@@ -268,18 +266,18 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 	for _, actions := range c.Needs() {
 		requireByPolicies(t.client(h).Decide(nil, access.To(actions, c.Name, "")))
 	}
-	t.require(t.client(h).Decide(nil, access.To(access.Enter, c.Name, "")), codeDenied)
+	t.require(t.client(h).Decide(nil, access.To(access.Enter, c.Name, "")), errcode.AccessDenied)
 	refuseInvalidIf(c.Name == "" || len(c.Name) > bucketNameMax || strings.IndexByte(c.Name, 0) >= 0, "name", "1 to 63 bytes without NUL")
 	t.requireLiveAccount(c.Account)
 	old, taken := buckets.Get(t, c.Name)
 	if taken {
-		refuseIf(old.Account == c.Account, storage.KindConflict, "bucket_owned")
-		refuse(storage.KindConflict, "bucket_exists", nil)
+		refuseIf(old.Account == c.Account, storage.KindConflict, errcode.BucketOwned)
+		refuse(storage.KindConflict, errcode.BucketExists, nil)
 	}
 	own := accountBucketsPrefix(c.Account)
 	has := table.Keys(t, own, table.PrefixEnd(own), BucketsMax)
 	if len(has) == BucketsMax {
-		refuse(storage.KindInvalid, CodeTooManyBuckets, map[string]any{"limit": int64(BucketsMax)})
+		refuse(storage.KindInvalid, errcode.TooManyBuckets, map[string]any{"limit": int64(BucketsMax)})
 	}
 	b := Bucket{Name: c.Name, Account: c.Account, Created: t.now.Date, Public: c.Public, AnyHost: c.AnyHost, Ownership: c.Ownership}
 	b.InitialOwnership = c.Ownership != OwnershipUnset
@@ -309,8 +307,8 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 		b.Encryption = *c.Encryption
 	}
 	if c.Public != nil {
-		refuseIf(*c.Public && b.Ownership == OwnershipEnforced, storage.KindInvalid, CodeACLsDisabled)
-		refuseIf(*c.Public && b.Block.Has(BlockPublicACLs), storage.KindForbidden, codePublicBlocked)
+		refuseIf(*c.Public && b.Ownership == OwnershipEnforced, storage.KindInvalid, errcode.ACLsDisabled)
+		refuseIf(*c.Public && b.Block.Has(BlockPublicACLs), storage.KindForbidden, errcode.PublicBlocked)
 		b.Public, b.AnyHost = *c.Public, c.AnyHost
 	}
 	if c.Ownership != nil {
@@ -330,15 +328,15 @@ func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	}
 	if c.Versioning != nil {
 		refuseInvalidIf(*c.Versioning != VersionsEnabled && *c.Versioning != VersionsSuspended, "versioning", "enabled or suspended")
-		refuseIf(b.Lock.On && *c.Versioning != VersionsEnabled, storage.KindConflict, codeBucketState)
+		refuseIf(b.Lock.On && *c.Versioning != VersionsEnabled, storage.KindConflict, errcode.BucketState)
 		b.Versioning = *c.Versioning
 	}
 	if c.Lock != nil {
 		l := *c.Lock
-		refuseIf(b.Versioning != VersionsEnabled, storage.KindConflict, codeBucketState)
+		refuseIf(b.Versioning != VersionsEnabled, storage.KindConflict, errcode.BucketState)
 		refuseInvalidIf(!l.On || l.Mode > LockCompliance || (l.Mode == LockNone) != (l.Days == 0), "lock", "a mode with days")
 		if days := t.cache.settings.LockDays(); l.Days < 0 || l.Days > days {
-			refuse(storage.KindInvalid, "retention_days", map[string]any{"days": days})
+			refuse(storage.KindInvalid, errcode.RetentionDays, map[string]any{"days": days})
 		}
 		b.Lock = l
 	}
@@ -371,7 +369,7 @@ func (t *tx) setLifecycleRules(b *Bucket, rules []ExpiryRule) {
 func (t *tx) deleteBucket(h Header, c DeleteBucket) Bucket {
 	b := t.requireManagedBucket(h, c.Name)
 	requireByPolicies(t.client(h).Decide(&b, access.To(access.DeleteBucket, b.Name, "")))
-	refuseIf(b.Objects+b.Versions > 0, storage.KindConflict, "bucket_not_empty")
+	refuseIf(b.Objects+b.Versions > 0, storage.KindConflict, errcode.BucketNotEmpty)
 	if b.Uploads > 0 {
 		t.scheduleRemoval(t.now.Settled, dueBucket, encodeBucketNumber(b.Number))
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -59,14 +60,14 @@ func (m ObjectMatch) checkLimits() {
 }
 
 func requirePrecondition(holds bool) {
-	refuseIf(!holds, storage.KindPrecondition, "precondition_failed")
+	refuseIf(!holds, storage.KindPrecondition, errcode.PreconditionFailed)
 }
 
 // check refuses a change if the object does not meet its condition. o is nil if there is no object.
 func (m ObjectMatch) check(o *Object) {
 	c := m.conditions()
 	if o == nil {
-		refuseIf(m.ETag != "" || c.Exists || len(c.ETags) > 0, storage.KindNotFound, "no_such_key")
+		refuseIf(m.ETag != "" || c.Exists || len(c.ETags) > 0, storage.KindNotFound, errcode.NoSuchKey)
 		return
 	}
 	requirePrecondition(!m.Absent && (m.ETag == "" || m.ETag == o.ETag))

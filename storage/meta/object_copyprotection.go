@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // Clients rename an object, and change its metadata, by copying it. So a copy keeps the private ACL and the encryption
@@ -37,7 +38,7 @@ type ProtectUpload struct {
 	// Private has no effect if the upload began with an ACL.
 	Private bool `cbor:"2,keyasint,omitempty"`
 	// Encryption has no effect if the upload is encrypted. All parts have the same encryption, so the command is refused
-	// with [CodeEncryptionRequired] if the upload has had an unencrypted one.
+	// with [errcode.EncryptionRequired] if the upload has had an unencrypted one.
 	Encryption Encryption `cbor:"3,keyasint,omitzero"`
 }
 
@@ -45,7 +46,7 @@ func (t *tx) protectUpload(h Header, c ProtectUpload) none {
 	u, b := t.requireUnfinishedUpload(h, c.Upload, access.PutObject)
 
 	if !c.Encryption.IsZero() && u.Encryption.IsZero() {
-		refuseIf(u.Revision != 0, storage.KindConflict, CodeEncryptionRequired)
+		refuseIf(u.Revision != 0, storage.KindConflict, errcode.EncryptionRequired)
 		t.checkEncryption(b, c.Encryption)
 		u.Encryption = c.Encryption
 	}

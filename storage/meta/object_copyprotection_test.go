@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func TestCopyOfObjectThatBecamePrivate(t *testing.T) {
@@ -69,7 +70,7 @@ func TestProtectingAnUploadNeedsTheRightToChangeIt(t *testing.T) {
 	w.must(BeginUpload{ID: "u", Bucket: "one", Key: "a"})
 	protect := ProtectUpload{Upload: "u", Private: true}
 
-	w.refused(w.s3Key("reads", []string{S3Read}, nil), protect, storage.KindForbidden, codeDenied)
+	w.refused(w.s3Key("reads", []string{S3Read}, nil), protect, storage.KindForbidden, errcode.AccessDenied)
 	w.mustAs(w.s3Key("writes", []string{S3Write}, nil), protect)
 	w.sound(t)
 }

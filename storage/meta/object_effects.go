@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -65,7 +66,7 @@ func (r ObjectRights) checkScopes(bucket string, p ObjectProperties, existing bo
 	default:
 		text = "Making an object public requires a key with the scope write"
 	}
-	return setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text})
+	return setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: text})
 }
 
 // NewVersion describes a client's write of an object or a delete marker.
@@ -81,7 +82,7 @@ type NewVersion struct {
 func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
 	q := access.To(access.Remove, b.Name, v.Key)
 	deletes := v.Client.Decide(nil, q).Allowed
-	refuseIf(v.Marker && b.Versioning != VersionsNever && !deletes, storage.KindForbidden, codeAppendOnly)
+	refuseIf(v.Marker && b.Versioning != VersionsNever && !deletes, storage.KindForbidden, errcode.AppendOnly)
 	if b.Versioning != VersionsSuspended {
 		return
 	}
@@ -98,7 +99,7 @@ func (v NewVersion) check(r table.Reader, b Bucket, level Level) {
 	requireNotDenied(erases)
 	if null != current {
 		table.AbortOnError(&storage.Error{
-			Kind: storage.KindForbidden, Code: codeDenied,
+			Kind: storage.KindForbidden, Code: errcode.AccessDenied,
 			Text: "Versioning is suspended, so this write would erase the old version null. Enable versioning, or use a key that can delete versions",
 		})
 	}

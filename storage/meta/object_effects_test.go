@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // TestEffectsOfCommands checks that Apply asks for the permission for each effect from Level4 on, and not before.
 func TestEffectsOfCommands(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[Level]string{Level3: "", Level4: codeDenied} {
+	for level, want := range map[Level]string{Level3: "", Level4: errcode.AccessDenied} {
 		w := newStore(t)
 		w.must(w.raise(level))
 		puts := w.s3Key("p", []string{S3Put}, nil)
@@ -43,7 +44,7 @@ func TestOverwritingAHiddenNullVersion(t *testing.T) {
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
 	w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "hidden"}}})
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)})
-	equal(t, "append", w.refusal(w.s3Key("a", []string{S3Append}, nil), w.object("hidden", 100)), codeDenied)
+	equal(t, "append", w.refusal(w.s3Key("a", []string{S3Append}, nil), w.object("hidden", 100)), errcode.AccessDenied)
 	equal(t, "put", w.refusal(w.s3Key("p", []string{S3Put}, nil), w.object("hidden", 100)), "")
 	w.sound(t)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // An encrypted object's content is its ciphertext, so nothing below the CID knows about encryption. Apply never sees a
@@ -121,23 +122,16 @@ type BucketEncryption struct {
 	BlocksClientKeys bool `cbor:"2,keyasint,omitempty"` // new objects cannot use SSE-C
 }
 
-// Error codes of writes whose encryption does not suit the bucket.
-const (
-	// CodeEncryptionRequired tells a node whose metadata was outdated to encrypt the object and propose it again.
-	CodeEncryptionRequired = "encryption_required"
-	CodeClientKeysBlocked  = "client_keys_blocked"
-)
-
 // checkEncryption refuses a new object or upload whose encryption is malformed, or not what the bucket requires.
 func (t *tx) checkEncryption(b Bucket, e Encryption) {
 	if t.restoring { // the object returns as it was stored
 		return
 	}
 	if e.IsZero() {
-		refuseIf(t.cache.settings.S3.Encryption.Requires(b), storage.KindConflict, CodeEncryptionRequired)
+		refuseIf(t.cache.settings.S3.Encryption.Requires(b), storage.KindConflict, errcode.EncryptionRequired)
 		return
 	}
 	known := e.Mode == WithClientKey && e.Master == 0 || e.Mode == WithClusterKey && e.Master >= 1 && e.Master <= int64(len(t.cache.masterKeys))
 	refuseInvalidIf(!known || len(e.Wrapped) == 0 || len(e.Wrapped) > wrappedKeyMax, "encryption", "a mode with a wrapped key")
-	refuseIf(e.Mode == WithClientKey && b.Encryption.BlocksClientKeys, storage.KindForbidden, CodeClientKeysBlocked)
+	refuseIf(e.Mode == WithClientKey && b.Encryption.BlocksClientKeys, storage.KindForbidden, errcode.ClientKeysBlocked)
 }

@@ -3,6 +3,8 @@ package meta
 import (
 	"fmt"
 	"testing"
+
+	"ringbin/storage/errcode"
 )
 
 func newEncryptingStore(t *testing.T) *world {
@@ -75,11 +77,11 @@ func TestBucketsGetTheirEncryption(t *testing.T) {
 		want    string
 	}{
 		{EncryptionRequested, BucketEncryption{}, Unencrypted, ""},
-		{EncryptionRequested, BucketEncryption{ByDefault: true}, Unencrypted, CodeEncryptionRequired},
+		{EncryptionRequested, BucketEncryption{ByDefault: true}, Unencrypted, errcode.EncryptionRequired},
 		{EncryptionRequested, BucketEncryption{ByDefault: true}, WithClientKey, ""},
-		{EncryptionAlways, BucketEncryption{}, Unencrypted, CodeEncryptionRequired},
+		{EncryptionAlways, BucketEncryption{}, Unencrypted, errcode.EncryptionRequired},
 		{EncryptionAlways, BucketEncryption{BlocksClientKeys: true}, WithClusterKey, ""},
-		{EncryptionOff, BucketEncryption{BlocksClientKeys: true}, WithClientKey, CodeClientKeysBlocked},
+		{EncryptionOff, BucketEncryption{BlocksClientKeys: true}, WithClientKey, errcode.ClientKeysBlocked},
 	} {
 		w := newEncryptingStore(t)
 		w.must(w.encryptedObject("old", 100, c.mode))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // subscribe creates a bucket of ann whose new objects are posted to the webhook "a".
@@ -34,7 +35,7 @@ func TestEventQueues(t *testing.T) {
 	w.subscribe("left")
 	w.subscribe("right")
 	w.putEmpty("left", "old")
-	w.refused(Header{}, PassEvents{Webhook: "a", Queues: []int64{1}}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, PassEvents{Webhook: "a", Queues: []int64{1}}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level4))
 	for n := range 3 {
 		w.putEmpty("left", fmt.Sprint("l", n))
@@ -94,7 +95,7 @@ func TestWebhookAccounts(t *testing.T) {
 	w.must(CreateAccount{ID: "kim", Email: "kim@example.com", Name: "Kim"})
 	w.subscribe("two")
 	only := func(id string) SetWebhook { return SetWebhook{Name: "a", URL: "u", Accounts: []string{id}} }
-	w.refused(Header{}, only("kim"), storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, only("kim"), storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level4))
 	w.refused(Header{}, only("unknown"), storage.KindInvalid, "invalid_parameter")
 	w.putEmpty("two", "open")

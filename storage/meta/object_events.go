@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -334,8 +335,8 @@ func (t *tx) checkEventRules(rules []EventRule) {
 		text += len(r.Webhook) + len(r.Prefix) + len(r.Suffix)
 		refuseInvalidIf(!r.Created && !r.Removed, "events", "objects that are written, deleted or both")
 		v, ok := webhooks.Get(t, r.Webhook)
-		refuseIf(!ok, storage.KindInvalid, "unknown_target")
-		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, CodeTargetDenied) // only a bucket's owner sets its rules
+		refuseIf(!ok, storage.KindInvalid, errcode.UnknownTarget)
+		refuseIf(!v.allowsAccount(t.actor.Account), storage.KindForbidden, errcode.TargetDenied) // only a bucket's owner sets its rules
 	}
 	refuseInvalidIf(len(rules) > RulesMax || text > RulesTextMax, "events", "at most 100 rules, with 4096 bytes of targets, prefixes and suffixes")
 }

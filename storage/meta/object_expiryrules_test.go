@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -82,7 +83,7 @@ func TestRulesOfLevel5(t *testing.T) {
 	w.must(w.raise(Level4))
 	for _, r := range []ExpiryRule{{Days: 1, Tags: []Tag{tagTmp}}, {Days: 1, MinBytes: 1}, {Days: 1, BelowBytes: 1}, {Date: dayMillis}, {OldKept: 2}} {
 		got := w.do(Header{}, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 1}, r}, Lock: &BucketLock{On: true, InDays: true}})
-		if got.Err == nil || got.Err.Code != CodeUpgradeUnfinished {
+		if got.Err == nil || got.Err.Code != errcode.UpgradeUnfinished {
 			t.Errorf("%+v: %+v", r, got)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -73,7 +74,7 @@ const HistoryMax = 2000
 func (f *FSM) FileHistory(bucket string, names []string) (h FileHistory, err error) {
 	err = f.viewSnapshot("FileHistory", func(r table.Reader) {
 		b, found := buckets.Get(r, bucket)
-		refuseIf(!found, storage.KindNotFound, "no_such_bucket")
+		refuseIf(!found, storage.KindNotFound, errcode.NoSuchBucket)
 
 		var last []FileVersion
 		var name string

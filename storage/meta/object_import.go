@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -56,7 +57,7 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 	return table.Try(func() {
 		deny := func(refused bool, text string) {
 			if refused {
-				table.AbortOnError(setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: codeDenied, Text: text}))
+				table.AbortOnError(setRefusalOp(opCheckProperties, &storage.Error{Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: text}))
 			}
 		}
 		deny(!r.may(access.PutExtension, bucket, ""), "An import requires a key with the scope write for the whole bucket")
@@ -79,7 +80,7 @@ func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) err
 		return nil
 	}
 	return setRefusalOp(opCheckProperties, &storage.Error{
-		Kind: storage.KindForbidden, Code: codeDenied,
+		Kind: storage.KindForbidden, Code: errcode.AccessDenied,
 		Text: "Importing a version without the bucket's default retention requires a key with the scope backdate: run the import with the admin token",
 	})
 }
@@ -101,7 +102,7 @@ func hasOrigin(o *Object, id string) bool {
 }
 
 func (t *tx) requireMayImport(h Header, b Bucket, in *Import) {
-	t.require(clientOfActor(h.Actor).Decide(&b, access.To(access.Own, b.Name, "")), codeDenied)
+	t.require(clientOfActor(h.Actor).Decide(&b, access.To(access.Own, b.Name, "")), errcode.AccessDenied)
 	requireByPolicies(t.client(h).Decide(&b, access.To(access.PutExtension, b.Name, "")))
 	table.AbortOnError(in.Check(t.client(h).Rights, b.Name, t.now.Date))
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 const conflict = "precondition_failed"
@@ -117,8 +118,8 @@ func TestImportSparesWhatClientsWrote(t *testing.T) {
 func TestImportSparesAnOldNullVersion(t *testing.T) {
 	t.Parallel()
 	for want, change := range map[string]UpdateObject{
-		conflict:   {Tags: &[]Tag{{Key: "k"}}},
-		codeLocked: {Hold: new(true), Import: &Import{IfOrigin: "1"}},
+		conflict:             {Tags: &[]Tag{{Key: "k"}}},
+		errcode.ObjectLocked: {Hold: new(true), Import: &Import{IfOrigin: "1"}},
 	} {
 		w := newVersionedStore(t)
 		w.must(UpdateBucket{Name: "one", Lock: &BucketLock{On: true}})
@@ -139,9 +140,9 @@ func TestImportKeepsTimesAndLocks(t *testing.T) {
 	writes, backdates := w.s3Key("w", []string{S3Write}, nil), w.s3Key("b", []string{S3Write, S3Backdate}, nil)
 	then, passed := w.now-100*dayMillis, ObjectLock{Mode: LockCompliance, Until: w.now - dayMillis}
 
-	equal(t, "with the scope put", w.code(w.s3Key("p", []string{S3Put}, nil), w.imported(Import{Origin: "1"})), codeDenied)
-	equal(t, "with a prefix", w.code(w.s3Key("x", []string{S3Write}, []string{"one/a"}), w.imported(Import{Origin: "1"})), codeDenied)
-	equal(t, "a time without the scope", w.code(writes, w.imported(Import{Origin: "1", Modified: then})), codeDenied)
+	equal(t, "with the scope put", w.code(w.s3Key("p", []string{S3Put}, nil), w.imported(Import{Origin: "1"})), errcode.AccessDenied)
+	equal(t, "with a prefix", w.code(w.s3Key("x", []string{S3Write}, []string{"one/a"}), w.imported(Import{Origin: "1"})), errcode.AccessDenied)
+	equal(t, "a time without the scope", w.code(writes, w.imported(Import{Origin: "1", Modified: then})), errcode.AccessDenied)
 	equal(t, "a future time", w.code(backdates, w.imported(Import{Origin: "1", Modified: w.now + 2*dayMillis})), "invalid_parameter")
 	w.mustAs(backdates, w.imported(Import{Origin: "1", Modified: then}))
 	o := readVersion(w, "a", "")
@@ -154,7 +155,7 @@ func TestImportKeepsTimesAndLocks(t *testing.T) {
 		return CompleteUpload{Upload: "u", Revision: 1, Parts: 1, Size: 100, ETag: "aa-1", Import: in}
 	}
 	equal(t, "without the origin", w.code(writes, complete(nil)), "invalid_parameter")
-	equal(t, "an ETag without the scope", w.code(writes, complete(&Import{Origin: "2", IfOrigin: "1", ETag: "bb-7"})), codeDenied)
+	equal(t, "an ETag without the scope", w.code(writes, complete(&Import{Origin: "2", IfOrigin: "1", ETag: "bb-7"})), errcode.AccessDenied)
 	equal(t, "an ETag like an MD5", w.code(backdates, complete(&Import{Origin: "2", IfOrigin: "1", ETag: "bb"})), "invalid_parameter")
 	for range 2 { // a retry gets the same result
 		w.mustAs(backdates, complete(&Import{Origin: "2", IfOrigin: "1", ETag: "bb-7", Modified: then}))
@@ -203,7 +204,7 @@ func TestOnlyBackdateSkipsADefaultRetention(t *testing.T) {
 	w.must(w.raise(Level6))
 	w.must(CreateBucket{Name: "new", Account: "ann", Lock: true})
 	writes, backdates := w.s3Key("w", []string{S3Write}, nil), w.s3Key("b", []string{S3Write, S3Backdate}, nil)
-	for bucket, want := range map[string]string{"one": "", "new": codeDenied} {
+	for bucket, want := range map[string]string{"one": "", "new": errcode.AccessDenied} {
 		w.must(UpdateBucket{Name: bucket, Lock: &BucketLock{On: true, Mode: LockCompliance, Days: 9}})
 		put := func(key string, lock ObjectLock) PutObject {
 			c := w.imported(Import{Origin: "1"})

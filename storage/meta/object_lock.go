@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -40,12 +41,12 @@ func (t *tx) checkRetention(l ObjectLock, imported bool) {
 	}
 	days := t.cache.settings.LockDays()
 	if l.Until <= t.now.Date && !imported || l.Until > t.now.Date+days*dayMillis {
-		refuse(storage.KindInvalid, "retain_until", map[string]any{"days": days})
+		refuse(storage.KindInvalid, errcode.RetainUntil, map[string]any{"days": days})
 	}
 }
 
 // requireObjectLock refuses the command unless object locks are enabled in the bucket.
-func (b Bucket) requireObjectLock() { refuseIf(!b.Lock.On, storage.KindInvalid, "no_object_lock") }
+func (b Bucket) requireObjectLock() { refuseIf(!b.Lock.On, storage.KindInvalid, errcode.NoObjectLock) }
 
 // checkLock refuses the command if it locks a new object version in a bucket without object locks, or with an
 // invalid mode or retention date.
@@ -130,9 +131,9 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	if c.Version == "" {
 		o = t.objectUnlessExpired(b, o)
 	}
-	refuseIf(o == nil && c.Version != "", storage.KindNotFound, "no_such_version")
-	refuseIf(o == nil, storage.KindNotFound, "no_such_key")
-	refuseIf(o.Marker, storage.KindConflict, "is_marker")
+	refuseIf(o == nil && c.Version != "", storage.KindNotFound, errcode.NoSuchVersion)
+	refuseIf(o == nil, storage.KindNotFound, errcode.NoSuchKey)
+	refuseIf(o.Marker, storage.KindConflict, errcode.IsMarker)
 	t.requireMayChange(h, b, o, access.Replace)
 	c.Match.check(o)
 	t.checkProperties(h, b, c.RequestedProperties(), true)
@@ -152,7 +153,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 	}
 	if c.Hold != nil {
 		b.requireObjectLock()
-		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
+		refuseIf(was.Hold && !*c.Hold && !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, errcode.ObjectLocked)
 		o.Properties.Lock.Hold = *c.Hold
 	}
 	if c.Tags != nil {
@@ -183,7 +184,7 @@ func (t *tx) updateObject(h Header, c UpdateObject) ObjectWritten {
 // Shortening it or changing its mode is allowed only in governance mode, and needs the right to bypass the lock.
 func (t *tx) setRetention(h Header, b Bucket, o *Object, l ObjectLock, bypass bool) {
 	if was := o.Properties.Lock; was.resistsChangeTo(l, t.now.Settled) {
-		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
+		refuseIf(was.Mode == LockCompliance || !bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, errcode.ObjectLocked)
 	}
 	o.Properties.Lock.Mode, o.Properties.Lock.Until = l.Mode, l.Until
 }

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -46,13 +47,6 @@ func (r MemberRole) right() access.Right {
 
 // MembersMax limits the members of a bucket, whose record is rewritten with every write of an object.
 const MembersMax = 100
-
-// Error codes about members.
-const (
-	CodeTooManyMembers = "too_many_members"
-	CodeTooManyShares  = "too_many_shares" // the member has [BucketsMax] buckets
-	CodeOwnerAsMember  = "owner_as_member"
-)
 
 // SetMembers gives each of the members its role, and removes those with NoRole. Others stay. Besides the owner and the
 // operator, a member can send it to remove itself. Applying it returns nothing.
@@ -141,7 +135,7 @@ func (t *tx) setMembers(h Header, c SetMembers) none {
 	}
 	for _, m := range c.Members {
 		refuseInvalidIf((m.Account == "") == (m.Group == "") || m.Role > Writer, "members", "an account or a group, with a role")
-		refuseIf(m.Account == b.Account, storage.KindConflict, CodeOwnerAsMember)
+		refuseIf(m.Account == b.Account, storage.KindConflict, errcode.OwnerAsMember)
 		if !slices.ContainsFunc(b.Members, m.Is) {
 			t.checkNewMember(b, m)
 		}
@@ -150,15 +144,15 @@ func (t *tx) setMembers(h Header, c SetMembers) none {
 			b.Members = append(b.Members, m)
 		}
 	}
-	refuseIf(len(b.Members) > MembersMax, storage.KindConflict, CodeTooManyMembers)
+	refuseIf(len(b.Members) > MembersMax, storage.KindConflict, errcode.TooManyMembers)
 	b.admitForeignWriters()
 	buckets.put(t, b)
 	return none{}
 }
 
 func (t *tx) checkNewMember(b Bucket, m Member) {
-	refuseIf(m.Role == NoRole, storage.KindConflict, CodeNotMember)
-	refuseIf(hasRows(t, m.bucketsPrefix(), BucketsMax), storage.KindConflict, CodeTooManyShares)
+	refuseIf(m.Role == NoRole, storage.KindConflict, errcode.NotAMember)
+	refuseIf(hasRows(t, m.bucketsPrefix(), BucketsMax), storage.KindConflict, errcode.TooManyShares)
 	t.requireLiveAccount(b.Account)
 	if m.Group != "" {
 		t.requireGroup(m.Group)

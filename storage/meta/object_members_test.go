@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -82,10 +83,10 @@ func TestWriterCannotEraseOrConfigure(t *testing.T) {
 		TransferBucket{"one", "bob"},
 		CreateGroup{Group{Name: "g"}},
 	} {
-		equal(t, fmt.Sprintf("%T", c), w.code(bob, c), codeDenied)
+		equal(t, fmt.Sprintf("%T", c), w.code(bob, c), errcode.AccessDenied)
 	}
 	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: denyOf(access.PutObject, 0)})
-	equal(t, "under a Deny", w.code(bob, w.object("new", 1)), codeDenied)
+	equal(t, "under a Deny", w.code(bob, w.object("new", 1)), errcode.AccessDenied)
 	w.sound(t)
 }
 
@@ -94,7 +95,7 @@ func TestRolesLapse(t *testing.T) {
 	w, _ := newTeam(t)
 	w.must(CreateGroup{Group{"staff", "employees"}})
 	w.must(SetMembers{"one", []Member{{Group: "staff", Role: Writer}}})
-	equal(t, "by the operator", w.code(Header{}, ChangeGroup{Name: "staff", Add: []string{"bob"}}), CodeFollowsRole)
+	equal(t, "by the operator", w.code(Header{}, ChangeGroup{Name: "staff", Add: []string{"bob"}}), errcode.GroupFollowsRole)
 	logIn := func(unknown bool, roles ...string) {
 		w.must(AdmitIdentity{Issuer: "i", Subject: "s", KeyID: "sso", KeyHash: secret(99), Email: "bob@example.org", Roles: roles, RolesUnknown: unknown})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -18,7 +19,7 @@ import (
 // Old versions stay under the old name, behind a delete marker.
 
 // MoveObjects moves objects within a bucket. It overwrites nothing, and checks no quota, because it stores no further
-// content. If one move is refused, all are. Applying it returns an [ObjectsMoved].
+// content. If one move is refused, all are, and the error's detail "key" has its name. Applying it returns an [ObjectsMoved].
 type MoveObjects struct {
 	Bucket string       `cbor:"1,keyasint"`
 	Moves  []ObjectMove `cbor:"2,keyasint"`
@@ -78,15 +79,6 @@ type EarlierName struct {
 // MovesMax is the most moves in one command. Other commands wait while a node applies it.
 const MovesMax = 100
 
-// Error codes of [MoveObjects]. The detail "key" has the name that caused the refusal.
-const (
-	CodeNameTaken     = "name_taken"
-	CodeLocked        = codeLocked
-	CodeLeavesDeny    = "leaves_deny"    // a Deny statement names the object, but not its new name
-	CodeErasesVersion = "erases_version" // a lifecycle rule of the new name would do what the client may not
-	CodeWouldPublish  = "would_publish"  // see [MoveObjects].MayPublish
-)
-
 func refuseNameIf(is bool, kind storage.Kind, code, name string) {
 	if is {
 		refuse(kind, code, map[string]any{"key": name})
@@ -118,12 +110,12 @@ func (m *mover) checkNames(o Object, to string) {
 		m.client.DecideProperties(b, put, ObjectProperties{Tags: o.Properties.Tags, Access: o.Properties.Access}),
 	} {
 		if !d.Allowed {
-			refuse(storage.KindForbidden, codeDenied, d.Details())
+			refuse(storage.KindForbidden, errcode.AccessDenied, d.Details())
 		}
 	}
 
 	leavesDeny := b.Policy.DeniesOnlyFirst(b.Name+"/"+o.Key, b.Name+"/"+to)
-	refuseNameIf(leavesDeny, storage.KindConflict, CodeLeavesDeny, o.Key)
+	refuseNameIf(leavesDeny, storage.KindConflict, errcode.LeavesDeny, o.Key)
 }
 
 // check refuses the move of a current version, or returns its effects.
@@ -131,17 +123,17 @@ func (m *mover) check(o Object, to string) MoveCount {
 	b := &m.bucket
 	m.checkNames(o, to)
 	table.AbortOnError(m.client.Rights.checkScopes(b.Name, o.Properties.ACL(), false))
-	refuseNameIf(o.Properties.Lock.isInForce(m.settled), storage.KindConflict, CodeLocked, o.Key)
+	refuseNameIf(o.Properties.Lock.isInForce(m.settled), storage.KindConflict, errcode.ObjectLocked, o.Key)
 
 	moved := o
 	moved.Key, moved.Modified = to, m.date
 	gainsErasure := b.Versioning != VersionsNever && b.hasRuleOnlyFor(moved, o, ExpiryRule.erasesVersions)
-	refuseNameIf(gainsErasure && !m.client.mayEraseVersions(b, o.Key), storage.KindConflict, CodeErasesVersion, to)
+	refuseNameIf(gainsErasure && !m.client.mayEraseVersions(b, o.Key), storage.KindConflict, errcode.ErasesVersion, to)
 
 	if o.isPlaceholder() && strings.HasSuffix(to, "/") { // folders of one name merge
 		return MoveCount{Folders: 1}
 	}
-	refuseNameIf(m.isTaken(to), storage.KindConflict, CodeNameTaken, to)
+	refuseNameIf(m.isTaken(to), storage.KindConflict, errcode.NameTaken, to)
 
 	audience := b.audienceOf(to, o.Properties)
 	return MoveCount{
@@ -179,7 +171,7 @@ func (b *Bucket) hasRuleOnlyFor(o, other Object, isOfKind func(ExpiryRule) bool)
 
 // requireNoTransfer refuses moves while the account that is charged for an object depends on its name.
 func (b *Bucket) requireNoTransfer() {
-	refuseIf(b.Transfer != nil, storage.KindConflict, CodeTransferRunning)
+	refuseIf(b.Transfer != nil, storage.KindConflict, errcode.TransferRunning)
 }
 
 func (t *tx) moveObjects(h Header, c MoveObjects) (done ObjectsMoved) {
@@ -204,7 +196,7 @@ func (t *tx) moveObjects(h Header, c MoveObjects) (done ObjectsMoved) {
 		}
 
 		count := rules.check(*o, m.To)
-		refuseNameIf(count.Published > 0 && !c.MayPublish, storage.KindConflict, CodeWouldPublish, m.To)
+		refuseNameIf(count.Published > 0 && !c.MayPublish, storage.KindConflict, errcode.WouldPublish, m.To)
 		done.Count.Add(count)
 
 		t.moveDisplaced(b, m)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -108,7 +109,7 @@ func TestMoveIsRefusedAsAWhole(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)
 	w.putFiles("a", "b", "taken", "locked")
-	w.refused(asAnn, w.moveOf("a", "c"), storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(asAnn, w.moveOf("a", "c"), storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level8))
 	w.publishFolder("www/")
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled)})
@@ -116,19 +117,19 @@ func TestMoveIsRefusedAsAWhole(t *testing.T) {
 	w.must(UpdateObject{Bucket: "one", Key: "locked", Hold: new(true)})
 
 	for code, last := range map[string]MoveObjects{
-		CodeNameTaken:    w.moveOf("b", "taken"),
-		CodeLocked:       w.moveOf("locked", "d"),
-		CodeWouldPublish: w.moveOf("b", "www/b"),
+		errcode.NameTaken:    w.moveOf("b", "taken"),
+		errcode.ObjectLocked: w.moveOf("locked", "d"),
+		errcode.WouldPublish: w.moveOf("b", "www/b"),
 	} {
 		both := w.moveOf("a", "c")
 		both.Moves = append(both.Moves, last.Moves...)
 		w.refused(asAnn, both, storage.KindConflict, code)
 	}
-	w.refused(asBob, w.moveOf("a", "c"), storage.KindForbidden, codeDenied)
+	w.refused(asBob, w.moveOf("a", "c"), storage.KindForbidden, errcode.AccessDenied)
 	equal(t, "on request", w.move("b", "www/b"), MoveCount{Files: 1, Public: 1, Published: 1})
 
 	w.must(TransferBucket{Name: "one", To: "bob"})
-	w.refused(asBob, w.moveOf("a", "c"), storage.KindConflict, CodeTransferRunning)
+	w.refused(asBob, w.moveOf("a", "c"), storage.KindConflict, errcode.TransferRunning)
 }
 
 func TestMoveNeedsRightsOnBothNames(t *testing.T) {
@@ -141,11 +142,11 @@ func TestMoveNeedsRightsOnBothNames(t *testing.T) {
 		{Account: "bob", Prefix: "other/", Actions: ActionAdd | ActionDelete},
 	}})
 	for _, r := range []Rename{{"own/a", "read/b"}, {"read/a", "own/b"}, {"other/a", "own/b"}} {
-		w.refused(asBob, w.moveOf(r.From, r.To), storage.KindForbidden, codeDenied)
+		w.refused(asBob, w.moveOf(r.From, r.To), storage.KindForbidden, errcode.AccessDenied)
 	}
 
 	w.must(UpdateBucket{Name: "one", Versioning: new(VersionsEnabled), Rules: &[]ExpiryRule{{ID: "r", Prefix: "own/tmp/", Days: 1, OldDays: 1}}})
-	w.refused(asBob, w.moveOf("own/a", "own/tmp/a"), storage.KindConflict, CodeErasesVersion)
+	w.refused(asBob, w.moveOf("own/a", "own/tmp/a"), storage.KindConflict, errcode.ErasesVersion)
 	w.mustAs(asBob, w.moveOf("own/a", "own/b"))
 
 	w.now += 10 * dayMillis
@@ -181,7 +182,7 @@ func TestMoveMergesFolders(t *testing.T) {
 
 	w.putFiles("b/b/b/x")
 	_, err := w.f.PlanMoves(inPerson(asAnn), MoveQuery{Bucket: "one", Renames: Renames{{"b/b/", "b/"}}, Now: w.now})
-	equal(t, "a name that a repetition would move again", storage.CodeOf(err), CodeMovesAgain)
+	equal(t, "a name that a repetition would move again", storage.CodeOf(err), errcode.MovesAgain)
 }
 
 func TestMoveLeavesOldVersions(t *testing.T) {

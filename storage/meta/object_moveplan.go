@@ -9,6 +9,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -77,7 +78,7 @@ func (f *FSM) PlanMoves(c Client, q MoveQuery) (page MovePage, err error) {
 	settled := f.Times().Settled
 	err = f.viewSnapshot("PlanMoves", func(r table.Reader) {
 		b, found := buckets.Get(r, q.Bucket)
-		refuseIf(!found, storage.KindNotFound, "no_such_bucket")
+		refuseIf(!found, storage.KindNotFound, errcode.NoSuchBucket)
 		b.requireNoTransfer()
 
 		p := movePlanner{mover: mover{r: r, client: c, bucket: b, date: q.Now, settled: settled}, query: q}
@@ -123,21 +124,15 @@ func (p *movePlanner) addObjects() {
 			read++
 
 			m := ObjectMove{From: o.Key, To: rename.NewName(o.Key), ETag: o.ETag, Modified: o.Modified}
-			refuseNameIf(len(m.To) > ObjectKeyMax, storage.KindInvalid, CodeKeyTooLong, o.Key)
+			refuseNameIf(len(m.To) > ObjectKeyMax, storage.KindInvalid, errcode.KeyTooLong, o.Key)
 			_, movesAgain := p.query.Renames.Find(m.To)
-			refuseNameIf(movesAgain, storage.KindConflict, CodeMovesAgain, o.Key)
+			refuseNameIf(movesAgain, storage.KindConflict, errcode.MovesAgain, o.Key)
 			p.page.Count.Add(p.check(o, m.To))
 			p.page.Moves, p.page.Last = append(p.page.Moves, m), o.Key
 			return true
 		})
 	}
 }
-
-// Error codes of [FSM.PlanMoves], besides those of [MoveObjects].
-const (
-	CodeKeyTooLong = "key_too_long"
-	CodeMovesAgain = "moves_again" // the new name is selected too, so a repeated request would move the object again
-)
 
 // followingRecord is a displaced record of a name that is being moved.
 type followingRecord struct {

@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // Ownership is a bucket's object ownership control. The bucket's owner always owns all objects, so a value under which
@@ -30,18 +31,11 @@ func ParseOwnership(name string) (o Ownership, ok bool) {
 	return Ownership(max(i, 0)), i >= 0
 }
 
-// Error codes for changes that contradict a bucket's [Ownership].
-const (
-	CodeACLsDisabled   = "acls_disabled"
-	CodePublicACL      = "public_bucket_acl"
-	CodeForeignWriters = "foreign_writers"
-)
-
 // checkOwnership refuses a command after which the bucket's ownership control would be untrue.
 func (b Bucket) checkOwnership() {
 	refuseInvalidIf(b.Ownership > OwnershipWriter, "ownership", "0 to 3")
-	refuseIf(b.Ownership == OwnershipEnforced && b.Public, storage.KindInvalid, CodePublicACL)
-	refuseIf(b.hasForeignOwners(), storage.KindInvalid, CodeForeignWriters)
+	refuseIf(b.Ownership == OwnershipEnforced && b.Public, storage.KindInvalid, errcode.PublicBucketACL)
+	refuseIf(b.hasForeignOwners(), storage.KindInvalid, errcode.ForeignWriters)
 }
 
 // hasForeignOwners reports whether the ownership control would let a member or a guest own objects.

@@ -5,15 +5,12 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
 // The parsed statements of a policy are in the record of its bucket or key, so that one read gives a decision all that it
 // needs, from one point in the log.
-
-// CodeFactsNeeded is the error code for a command without [Header].Facts, if a policy tests them. The node then proposes
-// it again. So the log has clients' addresses only where they matter.
-const CodeFactsNeeded = "facts_needed"
 
 // Temporary describes the temporary credentials of a command, which act for the key in its [Actor].
 type Temporary struct {
@@ -71,10 +68,10 @@ func (b Bucket) lets(fits func(account string) bool, actions access.Actions) boo
 func (t *tx) checkBucketPolicy(b Bucket, p access.Policy) {
 	refuseInvalidIf(p.CheckLimits(access.PolicyBytesMax) != nil, "policy", "within the limits")
 	for _, s := range p {
-		refuseIf(s.IsPublic() && b.Block.Has(BlockPublicPolicy), storage.KindForbidden, codePublicBlocked)
+		refuseIf(s.IsPublic() && b.Block.Has(BlockPublicPolicy), storage.KindForbidden, errcode.PublicBlocked)
 		for _, account := range s.Accounts {
 			if _, ok := t.getAccount(account); !ok && account != access.Everybody {
-				table.AbortOnError(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+account))
+				table.AbortOnError(storage.Invalid("", errcode.InvalidGrants, "Principal", "there is no account "+account))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -51,7 +52,7 @@ func TestApplyDecidesAgain(t *testing.T) {
 		} {
 			for i, facts := range []*access.Facts{nil, {Known: true}, {Known: true, Secure: true}} {
 				h.Facts = facts
-				equal(t, fmt.Sprintf("%s: %T with %+v", layer, c, facts), w.refusal(h, c), []string{CodeFactsNeeded, codeDenied, ""}[i])
+				equal(t, fmt.Sprintf("%s: %T with %+v", layer, c, facts), w.refusal(h, c), []string{errcode.FactsNeeded, errcode.AccessDenied, ""}[i])
 			}
 		}
 		h.Temporary = &Temporary{KeyIndex: 1}
@@ -81,11 +82,11 @@ func TestDenyKeepsEveryVersion(t *testing.T) {
 		UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "old", OldDays: 1}}},
 		SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "bob", Actions: ActionDeleteVersions}}},
 	} {
-		equal(t, fmt.Sprint("command ", i), w.refusal(h, c), codeDenied)
+		equal(t, fmt.Sprint("command ", i), w.refusal(h, c), errcode.AccessDenied)
 	}
 	w.must(SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Policy: denyOf(0, access.DeleteObject)})
 	expire := UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{ID: "all", Days: 1}}}
-	equal(t, "under the bucket's Deny", w.refusal(w.s3Key("p", []string{S3Write}, nil), expire), codeDenied)
+	equal(t, "under the bucket's Deny", w.refusal(w.s3Key("p", []string{S3Write}, nil), expire), errcode.AccessDenied)
 }
 
 func TestDenyBlocksOnlyRulesForItsObjects(t *testing.T) {
@@ -106,17 +107,17 @@ func TestDenyBlocksOnlyRulesForItsObjects(t *testing.T) {
 		}
 		expect := func(what string, c Command, code string) { equal(t, layer+": "+what, w.refusal(h, c), code) }
 
-		expect("below level 7", rules(tmp), codeDenied)
+		expect("below level 7", rules(tmp), errcode.AccessDenied)
 		w.must(w.raise(Level7))
 		expect("another folder", rules(tmp), "")
-		expect("inside the folder", rules(tmp, kept), codeDenied)
-		expect("around the folder", rules(ExpiryRule{ID: "k", Prefix: "k", OldDays: 1}), codeDenied)
+		expect("inside the folder", rules(tmp, kept), errcode.AccessDenied)
+		expect("around the folder", rules(ExpiryRule{ID: "k", Prefix: "k", OldDays: 1}), errcode.AccessDenied)
 
 		w.must(rules(kept))
 		expect("beside the owner's rule", rules(kept, tmp), "")
-		expect("suspending under the owner's rule", UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)}, codeDenied)
+		expect("suspending under the owner's rule", UpdateBucket{Name: "one", Versioning: new(VersionsSuspended)}, errcode.AccessDenied)
 		kept.Days--
-		expect("shortening the owner's rule", rules(kept), codeDenied)
+		expect("shortening the owner's rule", rules(kept), errcode.AccessDenied)
 	}
 }
 

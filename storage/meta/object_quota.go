@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -13,14 +14,11 @@ type SetBucketQuota struct {
 	Bytes int64  `cbor:"2,keyasint,omitempty"` // 0: no quota
 }
 
-// CodeOperatorQuota is the error code for an owner's change of a bucket quota that the operator has set.
-const CodeOperatorQuota = "operator_quota"
-
 func (t *tx) setBucketQuota(h Header, c SetBucketQuota) Bucket {
 	refuseInvalidIf(c.Bytes < 0, "quota_bytes", "0 or more")
 	b := t.requireManagedBucket(h, c.Name, access.PutExtension)
 	operator := t.client(h).System
-	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, CodeOperatorQuota)
+	refuseIf(b.QuotaByOperator && !operator, storage.KindConflict, errcode.OperatorQuota)
 	b.QuotaBytes, b.QuotaByOperator = c.Bytes, operator && c.Bytes != 0
 	b.QuotaLimitsItems = c.Bytes != 0 && !b.isExemptAt(t.level())
 	t.putBucket(b)

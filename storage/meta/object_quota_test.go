@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -106,7 +107,7 @@ func TestBucketQuotaWithPartsFromBeforeIt(t *testing.T) {
 	w.must(BeginUpload{ID: "u", Bucket: "one", Key: "big"})
 	w.must(w.part("u", 1, 900))
 	w.must(w.part("u", 2, 900))
-	w.refused(Header{}, SetBucketQuota{Name: "one", Bytes: 1000}, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, SetBucketQuota{Name: "one", Bytes: 1000}, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level5))
 	w.must(SetBucketQuota{Name: "one", Bytes: 1000})
 	w.must(w.part("u", 2, 200))
@@ -121,10 +122,10 @@ func TestWhoSetsABucketQuota(t *testing.T) {
 	t.Parallel()
 	w, _ := newSharing(t)
 	w.must(w.raise(Level5))
-	w.refused(by("bob"), SetBucketQuota{Name: "one", Bytes: 1}, storage.KindForbidden, codeDenied)
+	w.refused(by("bob"), SetBucketQuota{Name: "one", Bytes: 1}, storage.KindForbidden, errcode.AccessDenied)
 	w.mustAs(by("ann"), SetBucketQuota{Name: "one", Bytes: 1})
 	w.must(SetBucketQuota{Name: "one", Bytes: 2})
-	w.refused(by("ann"), SetBucketQuota{Name: "one"}, storage.KindConflict, CodeOperatorQuota)
+	w.refused(by("ann"), SetBucketQuota{Name: "one"}, storage.KindConflict, errcode.OperatorQuota)
 	w.must(SetBucketQuota{Name: "one"})
 	w.mustAs(by("ann"), SetBucketQuota{Name: "one", Bytes: 3})
 }

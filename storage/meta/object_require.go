@@ -3,16 +3,11 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // Apply decides each command again, on the keys and policies at its place in the log. So a command is refused if its
 // right was revoked after it was proposed. The codes of refusals, and their order, are part of the hashed state.
-
-// Error codes for a client that lacks a right.
-const (
-	codeDenied     = "access_denied"
-	codeAppendOnly = "append_only" // the key can add objects, but not make this change
-)
 
 // client returns the sender of a command. It reads the key once for each command.
 func (t *tx) client(h Header) Client {
@@ -42,9 +37,10 @@ func (t *tx) client(h Header) Client {
 	return c
 }
 
-// requireFactsFor refuses a client's command that lacks the facts which a policy tests.
+// requireFactsFor refuses a client's command that lacks the facts which a policy tests. The node then proposes it
+// again. So the log has clients' addresses only where they matter.
 func (h Header) requireFactsFor(p access.Policy) {
-	refuseIf(h.Facts == nil && h.Actor.Key != "" && p.TestsFacts(), storage.KindForbidden, CodeFactsNeeded)
+	refuseIf(h.Facts == nil && h.Actor.Key != "" && p.TestsFacts(), storage.KindForbidden, errcode.FactsNeeded)
 }
 
 // requireBucketFor returns a bucket for which a client's command can be decided.
@@ -75,14 +71,14 @@ func (t *tx) require(d access.Decision, code string) {
 // requireByPolicies is for the effects that scopes and grants leave to another check.
 func requireByPolicies(d access.Decision) {
 	if d.RefusedByPolicy() {
-		refuse(storage.KindForbidden, codeDenied, d.Details())
+		refuse(storage.KindForbidden, errcode.AccessDenied, d.Details())
 	}
 }
 
 // requireNotDenied is for the effects that need no Allow.
 func requireNotDenied(d access.Decision) {
 	if d.Denied {
-		refuse(storage.KindForbidden, codeDenied, d.Details())
+		refuse(storage.KindForbidden, errcode.AccessDenied, d.Details())
 	}
 }
 
@@ -97,7 +93,7 @@ func (t *tx) requireUploadAccess(h Header, bucket, name string, mode EncryptionM
 // requireBucketAccess returns the bucket of a request on an object, and refuses the command unless it is allowed.
 func (t *tx) requireBucketAccess(h Header, q access.Request) Bucket {
 	b := t.requireBucketFor(h, q.Bucket)
-	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
+	t.require(t.admittedClient(h).Decide(&b, q), errcode.AccessDenied)
 	t.requireOwnerNotDeleted(b.Account)
 	return b
 }
@@ -106,11 +102,11 @@ func (t *tx) requireBucketAccess(h Header, q access.Request) Bucket {
 // and for names outside the key's scopes. All else is decided for each object.
 func (t *tx) requireDeletionAccess(h Header, cmd DeleteObjects) Bucket {
 	b, c := t.requireBucketFor(h, cmd.Bucket), t.admittedClient(h)
-	t.require(c.WithoutCredentials().Decide(&b, access.To(access.Enter, b.Name, "")), codeDenied)
-	t.require(c.Decide(nil, access.Request{Actions: access.DeleteObject, Extent: access.Anywhere}), codeDenied)
+	t.require(c.WithoutCredentials().Decide(&b, access.To(access.Enter, b.Name, "")), errcode.AccessDenied)
+	t.require(c.Decide(nil, access.Request{Actions: access.DeleteObject, Extent: access.Anywhere}), errcode.AccessDenied)
 	t.requireOwnerNotDeleted(b.Account)
 	for _, d := range cmd.Objects {
-		t.require(Client{Rights: c.Rights}.Decide(nil, access.To(access.DeleteObject, b.Name, d.Key)), codeDenied)
+		t.require(Client{Rights: c.Rights}.Decide(nil, access.To(access.DeleteObject, b.Name, d.Key)), errcode.AccessDenied)
 	}
 	return b
 }
@@ -119,9 +115,9 @@ func (t *tx) requireDeletionAccess(h Header, cmd DeleteObjects) Bucket {
 // client owns all of the bucket, and has each of the actions.
 func (t *tx) requireManagedBucket(h Header, name string, each ...access.Actions) Bucket {
 	b, c := t.requireBucketFor(h, name), t.client(h)
-	t.require(c.Decide(&b, access.To(access.Own, name, "")), codeDenied)
+	t.require(c.Decide(&b, access.To(access.Own, name, "")), errcode.AccessDenied)
 	for _, actions := range each {
-		t.require(c.Decide(&b, access.To(actions, name, "")), codeAppendOnly)
+		t.require(c.Decide(&b, access.To(actions, name, "")), errcode.AppendOnly)
 	}
 	return b
 }
@@ -136,13 +132,13 @@ func (t *tx) requireObjectReadable(h Header, b Bucket, name, version string, o *
 	if o == nil {
 		o = &Object{Key: name}
 	}
-	t.require(t.admittedClient(h).DecideRead(&b, *o, q), codeDenied)
+	t.require(t.admittedClient(h).DecideRead(&b, *o, q), errcode.AccessDenied)
 }
 
 // requireMayChange refuses a command unless the client's key may replace or remove the object o, if that exists.
 func (t *tx) requireMayChange(h Header, b Bucket, o *Object, change access.Actions) {
 	if o != nil {
-		t.require(t.client(h).Decide(nil, access.To(change, b.Name, o.Key)), codeAppendOnly)
+		t.require(t.client(h).Decide(nil, access.To(change, b.Name, o.Key)), errcode.AppendOnly)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // newKeyStore returns a cluster at the newest level. Ann has the buckets "one" and "two".
@@ -137,7 +138,7 @@ func TestPlacesOfCommands(t *testing.T) {
 	} {
 		want := ""
 		if !c.allowed {
-			want = codeDenied
+			want = errcode.AccessDenied
 		}
 		equal(t, name, w.refusal(h, c.command), want)
 	}

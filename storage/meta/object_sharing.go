@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -80,12 +81,6 @@ const (
 	GrantsWildcardMax = access.WildcardMax
 )
 
-// Error codes for an invalid bucket policy, and for a change that the bucket's public access block forbids.
-const (
-	codeInvalidGrants = "invalid_grants"
-	codePublicBlocked = "public_blocked"
-)
-
 // Allows reports whether an account may perform one of the actions in `actions` on the named object. `account` is empty
 // for a client without an API key. For a listing, `name` is the requested prefix.
 func (b Bucket) Allows(account string, actions Actions, name string) bool {
@@ -112,11 +107,11 @@ func (b Bucket) Shows(account string, o Object, version string) bool {
 func (b Bucket) CheckProperties(a Actor, s ObjectProperties) error {
 	switch {
 	case (s.Access == AccessPublic || s.Lock != (ObjectLock{})) && !clientOfActor(a).Decide(&b, access.To(access.Own, b.Name, "")).Allowed:
-		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codeDenied, nil))
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, errcode.AccessDenied, nil))
 	case s.Access == AccessPublic && b.Ownership == OwnershipEnforced:
-		return setRefusalOp(opCheckProperties, refusalError(storage.KindInvalid, CodeACLsDisabled, nil))
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindInvalid, errcode.ACLsDisabled, nil))
 	case s.Access == AccessPublic && b.Block.Has(BlockPublicACLs):
-		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, codePublicBlocked, nil))
+		return setRefusalOp(opCheckProperties, refusalError(storage.KindForbidden, errcode.PublicBlocked, nil))
 	}
 	return nil
 }
@@ -125,9 +120,9 @@ func (b Bucket) CheckProperties(a Actor, s ObjectProperties) error {
 // access while that is blocked.
 func (t *tx) checkGrants(b Bucket, grants []Grant) {
 	for _, g := range grants {
-		refuseIf(g.isPublic() && b.Block.Has(BlockPublicPolicy), storage.KindForbidden, codePublicBlocked)
+		refuseIf(g.isPublic() && b.Block.Has(BlockPublicPolicy), storage.KindForbidden, errcode.PublicBlocked)
 		if _, ok := t.getAccount(g.Account); !ok && g.Account != "" {
-			table.AbortOnError(storage.Invalid("", codeInvalidGrants, "Principal", "there is no account "+g.Account))
+			table.AbortOnError(storage.Invalid("", errcode.InvalidGrants, "Principal", "there is no account "+g.Account))
 		}
 	}
 	table.AbortOnError(CheckGrantLimits(grants))
@@ -144,9 +139,9 @@ func CheckGrantLimits(grants []Grant) error {
 	}
 	switch {
 	case len(grants) > GrantsMax || text > GrantsTextMax:
-		return storage.Invalid("", codeInvalidGrants, "Statement", "at most 100 rights, with 4096 bytes of accounts and prefixes")
+		return storage.Invalid("", errcode.InvalidGrants, "Statement", "at most 100 rights, with 4096 bytes of accounts and prefixes")
 	case wildcards > GrantsWildcardMax:
-		return storage.Invalid("", codeInvalidGrants, "Resource", "at most 256 bytes in all patterns that have a ? after a *")
+		return storage.Invalid("", errcode.InvalidGrants, "Resource", "at most 256 bytes in all patterns that have a ? after a *")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // newSharing returns a cluster in which ann has the bucket "one" with the objects "in/a" and "out", and bob and eve have a
@@ -65,7 +66,7 @@ func TestSharedBucket(t *testing.T) {
 	}
 	refused := func(account string, c Command) {
 		t.Helper()
-		w.refused(by(account), c, storage.KindForbidden, codeDenied)
+		w.refused(by(account), c, storage.KindForbidden, errcode.AccessDenied)
 	}
 	for _, c := range commands[:4] {
 		refused("bob", c)
@@ -92,7 +93,7 @@ func TestSharedBucket(t *testing.T) {
 		refused("bob", c)
 	}
 	many := w.do(by("bob"), DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "out"}, {Key: "in/c"}}})
-	equal(t, "deletions", many, Result{Index: many.Index, Value: ObjectsDeleted{Refused: map[int64]string{0: codeDenied}}})
+	equal(t, "deletions", many, Result{Index: many.Index, Value: ObjectsDeleted{Refused: map[int64]string{0: errcode.AccessDenied}}})
 
 	parts := found("one", "in/parts")
 	w.refused(by("bob"), copyOf(parts, "bobs", "parts"), storage.KindInvalid, "other_owner")
@@ -151,19 +152,19 @@ func TestGrantsAreBounded(t *testing.T) {
 		t.Helper()
 		w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("new"), Grants: grants}, kind, code)
 	}
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Actions: ActionGet})
-	refused(codeInvalidGrants, storage.KindInvalid, make([]Grant, GrantsMax+1)...)
-	refused(codeInvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Actions: ActionGet})
+	refused(errcode.InvalidGrants, storage.KindInvalid, Grant{Account: "nobody", Actions: ActionGet})
+	refused(errcode.InvalidGrants, storage.KindInvalid, make([]Grant, GrantsMax+1)...)
+	refused(errcode.InvalidGrants, storage.KindInvalid, Grant{Prefix: string(make([]byte, GrantsTextMax+1)), Actions: ActionGet})
 	refused("invalid_parameter", storage.KindInvalid)
 	w.refused(Header{}, SetBucketText{Bucket: "one", Kind: TextCORS, Text: []byte("x"), Grants: []Grant{old}}, storage.KindInvalid, "invalid_parameter")
 
 	w.must(UpdateBucket{Name: "one", Block: new(BlockPublic)})
-	refused(codePublicBlocked, storage.KindForbidden, Grant{Actions: ActionGet})
-	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, codePublicBlocked)
+	refused(errcode.PublicBlocked, storage.KindForbidden, Grant{Actions: ActionGet})
+	w.refused(Header{}, UpdateBucket{Name: "one", Public: new(true)}, storage.KindForbidden, errcode.PublicBlocked)
 	public := w.object("in/b", 1000)
 	public.Properties.Access = AccessPublic
-	w.refused(Header{}, public, storage.KindForbidden, codePublicBlocked)
-	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties}, storage.KindForbidden, codePublicBlocked)
+	w.refused(Header{}, public, storage.KindForbidden, errcode.PublicBlocked)
+	w.refused(Header{}, BeginUpload{ID: "u", Bucket: "one", Key: "a", Properties: public.Properties}, storage.KindForbidden, errcode.PublicBlocked)
 
 	b, _, err := w.f.Bucket("one")
 	if err != nil {
@@ -189,7 +190,7 @@ func TestPublicBucketsOfOldMembers(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := CopyObject{FromBucket: "one", FromKey: "a", FromETag: o.Object.ETag, FromModified: o.Object.Modified, Bucket: "bobs", Key: "a"}
-	w.refused(by("bob"), c, storage.KindForbidden, codeDenied)
+	w.refused(by("bob"), c, storage.KindForbidden, errcode.AccessDenied)
 	w.must(w.raise(Level3))
 	if r := w.do(by("bob"), c); r.Err != nil {
 		t.Error(r.Err)
@@ -210,14 +211,14 @@ func TestVersionsOfGuests(t *testing.T) {
 	}
 	old := CopyObject{FromBucket: "one", FromKey: "in/a", FromVersion: VersionNull, FromETag: o.Object.ETag, FromModified: o.Object.Modified, Bucket: "bobs", Key: "a"}
 	erase := DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: "in/a", Version: VersionNull}}}
-	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
+	w.refused(by("bob"), old, storage.KindForbidden, errcode.AccessDenied)
 
 	share(Grant{Account: "bob", Actions: ActionGet | ActionAdd | ActionReplace | ActionDelete, Prefix: "in/"})
-	w.refused(by("bob"), old, storage.KindForbidden, codeDenied)
-	if r := w.do(by("bob"), erase); r.Err != nil || valueOf[ObjectsDeleted](t, r.Value).Refused[0] != codeDenied {
+	w.refused(by("bob"), old, storage.KindForbidden, errcode.AccessDenied)
+	if r := w.do(by("bob"), erase); r.Err != nil || valueOf[ObjectsDeleted](t, r.Value).Refused[0] != errcode.AccessDenied {
 		t.Errorf("without a right to versions: %+v", r)
 	}
-	w.refused(by("bob"), UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, codeDenied)
+	w.refused(by("bob"), UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, errcode.AccessDenied)
 
 	share(Grant{Account: "bob", Actions: ActionsOnObjects, Prefix: "in/"})
 	for _, c := range []Command{old, erase} {
@@ -229,7 +230,7 @@ func TestVersionsOfGuests(t *testing.T) {
 		t.Errorf("the version is still there: %+v, %v", o, err)
 	}
 	w.must(UpdateBucket{Name: "one", Block: new(BlockPublic)})
-	w.refused(Header{}, UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, codePublicBlocked)
+	w.refused(Header{}, UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPublic)}, storage.KindForbidden, errcode.PublicBlocked)
 	w.must(UpdateObject{Bucket: "one", Key: "in/a", Access: new(AccessPrivate)})
 	w.sound(t)
 }

@@ -6,6 +6,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -47,30 +48,30 @@ func TestTermsOfDeletingAVersion(t *testing.T) {
 		}
 		return x.isUnreferenced()
 	}, []term{
-		{"no bypass is requested", func() { c.Bypass = false }, codeLocked},
-		{"no scope to bypass", func() { k = keyOfAnn(S3Delete) }, codeLocked},
-		{"a web session", func() { k.API = APILoginLink }, codeLocked},
-		{"bypassing is denied", func() { b.Policy = denial(access.Bypass) }, codeLocked},
-		{"a legal hold", func() { lock.Hold = true }, codeLocked},
-		{"only a legal hold", func() { lock = ObjectLock{Hold: true} }, codeLocked},
-		{"compliance", func() { lock.Mode = LockCompliance }, codeLocked},
+		{"no bypass is requested", func() { c.Bypass = false }, errcode.ObjectLocked},
+		{"no scope to bypass", func() { k = keyOfAnn(S3Delete) }, errcode.ObjectLocked},
+		{"a web session", func() { k.API = APILoginLink }, errcode.ObjectLocked},
+		{"bypassing is denied", func() { b.Policy = denial(access.Bypass) }, errcode.ObjectLocked},
+		{"a legal hold", func() { lock.Hold = true }, errcode.ObjectLocked},
+		{"only a legal hold", func() { lock = ObjectLock{Hold: true} }, errcode.ObjectLocked},
+		{"compliance", func() { lock.Mode = LockCompliance }, errcode.ObjectLocked},
 		{"compliance has expired", func() { lock = ObjectLock{Mode: LockCompliance, Until: atSettled} }, true},
 		{"no mode", func() { lock.Mode = LockNone }, true},
 		{"no version is named", func() { c.Objects[0].Version = "" }, false},
 		{"another ETag", func() { c.Objects[0].ETag = "other" }, "precondition_failed"},
-		{"no scope to delete", func() { k = keyOfAnn(S3Put, S3Bypass) }, codeDenied},
-		{"append only", func() { k = keyOfAnn(S3Append, S3Bypass) }, codeAppendOnly},
-		{"another prefix", func() { k.Buckets = []string{"one/b"} }, codeDenied},
-		{"another account", func() { k.Account = "bob" }, codeDenied},
-		{"the bucket's policy", func() { b.Policy = denial(access.DeleteObject) }, codeDenied},
-		{"the key's policy", func() { k.Policy = readOnly }, codeDenied},
+		{"no scope to delete", func() { k = keyOfAnn(S3Put, S3Bypass) }, errcode.AccessDenied},
+		{"append only", func() { k = keyOfAnn(S3Append, S3Bypass) }, errcode.AppendOnly},
+		{"another prefix", func() { k.Buckets = []string{"one/b"} }, errcode.AccessDenied},
+		{"another account", func() { k.Account = "bob" }, errcode.AccessDenied},
+		{"the bucket's policy", func() { b.Policy = denial(access.DeleteObject) }, errcode.AccessDenied},
+		{"the key's policy", func() { k.Policy = readOnly }, errcode.AccessDenied},
 		{"the key's policy denies other actions", func() { k.Policy = &KeyPolicy{Statements: denial(access.Read)} }, true},
-		{"the parent's policy", func() { k.Imported = &ImportedKey{Inherited: readOnly} }, codeDenied},
-		{"the session's policy", func() { h.Temporary = &Temporary{Policy: readOnly.Statements} }, codeDenied},
-		{"the owner is being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"the parent's policy", func() { k.Imported = &ImportedKey{Inherited: readOnly} }, errcode.AccessDenied},
+		{"the session's policy", func() { h.Temporary = &Temporary{Policy: readOnly.Statements} }, errcode.AccessDenied},
+		{"the owner is being deleted", x.deleteAnn, errcode.AccountDeleted},
 		{"hiding it needs no bypass", both(assign(&c.Bypass, false), func() { c.Objects[0].Version = "" }), false},
-		{"an import without the scope", func() { c.Objects[0].Import = &Import{} }, codeDenied},
-		{"a Deny in a suspended policy", both(assign(&b.Policy, publicButDenying), restrict), codeDenied},
+		{"an import without the scope", func() { c.Objects[0].Import = &Import{} }, errcode.AccessDenied},
+		{"a Deny in a suspended policy", both(assign(&b.Policy, publicButDenying), restrict), errcode.AccessDenied},
 	})
 }
 
@@ -95,12 +96,12 @@ func TestTermsOfChangingALock(t *testing.T) {
 		x.updateObject(x.withKey(k), c)
 		return true
 	}, []term{
-		{"no bypass is requested", func() { c.Bypass = false }, codeLocked},
-		{"no scope to bypass", func() { k = keyOfAnn(S3Write) }, codeLocked},
-		{"no scope to lock", func() { k = keyOfAnn(S3Put, S3Bypass) }, codeDenied},
-		{"compliance", comply, codeLocked},
+		{"no bypass is requested", func() { c.Bypass = false }, errcode.ObjectLocked},
+		{"no scope to bypass", func() { k = keyOfAnn(S3Write) }, errcode.ObjectLocked},
+		{"no scope to lock", func() { k = keyOfAnn(S3Put, S3Bypass) }, errcode.AccessDenied},
+		{"compliance", comply, errcode.ObjectLocked},
 		{"compliance, the same date", both(comply, assign(&next.Until, atDate+2)), true},
-		{"from compliance to governance", func() { was = ObjectLock{Mode: LockCompliance, Until: atSettled + 1} }, codeLocked},
+		{"from compliance to governance", func() { was = ObjectLock{Mode: LockCompliance, Until: atSettled + 1} }, errcode.ObjectLocked},
 		{"compliance has expired", func() { was = ObjectLock{Mode: LockCompliance, Until: atSettled} }, true},
 		{"no mode before", both(assign(&was.Mode, LockNone), assign(&c.Bypass, false)), true},
 		{"a date without a mode", func() { next.Mode = LockNone }, "invalid_parameter"},
@@ -108,7 +109,7 @@ func TestTermsOfChangingALock(t *testing.T) {
 		{"the latest date", func() { next.Until = latest }, true},
 		{"too far ahead", func() { next.Until = latest + 1 }, "retain_until"},
 		{"releasing the hold", release, true},
-		{"releasing it without the scope", both(release, assign(&k, keyOfAnn(S3Write))), codeLocked},
+		{"releasing it without the scope", both(release, assign(&k, keyOfAnn(S3Write))), errcode.ObjectLocked},
 	})
 }
 
@@ -335,12 +336,12 @@ func TestTermsOfAbortingAMultipartUpload(t *testing.T) {
 		{"completed", func() { u.Expires = 0 }, "no_such_upload"},
 		{"expired", func() { u.Expires-- }, "no_such_upload"},
 		{"of an earlier bucket", func() { u.Number++ }, "no_such_upload"},
-		{"another account", func() { k.Account = "bob" }, codeDenied},
+		{"another account", func() { k.Account = "bob" }, errcode.AccessDenied},
 		{"begun without a key", func() { u.By = "" }, true},
-		{"begun by another key", foreign, codeAppendOnly},
+		{"begun by another key", foreign, errcode.AppendOnly},
 		{"another key's lock file", both(foreign, assign(&u.Key, "locks/a")), true},
 		{"a key that may replace", both(foreign, assign(&k, keyOfAnn(S3Put))), true},
-		{"the owner is being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"the owner is being deleted", x.deleteAnn, errcode.AccountDeleted},
 	})
 }
 
@@ -361,9 +362,9 @@ func TestTermsOfDeletingABucket(t *testing.T) {
 	}, []term{
 		{"an object", func() { b.Objects = 1 }, "bucket_not_empty"},
 		{"an old version", func() { b.Versions = 1 }, "bucket_not_empty"},
-		{"another account", func() { k.Account = "bob" }, codeDenied},
-		{"a key for a prefix", func() { k.Buckets = []string{"one/a"} }, codeDenied},
-		{"denied", func() { b.Policy = denial(access.DeleteBucket) }, codeDenied},
+		{"another account", func() { k.Account = "bob" }, errcode.AccessDenied},
+		{"a key for a prefix", func() { k.Buckets = []string{"one/a"} }, errcode.AccessDenied},
+		{"denied", func() { b.Policy = denial(access.DeleteBucket) }, errcode.AccessDenied},
 	})
 }
 
@@ -385,14 +386,14 @@ func TestTermsOfSuspendingVersioning(t *testing.T) {
 		x.updateBucket(x.withKey(k), c)
 		return true
 	}, []term{
-		{"object locks", func() { b.Lock.On = true }, codeBucketState},
+		{"object locks", func() { b.Lock.On = true }, errcode.BucketState},
 		{"turning it off", func() { c.Versioning = new(VersionsNever) }, "invalid_parameter"},
-		{"no scope", func() { k = keyOfAnn(S3Put, S3Delete) }, codeAppendOnly},
-		{"erasure is denied", deny, codeDenied},
+		{"no scope", func() { k = keyOfAnn(S3Put, S3Delete) }, errcode.AppendOnly},
+		{"erasure is denied", deny, errcode.AccessDenied},
 		{"denied, a web session", both(deny, assign(&k.API, APILoginLink)), true},
 		{"denied, the rule is disabled", both(deny, func() { b.Rules[0].Disabled = true }), true},
 		{"denied, enabling it", both(deny, assign(&c.Versioning, new(VersionsEnabled))), true},
-		{"denied, setting rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 2}}})), codeDenied},
+		{"denied, setting rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &[]ExpiryRule{{Days: 2}}})), errcode.AccessDenied},
 		{"denied, keeping the rules", both(deny, assign(&c, UpdateBucket{Name: "one", Rules: &b.Rules})), true},
 	})
 }
@@ -418,13 +419,13 @@ func TestTermsOfOverwritingTheNullVersion(t *testing.T) {
 		x.checkMayOverwrite(x.withKey(k), b, "a", marker)
 		return true
 	}, []term{
-		{"at level 4", x.atLevel(Level4), codeDenied},
-		{"deleting is denied", func() { b.Policy = denial(access.DeleteObject) }, codeDenied},
-		{"append only", appendOnly, codeDenied},
+		{"at level 4", x.atLevel(Level4), errcode.AccessDenied},
+		{"deleting is denied", func() { b.Policy = denial(access.DeleteObject) }, errcode.AccessDenied},
+		{"append only", appendOnly, errcode.AccessDenied},
 		{"append only, with versioning", both(appendOnly, assign(&b.Versioning, VersionsEnabled)), true},
 		{"append only, over a marker", both(appendOnly, assign(&null.Marker, true)), true},
 		{"append only, no such version", both(appendOnly, assign(&null.Sequence, 1)), true},
-		{"a marker", func() { marker = true }, codeAppendOnly},
+		{"a marker", func() { marker = true }, errcode.AppendOnly},
 		{"a marker, with the scope", both(assign(&marker, true), assign(&k, keyOfAnn(S3Delete))), true},
 	})
 }
@@ -449,17 +450,17 @@ func TestTermsOfImportingOverTheNullVersion(t *testing.T) {
 		x.checkImportedVersion(x.withKey(k), b, "a", &current, &in)
 		return true
 	}, []term{
-		{"another account", func() { k.Account = "bob" }, codeDenied},
-		{"no scope", func() { k = keyOfAnn(S3Put) }, codeDenied},
-		{"backdated", func() { in.Modified = 1 }, codeDenied},
-		{"with an ETag", func() { in.ETag = "a-1" }, codeDenied},
+		{"another account", func() { k.Account = "bob" }, errcode.AccessDenied},
+		{"no scope", func() { k = keyOfAnn(S3Put) }, errcode.AccessDenied},
+		{"backdated", func() { in.Modified = 1 }, errcode.AccessDenied},
+		{"with an ETag", func() { in.ETag = "a-1" }, errcode.AccessDenied},
 		{"backdated, with the scope", both(assign(&in.Modified, 1), assign(&k, keyOfAnn(S3Write, S3Backdate))), true},
 		{"another version is expected", func() { in.IfOrigin = "v1" }, "precondition_failed"},
 		{"no version is expected", func() { in.IfOrigin = "" }, "precondition_failed"},
 		{"a client wrote it", func() { null.Origin.ID = "" }, "precondition_failed"},
 		{"a client edited it", func() { null.Origin.Edited = true }, "precondition_failed"},
-		{"deleting is denied", func() { b.Policy = denial(access.DeleteObject) }, codeDenied},
-		{"locked", func() { null.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: atDate} }, codeLocked},
+		{"deleting is denied", func() { b.Policy = denial(access.DeleteObject) }, errcode.AccessDenied},
+		{"locked", func() { null.Properties.Lock = ObjectLock{Mode: LockGovernance, Until: atDate} }, errcode.ObjectLocked},
 		{"a client wrote it, and it stays", both(assign(&null.Origin.ID, ""), assign(&in.Null, false)), true},
 	})
 }
@@ -579,15 +580,15 @@ func TestTermsOfMembership(t *testing.T) {
 		x.requireBucketAccess(Header{Actor: Actor{Account: "bob"}}, q)
 		return true
 	}, []term{
-		{"lapsed", func() { m.Until-- }, codeDenied},
+		{"lapsed", func() { m.Until-- }, errcode.AccessDenied},
 		{"permanent", func() { m.Until = 0 }, true},
-		{"another group", func() { m.Group = "other" }, codeDenied},
-		{"a reader", func() { members[0].Role = Reader }, codeDenied},
+		{"another group", func() { m.Group = "other" }, errcode.AccessDenied},
+		{"a reader", func() { members[0].Role = Reader }, errcode.AccessDenied},
 		{"also a reader", func() { members = append(members, Member{Account: "bob", Role: Reader}) }, true},
 		{"by name", func() { members[0] = Member{Account: "bob", Role: Writer} }, true},
-		{"another name", func() { members[0] = Member{Account: "eve", Role: Writer} }, codeDenied},
-		{"a version", func() { q = q.OfVersion(VersionNull) }, codeDenied},
-		{"the owner is being deleted", x.deleteAnn, CodeAccountDeleted},
+		{"another name", func() { members[0] = Member{Account: "eve", Role: Writer} }, errcode.AccessDenied},
+		{"a version", func() { q = q.OfVersion(VersionNull) }, errcode.AccessDenied},
+		{"the owner is being deleted", x.deleteAnn, errcode.AccountDeleted},
 	})
 }
 
@@ -607,9 +608,9 @@ func TestTermsOfLeavingABucket(t *testing.T) {
 		x.setMembers(x.withKey(k), SetMembers{Bucket: "one", Members: change})
 		return len(x.requireBucket("one").Members) == 1
 	}, []term{
-		{"an S3 key", func() { k.API = APIS3 }, codeDenied},
-		{"taking a role", func() { change[0].Role = Writer }, codeDenied},
-		{"removing another member too", func() { change = append(change, Member{Account: "eve"}) }, codeDenied},
+		{"an S3 key", func() { k.API = APIS3 }, errcode.AccessDenied},
+		{"taking a role", func() { change[0].Role = Writer }, errcode.AccessDenied},
+		{"removing another member too", func() { change = append(change, Member{Account: "eve"}) }, errcode.AccessDenied},
 		{"the owner", func() { k.Account = "ann" }, true},
 	})
 }
@@ -630,13 +631,13 @@ func TestTermsOfTransferringABucket(t *testing.T) {
 		buckets.put(x.tx, b)
 		return x.transferBucket(h, TransferBucket{Name: "two", To: "ann"}).Account == "ann"
 	}, []term{
-		{"sent by a client", func() { h.Actor.Account = "bob" }, codeDenied},
-		{"during a transfer", func() { b.Transfer = &Transfer{} }, CodeTransferRunning},
-		{"disabled", x.disableAnn, CodeOwnerDisabled},
-		{"a grant names the owner", func() { b.Grants = []Grant{{Account: "bob"}} }, CodePolicyNamesOwner},
-		{"a statement does", func() { b.Policy = access.Policy{{Accounts: []string{"bob"}}} }, CodePolicyNamesOwner},
+		{"sent by a client", func() { h.Actor.Account = "bob" }, errcode.AccessDenied},
+		{"during a transfer", func() { b.Transfer = &Transfer{} }, errcode.TransferRunning},
+		{"disabled", x.disableAnn, errcode.OwnerDisabled},
+		{"a grant names the owner", func() { b.Grants = []Grant{{Account: "bob"}} }, errcode.PolicyNamesOwner},
+		{"a statement does", func() { b.Policy = access.Policy{{Accounts: []string{"bob"}}} }, errcode.PolicyNamesOwner},
 		{"above the quota", func() { b.OldBytes = 1 }, "insufficient_storage"},
-		{"its event target is only for the owner", func() { b.Events = []EventRule{{Webhook: "hook"}} }, CodeTargetDenied},
+		{"its event target is only for the owner", func() { b.Events = []EventRule{{Webhook: "hook"}} }, errcode.TargetDenied},
 	})
 }
 
@@ -675,12 +676,12 @@ func TestTermsOfImportingARetention(t *testing.T) {
 		x.requireImportedLock(x.withKey(k), b, lock)
 		return true
 	}, []term{
-		{"no mode", func() { lock.Mode = LockNone }, codeDenied},
-		{"expired", expired, codeDenied},
+		{"no mode", func() { lock.Mode = LockNone }, errcode.AccessDenied},
+		{"expired", expired, errcode.AccessDenied},
 		{"expired, with the scope", both(expired, assign(&k, keyOfAnn(S3Backdate))), true},
 		{"expired, without a default", both(expired, assign(&b.Lock.Mode, LockNone)), true},
-		{"expired, in an older bucket", both(expired, assign(&b.Level, Level5)), codeDenied},
-		{"expired, at level 7", both(expired, x.atLevel(Level7)), codeDenied},
+		{"expired, in an older bucket", both(expired, assign(&b.Level, Level5)), errcode.AccessDenied},
+		{"expired, at level 7", both(expired, x.atLevel(Level7)), errcode.AccessDenied},
 		{"expired, in an older bucket at level 7", both(expired, both(assign(&b.Level, Level5), x.atLevel(Level7))), true},
 	})
 }
@@ -703,12 +704,12 @@ func TestTermsOfPublishingAndLocking(t *testing.T) {
 		table.AbortOnError(b.CheckProperties(a, p))
 		return true
 	}, []term{
-		{"a guest", guest, codeDenied},
+		{"a guest", guest, errcode.AccessDenied},
 		{"a guest, private", both(guest, private), true},
-		{"a guest, locked", both(guest, assign(&p, ObjectProperties{Lock: ObjectLock{Hold: true}})), codeDenied},
-		{"ACLs are disabled", func() { b.Ownership = OwnershipEnforced }, CodeACLsDisabled},
+		{"a guest, locked", both(guest, assign(&p, ObjectProperties{Lock: ObjectLock{Hold: true}})), errcode.AccessDenied},
+		{"ACLs are disabled", func() { b.Ownership = OwnershipEnforced }, errcode.ACLsDisabled},
 		{"ACLs are disabled, private", both(assign(&b.Ownership, OwnershipEnforced), private), true},
-		{"blocked", func() { b.Block = NewPublicBlock(BlockPublicACLs) }, codePublicBlocked},
+		{"blocked", func() { b.Block = NewPublicBlock(BlockPublicACLs) }, errcode.PublicBlocked},
 		{"blocked, private", both(assign(&b.Block, BlockPublic), private), true},
 	})
 }

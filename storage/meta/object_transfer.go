@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -37,15 +38,6 @@ type TransferBucket struct {
 	Name string `cbor:"1,keyasint"`
 	To   string `cbor:"2,keyasint"`
 }
-
-// Error codes of [TransferBucket].
-const (
-	CodeTransferRunning  = "transfer_running"
-	CodePolicyNamesOwner = "policy_names_owner"
-	CodeTargetDenied     = "target_denied" // the account may not use a target of the bucket's events
-	CodeTooManyBuckets   = "too_many_buckets"
-	CodeOwnerDisabled    = "owner_disabled"
-)
 
 // payer returns the account that is charged for a version.
 func (b Bucket) payer(name string, sequence int64) string {
@@ -83,13 +75,13 @@ func (t *tx) beginTransfer(b Bucket, to string) Bucket {
 }
 
 func (t *tx) checkTransfer(b Bucket, to Account) {
-	refuseIf(b.Transfer != nil, storage.KindConflict, CodeTransferRunning)
-	refuseIf(to.Disabled, storage.KindConflict, CodeOwnerDisabled)
-	refuseIf(b.policyNames(b.Account), storage.KindConflict, CodePolicyNamesOwner)
-	refuseIf(hasRows(t, accountBucketsPrefix(to.ID), BucketsMax), storage.KindConflict, CodeTooManyBuckets)
+	refuseIf(b.Transfer != nil, storage.KindConflict, errcode.TransferRunning)
+	refuseIf(to.Disabled, storage.KindConflict, errcode.OwnerDisabled)
+	refuseIf(b.policyNames(b.Account), storage.KindConflict, errcode.PolicyNamesOwner)
+	refuseIf(hasRows(t, accountBucketsPrefix(to.ID), BucketsMax), storage.KindConflict, errcode.TooManyBuckets)
 	for _, r := range b.Events {
 		v, _ := webhooks.Get(t, r.Webhook)
-		refuseIf(!v.allowsAccount(to.ID), storage.KindConflict, CodeTargetDenied)
+		refuseIf(!v.allowsAccount(to.ID), storage.KindConflict, errcode.TargetDenied)
 	}
 	t.requireWithinQuotas(to.withoutDeleted(), b.UsedBytes(), b.Objects+b.Versions+b.Uploads+b.ExtraItems+b.References, true)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -146,16 +147,16 @@ func TestTransferLeavesNoRights(t *testing.T) {
 	w.must(SetMembers{"one", []Member{{Account: "bob", Role: Reader}, {Account: "eve", Role: Writer}}})
 	w.mustAs(ann, BeginUpload{ID: "u", Bucket: "one", Key: "big"})
 	share(Grant{Account: "ann", Actions: ActionGet})
-	w.refused(Header{}, give, storage.KindConflict, CodePolicyNamesOwner)
+	w.refused(Header{}, give, storage.KindConflict, errcode.PolicyNamesOwner)
 	share()
 	w.must(UpdateAccount{ID: "bob", QuotaBytes: new(int64(1999))})
 	w.refused(Header{}, give, storage.KindFull, "insufficient_storage")
 	w.must(UpdateAccount{ID: "bob", QuotaBytes: new(int64(0))})
 	w.must(give)
 	w.must(give)
-	w.refused(Header{}, TransferBucket{"one", "eve"}, storage.KindConflict, CodeTransferRunning)
+	w.refused(Header{}, TransferBucket{"one", "eve"}, storage.KindConflict, errcode.TransferRunning)
 	equal(t, "roles", w.reaches("ann")+w.reaches("eve"), "write")
-	equal(t, "its upload", w.code(ann, w.part("u", 1, 100)), codeDenied)
+	equal(t, "its upload", w.code(ann, w.part("u", 1, 100)), errcode.AccessDenied)
 	equal(t, "members", w.bucketOne().Members, []Member{{Account: "eve", Role: Writer}})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -191,7 +192,7 @@ func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
 // the client is allowed at least one of the actions in `actions`.
 func (t *tx) requireUnfinishedUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, b := t.requireUpload(h, id, actions)
-	refuseIf(u.Expires == 0, storage.KindNotFound, "no_such_upload")
+	refuseIf(u.Expires == 0, storage.KindNotFound, errcode.NoSuchUpload)
 	return u, b
 }
 
@@ -199,14 +200,14 @@ func (t *tx) requireUnfinishedUpload(h Header, id string, actions access.Actions
 // the command unless the client is allowed at least one of the actions in `actions`.
 func (t *tx) requireUpload(h Header, id string, actions access.Actions) (Upload, Bucket) {
 	u, ok := table.Get[Upload](t, uploadKey(id))
-	refuseIf(!ok || u.Expires != 0 && u.Expires <= t.now.Date, storage.KindNotFound, "no_such_upload")
+	refuseIf(!ok || u.Expires != 0 && u.Expires <= t.now.Date, storage.KindNotFound, errcode.NoSuchUpload)
 	b, ok := buckets.Get(t, u.Bucket)
-	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, "no_such_upload") // the bucket was deleted
+	refuseIf(!ok || b.Number != u.Number, storage.KindNotFound, errcode.NoSuchUpload) // the bucket was deleted
 	h.requireFactsFor(b.Policy)
 	q := u.Request(actions, h.Actor.Key)
-	t.require(t.admittedClient(h).Decide(&b, q), codeDenied)
+	t.require(t.admittedClient(h).Decide(&b, q), errcode.AccessDenied)
 	if !u.OpenTo(h.Actor.Key) {
-		t.require(t.client(h).Decide(nil, q.For(access.Replace)), codeAppendOnly)
+		t.require(t.client(h).Decide(nil, q.For(access.Replace)), errcode.AppendOnly)
 	}
 	t.requireOwnerNotDeleted(b.Account)
 	if u.Expires != 0 && b.Transfer != nil {
@@ -279,7 +280,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 func (t *tx) countUpload(u *Upload) {
 	a := t.mustGetOwner(u.Account)
 	if a.Free.Uploads >= UploadsMax {
-		refuse(storage.KindForbidden, "too_many_uploads", map[string]any{"limit": int64(UploadsMax)})
+		refuse(storage.KindForbidden, errcode.TooManyUploads, map[string]any{"limit": int64(UploadsMax)})
 	}
 	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Properties.tagBytes() + len(u.Origin))
 	t.requireWithinQuotas(a, 0, u.References, true)
@@ -361,11 +362,11 @@ func (t *tx) completeUpload(h Header, c CompleteUpload) ObjectWritten {
 	in := cmp.Or(c.Import, &Import{})
 	c.ETag = cmp.Or(in.ETag, c.ETag)
 	if u.Expires == 0 {
-		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, "no_such_upload")
+		refuseIf(seen == nil || seen.Upload != u.ID || seen.ETag != c.ETag, storage.KindNotFound, errcode.NoSuchUpload)
 		return b.objectWrittenResult(*seen)
 	}
 	t.requireLiveAccount(u.Account)
-	refuseIf(u.Revision != c.Revision, storage.KindConflict, "upload_changed")
+	refuseIf(u.Revision != c.Revision, storage.KindConflict, errcode.UploadChanged)
 	refuseInvalidIf(c.Parts < 1 || c.Parts > PartsMax || len(c.Drop) >= PartsMax || c.Size < 0 || c.Overhead < 0, "parts", "1 to 10000")
 	checkObject(c.ETag, ObjectHeader{}, c.Checksum, u.Encryption.Mode)
 	cmp.Or(c.Match, u.Match).check(seen)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -484,9 +485,6 @@ func (p *VersionPage) fill(w *versionWalk, l VersionList, accept func(*Object) b
 // sequenceFromVersionKey extracts the version's sequence number from a database key of tableVersions.
 func sequenceFromVersionKey(k []byte) int64 { return int64(^binary.BigEndian.Uint64(k[len(k)-8:])) }
 
-// codeLocked is the code of a refusal to delete a version before its lock ends, or to shorten the lock.
-const codeLocked = "object_locked"
-
 // requireNotLocked refuses a client's deletion of a locked version, unless the client bypasses a lock in governance
 // mode.
 func (t *tx) requireNotLocked(h Header, b Bucket, o Object, bypass bool) {
@@ -494,6 +492,6 @@ func (t *tx) requireNotLocked(h Header, b Bucket, o Object, bypass bool) {
 	if !lock.isInForce(t.now.Settled) {
 		return
 	}
-	refuseIf(lock.Hold || lock.Mode != LockGovernance, storage.KindForbidden, codeLocked)
-	refuseIf(!bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, codeLocked)
+	refuseIf(lock.Hold || lock.Mode != LockGovernance, storage.KindForbidden, errcode.ObjectLocked)
+	refuseIf(!bypass || !t.mayBypassGovernance(h, b, o.Key), storage.KindForbidden, errcode.ObjectLocked)
 }

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/testcluster/testenv"
 )
@@ -126,7 +127,7 @@ func (s *versionScript) erase(name string) {
 	v, id := s.version(name)
 	got := valueOf[ObjectsDeleted](s.w.t, s.w.must(DeleteObjects{Bucket: "one", Objects: []ObjectDeletion{{Key: name, Version: id}}}))
 	if v != nil && v.locked > s.w.now {
-		if got.Refused[0] != codeLocked {
+		if got.Refused[0] != errcode.ObjectLocked {
 			s.w.t.Errorf("the deletion of a locked version answers %+v", got)
 		}
 		return
@@ -365,7 +366,7 @@ func TestLocks(t *testing.T) {
 				change.Bucket, change.Key, change.Version, change.Bypass = "one", "a", id, true
 				err = w.do(h, change).Err
 			}
-			if may != (err == nil) || err != nil && err.Code != codeLocked {
+			if may != (err == nil) || err != nil && err.Code != errcode.ObjectLocked {
 				t.Errorf("%s by %s: %v", c.name, key, err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -16,7 +17,7 @@ const (
 // requireIDNeverIssued refuses an id that a paste, short link or note has or ever had.
 func (t *tx) requireIDNeverIssued(id string) {
 	refuseInvalidIf(id == "" || len(id) > issuedMax || strings.ContainsRune(id, 0), "id", "1 to 64 bytes without a zero")
-	refuseIf(table.Has(t, key(tableIssued).str(id)), storage.KindConflict, "id_taken")
+	refuseIf(table.Has(t, key(tableIssued).str(id)), storage.KindConflict, errcode.IDTaken)
 }
 
 // markIDIssued marks an id as used, for ever.
@@ -26,7 +27,7 @@ func requireBelowItemLimit(owned int64) {
 	if owned < ownedMax {
 		return
 	}
-	refuse(storage.KindInvalid, "owned_limit_reached", map[string]any{"limit": int64(ownedMax)})
+	refuse(storage.KindInvalid, errcode.OwnedLimitReached, map[string]any{"limit": int64(ownedMax)})
 }
 
 // logIndexForNewRecord returns the log index to store in a new paste or short link. Lists use it to order items

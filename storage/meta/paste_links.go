@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -99,7 +100,7 @@ func (t *tx) createLink(h Header, c CreateLink) Link {
 	t.requireIDNeverIssued(c.ID)
 	t.requireFutureExpiry(c.Expires)
 	a := t.requireLiveAccount(c.Account)
-	refuseIf(isDestinationBlocked(t, c.Destination), storage.KindForbidden, "content_blocked")
+	refuseIf(isDestinationBlocked(t, c.Destination), storage.KindForbidden, errcode.ContentBlocked)
 	requireBelowItemLimit(a.Links)
 	l := Link{
 		ID: c.ID, Destination: c.Destination, Title: c.Title, Account: c.Account, Created: c.Created, Expires: c.Expires, DeleteKey: c.DeleteKey, Index: t.logIndexForNewRecord(),
@@ -134,12 +135,12 @@ func (t *tx) updateLink(_ Header, c UpdateLink) Link {
 	t.requireOwnerNotDeleted(l.Account)
 	t.adjustLinkCount(l, -1)
 	if c.Destination != nil && *c.Destination != l.Destination {
-		refuseIf(isDestinationBlocked(t, *c.Destination), storage.KindForbidden, "content_blocked")
+		refuseIf(isDestinationBlocked(t, *c.Destination), storage.KindForbidden, errcode.ContentBlocked)
 		// The target can't change while abuse reports are pending. If the operator dismissed earlier reports, forget
 		// that decision: it was about the old target.
 		reported := Item{Kind: ItemLink, ID: l.ID}.reportKey()
 		r, _ := table.Get[Reported](t, reported)
-		refuseIf(len(r.Reports) > 0, storage.KindConflict, "link_reported")
+		refuseIf(len(r.Reports) > 0, storage.KindConflict, errcode.LinkReported)
 		if r.Dismissed != 0 {
 			t.Del(reported)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -49,9 +50,6 @@ type ReportAdded struct {
 	Extended bool `cbor:"1,keyasint,omitempty"` // the person's earlier report has got the new text
 	Repeated bool `cbor:"2,keyasint,omitempty"` // the earlier report had all of it already
 }
-
-// CodeReportTooLong is the error code for an addition that does not fit into a person's earlier report.
-const CodeReportTooLong = "report_too_long"
 
 // DismissReports removes the reports of items, because the operator has decided to
 // leave the items online. Applying it returns an int64: the number of items that had
@@ -133,7 +131,7 @@ func (r *Reported) add(next Report, level Level) ReportAdded {
 	if at >= 0 && level >= Level8 {
 		earlier := r.Reports[at]
 		extended, fits := earlier.extendedBy(next)
-		refuseIf(!fits, storage.KindConflict, CodeReportTooLong)
+		refuseIf(!fits, storage.KindConflict, errcode.ReportTooLong)
 		r.Reports[at] = extended
 		return ReportAdded{Extended: extended != earlier, Repeated: extended == earlier}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -161,7 +162,7 @@ func TestSecondReportExtendsTheFirst(t *testing.T) {
 	equal(t, "hidden by one person", got.Hidden, false)
 
 	w.must(add(strings.Repeat("x", reportReasonMax), ""))
-	w.refused(Header{}, add(strings.Repeat("y", reportReasonMax), ""), storage.KindConflict, CodeReportTooLong)
+	w.refused(Header{}, add(strings.Repeat("y", reportReasonMax), ""), storage.KindConflict, errcode.ReportTooLong)
 }
 
 func TestItemOutlookAgreesWithUndo(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // TestGoldenObjectReport pins the command and the row of a report of an object.
@@ -27,7 +28,7 @@ func TestReportsOfObjects(t *testing.T) {
 	bucket := w.object("", 1).Bucket
 	report := func(key string) AddReport { return AddReport{Item: ObjectItem(bucket, key, ""), Reason: "spam"} }
 	w.uploaded("parts", 5<<20, 100)
-	w.refused(Header{}, report("parts"), storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, report("parts"), storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level5))
 	w.must(report("parts"))
 	s, found, err := w.f.DescribeItem(report("parts").Item, w.now)

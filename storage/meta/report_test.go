@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -74,7 +75,7 @@ func TestBlockDestination(t *testing.T) {
 	block := BlockDestination{Destination: "http://EVIL.example", Block: true, Reason: "phishing"}
 	w.must(evil)
 	w.must(good)
-	w.refused(Header{}, block, storage.KindUnavailable, CodeUpgradeUnfinished)
+	w.refused(Header{}, block, storage.KindUnavailable, errcode.UpgradeUnfinished)
 	w.must(w.raise(Level2))
 	w.refused(Header{}, BlockDestination{Block: true}, storage.KindInvalid, "invalid_parameter")
 	w.refused(Header{}, BlockDestination{Destination: "x", Reason: strings.Repeat("x", reasonMax+1)}, storage.KindInvalid, "invalid_parameter")

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -119,7 +120,7 @@ func (t *tx) pruneRingChanges() {
 
 func (t *tx) checkEpoch(c NewEpoch) {
 	refuseInvalidIf(c.Node.ID == "" || c.Node.Incarnation == 0 || len(c.Reason) > epochReasonMax || len(c.Others) > epochOthersMax || len(c.Former) > formerBytesMax, "node", "a node has an id and an incarnation, a reason at most 1000 bytes")
-	refuseIf(table.Has(t, key(tableRemoved).str(string(c.Node.ID))), storage.KindForbidden, "node_removed")
+	refuseIf(table.Has(t, key(tableRemoved).str(string(c.Node.ID))), storage.KindForbidden, errcode.NodeRemoved)
 	newest := uint64(0)
 	for _, r := range []*storage.Ring{t.cache.ring, t.cache.next} {
 		if r != nil {

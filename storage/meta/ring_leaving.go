@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -47,7 +48,7 @@ func (t *tx) drainNode(_ Header, c DrainNode) none {
 				stay++
 			}
 		}
-		refuseIf(stay == 0, storage.KindConflict, "last_node")
+		refuseIf(stay == 0, storage.KindConflict, errcode.LastNode)
 		d := Drain{Since: t.now.Date, Force: c.Force || old.Force}
 		if marked {
 			d.Since = old.Since

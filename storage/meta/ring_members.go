@@ -2,6 +2,7 @@ package meta
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -74,15 +75,15 @@ func nodeKey(id storage.NodeID) []byte { return key(tableNodes).str(string(id)) 
 func (t *tx) putNode(_ Header, c PutNode) Node {
 	n := c.Node
 	refuseInvalidIf(n.ID == "" || n.Incarnation == 0, "id", "a node has an id and an incarnation")
-	refuseIf(table.Has(t, key(tableRemoved).str(string(n.ID))), storage.KindForbidden, "node_removed")
+	refuseIf(table.Has(t, key(tableRemoved).str(string(n.ID))), storage.KindForbidden, errcode.NodeRemoved)
 	old, known := t.cache.nodes[n.ID]
-	refuseIf(!known && n.Level < t.level(), storage.KindForbidden, "old_version")
+	refuseIf(!known && n.Level < t.level(), storage.KindForbidden, errcode.OldVersion)
 	refuseIf(known && n.Incarnation < old.Incarnation, storage.KindConflict, "incarnation_reused")
 	if known && n == old {
 		return n
 	}
 	if t.level() >= Level4 && known && n.Capacity == 0 {
-		refuseIf(t.cache.isNeededForReplicas(n.ID), storage.KindConflict, CodeNeededForCopies)
+		refuseIf(t.cache.isNeededForReplicas(n.ID), storage.KindConflict, errcode.NeededForCopies)
 	}
 	table.Put(t, nodeKey(n.ID), n)
 	if !known {
@@ -94,10 +95,6 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 	t.reloadCache()
 	return n
 }
-
-// CodeNeededForCopies is the code with which [PutNode] refuses to set a member's capacity to 0, because
-// content would then have fewer copies.
-const CodeNeededForCopies = "needed_for_copies"
 
 // countOtherStorageNodes returns how many members other than `id` store content and are to stay.
 func (c *cached) countOtherStorageNodes(id storage.NodeID) int {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 func TestNodes(t *testing.T) {
@@ -156,7 +157,7 @@ func TestMemberKeepsNeededContent(t *testing.T) {
 	w := newCluster(t)
 	w.must(w.raise(Level4))
 	w.must(Tick{}) // the first entry at this level stores the clocks, even if its command is refused
-	w.refused(Header{}, empty, storage.KindConflict, CodeNeededForCopies)
+	w.refused(Header{}, empty, storage.KindConflict, errcode.NeededForCopies)
 	fourth := testNode("n4", 1)
 	fourth.Level = Level4
 	w.must(PutNode{Node: fourth})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -98,7 +99,7 @@ func TestTermsOfAdmittingANode(t *testing.T) {
 		{"removed", both(assign(&n.ID, "n2"), func() { x.removeNode(Header{}, RemoveNode{ID: "n2"}) }), "node_removed"},
 		{"a member", func() { n = testNode("n1", 2) }, true},
 		{"an earlier incarnation", func() { n = testNode("n1", 1) }, "incarnation_reused"},
-		{"it gives up needed storage", func() { n.ID = "n2" }, CodeNeededForCopies},
+		{"it gives up needed storage", func() { n.ID = "n2" }, errcode.NeededForCopies},
 	})
 }
 

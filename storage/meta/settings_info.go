@@ -14,6 +14,7 @@ import (
 	"unicode"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
 
@@ -187,7 +188,7 @@ func InvalidSettingError(s Settings, p SettingsPatch, name string) error {
 			want = info.expected
 		}
 	}
-	return storage.Invalid("meta.InvalidSettingError", "invalid_parameter", name, "must be "+want)
+	return storage.Invalid("meta.InvalidSettingError", errcode.InvalidParameter, name, "must be "+want)
 }
 
 // CheckPatch returns the [InvalidSettingError] for the first value that Apply would refuse, or nil.
@@ -203,7 +204,7 @@ func ResetSettings(names []string, current, defaults Settings) (p SettingsPatch,
 	for _, name := range names {
 		info, found := FindSetting(name)
 		if !found {
-			return p, storage.Invalid("meta.ResetSettings", "invalid_parameter", "names", strconv.Quote(name)+" is not a setting")
+			return p, storage.Invalid("meta.ResetSettings", errcode.InvalidParameter, "names", strconv.Quote(name)+" is not a setting")
 		}
 		err = errors.Join(err, info.Set(&p, current, info.Value(defaults)))
 	}
@@ -339,7 +340,7 @@ func (i SettingInfo) decode(value json.RawMessage) (reflect.Value, error) {
 	if i.unit != unitNone && json.Unmarshal(value, &text) == nil {
 		v, err := i.parse(i.typ, text)
 		if err != nil {
-			return v, storage.Invalid(op, "invalid_parameter", i.Name, i.withExpected(err).Error())
+			return v, storage.Invalid(op, errcode.InvalidParameter, i.Name, i.withExpected(err).Error())
 		}
 		return v, nil
 	}
@@ -348,13 +349,13 @@ func (i SettingInfo) decode(value json.RawMessage) (reflect.Value, error) {
 		return v, nil
 	}
 	if _, err := strconv.ParseInt(string(value), 10, strconv.IntSize); v.CanInt() && errors.Is(err, strconv.ErrRange) {
-		return v, storage.Invalid(op, "invalid_parameter", i.Name, "must be "+i.expected)
+		return v, storage.Invalid(op, errcode.InvalidParameter, i.Name, "must be "+i.expected)
 	}
 	want := describeType(i.typ)
 	if !i.IsFlag() {
 		want += ": " + i.expected
 	}
-	return v, storage.Invalid(op, "invalid_json", i.Name, "must be "+want)
+	return v, storage.Invalid(op, errcode.InvalidJSON, i.Name, "must be "+want)
 }
 
 // hasNullItem reports whether a JSON value is a list that contains null, which would be decoded as "" or 0.

@@ -16,6 +16,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 	"ringbin/storage/watch"
 )
@@ -98,7 +99,7 @@ var _ raft.BatchingFSM = (*FSM)(nil)
 
 // Open opens the metadata in dir, and creates it unless the options say ReadOnly. It
 // returns KindCorrupt if the state cannot be read, and KindInternal for other failures.
-// The error has the code [CodeNewerLevel] if a newer program has written the state.
+// The error has the code [errcode.NewerLevel] if a newer program has written the state.
 func Open(dir string, o Options) (*FSM, error) {
 	o.FS = cmp.Or(o.FS, vfs.Default)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
@@ -118,10 +119,10 @@ func Open(dir string, o Options) (*FSM, error) {
 }
 
 // unreadableError wraps an error from opening or restoring the database: as KindCorrupt if the data is damaged, and
-// otherwise as KindInternal. An error with the code CodeNewerLevel is returned unchanged.
+// otherwise as KindInternal. An error with the code errcode.NewerLevel is returned unchanged.
 func unreadableError(op string, err error) error {
 	switch {
-	case storage.CodeOf(err) == CodeNewerLevel:
+	case storage.CodeOf(err) == errcode.NewerLevel:
 		return err
 	case errors.Is(err, table.ErrDamaged):
 		return storage.E(op, storage.KindCorrupt, err)
@@ -321,7 +322,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 	switch {
 	case errors.Is(err, table.ErrReplace):
 		return storage.E(op, storage.KindInternal, err)
-	case storage.CodeOf(err) == CodeNewerLevel:
+	case storage.CodeOf(err) == errcode.NewerLevel:
 		return err
 	case err != nil:
 		return storage.E(op, storage.KindCorrupt, err)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"ringbin/storage/errcode"
 )
 
 func TestKeepProtections(t *testing.T) {
@@ -121,7 +123,7 @@ func TestPastKeyBelowLevel7IsRevokedAfterARotation(t *testing.T) {
 	got, _, _ := past.f.Key("rotated")
 	equal(t, "revoked", got.Revoked != 0, true)
 	equal(t, "hashes that version 1.3.0 would drop", len(got.RevokedImports), 0)
-	equal(t, "an import of the old secret", imported.Conflict(got, Key{}), CodeKeyRevoked)
+	equal(t, "an import of the old secret", imported.Conflict(got, Key{}), errcode.KeyRevoked)
 }
 
 func TestRevivedRenewalsOfTwoHistories(t *testing.T) {

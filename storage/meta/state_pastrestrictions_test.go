@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -370,7 +371,7 @@ func TestPastKeepsRevokedIdentity(t *testing.T) {
 		k := mustBe[Key](w, person("a", 1, withAnnsAddress))
 		w.must(RevokeKey{Account: "ann", ID: k.ID})
 	})
-	past.refused(Header{}, person("a", 2, withAnnsAddress), storage.KindForbidden, CodeIdentityRevoked)
+	past.refused(Header{}, person("a", 2, withAnnsAddress), storage.KindForbidden, errcode.IdentityRevoked)
 }
 
 func TestPastKeepsStricterSettings(t *testing.T) {

@@ -3,6 +3,7 @@ package meta
 import (
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -73,7 +74,7 @@ func refuseIf(is bool, kind storage.Kind, code string) {
 }
 
 // refuseMissingIf refuses the current command with the error not_found if the condition is true.
-func refuseMissingIf(is bool) { refuseIf(is, storage.KindNotFound, "not_found") }
+func refuseMissingIf(is bool) { refuseIf(is, storage.KindNotFound, errcode.NotFound) }
 
 // refuseInvalidIf refuses the current command with the error invalid_parameter if the condition is true.
 // The error names the field, and includes `want` as the description of a valid value.
@@ -84,7 +85,7 @@ func refuseInvalidIf(is bool, field, want string) {
 }
 
 func invalidParameterError(field, want string) *storage.Error {
-	return storage.Invalid("", "invalid_parameter", field, want)
+	return storage.Invalid("", errcode.InvalidParameter, field, want)
 }
 
 // abortDamagedIf aborts the current command or read with table.ErrDamaged if the condition is true.

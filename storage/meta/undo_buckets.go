@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 // BucketUndo is what undo keeps in a bucket's record. It is stored from Level7 on.
@@ -78,7 +79,7 @@ type SetBucketUndo struct {
 
 func (t *tx) setBucketUndo(h Header, c SetBucketUndo) none {
 	b := t.requireManagedBucket(h, c.Name, access.PutExtension)
-	refuseIf(!t.client(h).InPerson, storage.KindForbidden, codeDenied)
+	refuseIf(!t.client(h).InPerson, storage.KindForbidden, errcode.AccessDenied)
 
 	b.Undo.Off = c.Off
 	if c.Off {
@@ -141,7 +142,7 @@ type RestoreBucket struct {
 
 func (t *tx) restoreBucket(h Header, c RestoreBucket) Bucket {
 	s := t.requireRecord(h, c.Record)
-	refuseIf(s.Bucket == nil, storage.KindNotFound, CodeNotRestorable)
+	refuseIf(s.Bucket == nil, storage.KindNotFound, errcode.NotRestorable)
 	old := s.Bucket
 
 	b := t.createBucket(h, CreateBucket{Name: c.Name, Account: s.id.group.owner})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -99,7 +100,7 @@ func TestRecordOfRenewedUploadExpires(t *testing.T) {
 
 	p := w.onlyRestoration(asAnn, inUploads)
 	equal(t, "plan", p.Prospect, ExpiredMeanwhile)
-	w.refused(asAnn, w.restoration(asAnn, inUploads, p), storage.KindGone, CodeExpiredMeanwhile)
+	w.refused(asAnn, w.restoration(asAnn, inUploads, p), storage.KindGone, errcode.ExpiredMeanwhile)
 }
 
 func TestFilenameReturnsToExtendedUpload(t *testing.T) {

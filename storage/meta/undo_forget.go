@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -55,7 +56,7 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 		t.requireBucketFor(h, c.Bucket)
 	}
 	client := t.client(h)
-	refuseIf(!client.InPerson, storage.KindForbidden, codeDenied)
+	refuseIf(!client.InPerson, storage.KindForbidden, errcode.AccessDenied)
 	s, _ := newSelector(t, client, Selection{Kind: c.Kind, Bucket: c.Bucket, Prefix: c.Prefix, Exact: c.Exact, Since: c.Since, Until: c.Until, By: c.By})
 	s.withErased = true
 	b := s.known[s.only]
@@ -88,7 +89,7 @@ func (t *tx) forgetDisplaced(h Header, c ForgetDisplaced) Forgotten {
 				after = string(name)
 				return work < workMax
 			}
-			refuseIf(b != nil && !client.mayEraseVersions(b, string(name)), storage.KindForbidden, codeDenied)
+			refuseIf(b != nil && !client.mayEraseVersions(b, string(name)), storage.KindForbidden, errcode.AccessDenied)
 			rows = append(rows, displacedRow{bytes.Clone(it.Key()), bytes.Clone(it.Value())})
 			return work < workMax
 		})
@@ -111,7 +112,7 @@ func (t *tx) forgetRows(s *selector, b *Bucket, rows [][]byte) (done Forgotten) 
 			continue
 		}
 
-		refuseIf(!s.client.mayEraseVersions(b, record.id.name), storage.KindForbidden, codeDenied)
+		refuseIf(!s.client.mayEraseVersions(b, record.id.name), storage.KindForbidden, errcode.AccessDenied)
 		t.forget(s.owner, record.row)
 		done.Records++
 	}

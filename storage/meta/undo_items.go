@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -116,14 +117,11 @@ type ItemRestored struct {
 	CID storage.CID `cbor:"1,keyasint,omitzero"` // of an upload
 }
 
-// CodeExpiredMeanwhile is the error code for a deleted item whose expiry has passed.
-const CodeExpiredMeanwhile = "expired_meanwhile"
-
 func (t *tx) restoreItem(h Header, c RestoreItem) ItemRestored {
 	s := t.requireRecord(h, c.Record)
 	cid, isItem := s.itemContent()
-	refuseIf(!isItem, storage.KindNotFound, CodeNotRestorable)
-	refuseIf(s.isPastExpiry(t, t.now.Date, t.level()), storage.KindGone, CodeExpiredMeanwhile)
+	refuseIf(!isItem, storage.KindNotFound, errcode.NotRestorable)
+	refuseIf(s.isPastExpiry(t, t.now.Date, t.level()), storage.KindGone, errcode.ExpiredMeanwhile)
 	owner := t.requireLiveAccount(s.id.group.owner)
 	t.reopenReports(s.reportedItems(t)...)
 
@@ -289,7 +287,7 @@ type RestoreBinVersion struct {
 func (t *tx) restoreBinVersion(h Header, c RestoreBinVersion) none {
 	s := t.requireRecord(h, c.Record)
 	p, found := s.part(t, c.Number)
-	refuseIf(s.Bin == nil || !found, storage.KindNotFound, CodeNotRestorable)
+	refuseIf(s.Bin == nil || !found, storage.KindNotFound, errcode.NotRestorable)
 	owner := t.requireLiveAccount(s.Bin.Account)
 	t.requireRowAbsent(binKey(s.Bin.ID))
 
@@ -321,16 +319,13 @@ func (t *tx) setStagedUntil(d displaced, until int64) {
 	})
 }
 
-// CodeVersionsMissing is the error code for the restoration of a bin before that of its versions.
-const CodeVersionsMissing = "versions_missing"
-
 func (t *tx) restoreBin(d displaced, content blobRecord, known bool) {
 	b := d.restoredBin()
 	t.requireRowAbsent(binKey(b.ID))
 	has := t.binAccount(b.Account)
 	requireBelowLimit(has.Bins, binsMax)
 	if b.Versions > 0 {
-		refuseIf(!hasRows(t, binVersionsPrefix(b.ID, b.Clearings), int(b.Versions)), storage.KindConflict, CodeVersionsMissing)
+		refuseIf(!hasRows(t, binVersionsPrefix(b.ID, b.Clearings), int(b.Versions)), storage.KindConflict, errcode.VersionsMissing)
 		t.setStagedUntil(d, 0)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 var (
@@ -64,7 +65,7 @@ func TestUndoRestoresPastesAndNotes(t *testing.T) {
 	w.mustAs(asAnn, DeletePaste{ID: "p1"})
 	w.mustAs(asAnn, DeleteNote{Hash: "n1", Account: "ann"})
 	restoring := w.restoration(asAnn, inPastes, w.onlyRestoration(asAnn, inPastes))
-	w.refused(asBob, restoring, storage.KindNotFound, CodeNotRestorable)
+	w.refused(asBob, restoring, storage.KindNotFound, errcode.NotRestorable)
 	w.mustAs(asAnn, restoring)
 	w.undo(asAnn, inNotes)
 
@@ -80,7 +81,7 @@ func TestUndoRestoresPastesAndNotes(t *testing.T) {
 	w.wait(60 * minute)
 	expired := w.onlyRestoration(asAnn, inNotes)
 	equal(t, "after its expiry", expired.Prospect, ExpiredMeanwhile)
-	w.refused(asAnn, w.restoration(asAnn, inNotes, expired), storage.KindGone, CodeExpiredMeanwhile)
+	w.refused(asAnn, w.restoration(asAnn, inNotes, expired), storage.KindGone, errcode.ExpiredMeanwhile)
 }
 
 func TestWhatStaysGone(t *testing.T) {
@@ -168,7 +169,7 @@ func TestUndoRestoresBinWithVersions(t *testing.T) {
 	w.wait(stagedMillis)
 	w.sweepAll()
 	equal(t, "used after an interrupted undo", w.account("ann").UsedBytes, int64(0))
-	w.refused(asAnn, RestoreItem{Record: p.Record, Receipts: w.proof(p.Content)}, storage.KindConflict, CodeVersionsMissing)
+	w.refused(asAnn, RestoreItem{Record: p.Record, Receipts: w.proof(p.Content)}, storage.KindConflict, errcode.VersionsMissing)
 	w.refused(asAnn, interrupted, storage.KindUnavailable, "not_enough_replicas")
 
 	w.must(BlockContent{CID: record(3), Block: true, Reason: "r"})

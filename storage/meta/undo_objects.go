@@ -7,6 +7,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -195,14 +196,11 @@ func findRecord(r table.Reader, id RecordID) (s storedRecord, found bool) {
 	return s, true
 }
 
-// CodeNotRestorable is the error code for a displaced record that is gone, or that the client may not see.
-const CodeNotRestorable = "not_restorable"
-
 // requireRecord returns a displaced record that a client wants to restore, and marks the command as a restoration.
 func (t *tx) requireRecord(h Header, id RecordID) storedRecord {
 	s, found := findRecord(t, id)
-	refuseIf(!found || !t.cache.settings.Undo || !s.id.group.isShownTo(h.Actor.Account), storage.KindNotFound, CodeNotRestorable)
-	refuseIf(!t.client(h).InPerson, storage.KindForbidden, codeDenied)
+	refuseIf(!found || !t.cache.settings.Undo || !s.id.group.isShownTo(h.Actor.Account), storage.KindNotFound, errcode.NotRestorable)
+	refuseIf(!t.client(h).InPerson, storage.KindForbidden, errcode.AccessDenied)
 	t.restoring = true
 	return s
 }
@@ -218,9 +216,9 @@ func (t *tx) requireObjectRecord(h Header, id RecordID, bucket string) (storedRe
 	s := t.requireRecord(h, id)
 	b := t.requireBucketFor(h, bucket)
 	belongs := s.id.group.owner == b.Account && s.id.group.place == b.undoPlace()
-	refuseIf(!belongs || !b.Undo.offers(s.id.rowOrder), storage.KindNotFound, CodeNotRestorable)
+	refuseIf(!belongs || !b.Undo.offers(s.id.rowOrder), storage.KindNotFound, errcode.NotRestorable)
 	t.sender.refills = t.sender.isRefilling(&b, s.id.rowOrder) // requireRecord has read the sender
-	t.require(t.client(h).Decide(&b, access.To(access.GetObject, b.Name, s.id.name)), codeDenied)
+	t.require(t.client(h).Decide(&b, access.To(access.GetObject, b.Name, s.id.name)), errcode.AccessDenied)
 	return s, b
 }
 
@@ -246,7 +244,7 @@ func (t *tx) restoreObject(h Header, c RestoreObject) ObjectWritten {
 
 	if s.Object.IsVersion {
 		version := s.Object.version(t, b, s.id.name)
-		refuseIf(version == nil, storage.KindNotFound, CodeNotRestorable)
+		refuseIf(version == nil, storage.KindNotFound, errcode.NotRestorable)
 		return t.restoreVersion(h, b, *version, c)
 	}
 
@@ -332,8 +330,8 @@ func (t *tx) restorePart(h Header, c RestorePart) none {
 	s, b := t.requireObjectRecord(h, c.Record, c.Bucket)
 	o := s.Object.Was
 	p, found := s.part(t, c.Number)
-	refuseIf(o.Upload == "" || !found, storage.KindNotFound, CodeNotRestorable)
-	refuseIf(p.TakenDown, storage.KindForbidden, "content_blocked")
+	refuseIf(o.Upload == "" || !found, storage.KindNotFound, errcode.NotRestorable)
+	refuseIf(p.TakenDown, storage.KindForbidden, errcode.ContentBlocked)
 
 	if !table.Has(t, uploadKey(c.Upload)) {
 		t.beginUpload(h, BeginUpload{
@@ -349,5 +347,5 @@ func (t *tx) restorePart(h Header, c RestorePart) none {
 // requireUploadFor refuses an upload to another name than that of the displaced record.
 func (t *tx) requireUploadFor(h Header, id string, b Bucket, name string) {
 	u, _ := t.requireUpload(h, id, access.PutObject)
-	refuseIf(u.Number != b.Number || u.Key != name, storage.KindNotFound, "no_such_upload")
+	refuseIf(u.Number != b.Number || u.Key != name, storage.KindNotFound, errcode.NoSuchUpload)
 }

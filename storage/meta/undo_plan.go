@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -337,7 +338,7 @@ func (f *FSM) DisplacedParts(id RecordID) (parts []Part, err error) {
 		if found {
 			parts, found = record.parts(r)
 		}
-		refuseIf(!found, storage.KindNotFound, CodeNotRestorable)
+		refuseIf(!found, storage.KindNotFound, errcode.NotRestorable)
 
 		for i, p := range parts {
 			parts[i].TakenDown = p.TakenDown || isTakenDown(r, p.CID)

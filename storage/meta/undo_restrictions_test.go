@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 )
 
 func goldenDenies() *access.Document {
@@ -40,7 +41,7 @@ func TestRestoredBucketKeepsItsDeny(t *testing.T) {
 	equal(t, "restored objects", w.undo(asAnn, Selection{Kind: InBucket, Bucket: "two"}), 1)
 	write := w.object("b", 1001)
 	write.Bucket = "two"
-	equal(t, "another write of the owner", w.code(asAnn, write), codeDenied)
+	equal(t, "another write of the owner", w.code(asAnn, write), errcode.AccessDenied)
 	w.sound(t)
 }
 

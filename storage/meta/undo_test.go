@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/testcluster/testenv"
 )
 
@@ -180,7 +181,7 @@ func TestUndoKeepsEncryptionAndDropsAccess(t *testing.T) {
 	equal(t, "public ACL", w.current("public").Properties.Access, AccessAsBucket)
 	equal(t, "private ACL", w.current("private").Properties.Access, AccessPrivate)
 	equal(t, "encryption", w.current("private").Encryption, private.Encryption)
-	w.refused(asAnn, w.object("new", 1000), storage.KindConflict, CodeEncryptionRequired)
+	w.refused(asAnn, w.object("new", 1000), storage.KindConflict, errcode.EncryptionRequired)
 }
 
 func TestUndoWithVersioning(t *testing.T) {
@@ -304,7 +305,7 @@ func TestUndoOfDeletedBucket(t *testing.T) {
 	deleted := Selection{Kind: InBuckets}
 	equal(t, "changes", w.changes(asAnn, Selection{}), "3-0~ by ann-login")
 	restoring := RestoreBucket{Record: w.onlyRestoration(asAnn, deleted).Record, Name: "one"}
-	w.refused(asBob, restoring, storage.KindNotFound, CodeNotRestorable)
+	w.refused(asBob, restoring, storage.KindNotFound, errcode.NotRestorable)
 	b := valueOf[Bucket](t, w.mustAs(asAnn, restoring))
 	equal(t, "what returns", []any{b.Public, len(b.Members), len(b.Rules), b.Versioning}, []any{false, 0, 0, VersionsEnabled})
 
@@ -351,7 +352,7 @@ func TestRecordsBecomeUnreachable(t *testing.T) {
 			change(w)
 			for _, h := range []Header{asAnn, asBob} {
 				equal(t, "changes", w.changes(h, inOne), "")
-				w.refused(h, restoring, storage.KindNotFound, CodeNotRestorable)
+				w.refused(h, restoring, storage.KindNotFound, errcode.NotRestorable)
 			}
 			w.sound(t)
 		})
@@ -373,18 +374,18 @@ func TestWhoMayUndo(t *testing.T) {
 
 	plan := w.restorations(asAnn, inOne)
 	anns, bobs := w.restoration(asAnn, inOne, plan[0]), w.restoration(asAnn, inOne, plan[1])
-	w.refused(asBob, anns, storage.KindNotFound, CodeNotRestorable)
-	w.refused(Header{}, anns, storage.KindNotFound, CodeNotRestorable)
-	w.refused(asBob, SetBucketUndo{Name: "one", Off: true}, storage.KindForbidden, codeDenied)
+	w.refused(asBob, anns, storage.KindNotFound, errcode.NotRestorable)
+	w.refused(Header{}, anns, storage.KindNotFound, errcode.NotRestorable)
+	w.refused(asBob, SetBucketUndo{Name: "one", Off: true}, storage.KindForbidden, errcode.AccessDenied)
 
 	stolen := w.s3Key("stolen", []string{S3Read, S3Write}, nil)
 	for _, c := range []Command{anns, ForgetDisplaced{Kind: InBucket, Bucket: "one"}, SetBucketUndo{Name: "one", Off: true}} {
-		w.refused(stolen, c, storage.KindForbidden, codeDenied)
+		w.refused(stolen, c, storage.KindForbidden, errcode.AccessDenied)
 	}
 
 	w.must(SetMembers{Bucket: "one", Members: []Member{{Account: "bob", Role: Reader}}})
 	equal(t, "a reader sees", w.changes(asBob, inOne), "")
-	w.refused(asBob, bobs, storage.KindForbidden, codeDenied)
+	w.refused(asBob, bobs, storage.KindForbidden, errcode.AccessDenied)
 	w.must(SetMembers{Bucket: "one", Members: []Member{{Account: "bob", Role: Writer}}})
 	w.mustAs(asBob, bobs)
 }

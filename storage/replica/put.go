@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
 )
 
@@ -111,7 +112,7 @@ func (r *Replicator) awaitPutResult(
 func (r *Replicator) rings() ([]*storage.Ring, error) {
 	cur, next := r.o.Placement.Rings()
 	if cur == nil {
-		return nil, &storage.Error{Op: "replica.Put", Kind: storage.KindUnavailable, Code: "no_leader", Text: "the cluster has no ring yet"}
+		return nil, &storage.Error{Op: "replica.Put", Kind: storage.KindUnavailable, Code: errcode.NoLeader, Text: "the cluster has no ring yet"}
 	}
 	if next == nil {
 		return []*storage.Ring{cur}, nil
@@ -406,9 +407,9 @@ func (p *put) noQuorumError() error {
 	}
 	details := map[string]any{"wanted": int64(p.quorum(p.rings[len(p.rings)-1], p.cid)), "got": int64(len(p.got))}
 	if full > 0 && full == len(p.failed) {
-		return &storage.Error{Op: "replica.Put", Kind: storage.KindFull, Code: "insufficient_storage", Details: details, Err: errors.Join(reasons...)}
+		return &storage.Error{Op: "replica.Put", Kind: storage.KindFull, Code: errcode.InsufficientStorage, Details: details, Err: errors.Join(reasons...)}
 	}
-	return &storage.Error{Op: "replica.Put", Kind: storage.KindUnavailable, Code: "not_enough_replicas", Details: details, Err: errors.Join(reasons...)}
+	return &storage.Error{Op: "replica.Put", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Details: details, Err: errors.Join(reasons...)}
 }
 
 // abort ends the body with an error for every owner, so that no owner considers it complete.

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/erasure"
+	"ringbin/storage/errcode"
 )
 
 // Salvage is the last resort of reads and repair, when the good copies that a content's record names are not enough. A
@@ -179,7 +180,7 @@ func (r *Replicator) openInventory(ctx context.Context, v inventory, offset, len
 }
 
 func unavailable(cause error) error {
-	return &storage.Error{Op: "replica.Open", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: cause}
+	return &storage.Error{Op: "replica.Open", Kind: storage.KindUnavailable, Code: errcode.ContentUnavailable, Err: cause}
 }
 
 // locateSalvage sets the field `salvage` of the blobs that have no other source, if the members' remnants restore their

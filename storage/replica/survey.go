@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
 )
 
@@ -317,5 +318,5 @@ func (r *Replicator) pullFromAny(ctx context.Context, l *missingCopy) error {
 		errs = append(errs, err)
 	}
 	errs = append(errs, ctx.Err())
-	return &storage.Error{Op: "replica.pullFromOwners", Kind: storage.KindUnavailable, Code: "content_unavailable", Err: errors.Join(errs...)}
+	return &storage.Error{Op: "replica.pullFromOwners", Kind: storage.KindUnavailable, Code: errcode.ContentUnavailable, Err: errors.Join(errs...)}
 }

@@ -14,6 +14,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -107,7 +108,7 @@ func SetBucketQuota(s *node.Service, w http.ResponseWriter, r *http.Request, c a
 		return err
 	}
 	if bytes == nil {
-		return storage.Invalid(op, web.CodeInvalidParameter, field, "required: a number of bytes, or 0 for no quota")
+		return storage.Invalid(op, errcode.InvalidParameter, field, "required: a number of bytes, or 0 for no quota")
 	}
 	b, err := s.Objects.SetQuota(r.Context(), c, name, *bytes)
 	if err != nil {
@@ -135,7 +136,7 @@ func SwitchBucketSetting(w http.ResponseWriter, r *http.Request, bucket string, 
 		return err
 	}
 	if enabled == nil {
-		return storage.Invalid(op, web.CodeInvalidParameter, field, "required: true or false")
+		return storage.Invalid(op, errcode.InvalidParameter, field, "required: true or false")
 	}
 
 	if err := set(*enabled); err != nil {
@@ -160,15 +161,15 @@ var bucketErrors = map[string]struct {
 	kind   storage.Kind
 	format string
 }{
-	"no_such_bucket":        {storage.KindNotFound, "There is no bucket named %.63q"},
-	"access_denied":         {storage.KindNotFound, "The bucket %.63q belongs to another account"},
-	"public_blocked":        {storage.KindConflict, "The bucket %.63q blocks public access. Remove its public access block first"},
-	meta.CodeForeignWriters: {storage.KindConflict, "The object ownership of %.63q lets no other account upload. Remove its ownership controls first"},
-	"bucket_exists":         {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
-	"bucket_owned":          {storage.KindConflict, "You already have a bucket named %.63q"},
-	"bucket_state":          {storage.KindConflict, "The bucket %.63q has object lock, so its versioning cannot be suspended"},
-	"too_many_buckets":      {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
-	"bucket_not_empty":      {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
+	errcode.NoSuchBucket:   {storage.KindNotFound, "There is no bucket named %.63q"},
+	errcode.AccessDenied:   {storage.KindNotFound, "The bucket %.63q belongs to another account"},
+	errcode.PublicBlocked:  {storage.KindConflict, "The bucket %.63q blocks public access. Remove its public access block first"},
+	errcode.ForeignWriters: {storage.KindConflict, "The object ownership of %.63q lets no other account upload. Remove its ownership controls first"},
+	errcode.BucketExists:   {storage.KindConflict, "Another account has a bucket named %.63q. Bucket names are unique in the cluster, so choose another"},
+	errcode.BucketOwned:    {storage.KindConflict, "You already have a bucket named %.63q"},
+	errcode.BucketState:    {storage.KindConflict, "The bucket %.63q has object lock, so its versioning cannot be suspended"},
+	errcode.TooManyBuckets: {storage.KindConflict, "Cannot create %.63q, because the account has the maximum of 1000 buckets. Remove one first"},
+	errcode.BucketNotEmpty: {storage.KindConflict, "The bucket %.63q is not empty. Delete its objects, old versions and delete markers first, with an S3 client or in the dashboard"},
 }
 
 // ExplainBucketError gives an error about a bucket a message that names it. The original code becomes the detail "reason".
@@ -194,7 +195,7 @@ func OnlyMembers(op string, in *web.Object, known ...string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(in.Members())) {
 		if !slices.Contains(known, name) {
-			return storage.Invalid(op, web.CodeInvalidParameter, name, "unknown field; this request takes only "+strings.Join(known, ", "))
+			return storage.Invalid(op, errcode.InvalidParameter, name, "unknown field; this request takes only "+strings.Join(known, ", "))
 		}
 	}
 	return nil

@@ -13,11 +13,11 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"ringbin/api/web"
 	"ringbin/api/web/policy"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -34,7 +34,7 @@ type reasonJSON struct {
 }
 
 func invalidQuestionError(field, want string) error {
-	return storage.Invalid("rest.explain", web.CodeInvalidParameter, field, want)
+	return storage.Invalid("rest.explain", errcode.InvalidParameter, field, want)
 }
 
 // parseQuestion returns the request that the query describes.

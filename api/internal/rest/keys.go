@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // NewKeyJSON describes a new key, including its secret.
@@ -40,7 +41,7 @@ func CreateKey(s *node.Service, r *http.Request, c accounts.Caller, account stri
 	case name != nil:
 		k.Name = *name
 	case k.API != accounts.APIJSONBin && k.API != accounts.APIPasteWizard: // these two have a default name
-		return NewKeyJSON{}, storage.Invalid("rest.CreateKey", "invalid_parameter", "name", "required: 1 to 100 characters")
+		return NewKeyJSON{}, storage.Invalid("rest.CreateKey", errcode.InvalidParameter, "name", "required: 1 to 100 characters")
 	}
 	if days != nil {
 		n := int(min(*days, 1<<30))
@@ -64,7 +65,7 @@ func daysUntil(text string) (int64, error) {
 	at, err := fields.ParseTime(text)
 	days := int64(time.Until(at) / (24 * time.Hour))
 	if err != nil || days < 1 || days > accounts.KeyDaysMax+leapDays {
-		return 0, storage.Invalid("rest.daysUntil", web.CodeInvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")
+		return 0, storage.Invalid("rest.daysUntil", errcode.InvalidParameter, "expires_at", "a time like 2027-03-14T00:00:00Z, from one day to five years ahead")
 	}
 	return min(days, accounts.KeyDaysMax), nil
 }
@@ -155,7 +156,7 @@ func RevokeCredential(s *node.Service, w http.ResponseWriter, r *http.Request, c
 	case "true":
 		withCreated = true
 	default:
-		return storage.Invalid("rest.RevokeCredential", "invalid_parameter", "with_created", "true or false")
+		return storage.Invalid("rest.RevokeCredential", errcode.InvalidParameter, "with_created", "true or false")
 	}
 	res, err := s.Accounts.RevokeCredential(r.Context(), c, account, id, withCreated)
 	if err != nil {

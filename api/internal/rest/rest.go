@@ -12,6 +12,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Number of items on a page of a list.
@@ -78,7 +79,7 @@ func ValueOr[T any](v *T, another T) T {
 func ParseIdempotency(r *http.Request, body string) (*state.Idempotency, error) {
 	key, sent, ok := web.IdempotencyKey(r.Header)
 	if !ok {
-		return nil, storage.Invalid("rest.ParseIdempotency", "invalid_header", "Idempotency-Key", "1 to 255 printable ASCII characters")
+		return nil, storage.Invalid("rest.ParseIdempotency", errcode.InvalidHeader, "Idempotency-Key", "1 to 255 printable ASCII characters")
 	}
 	if !sent {
 		return nil, nil // most requests have none
@@ -98,7 +99,7 @@ func MarkReplayed(w http.ResponseWriter, was bool) {
 func PathCID(p httprouter.Params) (storage.CID, error) {
 	cid, err := storage.ParseCID(p.ByName("cid"))
 	if err != nil {
-		e := storage.Invalid("rest.PathCID", "invalid_cid", "cid", "")
+		e := storage.Invalid("rest.PathCID", errcode.InvalidCID, "cid", "")
 		if reason, ok := err.(storage.CIDError); ok { //nolint:errorlint // ParseCID never wraps it
 			e.Details["cid"] = string(reason)
 		}

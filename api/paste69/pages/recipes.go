@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // recipes holds the generators of config files for upload tools such as ShareX. The map's keys are the file
@@ -21,7 +22,7 @@ var recipes = map[string]func(Docs) string{
 func ServeToolConfig(w http.ResponseWriter, s Docs, name string) error {
 	write, found := recipes[name]
 	if !found {
-		return &storage.Error{Op: "pages.ServeToolConfig", Kind: storage.KindNotFound, Code: "not_found", Text: "Not found"}
+		return &storage.Error{Op: "pages.ServeToolConfig", Kind: storage.KindNotFound, Code: errcode.NotFound, Text: "Not found"}
 	}
 	text := write(s)
 	h := w.Header()

@@ -19,6 +19,7 @@ import (
 	"ringbin/api/web/naming"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -63,7 +64,7 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 	o, content, err := d.s.Objects.Open(ctx, v.Caller, n)
 	if err == nil {
 		defer func() { _ = content.Close() }() // only read
-	} else if storage.CodeOf(err) == objects.CodeKeyMissing {
+	} else if storage.CodeOf(err) == errcode.ClientKeyMissing {
 		o, err = d.s.Objects.Object(ctx, v.Caller, n)
 	}
 	if err != nil {
@@ -171,7 +172,7 @@ func (filePreview) PreviewMax() int64 { return previewMax }
 func (d *Dashboard) createPresignedLink(v *forms.Visit) error {
 	life, found := lives[v.Field("life")]
 	if !found {
-		return storage.Invalid("dashboard.createPresignedLink", "invalid_parameter", "life", "an hour, a day or a week")
+		return storage.Invalid("dashboard.createPresignedLink", errcode.InvalidParameter, "life", "an hour, a day or a week")
 	}
 	n := objects.Name{Bucket: v.Params.ByName("name"), Key: v.R.URL.Query().Get("key")}
 	o, err := d.s.Objects.Object(v.R.Context(), v.Caller, n)

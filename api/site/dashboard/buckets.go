@@ -15,6 +15,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -108,7 +109,7 @@ const breadcrumbsMax = 8
 // checkPrefixLength returns an error for a folder or file name that is too long to be the start of any object key.
 func checkPrefixLength(field, prefix string) error {
 	if len(prefix) > meta.ObjectKeyMax {
-		return storage.Invalid("dashboard.checkPrefixLength", "invalid_parameter", field, "at most 1,024 bytes")
+		return storage.Invalid("dashboard.checkPrefixLength", errcode.InvalidParameter, field, "at most 1,024 bytes")
 	}
 	return nil
 }

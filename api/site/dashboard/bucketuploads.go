@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -98,7 +99,7 @@ func (d *Dashboard) storeFormFiles(v *forms.Visit) error {
 	}
 	switch {
 	case stored+refused == 0:
-		return storage.Invalid("dashboard.storeFormFiles", "invalid_parameter", "file", "a file")
+		return storage.Invalid("dashboard.storeFormFiles", errcode.InvalidParameter, "file", "a file")
 	case refused > 0 && stored+refused > 1:
 		return prefixError(fmt.Sprintf("Only %d of %d files were uploaded", stored, stored+refused), first)
 	case refused > 0:
@@ -116,9 +117,9 @@ func prefixError(name string, err error) error {
 // explainNameError adds a message for users to an error about a file's name. It returns other errors unchanged.
 func explainNameError(err error) error {
 	text := map[string]string{
-		"precondition_failed": "A file with this name already exists. To overwrite it, select “Overwrite existing files”",
-		"key_too_long":        "The name is too long: the limit is 1,024 bytes, including its folders",
-		"invalid_key":         "Invalid file name: use UTF-8 without NUL characters",
+		errcode.PreconditionFailed: "A file with this name already exists. To overwrite it, select “Overwrite existing files”",
+		errcode.KeyTooLong:         "The name is too long: the limit is 1,024 bytes, including its folders",
+		errcode.InvalidKey:         "Invalid file name: use UTF-8 without NUL characters",
 	}[storage.CodeOf(err)]
 	if text == "" {
 		return err

@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -46,7 +47,7 @@ func (d *Dashboard) ServeNewPasteForm(w http.ResponseWriter, r *http.Request) {
 
 // rewordForForm replaces the API's messages for mistakes that the page's script would have prevented.
 func (d *Dashboard) rewordForForm(r *http.Request, err error) error {
-	if storage.CodeOf(err) == "too_many_sources" {
+	if storage.CodeOf(err) == errcode.TooManySources {
 		return secondTextError()
 	}
 	if storage.KindOf(err) != storage.KindTooLarge || forms.WantsJSON(r) {
@@ -220,7 +221,7 @@ func (d *Dashboard) readNoteText(f *fields.Field, n *notes.NewNote) error {
 	case int64(len(text)) > limit:
 		return tooLargeError(limit)
 	case !utf8.Valid(text):
-		return storage.Invalid("dashboard.readNoteText", "invalid_parameter", "file", "text: only text can have a password or burn")
+		return storage.Invalid("dashboard.readNoteText", errcode.InvalidParameter, "file", "text: only text can have a password or burn")
 	case !f.IsFile:
 		text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
 	case n.Title == "":
@@ -236,6 +237,6 @@ func secondTextError() error {
 
 func tooLargeError(limit int64) error {
 	return &storage.Error{
-		Op: "dashboard.createPasteFromForm", Kind: storage.KindTooLarge, Code: web.CodePayloadTooLarge, Details: map[string]any{"max_bytes": limit},
+		Op: "dashboard.createPasteFromForm", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: map[string]any{"max_bytes": limit},
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -165,7 +166,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 		if text := v.Field("days"); text != "" {
 			days, wrong := strconv.Atoi(text)
 			if wrong != nil {
-				return storage.Invalid("dashboard.createKey", "invalid_parameter", "days", "a number of days")
+				return storage.Invalid("dashboard.createKey", errcode.InvalidParameter, "days", "a number of days")
 			}
 			k.ExpiresInDays = &days
 		}
@@ -289,7 +290,7 @@ func (d *Dashboard) rotateMasterKey(v *forms.Visit) error {
 		return err
 	}
 	if old.Kind != accounts.KindMasterKey {
-		return storage.Invalid("dashboard.rotateMasterKey", "invalid_parameter", "key", "the master key")
+		return storage.Invalid("dashboard.rotateMasterKey", errcode.InvalidParameter, "key", "the master key")
 	}
 	secret, err := d.s.Accounts.RotateMasterKey(v.R.Context(), v.Caller, "")
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -70,7 +71,7 @@ func (d *Dashboard) shorten(v *forms.Visit) error {
 		return err
 	}
 	l, err := d.s.Shorten(v.R, v.Caller, v.Field("target"), v.Field("title"), strings.TrimSpace(v.Field("ending")), v.Field("expires_in"))
-	if storage.CodeOf(err) == "ending_taken" { // the API's message has another name for the field
+	if storage.CodeOf(err) == errcode.EndingTaken { // the API's message has another name for the field
 		return &storage.Error{Op: "dashboard.shorten", Kind: storage.KindConflict, Text: "This custom ID is in use, or was used before. Choose another one"}
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -120,7 +121,7 @@ func (d *Dashboard) makeBucketPublic(v *forms.Visit) error {
 }
 
 func blockedPublishingError() error {
-	return &storage.Error{Op: "dashboard.blockedPublishingError", Kind: storage.KindForbidden, Code: "public_blocked"}
+	return &storage.Error{Op: "dashboard.blockedPublishingError", Kind: storage.KindForbidden, Code: errcode.PublicBlocked}
 }
 
 func (d *Dashboard) makeBucketPrivate(v *forms.Visit) error {

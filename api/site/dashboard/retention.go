@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -150,7 +151,7 @@ func acceptedDays(v *forms.Visit, terms forms.Terms) (int, error) {
 		return 0, err
 	}
 	if days < 1 || days > extensionDaysMax || days%30 != 0 {
-		return 0, storage.Invalid(op, "invalid_parameter", "days", "a positive multiple of 30, at most 36480")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "days", "a positive multiple of 30, at most 36480")
 	}
 	return int(days), nil
 }
@@ -221,7 +222,7 @@ func (d *Dashboard) extendAsOffered(ctx context.Context, v *forms.Visit, o *rete
 	e := content.Extension{CID: r.CID, Days: days, CostMax: &cents, IfExpires: r.Expires}
 	result, _, err := d.s.Content.Retention().Extend(ctx, v.Caller, e)
 	if refusal, ok := errors.AsType[*storage.Error](err); ok && refusal.Field == "days" {
-		return result, storage.Invalid("dashboard.extendAsOffered", "invalid_parameter", "days", "fewer, because an expiry is at most 36500 days ahead")
+		return result, storage.Invalid("dashboard.extendAsOffered", errcode.InvalidParameter, "days", "fewer, because an expiry is at most 36500 days ahead")
 	}
 	return result, err
 }
@@ -262,7 +263,7 @@ func (d *Dashboard) extendUpload(v *forms.Visit) error {
 	}
 
 	result, err := d.extendAsOffered(v.R.Context(), v, offer, offer.Uploads[0], days)
-	if storage.CodeOf(err) == "expiry_changed" {
+	if storage.CodeOf(err) == errcode.ExpiryChanged {
 		return &storage.Error{
 			Op: "dashboard.extendUpload", Kind: storage.KindConflict,
 			Text: "This form may have been sent already: another request has just extended the upload. Nothing more was charged",

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/site/forms"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // A form changes the edited fields of one lifecycle or CORS rule. Its other fields, and the other rules, are written
@@ -86,7 +87,7 @@ func findRule[T any](v *forms.Visit, rules []T, nameOf func(T) string) (rule T, 
 // findRuleToDelete is like [findRule], but requires a rule that is as the page showed it.
 func findRuleToDelete[T any](v *forms.Visit, rules []T, nameOf func(T) string) (rule T, at int, err error) {
 	if v.Field("rule") == "" {
-		return rule, 0, storage.Invalid("dashboard.findRuleToDelete", "invalid_parameter", "rule", "one of the bucket’s rules")
+		return rule, 0, storage.Invalid("dashboard.findRuleToDelete", errcode.InvalidParameter, "rule", "one of the bucket’s rules")
 	}
 	if rule, at, err = findRule(v, rules, nameOf); err != nil {
 		return rule, 0, err
@@ -147,7 +148,7 @@ func labelFieldError(err error, all []formField) error {
 	if want == "" || i < 0 {
 		return err
 	}
-	if e.Code == "upload_days" { // the service names only the valid values, where the S3 API has a verb
+	if e.Code == errcode.UploadDays { // the service names only the valid values, where the S3 API has a verb
 		want = "must be " + want
 	}
 	return invalidFormError("“"+all[i].label+"” "+want, err)

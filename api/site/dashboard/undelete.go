@@ -11,6 +11,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -62,7 +63,7 @@ func (d *Dashboard) undeleteFile(v *forms.Visit) error {
 	}
 	scope := versionScope{Bucket: b.Name, File: decodedName(v.Field("key"))}
 	if scope.File == "" {
-		return storage.Invalid("dashboard.undeleteFile", "invalid_parameter", "key", "the name of a file")
+		return storage.Invalid("dashboard.undeleteFile", errcode.InvalidParameter, "key", "the name of a file")
 	}
 	if err := reserveWalkMemory(v, markersStackedMax); err != nil {
 		return err
@@ -215,7 +216,7 @@ func tickedPeriods(v *forms.Visit) (all []period, err error) {
 			p.To, err = strconv.ParseInt(to, 10, 64)
 		}
 		if err != nil {
-			return nil, storage.Invalid("dashboard.tickedPeriods", "invalid_parameter", "deletion", "one of the deletions on the page")
+			return nil, storage.Invalid("dashboard.tickedPeriods", errcode.InvalidParameter, "deletion", "one of the deletions on the page")
 		}
 		all = append(all, p)
 	}

@@ -13,6 +13,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/undo"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of an undo in the browser.
@@ -122,7 +123,7 @@ func (d *Dashboard) showPlan(v *forms.Visit) error {
 		return err
 	}
 	plan, err := d.makePlan(v, r)
-	plan.NameTaken = storage.CodeOf(err) == undo.CodeNameTaken
+	plan.NameTaken = storage.CodeOf(err) == errcode.BucketNameTaken
 	if err != nil && !plan.NameTaken {
 		return err
 	}

@@ -84,7 +84,7 @@ func (d *Dashboard) selectInFolder(v *forms.Visit) ([]meta.Reference, *retention
 	if text := strings.TrimSpace(v.Field("before")); text != "" {
 		before, err := fields.ParseTime(text)
 		if err != nil {
-			return nil, nil, storage.Invalid(op, "invalid_parameter", "before", "a date such as 2030-01-31")
+			return nil, nil, storage.Invalid(op, errcode.InvalidParameter, "before", "a date such as 2030-01-31")
 		}
 		all = slices.DeleteFunc(all, func(r meta.Reference) bool { return r.Expires >= before.UnixMilli() })
 	}
@@ -215,7 +215,7 @@ func (c *folderChange) apply(ctx context.Context, uploads []meta.Reference, chan
 // concernsOneUpload reports whether an upload was removed or extended since it was listed, or its bytes are missing.
 func concernsOneUpload(err error) bool {
 	code := storage.CodeOf(err)
-	return storage.KindOf(err) == storage.KindNotFound || code == "expiry_changed" || code == errcode.NotEnoughReplicas
+	return storage.KindOf(err) == storage.KindNotFound || code == errcode.ExpiryChanged || code == errcode.NotEnoughReplicas
 }
 
 func (c *folderChange) countDone() string { return site.Pluralize(c.Done.Load(), "upload", "uploads") }
@@ -230,7 +230,7 @@ func (c *folderChange) respond(v *forms.Visit, err error, done string) error {
 		web.RecordOf(v.R).Err = err
 		_, c.Reason = forms.ExplainError(err)
 	}
-	if storage.CodeOf(err) == "max_cost_exceeded" { // the usual message says that nothing was charged
+	if storage.CodeOf(err) == errcode.MaxCostExceeded { // the usual message says that nothing was charged
 		c.Reason = "The price has increased"
 	}
 	return v.Show("folderchange", "Not all files were changed", c)

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -154,11 +155,11 @@ func readUpload(r *http.Request, form url.Values) (u content.Upload, file *field
 		f, err := parts.Next()
 		switch {
 		case err == io.EOF: //nolint:errorlint // never wrapped
-			return u, nil, storage.Invalid(op, "invalid_parameter", "file", "a file")
+			return u, nil, storage.Invalid(op, errcode.InvalidParameter, "file", "a file")
 		case err != nil:
 			return u, nil, fields.ClientError(err)
 		case f.Filename != "" && u.Days == 0:
-			return u, nil, storage.Invalid(op, "invalid_parameter", "days", "sent before the file")
+			return u, nil, storage.Invalid(op, errcode.InvalidParameter, "days", "sent before the file")
 		case f.Filename != "":
 			f.Value = io.MultiReader(f.Value, uploadFormEnd{parts})
 			return u, f, nil
@@ -188,7 +189,7 @@ func (e uploadFormEnd) Read([]byte) (int, error) {
 		case f.HoldsFile():
 			return 0, invalidFormError("The form has more than one file. Upload each of them separately", nil)
 		case slices.Contains(uploadOptions, f.Name):
-			return 0, storage.Invalid("dashboard.Read", "invalid_parameter", f.Name, "sent before the file")
+			return 0, storage.Invalid("dashboard.Read", errcode.InvalidParameter, f.Name, "sent before the file")
 		}
 		if err := f.RejectProtection(); err != nil {
 			return 0, err
@@ -217,11 +218,11 @@ func readUploadOption(f *fields.Field, u *content.Upload, form url.Values) error
 	switch f.Name {
 	case "days":
 		if u.Days = int(n); wrong != nil || !isOfferedRetention(u.Days) {
-			return storage.Invalid(op, "invalid_parameter", "days", "30, 90 or 360, or 36480 without billing")
+			return storage.Invalid(op, errcode.InvalidParameter, "days", "30, 90 or 360, or 36480 without billing")
 		}
 	case "cents":
 		if u.CostMax = &n; wrong != nil || n < 0 {
-			return storage.Invalid(op, "invalid_parameter", "cents", "a whole number, 0 or greater")
+			return storage.Invalid(op, errcode.InvalidParameter, "cents", "a whole number, 0 or greater")
 		}
 	case "call":
 		u.Idem = &state.Idempotency{Key: text, Request: op}

@@ -7,6 +7,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -15,7 +16,7 @@ func (d *Dashboard) versionFromForm(v *forms.Visit) (version, error) {
 	const op = "dashboard.versionFromForm"
 	scope, id := versionScope{Bucket: v.Params.ByName("name"), File: decodedName(v.Field("key"))}, v.Field("version")
 	if scope.File == "" || !meta.IsVersionID(id) {
-		return version{}, storage.Invalid(op, "invalid_parameter", "version", "a version ID")
+		return version{}, storage.Invalid(op, errcode.InvalidParameter, "version", "a version ID")
 	}
 	if err := reserveWalkMemory(v, 0); err != nil {
 		return version{}, err
@@ -148,7 +149,7 @@ func editedLock(v *forms.Visit, o version) (meta.ObjectLock, error) {
 	if edits.Has("until", "The last day of retention", o.LockEndDate()) || o.LockEndDate() == "" {
 		day, err := time.Parse(time.DateOnly, strings.TrimSpace(v.Field("until")))
 		if err != nil {
-			return lock, storage.Invalid("dashboard.editedLock", "invalid_parameter", "until", "a date such as 2027-01-31")
+			return lock, storage.Invalid("dashboard.editedLock", errcode.InvalidParameter, "until", "a date such as 2027-01-31")
 		}
 		lock.Until = day.AddDate(0, 0, 1).Add(-time.Second).UnixMilli()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Field returns the submitted value of a form field or, if the form has none, the URL parameter of that name.
@@ -89,7 +90,7 @@ func (v *Visit) IntField(name string, otherwise int64) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return 0, storage.Invalid("forms.IntField", "invalid_parameter", name, "a whole number")
+		return 0, storage.Invalid("forms.IntField", errcode.InvalidParameter, name, "a whole number")
 	}
 	return n, nil
 }
@@ -100,10 +101,10 @@ func (v *Visit) CentsField(name string) (int64, error) {
 	whole, part, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(v.Field(name)), "$"), ".")
 	n, err := strconv.ParseInt(whole+part+strings.Repeat("0", max(0, digits-len(part))), 10, 64)
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "smaller")
+		return 0, storage.Invalid("forms.CentsField", errcode.InvalidParameter, name, "smaller")
 	}
 	if err != nil || len(part) > digits || strings.ContainsAny(part, "+-") {
-		return 0, storage.Invalid("forms.CentsField", "invalid_parameter", name, "an amount such as 12.50, with the digits 0 to 9, no commas and at most two decimals")
+		return 0, storage.Invalid("forms.CentsField", errcode.InvalidParameter, name, "an amount such as 12.50, with the digits 0 to 9, no commas and at most two decimals")
 	}
 	return n, nil
 }

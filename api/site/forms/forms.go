@@ -217,7 +217,7 @@ func WantsJSON(r *http.Request) bool {
 // the handler rejects the form, runAction shows the page again with the error.
 func (h *Handler) runAction(v *Visit, p Page, do func(*Visit) error) error {
 	if do == nil {
-		return storage.Invalid("forms.runAction", "invalid_parameter", "do", "one of the actions of this page")
+		return storage.Invalid("forms.runAction", errcode.InvalidParameter, "do", "one of the actions of this page")
 	}
 	here := v.R.URL.Path
 	if v.R.URL.RawQuery != "" {

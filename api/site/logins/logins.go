@@ -18,6 +18,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 //go:embed templates
@@ -160,7 +161,7 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	}
 	cookie, who, err := p.s.Accounts.FinishLogin(ctx, c, t, query)
 	if err != nil {
-		if t.Purpose == accounts.AsOperator && storage.CodeOf(err) == accounts.CodeRoleMissing {
+		if t.Purpose == accounts.AsOperator && storage.CodeOf(err) == errcode.RoleMissing {
 			site.CookiesFor(w, r).SetOperator("", 0)
 		}
 		return p.showLoginError(w, r, t, err)

@@ -12,6 +12,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/mailbox"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -145,7 +146,7 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 // undoDeletion restores an account completely, and fails if its grace period has run out since the page was shown.
 func (p *Pages) undoDeletion(v *forms.Visit) error {
 	a, err := p.restore(v, false)
-	if storage.CodeOf(err) == meta.CodeRemovalStarted { // the service's text names a command
+	if storage.CodeOf(err) == errcode.RemovalStarted { // the service's text names a command
 		return &storage.Error{
 			Op: "operator.undoDeletion", Kind: storage.KindConflict, Err: err,
 			Text: "The grace period is over, so the account cannot be restored completely. You can still stop the deletion and keep what remains",

@@ -9,6 +9,7 @@ import (
 	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +25,7 @@ func (p *Pages) listDeposits(v *forms.Visit, account string) (forms.List[meta.Pa
 func parseAmount(v *forms.Visit) (int64, error) {
 	cents, err := v.CentsField("amount")
 	if err == nil && cents < 1 {
-		return 0, storage.Invalid("operator.parseAmount", "invalid_parameter", "amount", "at least $0.01")
+		return 0, storage.Invalid("operator.parseAmount", errcode.InvalidParameter, "amount", "at least $0.01")
 	}
 	return cents, err
 }
@@ -88,7 +89,7 @@ func explainReversalInDollars(err error) error {
 		explained.Text = "Nothing was reversed, because the amount is larger than the deposit. Enter a smaller one"
 	case reversed > 0:
 		explained.Text = "A deposit can be reversed only once, and " + site.FormatMoney(reversed) + " of this one was already taken back"
-	case refusal.Code == meta.CodeDepositSpent && balance > 0:
+	case refusal.Code == errcode.DepositSpent && balance > 0:
 		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %s of %s. Reverse up to the balance, or try again after the account's next deposit",
 			site.FormatMoney(balance), site.FormatMoney(required))
 	}

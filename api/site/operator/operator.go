@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 //go:embed templates
@@ -80,7 +81,7 @@ func IsPage(path string) bool {
 func (p *Pages) authenticate(v *forms.Visit) (login string, err error) {
 	v.Contact = p.s.Settings().Contact
 	if !p.s.Settings().AdminAPI {
-		return "", &storage.Error{Op: "operator.authenticate", Kind: storage.KindNotFound, Code: web.CodeEndpointNotFound}
+		return "", &storage.Error{Op: "operator.authenticate", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 	}
 	c, expires := p.logins.CurrentOperator(v.R)
 	if !c.Operator {

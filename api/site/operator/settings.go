@@ -16,6 +16,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/search"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -170,7 +171,7 @@ func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.S
 			err = s.Set(&patch, current, value)
 		}
 		if err != nil {
-			return nil, patch, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: s.Name, Text: s.Name + ": " + err.Error()}
+			return nil, patch, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.InvalidParameter, Field: s.Name, Text: s.Name + ": " + err.Error()}
 		}
 	}
 	return changed, patch, explainSettingError(current.CheckPatch(patch))

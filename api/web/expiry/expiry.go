@@ -12,6 +12,7 @@ import (
 	"ringbin/api/web/fields"
 	"ringbin/node/service/pastes"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
 
@@ -28,7 +29,7 @@ func InvalidError(err error) error {
 	case errors.Is(err, quantity.ErrBareM):
 		text += ": " + quantity.ErrBareM.Error()
 	}
-	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_invalid", Text: text, Err: err}
+	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: errcode.ExpiryInvalid, Text: text, Err: err}
 }
 
 // ParseDuration reads a duration, such as "1h30m", or "never". It uses now only to check that the duration
@@ -86,7 +87,7 @@ func expiryAt(at, now time.Time) (pastes.Expiry, error) {
 	}
 	if !at.After(now) {
 		return pastes.Expiry{}, &storage.Error{
-			Op: "paste69", Kind: storage.KindInvalid, Code: "expiry_not_future", Text: "Expiration time must be in the future",
+			Op: "paste69", Kind: storage.KindInvalid, Code: errcode.ExpiryNotFuture, Text: "Expiration time must be in the future",
 		}
 	}
 	return pastes.Expiry{At: at.Unix()}, nil

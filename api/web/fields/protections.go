@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // The APIs ignore unknown options, except those that restrict who can read content, or for how long. A client that
@@ -17,7 +18,7 @@ var ErrUnsupportedProtection = errors.New("unsupported protection")
 // UnsupportedProtectionError returns the error for a protection that the request can't apply.
 func UnsupportedProtectionError(name string) error {
 	return &storage.Error{
-		Op: "fields.UnsupportedProtectionError", Kind: storage.KindInvalid, Code: "invalid_parameter", Err: ErrUnsupportedProtection,
+		Op: "fields.UnsupportedProtectionError", Kind: storage.KindInvalid, Code: errcode.InvalidParameter, Err: ErrUnsupportedProtection,
 		Text: "This request cannot apply the protection " + name + ", so nothing was stored. Check its name and whether it belongs in the query or the body, or use an endpoint that supports it",
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -28,7 +29,7 @@ func parseStored(text []byte, bucket string) (document, error) {
 // a slash. It returns KindInvalid for a folder that no grant can name.
 func ShareFolder(b meta.Bucket, text []byte, folder string) (objects.Policy, error) {
 	if !strings.HasSuffix(folder, "/") || hasWildcard(folder) {
-		return objects.Policy{}, storage.Invalid("policy.ShareFolder", "invalid_parameter", "folder", "a name that ends with /, without *, ? and ${")
+		return objects.Policy{}, storage.Invalid("policy.ShareFolder", errcode.InvalidParameter, "folder", "a name that ends with /, without *, ? and ${")
 	}
 	d, err := parseStored(text, b.Name)
 	resource, encodeErr := json.Marshal(arnPrefix + b.Name + "/" + folder + "*")

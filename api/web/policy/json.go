@@ -10,12 +10,11 @@ import (
 
 	"ringbin/api/web/rawjson"
 	"ringbin/storage"
-	"ringbin/storage/access"
 	"ringbin/storage/errcode"
 )
 
 func malformedError(element, want string) error {
-	return storage.Invalid("policy.parse", access.CodeMalformed, element, want)
+	return storage.Invalid("policy.parse", errcode.MalformedPolicy, element, want)
 }
 
 func unsupportedError(what string) error {
@@ -60,7 +59,7 @@ func lineOfStatement(text []byte, number int) int {
 // Describe gives an error about a policy a text that names its place. It returns other errors unchanged.
 func Describe(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
-	if !ok || e.Code != errcode.NotImplemented && e.Code != access.CodeMalformed && e.Code != "invalid_grants" {
+	if !ok || e.Code != errcode.NotImplemented && e.Code != errcode.MalformedPolicy && e.Code != errcode.InvalidGrants {
 		return err
 	}
 	text, _ := e.Details[detailPlace].(string)
@@ -72,7 +71,7 @@ func Describe(err error) error {
 	default:
 		text += fmt.Sprintf("%s: %v", e.Field, e.Details[e.Field])
 	}
-	return &storage.Error{Op: e.Op, Kind: storage.KindInvalid, Code: "invalid_parameter", Text: text}
+	return &storage.Error{Op: e.Op, Kind: storage.KindInvalid, Code: errcode.InvalidParameter, Text: text}
 }
 
 // value is compact JSON, or nil for a missing element.

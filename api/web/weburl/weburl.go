@@ -16,6 +16,7 @@ import (
 	"ringbin/api/internal/syntax"
 	"ringbin/node/origin"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Max is the length of the longest URL in bytes.
@@ -42,7 +43,7 @@ func Normalize(text string) (string, error) {
 		text = scheme + "://" + rest[:at] + escapeInvalid(rest[at:])
 	}
 	if len(text) > Max {
-		return "", urlError(CodeTooLong, fmt.Sprintf("The URL has %d bytes, and the limit is %d", len(text), Max), nil)
+		return "", urlError(errcode.URLTooLong, fmt.Sprintf("The URL has %d bytes, and the limit is %d", len(text), Max), nil)
 	}
 	_, err := Parse(text)
 	return text, invalidURLError(err)
@@ -89,9 +90,6 @@ func startsWithPercentEscape(s string) bool {
 	const length = len("%20")
 	return len(s) >= length && strings.Trim(s[1:length], "0123456789abcdefABCDEF") == ""
 }
-
-// CodeTooLong is the code of the error for a URL of more than Max bytes.
-const CodeTooLong = "url_too_long"
 
 // ErrInvalid is returned by Parse for any text that it rejects.
 var ErrInvalid = errors.New("not an absolute http or https URL")

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/internal/printable"
 	"ringbin/node/pathcheck"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -100,7 +101,7 @@ const backupTargetMax = 8192
 func (s *Scheduler) RecordBackup(ctx context.Context, target string, foundEmpty bool) error {
 	const op = "backupschedule.RecordBackup"
 	if len(target) > backupTargetMax || backup.MayHaveCredentials(target) {
-		return storage.Invalid(op, "invalid_parameter",
+		return storage.Invalid(op, errcode.InvalidParameter,
 			"target", "a path, or a URL without @, ? and #, of at most 8192 bytes")
 	}
 

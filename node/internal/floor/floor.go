@@ -14,6 +14,7 @@ import (
 	"ringbin/node/internal/localview"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // requestWait is how long a request waits for the floor.
@@ -103,7 +104,7 @@ func (g *Gate) Await(ctx context.Context) error {
 	}
 	if g.DescribeOlderNodes() != "" { // only the operator can end this wait, and only the operator may learn the details
 		return &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: CodeOlderNode,
+			Op: op, Kind: storage.KindUnavailable, Code: errcode.OlderNode,
 			Text: "This node serves no requests until the older nodes of its cluster are stopped or upgraded",
 		}
 	}

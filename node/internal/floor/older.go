@@ -10,13 +10,10 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
-
-// CodeOlderNode is the error code for a node that cannot work beside a running one that does not support the floor.
-const CodeOlderNode = health.CodeOlderNode
 
 // probeWithin is how long [RefuseOlderNodes] waits. [Gate.Raise] finds an older node that takes longer.
 const probeWithin = time.Second
@@ -51,7 +48,7 @@ func RefuseOlderNodes(ctx context.Context, peers *peer.Client, addrs []string) e
 		return nil
 	}
 	return &storage.Error{
-		Op: "floor.RefuseOlderNodes", Kind: storage.KindUnavailable, Code: CodeOlderNode,
+		Op: "floor.RefuseOlderNodes", Kind: storage.KindUnavailable, Code: errcode.OlderNode,
 		Text: describe(names) + ": " + upgradeWays,
 	}
 }

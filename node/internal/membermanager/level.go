@@ -13,6 +13,7 @@ import (
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/propose"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -94,7 +95,7 @@ func (mm *Manager) checkSupportsClusterLevel(ctx context.Context, q peer.JoinReq
 	}
 
 	return &storage.Error{
-		Op: "membermanager.checkSupportsClusterLevel", Kind: storage.KindForbidden, Code: "old_version",
+		Op: "membermanager.checkSupportsClusterLevel", Kind: storage.KindForbidden, Code: errcode.OldVersion,
 		Text: fmt.Sprintf("this cluster needs ringbin %s or a later version (cluster level %d), "+
 			"and the node runs version %s (level %d): install the cluster's version on it and start it again",
 			cmp.Or(mm.version, "unnamed"), level, cmp.Or(q.Version, "unnamed"), q.Level),

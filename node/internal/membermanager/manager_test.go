@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/internal/membership"
 	"ringbin/node/internal/partstest"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -25,8 +25,8 @@ func TestMemberManagerProtectsLiveMember(t *testing.T) {
 	}{
 		{peer.JoinRequest{ID: "new", WantedName: "second", NameGiven: true}, "second", ""},
 		{peer.JoinRequest{ID: "new", WantedName: "first"}, "first-2", ""},
-		{peer.JoinRequest{ID: "new", WantedName: "first", NameGiven: true}, "", membership.CodeNameTaken},
-		{peer.JoinRequest{ID: "new", WantedName: "second", Replace: "first"}, "", membership.CodeNotReplaced},
+		{peer.JoinRequest{ID: "new", WantedName: "first", NameGiven: true}, "", errcode.NameTaken},
+		{peer.JoinRequest{ID: "new", WantedName: "second", Replace: "first"}, "", errcode.NotReplaced},
 	} {
 		name, err := mm.ChooseJoinName(t.Context(), tt.request)
 		if name != tt.name || storage.CodeOf(err) != tt.code {

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/membership"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -39,7 +40,7 @@ func (mm *Manager) ChooseJoinName(ctx context.Context, q peer.JoinRequest) (stri
 		return "", storage.E(op, storage.KindUnavailable, err)
 	}
 	if gone, err := mm.view.FSM.WasRemoved(q.ID); err != nil || gone {
-		return "", errors.Join(err, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "node_removed"})
+		return "", errors.Join(err, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.NodeRemoved})
 	}
 
 	name := q.WantedName
@@ -94,7 +95,7 @@ func (mm *Manager) markMembersReplaced(ctx context.Context, dead []meta.Node, q 
 			return &storage.Error{
 				Op:    "membermanager.markMembersReplaced",
 				Kind:  storage.KindConflict,
-				Code:  membership.CodeNotReplaced,
+				Code:  errcode.NotReplaced,
 				Field: "no-content",
 				Text:  text,
 			}
@@ -117,7 +118,7 @@ func (mm *Manager) memberToReplace(ctx context.Context, others []meta.Node, q pe
 		return &storage.Error{
 			Op:    op,
 			Kind:  storage.KindConflict,
-			Code:  membership.CodeNotReplaced,
+			Code:  errcode.NotReplaced,
 			Field: "replace",
 			Text:  "replace: " + fmt.Sprintf(format, args...),
 		}
@@ -143,7 +144,7 @@ func (mm *Manager) memberToReplace(ctx context.Context, others []meta.Node, q pe
 
 	if mm.view.IsAliveInGossip(m.ID) {
 		return m, &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: membership.CodeNameWaits,
+			Op: op, Kind: storage.KindUnavailable, Code: errcode.NameWaits,
 			Text: fmt.Sprintf("the member %s may be alive: it is unreachable, but has recently taken part in gossip",
 				describeMember(m)),
 		}
@@ -160,7 +161,7 @@ func (mm *Manager) checkNameTakeover(ctx context.Context, same []meta.Node) erro
 		return &storage.Error{
 			Op:    op,
 			Kind:  storage.KindConflict,
-			Code:  membership.CodeNameTaken,
+			Code:  errcode.NameTaken,
 			Field: "name",
 			Text:  fmt.Sprintf("name: "+format, args...),
 		}
@@ -192,7 +193,7 @@ func (mm *Manager) checkNameTakeover(ctx context.Context, same []meta.Node) erro
 	for _, m := range same {
 		if left := replaceAfter - mm.monitor.Unreachable().DowntimeInTerm(m.ID, term); left > 0 {
 			return &storage.Error{
-				Op: op, Kind: storage.KindUnavailable, Code: membership.CodeNameWaits,
+				Op: op, Kind: storage.KindUnavailable, Code: errcode.NameWaits,
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: "+
 					"this node takes its place if that lasts another %s; start with --replace %s to take it now, "+
 					"or choose another --name",

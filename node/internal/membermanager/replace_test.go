@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/internal/membership"
 	"ringbin/node/internal/partstest"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -104,10 +104,10 @@ func TestWhenANameIsTakenOver(t *testing.T) {
 		want  string
 	}{
 		"dead":              {same: []meta.Node{old}},
-		"it responds":       {same: []meta.Node{old}, peers: fakePeers{"old": {}}, want: membership.CodeNameTaken},
-		"two have the name": {same: []meta.Node{old, {ID: "twin"}}, want: membership.CodeNameTaken},
-		"a generated name":  {same: []meta.Node{{ID: "old", Name: "box-1", RPC: old.RPC}}, want: membership.CodeNameTaken},
-		"too early":         {same: []meta.Node{old}, early: time.Second, want: membership.CodeNameWaits},
+		"it responds":       {same: []meta.Node{old}, peers: fakePeers{"old": {}}, want: errcode.NameTaken},
+		"two have the name": {same: []meta.Node{old, {ID: "twin"}}, want: errcode.NameTaken},
+		"a generated name":  {same: []meta.Node{{ID: "old", Name: "box-1", RPC: old.RPC}}, want: errcode.NameTaken},
+		"too early":         {same: []meta.Node{old}, early: time.Second, want: errcode.NameWaits},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -22,6 +22,7 @@ import (
 	"ringbin/node/internal/localview"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/replica"
 )
@@ -310,7 +311,7 @@ func (ms *Member) RunTasksOnce(ctx context.Context) {
 	ms.resendReplaceRequest(ctx, leader, term)
 
 	err := ms.updateOwnRecord(ctx)
-	if storage.CodeOf(err) == meta.CodeNeededForCopies {
+	if storage.CodeOf(err) == errcode.NeededForCopies {
 		ms.stopBecauseReplicasNeeded()
 	} else if err != nil {
 		ms.view.Logger.Debug("this node's member record is not written yet", "err", err)
@@ -362,17 +363,10 @@ func (ms *Member) JoinRequest() peer.JoinRequest {
 	}
 }
 
-// Error codes with which the leader refuses a joining node. The node retries only after CodeNameWaits.
-const (
-	CodeNameTaken   = "name_taken"
-	CodeNotReplaced = "not_replaced"
-	CodeNameWaits   = "name_waits"
-)
-
 // permanentJoinError returns the error if only the operator can make the join succeed, and nil if a retry may.
 func permanentJoinError(err error) error {
 	e, ok := errors.AsType[*storage.Error](err)
-	if !ok || !slices.Contains([]string{CodeNameTaken, CodeNotReplaced, floor.CodeOlderNode}, e.Code) {
+	if !ok || !slices.Contains([]string{errcode.NameTaken, errcode.NotReplaced, errcode.OlderNode}, e.Code) {
 		return nil
 	}
 	return &storage.Error{Op: e.Op, Kind: e.Kind, Code: e.Code, Field: e.Field, Text: e.Text} // without the errors of the nodes in between

@@ -10,6 +10,7 @@ import (
 
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -123,11 +124,8 @@ func MembersNamed(members []meta.Node, name string) []meta.Node {
 	return slices.DeleteFunc(slices.Clone(members), func(m meta.Node) bool { return m.Name != name })
 }
 
-// Error codes for looking up a member by its name.
-const (
-	CodeNoMember      = "no_such_member"
-	codeNameAmbiguous = "name_ambiguous"
-)
+// codeNameAmbiguous is the error code for a name that several members have.
+const codeNameAmbiguous = "name_ambiguous"
 
 // FindMember returns the member whose id or name is ref. If ref is the id of one member and
 // the name of another, the id counts.
@@ -140,7 +138,7 @@ func FindMember(op string, members []meta.Node, ref string) (meta.Node, error) {
 		return meta.Node{}, &storage.Error{
 			Op:   op,
 			Kind: storage.KindNotFound,
-			Code: CodeNoMember,
+			Code: errcode.NoSuchMember,
 			Text: fmt.Sprintf("no member has the name or the id %q", ref),
 		}
 	case 1:

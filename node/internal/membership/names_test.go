@@ -11,6 +11,7 @@ import (
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -50,7 +51,7 @@ func TestFindMember(t *testing.T) {
 	t.Parallel()
 	members := []meta.Node{{ID: "x1", Name: "a"}, {ID: "x2", Name: "b"}, {ID: "x3", Name: "b"}, {ID: "a", Name: "c"}}
 	for _, c := range []struct{ ref, id, code string }{
-		{"x2", "x2", ""}, {"a", "a", ""}, {"c", "a", ""}, {"b", "", codeNameAmbiguous}, {"nobody", "", CodeNoMember}, {"", "", CodeNoMember},
+		{"x2", "x2", ""}, {"a", "a", ""}, {"c", "a", ""}, {"b", "", codeNameAmbiguous}, {"nobody", "", errcode.NoSuchMember}, {"", "", errcode.NoSuchMember},
 	} {
 		m, err := FindMember("test", members, c.ref)
 		e, _ := err.(*storage.Error) //nolint:errorlint // made by the function itself

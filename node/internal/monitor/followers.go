@@ -11,6 +11,7 @@ import (
 	"ringbin/node/feed"
 	"ringbin/node/health"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -75,7 +76,7 @@ func (mon *Monitor) AcceptFollowerReport(p feed.Progress) error {
 	text := fmt.Sprintf("Another standby reports under the name %s: give each its own name. "+
 		"If this one replaces it, stop the other, which frees the name within %v",
 		p.Name, nameHeldFor)
-	return &storage.Error{Op: "monitor.AcceptFollowerReport", Kind: storage.KindConflict, Code: "conflict", Text: text}
+	return &storage.Error{Op: "monitor.AcceptFollowerReport", Kind: storage.KindConflict, Code: errcode.Conflict, Text: text}
 }
 
 // FollowersBelowLevel describes the followers and backup jobs that a feature level would cut off.

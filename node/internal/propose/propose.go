@@ -275,7 +275,7 @@ func (p *Proposer) enqueue(pr *proposal) error {
 	}
 	p.mu.Unlock()
 	if full {
-		return &storage.Error{Op: "propose.propose", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return &storage.Error{Op: "propose.propose", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
 	p.wakeBatcher()
 	return nil
@@ -412,7 +412,7 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 	const op = "propose.AcceptBatch"
 	raft, ok := p.Raft()
 	if !ok || !raft.IsLeader() || raft.Term() != batch.Term {
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "not_leader"}
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.NotLeader}
 	}
 	if len(batch.Commands) == 0 || len(batch.Commands) > batchCommandsMax {
 		return 0, storage.Invalid(op, "", "commands", "1 to 1024")
@@ -430,7 +430,7 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 	select {
 	case p.queue <- r:
 	default:
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded"}
+		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
 	select {
 	case res := <-r.done:
@@ -508,7 +508,7 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 	var live []*queuedBatch
 	for _, r := range batches {
 		if r.term != term {
-			deliverResult([]*queuedBatch{r}, batchResult{err: &storage.Error{Op: "propose.commit", Kind: storage.KindUnavailable, Code: "not_leader"}})
+			deliverResult([]*queuedBatch{r}, batchResult{err: &storage.Error{Op: "propose.commit", Kind: storage.KindUnavailable, Code: errcode.NotLeader}})
 			continue
 		}
 		live = append(live, r)
@@ -568,7 +568,7 @@ var ErrCutOff = errors.New("other members follow a leader that this node can't r
 var ErrLogFails = errors.New("this node cannot write log entries to its disk")
 
 // checkLevel returns an error if a command needs a feature level that the cluster has not reached, because
-// some member still runs an older version. The error is KindUnavailable (meta.CodeUpgradeUnfinished).
+// some member still runs an older version. The error is KindUnavailable (errcode.UpgradeUnfinished).
 func (p *Proposer) checkLevel(op string, need meta.Level) error {
 	if need <= p.FSM.Level() {
 		return nil
@@ -578,7 +578,7 @@ func (p *Proposer) checkLevel(op string, need meta.Level) error {
 		behind = p.Behind(need)
 	}
 	return &storage.Error{
-		Op: op, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
+		Op: op, Kind: storage.KindUnavailable, Code: errcode.UpgradeUnfinished,
 		Text: "This feature is unavailable until all members of the cluster are upgraded: \"ringbin cluster status\" shows the remaining ones",
 		Err:  errors.New("cluster level " + fmt.Sprint(need) + " is needed; held back by " + strings.Join(behind, ", ")),
 	}

@@ -10,6 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -47,7 +48,7 @@ func NewMetaAtLevel(t *testing.T, dir string, level meta.Level) *meta.FSM {
 // AssertNeedsNewerVersion fails the test unless an error names the version that is needed.
 func AssertNeedsNewerVersion(t *testing.T, what string, err error) {
 	t.Helper()
-	if e, _ := errors.AsType[*storage.Error](err); e == nil || e.Code != meta.CodeNewerLevel || !strings.Contains(e.Text, "use ringbin 7.0") {
+	if e, _ := errors.AsType[*storage.Error](err); e == nil || e.Code != errcode.NewerLevel || !strings.Contains(e.Text, "use ringbin 7.0") {
 		t.Errorf("%s: %v", what, err)
 	}
 }

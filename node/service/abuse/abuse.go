@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/limits"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -70,7 +71,7 @@ type NewReport struct {
 // (not_found) if the link shows nothing that the public may see. It returns
 // KindRateLimited (rate_limited) if too many reports came from this network. It returns
 // KindUnavailable (reports_full) if too many other reports wait for the operator. A later report from the same network
-// extends the first, or returns KindConflict ([meta.CodeReportTooLong]) if that is full.
+// extends the first, or returns KindConflict ([errcode.ReportTooLong]) if that is full.
 func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) (added meta.ReportAdded, err error) {
 	const op = "abuse.Report"
 	network := reporterNetwork(from)
@@ -103,7 +104,7 @@ func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) (add
 func normalizeText(op, field, text string, minimum, maximum int) (string, error) {
 	text = strings.TrimSpace(strings.ReplaceAll(text, "\r\n", "\n"))
 	if n := utf8.RuneCountInString(text); n < minimum || n > maximum || !utf8.ValidString(text) {
-		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("%d to %d characters", minimum, maximum))
+		return "", storage.Invalid(op, errcode.InvalidParameter, field, fmt.Sprintf("%d to %d characters", minimum, maximum))
 	}
 	return text, nil
 }

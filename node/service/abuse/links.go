@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -95,7 +96,7 @@ func (s *Service) resolveLink(ctx context.Context, op, link string, operator boo
 	}
 	named.Items = slices.DeleteFunc(named.Items, func(i meta.Item) bool { return !s.isPlausible(i) })
 	if len(named.Items)+len(named.Objects) == 0 {
-		return target{}, storage.Invalid(op, "invalid_parameter", "link", "a link to a paste, a short link, a bin or content of this cluster")
+		return target{}, storage.Invalid(op, errcode.InvalidParameter, "link", "a link to a paste, a short link, a bin or content of this cluster")
 	}
 	if !operator {
 		named.Objects = named.Readable
@@ -120,7 +121,7 @@ func (s *Service) resolveLink(ctx context.Context, op, link string, operator boo
 	for i, t := range found {
 		choices[i] = t.String()
 	}
-	return target{}, storage.Invalid(op, "invalid_parameter", "link", "a link to only one item; use "+strings.Join(choices, " or "))
+	return target{}, storage.Invalid(op, errcode.InvalidParameter, "link", "a link to only one item; use "+strings.Join(choices, " or "))
 }
 
 // isPlausible reports whether an item's id has the format of its kind. Imported ids may have any length.

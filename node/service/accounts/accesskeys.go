@@ -48,26 +48,16 @@ func RequireMasterKey(op string, c Caller) error {
 	return nil
 }
 
-// Error codes for a refused JSONBin key. They show whether it was a master key or an access key, but not
-// why it was refused.
-const (
-	codeMaster = "master_invalid"
-	codeAccess = "access_invalid"
-	// codeKeyNeeded means that an anonymous client tried to change a bin. It does not
-	// mean that a key was invalid.
-	codeKeyNeeded = "key_needed"
-)
-
 // KeyError handles a JSONBin key that became invalid while its Raft command was in flight. It replaces the command's
 // authentication error with master_invalid or access_invalid, as for an unknown key. Other errors are unchanged.
 func (c Caller) KeyError(err error) error {
-	if c.Operator || storage.KindOf(err) != storage.KindUnauthenticated || storage.CodeOf(err) == codeKeyNeeded {
+	if c.Operator || storage.KindOf(err) != storage.KindUnauthenticated || storage.CodeOf(err) == errcode.KeyNeeded {
 		return err
 	}
 	if c.Master {
-		return UnauthenticatedError("accounts.KeyError", codeMaster)
+		return UnauthenticatedError("accounts.KeyError", errcode.MasterInvalid)
 	}
-	return UnauthenticatedError("accounts.KeyError", codeAccess)
+	return UnauthenticatedError("accounts.KeyError", errcode.AccessInvalid)
 }
 
 // The format of a JSONBin key. It looks like a bcrypt hash, but it is random: 53 characters
@@ -95,12 +85,12 @@ func randomBinKey() string {
 // metadata is lagging.
 func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey string) (Caller, error) {
 	const op = "accounts.AuthenticateBin"
-	secret, wrong := masterKey, codeMaster
+	secret, wrong := masterKey, errcode.MasterInvalid
 	switch {
 	case masterKey == "" && accessKey == "":
 		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	case masterKey == "":
-		secret, wrong = accessKey, codeAccess
+		secret, wrong = accessKey, errcode.AccessInvalid
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
 		return Caller{}, err
@@ -108,7 +98,7 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 	hash := sha256.Sum256([]byte(secret))
 	key, found, err := state.LookUp(ctx, s.state, func() (meta.Key, bool, error) {
 		k, found, err := s.state.Applied.KeyByHash(hash)
-		return k, found && k.API == APIJSONBin && isMaster(k) == (wrong == codeMaster), err
+		return k, found && k.API == APIJSONBin && isMaster(k) == (wrong == errcode.MasterInvalid), err
 	})
 	if err != nil {
 		return Caller{}, err
@@ -168,13 +158,13 @@ func (s *Service) createMasterKey(ctx context.Context, c Caller, account string,
 		}
 		if has {
 			return meta.Key{}, "", &storage.Error{
-				Op: op, Kind: storage.KindConflict, Code: "conflict",
+				Op: op, Kind: storage.KindConflict, Code: errcode.Conflict,
 				Text: "The account already has a JSONBin master key. To revoke it and create a new one, set replace (--replace on the command line)",
 			}
 		}
 	}
 	if k.ExpiresInDays != nil {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a master key does not expire")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "expiresInDays", "none: a master key does not expire")
 	}
 	if k.Name == "" {
 		k.Name = meta.ScopeMaster // an account has only one, so the name need not be unique
@@ -300,11 +290,11 @@ func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (m
 	name, err := ValidateText(op, "name", k.Name, keyNameMax)
 	switch {
 	case c.Operator:
-		err = storage.Invalid(op, "invalid_parameter", "api", "only the account's owner can create a JSONBin access key")
+		err = storage.Invalid(op, errcode.InvalidParameter, "api", "only the account's owner can create a JSONBin access key")
 	case k.ExpiresInDays != nil:
-		err = storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: an access key does not expire")
+		err = storage.Invalid(op, errcode.InvalidParameter, "expiresInDays", "none: an access key does not expire")
 	case slices.ContainsFunc(k.Scopes, func(scope string) bool { return !slices.Contains(allRights, scope) }):
-		err = storage.Invalid(op, "invalid_parameter", "scopes", "any of create, read, update, delete")
+		err = storage.Invalid(op, errcode.InvalidParameter, "scopes", "any of create, read, update, delete")
 	}
 	if err != nil {
 		return meta.Key{}, "", err
@@ -315,7 +305,7 @@ func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (m
 	}
 	made, err := s.CreateAccessKey(ctx, c, name, rights)
 	if storage.CodeOf(err) == errcode.AccessKeyLimit { // CreateKey has one code for all limits
-		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "key_limit_reached", Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
+		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.KeyLimitReached, Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
 	}
 	return meta.Key{ID: made.ID, Name: made.Name, Created: made.Created}, made.Key, err
 }
@@ -376,7 +366,7 @@ func SubmitAsMaster[T any](ctx context.Context, s *state.State, op string, c Cal
 // (key_needed) if the caller is anonymous, and KindForbidden (not_authorized) otherwise.
 func MissingRightError(op string, c Caller) error {
 	if c == (Caller{}) {
-		return UnauthenticatedError(op, codeKeyNeeded)
+		return UnauthenticatedError(op, errcode.KeyNeeded)
 	}
 	return NotAuthorizedError(op)
 }

@@ -169,7 +169,7 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	}
 	if form, ok := secretForms[api]; !ok || !form.matches(secret) {
-		return Caller{}, UnauthenticatedError(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
 		return Caller{}, err
@@ -180,7 +180,7 @@ func (s *Service) Authenticate(ctx context.Context, api, secret string) (Caller,
 		return Caller{}, err
 	}
 	if !found || key.API != api {
-		return Caller{}, UnauthenticatedError(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	account, err := s.admitKey(ctx, op, key, "")
 	if err != nil {
@@ -226,9 +226,9 @@ func keyIdentity(key meta.Key, rejection error) audit.Identity {
 func (s *Service) accountOfUsableKey(op string, key meta.Key) (meta.Account, error) {
 	switch {
 	case key.Revoked != 0:
-		return meta.Account{}, UnauthenticatedError(op, "auth_revoked")
+		return meta.Account{}, UnauthenticatedError(op, errcode.AuthRevoked)
 	case key.Expires != 0 && key.Expires <= s.state.Now():
-		return meta.Account{}, UnauthenticatedError(op, "auth_expired")
+		return meta.Account{}, UnauthenticatedError(op, errcode.AuthExpired)
 	}
 	account, found, err := s.state.Applied.Account(key.Account)
 	if err != nil {
@@ -259,12 +259,12 @@ func (s *Service) AuthenticateOperator(ctx context.Context, token string) (Calle
 	case token == "":
 		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	case s.trust.CheckBackupToken(token):
-		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: "backups_only"})
-		return Caller{}, UnauthenticatedError(op, "backups_only")
+		audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.BackupToken, Failure: errcode.BackupsOnly})
+		return Caller{}, UnauthenticatedError(op, errcode.BackupsOnly)
 	case IsPaymentToken(token):
 		return Caller{}, s.PaymentTokens().refuse(ctx, op, token)
 	case !s.trust.CheckAdminToken(token):
-		return Caller{}, UnauthenticatedError(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	audit.From(ctx).Identify(audit.Identity{Account: audit.Operator, Key: audit.AdminToken})
 	return Caller{Operator: true}, nil
@@ -292,7 +292,7 @@ func RequireBackupAccess(op string, c Caller) error {
 // operator.
 func RequireOperator(op string, c Caller) error {
 	if !c.Operator {
-		return UnauthenticatedError(op, "auth_invalid")
+		return UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	return nil
 }

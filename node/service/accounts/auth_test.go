@@ -12,6 +12,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/storage/access"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -103,12 +104,12 @@ func TestSecretWorksOnlyInItsPlace(t *testing.T) {
 		want string
 	}{
 		"access key":                {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "", limited.Key)), ""},
-		"access key as master key":  {statetest.ErrorOf(r.s.AuthenticateBin(ctx, limited.Key, "")), codeMaster},
-		"master key as access key":  {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "", master)), codeAccess},
-		"beside a wrong master key": {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "wrong", limited.Key)), codeMaster},
-		"another API's, in JSONBin": {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "", ofOtherAPI)), codeAccess},
+		"access key as master key":  {statetest.ErrorOf(r.s.AuthenticateBin(ctx, limited.Key, "")), errcode.MasterInvalid},
+		"master key as access key":  {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "", master)), errcode.AccessInvalid},
+		"beside a wrong master key": {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "wrong", limited.Key)), errcode.MasterInvalid},
+		"another API's, in JSONBin": {statetest.ErrorOf(r.s.AuthenticateBin(ctx, "", ofOtherAPI)), errcode.AccessInvalid},
 		"another API's, in HashBin": {statetest.ErrorOf(r.s.Authenticate(ctx, APIHashBin, ofOtherAPI)), "auth_invalid"},
-		"another API's, in S3":      {statetest.ErrorOf3(r.s.Key(ctx, "other")), codeInvalidAccessKey},
+		"another API's, in S3":      {statetest.ErrorOf3(r.s.Key(ctx, "other")), errcode.InvalidAccessKey},
 	} {
 		statetest.ExpectCode(t, name, row.err, row.want)
 	}
@@ -198,8 +199,8 @@ func TestWhoObtainsTemporaryCredentials(t *testing.T) {
 		"temporary":            {func(c *Caller) { c.temporary = &sessionToken{} }, "access_denied"},
 		"imported":             {func(c *Caller) { c.imported = &meta.ImportedKey{} }, ""},
 		"barred at its source": {func(c *Caller) { c.imported = &meta.ImportedKey{NoTemporary: true} }, "access_denied"},
-		"a reassigned id":      {func(c *Caller) { c.keyIndex++ }, codeInvalidAccessKey},
-		"another account":      {func(c *Caller) { c.Account = "other" }, codeInvalidAccessKey},
+		"a reassigned id":      {func(c *Caller) { c.keyIndex++ }, errcode.InvalidAccessKey},
+		"another account":      {func(c *Caller) { c.Account = "other" }, errcode.InvalidAccessKey},
 	} {
 		c := r.with(secret)
 		row.change(&c)
@@ -248,9 +249,9 @@ func TestTemporaryCredentialsOnlyNarrow(t *testing.T) {
 		want      string
 	}{
 		"about to expire": {made.ID, made.Token, TemporaryLifeMax - time.Millisecond, ""},
-		"expired":         {made.ID, made.Token, TemporaryLifeMax, CodeTokenExpired},
-		"another id":      {made.ID + "A", made.Token, 0, CodeTokenInvalid},
-		"no token":        {made.ID, "", 0, CodeTokenInvalid},
+		"expired":         {made.ID, made.Token, TemporaryLifeMax, errcode.SessionTokenExpired},
+		"another id":      {made.ID + "A", made.Token, 0, errcode.SessionTokenInvalid},
+		"no token":        {made.ID, "", 0, errcode.SessionTokenInvalid},
 	} {
 		r.setNow(start + row.age.Milliseconds())
 		statetest.ExpectCode(t, name, statetest.ErrorOf3(r.s.Signer(ctx, row.id, row.token)), row.want)
@@ -260,5 +261,5 @@ func TestTemporaryCredentialsOnlyNarrow(t *testing.T) {
 	statetest.ExpectCode(t, "revoke", statetest.ErrorOf(r.s.RevokeKey(ctx, operator, r.account, key.AccessKey)), "")
 	key.Secret = "another-secret"
 	statetest.ExpectCode(t, "reassign", statetest.ErrorOf3(r.s.CreateKey(ctx, operator, r.account, key)), "")
-	statetest.ExpectCode(t, "a new key with the same id", statetest.ErrorOf3(r.s.Signer(ctx, made.ID, made.Token)), codeInvalidAccessKey)
+	statetest.ExpectCode(t, "a new key with the same id", statetest.ErrorOf3(r.s.Signer(ctx, made.ID, made.Token)), errcode.InvalidAccessKey)
 }

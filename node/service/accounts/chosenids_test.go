@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -28,7 +29,7 @@ func TestChosenIDs(t *testing.T) {
 	if _, err := r.s.RevokeKey(t.Context(), user, r.account, "nas"); err != nil {
 		t.Fatal(err)
 	}
-	create(operator, "nas", meta.CodeKeyRevoked)
+	create(operator, "nas", errcode.KeyRevoked)
 	secret = "the-second"
 	create(user, "nas", "id_taken")
 	create(operator, "nas", "")

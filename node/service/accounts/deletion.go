@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringbin/node/service/state"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -32,9 +33,9 @@ func (s *Service) Deletion(a meta.Account) meta.AccountDeletion {
 
 // restoreTexts explains the refusals of [meta.RestoreAccount].
 var restoreTexts = map[string]string{
-	meta.CodeNotDeleted:     "The account is not being deleted, so there is nothing to undo",
-	meta.CodeAccountDeleted: "The account has been deleted completely. Only a backup can restore it",
-	meta.CodeRemovalStarted: "The grace period is over, and the removal of the account's data has begun. " +
+	errcode.NotDeleted:     "The account is not being deleted, so there is nothing to undo",
+	errcode.AccountDeleted: "The account has been deleted completely. Only a backup can restore it",
+	errcode.RemovalStarted: "The grace period is over, and the removal of the account's data has begun. " +
 		`To stop it and keep what remains, run "ringbin account delete --undo --keep-remaining" or send keep_remaining`,
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -45,18 +46,18 @@ type Group struct {
 // NoSuchGroupError returns the error for an unknown group.
 func NoSuchGroupError(name string) error {
 	return &storage.Error{
-		Op: "accounts.NoSuchGroupError", Kind: storage.KindNotFound, Code: meta.CodeNoSuchGroup,
+		Op: "accounts.NoSuchGroupError", Kind: storage.KindNotFound, Code: errcode.NoSuchGroup,
 		Text: fmt.Sprintf(`There is no group named %.64q. The operator lists the groups with "ringbin group list"`, name),
 	}
 }
 
 var groupTexts = map[string]string{
-	meta.CodeGroupExists:    "A group with this name exists. Choose another name, or delete that group first",
-	meta.CodeTooManyGroups:  fmt.Sprintf("The cluster has the maximum of %d groups. Delete one first", meta.GroupsMax),
-	meta.CodeGroupFull:      fmt.Sprintf("The group has the maximum of %d accounts. Remove one first", meta.GroupAccountsMax),
-	meta.CodeFollowsRole:    "This group follows a role. Give the person that role at the identity provider, and have them log in",
-	meta.CodeNotMember:      `One of the accounts is not in this group, so nothing was changed. "ringbin group show" lists its accounts`,
-	meta.CodeAccountDeleted: "One of the accounts is deleted or being deleted, so nothing was changed",
+	errcode.GroupExists:      "A group with this name exists. Choose another name, or delete that group first",
+	errcode.TooManyGroups:    fmt.Sprintf("The cluster has the maximum of %d groups. Delete one first", meta.GroupsMax),
+	errcode.GroupFull:        fmt.Sprintf("The group has the maximum of %d accounts. Remove one first", meta.GroupAccountsMax),
+	errcode.GroupFollowsRole: "This group follows a role. Give the person that role at the identity provider, and have them log in",
+	errcode.NotAMember:       `One of the accounts is not in this group, so nothing was changed. "ringbin group show" lists its accounts`,
+	errcode.AccountDeleted:   "One of the accounts is deleted or being deleted, so nothing was changed",
 }
 
 func (s *Service) runGroupCommand(ctx context.Context, c Caller, name string, cmd meta.Command) error {
@@ -64,7 +65,7 @@ func (s *Service) runGroupCommand(ctx context.Context, c Caller, name string, cm
 		return err
 	}
 	err := s.state.RunCommandFor(ctx, c, cmd)
-	if storage.CodeOf(err) == meta.CodeNoSuchGroup {
+	if storage.CodeOf(err) == errcode.NoSuchGroup {
 		return NoSuchGroupError(name)
 	}
 	return state.Explain(err, groupTexts)

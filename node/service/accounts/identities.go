@@ -18,6 +18,7 @@ import (
 	"ringbin/node/openid"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -39,12 +40,6 @@ const (
 	AsUser     Purpose = "user"     // open a session
 	AsOperator Purpose = "operator" // open the operator's pages
 	ToConnect  Purpose = "connect"  // connect the identity with the account that is logged in
-)
-
-// Error codes of logins through the provider, besides those of package openid.
-const (
-	CodeNoProvider  = "no_provider"
-	CodeRoleMissing = "role_missing"
 )
 
 // Ticket is the state of an unfinished OpenID Connect login. The browser keeps it, encrypted.
@@ -69,7 +64,7 @@ func (s *Service) ProviderName(p Purpose) string {
 // identity to an account gives that person full access. So ToConnect requires the right to manage the account's keys.
 func (s *Service) requireProvider(op string, c Caller, p Purpose) error {
 	if s.ProviderName(p) == "" {
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: CodeNoProvider}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NoProvider}
 	}
 	if p != ToConnect {
 		return nil
@@ -120,7 +115,7 @@ func (s *Service) OpenTicket(sealed string, query url.Values) (t Ticket, err err
 	raw, _ := base64.RawURLEncoding.DecodeString(sealed) // a damaged text does not decrypt
 	text, _, damaged := sealer.Open(raw, []byte(s.provider.Issuer))
 	if damaged != nil || json.Unmarshal(text, &t) != nil || !s.isLoginValid(t.Expires, TicketLife) || !t.Attempt.Answers(query) {
-		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: openid.CodeStale}
+		return Ticket{}, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.LoginStale}
 	}
 	return t, nil
 }
@@ -182,7 +177,7 @@ func (s *Service) admitOperator(ctx context.Context, person openid.Person) (cook
 // lacksRequiredRoleData reports whether a login must fail because the person's roles could not be fetched. The admin
 // role is optional, but an outage must not remove it from an account.
 func (s *Service) lacksRequiredRoleData(p Purpose, failure error) bool {
-	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == openid.CodeDown
+	return p == AsOperator || s.provider.UserRole != "" || s.provider.AdminRole != "" && storage.CodeOf(failure) == errcode.ProviderDown
 }
 
 // mayLogInAsUser reports whether a person has a role that opens an account, or needs none.
@@ -204,7 +199,7 @@ func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openi
 	admit := meta.AdmitIdentity{
 		Issuer: p.Issuer, Subject: person.Subject, Admin: person.HasRole(p.AdminRole), KeyID: ids.New("key"),
 		KeyName:      sanitizeName(cmp.Or(address, sanitizeName(person.Name), person.Subject) + " at " + p.Name),
-		RolesUnknown: len(followed) > 0 && storage.CodeOf(person.RolesErr) == openid.CodeDown,
+		RolesUnknown: len(followed) > 0 && storage.CodeOf(person.RolesErr) == errcode.ProviderDown,
 		Roles:        slices.DeleteFunc(followed, func(role string) bool { return !person.HasRole(role) }),
 	}
 	_, _ = rand.Read(admit.KeyHash[:]) // never fails
@@ -214,12 +209,12 @@ func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openi
 		admit.Email = address
 	}
 	// During an outage the address may be unknown, and a new account would be a permanent duplicate.
-	outage := storage.CodeOf(person.EmailErr) == openid.CodeDown
+	outage := storage.CodeOf(person.EmailErr) == errcode.ProviderDown
 	if p.FirstLogin == openid.FirstCreate && !outage {
 		admit.NewAccount, admit.Name = ids.New("user"), cmp.Or(sanitizeName(person.Name), sanitizeName(address), sanitizeName(person.Subject))
 	}
 	key, err := state.Submit[meta.Key](ctx, s.state, c, admit)
-	if storage.CodeOf(err) == meta.CodeIdentityUnknown {
+	if storage.CodeOf(err) == errcode.IdentityUnknown {
 		if outage {
 			return key, person.EmailErr
 		}
@@ -232,7 +227,7 @@ func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openi
 // because the operator may have misspelled the role, or the name of the token claim that lists roles.
 func (s *Service) roleMissingError(person openid.Person, role string) error {
 	s.logger.Info("a login through the provider lacks its role", "subject", person.Subject, "role", role, "claim", s.provider.RolesClaim, "roles_in_claim", len(person.Roles))
-	return &storage.Error{Op: "accounts.FinishLogin", Kind: storage.KindForbidden, Code: CodeRoleMissing}
+	return &storage.Error{Op: "accounts.FinishLogin", Kind: storage.KindForbidden, Code: errcode.RoleMissing}
 }
 
 // validEmailOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are

@@ -13,6 +13,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/openid"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -61,7 +62,7 @@ func TestRolesOfALogin(t *testing.T) {
 
 func TestFirstLoginOpensAnAccount(t *testing.T) {
 	t.Parallel()
-	down := &storage.Error{Code: openid.CodeDown}
+	down := &storage.Error{Code: errcode.ProviderDown}
 	for name, row := range map[string]struct {
 		mode     string
 		person   openid.Person
@@ -69,11 +70,11 @@ func TestFirstLoginOpensAnAccount(t *testing.T) {
 		code     string
 	}{
 		"verified":    {openid.FirstMatch, openid.Person{Email: "k@x.test", EmailVerified: true}, true, ""},
-		"unverified":  {openid.FirstMatch, openid.Person{Email: "k@x.test"}, false, meta.CodeIdentityUnknown},
-		"Kelvin sign": {openid.FirstMatch, openid.Person{Email: "\u212a@x.test", EmailVerified: true}, false, meta.CodeIdentityUnknown},
-		"refuse":      {openid.FirstRefuse, openid.Person{Email: "k@x.test", EmailVerified: true}, false, meta.CodeIdentityUnknown},
+		"unverified":  {openid.FirstMatch, openid.Person{Email: "k@x.test"}, false, errcode.IdentityUnknown},
+		"Kelvin sign": {openid.FirstMatch, openid.Person{Email: "\u212a@x.test", EmailVerified: true}, false, errcode.IdentityUnknown},
+		"refuse":      {openid.FirstRefuse, openid.Person{Email: "k@x.test", EmailVerified: true}, false, errcode.IdentityUnknown},
 		"create":      {openid.FirstCreate, openid.Person{}, false, ""},
-		"outage":      {openid.FirstCreate, openid.Person{EmailErr: down}, false, openid.CodeDown},
+		"outage":      {openid.FirstCreate, openid.Person{EmailErr: down}, false, errcode.ProviderDown},
 	} {
 		r := newProviderRig(t, openid.Config{FirstLogin: row.mode})
 		existing := r.newAccount("k@x.test")
@@ -95,11 +96,11 @@ func TestLacksRequiredRoleData(t *testing.T) {
 		code    string
 		want    bool
 	}{
-		"no role matters":     {AsUser, openid.Config{}, openid.CodeDown, false},
-		"the operator":        {AsOperator, openid.Config{}, openid.CodeUnusable, true},
-		"a user role":         {AsUser, openid.Config{UserRole: "r"}, openid.CodeUnusable, true},
-		"admin role, outage":  {AsUser, openid.Config{AdminRole: "r"}, openid.CodeDown, true},
-		"admin role, refusal": {AsUser, openid.Config{AdminRole: "r"}, openid.CodeUnusable, false},
+		"no role matters":     {AsUser, openid.Config{}, errcode.ProviderDown, false},
+		"the operator":        {AsOperator, openid.Config{}, errcode.ProviderUnusable, true},
+		"a user role":         {AsUser, openid.Config{UserRole: "r"}, errcode.ProviderUnusable, true},
+		"admin role, outage":  {AsUser, openid.Config{AdminRole: "r"}, errcode.ProviderDown, true},
+		"admin role, refusal": {AsUser, openid.Config{AdminRole: "r"}, errcode.ProviderUnusable, false},
 	} {
 		s := Service{provider: &openid.Provider{Config: row.config}}
 		if s.lacksRequiredRoleData(row.purpose, &storage.Error{Code: row.code}) != row.want {
@@ -118,10 +119,10 @@ func TestWhoUsesTheProvider(t *testing.T) {
 		adminAPI bool
 		want     string
 	}{
-		"operator":         {AsOperator, Caller{}, "ops", true, openid.CodeStale},
-		"no operator role": {AsOperator, Caller{}, "", true, CodeNoProvider},
-		"no admin API":     {AsOperator, Caller{}, "ops", false, CodeNoProvider},
-		"connect":          {ToConnect, Caller{Account: "a", keys: true}, "", false, openid.CodeStale},
+		"operator":         {AsOperator, Caller{}, "ops", true, errcode.LoginStale},
+		"no operator role": {AsOperator, Caller{}, "", true, errcode.NoProvider},
+		"no admin API":     {AsOperator, Caller{}, "ops", false, errcode.NoProvider},
+		"connect":          {ToConnect, Caller{Account: "a", keys: true}, "", false, errcode.LoginStale},
 		"no full access":   {ToConnect, Caller{Account: "a"}, "", false, "scope_missing"},
 		"no login":         {ToConnect, Caller{}, "", false, "session_missing"},
 		"another login":    {ToConnect, Caller{Account: "a", keys: true, Key: "other"}, "", false, "session_invalid"},
@@ -149,9 +150,9 @@ func TestOpenTicket(t *testing.T) {
 		want          string
 	}{
 		"valid":          {"https://id.test", "s", 1001, ""},
-		"expired":        {"https://id.test", "s", 1000, openid.CodeStale},
-		"another login":  {"https://id.test", "x", 1001, openid.CodeStale},
-		"another issuer": {"https://x.test", "s", 1001, openid.CodeStale},
+		"expired":        {"https://id.test", "s", 1000, errcode.LoginStale},
+		"another login":  {"https://id.test", "x", 1001, errcode.LoginStale},
+		"another issuer": {"https://x.test", "s", 1001, errcode.LoginStale},
 	} {
 		text, err := json.Marshal(Ticket{Expires: row.ends, Attempt: openid.Attempt{State: row.state}})
 		if err != nil {

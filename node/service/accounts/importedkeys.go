@@ -7,6 +7,7 @@ import (
 
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -56,9 +57,9 @@ const (
 )
 
 var importTexts = map[string]string{
-	meta.CodeKeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it, and import again with a new secret",
-	meta.CodeKeyRevoked:     "This secret was revoked or replaced. To import the key again, first change its secret at the source",
-	meta.CodeParentRevoked:  "The key of its user was revoked after an earlier import",
+	errcode.KeyNotImported: "Another key has this access key ID, and keeps its own rights. To replace it, revoke it, and import again with a new secret",
+	errcode.KeyRevoked:     "This secret was revoked or replaced. To import the key again, first change its secret at the source",
+	errcode.ParentRevoked:  "The key of its user was revoked after an earlier import",
 }
 
 // ImportKey creates, updates or suspends an imported key, for the operator.
@@ -94,9 +95,9 @@ func (s *Service) ImportKey(ctx context.Context, c Caller, account string, in Ke
 }
 
 var rotationTexts = map[string]string{
-	meta.CodeKeyNotImported: "No import has created this key. Create another key with the same options, and revoke this one. " +
+	errcode.KeyNotImported: "No import has created this key. Create another key with the same options, and revoke this one. " +
 		"For the root user of the MinIO image, change MINIO_ROOT_PASSWORD",
-	meta.CodeKeyRevoked: "This key or the new secret was revoked. A revoked key has lost its policy, so create another key, " +
+	errcode.KeyRevoked: "This key or the new secret was revoked. A revoked key has lost its policy, so create another key, " +
 		"or change its secret in MinIO and import it again",
 }
 
@@ -106,7 +107,7 @@ func (s *Service) RotateImportedKey(ctx context.Context, c Caller, account, id, 
 		return err
 	}
 	if secret == "" {
-		return storage.Invalid("accounts.RotateImportedKey", "invalid_parameter", "secret", "required")
+		return storage.Invalid("accounts.RotateImportedKey", errcode.InvalidParameter, "secret", "required")
 	}
 	key, _, err := s.newS3Key(c, account, NewKey{Name: "unused", AccessKey: id, Secret: secret})
 	if err != nil {
@@ -130,7 +131,7 @@ func (s *Service) importCommand(c Caller, account string, in KeyImport) (cmd met
 		return meta.ImportS3Key{Key: meta.CreateS3Key{ID: in.AccessKey, Account: account}, Suspend: true}, nil
 	}
 	if in.AccessKey == "" || in.Secret == "" || in.Policy == nil {
-		return cmd, storage.Invalid("accounts.importCommand", "invalid_parameter", "access_key", "required, with secret and policy")
+		return cmd, storage.Invalid("accounts.importCommand", errcode.InvalidParameter, "access_key", "required, with secret and policy")
 	}
 	cmd = meta.ImportS3Key{Imported: in.ImportedKey, Parent: in.Parent, Expires: in.Expires}
 	if cmd.Imported.Inherited, err = policyForKey(in.Inherited, in.Parent); err == nil {

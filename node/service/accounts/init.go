@@ -14,6 +14,7 @@ import (
 	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -46,7 +47,7 @@ func (a FirstAccount) WithRandomKeys() FirstAccount {
 // Validate returns KindInvalid for the first field that is not valid. The error contains no secret.
 func (a FirstAccount) Validate() error {
 	const op = "accounts.Validate"
-	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
+	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
 	switch {
 	case a.AccessKey == "":
 		return invalid("access_key", "required")
@@ -101,7 +102,7 @@ func (s *Service) Init(ctx context.Context, c Caller, a FirstAccount, settings m
 	case known.Fingerprint == fingerprint:
 		return meta.InitResult{Account: known.Account, Repeated: true}, nil
 	case !known.New:
-		return meta.InitResult{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: meta.CodeAlreadyInitialized}
+		return meta.InitResult{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.AlreadyInitialized}
 	}
 	// The leader stores the default settings before the first ring, and only if no settings are stored yet.
 	if ring, _ := s.state.Applied.Ring(); ring == nil {

@@ -33,10 +33,10 @@ type Invitation struct {
 
 // invitationRefusals tell the operator why no link opens an account.
 var invitationRefusals = map[string]string{
-	errcode.AccountDisabled:  `The account is disabled. Enable it first with "ringbin account disable ACCOUNT --undo"`,
-	meta.CodeAccountUsesSSO:  `The account is managed by single sign-on, so no link opens it. Its owner logs in through the provider, or with a key from "ringbin key create --account ACCOUNT --name NAME"`,
-	meta.CodeEmailUnverified: `The account was created under an unverified address, so no link opens it. If you know its owner, give them a key from "ringbin key create --account ACCOUNT --name NAME"`,
-	meta.CodeEmailAmbiguous:  `The account's address differs from this one in a non-ASCII letter. Check it with "ringbin account show ACCOUNT", and invite the account by its id`,
+	errcode.AccountDisabled: `The account is disabled. Enable it first with "ringbin account disable ACCOUNT --undo"`,
+	errcode.AccountUsesSSO:  `The account is managed by single sign-on, so no link opens it. Its owner logs in through the provider, or with a key from "ringbin key create --account ACCOUNT --name NAME"`,
+	errcode.EmailUnverified: `The account was created under an unverified address, so no link opens it. If you know its owner, give them a key from "ringbin key create --account ACCOUNT --name NAME"`,
+	errcode.EmailAmbiguous:  `The account's address differs from this one in a non-ASCII letter. Check it with "ringbin account show ACCOUNT", and invite the account by its id`,
 }
 
 // Invite creates a login link for an account, whatever the setting email_login says. It replaces the account's
@@ -66,7 +66,7 @@ func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invit
 		return Invitation{}, err
 	}
 	if in.Mail && !made.Created && checkMailbox(op, email) != nil {
-		return Invitation{}, storage.Invalid(op, "invalid_parameter", "mail", "off, because the account has no address that receives mail")
+		return Invitation{}, storage.Invalid(op, errcode.InvalidParameter, "mail", "off, because the account has no address that receives mail")
 	}
 	if made.Created {
 		if made.Account, err = s.createInvitedAccount(ctx, c, in); err != nil {
@@ -94,7 +94,7 @@ func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
 	}
 	if in.Mail && !s.CanMail() {
 		return &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
+			Op: op, Kind: storage.KindConflict, Code: errcode.NoMailServer,
 			Text: "This node has no mail server. Set the option smtp-host, or create the link without mailing it",
 		}
 	}

@@ -165,11 +165,11 @@ const askOperatorForKey = "No link opens the account with this address. Ask the 
 
 // keyLinkRefusals tell the holder of a key link why it does not open the account.
 var keyLinkRefusals = map[string]string{
-	errcode.AccountDisabled:    "This account is disabled. Contact the operator",
-	meta.CodeAccountUsesSSO:    "This account is managed by single sign-on. Log in through the provider, and create a key on the dashboard",
-	meta.CodeEmailUnverified:   askOperatorForKey,
-	meta.CodeEmailAmbiguous:    askOperatorForKey,
-	meta.CodeAccountPrivileged: askOperatorForKey,
+	errcode.AccountDisabled:   "This account is disabled. Contact the operator",
+	errcode.AccountUsesSSO:    "This account is managed by single sign-on. Log in through the provider, and create a key on the dashboard",
+	errcode.EmailUnverified:   askOperatorForKey,
+	errcode.EmailAmbiguous:    askOperatorForKey,
+	errcode.AccountPrivileged: askOperatorForKey,
 }
 
 func explainRefusedKeyLink(op string, err error) error {

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -98,10 +99,10 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 		return meta.Key{}, "", err
 	}
 	if k.API != meta.APIS3 && k.Policy != nil {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with a policy")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "s3, for a key with a policy")
 	}
 	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "s3, for a key with access_key, secret or buckets")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "s3, for a key with access_key, secret or buckets")
 	}
 	if !c.Operator {
 		if err := k.checkOwnerOptions(op); err != nil {
@@ -128,7 +129,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	}
 	form, ok := secretForms[k.API]
 	if !ok {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "api", "one of: hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "one of: hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3")
 	}
 	var rate int64
 	if k.RatePerMinute != nil {
@@ -147,7 +148,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 
 // checkOwnerOptions rejects the options that only the operator may set, and scopes that would not restrict the key.
 func (k NewKey) checkOwnerOptions(op string) error {
-	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
+	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
 	switch {
 	case k.RatePerMinute != nil:
 		return invalid("rate_limit_per_minute", "only the operator can set a key's rate limit")
@@ -184,7 +185,7 @@ func (k NewKey) lifetimeDays(op string) (int, error) {
 	case k.ExpiresInDays == nil:
 		return keyDaysDefault, nil
 	case *k.ExpiresInDays < 1 || *k.ExpiresInDays > KeyDaysMax:
-		return 0, storage.Invalid(op, "invalid_parameter", "expiresInDays", "integer from 1 to 1825")
+		return 0, storage.Invalid(op, errcode.InvalidParameter, "expiresInDays", "integer from 1 to 1825")
 	}
 	return *k.ExpiresInDays, nil
 }
@@ -195,7 +196,7 @@ func ValidateText(op, field, text string, charsMax int) (string, error) {
 	text = strings.TrimSpace(text)
 	n := utf8.RuneCountInString(text)
 	if n < 1 || n > charsMax || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
-		return "", storage.Invalid(op, "invalid_parameter", field, fmt.Sprintf("1 to %d characters, no control characters", charsMax))
+		return "", storage.Invalid(op, errcode.InvalidParameter, field, fmt.Sprintf("1 to %d characters, no control characters", charsMax))
 	}
 	return text, nil
 }

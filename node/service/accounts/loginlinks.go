@@ -15,18 +15,15 @@ import (
 	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
 // LoginLinkPath is the page that a login link opens. The token is in the query, which no log contains.
 const LoginLinkPath = "/login/link"
 
-// Error codes for options that prevent login links.
-const (
-	codeNoMailServer = "no_mail_server"
-	codeProviderOnly = "provider_only"
-	codeNoSiteURL    = "no_site_url"
-)
+// codeProviderOnly is the error code for a login link on a server that requires a role at its provider.
+const codeProviderOnly = "provider_only"
 
 // EmailLoginMode returns the setting email_login, or off if this node does not mail links.
 func (s *Service) EmailLoginMode() meta.EmailLogin {
@@ -40,7 +37,7 @@ func (s *Service) EmailLoginMode() meta.EmailLogin {
 func (s *Service) CheckEmailLogin() error {
 	const op = "accounts.CheckEmailLogin"
 	if !s.state.Settings().EmailLogin.IsOn() {
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeEmailLoginOff}
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.EmailLoginOff}
 	}
 	if s.requiresProviderRole() {
 		return &storage.Error{
@@ -50,7 +47,7 @@ func (s *Service) CheckEmailLogin() error {
 	}
 	if !s.CanMail() {
 		return &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: codeNoMailServer,
+			Op: op, Kind: storage.KindConflict, Code: errcode.NoMailServer,
 			Text: "This node has no mail server. Ask the operator for a login link, or to set the option smtp-host",
 		}
 	}
@@ -67,7 +64,7 @@ func (s *Service) loginLinkPrefix(op, site string) (string, error) {
 	base := strings.TrimRight(site, "/")
 	if !s.plainHTTP && !keepsLoginCookie(base) {
 		return "", &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: codeNoSiteURL,
+			Op: op, Kind: storage.KindConflict, Code: errcode.NoSiteURL,
 			Text: "Login links need the site's HTTPS address. The operator must set the node's option paste-base-url, such as https://files.example.com, or plain-http on a trusted network",
 		}
 	}
@@ -106,7 +103,7 @@ func checkMailbox(op, email string) error {
 }
 
 func invalidMailboxError(op string) error {
-	return storage.Invalid(op, "invalid_parameter", "email", "a plain address that receives mail, such as ann@example.org")
+	return storage.Invalid(op, errcode.InvalidParameter, "email", "a plain address that receives mail, such as ann@example.org")
 }
 
 // RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
@@ -158,7 +155,7 @@ If you did not request it, you can ignore this email.
 // account has only its Email. It does not use up the token.
 func (s *Service) PendingLogin(ctx context.Context, token string) (meta.Account, error) {
 	if !isWellFormedToken(token) {
-		return meta.Account{}, &storage.Error{Op: "accounts.PendingLogin", Kind: storage.KindNotFound, Code: meta.CodeLinkInvalid}
+		return meta.Account{}, &storage.Error{Op: "accounts.PendingLogin", Kind: storage.KindNotFound, Code: errcode.LoginLinkInvalid}
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
 		return meta.Account{}, err

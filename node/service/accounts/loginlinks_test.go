@@ -30,11 +30,11 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		want   string
 	}{
 		"base":               {func(*input) {}, passed},
-		"off":                {func(in *input) { in.mode = meta.EmailLoginOff }, meta.CodeEmailLoginOff},
+		"off":                {func(in *input) { in.mode = meta.EmailLoginOff }, errcode.EmailLoginOff},
 		"a required role":    {func(in *input) { in.role = "staff" }, codeProviderOnly},
-		"no mail server":     {func(in *input) { in.smtp = "" }, codeNoMailServer},
-		"HTTP":               {func(in *input) { in.site = "http://notlocalhost" }, codeNoSiteURL},
-		"HTTP to an address": {func(in *input) { in.site = "http://192.0.2.1" }, codeNoSiteURL},
+		"no mail server":     {func(in *input) { in.smtp = "" }, errcode.NoMailServer},
+		"HTTP":               {func(in *input) { in.site = "http://notlocalhost" }, errcode.NoSiteURL},
+		"HTTP to an address": {func(in *input) { in.site = "http://192.0.2.1" }, errcode.NoSiteURL},
 		"HTTP to loopback":   {func(in *input) { in.site = "http://127.0.0.1" }, passed},
 		"HTTP to localhost":  {func(in *input) { in.site = "http://localhost" }, passed},
 		"a display name":     {func(in *input) { in.email = "x<k@x.test>" }, passed},
@@ -55,7 +55,7 @@ func TestWhoGetsALoginLink(t *testing.T) {
 	statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: new(meta.EmailLoginOnly)}})
 	r.s.provider = nil
 	r.s.mails.cfg.Host = ""
-	statetest.ExpectCode(t, "no provider either", r.s.CheckEmailLogin(), codeNoMailServer)
+	statetest.ExpectCode(t, "no provider either", r.s.CheckEmailLogin(), errcode.NoMailServer)
 }
 
 func TestLoginLinkWorksOnceAndExpires(t *testing.T) {

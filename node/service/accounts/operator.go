@@ -17,6 +17,7 @@ import (
 	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -61,7 +62,7 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 		return meta.Account{}, false, err
 	}
 	if a.BalanceCents < 0 || a.BalanceCents > centsMax {
-		return meta.Account{}, false, storage.Invalid(op, "invalid_parameter", "balance_cents", "integer from 0 to 2^53-1")
+		return meta.Account{}, false, storage.Invalid(op, errcode.InvalidParameter, "balance_cents", "integer from 0 to 2^53-1")
 	}
 	return state.SubmitExclusive[meta.Account](ctx, s.state, c, meta.CreateAccount{
 		ID: ids.New("user"), Email: email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.NewLedgerEntryID(s.state.Now()), Numbered: true,
@@ -86,7 +87,7 @@ func (s *Service) readEmail(typed string) (string, error) {
 func checkEmail(op, email string) error {
 	if len(email) > emailMax || strings.Count(email, "@") != 1 || strings.HasPrefix(email, "@") || strings.HasSuffix(email, "@") ||
 		strings.ContainsFunc(email, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return storage.Invalid(op, "invalid_parameter", "email", "an address such as ann@example.org, with at most 254 characters and no spaces")
+		return storage.Invalid(op, errcode.InvalidParameter, "email", "an address such as ann@example.org, with at most 254 characters and no spaces")
 	}
 	return nil
 }
@@ -126,7 +127,7 @@ func (s *Service) find(ctx context.Context, op, idOrEmail string) (meta.Account,
 		lookUp, what = s.accountByEmail, "email address"
 	}
 	missing := &storage.Error{
-		Op: op, Kind: storage.KindNotFound, Code: "not_found",
+		Op: op, Kind: storage.KindNotFound, Code: errcode.NotFound,
 		Text: fmt.Sprintf(`There is no account with the %s %.254q. "ringbin account list" shows all accounts`, what, idOrEmail),
 	}
 	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Account, bool, error) { return lookUp(idOrEmail) })
@@ -157,7 +158,7 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 		p.Name = &name
 	}
 	if p.QuotaBytes != nil && *p.QuotaBytes < 0 {
-		return meta.Account{}, storage.Invalid(op, "invalid_parameter", "quota_bytes", "0 or more; 0 is the default")
+		return meta.Account{}, storage.Invalid(op, errcode.InvalidParameter, "quota_bytes", "0 or more; 0 is the default")
 	}
 	return state.Submit[meta.Account](ctx, s.state, c, meta.UpdateAccount{
 		ID: id, Disabled: p.Disabled, Name: p.Name, Email: p.Email, QuotaBytes: p.QuotaBytes, Admin: p.Admin,

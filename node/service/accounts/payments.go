@@ -34,7 +34,7 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 		return meta.DepositResult{}, false, err
 	}
 	if cents < 1 || cents > centsMax {
-		return meta.DepositResult{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "integer from 1 to 2^53-1")
+		return meta.DepositResult{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "integer from 1 to 2^53-1")
 	}
 	reference, err := ValidateText(op, "reference", reference, referenceMax)
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, i
 	}
 	if r.AmountCents != nil {
 		if *r.AmountCents < 1 {
-			return meta.Reversal{}, false, storage.Invalid(op, "invalid_parameter", "amount_cents", "positive, or omitted for the whole deposit")
+			return meta.Reversal{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "positive, or omitted for the whole deposit")
 		}
 		cmd.AmountCents = *r.AmountCents
 	}
@@ -96,9 +96,9 @@ func explainRefusedReversal(err error) error {
 		explained.Text = "This account has no deposit with this reference. The cluster's events list the recent deposits"
 	case wasReversed:
 		explained.Text = fmt.Sprintf("A deposit can be reversed only once, and %d cents of this one were already taken back", reversed)
-	case refusal.Code == meta.CodeDepositSpent && refusal.Details["balance_cents"] == int64(0):
+	case refusal.Code == errcode.DepositSpent && refusal.Details["balance_cents"] == int64(0):
 		explained.Text = "Nothing was reversed, because the balance is empty. Try again after the account's next deposit"
-	case refusal.Code == meta.CodeDepositSpent:
+	case refusal.Code == errcode.DepositSpent:
 		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %d of %d cents. Reverse up to the balance, or try again after the account's next deposit",
 			refusal.Details["balance_cents"], refusal.Details["required_cents"])
 	default:

@@ -44,8 +44,8 @@ func (p PaymentTokens) Create(ctx context.Context, c Caller, name string) (meta.
 	token, err := state.Submit[meta.PaymentToken](ctx, p.state, c, meta.CreatePaymentToken{Name: name, Hash: sha256.Sum256([]byte(secret))})
 	if err != nil {
 		return meta.PaymentToken{}, "", state.Explain(err, map[string]string{
-			meta.CodePaymentTokenExists: "A payment token with this name exists: choose another name, or revoke it first",
-			meta.CodePaymentTokenLimit:  fmt.Sprintf("The cluster has reached its limit of %d payment tokens: revoke one first", meta.PaymentTokensMax),
+			errcode.PaymentTokenExists: "A payment token with this name exists: choose another name, or revoke it first",
+			errcode.PaymentTokenLimit:  fmt.Sprintf("The cluster has reached its limit of %d payment tokens: revoke one first", meta.PaymentTokensMax),
 		})
 	}
 	return token, secret, nil
@@ -54,7 +54,7 @@ func (p PaymentTokens) Create(ctx context.Context, c Caller, name string) (meta.
 // checkPaymentTokenName also rejects a secret in place of the name, because names are logged.
 func checkPaymentTokenName(op, name string) error {
 	if !paymentTokenName.MatchString(name) || MaskCompleteKeys(name) != name {
-		return storage.Invalid(op, "invalid_parameter", "name", "a name such as shop, of 1 to 64 letters, digits, hyphens and underscores")
+		return storage.Invalid(op, errcode.InvalidParameter, "name", "a name such as shop, of 1 to 64 letters, digits, hyphens and underscores")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (p PaymentTokens) Revoke(ctx context.Context, c Caller, name string) (meta.
 // Authenticate returns a caller who can only record and reverse deposits, or KindUnauthenticated (auth_invalid).
 func (p PaymentTokens) Authenticate(ctx context.Context, secret string) (Caller, error) {
 	invalid := &storage.Error{
-		Op: "accounts.Authenticate", Kind: storage.KindUnauthenticated, Code: "auth_invalid",
+		Op: "accounts.Authenticate", Kind: storage.KindUnauthenticated, Code: errcode.AuthInvalid,
 		Text: `The payment token is unknown or was revoked. The operator can create one with "ringbin admin payment-token create NAME"`,
 	}
 	hash := sha256.Sum256([]byte(secret))
@@ -119,15 +119,14 @@ func (p PaymentTokens) Recognize(ctx context.Context, secret string) string {
 // refuse returns the error for a payment token in a request that needs the admin token. It names the token in the
 // request's log line, because such a request suggests that the token was stolen.
 func (p PaymentTokens) refuse(ctx context.Context, op, secret string) error {
-	const code = "payments_only"
 	token, found, err := p.state.Applied.PaymentTokenByHash(sha256.Sum256([]byte(secret)))
 	if err != nil {
 		return err
 	}
 	if found {
-		audit.From(ctx).Identify(paymentIdentity(token, code))
+		audit.From(ctx).Identify(paymentIdentity(token, errcode.PaymentsOnly))
 	}
-	return UnauthenticatedError(op, code)
+	return UnauthenticatedError(op, errcode.PaymentsOnly)
 }
 
 func paymentIdentity(token meta.PaymentToken, failure string) audit.Identity {

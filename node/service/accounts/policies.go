@@ -23,11 +23,11 @@ func policyForKey(p *meta.KeyPolicy, id string) (stored *meta.KeyPolicy, err err
 }
 
 func explainKeyPolicyError(err error) error {
-	if storage.CodeOf(err) != meta.CodeKeyWithoutRights {
+	if storage.CodeOf(err) != errcode.KeyWithoutRights {
 		return err
 	}
 	return &storage.Error{
-		Op: "accounts.explainKeyPolicyError", Kind: storage.KindInvalid, Code: "invalid_parameter",
+		Op: "accounts.explainKeyPolicyError", Kind: storage.KindInvalid, Code: errcode.InvalidParameter,
 		Text: "A key without scopes needs a policy with an Allow statement. For a policy that only denies, create the key with scopes, such as read,write",
 	}
 }

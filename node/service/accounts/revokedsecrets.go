@@ -7,11 +7,12 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
 var revokedSecretTexts = map[string]string{
-	meta.CodeKeyRevoked: "This secret was revoked or replaced, and no key can have it again. Choose another secret",
+	errcode.KeyRevoked: "This secret was revoked or replaced, and no key can have it again. Choose another secret",
 }
 
 // CheckChosenSecret returns KindConflict (key_revoked) if a secret was revoked or replaced under this id, or under
@@ -27,7 +28,7 @@ func (s *Service) CheckChosenSecret(ctx context.Context, account, id, secret str
 	if err != nil || !revoked {
 		return err
 	}
-	return state.Explain(&storage.Error{Op: "accounts.CheckChosenSecret", Kind: storage.KindConflict, Code: meta.CodeKeyRevoked}, revokedSecretTexts)
+	return state.Explain(&storage.Error{Op: "accounts.CheckChosenSecret", Kind: storage.KindConflict, Code: errcode.KeyRevoked}, revokedSecretTexts)
 }
 
 // checkNewSecret is [Service.CheckChosenSecret] for a key that may have the secret already, which it then keeps.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/node/internal/statetest"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -35,7 +36,7 @@ func TestNoPathTakesARevokedSecret(t *testing.T) {
 				"an import's news": importKey("other", leaked),
 				"a rotation":       r.s.RotateImportedKey(ctx, operator, r.account, "other", leaked),
 			} {
-				statetest.ExpectCode(t, path, err, meta.CodeKeyRevoked)
+				statetest.ExpectCode(t, path, err, errcode.KeyRevoked)
 			}
 			statetest.ExpectCode(t, "a repeated import of the twin", importKey("twin", leaked), "")
 			statetest.ExpectCode(t, "a new secret", create(k.ID, "a-new-secret"), "")

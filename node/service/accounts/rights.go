@@ -3,6 +3,7 @@ package accounts
 import (
 	"context"
 
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -213,7 +214,7 @@ func (c Caller) ManagesKeys(account string) bool {
 // keys of an account.
 func requireKeyManager(op string, c Caller, account string) error {
 	if !c.ManagesKeys(account) {
-		return UnauthenticatedError(op, "auth_invalid")
+		return UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (c Caller) Client() meta.Client {
 
 // checkS3Fields checks the fields that only keys of S3 have.
 func (k NewKey) checkS3Fields(op string) error {
-	invalid := func(field, want string) error { return storage.Invalid(op, "invalid_parameter", field, want) }
+	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
 	for i, scope := range k.Scopes {
 		if meta.ActionsForScope(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
 			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.ActionBackdate), ", ")+"; each at most once")
@@ -120,7 +120,7 @@ func (s *Service) newS3Key(c Caller, account string, k NewKey) (cmd meta.CreateS
 		return cmd, "", err
 	}
 	if slices.Contains(k.Scopes, meta.S3Backdate) && !c.Operator {
-		return cmd, "", storage.Invalid(op, "invalid_parameter", "scopes", "without backdate, which only the operator can give to a key")
+		return cmd, "", storage.Invalid(op, errcode.InvalidParameter, "scopes", "without backdate, which only the operator can give to a key")
 	}
 	sealer, err := s.sealers(cluster.SealS3Keys)
 	if err != nil {
@@ -196,7 +196,7 @@ func (s *Service) GrantScopes(ctx context.Context, c Caller, account, id string,
 func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, err error) {
 	const op = "accounts.Key"
 	if !isAccessKeyID(id) {
-		return Caller{}, "", ExplainWrongKind(UnauthenticatedError(op, codeInvalidAccessKey), "Invalid access key ID", KindS3Key, id)
+		return Caller{}, "", ExplainWrongKind(UnauthenticatedError(op, errcode.InvalidAccessKey), "Invalid access key ID", KindS3Key, id)
 	}
 	key, account, err := s.findSigningKey(ctx, id, func(k meta.Key) bool { return k.API == meta.APIS3 })
 	if err != nil {
@@ -212,8 +212,6 @@ func (s *Service) Key(ctx context.Context, id string) (c Caller, secret string, 
 	return s.callerForKey(key, account, false), secret, nil
 }
 
-const codeInvalidAccessKey = "invalid_access_key"
-
 // findSigningKey returns the valid key with an id if it fits, with the errors of [Service.Key].
 func (s *Service) findSigningKey(ctx context.Context, id string, fits func(meta.Key) bool) (key meta.Key, account meta.Account, err error) {
 	const op = "accounts.Key"
@@ -228,14 +226,14 @@ func (s *Service) findSigningKey(ctx context.Context, id string, fits func(meta.
 		return key, account, err
 	}
 	if !found {
-		return key, account, UnauthenticatedError(op, codeInvalidAccessKey)
+		return key, account, UnauthenticatedError(op, errcode.InvalidAccessKey)
 	}
 	account, err = s.accountOfUsableKey(op, key)
 	who := keyIdentity(key, err)
 	who.Failure = cmp.Or(who.Failure, audit.Unverified) // until the S3 API has verified the signature
 	audit.From(ctx).Presume(who)
 	if storage.KindOf(err) == storage.KindUnauthenticated {
-		err = UnauthenticatedError(op, codeInvalidAccessKey)
+		err = UnauthenticatedError(op, errcode.InvalidAccessKey)
 	}
 	return key, account, err
 }

@@ -65,14 +65,14 @@ func (s *Service) authenticateAnyAPIKey(ctx context.Context, secret string) (Cal
 		}
 	}
 	if !strings.HasPrefix(secret, binKeyPrefix) || len(secret) != len(binKeyPrefix)+binKeyRandom {
-		return Caller{}, UnauthenticatedError(op, "auth_invalid")
+		return Caller{}, UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	c, err := s.AuthenticateBin(ctx, secret, "")
-	if storage.CodeOf(err) == codeMaster {
+	if storage.CodeOf(err) == errcode.MasterInvalid {
 		c, err = s.AuthenticateBin(ctx, "", secret)
 	}
-	if storage.CodeOf(err) == codeAccess {
-		err = UnauthenticatedError(op, "auth_invalid")
+	if storage.CodeOf(err) == errcode.AccessInvalid {
+		err = UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	return c, err
 }

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/internal/ids"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -28,12 +29,6 @@ const (
 
 	sessionPolicyMax = 4 << 10 // see [access.Policy.Size]; the token must fit into a proxy's limit for one header
 	tokenMax         = 8 << 10
-)
-
-// Error codes for a session token.
-const (
-	CodeTokenInvalid = "session_token_invalid"
-	CodeTokenExpired = "session_token_expired"
 )
 
 // sessionToken is the content of a token.
@@ -72,10 +67,10 @@ func (c Caller) ForPolicies() (*meta.Temporary, access.Facts) {
 func (s *Service) IssueTemporary(ctx context.Context, c Caller, name string, life time.Duration, p access.Policy) (none S3Credentials, err error) {
 	const op = "accounts.IssueTemporary"
 	if c.objects == nil || c.temporary != nil {
-		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "Only a permanent key with access to buckets can obtain temporary credentials"}
+		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: "Only a permanent key with access to buckets can obtain temporary credentials"}
 	}
 	if c.imported != nil && c.imported.NoTemporary {
-		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: "This imported key could not obtain temporary credentials at its source either. Use another key"}
+		return none, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: "This imported key could not obtain temporary credentials at its source either. Use another key"}
 	}
 	p = p.ForKey(c.Key)
 	if err := p.CheckLimits(sessionPolicyMax); err != nil {
@@ -119,9 +114,9 @@ func (s *Service) openToken(id, token string) (*sessionToken, error) {
 	}
 	switch {
 	case err != nil || table.Unmarshal(data, t) != nil:
-		return nil, UnauthenticatedError(op, CodeTokenInvalid)
+		return nil, UnauthenticatedError(op, errcode.SessionTokenInvalid)
 	case t.Expires <= s.state.Now():
-		return nil, UnauthenticatedError(op, CodeTokenExpired)
+		return nil, UnauthenticatedError(op, errcode.SessionTokenExpired)
 	}
 	return t, nil
 }

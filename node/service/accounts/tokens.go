@@ -92,7 +92,7 @@ func managesAllTokens(op string, c Caller, scope string) (bool, error) {
 // ScopeMissingError returns the KindForbidden error (scope_missing) for a caller who
 // lacks a scope.
 func ScopeMissingError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing"}
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.ScopeMissing}
 }
 
 // DetailMissingScope is the key in the details of a [TokenScopeError] whose value is the scope.
@@ -100,7 +100,7 @@ const DetailMissingScope = "missing_scope"
 
 // TokenScopeError is a [ScopeMissingError] that names the PasteWizard scope that the caller lacks.
 func TokenScopeError(op, scope string) error {
-	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "scope_missing", Details: map[string]any{DetailMissingScope: scope}}
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.ScopeMissing, Details: map[string]any{DetailMissingScope: scope}}
 }
 
 // refineNotFoundCode replaces the error code not_found with a code that names what is missing,
@@ -145,7 +145,7 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 		ID: ids.New("key"), Account: t.Account, Name: name, Hash: sha256.Sum256([]byte(secret)), Scopes: t.Scopes, RatePerMinute: rate,
 	})
 	if err != nil {
-		return meta.Key{}, "", refineNotFoundCode(op, "user_not_found", err)
+		return meta.Key{}, "", refineNotFoundCode(op, errcode.UserNotFound, err)
 	}
 	return k, secret, nil
 }
@@ -155,7 +155,7 @@ func (s *Service) CreateToken(ctx context.Context, c Caller, t NewToken) (meta.K
 func (s *Service) createTokenKey(ctx context.Context, c Caller, account string, k NewKey) (meta.Key, string, error) {
 	const op = "accounts.createTokenKey"
 	if k.ExpiresInDays != nil {
-		return meta.Key{}, "", storage.Invalid(op, "invalid_parameter", "expiresInDays", "none: a token does not expire")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "expiresInDays", "none: a token does not expire")
 	}
 	if k.Name == "" {
 		k.Name = tokenNameDefault
@@ -179,7 +179,7 @@ func (s *Service) Token(ctx context.Context, c Caller, number int64) (meta.Key, 
 		return meta.Key{}, err
 	}
 
-	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "token_not_found"}
+	missing := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.TokenNotFound}
 	return state.LookUpLatest(ctx, s.state, missing, func() (meta.Key, bool, error) {
 		k, found, err := s.state.Applied.Token(number)
 		return k, found && (all || k.Account == c.Account), err
@@ -211,7 +211,7 @@ func (s *Service) EditToken(ctx context.Context, c Caller, number int64, p Token
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if err != nil {
-		return meta.Key{}, refineNotFoundCode(op, "token_not_found", err)
+		return meta.Key{}, refineNotFoundCode(op, errcode.TokenNotFound, err)
 	}
 	return k, nil
 }
@@ -232,7 +232,7 @@ func (s *Service) RevokeToken(ctx context.Context, c Caller, number int64) (meta
 	}
 	k, err := state.Submit[meta.Key](ctx, s.state, c, cmd)
 	if err != nil {
-		return meta.Key{}, refineNotFoundCode(op, "token_not_found", err)
+		return meta.Key{}, refineNotFoundCode(op, errcode.TokenNotFound, err)
 	}
 	return k, nil
 }
@@ -325,7 +325,7 @@ func (s *Service) parseTokenCursor(op, cursor string) (after int64, err error) {
 	after, malformed := strconv.ParseInt(cursor, 10, 64)
 	_, known, err := s.state.Applied.Token(after) // records of revoked tokens stay
 	if err == nil && (malformed != nil || !known) {
-		err = storage.Invalid(op, "invalid_parameter", "cursor", "a value from an earlier response")
+		err = storage.Invalid(op, errcode.InvalidParameter, "cursor", "a value from an earlier response")
 	}
 	return after, err
 }

@@ -9,6 +9,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -22,12 +23,12 @@ func TestRefusedUpdateStoresNothing(t *testing.T) {
 		update    BinUpdate
 		anonymous bool
 	}{
-		"revision_mismatch":     {meta.Tick{}, BinUpdate{IfMatch: &IfMatch{Revisions: []uint64{7}}}, false},
-		"schema_changed":        {meta.Tick{}, BinUpdate{Schema: &SchemaUsed{Doc: "gone"}}, false},
-		"versioning_off":        {noVersions, BinUpdate{Versioning: new(true)}, false},
-		"content_blocked":       {meta.BlockContent{CID: storage.SumCID(record), Block: true}, BinUpdate{}, false},
-		"insufficient_storage":  {meta.UpdateAccount{ID: "a", QuotaBytes: new(int64(2048))}, BinUpdate{}, false},
-		meta.CodeAccountDeleted: {meta.DeleteAccount{ID: "a"}, BinUpdate{}, true},
+		"revision_mismatch":    {meta.Tick{}, BinUpdate{IfMatch: &IfMatch{Revisions: []uint64{7}}}, false},
+		"schema_changed":       {meta.Tick{}, BinUpdate{Schema: &SchemaUsed{Doc: "gone"}}, false},
+		"versioning_off":       {noVersions, BinUpdate{Versioning: new(true)}, false},
+		"content_blocked":      {meta.BlockContent{CID: storage.SumCID(record), Block: true}, BinUpdate{}, false},
+		"insufficient_storage": {meta.UpdateAccount{ID: "a", QuotaBytes: new(int64(2048))}, BinUpdate{}, false},
+		errcode.AccountDeleted: {meta.DeleteAccount{ID: "a"}, BinUpdate{}, true},
 	} {
 		r := newRig(t)
 		b, err := r.CreateBin(t.Context(), r.owner, NewBin{Record: []byte("[1]")})

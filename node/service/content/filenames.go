@@ -7,13 +7,14 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
 // CheckFilename returns KindInvalid unless an upload may have this filename.
 func CheckFilename(name string) error {
 	if !meta.ValidFilename(name) {
-		return storage.Invalid("content.CheckFilename", "invalid_parameter", "filename",
+		return storage.Invalid("content.CheckFilename", errcode.InvalidParameter, "filename",
 			`a relative path such as photos/cat.jpg: at most 1024 bytes of UTF-8, and no part is empty, "." or ".."`)
 	}
 	return nil
@@ -33,7 +34,7 @@ func (s *Service) checkRenewalCanMove(ctx context.Context, account, name string,
 		return err
 	}
 	return &storage.Error{
-		Op: "content.checkRenewalCanMove", Kind: storage.KindConflict, Code: "conflict",
+		Op: "content.checkRenewalCanMove", Kind: storage.KindConflict, Code: errcode.Conflict,
 		Text: "The file with this name is renewed, and its renewal cannot move to new content until the cluster's upgrade is finished, " +
 			"so nothing was stored: repeat the upload afterwards, or use another name",
 	}
@@ -47,7 +48,7 @@ func (r Retention) Files(ctx context.Context, c accounts.Caller, q meta.UploadQu
 		return state.Page[meta.Reference]{}, err
 	}
 	if len(q.Prefix) > meta.FilenameMax || strings.Contains(q.Prefix, "\x00") {
-		return state.Page[meta.Reference]{}, storage.Invalid(op, "invalid_parameter", "prefix", "the beginning of a filename, at most 1024 bytes")
+		return state.Page[meta.Reference]{}, storage.Invalid(op, errcode.InvalidParameter, "prefix", "the beginning of a filename, at most 1024 bytes")
 	}
 	return state.ReadPage(ctx, r.s.state, q.Limit, func(limit int) ([]meta.Reference, string, error) {
 		q.Limit = limit

@@ -7,6 +7,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -169,7 +170,7 @@ func (s *Service) predictBalanceOrQuotaError(o order) (refusal, err error) {
 	cost := s.Quote(o.size, o.days)
 	if account.BalanceCents < cost {
 		refusal = &storage.Error{
-			Op: "content.predictBalanceOrQuotaError", Kind: storage.KindPayment, Code: "insufficient_balance",
+			Op: "content.predictBalanceOrQuotaError", Kind: storage.KindPayment, Code: errcode.InsufficientBalance,
 			Details: map[string]any{
 				"required_cents": cost, "balance_cents": account.BalanceCents, "shortfall_cents": cost - account.BalanceCents,
 			},

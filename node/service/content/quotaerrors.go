@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -41,7 +42,7 @@ func ExplainQuotaError(err error) error {
 }
 
 func explainDeletedAccount(e *storage.Error) *storage.Error {
-	if e.Code != meta.CodeAccountDeleted {
+	if e.Code != errcode.AccountDeleted {
 		return e
 	}
 	explained := *e

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -62,7 +63,7 @@ func (l *QuotaLog) Propose(ctx context.Context, h meta.Header, c meta.Command) (
 		})
 	}
 	return meta.Result{}, &storage.Error{
-		Op: "content.Propose", Kind: storage.KindUnavailable, Code: "overloaded", Err: failure,
+		Op: "content.Propose", Kind: storage.KindUnavailable, Code: errcode.Overloaded, Err: failure,
 		Text: "The account's deleted content is still being erased: try again",
 	}
 }

@@ -104,7 +104,7 @@ func (r Retention) checkNotLost(ctx context.Context, c accounts.Caller, cid stor
 // lostContentError has a reason, which tells clients that a retry will not help. `fate` says what happens to the upload.
 func lostContentError(fate string) error {
 	return &storage.Error{
-		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Details: map[string]any{"reason": "content_lost"},
+		Op: "content.Extend", Kind: storage.KindUnavailable, Code: errcode.NotEnoughReplicas, Details: map[string]any{"reason": errcode.ContentLost},
 		Text: "No node has this content, so nothing was charged. " + fate + "Upload it again, or ask the operator to restore it",
 	}
 }

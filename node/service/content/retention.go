@@ -60,7 +60,7 @@ func (r Retention) Extend(ctx context.Context, c accounts.Caller, e Extension) (
 		return got, false, err
 	}
 	if e.CostMax != nil && *e.CostMax < 0 {
-		return got, false, storage.Invalid(op, "invalid_parameter", "max_cost_cents", "an integer of at least 0")
+		return got, false, storage.Invalid(op, errcode.InvalidParameter, "max_cost_cents", "an integer of at least 0")
 	}
 
 	unlock, err := r.s.state.LockIdempotencyKey(c, e.Idem)

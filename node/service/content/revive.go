@@ -37,7 +37,7 @@ func (r Retention) Revive(ctx context.Context, c accounts.Caller, cid storage.CI
 
 // explainRevival gives every failure to read the content the same code, so that it does not look like one of the node.
 func (r Retention) explainRevival(ctx context.Context, cid storage.CID, err error) error {
-	isUnreadable := storage.CodeOf(err) == errcode.NotEnoughReplicas || storage.CodeOf(err) == "content_unavailable" || storage.KindOf(err) == storage.KindCorrupt
+	isUnreadable := storage.CodeOf(err) == errcode.NotEnoughReplicas || storage.CodeOf(err) == errcode.ContentUnavailable || storage.KindOf(err) == storage.KindCorrupt
 	if !isUnreadable || ctx.Err() != nil {
 		return err
 	}

@@ -289,7 +289,7 @@ func lengthMismatchError(expected, actual int64) error {
 func CheckSize(op string, limit, size int64) error {
 	if size > limit {
 		return &storage.Error{
-			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
+			Op: op, Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge,
 			Details: map[string]any{"max_bytes": limit, "size_bytes": size},
 		}
 	}
@@ -434,13 +434,13 @@ func bodyError(body *headReader, err error) error {
 	if storage.KindOf(body.err) != storage.KindInternal {
 		return body.err // from the API package: a limit, or a malformed part
 	}
-	return &storage.Error{Op: "content.bodyError", Kind: storage.KindInvalid, Code: "incomplete_body", Err: body.err}
+	return &storage.Error{Op: "content.bodyError", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: body.err}
 }
 
 // checkRetentionDays returns KindInvalid unless days is a valid retention.
 func checkRetentionDays(op string, days int) error {
 	if days < 1 || days%30 != 0 || days > retentionDaysMax {
-		return storage.Invalid(op, "invalid_parameter", "days", "a positive multiple of 30, at most 36480")
+		return storage.Invalid(op, errcode.InvalidParameter, "days", "a positive multiple of 30, at most 36480")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -191,7 +192,7 @@ func takeTokens(cache *buckets, who fairshare.Tenant, a allowance, scope string,
 		return fewest, nil
 	}
 	return fewest, &storage.Error{
-		Op: "limits.takeToken", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.takeToken", Kind: storage.KindRateLimited, Code: errcode.RateLimited,
 		Details: map[string]any{"limit": fewest.Limit, "scope": scope}, RetryAfter: wait,
 	}
 }

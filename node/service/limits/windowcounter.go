@@ -10,6 +10,7 @@ import (
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 )
 
 // Per-minute limits are counted in fixed one-minute windows of the cluster's monotonic clock. For each rate-limited
@@ -83,7 +84,7 @@ func (c *windowCounter) grantRequests(q peer.WindowRequest, entry uint64, wall i
 	}
 	g := c.granted[q.Key]
 	if g == nil && len(c.granted) >= windowsMax {
-		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "overloaded"}
+		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
 	if g == nil {
 		g = &grants{limit: q.Limit}

@@ -130,7 +130,7 @@ func (w *windows) beginRequest(key string) (*keyState, error) {
 	w.advanceWindow()
 	k := w.keys[key]
 	if k == nil && len(w.keys) >= windowsMax {
-		return nil, &storage.Error{Op: "limits.admitClusterWide", Kind: storage.KindUnavailable, Code: "overloaded"}
+		return nil, &storage.Error{Op: "limits.admitClusterWide", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
 	if k == nil {
 		k = &keyState{block: newBlock()}
@@ -167,7 +167,7 @@ func (w *windows) advanceWindow() {
 
 func rateLimitedError(limit int64, wait time.Duration) error {
 	return &storage.Error{
-		Op: "limits.admitClusterWide", Kind: storage.KindRateLimited, Code: "rate_limited",
+		Op: "limits.admitClusterWide", Kind: storage.KindRateLimited, Code: errcode.RateLimited,
 		Details: map[string]any{"limit_per_minute": limit}, RetryAfter: max(wait, time.Millisecond),
 	}
 }

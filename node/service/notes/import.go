@@ -10,6 +10,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -22,7 +23,7 @@ func (s *Service) ImportNote(ctx context.Context, c accounts.Caller, cmd meta.Cr
 		// Accept only hashes with ringbin's own Argon2 parameters, since they decide how much
 		// memory and time each password check costs.
 		if params, _, _, err := argon2id.DecodeHash(cmd.Password); err != nil || *params != *passwordHashing {
-			return storage.Invalid(op, "invalid_parameter", "password_argon2id", "a hash as ringbin exports it")
+			return storage.Invalid(op, errcode.InvalidParameter, "password_argon2id", "a hash as ringbin exports it")
 		}
 	}
 	prepared, err := s.prepareContent(ctx, op, cmd.Burn, text)

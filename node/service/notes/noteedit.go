@@ -20,7 +20,7 @@ func (s *Service) findManagedNote(ctx context.Context, op string, c accounts.Cal
 		err = s.checkVisible(op, c, n)
 	}
 	if err == nil && !mayManage(c, n) {
-		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "not_owner"}
+		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.NotOwner}
 	}
 	return n, err
 }

@@ -15,6 +15,7 @@ import (
 
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -62,7 +63,7 @@ func (p *passwords) acquireSlot(ctx context.Context) (release func(), err error)
 }
 
 func passwordsBusyError(err error) error {
-	return &storage.Error{Op: "notes.passwordsBusyError", Kind: storage.KindUnavailable, Code: "overloaded", Err: err}
+	return &storage.Error{Op: "notes.passwordsBusyError", Kind: storage.KindUnavailable, Code: errcode.Overloaded, Err: err}
 }
 
 // hash returns the hash of a password. It returns KindInvalid (password_too_long) if the
@@ -108,7 +109,7 @@ func (p *passwords) check(ctx context.Context, note string, reader fairshare.Ten
 		}
 	}
 	if !right {
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "password_invalid"}
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.PasswordInvalid}
 	}
 	return nil
 }
@@ -167,7 +168,7 @@ func (a *attempts) tryReserveGuess(now time.Time) (taken bool, checked <-chan st
 	}
 	switch {
 	case len(a.wrong) >= a.max:
-		return false, nil, &storage.Error{Op: "notes.tryReserveGuess", Kind: storage.KindRateLimited, Code: "password_attempts"}
+		return false, nil, &storage.Error{Op: "notes.tryReserveGuess", Kind: storage.KindRateLimited, Code: errcode.PasswordAttempts}
 	case len(a.wrong)+a.checking < a.max:
 		a.checking++
 		return true, nil, nil
@@ -197,7 +198,7 @@ func (s *Service) checkPassword(ctx context.Context, op string, r NoteReader, n 
 	case n.Password == "" || mayManage(r.Caller, n) || s.isUnlockTokenValid(n, r.Unlock):
 		return nil
 	case r.Password == "":
-		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "password_required"}
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.PasswordRequired}
 	}
 	reader := fairshare.AccountTenant(r.Caller.Key)
 	if r.Web {

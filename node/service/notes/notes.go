@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -286,9 +287,9 @@ func (s *Service) checkVisible(op string, c accounts.Caller, n meta.Note) error 
 func (s *Service) checkNotGone(op string, n meta.Note) error {
 	switch {
 	case n.Burned != 0:
-		return &storage.Error{Op: op, Kind: storage.KindGone, Code: "note_burned"}
+		return &storage.Error{Op: op, Kind: storage.KindGone, Code: errcode.NoteBurned}
 	case n.Expired(s.state.ClusterTime()):
-		return &storage.Error{Op: op, Kind: storage.KindGone, Code: "note_expired"}
+		return &storage.Error{Op: op, Kind: storage.KindGone, Code: errcode.NoteExpired}
 	}
 	return nil
 }
@@ -394,7 +395,7 @@ func (s *Service) readNoteContent(ctx context.Context, op string, n meta.Note) (
 	if latest, err := s.findNote(ctx, op, n.Hash); err == nil && latest.CID != n.CID || storage.KindOf(err) == storage.KindNotFound {
 		return nil, errNoteChanged
 	}
-	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "content_unavailable"}
+	return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.ContentUnavailable}
 }
 
 // decrypt decrypts the content of a burn-after-read note.

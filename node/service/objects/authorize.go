@@ -214,7 +214,7 @@ func refusalError(op string, c accounts.Caller, d access.Decision) error {
 		return nil
 	}
 
-	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied}
 	if c.Account == "" {
 		e.Err = access.Refusal{Decision: d}
 		return e
@@ -235,12 +235,12 @@ func refusalError(op string, c accounts.Caller, d access.Decision) error {
 
 // missingScopeError returns the error for a key that has none of the scopes.
 func missingScopeError(op string, c accounts.Caller, scopes []string) *storage.Error {
-	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	e := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied}
 	names := strings.Join(scopes, " or ")
 
 	switch {
 	case c.Objects().Allow(meta.ActionLocks):
-		e.Code = "append_only"
+		e.Code = errcode.AppendOnly
 		e.Text = "This key can only add objects, and lacks the required scope: " + names
 	case c.Objects().Actions != 0:
 		e.Text = "This key lacks the required scope: " + names

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -75,7 +76,7 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 		return in, nil
 	}
 	if body.size >= 0 && received.CID.Size() != key.mode().StoredSize(body.size) {
-		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "incomplete_body"}
+		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.IncompleteBody}
 	} else {
 		in.etag, in.plainSum, err = body.finish()
 	}
@@ -88,7 +89,7 @@ func (s *Service) spoolBody(ctx context.Context, to destination, body plaintext)
 }
 
 // commitIncoming stores a spooled body on its owners, and submits the command that `with` builds. It sends nothing and
-// returns [meta.CodeEncryptionRequired] if the body is unencrypted and should not be.
+// returns [errcode.EncryptionRequired] if the body is unencrypted and should not be.
 func (s *Service) commitIncoming(
 	ctx context.Context, c accounts.Caller, claim content.Claim, in incoming,
 	with func(storage.CID, []storage.Receipt) meta.Command,

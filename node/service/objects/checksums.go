@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -66,7 +67,7 @@ func MultipartChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []
 			return meta.ObjectChecksum{}, nil
 		}
 		return meta.ObjectChecksum{}, &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: "checksum_missing", Err: err,
+			Op: op, Kind: storage.KindInvalid, Code: errcode.ChecksumMissing, Err: err,
 			Text: fmt.Sprintf("The %s checksum of the object can't be compared, because part %d was uploaded without one: specify the algorithm when you start the upload", given.Algorithm, p.Number),
 		}
 	}
@@ -77,7 +78,7 @@ func MultipartChecksum(sums meta.UploadSums, given meta.ObjectChecksum, parts []
 	// Some clients leave out the suffix "-N" (the number of parts) of a composite checksum.
 	if plain, _, _ := strings.Cut(sum.Value, "-"); given.Value != "" && given.Value != sum.Value && given.Value != plain {
 		return meta.ObjectChecksum{}, &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: "bad_digest", Text: fmt.Sprintf("The object has another %s checksum than the client says", sum.Algorithm),
+			Op: op, Kind: storage.KindInvalid, Code: errcode.BadDigest, Text: fmt.Sprintf("The object has another %s checksum than the client says", sum.Algorithm),
 		}
 	}
 	return sum, nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringbin/node/internal/statetest"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -30,12 +31,12 @@ func TestChooseMode(t *testing.T) {
 		"always":              {setting: always, want: meta.WithClusterKey},
 		"asked":               {setting: requested, asked: sseS3, want: meta.WithClusterKey},
 		"asked, volumes":      {setting: requested, volumes: true, asked: sseS3, want: meta.WithClusterKey},
-		"asked, off":          {setting: off, asked: sseS3, code: CodeEncryptionOff},
+		"asked, off":          {setting: off, asked: sseS3, code: errcode.EncryptionOff},
 		"asked, only volumes": {setting: off, volumes: true, asked: sseS3},
 		"by default":          {setting: requested, bucket: bucket{ByDefault: true}, want: meta.WithClusterKey},
-		"by default, off":     {setting: off, bucket: bucket{ByDefault: true}, code: CodeEncryptionOff},
+		"by default, off":     {setting: off, bucket: bucket{ByDefault: true}, code: errcode.EncryptionOff},
 		"SSE-C":               {setting: always, asked: sseC, want: meta.WithClientKey},
-		"SSE-C, blocked":      {setting: always, bucket: bucket{BlocksClientKeys: true}, asked: sseC, code: meta.CodeClientKeysBlocked},
+		"SSE-C, blocked":      {setting: always, bucket: bucket{BlocksClientKeys: true}, asked: sseC, code: errcode.ClientKeysBlocked},
 	} {
 		patch := meta.S3Patch{Encryption: &row.setting, EncryptedVolumes: &row.volumes}
 		statetest.MustRun(t, s.state, meta.SetSettings{Patch: meta.SettingsPatch{S3: &patch}})
@@ -60,12 +61,12 @@ func TestOnlyTheRightKeyOpensAnObject(t *testing.T) {
 		want   string
 	}{
 		"SSE-C":             {Protection{ClientKey: right}, right, ""},
-		"SSE-C, wrong key":  {Protection{ClientKey: right}, wrong, CodeKeyWrong},
-		"SSE-C, no key":     {Protection{ClientKey: right}, nil, CodeKeyMissing},
+		"SSE-C, wrong key":  {Protection{ClientKey: right}, wrong, errcode.ClientKeyWrong},
+		"SSE-C, no key":     {Protection{ClientKey: right}, nil, errcode.ClientKeyMissing},
 		"SSE-S3":            {Protection{Cluster: true}, nil, ""},
-		"SSE-S3 with a key": {Protection{Cluster: true}, right, CodeKeyUnexpected},
+		"SSE-S3 with a key": {Protection{Cluster: true}, right, errcode.ClientKeyUnexpected},
 		"plain":             {Protection{}, nil, ""},
-		"plain with a key":  {Protection{}, right, CodeKeyUnexpected},
+		"plain with a key":  {Protection{}, right, errcode.ClientKeyUnexpected},
 	} {
 		statetest.ExpectCode(t, name, statetest.ErrorOf(putText(t.Context(), s, c, row.stored, "x", nil)), "")
 		_, err := s.findReadableBytes(t.Context(), "test", c, Name{Bucket: "one", Key: "k", ClientKey: row.sent})
@@ -99,8 +100,8 @@ func TestMaySend(t *testing.T) {
 		want    string
 	}{
 		"plain":     {meta.EncryptionRequested, incoming{plainFor: "one"}, ""},
-		"cut short": {meta.EncryptionRequested, incoming{plainFor: "one", rest: strings.NewReader("x")}, meta.CodeEncryptionRequired},
-		"required":  {meta.EncryptionAlways, incoming{plainFor: "one"}, meta.CodeEncryptionRequired},
+		"cut short": {meta.EncryptionRequested, incoming{plainFor: "one", rest: strings.NewReader("x")}, errcode.EncryptionRequired},
+		"required":  {meta.EncryptionAlways, incoming{plainFor: "one"}, errcode.EncryptionRequired},
 		"encrypted": {meta.EncryptionAlways, incoming{}, ""},
 	} {
 		setEncryption(t, s, row.setting)
@@ -111,7 +112,7 @@ func TestMaySend(t *testing.T) {
 func TestPartAgreesWithItsUpload(t *testing.T) {
 	t.Parallel()
 	s, c := newEncryptingService(t)
-	for encrypted, want := range map[bool]string{true: "", false: CodeKeyUnexpected} {
+	for encrypted, want := range map[bool]string{true: "", false: errcode.ClientKeyUnexpected} {
 		u, err := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "k", Protection: Protection{Cluster: encrypted}})
 		if err != nil {
 			t.Fatal(err)

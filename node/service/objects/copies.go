@@ -41,11 +41,11 @@ func (s *Service) Copy(ctx context.Context, c accounts.Caller, from Source, to W
 		return Object{}, err
 	}
 	if from.hasNameOf(to) && from.Version == "" && !replaceHeader && !to.Renew {
-		return Object{}, storage.Invalid(op, "copy_onto_itself", "source", "another object, or new headers")
+		return Object{}, storage.Invalid(op, errcode.CopyOntoItself, "source", "another object, or new headers")
 	}
 	for try := 1; ; try++ {
 		o, err := s.copyOnce(ctx, c, from, to, replaceHeader)
-		if code := storage.CodeOf(err); code != errcode.SourceChanged && code != meta.CodeEncryptionRequired || try == copyTries {
+		if code := storage.CodeOf(err); code != errcode.SourceChanged && code != errcode.EncryptionRequired || try == copyTries {
 			return o, takenDownAsAccessDenied(op, content.ExplainQuotaError(err))
 		}
 	}
@@ -136,7 +136,7 @@ func (s *Service) convertCopy(ctx context.Context, c accounts.Caller, cmd meta.C
 	size := source.Object.Size
 	if limit := s.state.Settings().MaxUploadBytes; size > limit {
 		return meta.ObjectWritten{}, &storage.Error{
-			Op: "objects.convertCopy", Kind: storage.KindTooLarge, Code: "payload_too_large",
+			Op: "objects.convertCopy", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge,
 			Text: fmt.Sprintf("A copy that changes the encryption is limited to %d bytes, and the object has %d: use a multipart copy", limit, size),
 		}
 	}

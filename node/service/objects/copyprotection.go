@@ -6,6 +6,7 @@ import (
 	"ringbin/node/internal/encryption"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -81,7 +82,7 @@ func (s *Service) protectUpload(ctx context.Context, c accounts.Caller, u meta.U
 		cmd.Encryption = key.record
 	}
 	err = s.state.RunCommandFor(ctx, c, cmd)
-	if storage.CodeOf(err) == meta.CodeEncryptionRequired {
+	if storage.CodeOf(err) == errcode.EncryptionRequired {
 		return false, encryptedSourceError()
 	}
 	if err != nil {
@@ -101,7 +102,7 @@ func (s *Service) checkUnprotectedUpload(u meta.Upload, lacksEncryption bool) er
 	if err != nil || !b.Public {
 		return err
 	}
-	return storage.Invalid("objects.checkUnprotectedUpload", "invalid_parameter", "x-amz-acl",
+	return storage.Invalid("objects.checkUnprotectedUpload", errcode.InvalidParameter, "x-amz-acl",
 		"required to copy a private object into a public bucket until all nodes are upgraded: start a new upload with private or public-read")
 }
 

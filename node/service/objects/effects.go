@@ -10,6 +10,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -33,7 +34,7 @@ func (s *Service) checkProperties(ctx context.Context, c accounts.Caller, bucket
 	if err != nil {
 		return err
 	}
-	denied := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	denied := &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied}
 	switch {
 	case b.Account != c.Account:
 		denied.Text = "Only the bucket's owner can lock objects or make them public"

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -21,14 +22,8 @@ type cipher struct {
 	sealers secrets.Source // unseal the master keys
 }
 
-// Error codes about encryption.
-const (
-	CodeKeyMissing    = "client_key_missing"    // the object needs a client's key
-	CodeKeyUnexpected = "client_key_unexpected" // the request has a key or asks for encryption, but the object is not encrypted in that way
-	CodeKeyWrong      = "client_key_wrong"
-	CodeEncryptionOff = "encryption_off"
-	CodeKeyUnreadable = "master_key_unreadable"
-)
+// CodeKeyUnreadable is the error code for a master key that this node cannot decrypt.
+const CodeKeyUnreadable = "master_key_unreadable"
 
 // ClientKey is a key that a client sends with its requests (SSE-C). It is never stored.
 type ClientKey struct{ key encryption.WrappingKey }
@@ -54,7 +49,7 @@ func (p Protection) checkAgrees(u meta.Upload) error {
 		return nil
 	}
 	return &storage.Error{
-		Op: "objects.checkAgrees", Kind: storage.KindInvalid, Code: CodeKeyUnexpected,
+		Op: "objects.checkAgrees", Kind: storage.KindInvalid, Code: errcode.ClientKeyUnexpected,
 		Text: "The upload was created without x-amz-server-side-encryption, and cannot change that: " +
 			"start a new upload with the header",
 	}
@@ -122,7 +117,7 @@ func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, e
 	const op = "objects.chooseMode"
 	if p.ClientKey != nil {
 		if b.Encryption.BlocksClientKeys {
-			return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: meta.CodeClientKeysBlocked}
+			return 0, &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.ClientKeysBlocked}
 		}
 		return meta.WithClientKey, nil
 	}
@@ -137,7 +132,7 @@ func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, e
 		return 0, EncryptionOffError()
 	case b.Encryption.ByDefault:
 		return 0, &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: CodeEncryptionOff,
+			Op: op, Kind: storage.KindInvalid, Code: errcode.EncryptionOff,
 			Text: "The bucket encrypts new objects by default, but the setting s3.encryption is off: " +
 				"ask the operator to turn it on, or delete the bucket's encryption configuration",
 		}
@@ -148,7 +143,7 @@ func (c *cipher) chooseMode(b meta.Bucket, p Protection) (meta.EncryptionMode, e
 // EncryptionOffError returns the error for a request for SSE-S3 while the setting s3.encryption is off.
 func EncryptionOffError() error {
 	return &storage.Error{
-		Op: "objects.EncryptionOffError", Kind: storage.KindInvalid, Code: CodeEncryptionOff,
+		Op: "objects.EncryptionOffError", Kind: storage.KindInvalid, Code: errcode.EncryptionOff,
 		Text: "This server does not encrypt objects. The operator can turn that on with the setting s3.encryption, " +
 			"or declare with s3.encrypted_volumes that the volumes of all nodes are encrypted",
 	}
@@ -213,7 +208,7 @@ func (c *cipher) wrap(data *encryption.DataKey, mode meta.EncryptionMode, client
 // isEncryptionRequired reports whether a plain write was refused because its bucket has begun to require encryption
 // meanwhile. The metadata is then up to date.
 func (c *cipher) isEncryptionRequired(ctx context.Context, refusal error) bool {
-	if storage.CodeOf(refusal) != meta.CodeEncryptionRequired {
+	if storage.CodeOf(refusal) != errcode.EncryptionRequired {
 		return false
 	}
 	err := c.state.CatchUp(ctx)
@@ -246,12 +241,12 @@ func checkClientKey(e meta.Encryption, client *ClientKey) (objectKey, error) {
 	case client == nil:
 		return objectKey{record: e}, nil
 	case e.Mode != meta.WithClientKey:
-		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeKeyUnexpected}
+		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.ClientKeyUnexpected}
 	}
 
 	data, err := client.key.Unwrap(e.Wrapped)
 	if err != nil {
-		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: CodeKeyWrong}
+		return objectKey{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.ClientKeyWrong}
 	}
 	return objectKey{e, data}, nil
 }
@@ -259,7 +254,7 @@ func checkClientKey(e meta.Encryption, client *ClientKey) (objectKey, error) {
 // KeyMissingError returns the error for a request that lacks the client's key.
 func KeyMissingError() error {
 	return &storage.Error{
-		Op: "objects.KeyMissingError", Kind: storage.KindInvalid, Code: CodeKeyMissing,
+		Op: "objects.KeyMissingError", Kind: storage.KindInvalid, Code: errcode.ClientKeyMissing,
 		Text: "The object is encrypted with a key that only its owner has (SSE-C): " +
 			"use an S3 client, and send that key with the request",
 	}

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -74,7 +75,7 @@ func TestTurningEncryptionOffDropsNoProtection(t *testing.T) {
 	_, beginErr := s.Begin(t.Context(), c, Write{Bucket: "one", Key: "k"})
 	_, copyErr := s.Copy(t.Context(), c, Source{Name: Name{Bucket: "one", Key: "k"}}, Write{Bucket: "one", Key: "k", Renew: true}, false)
 	for _, err := range []error{putErr, beginErr, copyErr} {
-		if storage.CodeOf(err) != CodeEncryptionOff {
+		if storage.CodeOf(err) != errcode.EncryptionOff {
 			t.Error(err)
 		}
 	}

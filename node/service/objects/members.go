@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -25,11 +26,11 @@ type MemberChange struct {
 }
 
 var memberTexts = map[string]string{
-	meta.CodeTooManyMembers: fmt.Sprintf("A bucket can have at most %d members. Ask the operator for a group", meta.MembersMax),
-	meta.CodeTooManyShares:  fmt.Sprintf("One of them is a member of %d buckets, which is the maximum", meta.BucketsMax),
-	meta.CodeOwnerAsMember:  `The owner always has full access. The operator changes the owner with "ringbin bucket transfer"`,
-	meta.CodeAccountDeleted: "The account of the owner or of a new member is being deleted, so nothing was changed",
-	meta.CodeForeignWriters: "The bucket's object ownership lets no other account upload. Remove its ownership controls first",
+	errcode.TooManyMembers: fmt.Sprintf("A bucket can have at most %d members. Ask the operator for a group", meta.MembersMax),
+	errcode.TooManyShares:  fmt.Sprintf("One of them is a member of %d buckets, which is the maximum", meta.BucketsMax),
+	errcode.OwnerAsMember:  `The owner always has full access. The operator changes the owner with "ringbin bucket transfer"`,
+	errcode.AccountDeleted: "The account of the owner or of a new member is being deleted, so nothing was changed",
+	errcode.ForeignWriters: "The bucket's object ownership lets no other account upload. Remove its ownership controls first",
 }
 
 // Share changes the members of a bucket in one step, for its owner or the operator.
@@ -96,7 +97,7 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, bucket string) e
 	}
 	err := s.state.RunCommandFor(ctx, c, meta.SetMembers{Bucket: bucket, Members: []meta.Member{{Account: c.Account}}})
 	return state.Explain(state.Explain(err, memberTexts), map[string]string{
-		meta.CodeNotMember: "You are not a direct member of this bucket. If a group or its policy gives you access, ask the operator or its owner",
+		errcode.NotAMember: "You are not a direct member of this bucket. If a group or its policy gives you access, ask the operator or its owner",
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -22,7 +23,7 @@ type Move struct {
 	Bucket  string
 	Renames []meta.Rename
 	// MayPublish lets a file reach more anonymous clients under its new name. Otherwise that is refused with
-	// [meta.CodeWouldPublish].
+	// [errcode.WouldPublish].
 	MayPublish bool
 }
 
@@ -85,7 +86,7 @@ func (s *Service) Move(ctx context.Context, c accounts.Caller, m Move) (Moved, e
 		return Moved{}, err
 	}
 	if plan.Published > 0 && !m.MayPublish {
-		return Moved{}, explainMoveError(&storage.Error{Op: opMove, Kind: storage.KindConflict, Code: meta.CodeWouldPublish})
+		return Moved{}, explainMoveError(&storage.Error{Op: opMove, Kind: storage.KindConflict, Code: errcode.WouldPublish})
 	}
 
 	err = job.run(ctx)
@@ -110,7 +111,7 @@ func (s *Service) newMoveJob(ctx context.Context, c accounts.Caller, m Move) (*m
 	}
 	if s.state.Applied.Level() < meta.Level8 {
 		return nil, &storage.Error{
-			Op: opMove, Kind: storage.KindUnavailable, Code: meta.CodeUpgradeUnfinished,
+			Op: opMove, Kind: storage.KindUnavailable, Code: errcode.UpgradeUnfinished,
 			Text: "Files can be moved once all nodes are upgraded. Nothing was changed",
 		}
 	}
@@ -293,12 +294,12 @@ func firstBatch(moves []meta.ObjectMove, limit int) []meta.ObjectMove {
 
 // moveRefusals has the texts for the error codes of a move. %s is the name that caused the refusal.
 var moveRefusals = map[string]string{
-	meta.CodeNameTaken:     "A file named %s already exists. Rename or delete it first",
-	meta.CodeLocked:        "%s is locked, and keeps its name until its retention period and any legal hold have ended",
-	meta.CodeLeavesDeny:    "A Deny in the bucket policy protects %s, but not its new name. Change the policy first",
-	meta.CodeErasesVersion: "A lifecycle rule would permanently delete old versions of %s, which you may not do. Choose another folder",
-	meta.CodeMovesAgain:    "%s would end up in a folder that is being moved too. Rename that folder first",
-	meta.CodeKeyTooLong:    "The new name of %s would be longer than 1,024 bytes. Choose a shorter one",
+	errcode.NameTaken:     "A file named %s already exists. Rename or delete it first",
+	errcode.ObjectLocked:  "%s is locked, and keeps its name until its retention period and any legal hold have ended",
+	errcode.LeavesDeny:    "A Deny in the bucket policy protects %s, but not its new name. Change the policy first",
+	errcode.ErasesVersion: "A lifecycle rule would permanently delete old versions of %s, which you may not do. Choose another folder",
+	errcode.MovesAgain:    "%s would end up in a folder that is being moved too. Rename that folder first",
+	errcode.KeyTooLong:    "The new name of %s would be longer than 1,024 bytes. Choose a shorter one",
 }
 
 func explainMoveError(err error) error {
@@ -311,9 +312,9 @@ func explainMoveError(err error) error {
 	switch text, isKnown := moveRefusals[refusal.Code]; {
 	case isKnown:
 		explained.Text = fmt.Sprintf(text, refusal.Details["key"])
-	case refusal.Code == meta.CodeWouldPublish:
+	case refusal.Code == errcode.WouldPublish:
 		explained.Text = "The destination is public, so anyone could read the files there. To confirm that, move them again"
-	case refusal.Code == meta.CodeTransferRunning:
+	case refusal.Code == errcode.TransferRunning:
 		explained.Text = "The bucket is being transferred to its new owner. Move the files when that has finished"
 	default:
 		return err

@@ -10,6 +10,7 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -35,7 +36,7 @@ func TestMoveWaitsForTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s, _, c := newServiceAt(t, meta.Level7, "")
 	putAll(t, s, c, "a")
-	statetest.ExpectCode(t, "move", statetest.ErrorOf(s.Move(t.Context(), c, moveOf("a", "b"))), meta.CodeUpgradeUnfinished)
+	statetest.ExpectCode(t, "move", statetest.ErrorOf(s.Move(t.Context(), c, moveOf("a", "b"))), errcode.UpgradeUnfinished)
 }
 
 func TestRepeatingAnInterruptedMoveFinishesIt(t *testing.T) {
@@ -82,7 +83,7 @@ func TestMoveChecksAllBatchesFirst(t *testing.T) {
 	putAll(t, s, c, "a/last", "b/last")
 
 	_, err := s.Move(t.Context(), c, moveOf("a/", "b/"))
-	if storage.CodeOf(err) != meta.CodeNameTaken || !strings.Contains(err.Error(), "b/last") || countBelow(t, s, c, "b/") != 1 {
+	if storage.CodeOf(err) != errcode.NameTaken || !strings.Contains(err.Error(), "b/last") || countBelow(t, s, c, "b/") != 1 {
 		t.Errorf("%v, and %d files are in the destination", err, countBelow(t, s, c, "b/"))
 	}
 }

@@ -167,9 +167,9 @@ func notFoundError(op string, n Name, s meta.ObjectState) error {
 	e := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NoSuchKey}
 	switch marker := s.Object.Marker; {
 	case marker && n.Version != "":
-		e.Kind, e.Code = storage.KindConflict, "is_marker"
+		e.Kind, e.Code = storage.KindConflict, errcode.IsMarker
 	case n.Version != "":
-		e.Code = "no_such_version"
+		e.Code = errcode.NoSuchVersion
 	}
 	if s.Object.Marker {
 		e.Details = map[string]any{DetailMarker: s.Bucket.VersionID(s.Object), DetailModified: s.Object.Modified}

@@ -96,11 +96,11 @@ func (s *Service) withOwner(b meta.Bucket) (OwnedBucket, error) {
 }
 
 var transferTexts = map[string]string{
-	meta.CodeTransferRunning:  `The bucket's previous transfer has not finished. "ringbin bucket show" reports its progress`,
-	meta.CodeOwnerDisabled:    `The new owner's account is disabled. First run "ringbin account disable --undo" for it`,
-	meta.CodeAccountDeleted:   "The new owner's account is deleted or being deleted",
-	meta.CodePolicyNamesOwner: `The bucket policy names the current owner, who could keep rights through it. Change it first with "ringbin bucket policy"`,
-	meta.CodeTargetDenied:     `The bucket sends events to a target that the new owner may not use. Allow that account with "ringbin s3 target add", or remove the notification`,
+	errcode.TransferRunning:  `The bucket's previous transfer has not finished. "ringbin bucket show" reports its progress`,
+	errcode.OwnerDisabled:    `The new owner's account is disabled. First run "ringbin account disable --undo" for it`,
+	errcode.AccountDeleted:   "The new owner's account is deleted or being deleted",
+	errcode.PolicyNamesOwner: `The bucket policy names the current owner, who could keep rights through it. Change it first with "ringbin bucket policy"`,
+	errcode.TargetDenied:     `The bucket sends events to a target that the new owner may not use. Allow that account with "ringbin s3 target add", or remove the notification`,
 }
 
 // Transfer gives a bucket to the account with an id or an email address, for the operator. The leader then moves the
@@ -119,7 +119,7 @@ func (s *Service) Transfer(ctx context.Context, c accounts.Caller, bucket, accou
 	switch {
 	case storage.IsQuotaFull(err):
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: `The bucket does not fit into the new owner's quota. Raise it first with "ringbin account quota"`}
-	case storage.CodeOf(err) == meta.CodeTooManyBuckets:
+	case storage.CodeOf(err) == errcode.TooManyBuckets:
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "The new owner has the maximum of 1000 buckets. Remove one first"}
 	}
 	return state.Explain(err, transferTexts)

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -39,6 +40,6 @@ func (s *Service) checkCompletionStaysPrivate(u meta.Upload) error {
 	if err != nil || !b.Public {
 		return err
 	}
-	return storage.Invalid("objects.checkCompletionStaysPrivate", "invalid_parameter", "x-amz-acl",
+	return storage.Invalid("objects.checkCompletionStaysPrivate", errcode.InvalidParameter, "x-amz-acl",
 		"required to replace a private object in a public bucket until all nodes are upgraded: start a new upload with private or public-read")
 }

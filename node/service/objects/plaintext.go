@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -38,7 +39,7 @@ func (c *cipher) awaitEncryptionRules(ctx context.Context) error {
 	return nil
 }
 
-// checkPlaintextAllowed returns [meta.CodeEncryptionRequired] if this node's metadata says so.
+// checkPlaintextAllowed returns [errcode.EncryptionRequired] if this node's metadata says so.
 func (c *cipher) checkPlaintextAllowed(bucket string) error {
 	setting := c.state.Settings().S3.Encryption
 	if !setting.IsOn() {
@@ -55,7 +56,7 @@ func (c *cipher) checkPlaintextAllowed(bucket string) error {
 	return nil
 }
 
-// checkMaySend returns [meta.CodeEncryptionRequired] if a spooled body is unencrypted and should not be.
+// checkMaySend returns [errcode.EncryptionRequired] if a spooled body is unencrypted and should not be.
 func (c *cipher) checkMaySend(ctx context.Context, in incoming) error {
 	if in.rest != nil {
 		return encryptionRequiredError()
@@ -71,7 +72,7 @@ func (c *cipher) checkMaySend(ctx context.Context, in incoming) error {
 }
 
 func encryptionRequiredError() error {
-	return &storage.Error{Op: "objects.checkPlaintextAllowed", Kind: storage.KindConflict, Code: meta.CodeEncryptionRequired}
+	return &storage.Error{Op: "objects.checkPlaintextAllowed", Kind: storage.KindConflict, Code: errcode.EncryptionRequired}
 }
 
 // plaintextGate passes an unencrypted body on, and ends it early when its bucket begins to require encryption.
@@ -122,7 +123,7 @@ func explainRefusedPart(err error) error {
 			Text: "The upload became encrypted while this part was sent, because another part was copied from an encrypted object: send this part again",
 		}
 	}
-	if storage.CodeOf(err) != meta.CodeEncryptionRequired {
+	if storage.CodeOf(err) != errcode.EncryptionRequired {
 		return err
 	}
 	return &storage.Error{

@@ -18,7 +18,7 @@
 //   - KindTooLarge: payload_too_large
 //   - KindFull: insufficient_storage
 //
-// and those of package content, and the constants about encryption such as [CodeKeyMissing].
+// and those of package content, and the constants about encryption such as [errcode.ClientKeyMissing].
 package objects
 
 import (
@@ -77,7 +77,7 @@ const metaMax = 2 << 10
 // name.
 func checkBucketName(op, name string) error {
 	if !meta.IsBucketName(name) {
-		return storage.Invalid(op, "invalid_bucket_name", "bucket",
+		return storage.Invalid(op, errcode.InvalidBucketName, "bucket",
 			"3 to 63 lowercase letters, digits, dots and hyphens; must begin and end with a letter or digit, and cannot contain two dots in a row or be an IP address")
 	}
 	return nil
@@ -88,9 +88,9 @@ func checkBucketName(op, name string) error {
 func checkObjectKey(op, key string) error {
 	switch {
 	case len(key) > meta.ObjectKeyMax:
-		return storage.Invalid(op, "key_too_long", "key", "at most 1024 bytes")
+		return storage.Invalid(op, errcode.KeyTooLong, "key", "at most 1024 bytes")
 	case key == "" || !utf8.ValidString(key) || strings.Contains(key, "\x00"):
-		return storage.Invalid(op, "invalid_key", "key", "UTF-8 without NUL")
+		return storage.Invalid(op, errcode.InvalidKey, "key", "UTF-8 without NUL")
 	}
 	return nil
 }
@@ -102,14 +102,14 @@ func checkHeaderSize(op string, h meta.ObjectHeader) error {
 		size += len(name) + len(value)
 	}
 	if size > metaMax || h.Bytes() > meta.ObjectHeaderMax {
-		return storage.Invalid(op, "metadata_too_large", "header", "at most 2048 bytes in x-amz-meta- headers, and 8192 in all stored headers")
+		return storage.Invalid(op, errcode.MetadataTooLarge, "header", "at most 2048 bytes in x-amz-meta- headers, and 8192 in all stored headers")
 	}
 	return nil
 }
 
 // accessDeniedError is the error for a caller who must not see or change something.
 func accessDeniedError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied"}
+	return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied}
 }
 
 func missingError(op, code string) error {
@@ -213,11 +213,11 @@ func (s *Service) SetQuota(ctx context.Context, c accounts.Caller, bucket string
 		return meta.Bucket{}, err
 	}
 	if bytes < 0 {
-		return meta.Bucket{}, storage.Invalid(op, "invalid_parameter", "quota_bytes", "a number of bytes, or 0 for no quota")
+		return meta.Bucket{}, storage.Invalid(op, errcode.InvalidParameter, "quota_bytes", "a number of bytes, or 0 for no quota")
 	}
 	b, err := state.Submit[meta.Bucket](ctx, s.state, c, meta.SetBucketQuota{Name: bucket, Bytes: bytes})
-	if storage.CodeOf(err) == meta.CodeOperatorQuota {
-		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: meta.CodeOperatorQuota, Text: "The operator has set this bucket's quota. Ask the operator to change it"}
+	if storage.CodeOf(err) == errcode.OperatorQuota {
+		err = &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.OperatorQuota, Text: "The operator has set this bucket's quota. Ask the operator to change it"}
 	}
 	return b, err
 }
@@ -256,7 +256,7 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 	err := s.state.RunCommandFor(ctx, c, cmd)
 	if d := access.DecisionOf(err); d.Actions == access.DeleteObject {
 		text := access.Refusal{Decision: d}.Error() + ", which lifecycle rules would do. The owner can make this change in the dashboard"
-		return d.Explain(&storage.Error{Op: op, Kind: storage.KindForbidden, Code: "access_denied", Text: text})
+		return d.Explain(&storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AccessDenied, Text: text})
 	}
 	return err
 }
@@ -264,7 +264,7 @@ func (s *Service) Configure(ctx context.Context, c accounts.Caller, cmd meta.Upd
 // CheckUploadDays returns KindInvalid (upload_days) if a rule keeps unfinished uploads for more than `days`.
 func CheckUploadDays(rules []meta.ExpiryRule, days int64) error {
 	if slices.ContainsFunc(rules, func(r meta.ExpiryRule) bool { return r.UploadDays > days }) {
-		return storage.Invalid("objects.CheckUploadDays", "upload_days", "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
+		return storage.Invalid("objects.CheckUploadDays", errcode.UploadDays, "UploadDays", fmt.Sprintf("at most %d, the maximum lifetime of an incomplete multipart upload", days))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -20,7 +21,7 @@ const (
 // CheckTags returns KindInvalid (invalid_tag) if a tag is not valid, or if there are more than `maximum` tags.
 func CheckTags(op string, tags []meta.Tag, maximum int) error {
 	refuse := func(text string) error {
-		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "invalid_tag", Text: text}
+		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.InvalidTag, Text: text}
 	}
 	if len(tags) > maximum {
 		return refuse(fmt.Sprintf("There can be at most %d tags", maximum))

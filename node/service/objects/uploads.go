@@ -96,7 +96,7 @@ func (s *Service) checkUnfinished(op string, c accounts.Caller, u meta.UploadSta
 func (s *Service) checkUploadWritable(op string, c accounts.Caller, u meta.UploadState, bucket, key string, actions access.Actions) error {
 	err := s.checkUnfinished(op, c, u, bucket, key, actions)
 	if err == nil && !u.Upload.OpenTo(c.Key) && !c.Client().Decide(nil, access.To(access.Replace, bucket, key)).Allowed {
-		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: "append_only", Text: "Another key began this upload. Changing it requires the scope put or write"}
+		err = &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.AppendOnly, Text: "Another key began this upload. Changing it requires the scope put or write"}
 	}
 	return err
 }
@@ -116,7 +116,7 @@ func (s *Service) checkPart(ctx context.Context, op string, c accounts.Caller, t
 		return partSlot{}, err
 	}
 	if number < 1 || number > meta.PartsMax {
-		return partSlot{}, storage.Invalid(op, "invalid_parameter", "partNumber", "1 to 10000")
+		return partSlot{}, storage.Invalid(op, errcode.InvalidParameter, "partNumber", "1 to 10000")
 	}
 	u, _, err := state.LookUp(ctx, s.state, func() (meta.UploadState, bool, error) {
 		u, err := s.state.Applied.Upload(to.ID, int64(number)-1, 1)
@@ -329,10 +329,10 @@ func (s *Service) prepareCompletion(u unlockedUpload, parts []Part, cond Conditi
 		cmd.Overhead += u.key.mode().StoredSize(p.Size) - p.Size
 	}
 	if cond.Size != nil && *cond.Size != size {
-		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "size_mismatch", Details: map[string]any{"size_bytes": size}}
+		return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.SizeMismatch, Details: map[string]any{"size_bytes": size}}
 	}
 	if sums := u.Upload.Sums; cond.WholeChecksum != nil && sums.Algorithm != "" && sums.Whole != *cond.WholeChecksum {
-		return storage.Invalid(op, "bad_digest", "x-amz-checksum-type", "must be the type with which the upload began")
+		return storage.Invalid(op, errcode.BadDigest, "x-amz-checksum-type", "must be the type with which the upload began")
 	}
 	cmd.Size = size
 	if cmd.Checksum, err = MultipartChecksum(u.Upload.Sums, cond.Checksum, kept); err != nil {
@@ -347,12 +347,12 @@ func (s *Service) prepareCompletion(u unlockedUpload, parts []Part, cond Conditi
 // number of parts. It returns invalid_part_order unless the numbers of the parts rise.
 func multipartETag(op string, parts []Part) (string, error) {
 	if len(parts) == 0 || len(parts) > meta.PartsMax {
-		return "", storage.Invalid(op, "invalid_part", "parts", "1 to 10000 parts")
+		return "", storage.Invalid(op, errcode.InvalidPart, "parts", "1 to 10000 parts")
 	}
 	sum := md5.New() //nolint:gosec // see the import
 	for i, p := range parts {
 		if i > 0 && p.Number <= parts[i-1].Number {
-			return "", storage.Invalid(op, "invalid_part_order", "parts", "rising numbers")
+			return "", storage.Invalid(op, errcode.InvalidPartOrder, "parts", "rising numbers")
 		}
 		b, err := hex.DecodeString(p.ETag)
 		if err != nil || len(b) != md5.Size {
@@ -365,7 +365,7 @@ func multipartETag(op string, parts []Part) (string, error) {
 
 func invalidPartError(op string, number int) error {
 	return &storage.Error{
-		Op: op, Kind: storage.KindInvalid, Code: "invalid_part", Field: "parts", Details: map[string]any{"part": int64(number)},
+		Op: op, Kind: storage.KindInvalid, Code: errcode.InvalidPart, Field: "parts", Details: map[string]any{"part": int64(number)},
 		Text: fmt.Sprintf("The upload has no part %d with this ETag: send the part again", number),
 	}
 }
@@ -384,7 +384,7 @@ func checkParts(op string, minimum int64, named, has []Part) (kept []Part, unnam
 		}
 		if named = named[1:]; len(named) > 0 && p.Size < minimum {
 			return nil, nil, &storage.Error{
-				Op: op, Kind: storage.KindInvalid, Code: "part_too_small", Field: "parts", Details: map[string]any{"part": int64(p.Number), "size_bytes": p.Size},
+				Op: op, Kind: storage.KindInvalid, Code: errcode.PartTooSmall, Field: "parts", Details: map[string]any{"part": int64(p.Number), "size_bytes": p.Size},
 				Text: fmt.Sprintf("Part %d is too small: every part except the last must be at least 5 MiB", p.Number),
 			}
 		}

@@ -81,11 +81,11 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 func createWithCustomID(op string, l NewLink, create func(id string) (meta.Link, error)) (made meta.Link, err error) {
 	if !IsCustomID(l.CustomID) {
 		return made, &storage.Error{
-			Op: op, Kind: storage.KindInvalid, Code: "invalid_parameter", Field: "ending",
+			Op: op, Kind: storage.KindInvalid, Code: errcode.InvalidParameter, Field: "ending",
 			Text: "An ending has 3 to 64 letters, digits, hyphens and underscores",
 		}
 	}
-	taken := &storage.Error{Op: op, Kind: storage.KindConflict, Code: "ending_taken", Text: "This ending is taken, or was: choose another one"}
+	taken := &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.EndingTaken, Text: "This ending is taken, or was: choose another one"}
 	if l.Reserved != nil && l.Reserved(l.CustomID) {
 		return made, taken
 	}

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -104,9 +105,9 @@ func (s *Service) precheckPaste(c accounts.Caller, a Announcement) error {
 	withKey, settings := c.Account != "", s.state.Settings().Paste69
 	switch {
 	case !withKey && !settings.AnonymousUploads:
-		return accounts.UnauthenticatedError(op, "anonymous_disabled")
+		return accounts.UnauthenticatedError(op, errcode.AnonymousDisabled)
 	case !withKey && a.Private:
-		return accounts.UnauthenticatedError(op, "private_needs_key")
+		return accounts.UnauthenticatedError(op, errcode.PrivateNeedsKey)
 	case a.Expiry.Never:
 		if err := checkMayNeverExpire(op, settings, withKey); err != nil {
 			return err

@@ -39,7 +39,7 @@ func (e Expiry) Resolve(now int64) (int64, error) {
 			return 0, invalidExpiryError(op)
 		}
 		if e.At*1000 <= now {
-			return 0, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "expiry_not_future"}
+			return 0, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.ExpiryNotFuture}
 		}
 		return e.At * 1000, nil
 	}
@@ -57,7 +57,7 @@ func (e Expiry) Resolve(now int64) (int64, error) {
 const unixMax = 253_402_300_799
 
 func invalidExpiryError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: "expiry_invalid"}
+	return &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.ExpiryInvalid}
 }
 
 // addMonths adds calendar months. If the resulting month is too short for t's day, the result is
@@ -121,7 +121,7 @@ func checkMayNeverExpire(op string, p meta.Paste69Settings, withKey bool) error 
 	if p.RetentionNever == "anyone" || p.RetentionNever == "key" && withKey {
 		return nil
 	}
-	return accounts.UnauthenticatedError(op, "never_needs_key")
+	return accounts.UnauthenticatedError(op, errcode.NeverNeedsKey)
 }
 
 // linkExpiry returns when a short link expires, in Unix milliseconds. It is 0 (never)

@@ -74,7 +74,7 @@ func (p owned) checkMayManage(op string, c accounts.Caller, deleteKey string, pe
 	case p.private:
 		return state.NotFoundError(op)
 	case deleteKey != "":
-		return accounts.UnauthenticatedError(op, "delete_key_invalid")
+		return accounts.UnauthenticatedError(op, errcode.DeleteKeyInvalid)
 	case c.Account != "":
 		return accounts.NotAuthorizedError(op)
 	}

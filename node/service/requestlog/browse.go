@@ -15,6 +15,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/apilog"
 	"ringbin/storage/clock"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -120,7 +121,7 @@ func (s *Service) toNodeQuery(op string, q Query) (apilog.Query, bool, error) {
 	if q.Cursor != "" {
 		var err error
 		if query.Before, err = ulid.ParseStrict(q.Cursor); err != nil || !s.isPlausibleCursor(query.Before) {
-			return query, false, storage.Invalid(op, "invalid_parameter", "cursor", "a value from an earlier response")
+			return query, false, storage.Invalid(op, errcode.InvalidParameter, "cursor", "a value from an earlier response")
 		}
 	}
 	if q.User == 0 {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of the memory for Files. A body that gets no memory goes to disk, so no upload waits or is refused.
@@ -56,7 +57,7 @@ func (p piece) content() []byte { return p.Buffer()[:p.filled] }
 func (s *Spool) WriteBody(ctx context.Context, body io.Reader, limit, declared int64) (*File, error) {
 	if declared > limit {
 		return nil, &storage.Error{
-			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large",
+			Op: op, Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge,
 			Details: map[string]any{"max_bytes": limit, "size_bytes": declared},
 		}
 	}
@@ -71,7 +72,7 @@ func (s *Spool) WriteBody(ctx context.Context, body io.Reader, limit, declared i
 	err := f.readBody(ctx, io.LimitReader(body, limit+1), declared)
 	if err == nil && f.CID.Size() > limit {
 		err = &storage.Error{
-			Op: op, Kind: storage.KindTooLarge, Code: "payload_too_large", Details: map[string]any{"max_bytes": limit},
+			Op: op, Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: map[string]any{"max_bytes": limit},
 		}
 	}
 	if err = errors.Join(err, f.finishWriting()); err != nil {

@@ -52,7 +52,7 @@ func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *me
 		h.Facts = new(facts)
 	}
 	res, err := s.Log.Propose(ctx, h, cmd)
-	if err == nil && res.Err != nil && res.Err.Code == meta.CodeFactsNeeded {
+	if err == nil && res.Err != nil && res.Err.Code == errcode.FactsNeeded {
 		s.factsUntil.Put(h.Actor.Key, s.Now()+factsKept.Milliseconds(), drops)
 		h.Facts = new(facts)
 		res, err = s.Log.Propose(ctx, h, cmd)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -119,12 +120,12 @@ func LookUpLatest[T any](ctx context.Context, s *State, missing error, lookup fu
 
 // NotFoundError is the error for a thing that does not exist.
 func NotFoundError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "not_found"}
+	return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NotFound}
 }
 
 // NoLeaderError is the error of an operation that needs a leader while none can be reached.
 func NoLeaderError(op string, err error) error {
-	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: "no_leader", Err: err}
+	return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.NoLeader, Err: err}
 }
 
 // Page is a page of a list.

@@ -90,7 +90,7 @@ func ReplayResult[T any](s *State, idem *meta.Idempotency) (v T, found bool, err
 		return v, false, err
 	}
 	if fingerprint != idem.Fingerprint {
-		return v, false, &storage.Error{Op: "state.ReplayResult", Kind: storage.KindMismatch, Code: "idempotency_conflict"}
+		return v, false, &storage.Error{Op: "state.ReplayResult", Kind: storage.KindMismatch, Code: errcode.IdempotencyConflict}
 	}
 	v, _, err = ResultValue[T](res)
 	return v, true, err

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/notes"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -58,7 +59,7 @@ var notePrivacies = []string{meta.PrivacyPublic: Public, meta.PrivacyUnlisted: U
 // committed writes.
 func (s *Service) authorizeExport(ctx context.Context, op string, c accounts.Caller, kind Kind) error {
 	if c.Account == "" || !c.ManagesKeys(c.Account) {
-		return accounts.UnauthenticatedError(op, "auth_invalid")
+		return accounts.UnauthenticatedError(op, errcode.AuthInvalid)
 	}
 	if !slices.Contains(Kinds, kind) {
 		return unknownKindError(op)
@@ -71,7 +72,7 @@ func unknownKindError(op string) error {
 }
 
 func invalidParameterError(op, field, want string) error {
-	return storage.Invalid(op, "invalid_parameter", field, want)
+	return storage.Invalid(op, errcode.InvalidParameter, field, want)
 }
 
 // Items returns a page of the caller's items of one kind, such as pastes, sorted by id. The cursor is the last id of

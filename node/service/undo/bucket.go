@@ -11,9 +11,6 @@ import (
 	"ringbin/storage/meta"
 )
 
-// CodeNameTaken is the error code for a deleted bucket whose name another bucket has.
-const CodeNameTaken = "bucket_name_taken"
-
 // ItemPlace returns the selection of the request's items. Those of a deleted bucket are its objects.
 func (r Request) ItemPlace() Selection {
 	if r.Place != Buckets {
@@ -53,7 +50,7 @@ func (s *Service) restoreBucket(ctx context.Context, c accounts.Caller, r Reques
 		return Step{}, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.NoSuchBucket, Text: text}
 	case isTaken:
 		return Step{}, &storage.Error{
-			Op: op, Kind: storage.KindConflict, Code: CodeNameTaken, Details: map[string]any{"reason": CodeNameTaken},
+			Op: op, Kind: storage.KindConflict, Code: errcode.BucketNameTaken, Details: map[string]any{"reason": errcode.BucketNameTaken},
 			Text: fmt.Sprintf("Another bucket has the name %s now, so choose a different name for the restored one", next.Bucket),
 		}
 	}

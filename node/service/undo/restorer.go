@@ -173,9 +173,9 @@ var refusalTexts = map[string]string{
 	errcode.NotEnoughReplicas: "too few nodes have its content at the moment: check the cluster's health, and repeat the undo",
 	errcode.UploadChanged:     "another client changed the upload of its parts: repeat the undo",
 	errcode.NoSuchUpload:      "another client ended the upload of its parts: repeat the undo",
-	meta.CodeVersionsMissing:  "restoring its versions took too long: repeat the undo",
-	meta.CodeNotRestorable:    "undo no longer remembers it",
-	"access_denied":           "you may not write it",
+	errcode.VersionsMissing:   "restoring its versions took too long: repeat the undo",
+	errcode.NotRestorable:     "undo no longer remembers it",
+	errcode.AccessDenied:      "you may not write it",
 }
 
 // classify converts the result of restoring a name. It returns an error only if that ends the step.
@@ -190,7 +190,7 @@ func classify(err error) (outcome, error) {
 		return outcomeOf(meta.Newer), nil
 	case code == errcode.ContentBlocked:
 		return outcomeOf(meta.ContentTakenDown), nil
-	case code == meta.CodeExpiredMeanwhile:
+	case code == errcode.ExpiredMeanwhile:
 		return outcomeOf(meta.ExpiredMeanwhile), nil
 	case errors.Is(err, content.ErrLost):
 		return outcome{"lost", "no node has its content any more"}, nil

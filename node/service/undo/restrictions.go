@@ -5,6 +5,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -94,7 +95,7 @@ func describeRestrictions(r meta.BucketRestrictions) (phrases []string) {
 }
 
 // awaitsUpgrade is the prospect of an object that must stay private, in a cluster whose level cannot restore it so.
-const awaitsUpgrade meta.Prospect = meta.CodeUpgradeUnfinished
+const awaitsUpgrade meta.Prospect = errcode.UpgradeUnfinished
 
 // fitToLevel changes the plan for a cluster below Level8, where an object returns with no ACL but its own.
 func (s *Service) fitToLevel(bucket string, page []meta.Restoration) error {

@@ -14,6 +14,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/service/accounts"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -74,7 +75,7 @@ func Advice(nodes string) string { return nodes + " may run an older version: up
 // AdviceFor returns the next step if a node of an earlier release can be the cause of an error, or "".
 func AdviceFor(e *client.Error) string {
 	switch {
-	case e.Code() == "endpoint_not_found" && strings.HasPrefix(e.Path, "/api/admin/"):
+	case e.Code() == errcode.EndpointNotFound && strings.HasPrefix(e.Path, "/api/admin/"):
 		return Advice(e.Node) + " or, if admin_api is off, give its admin port with --url"
 	case IsMissingRoute(e) && strings.HasPrefix(e.Path, "/api/"):
 		return Advice(e.Node)
@@ -84,5 +85,5 @@ func AdviceFor(e *client.Error) string {
 
 // IsMissingRoute reports whether the HashBin or admin API of a node lacks the route of a request.
 func IsMissingRoute(e *client.Error) bool {
-	return e.Code() == "endpoint_not_found" || e.Code() == "method_not_allowed"
+	return e.Code() == errcode.EndpointNotFound || e.Code() == errcode.MethodNotAllowed
 }

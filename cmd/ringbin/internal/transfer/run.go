@@ -15,6 +15,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/node/service/transfer"
+	"ringbin/storage/errcode"
 )
 
 // Limits of an export, fetch or import.
@@ -116,7 +117,7 @@ func isItemError(err error) bool {
 		return true
 	}
 	e, ok := errors.AsType[*client.Error](err)
-	return ok && (e.Code() == "content_unavailable" || slices.Contains([]int{
+	return ok && (e.Code() == errcode.ContentUnavailable || slices.Contains([]int{
 		http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusConflict, http.StatusGone, http.StatusPreconditionFailed,
 		http.StatusRequestEntityTooLarge, http.StatusInternalServerError, http.StatusNotImplemented,
 	}, e.Status))

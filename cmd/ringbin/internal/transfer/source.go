@@ -18,6 +18,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -166,7 +167,7 @@ func (im *importRun) explainFirstError(ctx context.Context, err error) error {
 		return explain(exitcode.Denied, "Give the source's certificate, or that of the authority that signed it, with --from-ca-file")
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return exitcode.Usagef("from: %s serves plain HTTP: use http://", at)
-	case e != nil && e.Code() == client.CodeHTTPSOnly:
+	case e != nil && e.Code() == errcode.HTTPSOnly:
 		return exitcode.Usagef("from: %s requires HTTPS: use https://", at)
 	case errors.Is(err, client.ErrTimeout):
 		return explain(exitcode.Unavailable, "Check that the source is running at "+at)
