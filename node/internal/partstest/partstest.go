@@ -26,7 +26,6 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/replica"
-	"ringbin/testcluster/wait"
 )
 
 // Parts are the parts of a node named "first". Only Raft and the proposer run, so each test drives what it checks.
@@ -123,5 +122,10 @@ func (p *Parts) Elect(t *testing.T) {
 	t.Helper()
 	viewtest.Must(t, p.Membership.BootstrapOrJoin(t.Context(), p.Raft))
 	p.View.MarkJoined()
-	wait.For(t, time.Minute, "leadership", p.Raft.IsLeader)
+
+	changes, stop := p.Raft.WatchLeadership()
+	defer stop()
+	for !p.Raft.IsLeader() {
+		<-changes // the only voter cannot lose its election
+	}
 }

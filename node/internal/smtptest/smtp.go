@@ -3,6 +3,7 @@ package smtptest
 
 import (
 	"bufio"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -16,8 +17,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"ringbin/testcluster/testenv"
 )
 
 // Server is a small mail server that keeps the mails that it receives.
@@ -68,7 +67,7 @@ func Serve(t *testing.T, mode Mode) *Server {
 		ln = tls.NewListener(ln, s.tlsConfig())
 	}
 	s.ln = ln
-	s.wg.Go(s.acceptLoop)
+	s.wg.Go(func() { s.acceptLoop(t.Context()) })
 	t.Cleanup(func() {
 		_ = ln.Close()
 		s.release()
@@ -81,7 +80,8 @@ func (s *Server) tlsConfig() *tls.Config {
 	return &tls.Config{Certificates: []tls.Certificate{s.cert}, MinVersion: tls.VersionTLS12}
 }
 
-func (s *Server) acceptLoop() {
+// acceptLoop serves connections until the listener is closed. It closes those that are still open when ctx is done.
+func (s *Server) acceptLoop(ctx context.Context) {
 	for {
 		conn, err := s.ln.Accept()
 		if err != nil {
@@ -89,7 +89,8 @@ func (s *Server) acceptLoop() {
 		}
 		s.wg.Go(func() {
 			defer func() { _ = conn.Close() }()
-			_ = conn.SetDeadline(time.Now().Add(testenv.Scale(20 * time.Second)))
+			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+			defer stop()
 			s.serveConn(conn, !s.startTLS)
 		})
 	}

@@ -20,7 +20,6 @@ import (
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
-	"ringbin/testcluster/testenv"
 )
 
 // Log implements [state.Log].
@@ -71,7 +70,8 @@ func (l *Log) WithRequestID(h meta.Header) meta.Header {
 	return h
 }
 
-// The timeout and retry pause of a proposal, the same as in a real node.
+// The timeout and retry pause of a proposal, the same as in a real node. The log applies an entry before append
+// returns, so only a proposal with an injected fault waits.
 const (
 	timeout    = 10 * time.Second
 	retryPause = 20 * time.Millisecond
@@ -88,7 +88,7 @@ func (l *Log) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.
 	}
 	pending := l.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
-	ctx, cancel := context.WithTimeout(ctx, testenv.Scale(timeout))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	unknown := false
 	for {

@@ -18,7 +18,6 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
-	"ringbin/testcluster/testenv"
 )
 
 // New returns the view of a node without Raft, and a state that commits immediately. Both are in memory. The
@@ -54,7 +53,7 @@ func NewWithRaft(t *testing.T) (*localview.View, *cluster.Raft) {
 		ID: v.SelfID(), Log: log, FSM: v.FSM, Logger: v.Logger,
 		Identity: identity, Listener: mux.RaftListener(), Dial: httpserver.System{},
 		Resolve:    func(storage.NodeID) (string, bool) { return "", false },
-		Multiplier: testenv.RaftMultiplierFor(1),
+		Multiplier: 1, // a single node is its own quorum, so a busy machine causes no election
 	})
 	Must(t, err)
 	CloseLater(t, raft)
