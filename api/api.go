@@ -26,6 +26,7 @@ import (
 	"ringbin/api/site/operator"
 	"ringbin/api/web"
 	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/node/service/abuse"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -113,7 +114,7 @@ func newPublicHandler(s *node.Service) *root {
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
 	s.Moving.SetReserved(reservedIDChecker(pastes))
-	node.SetSiteSegments(s, siteSegments(pastes, others))
+	s.SetSiteSegments(siteSegments(pastes, others))
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})
 	desk := dashboard.New(s, dashboard.APIs{
@@ -212,7 +213,7 @@ type plainHandler func(w http.ResponseWriter, r *http.Request) error
 // publicHealthReport returns a node's health report for the public port: the status, and the codes of the
 // reasons for it. The texts and numbers of the reasons would show details of the cluster, so only
 // the admin port has them.
-func publicHealthReport(h node.Health) any {
+func publicHealthReport(h health.Health) any {
 	codes := make([]string, 0, len(h.Reasons))
 	for _, r := range h.Reasons {
 		codes = append(codes, r.Code)
@@ -224,7 +225,7 @@ func publicHealthReport(h node.Health) any {
 	}{h.Status, h.Ready, codes}
 }
 
-func fullHealthReport(h node.Health) any { return h }
+func fullHealthReport(h health.Health) any { return h }
 
 // isHealthPath reports whether a path is that of a health check.
 func isHealthPath(path string) bool {
@@ -232,7 +233,7 @@ func isHealthPath(path string) bool {
 }
 
 // healthRoutes returns the routes by which supervisors, load balancers and people check a node.
-func healthRoutes(s *node.Service, render func(node.Health) any) map[string]plainHandler {
+func healthRoutes(s *node.Service, render func(health.Health) any) map[string]plainHandler {
 	health := func(ready bool, w http.ResponseWriter, v any) error {
 		w.Header().Set("Cache-Control", "no-store")
 		if ready {
@@ -270,7 +271,7 @@ func adminRoutes(s *node.Service, api http.Handler) http.Handler {
 	for path, h := range healthRoutes(s, fullHealthReport) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Get("test_drives") == "true" { // only on this port, because it wakes the drives
-				node.MeasureMargin(r.Context(), s)
+				s.MeasureMargin(r.Context())
 			}
 			_ = h(w, r)
 		})

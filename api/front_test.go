@@ -298,7 +298,7 @@ func TestHealth(t *testing.T) {
 		t.Errorf("in public: %d %s", a.status, a.body)
 	}
 	a := request(t, http.MethodGet, admin+"/healthz", "")
-	var h node.Health
+	var h health.Health
 	if err := json.Unmarshal([]byte(a.body), &h); err != nil {
 		t.Fatal(err)
 	}
@@ -310,11 +310,11 @@ func TestHealth(t *testing.T) {
 func TestCodesOnly(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		health node.Health
+		health health.Health
 		want   string
 	}{
-		{node.Health{Status: "ok", Ready: true}, `{"status":"ok","ready":true,"reasons":[]}`},
-		{node.Health{Status: "unavailable", Reasons: []health.Reason{{Code: "no_leader", Text: "n1", Count: 3}, {Code: "node_down"}}}, `{"status":"unavailable","ready":false,"reasons":["no_leader","node_down"]}`},
+		{health.Health{Status: "ok", Ready: true}, `{"status":"ok","ready":true,"reasons":[]}`},
+		{health.Health{Status: "unavailable", Reasons: []health.Reason{{Code: "no_leader", Text: "n1", Count: 3}, {Code: "node_down"}}}, `{"status":"unavailable","ready":false,"reasons":["no_leader","node_down"]}`},
 	} {
 		b, err := json.Marshal(publicHealthReport(tt.health))
 		if err != nil || string(b) != tt.want {

@@ -58,7 +58,7 @@ func (h *history) record(r *http.Request, rec *web.Record, status int) {
 	default:
 		text = request
 	}
-	node.RecordOperatorChange(r.Context(), h.s, text)
+	h.s.RecordOperatorChange(r.Context(), text)
 }
 
 func (h *history) isBulkDue(change string) bool {

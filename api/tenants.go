@@ -36,12 +36,12 @@ func newTenants(s *node.Service) *tenants {
 func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(), err error) {
 	account, isOperator := c.findKnownKey(r)
 	if !isOperator { // who may need to find out why the cluster does not form
-		if err := node.AwaitInit(r.Context(), c.s); err != nil {
+		if err := c.s.AwaitInit(r.Context()); err != nil {
 			return r, nil, err
 		}
 	}
 	if !c.isForOperators(r) {
-		if err := node.CheckNotHandedOver(r.Context(), c.s); err != nil {
+		if err := c.s.CheckNotHandedOver(r.Context()); err != nil {
 			return r, nil, err
 		}
 	}

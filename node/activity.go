@@ -148,7 +148,7 @@ func (s *Service) CurrentName(c accounts.Caller, kind audit.Kind, id string) (st
 
 // RecordOperatorChange adds a change that the operator has made to the history. The change has taken effect, so a
 // failure, as without a quorum, is only logged.
-func RecordOperatorChange(ctx context.Context, s *Service, change string) {
+func (s *Service) RecordOperatorChange(ctx context.Context, change string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeRecorded) // hanging up must not hide the change
 	defer cancel()
 	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.n.view.SelfID(), Change: printable.Text(change)}); err != nil {

@@ -80,11 +80,11 @@ func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, er
 
 // Log implements feed.Source.
 func (o ownSource) Log(ctx context.Context, after feed.Position) (feed.Batch, error) {
-	return ReadFeed(ctx, o.s, backupCaller, after)
+	return o.s.ReadFeed(ctx, backupCaller, after)
 }
 
 // Report implements feed.Source.
 func (o ownSource) Report(ctx context.Context, p feed.Progress) error {
 	p.Level = uint64(o.s.n.fsm.KnownLevel())
-	return ReportProgress(ctx, o.s, backupCaller, p)
+	return o.s.ReportProgress(ctx, backupCaller, p)
 }

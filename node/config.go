@@ -152,7 +152,7 @@ type Network interface {
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
 	// ListenGossip opens the transport for memberlist and returns the address that
 	// it is bound to.
-	ListenGossip(ctx context.Context, addr string) (GossipTransport, string, error)
+	ListenGossip(ctx context.Context, addr string) (cluster.GossipTransport, string, error)
 }
 
 // Handlers are the HTTP handlers of a node; package api makes them.

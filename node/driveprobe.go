@@ -30,7 +30,7 @@ func (s *Service) ProbeDrives(ctx context.Context, c accounts.Caller, id storage
 
 // MeasureMargin makes the members test their drives if any content is coded, so that [Service.Health] reports idle
 // drives that are gone.
-func MeasureMargin(ctx context.Context, s *Service) {
+func (s *Service) MeasureMargin(ctx context.Context) {
 	if s.n.view.HasJoined() && s.n.hasCodedContent() {
 		s.n.monitor.MeasureCoding(ctx)
 	}

@@ -88,7 +88,7 @@ func TestEventsArrive(t *testing.T) {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	if err := r.s(0).SetEventTargetWith(t.Context(), r.op, "thumbs", h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	k := newObjectKey(t, r)
@@ -157,7 +157,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	add := func(name string, h *hook) meta.EventRule {
 		t.Helper()
 		h.has(func() bool { h.fails = false; return true })()
-		if err := r.s(0).SetEventTargetWith(t.Context(), r.op, name, h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+		if err := r.s(0).SetEventTarget(t.Context(), r.op, name, h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 			t.Fatal(err)
 		}
 		return meta.EventRule{Webhook: name, Created: true}
@@ -269,7 +269,7 @@ func startTwoBuckets(t *testing.T, receiver http.HandlerFunc) (setOvertaking fun
 		return level == knows
 	})
 	setOvertaking = func(on *bool) {
-		if err := r.s(0).SetEventTargetWith(t.Context(), r.op, "thumbs", server.URL, "", node.EventTargetOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
+		if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", server.URL, "", node.EventTargetOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -23,25 +23,25 @@ import (
 
 // ReadFeed returns the committed entries after a position. Unless it reaches a limit, the batch includes every write that
 // was acknowledged before the call.
-func ReadFeed(ctx context.Context, s *Service, c accounts.Caller, after feed.Position) (feed.Batch, error) {
+func (s *Service) ReadFeed(ctx context.Context, c accounts.Caller, after feed.Position) (feed.Batch, error) {
 	const op = "node.ReadFeed"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return feed.Batch{}, err
 	}
 	if s.n.isStoppingAlone() {
-		return readFeedAlone(s, after)
+		return s.readFeedAlone(after)
 	}
 	now := s.n.clock.NowForExpiry()
 	if err := s.n.reads.CatchUp(ctx); err != nil {
 		return feed.Batch{}, err
 	}
-	return readAppliedFeed(s, after, now)
+	return s.readAppliedFeed(after, now)
 }
 
 // readFeedAlone is ReadFeed without a quorum. Other nodes may have later entries, so it claims neither that the batch is
 // complete nor that the follower's log cannot be continued.
-func readFeedAlone(s *Service, after feed.Position) (feed.Batch, error) {
-	b, err := readAppliedFeed(s, after, 0)
+func (s *Service) readFeedAlone(after feed.Position) (feed.Batch, error) {
+	b, err := s.readAppliedFeed(after, 0)
 	if err != nil {
 		return feed.Batch{}, err
 	}
@@ -55,7 +55,7 @@ func readFeedAlone(s *Service, after feed.Position) (feed.Batch, error) {
 }
 
 // readAppliedFeed returns the entries after a position that this node has applied.
-func readAppliedFeed(s *Service, after feed.Position, now int64) (feed.Batch, error) {
+func (s *Service) readAppliedFeed(after feed.Position, now int64) (feed.Batch, error) {
 	const op = "node.ReadFeed"
 	raft, ok := s.n.view.Raft()
 	if !ok {
@@ -97,14 +97,14 @@ func isFromPromotion(epoch meta.Epoch) bool {
 	return len(epoch.HandedOverBy) > 0 || strings.HasPrefix(epoch.Reason, stores.PromotionReason)
 }
 
-// Limits of [ReadBundle]. The follower asks singly for the blobs that it leaves out.
+// Limits of [Service.ReadBundle]. The follower asks singly for the blobs that it leaves out.
 const (
 	bundleReaders = 4
 	bundleTimeMax = 10 * time.Second
 )
 
 // ReadBundle is [Service.StoredBlob] for many small blobs, which saves a distant follower a round trip for each.
-func ReadBundle(ctx context.Context, s *Service, c accounts.Caller, cids []storage.CID) (feed.Bundle, error) {
+func (s *Service) ReadBundle(ctx context.Context, c accounts.Caller, cids []storage.CID) (feed.Bundle, error) {
 	const op = "node.ReadBundle"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
@@ -207,7 +207,7 @@ func (r feedReader) head() (feed.Position, error) {
 }
 
 // ReportProgress records how far a follower is. The nodes keep their logs from there, and report its lag.
-func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.Progress) error {
+func (s *Service) ReportProgress(ctx context.Context, c accounts.Caller, p feed.Progress) error {
 	const op = "node.ReportProgress"
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
@@ -238,7 +238,7 @@ func ReportProgress(ctx context.Context, s *Service, c accounts.Caller, p feed.P
 
 // RemoveFollower makes the cluster forget a follower, or the job of a backup command. One that is still running returns
 // with its next report.
-func RemoveFollower(ctx context.Context, s *Service, c accounts.Caller, name string) error {
+func (s *Service) RemoveFollower(ctx context.Context, c accounts.Caller, name string) error {
 	const op = "node.RemoveFollower"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err

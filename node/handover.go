@@ -36,7 +36,7 @@ func describeHandover(h meta.SiteHandover) *HandoverStatus {
 }
 
 // CheckNotHandedOver returns the error that clients get during a handover. Reads are refused too, because they may be outdated.
-func CheckNotHandedOver(ctx context.Context, s *Service) error {
+func (s *Service) CheckNotHandedOver(ctx context.Context) error {
 	if s.n.fsm.Handover().Index != 0 {
 		_ = s.n.reads.CatchUp(ctx) // another node may have acknowledged a cancellation
 	}
@@ -52,7 +52,7 @@ func handoverConflict(format string, args ...any) error {
 
 // BeginHandover stops serving clients, so that a standby can take over without a loss. Unless it is forced, it first
 // checks that the standby is ready.
-func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string, force bool) (*HandoverStatus, error) {
+func (s *Service) BeginHandover(ctx context.Context, c accounts.Caller, to string, force bool) (*HandoverStatus, error) {
 	const op = "node.BeginHandover"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 		return nil, err
 	}
 	if !force {
-		if err := awaitReadyStandby(ctx, s, to); err != nil {
+		if err := s.awaitReadyStandby(ctx, to); err != nil {
 			return nil, err
 		}
 	}
@@ -75,18 +75,18 @@ func BeginHandover(ctx context.Context, s *Service, c accounts.Caller, to string
 	return describeHandover(s.n.fsm.Handover()), err
 }
 
-func awaitReadyStandby(ctx context.Context, s *Service, to string) error {
+func (s *Service) awaitReadyStandby(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, standbyReportWait)
 	defer cancel()
 	for {
-		unready := checkStandbyIsReady(s, to)
+		unready := s.checkStandbyIsReady(to)
 		if unready == nil || periodic.Sleep(ctx, standbyReportPoll) != nil {
 			return unready
 		}
 	}
 }
 
-func checkStandbyIsReady(s *Service, to string) error {
+func (s *Service) checkStandbyIsReady(to string) error {
 	if s.n.fsm.Handover().Index != 0 {
 		return nil // the command decides whether this repeats the running handover
 	}
@@ -129,7 +129,7 @@ func (s *Service) RememberHandover() error {
 }
 
 // CancelHandover serves clients again. Once the standby has taken over, it must be forced.
-func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bool) error {
+func (s *Service) CancelHandover(ctx context.Context, c accounts.Caller, force bool) error {
 	if err := accounts.RequireOperator("node.CancelHandover", c); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func CancelHandover(ctx context.Context, s *Service, c accounts.Caller, force bo
 }
 
 // CompleteHandover allows a standby to accept writes.
-func CompleteHandover(ctx context.Context, s *Service, c accounts.Caller, t feed.Takeover) error {
+func (s *Service) CompleteHandover(ctx context.Context, c accounts.Caller, t feed.Takeover) error {
 	if err := accounts.RequireBackupAccess("node.CompleteHandover", c); err != nil {
 		return err
 	}

@@ -38,24 +38,24 @@ func TestUnreadyStandbyNeedsForce(t *testing.T) {
 	t.Parallel()
 	n := openReady(t)
 	operator := accounts.Caller{Operator: true}
-	viewtest.Must(t, ReportProgress(t.Context(), n.service, backupCaller, feed.Progress{Name: "b", Log: "1", Standby: true}))
+	viewtest.Must(t, n.service.ReportProgress(t.Context(), backupCaller, feed.Progress{Name: "b", Log: "1", Standby: true}))
 
 	waiting, cancel := context.WithTimeout(t.Context(), standbyReportPoll)
 	defer cancel()
-	if _, err := BeginHandover(waiting, n.service, operator, "b", false); err == nil {
+	if _, err := n.service.BeginHandover(waiting, operator, "b", false); err == nil {
 		t.Fatal("the cluster was handed over to a standby without a copy")
 	}
-	viewtest.Must(t, CheckNotHandedOver(t.Context(), n.service))
+	viewtest.Must(t, n.service.CheckNotHandedOver(t.Context()))
 
-	_, err := BeginHandover(t.Context(), n.service, operator, "b", true)
+	_, err := n.service.BeginHandover(t.Context(), operator, "b", true)
 	viewtest.Must(t, err)
-	if err := CheckNotHandedOver(t.Context(), n.service); storage.CodeOf(err) != errcode.HandedOver {
+	if err := n.service.CheckNotHandedOver(t.Context()); storage.CodeOf(err) != errcode.HandedOver {
 		t.Errorf("a client after the handover: %v", err)
 	}
 
 	takeover := feed.Takeover{Log: "1", Applied: n.fsm.AppliedIndex(), Successor: "next"}
-	viewtest.Must(t, CompleteHandover(t.Context(), n.service, backupCaller, takeover))
-	if err := CancelHandover(t.Context(), n.service, operator, false); storage.KindOf(err) != storage.KindConflict {
+	viewtest.Must(t, n.service.CompleteHandover(t.Context(), backupCaller, takeover))
+	if err := n.service.CancelHandover(t.Context(), operator, false); storage.KindOf(err) != storage.KindConflict {
 		t.Errorf("cancelling after the promotion: %v", err)
 	}
 }

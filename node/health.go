@@ -2,12 +2,9 @@ package node
 
 import "ringbin/node/health"
 
-// Health is the state of a node and its cluster.
-type Health = health.Health
-
 // Health returns the node's health report. The problems that make the node unready are evaluated during the
 // call. Other problems, such as a voter that is down, come from the last periodic check, a few seconds ago.
-func (s *Service) Health() Health {
+func (s *Service) Health() health.Health {
 	out := s.n.monitor.CurrentHealth()
 	out.Lost = s.n.lostBlobs()
 	return out
@@ -30,4 +27,4 @@ func (s *Service) CanRead() bool {
 }
 
 // SetSiteSegments tells a node the first path segments of its own routes, for its health report.
-func SetSiteSegments(s *Service, names []string) { s.n.monitor.SetSiteSegments(names) }
+func (s *Service) SetSiteSegments(names []string) { s.n.monitor.SetSiteSegments(names) }

@@ -139,7 +139,7 @@ const initWait = 10 * time.Second
 
 // AwaitInit delays a request while Config.Init is about to initialize a new cluster. Until then, the first key would be
 // unknown. The error is KindUnavailable.
-func AwaitInit(ctx context.Context, s *Service) error {
+func (s *Service) AwaitInit(ctx context.Context) error {
 	for began := time.Now(); s.n.logCheck.AwaitsInit(); time.Sleep(initRetryPause / 4) {
 		isNew, err := s.n.IsClusterNew()
 		keysMayChange := isNew || s.n.cfg.Init.Maintain != nil

@@ -40,7 +40,7 @@ func TestAutoInitSurvivesAnInterruption(t *testing.T) {
 
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := node.AwaitInit(impatient, n.Service()); storage.KindOf(err) != storage.KindUnavailable {
+	if err := n.Service().AwaitInit(impatient); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("a node without an account admits requests: %v", err)
 	}
 	closeNode(t, n)

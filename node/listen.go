@@ -7,14 +7,10 @@ import (
 	"net"
 	"net/http"
 
-	"ringbin/cluster"
 	"ringbin/cluster/drain"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/addresses"
 )
-
-// GossipTransport carries the messages of memberlist.
-type GossipTransport = cluster.GossipTransport
 
 // listen opens all ports before the node changes anything, so that a port that is in use
 // is reported first.

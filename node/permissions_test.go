@@ -38,10 +38,10 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 	s := openReady(t).service
 	forBackups := map[string]any{
 		"RecordBackup":     s.RecordBackup,
-		"ReadFeed":         ReadFeed,
-		"ReadBundle":       ReadBundle,
-		"ReportProgress":   ReportProgress,
-		"CompleteHandover": CompleteHandover,
+		"ReadFeed":         s.ReadFeed,
+		"ReadBundle":       s.ReadBundle,
+		"ReportProgress":   s.ReportProgress,
+		"CompleteHandover": s.CompleteHandover,
 	}
 	forOperator := map[string]any{
 		"Events":               s.Events,
@@ -49,9 +49,9 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"ProbeDrives":          s.ProbeDrives,
 		"ReclaimDrive":         s.ReclaimDrive,
 		"RemoveDrive":          s.RemoveDrive,
-		"RemoveFollower":       RemoveFollower,
-		"BeginHandover":        BeginHandover,
-		"CancelHandover":       CancelHandover,
+		"RemoveFollower":       s.RemoveFollower,
+		"BeginHandover":        s.BeginHandover,
+		"CancelHandover":       s.CancelHandover,
 		"Init":                 s.Init,
 		"LocateContent":        s.LocateContent,
 		"LocateObject":         s.LocateObject,
@@ -61,15 +61,15 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"Leave":                s.Leave,
 		"AbortLeave":           s.AbortLeave,
 		"HoldMoves":            s.HoldMoves,
-		"ForceRebalance":       ForceRebalance,
+		"ForceRebalance":       s.ForceRebalance,
 		"SetSettings":          s.SetSettings,
 		"PlanSettings":         s.PlanSettings,
 		"ResetSettings":        s.ResetSettings,
 		"ClusterStatus":        s.ClusterStatus,
-		"MeasureClusterStatus": MeasureClusterStatus,
+		"MeasureClusterStatus": s.MeasureClusterStatus,
 		"RemoveNode":           s.RemoveNode,
 		"ForceRemoveNode":      s.ForceRemoveNode,
-		"SetEventTargetWith":   s.SetEventTargetWith,
+		"SetEventTarget":       s.SetEventTarget,
 		"EventTargets":         s.EventTargets,
 		"RemoveEventTarget":    s.RemoveEventTarget,
 		"ResumeEvents":         s.ResumeEvents,
@@ -77,7 +77,7 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 	expect := func(operations map[string]any, c accounts.Caller, allowed bool) {
 		t.Helper()
 		for name, operation := range operations {
-			err := callWith(operation, t.Context(), s, c, 1)
+			err := callWith(operation, t.Context(), c, 1)
 			if refused := storage.CodeOf(err) == "auth_invalid"; refused == allowed {
 				t.Errorf("%s as %+v: %v", name, c, err)
 			}

@@ -163,7 +163,7 @@ func (g *ringGuard) hasLeftOut(n storage.RingNode, next *storage.Ring) bool {
 
 // ForceRebalance resumes rebalancing, and starts the rebalance that the members call for even if the leader holds it. It
 // returns the objections that this overrides, or "". The operator accepts only this one ring.
-func ForceRebalance(ctx context.Context, s *Service, c accounts.Caller) (accepted string, err error) {
+func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accepted string, err error) {
 	const op = "node.ForceRebalance"
 	if err := s.HoldMoves(ctx, c, false); err != nil {
 		return "", err

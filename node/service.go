@@ -157,13 +157,8 @@ func (s *Service) mayBeProxy(addr netip.Addr) bool {
 	return s.n.cfg.BehindTLS || addr.IsLoopback() || addr.IsPrivate()
 }
 
-// Proxies are the peers whose forwarding headers a node believes.
-type Proxies struct{ cfg *Config }
-
-// ProxiesOf returns the proxies of a node.
-func ProxiesOf(s *Service) Proxies { return Proxies{&s.n.cfg} }
-
-// Proxies returns [Config].TrustedProxies, and whether they are only the default of BehindTLS.
-func (p Proxies) Proxies() (trusted []netip.Prefix, assumed bool) {
-	return p.cfg.TrustedProxies, p.cfg.proxiesAssumed
+// Proxies returns the peers whose forwarding headers the node believes ([Config].TrustedProxies), and whether they are
+// only the default of BehindTLS.
+func (s *Service) Proxies() (trusted []netip.Prefix, assumed bool) {
+	return s.n.cfg.TrustedProxies, s.n.cfg.proxiesAssumed
 }

@@ -10,6 +10,6 @@ import (
 func (s *Service) recordUndoChoice(ctx context.Context, p meta.SettingsPatch) {
 	keepsOff := p.Undo != nil && !*p.Undo && !s.Settings().Undo
 	if keepsOff && s.n.fsm.Level() < meta.Level8 {
-		RecordOperatorChange(ctx, s, meta.ChangeKeepsUndoOff)
+		s.RecordOperatorChange(ctx, meta.ChangeKeepsUndoOff)
 	}
 }

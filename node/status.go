@@ -131,7 +131,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 }
 
 // MeasureClusterStatus is like [Service.ClusterStatus], but if any content is coded, the members first test their drives.
-func MeasureClusterStatus(ctx context.Context, s *Service, c accounts.Caller) (ClusterStatus, error) {
+func (s *Service) MeasureClusterStatus(ctx context.Context, c accounts.Caller) (ClusterStatus, error) {
 	if err := accounts.RequireOperator("node.MeasureClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}

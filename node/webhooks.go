@@ -23,10 +23,10 @@ type EventTargetOptions struct {
 	Overtaking *bool     // see [meta.Webhook].Overtaking
 }
 
-// SetEventTargetWith creates or changes a named webhook target, which bucket owners can choose for their events. If
+// SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their events. If
 // `token` is empty, requests to it have no Authorization header. Only the operator may call it.
-func (s *Service) SetEventTargetWith(ctx context.Context, c accounts.Caller, name, to, token string, o EventTargetOptions) error {
-	const op = "node.SetEventTargetWith"
+func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string, o EventTargetOptions) error {
+	const op = "node.SetEventTarget"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}

@@ -173,7 +173,7 @@ func TestFailedPruningShowsInHealth(t *testing.T) {
 	}})
 	c.SetGrace(time.Second) // an idle cluster's clock, by which backups expire, advances four times per grace period
 	shown := func() bool {
-		reasons, _ := health(t, c.Node(0))
+		reasons, _ := readHealth(t, c.Node(0))
 		_, found := reasons[nodehealth.CodeNotPruned]
 		return found
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/health"
 	nodehealth "ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -21,7 +22,7 @@ import (
 // waitMargin waits until node 0 reports a margin, for as long as invariant I18 allows.
 func (c *codedRig) waitMargin(want int) {
 	c.t.Helper()
-	untilHealth(c.t, c.Cluster, 0, "the margin", func(codes []string, _ node.Health) bool {
+	untilHealth(c.t, c.Cluster, 0, "the margin", func(codes []string, _ health.Health) bool {
 		return slices.Contains(codes, nodehealth.CodeNoMargin) == (want <= 0)
 	})
 	c.WaitFor("the margin in the status", func() bool { return *c.Status(0).Coding.Margin == want })
@@ -30,7 +31,7 @@ func (c *codedRig) waitMargin(want int) {
 func TestSimHealthFollowsTheMargin(t *testing.T) {
 	oneDrive := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Scheme42, oneDrive, func(c *codedRig) {
-		untilHealth(c.t, c.Cluster, 0, "being well", func(_ []string, h node.Health) bool { return h.Status == "ok" })
+		untilHealth(c.t, c.Cluster, 0, "being well", func(_ []string, h health.Health) bool { return h.Status == "ok" })
 		s := c.Status(0)
 		// Each node stores two shards of a quarter each, so twice as much fits as with replicas.
 		room := float64(s.Nodes[0].Drives[0].Room())

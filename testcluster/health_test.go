@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/health"
 	nodehealth "ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/testcluster"
@@ -20,9 +20,9 @@ const namedWithin = 30 * time.Second
 
 // untilHealth polls a node's health until it is as wanted, for as long as I18
 // allows.
-func untilHealth(t *testing.T, c *testcluster.Cluster, i int, what string, holds func(codes []string, h node.Health) bool) node.Health {
+func untilHealth(t *testing.T, c *testcluster.Cluster, i int, what string, holds func(codes []string, h health.Health) bool) health.Health {
 	t.Helper()
-	var h node.Health
+	var h health.Health
 	wait.Until(t, namedWithin, fmt.Sprintf("health report of node %d about %s (invariant I18)", i, what), func() string {
 		h = c.Node(i).Service().Health()
 		var codes []string
@@ -44,12 +44,12 @@ func TestHealthNamesWhatIsLost(t *testing.T) {
 	testcluster.Parallel(t)
 	c := testcluster.Start(t, 3, testcluster.Options{})
 	_, key := c.Account(10_000)
-	well := func(codes []string, h node.Health) bool { return len(codes) == 0 && h.Status == "ok" && h.Ready }
+	well := func(codes []string, h health.Health) bool { return len(codes) == 0 && h.Status == "ok" && h.Ready }
 	for i := range 3 {
 		untilHealth(t, c, i, "being well", well)
 	}
 	c.Kill(2)
-	both := func(codes []string, _ node.Health) bool {
+	both := func(codes []string, _ health.Health) bool {
 		return slices.Contains(codes, "node_down") && slices.Contains(codes, "no_tolerance")
 	}
 	first := untilHealth(t, c, 0, "a node that is down", both)
@@ -81,7 +81,7 @@ func TestHealthNamesWhatIsLost(t *testing.T) {
 	}
 	// With a second node down there is no majority, so the node is not ready.
 	c.Kill(1)
-	untilHealth(t, c, 0, "having no leader", func(codes []string, h node.Health) bool {
+	untilHealth(t, c, 0, "having no leader", func(codes []string, h health.Health) bool {
 		return slices.Contains(codes, "no_leader") && !h.Ready && h.Status == "unavailable"
 	})
 	if a, err := c.Client(0, "").Do(http.MethodGet, "/healthz", nil, nil); err != nil || a.Status != http.StatusServiceUnavailable {

@@ -306,7 +306,7 @@ func TestExpiry(t *testing.T) {
 		if _, err := c.Client(wrong, "").Get(cid); err != nil {
 			t.Fatalf("one clock is wrong, and its node serves no more: %v", err)
 		}
-		codes, _ := health(t, c.Node(wrong))
+		codes, _ := readHealth(t, c.Node(wrong))
 		_, noticed := codes["clock_skew"]
 		return noticed
 	})

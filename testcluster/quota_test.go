@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -83,10 +83,10 @@ func TestNewClusterHasQuotas(t *testing.T) {
 	if s.AnonymousQuotaBytes == 0 || s.FreeQuotaBytes == 0 || s.AnonymousDailyBytes == 0 {
 		t.Errorf("the quotas are %d, %d and %d", s.AnonymousQuotaBytes, s.FreeQuotaBytes, s.AnonymousDailyBytes)
 	}
-	reported := func(codes []string, h node.Health) bool {
+	reported := func(codes []string, h health.Health) bool {
 		return len(codes) == 1 && codes[0] == "unlimited" && h.Ready && h.Status == "ok" && strings.Contains(h.Reasons[0].Text, "ringbin settings set free_quota_bytes=")
 	}
-	well := func(codes []string, _ node.Health) bool { return len(codes) == 0 }
+	well := func(codes []string, _ health.Health) bool { return len(codes) == 0 }
 	untilHealth(t, c, 1, "being well", well)
 	c.Configure(`{"free_quota_bytes":0}`)
 	untilHealth(t, c, 1, "a missing quota", reported)

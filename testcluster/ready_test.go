@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 )
@@ -97,7 +97,7 @@ func TestSimReadySmallClusters(t *testing.T) {
 // routes.
 func unready(t *testing.T, c *testcluster.Cluster, i int, code string) {
 	t.Helper()
-	untilHealth(t, c, i, code, func(codes []string, h node.Health) bool {
+	untilHealth(t, c, i, code, func(codes []string, h health.Health) bool {
 		return slices.Contains(codes, code) && !h.Ready && h.Status == "unavailable"
 	})
 	for _, path := range []string{"/readyz", "/healthz"} {
@@ -117,7 +117,7 @@ func TestSimReadyWithFullDisks(t *testing.T) {
 		c := testcluster.Start(t, 3, testcluster.Options{})
 		_, key := c.Account(100_000)
 		c.Sim().FullDisk(0, true)
-		untilHealth(t, c, 0, "a full disk", func(codes []string, h node.Health) bool {
+		untilHealth(t, c, 0, "a full disk", func(codes []string, h health.Health) bool {
 			return slices.Contains(codes, "disk_low") && h.Ready
 		})
 		if _, _, err := c.Client(0, key).Put(content(1, 100_000), 30); err != nil {
@@ -125,7 +125,7 @@ func TestSimReadyWithFullDisks(t *testing.T) {
 		}
 		c.Sim().FullDisk(1, true)
 		for i := range 3 {
-			untilHealth(t, c, i, "full disks", func(codes []string, h node.Health) bool {
+			untilHealth(t, c, i, "full disks", func(codes []string, h health.Health) bool {
 				return slices.Contains(codes, "no_room") && h.Ready
 			})
 		}

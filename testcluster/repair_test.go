@@ -63,9 +63,9 @@ type reason struct {
 	Since time.Time
 }
 
-// health returns the reasons in a node's health report by code, and the lost
+// readHealth returns the reasons in a node's health report by code, and the lost
 // blobs that it lists.
-func health(t *testing.T, n *node.Node) (codes map[string]reason, lost []string) {
+func readHealth(t *testing.T, n *node.Node) (codes map[string]reason, lost []string) {
 	t.Helper()
 	h := n.Service().Health()
 	codes = map[string]reason{}
@@ -164,7 +164,7 @@ func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait.For(t, repairWait, "the end of the old database", func() bool {
-		codes, _ := health(t, c.Node(0))
+		codes, _ := readHealth(t, c.Node(0))
 		_, on := codes["store_rebuild"]
 		return !on && c.Node(0).Settled()
 	})
@@ -205,7 +205,7 @@ func TestWipedAndRotten(t *testing.T) {
 	wait.For(t, repairWait, "end of rebuilding", func() bool {
 		for i := range 3 {
 			reopen(t, c, i)
-			codes, _ := health(t, c.Node(i))
+			codes, _ := readHealth(t, c.Node(i))
 			if _, on := codes["store_rebuild"]; on || !c.Node(i).Settled() || len(clusterStatus(t, c, i).Nodes) != len(before) {
 				return false
 			}
@@ -259,7 +259,7 @@ func TestLostOnAllNodes(t *testing.T) {
 			t.Fatalf("a blob that is rotten everywhere is answered with %d", a.Status)
 		}
 		for i := range 3 {
-			codes, lost := health(t, c.Node(i))
+			codes, lost := readHealth(t, c.Node(i))
 			if codes["lost"].Count != 1 || codes["lost"].Since.IsZero() || len(lost) != 1 {
 				return false
 			}
@@ -279,7 +279,7 @@ func TestLostOnAllNodes(t *testing.T) {
 	}
 	wait.For(t, repairWait, "end of the alarm", func() bool {
 		for i := range 3 {
-			if codes, _ := health(t, c.Node(i)); codes["lost"].Count != 0 {
+			if codes, _ := readHealth(t, c.Node(i)); codes["lost"].Count != 0 {
 				return false
 			}
 		}

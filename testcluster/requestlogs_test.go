@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/requestlog"
 	"ringbin/storage"
@@ -244,7 +245,7 @@ func TestHealthNamesRequestLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 2 {
-		h := untilHealth(t, c, i, "a log that was moved aside", func(codes []string, _ node.Health) bool { return slices.Contains(codes, "api_log_failing") })
+		h := untilHealth(t, c, i, "a log that was moved aside", func(codes []string, _ health.Health) bool { return slices.Contains(codes, "api_log_failing") })
 		if !h.Ready || h.Status != "degraded" {
 			t.Errorf("node %d: %+v", i, h)
 		}
@@ -253,6 +254,6 @@ func TestHealthNamesRequestLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 2 {
-		untilHealth(t, c, i, "its end", func(codes []string, _ node.Health) bool { return !slices.Contains(codes, "api_log_failing") })
+		untilHealth(t, c, i, "its end", func(codes []string, _ health.Health) bool { return !slices.Contains(codes, "api_log_failing") })
 	}
 }

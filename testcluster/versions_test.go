@@ -225,7 +225,7 @@ func TestWrongClockExpiresNoLock(t *testing.T) {
 		wrong := (leader + n) % c.Len()
 		c.SetClock(wrong, year)
 		c.WaitFor("health report about the wrong clock", func() bool {
-			codes, _ := health(t, c.Node(wrong))
+			codes, _ := readHealth(t, c.Node(wrong))
 			_, noticed := codes["clock_skew"]
 			return noticed
 		})

@@ -11,7 +11,6 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/feed"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -24,7 +23,7 @@ func (d *dialect) getLog(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err != nil {
 		return err
 	}
-	batch, err := node.ReadFeed(r.Context(), d.s, c, after)
+	batch, err := d.s.ReadFeed(r.Context(), c, after)
 	if err != nil {
 		return err
 	}
@@ -48,7 +47,7 @@ func (d *dialect) getBundle(w http.ResponseWriter, r *http.Request, _ httprouter
 			return storage.Invalid("admin.getBundle", errcode.InvalidParameter, "cids", "a list of CIDs")
 		}
 	}
-	bundle, err := node.ReadBundle(r.Context(), d.s, c, cids)
+	bundle, err := d.s.ReadBundle(r.Context(), c, cids)
 	if err != nil {
 		return err
 	}
@@ -101,7 +100,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 		return storage.Invalid("admin.reportProgress", errcode.InvalidParameter, "index", "the index of a log entry")
 	}
 	p.Index = uint64(index)
-	if err := node.ReportProgress(r.Context(), d.s, c, p); err != nil {
+	if err := d.s.ReportProgress(r.Context(), c, p); err != nil {
 		return err
 	}
 	web.RecordOf(r).Idle = true
@@ -109,7 +108,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 }
 
 func (d *dialect) removeFollower(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	if err := node.RemoveFollower(r.Context(), d.s, c, r.URL.Query().Get("name")); err != nil {
+	if err := d.s.RemoveFollower(r.Context(), c, r.URL.Query().Get("name")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"deleted": true})

@@ -189,7 +189,7 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 		return storage.Invalid(op, errcode.InvalidParameter, "force", "applies only if hold is false")
 	case force:
 		accepted = new(string)
-		*accepted, err = node.ForceRebalance(r.Context(), d.s, c)
+		*accepted, err = d.s.ForceRebalance(r.Context(), c)
 	default:
 		err = d.s.HoldMoves(r.Context(), c, *hold)
 	}
@@ -219,7 +219,7 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 		return err
 	} else if test {
 		status = func(ctx context.Context, c accounts.Caller) (node.ClusterStatus, error) {
-			return node.MeasureClusterStatus(ctx, d.s, c)
+			return d.s.MeasureClusterStatus(ctx, c)
 		}
 	}
 	s, err := status(r.Context(), c)

@@ -46,7 +46,7 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTargetWith(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
+	if err := d.s.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})

@@ -8,7 +8,6 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
 )
 
@@ -26,7 +25,7 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 		if err != nil {
 			return err
 		}
-		c.Facts = web.Facts(r, node.ProxiesOf(d.s))
+		c.Facts = web.Facts(r, d.s)
 		return d.s.Accounts.AddPaymentLink(c, h(w, r, p, c))
 	}
 }

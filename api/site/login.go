@@ -205,7 +205,7 @@ var tokenTabs = []Tab{{"/admin/api_tokens", "All tokens"}, {"/admin/api_logs", "
 
 // OperatorTabs returns the navigation links of the operator's pages, and the counts to show beside them, by
 // path. The only count is the number of open abuse reports, which it takes from h.
-func OperatorTabs(h node.Health) (tabs []Tab, numbers map[string]int64) {
+func OperatorTabs(h health.Health) (tabs []Tab, numbers map[string]int64) {
 	const reports = OperatorPath + "/takedowns"
 	for _, r := range h.Reasons {
 		if r.Code == health.CodeReports {

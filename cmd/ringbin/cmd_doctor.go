@@ -19,7 +19,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/storage/errcode"
 )
@@ -214,7 +213,7 @@ func checkLinkOrigin(asked, link string) string {
 
 // healthResponse is a node's health report, plus two values that are derived from the HTTP response headers.
 type healthResponse struct {
-	node.Health
+	health.Health
 
 	off  time.Duration // by how much the node's clock is ahead of this machine's; small differences count as 0
 	link string        // the Content-Location header; empty from admin ports
@@ -251,8 +250,8 @@ func fetchHealth(ctx context.Context, c *client.Client, path string) (h healthRe
 
 // parseHealth decodes a health report of the admin port or the public port. The public
 // port sends only the codes of the reasons.
-func parseHealth(b []byte) (node.Health, error) {
-	var h node.Health
+func parseHealth(b []byte) (health.Health, error) {
+	var h health.Health
 	if err := json.Unmarshal(b, &h); err == nil && h.Status != "" {
 		return h, nil
 	}
@@ -264,7 +263,7 @@ func parseHealth(b []byte) (node.Health, error) {
 	if err := json.Unmarshal(b, &public); err != nil || public.Status == "" {
 		return h, errors.New("the response is not a node's health report")
 	}
-	h = node.Health{Status: public.Status, Ready: public.Ready}
+	h = health.Health{Status: public.Status, Ready: public.Ready}
 	for _, code := range public.Reasons {
 		h.Reasons = append(h.Reasons, health.Reason{Code: code, Text: "the admin port has details"})
 	}

@@ -180,7 +180,7 @@ func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 	var logged time.Time
 	for {
 		found := standby.SurveySite(ctx, s.endpoints, s.identity().Cluster)
-		isHandedOver := node.CheckNotHandedOver(ctx, n.Service()) != nil
+		isHandedOver := n.Service().CheckNotHandedOver(ctx) != nil
 		if err := n.Service().RememberHandover(); err != nil {
 			s.follow.Logger.Warn("failed to record the handover", "err", err)
 		}

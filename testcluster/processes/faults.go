@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -171,7 +171,7 @@ func (p *Cluster) Reasons(i int) (map[string]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	var h node.Health
+	var h health.Health
 	if err := json.Unmarshal(b, &h); err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func unfollowReleasedBackups(t *testing.T, n *node.Node) {
 			advice := backupJobAdvice.FindStringSubmatch(holder)
 			if advice == nil {
 				isHeldByOthers = true
-			} else if err := node.RemoveFollower(t.Context(), n.Service(), operator, advice[1]); err != nil {
+			} else if err := n.Service().RemoveFollower(t.Context(), operator, advice[1]); err != nil {
 				return err.Error()
 			}
 		}

@@ -107,7 +107,7 @@ func estimateOfflineReplicas(s node.ClusterStatus) int64 {
 }
 
 func (p *Pages) showCluster(v *forms.Visit) error {
-	s, err := node.MeasureClusterStatus(v.R.Context(), p.s, v.Caller)
+	s, err := p.s.MeasureClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}

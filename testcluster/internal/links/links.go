@@ -210,7 +210,7 @@ func (l *Links) WaitOpen(ctx context.Context, from, to int) error {
 }
 
 // ListenGossip opens memberlist's own sockets, with the cuts, delays and losses of the links.
-func (s network) ListenGossip(_ context.Context, addr string) (node.GossipTransport, string, error) {
+func (s network) ListenGossip(_ context.Context, addr string) (cluster.GossipTransport, string, error) {
 	inner, bound, err := cluster.ListenGossip(addr)
 	if err != nil {
 		return nil, "", err

@@ -10,11 +10,11 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"ringbin/node"
+	"ringbin/cluster"
 )
 
 // ListenGossip implements node.Network.
-func (h *Host) ListenGossip(_ context.Context, addr string) (node.GossipTransport, string, error) {
+func (h *Host) ListenGossip(_ context.Context, addr string) (cluster.GossipTransport, string, error) {
 	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
