@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"ringbin/node/audit"
-	"ringbin/node/health"
 	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
@@ -20,20 +19,13 @@ import (
 )
 
 // The metadata has an activity log of what happened in the cluster, see [meta.Activity]. The
-// functions in this file read that log, and add the events that only a node or the leader notices.
+// functions in this file read that log, and add the events that only a node notices.
 
-// Timing of the activity log, which records events such as outages and logins for the operator.
+// Timeouts for recording the operator's actions in the activity log.
 const (
-	observeEvery   = 10 * time.Second // minimum time between two entries with the leader's observations
-	awayAfter      = 5 * time.Second  // a shorter outage of a member is not recorded
-	problemAfter   = time.Minute      // a problem that is solved sooner is not recorded
-	loginRecorded  = 2 * time.Second  // timeout for recording an operator's login
-	changeRecorded = 5 * time.Second  // the same for a change, which outlasts a failover
+	loginRecorded  = 2 * time.Second
+	changeRecorded = 5 * time.Second // it outlasts a failover
 )
-
-// recordedProblems are the codes of the health problems that the leader records in the cluster's activity log.
-// The other codes are left out because they only follow from a member being down, or do not describe an event.
-var recordedProblems = []string{health.CodeCopies, health.CodeCorrupt, health.CodeLost, health.CodeDisk, health.CodeNoRoom}
 
 // Event is an entry in the record of what happened in the cluster.
 type Event struct {
@@ -163,49 +155,4 @@ func (s *Service) RecordLogin(ctx context.Context, who string) {
 	defer cancel()
 	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.n.view.SelfID(), Who: who})
 	s.logger.Info("operator logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
-}
-
-// recordClusterObservations records in the metadata who leads, which members are down, and which health problems
-// persist. It writes only if one of these has changed.
-func (l *leaderLoop) recordClusterObservations(ctx context.Context) error {
-	if time.Since(l.observed) < observeEvery {
-		return nil
-	}
-	statuses, reasons := l.monitor.LastHealthCheck()
-	if len(statuses) == 0 { // there was no check yet
-		return nil
-	}
-	// After a restore, the leader's record has no name until the node has updated it, and the event log needs one.
-	if !slices.ContainsFunc(l.view.FSM.Nodes(), func(m meta.Node) bool { return m.ID == l.view.SelfID() && m.Name != "" }) {
-		return nil
-	}
-	was, _, err := l.view.FSM.LastObservation()
-	if err != nil {
-		return err
-	}
-	knows := func(code string, id storage.NodeID) bool {
-		return slices.ContainsFunc(was.Conditions, func(c meta.Condition) bool { return c.Code == code && c.Node == id })
-	}
-	_, term := l.view.LeaderTerm()
-	now := meta.ObserveCluster{Leader: l.view.SelfID()}
-	for _, m := range l.view.FSM.Nodes() {
-		_, responded := statuses[m.ID]
-		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
-		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if l.monitor.Unreachable().DowntimeInTerm(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
-			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
-		}
-	}
-	for _, r := range reasons {
-		if slices.Contains(recordedProblems, r.Code) && (time.Since(r.Since) >= problemAfter || knows(r.Code, "")) {
-			now.Conditions = append(now.Conditions, meta.Condition{Code: r.Code, Count: r.Count})
-		}
-	}
-	changed := now.Leader != was.Leader || len(now.Conditions) != len(was.Conditions) ||
-		slices.ContainsFunc(now.Conditions, func(c meta.Condition) bool { return !knows(c.Code, c.Node) })
-	if !changed {
-		return nil
-	}
-	l.observed = time.Now()
-	return l.state.RunCommand(ctx, now)
 }

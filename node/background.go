@@ -60,7 +60,7 @@ func (n *Node) becomeMember(raft *cluster.Raft) bool {
 // startMemberLoops starts what the cluster needs to reach [meta.LevelFloor]. These loops must work at every level.
 func (n *Node) startMemberLoops(raft *cluster.Raft) {
 	n.wg.Go(func() { n.floor.Raise(n.ctx, raft) })
-	n.wg.Go(func() { n.leaderLoop.runTasksWhileLeader(n.ctx, raft) })
+	n.wg.Go(func() { n.leader.RunClusterTasks(n.ctx, raft) })
 	n.wg.Go(func() { n.membership.RunPeriodicTasks(n.ctx) })
 	if n.cfg.past == nil {
 		n.wg.Go(func() { n.relay.MonitorLeaderReachability(n.ctx, raft) })
@@ -70,9 +70,9 @@ func (n *Node) startMemberLoops(raft *cluster.Raft) {
 
 // startWorkLoops starts the work on the users' data, which assumes [meta.LevelFloor].
 func (n *Node) startWorkLoops(raft *cluster.Raft) {
-	n.wg.Go(func() { n.renewWhileLeader(n.ctx, raft) })
-	n.wg.Go(func() { newRenewalRetrier(n.view, raft, n.service.Content).runWhileLeader(n.ctx) })
-	n.wg.Go(func() { newJanitor(n.view, raft, n.state, n.clock).runCleanupWhileLeader(n.ctx) })
+	n.wg.Go(func() { n.leader.RunRenewals(n.ctx, raft) })
+	n.wg.Go(func() { n.leader.RetryRenewals(n.ctx, raft) })
+	n.wg.Go(func() { n.leader.RunJanitor(n.ctx, raft) })
 	if n.cfg.Init.isSet() {
 		n.wg.Go(func() { n.initFromOptions(n.ctx) })
 	}

@@ -8,6 +8,9 @@ import (
 	"ringbin/storage"
 )
 
+// catchUpRetryPause is the time between two attempts to apply all committed log entries.
+const catchUpRetryPause = time.Second
+
 // runGarbageCollection garbage-collects the blobs on this node until ctx ends. It first waits until the node has
 // applied all committed log entries. After a crash, the local metadata may be older than it was when the node last
 // confirmed storing a blob, and must not be used to erase that blob.
@@ -23,7 +26,7 @@ func (n *Node) awaitCurrentMetadata(ctx context.Context) bool {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(leaderLoopEvery):
+		case <-time.After(catchUpRetryPause):
 		}
 	}
 	return true

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"testing"
+
+	"ringbin/node/internal/partstest"
 )
 
 func TestErasureNeedsCurrentAndAgreedMetadata(t *testing.T) {
 	t.Parallel()
-	p := newTestParts(t)
+	p := partstest.New(t)
 	n := &Node{view: p.View, fsm: p.View.FSM, reads: p.Reads, proposer: p.Proposer}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -22,6 +22,7 @@
 //   - backupschedule: scheduled backups
 //   - monitor: status, health and readiness
 //   - membermanager: how the leader admits, promotes, replaces and removes members
+//   - leader: the loops that work only on the leader
 package node
 
 import (
@@ -54,6 +55,7 @@ import (
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
+	"ringbin/node/internal/leader"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membermanager"
 	"ringbin/node/internal/membership"
@@ -128,7 +130,7 @@ type Node struct {
 	digest      *accounts.DigestSender
 	monitor     *monitor.Monitor
 	manager     *membermanager.Manager
-	leaderLoop  *leaderLoop
+	leader      *leader.Loops
 
 	registry *prometheus.Registry
 	service  *Service
@@ -471,15 +473,16 @@ func (n *Node) buildBackgroundLoops() {
 		Monitor:  n.monitor,
 	})
 
-	n.leaderLoop = newLeaderLoop(leaderLoopOptions{
-		view:     n.view,
-		peers:    n.peers,
-		state:    n.state,
-		reads:    n.reads,
-		clock:    n.clock,
-		reporter: n.reporter,
-		monitor:  n.monitor,
-		manager:  n.manager,
+	n.leader = leader.New(leader.Options{
+		View:     n.view,
+		Peers:    n.peers,
+		State:    n.state,
+		Reads:    n.reads,
+		Clock:    n.clock,
+		Reporter: n.reporter,
+		Monitor:  n.monitor,
+		Manager:  n.manager,
+		Uploads:  n.service.Content.Retention(),
 	})
 }
 

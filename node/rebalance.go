@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/internal/leader"
 	"ringbin/node/internal/localview"
+	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -57,17 +59,17 @@ func (n *Node) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStat
 
 // countPausedMoves returns how many partitions the leader's next ring would move, or 0 if it cannot plan one.
 func (n *Node) countPausedMoves() (moves int) {
-	q, next, err := requestedRing(n.view)
-	if err != nil || next != nil || q.cur == nil || !q.needsRing() {
+	q, next, err := leader.RequestedRing(n.view)
+	if err != nil || next != nil || q.Current == nil || !q.NeedsRing() {
 		return 0
 	}
-	planned, err := q.compute()
+	planned, err := q.Compute()
 	if err != nil {
 		return 0
 	}
 
 	for p := range storage.Partitions {
-		if !q.cur.SameOwners(planned, p) {
+		if !q.Current.SameOwners(planned, p) {
 			moves++
 		}
 	}
@@ -91,4 +93,40 @@ func (n *Node) requestReceipt(ctx context.Context, id storage.NodeID, cid storag
 		return n.issueOwnReceipt(ctx, cid)
 	}
 	return n.peers.ConfirmBlob(ctx, id, cid)
+}
+
+// ForceRebalance resumes rebalancing, and starts the rebalance that the members call for even if the leader holds it. It
+// returns the objections that this overrides, or "". The operator accepts only this one ring.
+func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accepted string, err error) {
+	const op = "node.ForceRebalance"
+	if err := s.HoldMoves(ctx, c, false); err != nil {
+		return "", err
+	}
+	n := s.n
+	if err := n.reads.CatchUp(ctx); err != nil {
+		return "", err
+	}
+	n.monitor.MeasureCoding(ctx)
+	q, next, err := leader.RequestedRing(n.view)
+	switch {
+	case err != nil || q.Current == nil || !q.NeedsRing():
+		return "", err
+	case next != nil && q.IsMetBy(next):
+		return "", nil
+	case next != nil:
+		return "", &storage.Error{Op: op, Kind: storage.KindConflict, Text: `another rebalance is in progress: try again when "ringbin cluster status" shows that it has finished`}
+	}
+	ring, err := q.Compute()
+	if err != nil {
+		return "", err
+	}
+	accepted = n.view.Coding(n.monitor.LastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme()).String()
+	if accepted == "" {
+		return "", nil // the leader proposes it
+	}
+	if err := n.state.RunCommand(ctx, meta.SetRing{From: q.Current.Version, Ring: *ring}); err != nil {
+		return "", err
+	}
+	n.logger.Warn("rebalance forced by the operator", "version", ring.Version, "despite", accepted)
+	return accepted, nil
 }

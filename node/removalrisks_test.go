@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/node/internal/membermanager"
+	"ringbin/node/internal/partstest"
 	"ringbin/node/internal/statetest"
 	"ringbin/node/internal/viewtest"
 	"ringbin/node/service/accounts"
@@ -33,7 +35,7 @@ func TestRemovalOfNeededShardsNeedsForce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := newTestParts(t)
+			p := partstest.New(t)
 			p.Elect(t)
 			statetest.MustRun(t, p.State, meta.RaiseLevel{Level: meta.LevelNewest})
 			statetest.MustRun(t, p.State, meta.PutNode{Node: p.Membership.OwnMemberRecord()})
@@ -41,7 +43,11 @@ func TestRemovalOfNeededShardsNeedsForce(t *testing.T) {
 			viewtest.PutMember(t, p.State, meta.Node{ID: "idle"})
 			viewtest.AddShardOwners(t, p.State, c.coded)
 
-			s := &Service{n: &Node{view: p.View, reads: p.Reads, monitor: p.Monitor, manager: p.loop.manager}, logger: p.View.Logger}
+			manager := membermanager.New(membermanager.Options{
+				View: p.View, Peers: p.Addresses.Peers(), State: p.State, Proposer: p.Proposer, Reads: p.Reads,
+				Reporter: p.Reporter, Monitor: p.Monitor,
+			})
+			s := &Service{n: &Node{view: p.View, reads: p.Reads, monitor: p.Monitor, manager: manager}, logger: p.View.Logger}
 			remove := s.RemoveNode
 			if c.force {
 				remove = s.ForceRemoveNode

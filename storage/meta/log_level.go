@@ -13,7 +13,7 @@ import (
 // Level is a feature level. It counts the changes that every member of a cluster must
 // know before any member may use them. The cluster's level is replicated and never
 // falls. A quorum raises it to [LevelFloor] (see node/internal/floor). Above that, the leader
-// raises it once every member runs a program that knows the next level (see node/leaderloop_level.go).
+// raises it once every member runs a program that knows the next level (see node/internal/leader/level.go).
 //
 // Members of different versions apply the same Raft log and must get the same state. An
 // older program halts at a command that it does not know. It silently drops a field

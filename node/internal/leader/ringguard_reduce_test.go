@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"slices"
@@ -43,7 +43,7 @@ func TestWhichRingChangesCanWait(t *testing.T) {
 		"a lower setting":          {nodes{a, b}, nodes{a, b}, 2, 1, 1},
 		"enough members at last":   {nodes{a, b, roomy}, nodes{a, b, roomy}, 2, 3, 3},
 	} {
-		q := ringRequest{cur: &storage.Ring{R: c.hadCopies, Nodes: nodes{a, b}}, nodes: c.asked, copies: c.askedCopies}
+		q := RingRequest{Current: &storage.Ring{R: c.hadCopies, Nodes: nodes{a, b}}, nodes: c.asked, copies: c.askedCopies}
 		got := (&ringGuard{view: v}).reduce(q, demands)
 		if !slices.Equal(got.nodes, c.want) || got.copies != c.wantCopies {
 			t.Errorf("%s: %d copies on %v", name, got.copies, got.nodes)

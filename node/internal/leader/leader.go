@@ -1,4 +1,6 @@
-package node
+// Package leader runs the loops that work only while a node is the leader: the tasks that manage the cluster (its level,
+// its ring and its voters), the janitor, and the renewals of uploads.
+package leader
 
 import (
 	"context"
@@ -12,15 +14,31 @@ import (
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membermanager"
 	"ringbin/node/internal/monitor"
+	"ringbin/node/service/content"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
 
-// leaderLoopEvery is how often the leader's tasks run even if nothing has changed in the metadata.
-const leaderLoopEvery = time.Second
+// loopEvery is how often the leader's tasks run even if nothing has changed in the metadata.
+const loopEvery = time.Second
 
-// leaderLoopOptions are the dependencies of a leaderLoop.
-type leaderLoopOptions struct {
+// Options are the dependencies of the [Loops].
+type Options struct {
+	View *localview.View
+
+	Peers    *peer.Client
+	State    *state.State
+	Reads    *consensus.ReadBarrier
+	Clock    *consensus.Clock
+	Reporter *monitor.Reporter
+	Monitor  *monitor.Monitor
+	Manager  *membermanager.Manager
+	Uploads  content.Retention
+}
+
+// Loops are the leader's loops. Every node runs each of them once, in a goroutine of its own, and they rest while
+// another node leads.
+type Loops struct {
 	view *localview.View
 
 	peers    *peer.Client
@@ -30,35 +48,41 @@ type leaderLoopOptions struct {
 	reporter *monitor.Reporter
 	monitor  *monitor.Monitor
 	manager  *membermanager.Manager
-}
+	uploads  content.Retention
 
-// leaderLoop runs the tasks that only the leader does. It begins its term by committing a Tick,
-// an empty command, to catch up with all that earlier leaders committed. It proposes rings, and promotes
-// and removes members. Every task is idempotent and runs again whenever something changes, so a new
-// leader continues where the old one stopped. Work that grows with the users' data belongs to the
-// [janitor], so that it cannot delay these tasks.
-type leaderLoop struct {
-	leaderLoopOptions
-
-	levels   time.Time // when the members were last asked which feature level they support; used only by run
-	founding time.Time // when this leader first wanted to store a new cluster's settings; used only by run
-	observed time.Time // when this node last reported what it sees of the cluster; used only by run
-
-	guard *ringGuard // used only by run
+	// These are used only by RunClusterTasks.
+	levels   time.Time // when the members were last asked which feature level they support
+	founding time.Time // when this leader first wanted to store a new cluster's settings
+	observed time.Time // when this node last reported what it sees of the cluster
+	guard    *ringGuard
 
 	replacementsDue chan struct{} // starts a round of removeReplacedMembers, unless one is running
 }
 
-func newLeaderLoop(o leaderLoopOptions) *leaderLoop {
-	return &leaderLoop{
-		leaderLoopOptions: o,
-		guard:             &ringGuard{view: o.view, monitor: o.monitor},
-		replacementsDue:   make(chan struct{}),
+// New returns the loops of a node, and starts none of them.
+func New(o Options) *Loops {
+	return &Loops{
+		view:     o.View,
+		peers:    o.Peers,
+		state:    o.State,
+		reads:    o.Reads,
+		clock:    o.Clock,
+		reporter: o.Reporter,
+		monitor:  o.Monitor,
+		manager:  o.Manager,
+		uploads:  o.Uploads,
+
+		guard:           &ringGuard{view: o.View, monitor: o.Monitor},
+		replacementsDue: make(chan struct{}),
 	}
 }
 
-// runTasksWhileLeader does the tasks until ctx ends, whenever this node is the leader.
-func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft) {
+// RunClusterTasks manages the cluster until ctx ends, whenever this node is the leader. It begins a term by committing
+// a Tick, an empty command, to catch up with all that earlier leaders committed. It proposes rings, and promotes
+// and removes members. Every task is idempotent and runs again whenever something changes, so a new
+// leader continues where the old one stopped. Work that grows with the users' data belongs to
+// [Loops.RunJanitor], so that it cannot delay these tasks.
+func (l *Loops) RunClusterTasks(ctx context.Context, raft *cluster.Raft) {
 	var replacing sync.WaitGroup
 	defer replacing.Wait()
 	replacing.Go(func() { l.removeReplacedMembers(ctx, raft) })
@@ -67,7 +91,7 @@ func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft
 	defer stopLeadership()
 	changes, stopChanges := l.view.FSM.Watch()
 	defer stopChanges()
-	timer := time.NewTicker(leaderLoopEvery)
+	timer := time.NewTicker(loopEvery)
 	defer timer.Stop()
 	for {
 		l.clock.EstimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
@@ -84,7 +108,7 @@ func (l *leaderLoop) runTasksWhileLeader(ctx context.Context, raft *cluster.Raft
 	}
 }
 
-func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
+func (l *Loops) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	if !l.commitTermStart(ctx, raft) {
 		return
 	}
@@ -108,7 +132,7 @@ func (l *leaderLoop) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 
 // removeReplacedMembers runs beside the other tasks until ctx ends, because it waits for dead members, and searches for
 // the content that needs them. Both can take seconds, and repeat for as long as such a member is kept.
-func (l *leaderLoop) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) {
+func (l *Loops) removeReplacedMembers(ctx context.Context, raft *cluster.Raft) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -128,7 +152,7 @@ func warnOfFailure(logger *slog.Logger, msg string, err error) {
 
 // commitTermStart commits the empty command (a Tick) with which a leader begins its term, unless that is already done.
 // It reports whether the command is committed.
-func (l *leaderLoop) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
+func (l *Loops) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
 	term := raft.Term()
 	if l.reads.HasTermStarted(term) {
 		return true
@@ -150,7 +174,7 @@ const idleTick = time.Minute
 
 // advanceClusterClock updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
-func (l *leaderLoop) advanceClusterClock(ctx context.Context) error {
+func (l *Loops) advanceClusterClock(ctx context.Context) error {
 	s, now := l.view.FSM.Settings(), l.clock.EstimateTimes()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
 	idle := now.Running-l.view.FSM.Times().Running >= pause

@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"testing"
@@ -37,7 +37,7 @@ func TestWhichRingChangesAreUrgent(t *testing.T) {
 		viewtest.PutMember(t, st, meta.Node{ID: b.ID})
 		c.drain.ID = b.ID
 		statetest.MustRun(t, st, c.drain)
-		if got := (&ringGuard{view: v}).isUrgent(ringRequest{cur: &cur, nodes: c.nodes}); got != c.want {
+		if got := (&ringGuard{view: v}).isUrgent(RingRequest{Current: &cur, nodes: c.nodes}); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
@@ -50,7 +50,7 @@ func TestWhichRingsAreHeld(t *testing.T) {
 	b := storage.RingNode{ID: "b", Zone: "b", Capacity: 1}
 	third := storage.RingNode{ID: "c", Zone: "c", Capacity: 1}
 	merged := storage.RingNode{ID: "c", Zone: "b", Capacity: 1}
-	cur, err := ringRequest{nodes: []storage.RingNode{a, b, third}, copies: 2, parity: 2}.compute()
+	cur, err := RingRequest{nodes: []storage.RingNode{a, b, third}, copies: 2, parity: 2}.Compute()
 	viewtest.Must(t, err)
 
 	for name, c := range map[string]struct {
@@ -69,7 +69,7 @@ func TestWhichRingsAreHeld(t *testing.T) {
 			coding.Content.With42.Contents = 1
 		}
 		g := &ringGuard{view: p.View}
-		q := ringRequest{cur: cur, nodes: c.nodes, copies: 2, parity: 2}
+		q := RingRequest{Current: cur, nodes: c.nodes, copies: 2, parity: 2}
 		_, err := g.wanted.update(q)
 		viewtest.Must(t, err)
 

@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -8,9 +8,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/monitor"
-	"ringbin/node/service/accounts"
 	"ringbin/storage"
-	"ringbin/storage/meta"
 )
 
 // roomReportWait is how long a ring waits for a member that gets content to report its free space.
@@ -33,16 +31,16 @@ type ringGuard struct {
 
 // plannedRing is a request with its result.
 type plannedRing struct {
-	request ringRequest
+	request RingRequest
 	ring    *storage.Ring // nil: there has been no request
 }
 
 // update computes the ring for a request unless p already has it, and reports whether it did.
-func (p *plannedRing) update(q ringRequest) (changed bool, err error) {
+func (p *plannedRing) update(q RingRequest) (changed bool, err error) {
 	if p.ring != nil && p.request.equals(q) {
 		return false, nil
 	}
-	ring, err := q.compute()
+	ring, err := q.Compute()
 	if err == nil {
 		*p = plannedRing{q, ring}
 	}
@@ -56,7 +54,7 @@ type ringVerdict struct {
 }
 
 // decide judges a request that has a current ring.
-func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, error) {
+func (g *ringGuard) decide(ctx context.Context, q RingRequest) (ringVerdict, error) {
 	changed, err := g.wanted.update(q)
 	switch {
 	case err != nil:
@@ -74,19 +72,19 @@ func (g *ringGuard) decide(ctx context.Context, q ringRequest) (ringVerdict, err
 	return g.verdict, err
 }
 
-func (g *ringGuard) judge(q ringRequest) (ringVerdict, error) {
+func (g *ringGuard) judge(q RingRequest) (ringVerdict, error) {
 	return g.chooseRing(q, g.view.Coding(g.monitor.LastStatuses()))
 }
 
 // chooseRing returns the wanted ring, a reduced one, or the reason to hold both.
-func (g *ringGuard) chooseRing(q ringRequest, coding health.Coding) (ringVerdict, error) {
+func (g *ringGuard) chooseRing(q RingRequest, coding health.Coding) (ringVerdict, error) {
 	demands, urgent := coding.Demands(g.wanted.ring), g.isUrgent(q)
 	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
 		return ringVerdict{}, nil
 	}
 	objections := g.findObjections(coding, g.wanted.ring)
 	ring, gravity := g.wanted.ring, objections.Gravity()
-	if reduced := g.reduce(q, demands); gravity > 0 && !reduced.equals(q) && reduced.needsRing() {
+	if reduced := g.reduce(q, demands); gravity > 0 && !reduced.equals(q) && reduced.NeedsRing() {
 		if _, err := g.reduced.update(reduced); err != nil {
 			return ringVerdict{}, err
 		}
@@ -122,17 +120,17 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 }
 
 // isUrgent reports whether an owner in the current ring was removed or replaced, has lost its blobs, or is forced to leave.
-func (g *ringGuard) isUrgent(q ringRequest) bool {
+func (g *ringGuard) isUrgent(q RingRequest) bool {
 	draining := g.view.FSM.DrainingNodes()
-	return slices.ContainsFunc(q.cur.Nodes, func(n storage.RingNode) bool {
-		return q.cur.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
+	return slices.ContainsFunc(q.Current.Nodes, func(n storage.RingNode) bool {
+		return q.Current.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
 	})
 }
 
 // reduce returns a request without the changes that can wait: new zones and capacities, a higher setting copies, and
 // additional members that lack room. A member that takes the place of another is not additional.
-func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
-	reduced, before := q, countStorageNodes(q.cur.Nodes)
+func (g *ringGuard) reduce(q RingRequest, demands []health.Demand) RingRequest {
+	reduced, before := q, countStorageNodes(q.Current.Nodes)
 	additional, successors := countStorageNodes(q.nodes)-before, map[storage.NodeID]bool{}
 	for _, id := range g.view.FSM.Replacements() {
 		successors[id] = true
@@ -140,7 +138,7 @@ func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
 	reduced.nodes = nil
 	for _, n := range q.nodes {
 		lacksRoom := slices.ContainsFunc(demands, func(d health.Demand) bool { return d.ID == n.ID && d.IsUnmet() })
-		switch was, _ := q.cur.Node(n.ID); {
+		switch was, _ := q.Current.Node(n.ID); {
 		case n.Capacity > 0 && was.Capacity > 0:
 			n.Zone, n.Capacity = was.Zone, was.Capacity
 		case lacksRoom && additional > 0 && !successors[n.ID]:
@@ -150,8 +148,8 @@ func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
 		reduced.nodes = append(reduced.nodes, n)
 	}
 	reduced.copies = min(q.copies, countStorageNodes(reduced.nodes))
-	if q.cur.R < before { // so the setting was the limit, and not the number of nodes
-		reduced.copies = min(reduced.copies, q.cur.R)
+	if q.Current.R < before { // so the setting was the limit, and not the number of nodes
+		reduced.copies = min(reduced.copies, q.Current.R)
 	}
 	return reduced
 }
@@ -159,40 +157,4 @@ func (g *ringGuard) reduce(q ringRequest, demands []health.Demand) ringRequest {
 // hasLeftOut reports whether the guard chose the pending ring `next` without the member n.
 func (g *ringGuard) hasLeftOut(n storage.RingNode, next *storage.Ring) bool {
 	return g.verdict.ring != nil && g.verdict.ring.Version == next.Version && slices.ContainsFunc(g.wanted.request.nodes, n.IsSame)
-}
-
-// ForceRebalance resumes rebalancing, and starts the rebalance that the members call for even if the leader holds it. It
-// returns the objections that this overrides, or "". The operator accepts only this one ring.
-func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accepted string, err error) {
-	const op = "node.ForceRebalance"
-	if err := s.HoldMoves(ctx, c, false); err != nil {
-		return "", err
-	}
-	n := s.n
-	if err := n.reads.CatchUp(ctx); err != nil {
-		return "", err
-	}
-	n.monitor.MeasureCoding(ctx)
-	q, next, err := requestedRing(n.view)
-	switch {
-	case err != nil || q.cur == nil || !q.needsRing():
-		return "", err
-	case next != nil && sameRingMembers(next.Nodes, q.nodes) && next.R == q.copies:
-		return "", nil
-	case next != nil:
-		return "", &storage.Error{Op: op, Kind: storage.KindConflict, Text: `another rebalance is in progress: try again when "ringbin cluster status" shows that it has finished`}
-	}
-	ring, err := q.compute()
-	if err != nil {
-		return "", err
-	}
-	accepted = n.view.Coding(n.monitor.LastStatuses()).JudgeRing(ring, n.fsm.Settings().ErasureCoding.Scheme()).String()
-	if accepted == "" {
-		return "", nil // the leader proposes it
-	}
-	if err := n.state.RunCommand(ctx, meta.SetRing{From: q.cur.Version, Ring: *ring}); err != nil {
-		return "", err
-	}
-	n.logger.Warn("rebalance forced by the operator", "version", ring.Version, "despite", accepted)
-	return accepted, nil
 }

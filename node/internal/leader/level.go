@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -38,7 +38,7 @@ const (
 
 // raiseLevel raises the cluster's feature level to the highest one that every member
 // supports. It waits for standbys and for the backups of other machines too, which would stop at the entry.
-func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
+func (l *Loops) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	cur, _ := l.view.FSM.Ring()
 	founding := cur == nil // the first settings and the first ring follow at once
 	if l.view.FSM.Level() >= l.view.FSM.KnownLevel() {
@@ -73,7 +73,7 @@ func (l *leaderLoop) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 // A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
 // it was running with. So the leader commits an empty settings update, which makes every node
 // store its current settings. Being empty, the update can't undo an operator's concurrent change.
-func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
+func (l *Loops) storeInitialSettings(ctx context.Context, raft *cluster.Raft) error {
 	fsm := l.view.FSM
 	if fsm.HasAllSettings() {
 		return nil
@@ -91,7 +91,7 @@ func (l *leaderLoop) storeInitialSettings(ctx context.Context, raft *cluster.Raf
 
 // initialSettings returns the settings of a new cluster. They depend on the disk sizes of its founding nodes.
 // `ready` is false while the leader waits for their answers and their level, at most foundingWait.
-func (l *leaderLoop) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
+func (l *Loops) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta.Settings, ready bool) {
 	founders := l.view.MemberIDs(raft)
 	if founders == nil {
 		return s, false

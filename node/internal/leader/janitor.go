@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -45,9 +45,14 @@ func newJanitor(view *localview.View, raft *cluster.Raft, st *state.State, clock
 	return &janitor{view: view, raft: raft, state: st, clock: clock}
 }
 
+// RunJanitor removes what has expired or was deleted until ctx ends, whenever this node is the leader.
+func (l *Loops) RunJanitor(ctx context.Context, raft *cluster.Raft) {
+	newJanitor(l.view, raft, l.state, l.clock).runCleanupWhileLeader(ctx)
+}
+
 // runCleanupWhileLeader does the janitor's tasks until ctx ends, whenever this node is the leader.
 func (j *janitor) runCleanupWhileLeader(ctx context.Context) {
-	periodic.Repeat(ctx, leaderLoopEvery, j.view.FSM.Watch, func(ctx context.Context) {
+	periodic.Repeat(ctx, loopEvery, j.view.FSM.Watch, func(ctx context.Context) {
 		more := time.Since(j.checked) >= cleanupInterval(j.view.FSM.Settings())
 		for more && mayRunUpkeep(ctx, j.raft.IsLeader(), j.view.FSM.Handover()) {
 			j.checked = time.Now()

@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -13,18 +13,17 @@ import (
 	"ringbin/storage"
 )
 
-// renewWhileLeader charges the renewals that are due, until ctx ends. It is no task of the janitor, because it waits for
-// other nodes. The [renewalRetrier] takes over the renewals that cannot be charged.
-func (n *Node) renewWhileLeader(ctx context.Context, raft *cluster.Raft) {
-	uploads := n.service.Content.Retention()
+// RunRenewals charges the renewals that are due, until ctx ends. It is no task of the janitor, because it waits for
+// other nodes. [Loops.RetryRenewals] takes over the renewals that cannot be charged.
+func (l *Loops) RunRenewals(ctx context.Context, raft *cluster.Raft) {
 	var checked time.Time
-	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
-		more := time.Since(checked) >= cleanupInterval(n.fsm.Settings())
-		for more && mayRunUpkeep(ctx, raft.IsLeader(), n.fsm.Handover()) {
+	periodic.Repeat(ctx, loopEvery, nil, func(ctx context.Context) {
+		more := time.Since(checked) >= cleanupInterval(l.view.FSM.Settings())
+		for more && mayRunUpkeep(ctx, raft.IsLeader(), l.view.FSM.Handover()) {
 			checked = time.Now()
 			var err error
-			more, err = uploads.RenewDue(ctx, n.clock.EstimateTimes().Settled)
-			warnOfFailure(n.logger, "renewing uploads failed", err)
+			more, err = l.uploads.RenewDue(ctx, l.clock.EstimateTimes().Settled)
+			warnOfFailure(l.view.Logger, "renewing uploads failed", err)
 		}
 	})
 }
@@ -61,13 +60,10 @@ type renewalTurn struct {
 	notBefore time.Time
 }
 
-func newRenewalRetrier(view *localview.View, raft *cluster.Raft, uploads *content.Service) *renewalRetrier {
-	return &renewalRetrier{view: view, raft: raft, uploads: uploads.Retention(), turns: map[string]*renewalTurn{}}
-}
-
-// runWhileLeader retries renewals until ctx ends, whenever this node is the leader.
-func (r *renewalRetrier) runWhileLeader(ctx context.Context) {
-	periodic.Repeat(ctx, leaderLoopEvery, nil, func(ctx context.Context) {
+// RetryRenewals retries the renewals that could not be charged until ctx ends, whenever this node is the leader.
+func (l *Loops) RetryRenewals(ctx context.Context, raft *cluster.Raft) {
+	r := &renewalRetrier{view: l.view, raft: raft, uploads: l.uploads, turns: map[string]*renewalTurn{}}
+	periodic.Repeat(ctx, loopEvery, nil, func(ctx context.Context) {
 		for more := true; more && r.mayWrite(ctx); {
 			warnOfFailure(r.view.Logger, "searching for renewals to retry failed", r.findAccounts(ctx))
 			more = r.runRound(ctx)

@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -72,7 +72,7 @@ func TestLeaderLoopDoesNotWaitForAReplacedMember(t *testing.T) {
 
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
-	running.Go(func() { p.loop.runTasksWhileLeader(t.Context(), p.Raft) })
+	running.Go(func() { p.loop.RunClusterTasks(t.Context(), p.Raft) })
 	wait.Until(t, 10*time.Second, "further round", func() string {
 		if peers.meanwhile.Load() == 0 {
 			return "no member was asked since the request to the replaced one"

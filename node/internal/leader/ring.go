@@ -1,4 +1,4 @@
-package node
+package leader
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 	"ringbin/storage/meta"
 )
 
-// ringRequest is everything that a ring is computed from.
-type ringRequest struct {
-	cur    *storage.Ring // nil before the first ring
-	mixed  bool          // an aborted rebalance has left cur half-changed: it has all copies, but some on the wrong nodes
-	nodes  []storage.RingNode
-	copies int
-	parity int // for [layout.PlaceShards]; 0: the ring needs no places for shards
+// RingRequest is everything that a ring is computed from.
+type RingRequest struct {
+	Current *storage.Ring // nil before the first ring
+	mixed   bool          // an aborted rebalance has left Current half-changed: it has all copies, but some on the wrong nodes
+	nodes   []storage.RingNode
+	copies  int
+	parity  int // for [layout.PlaceShards]; 0: the ring needs no places for shards
 }
 
-// requestedRing returns the request that the members and the settings call for, and the pending ring, if any.
-func requestedRing(v *localview.View) (q ringRequest, next *storage.Ring, err error) {
-	q.cur, next = v.FSM.Ring()
+// RequestedRing returns the request that the members and the settings call for, and the pending ring, if any.
+func RequestedRing(v *localview.View) (q RingRequest, next *storage.Ring, err error) {
+	q.Current, next = v.FSM.Ring()
 	q.mixed, q.nodes = v.FSM.RingChange().Mixed, ringMembers(v, v.FSM.Nodes())
 	q.copies = min(v.FSM.Settings().Copies, countStorageNodes(q.nodes))
 	coding, err := v.FSM.UsesCoding()
@@ -34,33 +34,41 @@ func requestedRing(v *localview.View) (q ringRequest, next *storage.Ring, err er
 
 func countStorageNodes(nodes []storage.RingNode) (count int) {
 	for _, n := range nodes {
-		count += boolToInt(n.Capacity > 0)
+		if n.Capacity > 0 {
+			count++
+		}
 	}
 	return count
 }
 
-// needsRing reports whether a ring can be computed, and would differ from the current one.
-func (q ringRequest) needsRing() bool {
+// NeedsRing reports whether a ring can be computed, and would differ from the current one.
+func (q RingRequest) NeedsRing() bool {
 	switch {
 	case q.copies <= 0:
 		return false
-	case q.cur == nil, q.mixed, q.cur.R != q.copies, !sameRingMembers(q.cur.Nodes, q.nodes):
+	case q.Current == nil, q.mixed, q.Current.R != q.copies, !sameRingMembers(q.Current.Nodes, q.nodes):
 		return true
 	case q.parity > 0:
-		return !q.cur.HasShardPlaces() || !layout.KeepsShardLimits(q.cur, q.parity)
+		return !q.Current.HasShardPlaces() || !layout.KeepsShardLimits(q.Current, q.parity)
 	}
-	return q.cur.HasShardPlaces()
+	return q.Current.HasShardPlaces()
 }
 
 // equals reports whether two requests that have a current ring give the same result.
-func (q ringRequest) equals(o ringRequest) bool {
-	return q.cur.Version == o.cur.Version && q.copies == o.copies && q.parity == o.parity && sameRingMembers(q.nodes, o.nodes)
+func (q RingRequest) equals(o RingRequest) bool {
+	return q.Current.Version == o.Current.Version && q.copies == o.copies && q.parity == o.parity && sameRingMembers(q.nodes, o.nodes)
 }
 
-func (q ringRequest) compute() (*storage.Ring, error) {
-	ring, err := layout.ComputeRing(q.cur, q.nodes, q.copies)
+// IsMetBy reports whether a ring has the requested members and replication factor.
+func (q RingRequest) IsMetBy(ring *storage.Ring) bool {
+	return sameRingMembers(ring.Nodes, q.nodes) && ring.R == q.copies
+}
+
+// Compute returns the requested ring.
+func (q RingRequest) Compute() (*storage.Ring, error) {
+	ring, err := layout.ComputeRing(q.Current, q.nodes, q.copies)
 	if err == nil && q.parity > 0 {
-		layout.PlaceShards(q.cur, &ring, q.parity)
+		layout.PlaceShards(q.Current, &ring, q.parity)
 	}
 	return &ring, err
 }
@@ -68,35 +76,35 @@ func (q ringRequest) compute() (*storage.Ring, error) {
 // proposeRing proposes a new hash ring when the cluster's members differ from those in the current ring, or when places
 // for shards are needed or no longer needed. It proposes none while an earlier ring change is still in progress, or
 // while the [ringGuard] holds it.
-func (l *leaderLoop) proposeRing(ctx context.Context, raft *cluster.Raft) error {
+func (l *Loops) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	var verdict ringVerdict
 	defer func() { l.reportHeldRing(verdict.held) }()
-	q, next, err := requestedRing(l.view)
+	q, next, err := RequestedRing(l.view)
 	switch {
 	case err != nil:
 		return err
 	case next != nil:
 		return l.superviseRingChange(ctx, next, q.nodes, q.parity > 0)
-	case l.view.FSM.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.needsRing():
+	case l.view.FSM.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.NeedsRing():
 		return nil
-	case q.cur != nil:
+	case q.Current != nil:
 		verdict, err = l.guard.decide(ctx, q)
 	case localview.AllServersAreMembers(l.view.FSM.Nodes(), raft.Servers()) && l.view.FSM.HasAllSettings(): // the first ring waits for both
-		verdict.ring, err = q.compute()
+		verdict.ring, err = q.Compute()
 	}
 	if err != nil || verdict.ring == nil {
 		return err
 	}
 	set := meta.SetRing{Ring: *verdict.ring}
-	if q.cur != nil {
-		set.From = q.cur.Version
-		l.view.Logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.cur, &set.Ring))
+	if q.Current != nil {
+		set.From = q.Current.Version
+		l.view.Logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.Current, &set.Ring))
 	}
 	return l.state.RunCommand(ctx, set)
 }
 
 // reportHeldRing puts the reason for which a ring is held, or "", into this node's status, and logs when a hold begins.
-func (l *leaderLoop) reportHeldRing(why string) {
+func (l *Loops) reportHeldRing(why string) {
 	begins := l.reporter.SetRingHeld(why)
 	if begins {
 		l.view.Logger.Warn("rebalance held", "why", why)
@@ -105,7 +113,7 @@ func (l *leaderLoop) reportHeldRing(why string) {
 
 // superviseRingChange cancels the change to the ring `next` if that no longer fits the members `nodes`, and finishes it if
 // nothing has to move.
-func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode, coding bool) error {
+func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode, coding bool) error {
 	isNew := func(n storage.RingNode) bool {
 		return n.Capacity > 0 && !slices.ContainsFunc(next.Nodes, n.IsSame) && !l.guard.hasLeftOut(n, next)
 	}
@@ -128,7 +136,7 @@ func (l *leaderLoop) superviseRingChange(ctx context.Context, next *storage.Ring
 
 // awaitsSuccessor reports whether a dead member's replacement has yet to become a member. A ring without either of them
 // would make the others rebuild the dead member's shards, and perhaps decode all content.
-func (l *leaderLoop) awaitsSuccessor() bool {
+func (l *Loops) awaitsSuccessor() bool {
 	for _, successor := range l.view.FSM.Replacements() {
 		if !l.view.IsMember(successor) {
 			return true
