@@ -76,8 +76,8 @@ func (n *Node) startWorkLoops(raft *cluster.Raft) {
 	if n.cfg.Init.isSet() {
 		n.wg.Go(func() { n.initFromOptions(n.ctx) })
 	}
-	n.wg.Go(func() { n.drives.run(n.ctx) })
-	n.wg.Go(func() { n.recordDriveEvents(n.ctx) })
+	n.wg.Go(func() { n.drives.Run(n.ctx) })
+	n.wg.Go(func() { n.drives.RecordEvents(n.ctx) })
 	n.wg.Go(func() { n.replicas.Run(n.ctx) })
 	n.wg.Go(func() { n.runGarbageCollection(n.ctx) })
 	n.wg.Go(func() { n.runCoder(n.ctx) })

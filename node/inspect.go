@@ -213,3 +213,16 @@ func (n *Node) Holdings(ctx context.Context) (Holdings, error) {
 		after = &cids[len(cids)-1]
 	}
 }
+
+// Drives returns the state of the node's drives. It causes no I/O on them.
+func (n *Node) Drives() []storage.DriveStatus { return n.reporter.Drives() }
+
+// ProbeDrives tests all drives now, which wakes idle ones. The node then knows of drives that were
+// removed, exchanged or added while it had no reason to access them.
+func (n *Node) ProbeDrives(ctx context.Context) {
+	n.drives.Probe(ctx)
+}
+
+// RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If
+// the drive is out of service, the node stops expecting it.
+func (n *Node) RemoveDrive(path string) error { return n.store.RemoveDrive(path) }

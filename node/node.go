@@ -21,6 +21,7 @@
 //   - membership: founding, joining, and the node's own record
 //   - backupschedule: scheduled backups
 //   - monitor: status, health and readiness
+//   - drivemanager: attaching and testing the node's drives
 //   - membermanager: how the leader admits, promotes, replaces and removes members
 //   - leader: the loops that work only on the leader
 package node
@@ -52,6 +53,7 @@ import (
 	"ringbin/node/internal/backupschedule"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
+	"ringbin/node/internal/drivemanager"
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/floor"
 	"ringbin/node/internal/keyring"
@@ -98,7 +100,6 @@ type Node struct {
 	store     *blob.Store
 	owner     *replica.Owner
 	replicas  *replica.Replicator
-	drives    *driveManager
 
 	driveChanges watch.List // notified when the state of a drive may have changed
 
@@ -129,6 +130,7 @@ type Node struct {
 	reporter    *monitor.Reporter
 	digest      *accounts.DigestSender
 	monitor     *monitor.Monitor
+	drives      *drivemanager.Manager
 	manager     *membermanager.Manager
 	leader      *leader.Loops
 
@@ -389,7 +391,6 @@ func (n *Node) buildReplication() {
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
-	n.drives = newDriveManager(n.view, n.store, n.replicas, n.cfg.DriveCheckEvery)
 }
 
 // openService creates the Service that the HTTP APIs call.
@@ -458,6 +459,17 @@ func (n *Node) buildBackgroundLoops() {
 		Store:      n.store,
 		LogWrites:  &n.logWrites,
 		Faults:     n.faults,
+	})
+
+	n.drives = drivemanager.New(drivemanager.Options{
+		View:       n.view,
+		Store:      n.store,
+		Replicas:   n.replicas,
+		State:      n.state,
+		Reads:      n.reads,
+		Monitor:    n.monitor,
+		Changes:    &n.driveChanges,
+		CheckEvery: n.cfg.DriveCheckEvery,
 	})
 
 	n.manager = membermanager.New(membermanager.Options{
