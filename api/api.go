@@ -271,7 +271,7 @@ func adminRoutes(s *node.Service, api http.Handler) http.Handler {
 	for path, h := range healthRoutes(s, fullHealthReport) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Get("test_drives") == "true" { // only on this port, because it wakes the drives
-				s.MeasureMargin(r.Context())
+				s.Operations.MeasureMargin(r.Context())
 			}
 			_ = h(w, r)
 		})

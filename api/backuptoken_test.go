@@ -31,7 +31,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 	if a := request(t, http.MethodPost, d.base+"/api/content", content, "Authorization", "Bearer "+d.keys["hashbin"], "X-Content-Hash", cid, "X-Retention-Days", "30"); a.status >= http.StatusBadRequest {
 		t.Fatal(a.status, a.body)
 	}
-	status, err := d.n.Service().ClusterStatus(t.Context(), accounts.Caller{Operator: true})
+	status, err := d.n.Service().Operations.ClusterStatus(t.Context(), accounts.Caller{Operator: true})
 	if err != nil {
 		t.Fatal(err)
 	}

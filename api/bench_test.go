@@ -70,7 +70,7 @@ func (bd *benched) fill(ctx context.Context, b *testing.B, s *node.Service) {
 	b.Helper()
 	operator := accounts.Caller{Operator: true}
 	rate := int64(benchRate)
-	if _, err := s.SetSettings(ctx, operator, meta.SettingsPatch{RateKeyPerMinute: &rate, RateIPPerMinute: &rate}); err != nil {
+	if _, err := s.Operations.SetSettings(ctx, operator, meta.SettingsPatch{RateKeyPerMinute: &rate, RateIPPerMinute: &rate}); err != nil {
 		b.Fatal(err)
 	}
 	account, _, err := s.Accounts.CreateAccount(ctx, operator, accounts.NewAccount{Email: "a@example.org", Name: "A", BalanceCents: 1 << 40}, nil)

@@ -58,7 +58,7 @@ func (h *history) record(r *http.Request, rec *web.Record, status int) {
 	default:
 		text = request
 	}
-	h.s.RecordOperatorChange(r.Context(), text)
+	h.s.Operations.RecordOperatorChange(r.Context(), text)
 }
 
 func (h *history) isBulkDue(change string) bool {

@@ -18,7 +18,7 @@ func TestHistoryHasEveryWriteOfTheOperator(t *testing.T) {
 	t.Parallel()
 	o := newAuditedOffice(t)
 	changes := func() (texts []string) {
-		page, err := o.n.Service().Events(t.Context(), accounts.Caller{Operator: true}, 100, "")
+		page, err := o.n.Service().Operations.Events(t.Context(), accounts.Caller{Operator: true}, 100, "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -41,7 +41,7 @@ func (c *tenants) admitRequest(r *http.Request) (with *http.Request, leave func(
 		}
 	}
 	if !c.isForOperators(r) {
-		if err := c.s.CheckNotHandedOver(r.Context()); err != nil {
+		if err := c.s.Operations.CheckNotHandedOver(r.Context()); err != nil {
 			return r, nil, err
 		}
 	}

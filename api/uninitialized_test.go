@@ -13,7 +13,7 @@ import (
 func initPublic(t *testing.T, n *node.Node) {
 	t.Helper()
 	first := accounts.FirstAccount{Public: true}.WithRandomKeys()
-	if _, err := n.Service().Init(t.Context(), accounts.Caller{Operator: true}, first); err != nil {
+	if _, err := n.Service().Operations.Init(t.Context(), accounts.Caller{Operator: true}, first); err != nil {
 		t.Fatal(err)
 	}
 }

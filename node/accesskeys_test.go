@@ -18,6 +18,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/bins"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
@@ -211,7 +212,7 @@ func TestSealedKeysOutliveASecret(t *testing.T) {
 	r := rigOf(t, n)
 	want := []accounts.AccessKey{must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{meta.ScopeRead}))(t)}
 	s3 := newObjectKey(t, r)
-	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", "https://example.org", "the token", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+	if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", "https://example.org", "the token", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	stop(n)
@@ -257,7 +258,7 @@ func TestSealedKeysOutliveASecret(t *testing.T) {
 type backupOf struct{ r *binRig }
 
 func (b backupOf) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
-	s, err := b.r.s(0).Snapshot(ctx, b.r.op)
+	s, err := b.r.s(0).Operations.Snapshot(ctx, b.r.op)
 	if err != nil {
 		return nil, "", err
 	}
@@ -267,7 +268,7 @@ func (b backupOf) Snapshot(ctx context.Context) (io.ReadCloser, string, error) {
 }
 
 func (b backupOf) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
-	return b.r.s(0).StoredBlob(ctx, b.r.op, cid)
+	return b.r.s(0).Operations.StoredBlob(ctx, b.r.op, cid)
 }
 
 // TestSealedKeysOutliveARestore restores a cluster from a backup, and another one

@@ -19,8 +19,7 @@ func (n *Node) startBackgroundLoops() {
 
 	// These work only for requests.
 	n.wg.Go(func() { n.service.Requests.Run(n.ctx) })
-	n.wg.Go(func() { n.service.snapshots.run(n.ctx) })
-	n.wg.Go(func() { n.service.stored.run(n.ctx) })
+	n.wg.Go(func() { n.service.Operations.Run(n.ctx) })
 
 	n.wg.Go(func() {
 		if !n.becomeMember(raft) {

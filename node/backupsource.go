@@ -24,7 +24,7 @@ var backupCaller = accounts.Caller{Backups: true}
 
 // ownSource is the backup.Source that reads metadata and blobs through this node's own Service.
 type ownSource struct {
-	s    *Service
+	s    *Service      // its Operations are built later, and before any backup begins
 	full func() string // see Node.Full
 }
 
@@ -42,7 +42,7 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 	if full := o.full(); full != "" {
 		return nil, "", errors.New("the leader has too little free space for a copy of the metadata: " + full)
 	}
-	snapshot, err := o.s.Snapshot(ctx, backupCaller)
+	snapshot, err := o.s.Operations.Snapshot(ctx, backupCaller)
 	if err != nil {
 		return nil, "", err
 	}
@@ -63,7 +63,7 @@ func (o ownSource) Snapshot(ctx context.Context) (io.ReadCloser, string, error) 
 // Blob implements backup.Source. It retries for a few seconds, in case the nodes with the blob are restarting.
 func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error) {
 	for try := 1; ; try++ {
-		content, err := o.s.StoredBlob(ctx, backupCaller, cid)
+		content, err := o.s.Operations.StoredBlob(ctx, backupCaller, cid)
 		switch {
 		case err == nil:
 			return content, nil
@@ -80,11 +80,11 @@ func (o ownSource) Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, er
 
 // Log implements feed.Source.
 func (o ownSource) Log(ctx context.Context, after feed.Position) (feed.Batch, error) {
-	return o.s.ReadFeed(ctx, backupCaller, after)
+	return o.s.Operations.ReadFeed(ctx, backupCaller, after)
 }
 
 // Report implements feed.Source.
 func (o ownSource) Report(ctx context.Context, p feed.Progress) error {
 	p.Level = uint64(o.s.n.fsm.KnownLevel())
-	return o.s.ReportProgress(ctx, backupCaller, p)
+	return o.s.Operations.ReportProgress(ctx, backupCaller, p)
 }

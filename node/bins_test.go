@@ -352,7 +352,7 @@ func TestBinRights(t *testing.T) {
 			}
 		}
 	}
-	if _, err := s.SetSettings(ctx, r.op, meta.SettingsPatch{JSONBin: &meta.JSONBinPatch{PublicUpdate: new(false)}}); err != nil {
+	if _, err := s.Operations.SetSettings(ctx, r.op, meta.SettingsPatch{JSONBin: &meta.JSONBinPatch{PublicUpdate: new(false)}}); err != nil {
 		t.Fatal(err)
 	}
 	public := r.bin(0, bins.NewBin{Record: []byte(`[1]`)})

@@ -62,13 +62,5 @@ func (n *Node) localBlobUses(cids []storage.CID) ([]storage.BlobUse, error) {
 			uses[i] = storage.BlobInRequest
 		}
 	}
-	return uses, n.service.snapshots.markUses(cids, uses)
-}
-
-// BlobUses tells another member which deleted blobs this node still needs.
-func (s rpcServer) BlobUses(ctx context.Context, cids []storage.CID) ([]storage.BlobUse, error) {
-	if err := s.n.requireMember(ctx); err != nil {
-		return nil, err
-	}
-	return s.n.localBlobUses(cids)
+	return uses, n.service.Operations.MarkBackupUses(cids, uses)
 }

@@ -42,7 +42,7 @@ func TestWhyABlobIsStillNeeded(t *testing.T) {
 	commitUpload(t, n, cid)
 	expect("before its deletion is applied", storage.BlobInRequest)
 
-	snapshot, err := n.service.Snapshot(t.Context(), backupCaller)
+	snapshot, err := n.service.Operations.Snapshot(t.Context(), backupCaller)
 	viewtest.Must(t, err)
 	snapshot.Close()
 	statetest.MustRun(t, n.state, meta.DeleteReference{Account: "a", CID: cid})

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/mail"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -235,7 +234,7 @@ func (c Config) validate() error {
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {
 		return bad("paste-base-url", "required with smtp-host: links in mails begin with it")
 	}
-	if c.PasteBaseURL != "" && !isURL(c.PasteBaseURL) {
+	if c.PasteBaseURL != "" && !addresses.IsBaseURL(c.PasteBaseURL) {
 		return bad("paste-base-url", "an absolute http or https URL without query")
 	}
 	if want := c.invalidDomainReason(); want != "" {
@@ -364,20 +363,6 @@ func hostOfURL(text string) string {
 		return ""
 	}
 	return strings.ToLower(u.Hostname())
-}
-
-// isURL reports whether text is an absolute http or https URL to which a path
-// can be appended. It searches the text for ? and #, because an empty query or
-// fragment leaves no text in the parsed URL.
-func isURL(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil && !strings.ContainsAny(text, "?# ")
-}
-
-// isEmailAddress reports whether text is a bare email address, without a display name.
-func isEmailAddress(text string) bool {
-	a, err := mail.ParseAddress(text)
-	return err == nil && a.Address == text
 }
 
 // domainMax is the maximum length of a domain name in bytes.

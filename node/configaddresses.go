@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+
+	"ringbin/node/internal/addresses"
 )
 
 // defaultRPCPort is the port of a Join entry that has none.
@@ -55,7 +57,7 @@ func (c Config) invalidAddressOption() (field, want string) {
 	if c.AdvertiseHost != "" && !isHost(c.AdvertiseHost) {
 		return "advertise-host", fmt.Sprintf("a host name or an IP address without scheme, brackets or port, not %q", c.AdvertiseHost)
 	}
-	if c.ContentBaseURL != "" && !isURL(c.ContentBaseURL) {
+	if c.ContentBaseURL != "" && !addresses.IsBaseURL(c.ContentBaseURL) {
 		return "content-base-url", "an absolute http or https URL without query"
 	}
 	return "", ""

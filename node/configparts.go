@@ -5,6 +5,7 @@ import (
 	"ringbin/node/internal/keyring"
 	"ringbin/node/internal/membership"
 	"ringbin/node/internal/monitor"
+	"ringbin/node/service/operations"
 )
 
 // The functions in this file give each part of a node the options that it needs.
@@ -55,5 +56,15 @@ func (c Config) forMonitor() monitor.Config {
 		SecretFiles:    c.secretFiles(),
 		S3:             c.S3,
 		S3Domain:       c.S3Domain,
+	}
+}
+
+func (c Config) forOperations() operations.Config {
+	return operations.Config{
+		PasteBaseURL: c.PasteBaseURL,
+		SMTPHost:     c.SMTP.Host,
+		OIDC:         c.OIDC,
+		ExtraScopes:  c.Init.ExtraScopes,
+		CORSOrigins:  c.Init.CORSOrigins,
 	}
 }

@@ -33,7 +33,7 @@ func (r *binRig) makeDigestDue() {
 		r.t.Fatal(err)
 	}
 	waitUntil(r.t, "the digest can be turned on", func() bool {
-		_, err := r.s(0).SetSettings(r.t.Context(), r.op, digestOn)
+		_, err := r.s(0).Operations.SetSettings(r.t.Context(), r.op, digestOn)
 		return err == nil
 	})
 }
@@ -41,7 +41,7 @@ func (r *binRig) makeDigestDue() {
 func TestDigestNeedsMailServer(t *testing.T) {
 	t.Parallel()
 	r := newBinRig(t, 1)
-	_, err := r.s(0).SetSettings(t.Context(), r.op, digestOn)
+	_, err := r.s(0).Operations.SetSettings(t.Context(), r.op, digestOn)
 	if storage.KindOf(err) != storage.KindConflict || !strings.Contains(err.Error(), "smtp-host") {
 		t.Errorf("got %v, want a refusal that names the option", err)
 	}
@@ -104,6 +104,6 @@ func TestRestoredClusterSendsNoDigest(t *testing.T) {
 		return slices.ContainsFunc(n.Service().Health().Reasons, func(r health.Reason) bool { return r.Code == health.CodeEventsPaused })
 	})
 
-	must(n.Service().ResumeEvents(ctx, accounts.Caller{Operator: true}))(t)
+	must(n.Service().Operations.ResumeEvents(ctx, accounts.Caller{Operator: true}))(t)
 	waitUntil(t, "the mail", func() bool { return node.SendDigests(ctx, n) == nil && len(server.Mails) == 1 })
 }

@@ -48,7 +48,7 @@ func TestWhenADriveIsReclaimed(t *testing.T) {
 		{name: "confirmed", confirm: true, reclaimed: true},
 		{name: "not protected", confirm: true},
 	} {
-		r, err := n.service.ReclaimDrive(t.Context(), accounts.Caller{Operator: true}, n.ID(), path, step.confirm)
+		r, err := n.service.Operations.ReclaimDrive(t.Context(), accounts.Caller{Operator: true}, n.ID(), path, step.confirm)
 		viewtest.Must(t, err)
 		protected := n.Drives()[0].ProtectedFor != ""
 		if r.Reclaimed != step.reclaimed || protected != step.protected {

@@ -13,6 +13,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/testenv"
 )
@@ -88,7 +89,7 @@ func TestEventsArrive(t *testing.T) {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+	if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", h.URL, "secret", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	k := newObjectKey(t, r)
@@ -135,7 +136,7 @@ func TestEventsArrive(t *testing.T) {
 	want = append(want, "s3:ObjectRemoved:Delete one/a 7 a+7")
 	waitUntil(t, "all events", h.has(func() bool { return len(h.got) >= len(want) }))
 	waitUntil(t, "no event waits", func() bool {
-		all, err := r.s(2).EventTargets(t.Context(), r.op)
+		all, err := r.s(2).Operations.EventTargets(t.Context(), r.op)
 		return err == nil && all[0].Waiting == 0
 	})
 	h.mu.Lock()
@@ -157,7 +158,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	add := func(name string, h *hook) meta.EventRule {
 		t.Helper()
 		h.has(func() bool { h.fails = false; return true })()
-		if err := r.s(0).SetEventTarget(t.Context(), r.op, name, h.URL, "secret", node.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+		if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, name, h.URL, "secret", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
 			t.Fatal(err)
 		}
 		return meta.EventRule{Webhook: name, Created: true}
@@ -186,7 +187,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 		return slices.ContainsFunc(r.s(0).Health().Reasons, func(r health.Reason) bool { return r.Code == health.CodeEventsPaused })
 	}
 	waitUntil(t, "the paused target in the health report", reported)
-	if names := must(r.s(0).ResumeEvents(t.Context(), r.op))(t); !slices.Equal(names, []string{"paused"}) {
+	if names := must(r.s(0).Operations.ResumeEvents(t.Context(), r.op))(t); !slices.Equal(names, []string{"paused"}) {
 		t.Errorf("resumed %q", names)
 	}
 	waitUntil(t, "both events at the resumed target", paused.has(func() bool { return len(paused.got) == 2 }))
@@ -269,7 +270,7 @@ func startTwoBuckets(t *testing.T, receiver http.HandlerFunc) (setOvertaking fun
 		return level == knows
 	})
 	setOvertaking = func(on *bool) {
-		if err := r.s(0).SetEventTarget(t.Context(), r.op, "thumbs", server.URL, "", node.EventTargetOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
+		if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", server.URL, "", operations.EventTargetOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 func reportThrough(t *testing.T, c *testcluster.Cluster, i int, p feed.Progress) error {
 	t.Helper()
 	p.Index, p.Reaches = 1, time.Now().UnixMilli()
-	return c.Node(i).Service().ReportProgress(t.Context(), accounts.Caller{Backups: true}, p)
+	return c.Node(i).Service().Operations.ReportProgress(t.Context(), accounts.Caller{Backups: true}, p)
 }
 
 func TestOldFollowerHoldsLevel(t *testing.T) {
@@ -57,7 +57,7 @@ func TestOldFollowerHoldsLevel(t *testing.T) {
 		wantHeld("continuous backup /backup (no report since the restart")
 
 		report(standby)
-		if err := c.Node(0).Service().RemoveFollower(t.Context(), accounts.Caller{Operator: true}, "/backup"); err != nil {
+		if err := c.Node(0).Service().Operations.RemoveFollower(t.Context(), accounts.Caller{Operator: true}, "/backup"); err != nil {
 			t.Fatal(err)
 		}
 		wantHeld(`standby b (older version: upgrade it, or stop it and run "ringbin backup unfollow b")`)
@@ -87,7 +87,7 @@ func TestStandbysCannotShareAName(t *testing.T) {
 			t.Fatalf("the second standby's report: %v", err)
 		}
 		c.WaitFor("the clash at another node", showsClash)
-		if _, err := c.Node(2).Service().BeginHandover(t.Context(), accounts.Caller{Operator: true}, "b", false); storage.KindOf(err) != storage.KindConflict {
+		if _, err := c.Node(2).Service().Operations.BeginHandover(t.Context(), accounts.Caller{Operator: true}, "b", false); storage.KindOf(err) != storage.KindConflict {
 			t.Fatalf("a handover to the shared name: %v", err)
 		}
 

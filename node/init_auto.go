@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -26,34 +27,34 @@ var errNoRing = errors.New("the cluster has not formed yet")
 func (c InitConfig) generatesKeys() bool { return c.Auto && c.AccessKey == "" && c.Secret == "" }
 
 // applyInitOptions makes one attempt to create the first account.
-func (n *Node) applyInitOptions(ctx context.Context) (Initialized, error) {
+func (n *Node) applyInitOptions(ctx context.Context) (operations.Initialized, error) {
 	operator, first := accounts.Caller{Operator: true}, n.cfg.Init.account()
 	if !n.cfg.Init.generatesKeys() {
-		return n.service.Init(ctx, operator, first)
+		return n.service.Operations.Init(ctx, operator, first)
 	}
 
 	if ring, _ := n.fsm.Ring(); ring == nil {
-		return Initialized{}, errNoRing
+		return operations.Initialized{}, errNoRing
 	}
 	known, err := n.fsm.InitState()
 	if err != nil {
-		return Initialized{}, err
+		return operations.Initialized{}, err
 	}
 
 	lacksBucket := slices.ContainsFunc(n.cfg.Init.Buckets, func(name string) bool { return !n.service.Objects.Knows(name) })
 	if known.Account != "" && !lacksBucket {
-		return Initialized{InitResult: meta.InitResult{Account: known.Account, Repeated: true}}, nil
+		return operations.Initialized{InitResult: meta.InitResult{Account: known.Account, Repeated: true}}, nil
 	}
 	if !known.New {
-		return Initialized{}, &storage.Error{Op: "node.applyInitOptions", Kind: storage.KindConflict, Code: errcode.AlreadyInitialized}
+		return operations.Initialized{}, &storage.Error{Op: "node.applyInitOptions", Kind: storage.KindConflict, Code: errcode.AlreadyInitialized}
 	}
 
 	first, err = n.withSavedKeys(first)
 	if err != nil {
 		n.faults.RecordFatal("can't prepare the keys of the first account", err)
-		return Initialized{}, err
+		return operations.Initialized{}, err
 	}
-	return n.service.Init(ctx, operator, first)
+	return n.service.Operations.Init(ctx, operator, first)
 }
 
 // withSavedKeys adds the keys of the keys file, which it creates if necessary. The file is durable before the account

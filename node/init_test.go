@@ -74,10 +74,10 @@ func TestInitWithAMailServerIsPrivate(t *testing.T) {
 		c.PasteBaseURL, c.SMTP = "https://a.example/", node.SMTPConfig{Host: "127.0.0.1", From: "ringbin@a.example", TLS: "starttls"}
 	})[0]
 	first := accounts.FirstAccount{}.WithRandomKeys()
-	if _, err := n.Service().Init(t.Context(), accounts.Caller{}, first); err == nil {
+	if _, err := n.Service().Operations.Init(t.Context(), accounts.Caller{}, first); err == nil {
 		t.Fatal("an anonymous caller initialized the cluster")
 	}
-	done := must(n.Service().Init(t.Context(), accounts.Caller{Operator: true}, first))(t)
+	done := must(n.Service().Operations.Init(t.Context(), accounts.Caller{Operator: true}, first))(t)
 	if len(done.Warnings) != 0 || !n.Service().Accounts.IsPrivateServer() {
 		t.Errorf("the warnings are %q, or the server is not private", done.Warnings)
 	}

@@ -210,10 +210,10 @@ func TestKeyJoinsAccount(t *testing.T) {
 func TestMailedKeysNeedLevel8(t *testing.T) {
 	t.Parallel()
 	r := openWith(t, func(c *node.Config) { c.Level = new(meta.Level7) })
-	_, err := r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("mail")}})
+	_, err := r.s.Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("mail")}})
 	code(t, "mail", err, errcode.UpgradeUnfinished)
-	_, err = r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("off")}})
+	_, err = r.s.Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: new("off")}})
 	code(t, "off", err, "invalid_parameter")
 
-	must(r.s.Init(t.Context(), r.op, accounts.FirstAccount{Public: true}.WithRandomKeys()))(t)
+	must(r.s.Operations.Init(t.Context(), r.op, accounts.FirstAccount{Public: true}.WithRandomKeys()))(t)
 }

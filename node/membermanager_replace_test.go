@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -23,7 +24,7 @@ func TestInterruptedJoinStillReplaces(t *testing.T) {
 		c := testcluster.Start(t, 3, testcluster.Options{Later: 1})
 		dead := string(c.ID(2))
 		isMember := func() bool {
-			return slices.ContainsFunc(c.Status(0).Nodes, func(m node.MemberStatus) bool { return m.ID == dead })
+			return slices.ContainsFunc(c.Status(0).Nodes, func(m operations.MemberStatus) bool { return m.ID == dead })
 		}
 		c.Lose(2)
 		leader := c.Node(c.WaitLeader())

@@ -66,6 +66,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
+	"ringbin/node/service/operations"
 	"ringbin/node/service/spool"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -139,7 +140,6 @@ type Node struct {
 	certs    *httpserver.Certificate // nil without TLS on the public port
 	public   *drain.Server
 	admin    *drain.Server
-	last     lastService
 
 	ctx          context.Context // the lifetime of the node's own goroutines
 	stop         context.CancelCauseFunc
@@ -231,6 +231,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 		return err
 	}
 	n.buildBackgroundLoops()
+	n.buildOperations()
 	n.serveRPC()
 	<-probed
 	if err := n.addresses.MarkInConsensus(ctx); err != nil {
@@ -498,6 +499,29 @@ func (n *Node) buildBackgroundLoops() {
 	})
 }
 
+// buildOperations completes the Service with the operator's operations, which use nearly all other parts.
+func (n *Node) buildOperations() {
+	n.service.Operations = operations.New(operations.Options{
+		View:     n.view,
+		Config:   n.cfg.forOperations(),
+		State:    n.state,
+		Reads:    n.reads,
+		Clock:    n.clock,
+		Peers:    n.peers,
+		Trust:    n.trust,
+		Keys:     n.keys,
+		Store:    n.store,
+		Replicas: n.replicas,
+		Drives:   n.drives,
+		Backups:  n.backups,
+		Reporter: n.reporter,
+		Monitor:  n.monitor,
+		Manager:  n.manager,
+		Accounts: n.service.Accounts,
+		Content:  n.service.Content,
+	})
+}
+
 // serveRPC starts serving the requests of other nodes. Every part that they call must exist.
 func (n *Node) serveRPC() {
 	n.mux = cluster.NewMux(n.listeners.RPC, n.identity, n.logger)
@@ -542,6 +566,13 @@ func (n *Node) handlePanic(value any, stack []byte) {
 		n.faults.RecordFatal("a database panicked", fmt.Errorf("%v", value))
 	}
 }
+
+// ErrLeft is sent on [Node.Failed] when the node has left the cluster on request. It is not a
+// failure: the node has nothing more to do.
+var ErrLeft = membership.ErrLeft
+
+// ErrRemoved means that other members have removed this node from the cluster. The error on [Node.Failed] wraps it.
+var ErrRemoved = membership.ErrRemoved
 
 // Failed returns a channel that yields one error: the fault after which the node must stop
 // (invariant I16), an error that wraps [ErrRemoved], or [ErrLeft]. If the error wraps [ErrReopen], the

@@ -305,7 +305,7 @@ func TestNoteLimits(t *testing.T) {
 	r := newNoteRig(t, 1)
 	ctx, s, owner := t.Context(), r.s(0), r.as(0, r.owner)
 	limit := int64(1000)
-	must(s.SetSettings(ctx, r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{ContentMaxBytes: &limit}}))(t)
+	must(s.Operations.SetSettings(ctx, r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{ContentMaxBytes: &limit}}))(t)
 	for _, burn := range []bool{false, true} {
 		n := r.note(0, notes.NewNote{Content: make([]byte, limit), Burn: burn})
 		_, err := s.Notes.CreateNote(ctx, owner, notes.NewNote{Content: make([]byte, limit+1), Burn: burn})
@@ -317,7 +317,7 @@ func TestNoteLimits(t *testing.T) {
 		t.Errorf("a body of %d", got)
 	}
 	contentMax := int64(64 << 20)
-	must(s.SetSettings(ctx, r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{ContentMaxBytes: &contentMax}}))(t)
+	must(s.Operations.SetSettings(ctx, r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{ContentMaxBytes: &contentMax}}))(t)
 	var releases []func()
 	for range 2 {
 		releases = append(releases, must(s.Notes.ReserveMemory(ctx, -1))(t))

@@ -216,7 +216,7 @@ func (m *objectModel) check(key string) {
 
 func setEncryption(t *testing.T, s *node.Service, to meta.EncryptionSetting) {
 	t.Helper()
-	must(s.SetSettings(t.Context(), accounts.Caller{Operator: true}, meta.SettingsPatch{S3: &meta.S3Patch{Encryption: &to}}))(t)
+	must(s.Operations.SetSettings(t.Context(), accounts.Caller{Operator: true}, meta.SettingsPatch{S3: &meta.S3Patch{Encryption: &to}}))(t)
 }
 
 // TestObjectModel writes, copies and reads objects in all modes of encryption, through three nodes.

@@ -478,7 +478,7 @@ func TestObjectsExpire(t *testing.T) {
 	if o.Rule != "old logs" || o.Expires%day != 0 || o.Expires <= o.Modified+2*day || o.Expires > o.Modified+3*day {
 		t.Errorf("%+v", o)
 	}
-	must(s.SetSettings(t.Context(), r.op, meta.SettingsPatch{ClockProofSeconds: new(int64(1))}))(t)
+	must(s.Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{ClockProofSeconds: new(int64(1))}))(t)
 	r.onto(clock, 3*24*time.Hour)
 	for i := range 3 {
 		s := r.s(i)

@@ -88,7 +88,7 @@ func (r *pasteRig) paste(t *testing.T, c accounts.Caller, content string, privat
 
 func (r *pasteRig) set(t *testing.T, p meta.Paste69Patch) {
 	t.Helper()
-	if _, err := r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &p}); err != nil {
+	if _, err := r.s.Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{Paste69: &p}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -317,7 +317,7 @@ func TestPasteExpires(t *testing.T) {
 
 func applied(t *testing.T, r *pasteRig) uint64 {
 	t.Helper()
-	s, err := r.s.ClusterStatus(t.Context(), r.op)
+	s, err := r.s.Operations.ClusterStatus(t.Context(), r.op)
 	if err != nil {
 		t.Fatal(err)
 	}

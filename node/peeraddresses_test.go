@@ -38,7 +38,7 @@ func TestRemovedNodeIsNoPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the other node is removed", func() bool {
-		err := nodes[0].Service().RemoveNode(t.Context(), accounts.Caller{Operator: true}, nodes[1].ID())
+		err := nodes[0].Service().Operations.RemoveNode(t.Context(), accounts.Caller{Operator: true}, nodes[1].ID())
 		return err == nil || storage.KindOf(err) == storage.KindNotFound
 	})
 	waitUntil(t, "only one node is in node.json", func() bool { return peers() == 1 })

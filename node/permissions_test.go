@@ -35,7 +35,7 @@ func callWith(function any, values ...any) error {
 
 func TestWhoMayOperateTheCluster(t *testing.T) {
 	t.Parallel()
-	s := openReady(t).service
+	s := openReady(t).service.Operations
 	forBackups := map[string]any{
 		"RecordBackup":     s.RecordBackup,
 		"ReadFeed":         s.ReadFeed,

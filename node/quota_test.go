@@ -36,7 +36,7 @@ func TestFullQuotaStoresNothing(t *testing.T) {
 	small, big := []byte(strings.Repeat("s", 1000)), []byte(strings.Repeat("b", 4000))
 	cid := storage.SumCID(big)
 	bin, token := r.bins(t), r.a
-	if _, err := s.SetSettings(ctx, r.op, meta.SettingsPatch{
+	if _, err := s.Operations.SetSettings(ctx, r.op, meta.SettingsPatch{
 		AnonymousQuotaBytes: new(int64(3000)), FreeQuotaBytes: new(int64(3000)), PriceCentsPerGiB: new(int64(0)),
 	}); err != nil {
 		t.Fatal(err)
@@ -136,7 +136,7 @@ func (r *pasteRig) bins(t *testing.T) accounts.Caller {
 func TestAddressHasDailyBytes(t *testing.T) {
 	t.Parallel()
 	r := openPasteRig(t)
-	if _, err := r.s.SetSettings(t.Context(), r.op, meta.SettingsPatch{AnonymousDailyBytes: new(int64(5000))}); err != nil {
+	if _, err := r.s.Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{AnonymousDailyBytes: new(int64(5000))}); err != nil {
 		t.Fatal(err)
 	}
 	paste := func(c accounts.Caller, from, seed string) error {

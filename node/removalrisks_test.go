@@ -10,57 +10,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/node/internal/membermanager"
-	"ringbin/node/internal/partstest"
-	"ringbin/node/internal/statetest"
 	"ringbin/node/internal/viewtest"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/drive"
-	"ringbin/storage/meta"
 	"ringbin/testcluster/wait"
 )
-
-// No owner of a shard responds in this test.
-func TestRemovalOfNeededShardsNeedsForce(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct {
-		id                 storage.NodeID
-		coded, force, want bool
-	}{
-		"nothing is coded":      {id: "a", want: true},
-		"its shards are needed": {id: "a", coded: true},
-		"forced":                {id: "a", coded: true, force: true, want: true},
-		"it has no shards":      {id: "idle", coded: true, want: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := partstest.New(t)
-			p.Elect(t)
-			statetest.MustRun(t, p.State, meta.RaiseLevel{Level: meta.LevelNewest})
-			statetest.MustRun(t, p.State, meta.PutNode{Node: p.Membership.OwnMemberRecord()})
-			p.Reads.MarkTermStarted(p.Raft.Term())
-			viewtest.PutMember(t, p.State, meta.Node{ID: "idle"})
-			viewtest.AddShardOwners(t, p.State, c.coded)
-
-			manager := membermanager.New(membermanager.Options{
-				View: p.View, Peers: p.Addresses.Peers(), State: p.State, Proposer: p.Proposer, Reads: p.Reads,
-				Reporter: p.Reporter, Monitor: p.Monitor,
-			})
-			s := &Service{n: &Node{view: p.View, reads: p.Reads, monitor: p.Monitor, manager: manager}, logger: p.View.Logger}
-			remove := s.RemoveNode
-			if c.force {
-				remove = s.ForceRemoveNode
-			}
-
-			err := remove(t.Context(), accounts.Caller{Operator: true}, c.id)
-			refused := storage.KindOf(err) == storage.KindConflict
-			if p.View.WasRemoved(c.id) != c.want || refused == c.want {
-				t.Errorf("removed: %t, %v", p.View.WasRemoved(c.id), err)
-			}
-		})
-	}
-}
 
 func TestCloneRemovalRisk(t *testing.T) {
 	t.Parallel()
@@ -69,7 +25,7 @@ func TestCloneRemovalRisk(t *testing.T) {
 	viewtest.Must(t, err)
 	n := openReady(t, original, clone)
 	wait.For(t, partsTimeout, "the drive", func() bool {
-		d, _ := DriveAt(n.Drives(), original)
+		d, _ := operations.DriveAt(n.Drives(), original)
 		return d.State.InService()
 	})
 	data := driveBlob()
@@ -83,15 +39,15 @@ func TestCloneRemovalRisk(t *testing.T) {
 	viewtest.Must(t, os.WriteFile(filepath.Join(clone, drive.MarkerFile), text, 0o600))
 	wait.For(t, partsTimeout, "the clone", func() bool {
 		n.ProbeDrives(t.Context())
-		d, _ := DriveAt(n.Drives(), clone)
+		d, _ := operations.DriveAt(n.Drives(), clone)
 		return d.Conflict == storage.ConflictClone
 	})
 
-	if risk := n.cloneRemovalRisk(t.Context(), clone); risk != "" {
-		t.Errorf("the original has all blobs: %q", risk)
+	if only, err := n.store.CountBlobsOnlyOnClone(t.Context(), clone); only != 0 || err != nil {
+		t.Errorf("the original has all blobs: %d, %v", only, err)
 	}
-	if risk := n.cloneRemovalRisk(t.Context(), t.TempDir()); !strings.Contains(risk, "could not be checked") {
-		t.Errorf("an unreadable clone: %q", risk)
+	if only, err := n.store.CountBlobsOnlyOnClone(t.Context(), t.TempDir()); err == nil {
+		t.Errorf("an unreadable clone: %d blobs, and no error", only)
 	}
 
 	files, err := filepath.Glob(filepath.Join(blobs, "??", "*"))
@@ -99,8 +55,24 @@ func TestCloneRemovalRisk(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	viewtest.Must(t, os.Remove(files[0]))
-	_, err = n.service.RemoveDrive(t.Context(), accounts.Caller{Operator: true}, n.ID(), clone, false)
+	_, err = n.service.Operations.RemoveDrive(t.Context(), accounts.Caller{Operator: true}, n.ID(), clone, false)
 	if storage.KindOf(err) != storage.KindConflict || !strings.Contains(err.Error(), "other drives lack") {
 		t.Errorf("the original lacks a blob: %v", err)
 	}
+}
+
+func TestMissingDriveIsRemovedOnlyByForce(t *testing.T) {
+	t.Parallel()
+	n, path := openWithProtectedDrive(t)
+	commitUpload(t, n, storage.SumCID(driveBlob()))
+	viewtest.Must(t, os.Remove(filepath.Join(path, drive.MarkerFile)))
+	n.ProbeDrives(t.Context())
+
+	operator := accounts.Caller{Operator: true}
+	_, err := n.service.Operations.RemoveDrive(t.Context(), operator, n.ID(), path, false)
+	if storage.KindOf(err) != storage.KindConflict || !strings.Contains(err.Error(), "--force") {
+		t.Errorf("without force: %v", err)
+	}
+	_, err = n.service.Operations.RemoveDrive(t.Context(), operator, n.ID(), path, true)
+	viewtest.Must(t, err)
 }

@@ -29,7 +29,7 @@ func TestOldRequestsAreNotShown(t *testing.T) {
 		days int64
 		want int
 	}{{2, 1}, {1, 0}, {2, 1}} {
-		must(r.s(0).SetSettings(t.Context(), r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{LogRetentionDays: &kept.days}}))(t)
+		must(r.s(0).Operations.SetSettings(t.Context(), r.op, meta.SettingsPatch{PasteWizard: &meta.PasteWizardPatch{LogRetentionDays: &kept.days}}))(t)
 		if got := shown(); got != kept.want {
 			t.Errorf("kept for %d days: %d entries are shown, want %d", kept.days, got, kept.want)
 		}

@@ -17,7 +17,7 @@ import (
 
 func (r *binRig) limits(p meta.JSONBinPatch) {
 	r.t.Helper()
-	must(r.s(0).SetSettings(r.t.Context(), r.op, meta.SettingsPatch{JSONBin: &p}))(r.t)
+	must(r.s(0).Operations.SetSettings(r.t.Context(), r.op, meta.SettingsPatch{JSONBin: &p}))(r.t)
 	for i := range r.nodes {
 		must(r.s(i).Bins.Collections(r.t.Context(), r.caller(i)))(r.t) // a strong read: the setting is known there
 	}

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
+	"ringbin/node/backup"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -238,4 +239,73 @@ func (s rpcServer) RecordWithdrawal(ctx context.Context, index uint64) (bool, er
 	}
 	s.n.withdrawals.Record(index)
 	return true, nil
+}
+
+// CheckDrives tests this node's drives for a member that measures the margin of coded content. It reports false if files
+// have vanished, and the node does not know yet which.
+func (s rpcServer) CheckDrives(ctx context.Context) (bool, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return false, err
+	}
+	s.n.store.CheckDrives()
+	return s.n.store.SampleShards(), nil
+}
+
+// ProbeDrives tests this node's drives for the member that received the operator's request.
+func (s rpcServer) ProbeDrives(ctx context.Context) (bool, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return false, err
+	}
+	s.n.drives.Probe(ctx)
+	return true, nil
+}
+
+// ReclaimDrive reclaims one of this node's drives for the member that received the operator's request.
+func (s rpcServer) ReclaimDrive(ctx context.Context, q peer.ReclaimDriveRequest) (storage.DriveReclaim, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return storage.DriveReclaim{}, err
+	}
+	return s.n.service.Operations.ReclaimOwnDrive(ctx, q)
+}
+
+// RemoveDrive starts to remove one of this node's drives for the member that received the operator's request.
+func (s rpcServer) RemoveDrive(ctx context.Context, q peer.RemoveDriveRequest) (storage.DriveStatus, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return storage.DriveStatus{}, err
+	}
+	return s.n.service.Operations.RemoveOwnDrive(ctx, q)
+}
+
+// ScheduleRepair starts a repair pass for the member that received the operator's request.
+func (s rpcServer) ScheduleRepair(ctx context.Context) (bool, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return false, err
+	}
+	s.n.replicas.ScheduleReconcile()
+	return true, nil
+}
+
+// BlobUses tells another member which deleted blobs this node still needs.
+func (s rpcServer) BlobUses(ctx context.Context, cids []storage.CID) ([]storage.BlobUse, error) {
+	if err := s.n.requireMember(ctx); err != nil {
+		return nil, err
+	}
+	return s.n.localBlobUses(cids)
+}
+
+// FlushBackup serves a member that stops.
+func (s rpcServer) FlushBackup(ctx context.Context) error {
+	const op = "node.FlushBackup"
+	if err := s.n.requireMember(ctx); err != nil {
+		return err
+	}
+	raft, ok := s.n.view.Raft()
+	if !ok {
+		return storage.E(op, storage.KindUnavailable, nil)
+	}
+
+	if err := s.n.backups.Flush(ctx, raft); err != nil { // only an error's text reaches the other node
+		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: backup.ErrorMessage(err)}
+	}
+	return nil
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"net/url"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -20,6 +22,7 @@ import (
 	"ringbin/node/service/limits"
 	"ringbin/node/service/notes"
 	"ringbin/node/service/objects"
+	"ringbin/node/service/operations"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/requestlog"
 	"ringbin/node/service/spool"
@@ -32,16 +35,13 @@ import (
 )
 
 // Service has the operations that the HTTP APIs use. Its exported fields are the services for
-// accounts, pastes and so on. Its own methods are for operators and for the HTTP server.
+// accounts, pastes, the operator and so on. Its own methods are for the HTTP server.
 //
 // Its methods and fields may change in any release. Other programs should use the HTTP APIs.
 type Service struct {
 	n      *Node
 	state  *state.State
 	logger *slog.Logger
-
-	snapshots *backupSnapshots
-	stored    *storedCounter
 
 	Accounts *accounts.Service
 	Limits   *limits.Service
@@ -55,13 +55,13 @@ type Service struct {
 	Abuse    *abuse.Service
 	Moving   *transfer.Service
 	Undo     *undo.Service
+
+	Operations *operations.Service
 }
 
 func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Service {
 	st := n.state
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.view.SelfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
-	s.snapshots = &backupSnapshots{}
-	s.stored = newStoredCounter(n.view, st.Now)
 	s.Accounts = accounts.New(accounts.Options{
 		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.Sealer, AdmitEmail: s.Limits.AdmitEmail,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.OwnURL()), Logger: n.logger,
@@ -161,4 +161,20 @@ func (s *Service) mayBeProxy(addr netip.Addr) bool {
 // only the default of BehindTLS.
 func (s *Service) Proxies() (trusted []netip.Prefix, assumed bool) {
 	return s.n.cfg.TrustedProxies, s.n.cfg.proxiesAssumed
+}
+
+// ClusterHosts returns the names and addresses of all nodes' hosts, sorted. Requests
+// that a node makes on behalf of a user must not go to these hosts.
+func (s *Service) ClusterHosts() []string {
+	known := s.n.fsm.Nodes()
+	known = append(known, s.n.membership.OwnMemberRecord())
+	seen := map[string]bool{}
+	for _, m := range known {
+		for _, addr := range []string{m.RPC, m.Gossip, m.HTTP} {
+			if host, _, err := net.SplitHostPort(addr); err == nil && host != "" {
+				seen[host] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(seen))
 }

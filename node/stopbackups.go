@@ -12,6 +12,7 @@ import (
 	"ringbin/cluster/peer"
 	"ringbin/node/backup"
 	"ringbin/node/internal/periodic"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -89,9 +90,9 @@ func withTimeForBackups(ctx context.Context) (context.Context, context.CancelFun
 
 // finishBackups returns nil if no acknowledged write can be left out of a continuous backup. The HTTP ports must be closed.
 func (n *Node) finishBackups(ctx context.Context, raft *cluster.Raft) error {
-	n.last.isServing.Store(true)
-	log := n.appliedLog(raft)
-	missing := n.completeBackups(ctx, log)
+	n.service.Operations.BeginLastService()
+	log := n.service.Operations.AppliedLog(raft)
+	missing := n.completeBackups(ctx, raft, log)
 	n.reporter.SetStopPhase(peer.StopFinished)
 	if len(missing) == 0 {
 		n.awaitStoppingMembers(ctx)
@@ -105,41 +106,41 @@ func (n *Node) finishBackups(ctx context.Context, raft *cluster.Raft) error {
 }
 
 // completeBackups describes what each backup still lacks at the end.
-func (n *Node) completeBackups(ctx context.Context, log feedReader) (missing []string) {
-	_, _, hasLeader := log.raft.Leader()
+func (n *Node) completeBackups(ctx context.Context, raft *cluster.Raft, log operations.AppliedLog) (missing []string) {
+	_, _, hasLeader := raft.Leader()
 	hasServed := n.floor.IsOpen() && (hasLeader || n.reads.HasCaughtUp())
 	if !hasServed {
 		return nil
 	}
 
-	if n.quorumKeepsRunning(ctx, log.raft) {
+	if n.quorumKeepsRunning(ctx, raft) {
 		brief, cancel := context.WithTimeout(ctx, rollingStopWait)
 		defer cancel()
-		err := n.flushOwnBackup(brief, log)
+		err := n.flushOwnBackup(brief, raft, log)
 		if err == nil {
 			return nil
 		}
-		if n.quorumKeepsRunning(ctx, log.raft) {
+		if n.quorumKeepsRunning(ctx, raft) {
 			n.logger.Warn("the continuous backup is behind, and the other nodes continue it", "why", n.describeOwnLack(log, err))
 			return nil
 		}
 	}
 
 	followersLack := n.awaitSeparateFollowers(ctx, log)
-	if err := n.flushOwnBackup(ctx, log); err != nil {
+	if err := n.flushOwnBackup(ctx, raft, log); err != nil {
 		missing = append(missing, n.describeOwnLack(log, err))
 	}
 	return append(missing, followersLack()...)
 }
 
 // flushOwnBackup returns nil once the nodes' own continuous backup has a log's writes, or if there is no such backup.
-func (n *Node) flushOwnBackup(ctx context.Context, log feedReader) error {
+func (n *Node) flushOwnBackup(ctx context.Context, raft *cluster.Raft, log operations.AppliedLog) error {
 	ctx, cancel := backup.WithStopTimeout(ctx)
 	defer cancel()
 
 	var failure error
-	for n.backups.IsContinuous() && !log.isStoredBy(n.ownFollower()) {
-		err := n.requestFlush(ctx, log.raft)
+	for n.backups.IsContinuous() && !log.IsStoredBy(n.ownFollower()) {
+		err := n.requestFlush(ctx, raft)
 		if err == nil {
 			return nil
 		}
@@ -168,23 +169,6 @@ func (n *Node) requestFlush(ctx context.Context, raft *cluster.Raft) error {
 	return n.peers.FlushBackup(ctx, leader)
 }
 
-// FlushBackup serves a member that stops.
-func (s rpcServer) FlushBackup(ctx context.Context) error {
-	const op = "node.FlushBackup"
-	if err := s.n.requireMember(ctx); err != nil {
-		return err
-	}
-	raft, ok := s.n.view.Raft()
-	if !ok {
-		return storage.E(op, storage.KindUnavailable, nil)
-	}
-
-	if err := s.n.backups.Flush(ctx, raft); err != nil { // only an error's text reaches the other node
-		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: backup.ErrorMessage(err)}
-	}
-	return nil
-}
-
 // ownFollower returns the record of the nodes' own continuous backup, or the zero value.
 func (n *Node) ownFollower() meta.Follower {
 	all := n.view.Followers()
@@ -198,8 +182,8 @@ func (n *Node) isOwnFollower(f meta.Follower) bool {
 	return n.cfg.Backup.Follow && f.Last.Name == n.cfg.Backup.To
 }
 
-func (n *Node) describeOwnLack(log feedReader, cause error) string {
-	return log.describeLack(n.cfg.Backup.To, n.ownFollower()) + ": " + backup.DescribeFlushError(cause)
+func (n *Node) describeOwnLack(log operations.AppliedLog, cause error) string {
+	return log.DescribeLack(n.cfg.Backup.To, n.ownFollower()) + ": " + backup.DescribeFlushError(cause)
 }
 
 // stopPhases returns the phase of each other member that responds.
@@ -244,40 +228,4 @@ func (n *Node) awaitStoppingMembers(ctx context.Context) {
 			return
 		}
 	}
-}
-
-// problemCountsFor is how long after a follower has reported a problem its progress alone proves nothing.
-const problemCountsFor = 24 * time.Hour
-
-// isStoredBy reports whether a follower's reports prove that it can restore all writes of the log, with their content.
-func (r feedReader) isStoredBy(f meta.Follower) bool {
-	hasProblem := f.Last.Problem != "" && f.Reported-f.ProblemAt < problemCountsFor.Milliseconds()
-	return !hasProblem && r.isReachedBy(f)
-}
-
-// isReachedBy reports whether a follower can restore every write of the log.
-func (r feedReader) isReachedBy(f meta.Follower) bool {
-	if f.Last.Reaches == 0 {
-		return false
-	}
-	last, _, err := r.read(f.Last.Index)
-	if err != nil || f.Last.Reaches < last.Date { // after a gap, Reaches stays behind until the next snapshot
-		return false
-	}
-
-	for i := f.Last.Index + 1; i <= r.applied; i++ {
-		if _, summary, err := r.read(i); summary.HasWrites || err != nil {
-			return false
-		}
-	}
-	return true
-}
-
-// describeLack says which writes of the log a continuous backup may lack.
-func (r feedReader) describeLack(name string, f meta.Follower) string {
-	if f.Last.Reaches == 0 {
-		return fmt.Sprintf("the continuous backup %s lacks the writes up to log entry %d", name, r.applied)
-	}
-	since := time.UnixMilli(f.Last.Reaches).UTC().Format(time.RFC3339)
-	return fmt.Sprintf("the continuous backup %s lacks writes since %s, up to log entry %d", name, since, r.applied)
 }

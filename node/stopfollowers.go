@@ -8,14 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringbin/cluster/drain"
-	"ringbin/node/feed"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/periodic"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -33,42 +31,6 @@ const (
 	backupRoutes = "/api/admin/backup/"
 )
 
-// lastService is the state of a node that serves only backups, at the end of a clean stop.
-type lastService struct {
-	isServing atomic.Bool
-
-	mu      sync.Mutex
-	reports map[string]feed.Progress // of recorded followers, by name, if no quorum could commit them
-}
-
-// isStoppingAlone reports whether backups may read this node's applied state without a quorum.
-func (n *Node) isStoppingAlone() bool {
-	raft, ok := n.view.Raft()
-	if !ok || !n.last.isServing.Load() {
-		return false
-	}
-	_, _, hasLeader := raft.Leader()
-	return !hasLeader
-}
-
-// rememberReport keeps a report that no quorum can commit.
-func (n *Node) rememberReport(p feed.Progress) {
-	isRecorded := slices.ContainsFunc(n.view.Followers(), func(f meta.Follower) bool { return f.Last.Name == p.Name })
-	if !isRecorded {
-		return
-	}
-
-	n.last.mu.Lock()
-	defer n.last.mu.Unlock()
-	if n.last.reports == nil {
-		n.last.reports = map[string]feed.Progress{}
-	}
-	if p.Problem == "" {
-		p.Problem = n.last.reports[p.Name].Problem
-	}
-	n.last.reports[p.Name] = p
-}
-
 // separateFollowers returns the continuous backups that other machines run, with their newest reports.
 func (n *Node) separateFollowers() (separate []meta.Follower) {
 	if n.fsm.Handover().Successor != "" { // they follow the successor
@@ -76,15 +38,13 @@ func (n *Node) separateFollowers() (separate []meta.Follower) {
 	}
 	now := n.clock.NowForExpiry()
 
-	n.last.mu.Lock()
-	defer n.last.mu.Unlock()
 	for _, f := range n.view.Followers() {
 		isAbandoned := now-f.Reported > followerAbandonedAfter.Milliseconds()
 		if f.Last.Standby || isAbandoned || n.isOwnFollower(f) {
 			continue
 		}
 
-		if p, ok := n.last.reports[f.Last.Name]; ok && p.Index > f.Last.Index {
+		if p, ok := n.service.Operations.UncommittedReport(f.Last.Name); ok && p.Index > f.Last.Index {
 			f.Last.Index, f.Last.Reaches, f.Reported = p.Index, p.Reaches, now
 			if p.Problem != "" {
 				f.Last.Problem, f.ProblemAt = p.Problem, now
@@ -97,10 +57,10 @@ func (n *Node) separateFollowers() (separate []meta.Follower) {
 
 // awaitSeparateFollowers begins to serve the continuous backups of other machines. The result waits until they have
 // reached the end of the log, and describes what each still lacks.
-func (n *Node) awaitSeparateFollowers(ctx context.Context, log feedReader) (lack func() []string) {
+func (n *Node) awaitSeparateFollowers(ctx context.Context, log operations.AppliedLog) (lack func() []string) {
 	began := n.clock.NowForExpiry()
 	isExpected := func(f meta.Follower) bool {
-		return began-f.Reported < followerSilenceMax.Milliseconds() && !log.isReachedBy(f)
+		return began-f.Reported < followerSilenceMax.Milliseconds() && !log.IsReachedBy(f)
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, followerStopWait)
@@ -132,13 +92,13 @@ func closeAfterLastResponse(ctx context.Context, s *drain.Server) {
 }
 
 // describeSeparateLacks says what the continuous backups of other machines may lack.
-func (n *Node) describeSeparateLacks(log feedReader) (missing []string) {
+func (n *Node) describeSeparateLacks(log operations.AppliedLog) (missing []string) {
 	for _, f := range n.separateFollowers() {
-		switch lack := log.describeLack(f.Last.Name, f); {
-		case !log.isReachedBy(f):
+		switch lack := log.DescribeLack(f.Last.Name, f); {
+		case !log.IsReachedBy(f):
 			const form = `%s: it has not fetched them (if you have stopped it for good, run "ringbin backup unfollow %s")`
 			missing = append(missing, fmt.Sprintf(form, lack, f.Last.Name))
-		case !log.isStoredBy(f):
+		case !log.IsStoredBy(f):
 			const form = `the continuous backup %s reported at %s that %s (check it with "ringbin backup verify")`
 			at := time.UnixMilli(f.ProblemAt).UTC().Format(time.RFC3339)
 			missing = append(missing, fmt.Sprintf(form, f.Last.Name, at, f.Last.Problem))

@@ -46,7 +46,7 @@ func TestSimHealthFollowsTheMargin(t *testing.T) {
 		c.Restart(2)
 		c.waitMargin(2)
 		c.PullDrive(1, 0)
-		if _, err := c.Node(1).Service().ProbeDrives(c.t.Context(), accounts.Caller{Operator: true}, c.ID(1)); err != nil {
+		if _, err := c.Node(1).Service().Operations.ProbeDrives(c.t.Context(), accounts.Caller{Operator: true}, c.ID(1)); err != nil {
 			c.t.Fatal(err)
 		}
 		c.waitMargin(0)
@@ -63,7 +63,7 @@ func TestSimRemovalKeepsTheLastShards(t *testing.T) {
 	withCoded(t, 3, storage.Scheme42, testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}, func(c *codedRig) {
 		c.Kill(2)
 		c.PullDrive(1, 0)
-		if _, err := c.Node(1).Service().ProbeDrives(c.t.Context(), accounts.Caller{Operator: true}, c.ID(1)); err != nil {
+		if _, err := c.Node(1).Service().Operations.ProbeDrives(c.t.Context(), accounts.Caller{Operator: true}, c.ID(1)); err != nil {
 			c.t.Fatal(err)
 		}
 		c.waitMargin(-2)
@@ -147,7 +147,7 @@ func TestSimCodedContentKeepsItsZones(t *testing.T) {
 		c.WaitReady()
 
 		c.Code(storage.Scheme33)
-		l, err := c.Node(0).Service().Leave(c.t.Context(), accounts.Caller{Operator: true}, c.ID(2), false)
+		l, err := c.Node(0).Service().Operations.Leave(c.t.Context(), accounts.Caller{Operator: true}, c.ID(2), false)
 		if err != nil || !strings.Contains(strings.Join(l.Warnings, "\n"), "3+3 will survive the loss of one zone, or any three drives (now: one zone and a drive") {
 			c.t.Fatalf("leaving with 3+3: %v, %q", err, l.Warnings)
 		}
@@ -168,7 +168,7 @@ func TestSimLeaveNeedsRoomForShards(t *testing.T) {
 		setFloor(c.Status(0).Nodes[0].FreeBytes)
 		mustRefuseLeave(c.t, c.Cluster, 3, `{}`, why)
 		c.mustShow("/admin/nodes/n3", url.Values{"do": {"drain"}}, why, "delete content. To drain it anyway, select the checkbox below")
-		l, err := c.Node(0).Service().Leave(c.t.Context(), accounts.Caller{Operator: true}, c.ID(3), true)
+		l, err := c.Node(0).Service().Operations.Leave(c.t.Context(), accounts.Caller{Operator: true}, c.ID(3), true)
 		if err != nil || !strings.Contains(strings.Join(l.Warnings, "\n"), why) {
 			c.t.Fatalf("leaving with force: %v, %q", err, l.Warnings)
 		}

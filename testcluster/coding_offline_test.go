@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/minio/minio-go/v7"
 
+	"ringbin/cluster/peer"
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/offline"
@@ -174,7 +175,7 @@ func TestRestoreUsesShardsOnReusedDrives(t *testing.T) {
 	restored := c.startRestored(o)
 	restored.readEverywhere()
 	for _, path := range o.Drives {
-		if err := restored.Node(0).ReclaimDrive(t.Context(), path); err != nil {
+		if _, err := restored.Node(0).Service().Operations.ReclaimOwnDrive(t.Context(), peer.ReclaimDriveRequest{Path: path, Confirm: true}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )
@@ -20,8 +20,8 @@ func (c *codedRig) listLost(i int) (cids []storage.CID) {
 	c.t.Helper()
 	for query := ""; ; {
 		var page struct {
-			Lost []node.LostContent `json:"lost"`
-			Next string             `json:"next_cursor"`
+			Lost []operations.LostContent `json:"lost"`
+			Next string                   `json:"next_cursor"`
 		}
 		call(c.t, c.Operator(i), http.MethodGet, "/api/admin/cluster/lost"+query, "", &page)
 		for _, l := range page.Lost {

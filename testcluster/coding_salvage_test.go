@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
+	"ringbin/cluster/peer"
 	"ringbin/node"
 	"ringbin/storage"
 	"ringbin/testcluster"
@@ -125,7 +126,8 @@ func (c *codedRig) endProtection(p place) {
 	c.t.Helper()
 	c.WaitFor("the end of a drive's protection", func() bool {
 		c.Node(p.node).ProbeDrives(c.t.Context())
-		return c.Node(p.node).ReclaimDrive(c.t.Context(), c.DrivePath(p.node, p.drive)) == nil
+		_, err := c.Node(p.node).Service().Operations.ReclaimOwnDrive(c.t.Context(), peer.ReclaimDriveRequest{Path: c.DrivePath(p.node, p.drive), Confirm: true})
+		return err == nil
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )
@@ -96,7 +97,7 @@ func TestSimSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 			}
 			c.mustShow("/admin/settings", url.Values{"do": {"review"}, "set.erasure_coding": {wrong}}, why)
 		}
-		var plan node.SettingsPlan
+		var plan operations.SettingsPlan
 		if err := json.Unmarshal(c.mustAnswer(http.MethodPost, "/plan", "4+2", http.StatusOK), &plan); err != nil {
 			c.t.Fatal(err)
 		}

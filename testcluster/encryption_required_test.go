@@ -75,7 +75,7 @@ func TestSimOutdatedNodeStoresNoPlaintext(t *testing.T) {
 				c.Heal()
 				c.WaitReady()
 				for i := range 3 {
-					if stored, err := c.Node(i).Service().StoredBlob(t.Context(), accounts.Caller{Backups: true}, storage.SumCID(plain)); err == nil {
+					if stored, err := c.Node(i).Service().Operations.StoredBlob(t.Context(), accounts.Caller{Backups: true}, storage.SumCID(plain)); err == nil {
 						t.Errorf("node %d reads the plaintext from a disk", i)
 						must(stored.Close())
 					}

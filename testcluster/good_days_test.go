@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -80,7 +80,7 @@ func call(t *testing.T, cl *testcluster.Client, method, path, body string, v any
 
 // clusterStatus returns the cluster's status as one node reports it. It asks again if that node got no
 // answer in time from another running node, whose row is then empty.
-func clusterStatus(t *testing.T, c *testcluster.Cluster, i int) (s node.ClusterStatus) {
+func clusterStatus(t *testing.T, c *testcluster.Cluster, i int) (s operations.ClusterStatus) {
 	t.Helper()
 	wait.Until(t, time.Minute, "status with all running nodes", func() string {
 		s = c.Status(i)
@@ -103,7 +103,7 @@ func clusterStatus(t *testing.T, c *testcluster.Cluster, i int) (s node.ClusterS
 	return s
 }
 
-func copies(s node.ClusterStatus) (n int64) {
+func copies(s operations.ClusterStatus) (n int64) {
 	for _, m := range s.Nodes {
 		n += m.Blobs
 	}

@@ -12,11 +12,12 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 )
 
-func (c *driveRig) locate(cid storage.CID) (l node.Location) {
+func (c *driveRig) locate(cid storage.CID) (l operations.Location) {
 	c.t.Helper()
 	call(c.t, c.Operator(0), http.MethodGet, "/api/admin/cluster/locate/"+cid.String(), "", &l)
 	return l
@@ -36,7 +37,7 @@ func (c *driveRig) countCopies() map[string]int {
 
 func (c *driveRig) wantStored(when string, contents, bytesEach int64) {
 	c.t.Helper()
-	want := node.ContentTally{Contents: contents, Bytes: contents * bytesEach}
+	want := operations.ContentTally{Contents: contents, Bytes: contents * bytesEach}
 	if got := c.Status(0).Stored; got == nil || got.ContentTally != want {
 		c.t.Errorf("%s, the total is %+v, want %+v", when, got, want)
 	}
@@ -98,7 +99,7 @@ func TestSimLocateShardsWithNodesDown(t *testing.T) {
 		}
 		for i, shard := range c.Shards(cid) {
 			holder := string(c.ID(c.placesOf(shard)[0].node))
-			if one := got.Copies[i]; one.Shard != i+1 || one.NodeID != holder || one.State != node.CopyPresent {
+			if one := got.Copies[i]; one.Shard != i+1 || one.NodeID != holder || one.State != operations.CopyPresent {
 				c.t.Errorf("the file of shard %d is on %s: %+v", i+1, holder, one)
 			}
 		}
@@ -124,25 +125,25 @@ func TestSimLocateAndTotalAfterDeletion(t *testing.T) {
 		c.putContents(count, size)
 		c.wantStored("at first", count, size)
 		cid := c.cids[0]
-		is := func(state node.ContentState, replica node.CopyState) bool {
+		is := func(state operations.ContentState, replica operations.CopyState) bool {
 			got := c.locate(cid).Contents[0]
 			return got.State == state && got.Copies[0].State == replica
 		}
 
 		c.Forget(c.key, cid)
 		call(c.t, c.Client(0, c.key), http.MethodDelete, "/api/content/"+cid.String(), "", nil)
-		if !is(node.ContentUnused, node.CopyPresent) {
+		if !is(operations.ContentUnused, operations.CopyPresent) {
 			c.t.Errorf("deleted content: %+v", c.locate(cid))
 		}
 		c.wantStored("after a deletion", count-1, size)
 
 		c.SetGrace(10 * time.Second)
-		c.WaitFor("the erasure", func() bool { return is(node.ContentErased, node.CopyAbsent) })
+		c.WaitFor("the erasure", func() bool { return is(operations.ContentErased, operations.CopyAbsent) })
 
 		cid = c.cids[1]
 		c.SetGrace(24 * time.Hour)
 		c.SetClock(0, 31*24*time.Hour)
-		c.WaitFor("the expiry", func() bool { return is(node.ContentExpired, node.CopyPresent) })
+		c.WaitFor("the expiry", func() bool { return is(operations.ContentExpired, operations.CopyPresent) })
 		c.wantStored("after the expiry", 0, size)
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -146,10 +147,10 @@ func (c *Cluster) loseDisk(i int) {
 }
 
 // Status returns the cluster's status as one node reports it.
-func (c *Cluster) Status(through int) node.ClusterStatus {
+func (c *Cluster) Status(through int) operations.ClusterStatus {
 	c.tb.Helper()
 	c.requireRunning(through)
-	var s node.ClusterStatus
+	var s operations.ClusterStatus
 	a, err := c.Operator(through).Do(http.MethodGet, "/api/admin/cluster", nil, nil)
 	if err == nil && a.Status != http.StatusOK {
 		err = fmt.Errorf("%d %s", a.Status, a.Body)

@@ -8,6 +8,7 @@ import (
 
 	"ringbin/node"
 	nodehealth "ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -28,11 +29,11 @@ func named(names ...string) func(int, *node.Config) {
 	return func(i int, cfg *node.Config) { cfg.Name = names[i] }
 }
 
-func row(c *testcluster.Cluster, through int, id storage.NodeID) (node.MemberStatus, bool) {
+func row(c *testcluster.Cluster, through int, id storage.NodeID) (operations.MemberStatus, bool) {
 	nodes := c.Status(through).Nodes
-	i := slices.IndexFunc(nodes, func(m node.MemberStatus) bool { return m.ID == string(id) })
+	i := slices.IndexFunc(nodes, func(m operations.MemberStatus) bool { return m.ID == string(id) })
 	if i < 0 {
-		return node.MemberStatus{}, false
+		return operations.MemberStatus{}, false
 	}
 	return nodes[i], true
 }
@@ -77,7 +78,7 @@ func TestSimCloneEvictsNobody(t *testing.T) {
 		}
 		c.WaitFor("distinct names", distinct)
 		// This member has exactly the newcomer's default name.
-		shortest := slices.MinFunc(c.Status(0).Nodes, func(a, b node.MemberStatus) int { return len(a.Name) - len(b.Name) })
+		shortest := slices.MinFunc(c.Status(0).Nodes, func(a, b operations.MemberStatus) int { return len(a.Name) - len(b.Name) })
 		down := slices.IndexFunc([]int{0, 1, 2}, func(i int) bool { return string(c.ID(i)) == shortest.ID })
 		id, other := c.ID(down), (down+1)%3
 		c.Kill(down)

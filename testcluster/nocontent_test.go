@@ -9,6 +9,7 @@ import (
 
 	"ringbin/node"
 	nodehealth "ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
@@ -101,7 +102,7 @@ func TestUsableCapacity(t *testing.T) {
 		cfg.FS = sizedVolume{FS: vfs.Default, bytes: []uint64{2 * smallest, smallest, 4 * smallest, 32 << 30}[i]}
 	}})
 	const usable = smallest - smallest/100*5
-	want := node.CapacityStatus{UsableBytes: usable, FreeBytes: usable, LimitedBy: "n1"}
+	want := operations.CapacityStatus{UsableBytes: usable, FreeBytes: usable, LimitedBy: "n1"}
 	c.WaitFor("the capacity", func() bool { got := c.Status(2).Capacity; return got != nil && *got == want })
 	if text := reasonText(c.Node(2), nodehealth.CodeDisk); text != "" {
 		t.Error(text)

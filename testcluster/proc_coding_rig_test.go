@@ -15,7 +15,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/testcluster/client"
@@ -208,7 +208,7 @@ func (c *codedProcesses) describeWrongFiles() string {
 }
 
 // waitForFullMargin waits until the files are complete, and the status shows all nodes, their drives and the full margin.
-func (c *codedProcesses) waitForFullMargin() (s node.ClusterStatus) {
+func (c *codedProcesses) waitForFullMargin() (s operations.ClusterStatus) {
 	c.tb.Helper()
 	wait.Until(c.tb, codedWait, "full margin", func() string {
 		if wrong := c.describeWrongFiles(); wrong != "" {
@@ -235,7 +235,7 @@ func (c *codedProcesses) waitForFullMargin() (s node.ClusterStatus) {
 }
 
 // marginOf returns the margin in a status, or -1 if it has none.
-func marginOf(s node.ClusterStatus) int {
+func marginOf(s operations.ClusterStatus) int {
 	if s.Coding == nil || s.Coding.Margin == nil {
 		return -1
 	}

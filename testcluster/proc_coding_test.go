@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"ringbin/node"
 	nodehealth "ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -286,7 +286,7 @@ func (c *codedProcesses) waitForReport(through int, loss codedLoss) (report stri
 
 // showsLostDrives reports whether a status has two drives that are out of service. The margin must be smaller for as long as
 // they have blobs. Repair moves those to the other drives, and may finish between two statuses.
-func (c *codedProcesses) showsLostDrives(s node.ClusterStatus) bool {
+func (c *codedProcesses) showsLostDrives(s operations.ClusterStatus) bool {
 	var out, blobs int64
 	for _, m := range s.Nodes {
 		for _, d := range m.Drives {
@@ -372,10 +372,10 @@ func (c *codedProcesses) checkGrowth() {
 			c.tb.Errorf("%s was written again", f.path)
 		}
 	}
-	var member node.MemberStatus
+	var member operations.MemberStatus
 	wait.Until(c.tb, codedWait, "the count of fetched shards", func() string { // a status can be older than the files
 		s := c.waitForFullMargin()
-		member = s.Nodes[slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.HTTP == c.p.Addr(added) })]
+		member = s.Nodes[slices.IndexFunc(s.Nodes, func(m operations.MemberStatus) bool { return m.HTTP == c.p.Addr(added) })]
 		if member.PulledBlobs < int64(moved) {
 			return fmt.Sprintf("%d of %d", member.PulledBlobs, moved)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 )
@@ -34,12 +34,12 @@ func TestCloneOfProcesses(t *testing.T) {
 	if _, err := p.PutUntil(t.Context(), 0, key, content(1, 3000), 30); err != nil {
 		t.Fatal(err)
 	}
-	members := func() map[string]node.MemberStatus {
+	members := func() map[string]operations.MemberStatus {
 		s, err := p.Status(0)
 		if err != nil {
 			return nil
 		}
-		byName := map[string]node.MemberStatus{}
+		byName := map[string]operations.MemberStatus{}
 		for _, m := range s.Nodes {
 			byName[m.Name] = m
 		}
@@ -68,7 +68,7 @@ func TestCloneOfProcesses(t *testing.T) {
 }
 
 // statusOf returns the member with the given RPC address.
-func statusOf(t *testing.T, p *processes.Cluster, rpc string) node.MemberStatus {
+func statusOf(t *testing.T, p *processes.Cluster, rpc string) operations.MemberStatus {
 	t.Helper()
 	s, err := p.Status(0)
 	if err != nil {
@@ -80,5 +80,5 @@ func statusOf(t *testing.T, p *processes.Cluster, rpc string) node.MemberStatus 
 		}
 	}
 	t.Fatalf("no member at %s: %+v", rpc, s.Nodes)
-	return node.MemberStatus{}
+	return operations.MemberStatus{}
 }

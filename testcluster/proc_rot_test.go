@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -264,7 +264,7 @@ func diskIsReplaced(t *testing.T, bin string) {
 	stopProcesses(p)
 }
 
-func statusRow(t *testing.T, p *processes.Cluster, via, at int) (m node.MemberStatus) {
+func statusRow(t *testing.T, p *processes.Cluster, via, at int) (m operations.MemberStatus) {
 	t.Helper()
 	name := fmt.Sprintf("n%d", at)
 	p.WaitFor("status of "+name, func() bool {

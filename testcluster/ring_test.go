@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/replica"
 	"ringbin/testcluster"
@@ -222,7 +223,7 @@ func TestGrowAndShrinkUnderLoad(t *testing.T) {
 	if float64(moved) > 1.2*float64(minimum) {
 		t.Errorf("%d bytes moved where %d had to", moved, minimum)
 	}
-	if voters := len(slices.DeleteFunc(c.Status(0).Nodes, func(m node.MemberStatus) bool { return !m.Voter })); voters != 3 {
+	if voters := len(slices.DeleteFunc(c.Status(0).Nodes, func(m operations.MemberStatus) bool { return !m.Voter })); voters != 3 {
 		t.Errorf("%d voters of three nodes", voters)
 	}
 	c.WaitConverged()
@@ -435,7 +436,7 @@ func TestStrongReadNeedsVoters(t *testing.T) {
 	c := testcluster.Start(t, 3, testcluster.Options{Joining: 1})
 	c.WaitConverged()
 	s := c.Status(0)
-	if i := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return !m.Voter }); i < 0 || s.Nodes[i].ID != string(c.ID(3)) {
+	if i := slices.IndexFunc(s.Nodes, func(m operations.MemberStatus) bool { return !m.Voter }); i < 0 || s.Nodes[i].ID != string(c.ID(3)) {
 		t.Fatal("the fourth node should have no vote")
 	}
 	leader := c.WaitLeader()

@@ -62,7 +62,7 @@ func (c *codedRig) mustSurviveNodes(want int) {
 
 func (c *codedRig) forceRebalance(through int, want string) {
 	c.t.Helper()
-	accepted, err := c.Node(through).Service().ForceRebalance(c.t.Context(), accounts.Caller{Operator: true})
+	accepted, err := c.Node(through).Service().Operations.ForceRebalance(c.t.Context(), accounts.Caller{Operator: true})
 	if err != nil || !strings.Contains(accepted, want) {
 		c.t.Fatalf("forcing accepts %q: %v", accepted, err)
 	}

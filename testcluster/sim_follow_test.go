@@ -275,11 +275,11 @@ func TestSimLogIsKeptForFollowersWithinItsLimit(t *testing.T) {
 		c := testcluster.Start(t, 1, testcluster.Options{})
 		k, s, follower := newBucketKey(t, c), c.Node(0).Service(), accounts.Caller{Backups: true}
 		k.put(t, c, 0, "/photos", "", nil)
-		start, err := s.ReadFeed(t.Context(), follower, feed.Position{})
+		start, err := s.Operations.ReadFeed(t.Context(), follower, feed.Position{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := s.ReportProgress(t.Context(), follower, feed.Progress{Name: "slow", Log: "1", Index: start.Head.Index}); err != nil {
+		if err := s.Operations.ReportProgress(t.Context(), follower, feed.Progress{Name: "slow", Log: "1", Index: start.Head.Index}); err != nil {
 			t.Fatal(err)
 		}
 		for _, step := range []struct {
@@ -290,7 +290,7 @@ func TestSimLogIsKeptForFollowersWithinItsLimit(t *testing.T) {
 				k.put(t, c, 0, "/photos/a", "small", nil)
 				time.Sleep(100 * time.Millisecond)
 			}
-			if b, err := s.ReadFeed(t.Context(), follower, start.Head); err != nil || b.Break != step.want {
+			if b, err := s.Operations.ReadFeed(t.Context(), follower, start.Head); err != nil || b.Break != step.want {
 				t.Fatalf("after %d writes: %q with %d entries, %v", step.writes, b.Break, len(b.Entries), err)
 			}
 		}

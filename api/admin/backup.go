@@ -10,8 +10,8 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -20,7 +20,7 @@ import (
 // getSnapshot streams a backup of all metadata, which ends with a checksum. If an error ends the
 // stream early, snapshot closes the connection, so that the client notices.
 func (d *dialect) getSnapshot(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	s, err := d.s.Snapshot(r.Context(), c)
+	s, err := d.s.Operations.Snapshot(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -48,8 +48,8 @@ func (d *dialect) finishBackup(w http.ResponseWriter, r *http.Request, _ httprou
 		return storage.Invalid("admin.finishBackup", errcode.InvalidParameter, "level", "a cluster level, such as 8")
 	}
 
-	finished := node.FinishedBackup{Target: query.Get("target"), FoundEmpty: query.Get("found_empty") == "true", Level: meta.Level(level)}
-	if err := d.s.RecordBackup(r.Context(), c, finished); err != nil {
+	finished := operations.FinishedBackup{Target: query.Get("target"), FoundEmpty: query.Get("found_empty") == "true", Level: meta.Level(level)}
+	if err := d.s.Operations.RecordBackup(r.Context(), c, finished); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {
@@ -63,7 +63,7 @@ func (d *dialect) getStoredBlob(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	content, err := d.s.StoredBlob(r.Context(), c, cid)
+	content, err := d.s.Operations.StoredBlob(r.Context(), c, cid)
 	if err != nil {
 		return err
 	}

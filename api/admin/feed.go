@@ -23,7 +23,7 @@ func (d *dialect) getLog(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err != nil {
 		return err
 	}
-	batch, err := d.s.ReadFeed(r.Context(), c, after)
+	batch, err := d.s.Operations.ReadFeed(r.Context(), c, after)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (d *dialect) getBundle(w http.ResponseWriter, r *http.Request, _ httprouter
 			return storage.Invalid("admin.getBundle", errcode.InvalidParameter, "cids", "a list of CIDs")
 		}
 	}
-	bundle, err := d.s.ReadBundle(r.Context(), c, cids)
+	bundle, err := d.s.Operations.ReadBundle(r.Context(), c, cids)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 		return storage.Invalid("admin.reportProgress", errcode.InvalidParameter, "index", "the index of a log entry")
 	}
 	p.Index = uint64(index)
-	if err := d.s.ReportProgress(r.Context(), c, p); err != nil {
+	if err := d.s.Operations.ReportProgress(r.Context(), c, p); err != nil {
 		return err
 	}
 	web.RecordOf(r).Idle = true
@@ -108,7 +108,7 @@ func (d *dialect) reportProgress(w http.ResponseWriter, r *http.Request, _ httpr
 }
 
 func (d *dialect) removeFollower(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	if err := d.s.RemoveFollower(r.Context(), c, r.URL.Query().Get("name")); err != nil {
+	if err := d.s.Operations.RemoveFollower(r.Context(), c, r.URL.Query().Get("name")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"deleted": true})

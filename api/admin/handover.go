@@ -20,7 +20,7 @@ func (d *dialect) beginHandover(w http.ResponseWriter, r *http.Request, _ httpro
 	if err := in.Err(); err != nil {
 		return err
 	}
-	status, err := d.s.BeginHandover(r.Context(), c, to, force)
+	status, err := d.s.Operations.BeginHandover(r.Context(), c, to, force)
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (d *dialect) cancelHandover(w http.ResponseWriter, r *http.Request, _ httpr
 	if err := in.Err(); err != nil {
 		return err
 	}
-	if err := d.s.CancelHandover(r.Context(), c, force); err != nil {
+	if err := d.s.Operations.CancelHandover(r.Context(), c, force); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"deleted": true})
@@ -54,7 +54,7 @@ func (d *dialect) completeHandover(w http.ResponseWriter, r *http.Request, _ htt
 	if err := in.Err(); err != nil {
 		return err
 	}
-	if err := d.s.CompleteHandover(r.Context(), c, t); err != nil {
+	if err := d.s.Operations.CompleteHandover(r.Context(), c, t); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]bool{"recorded": true})

@@ -8,8 +8,8 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 )
 
 type initJSON struct {
@@ -20,7 +20,7 @@ type initJSON struct {
 	S3Endpoint string   `json:"s3_endpoint"`
 	Warnings   []string `json:"warnings"`
 
-	Missing []node.SetupStep `json:"missing"`
+	Missing []operations.SetupStep `json:"missing"`
 }
 
 func (d *dialect) initCluster(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -36,12 +36,12 @@ func (d *dialect) initCluster(w http.ResponseWriter, r *http.Request, _ httprout
 	if err := in.Err(); err != nil {
 		return err
 	}
-	done, err := d.s.Init(r.Context(), c, a)
+	done, err := d.s.Operations.Init(r.Context(), c, a)
 	if err != nil {
 		return err
 	}
 	out := initJSON{Account: done.Account, Email: a.Email, Buckets: append([]string{}, a.Buckets...), Warnings: append([]string{}, done.Warnings...)}
-	out.Missing = append([]node.SetupStep{}, done.Missing...)
+	out.Missing = append([]operations.SetupStep{}, done.Missing...)
 	out.URL, out.S3Endpoint = d.clientURLs(r)
 	rest.MarkReplayed(w, done.Repeated)
 	return rest.RespondJSON(w, http.StatusCreated, out)

@@ -6,8 +6,8 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"ringbin/api/internal/rest"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 )
 
 // locateContent sends the owners of a CID and the state of their copies.
@@ -16,7 +16,7 @@ func (d *dialect) locateContent(w http.ResponseWriter, r *http.Request, p httpro
 	if err != nil {
 		return err
 	}
-	location, err := d.s.LocateContent(r.Context(), c, cid)
+	location, err := d.s.Operations.LocateContent(r.Context(), c, cid)
 	if err != nil {
 		return err
 	}
@@ -26,8 +26,8 @@ func (d *dialect) locateContent(w http.ResponseWriter, r *http.Request, p httpro
 // locateObject does the same for an S3 object, or for one page of its parts.
 func (d *dialect) locateObject(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
 	q := r.URL.Query()
-	address := node.ObjectAddress{Bucket: q.Get("bucket"), Key: q.Get("key"), Version: q.Get("version")}
-	location, err := d.s.LocateObject(r.Context(), c, address, q.Get("cursor"))
+	address := operations.ObjectAddress{Bucket: q.Get("bucket"), Key: q.Get("key"), Version: q.Get("version")}
+	location, err := d.s.Operations.LocateObject(r.Context(), c, address, q.Get("cursor"))
 	if err != nil {
 		return err
 	}

@@ -7,20 +7,20 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
 // listLost sends one page of the search for lost content.
 func (d *dialect) listLost(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	page, err := d.s.LostContent(r.Context(), c, r.URL.Query().Get("cursor"))
+	page, err := d.s.Operations.LostContent(r.Context(), c, r.URL.Query().Get("cursor"))
 	if err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, struct {
-		Lost []node.LostContent `json:"lost"`
-		Next *string            `json:"next_cursor"`
+		Lost []operations.LostContent `json:"lost"`
+		Next *string                  `json:"next_cursor"`
 	}{page.Items, web.OrNull(page.Next)})
 }
 
@@ -40,7 +40,7 @@ func (d *dialect) refill(w http.ResponseWriter, r *http.Request, p httprouter.Pa
 
 // scheduleRepair makes every member start a repair pass.
 func (d *dialect) scheduleRepair(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	unanswered, err := d.s.ScheduleRepair(r.Context(), c)
+	unanswered, err := d.s.Operations.ScheduleRepair(r.Context(), c)
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"ringbin/api/internal/rest"
 	"ringbin/api/site"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -39,9 +39,9 @@ func (d *dialect) listClusterEvents(w http.ResponseWriter, r *http.Request, _ ht
 		By      string   `json:"by"`
 		Changes []change `json:"changes"`
 	}
-	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[node.Event], error) {
-		return d.s.Events(r.Context(), c, limit, at)
-	}, func(e node.Event) event {
+	all, next, err := rest.ReadPage(r, func(limit int, at string) (state.Page[operations.Event], error) {
+		return d.s.Operations.Events(r.Context(), c, limit, at)
+	}, func(e operations.Event) event {
 		words := site.DescribeEvent(e)
 		changes := make([]change, len(e.Edits))
 		for i, edit := range e.Edits {
@@ -72,11 +72,11 @@ func (d *dialect) startLeave(w http.ResponseWriter, r *http.Request, p httproute
 	if err := in.Err(); err != nil {
 		return err
 	}
-	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	id, err := d.s.Operations.MemberID(r.Context(), c, p.ByName("id"))
 	if err != nil {
 		return err
 	}
-	l, err := d.s.Leave(r.Context(), c, id, rest.ValueOr(force, false))
+	l, err := d.s.Operations.Leave(r.Context(), c, id, rest.ValueOr(force, false))
 	if err != nil {
 		return err
 	}
@@ -87,14 +87,14 @@ func (d *dialect) startLeave(w http.ResponseWriter, r *http.Request, p httproute
 }
 
 func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	id, err := d.s.Operations.MemberID(r.Context(), c, p.ByName("id"))
 	if err != nil {
 		return err
 	}
-	if err := d.s.AbortLeave(r.Context(), c, id); err != nil {
+	if err := d.s.Operations.AbortLeave(r.Context(), c, id); err != nil {
 		return err
 	}
-	return rest.RespondJSON(w, http.StatusOK, node.Leaving{ID: string(id), Warnings: []string{}})
+	return rest.RespondJSON(w, http.StatusOK, operations.Leaving{ID: string(id), Warnings: []string{}})
 }
 
 func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -108,12 +108,12 @@ func (d *dialect) probeDrives(w http.ResponseWriter, r *http.Request, _ httprout
 	}
 	var id storage.NodeID
 	if member != nil {
-		if id, err = d.s.MemberID(r.Context(), c, *member); err != nil {
+		if id, err = d.s.Operations.MemberID(r.Context(), c, *member); err != nil {
 			return err
 		}
 	}
 	web.RecordOf(r).Unchanged = true
-	unfinished, err := d.s.ProbeDrives(r.Context(), c, id)
+	unfinished, err := d.s.Operations.ProbeDrives(r.Context(), c, id)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (d *dialect) readDriveRequest(r *http.Request, p httprouter.Params, c accou
 	if q.path == "" {
 		return q, storage.Invalid("admin.readDriveRequest", errcode.InvalidParameter, "path", "required: the path of one of the member's drives")
 	}
-	q.member, err = d.s.MemberID(r.Context(), c, p.ByName("id"))
+	q.member, err = d.s.Operations.MemberID(r.Context(), c, p.ByName("id"))
 	return q, err
 }
 
@@ -151,7 +151,7 @@ func (d *dialect) removeDrive(w http.ResponseWriter, r *http.Request, p httprout
 	if err != nil {
 		return err
 	}
-	status, err := d.s.RemoveDrive(r.Context(), c, q.member, q.path, q.sure)
+	status, err := d.s.Operations.RemoveDrive(r.Context(), c, q.member, q.path, q.sure)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (d *dialect) reclaimDrive(w http.ResponseWriter, r *http.Request, p httprou
 		return err
 	}
 	web.RecordOf(r).Unchanged = !q.sure
-	result, err := d.s.ReclaimDrive(r.Context(), c, q.member, q.path, q.sure)
+	result, err := d.s.Operations.ReclaimDrive(r.Context(), c, q.member, q.path, q.sure)
 	if err != nil {
 		return err
 	}
@@ -189,9 +189,9 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 		return storage.Invalid(op, errcode.InvalidParameter, "force", "applies only if hold is false")
 	case force:
 		accepted = new(string)
-		*accepted, err = d.s.ForceRebalance(r.Context(), c)
+		*accepted, err = d.s.Operations.ForceRebalance(r.Context(), c)
 	default:
-		err = d.s.HoldMoves(r.Context(), c, *hold)
+		err = d.s.Operations.HoldMoves(r.Context(), c, *hold)
 	}
 	if err != nil {
 		return err
@@ -214,12 +214,12 @@ func readQueryFlag(r *http.Request, name string) (bool, error) {
 }
 
 func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	status := d.s.ClusterStatus
+	status := d.s.Operations.ClusterStatus
 	if test, err := readQueryFlag(r, "test_drives"); err != nil {
 		return err
 	} else if test {
-		status = func(ctx context.Context, c accounts.Caller) (node.ClusterStatus, error) {
-			return d.s.MeasureClusterStatus(ctx, c)
+		status = func(ctx context.Context, c accounts.Caller) (operations.ClusterStatus, error) {
+			return d.s.Operations.MeasureClusterStatus(ctx, c)
 		}
 	}
 	s, err := status(r.Context(), c)
@@ -230,13 +230,13 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 }
 
 func (d *dialect) removeNode(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	remove := d.s.RemoveNode
+	remove := d.s.Operations.RemoveNode
 	if force, err := readQueryFlag(r, "force"); err != nil {
 		return err
 	} else if force {
-		remove = d.s.ForceRemoveNode
+		remove = d.s.Operations.ForceRemoveNode
 	}
-	id, err := d.s.MemberID(r.Context(), c, p.ByName("id"))
+	id, err := d.s.Operations.MemberID(r.Context(), c, p.ByName("id"))
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (d *dialect) setSettings(w http.ResponseWriter, r *http.Request, _ httprout
 	if err != nil {
 		return err
 	}
-	s, err := d.s.SetSettings(r.Context(), c, patch)
+	s, err := d.s.Operations.SetSettings(r.Context(), c, patch)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (d *dialect) planSettings(w http.ResponseWriter, r *http.Request, _ httprou
 		return err
 	}
 	web.RecordOf(r).Unchanged = true
-	plan, err := d.s.PlanSettings(r.Context(), c, patch)
+	plan, err := d.s.Operations.PlanSettings(r.Context(), c, patch)
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (d *dialect) planSettings(w http.ResponseWriter, r *http.Request, _ httprou
 }
 
 func (d *dialect) getDefaultSettings(w http.ResponseWriter, _ *http.Request, _ httprouter.Params, _ accounts.Caller) error {
-	return d.writeSettings(w, d.s.DefaultSettings())
+	return d.writeSettings(w, d.s.Operations.DefaultSettings())
 }
 
 func (d *dialect) resetSettings(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
@@ -71,7 +71,7 @@ func (d *dialect) resetSettings(w http.ResponseWriter, r *http.Request, _ httpro
 	if members := in.Members(); json.Unmarshal(members["names"], &names) != nil || len(names) == 0 || len(members) > 1 {
 		return storage.Invalid("admin.resetSettings", errcode.InvalidParameter, "names", `must be the only member, and list the settings to reset, such as ["quota_bytes"]`)
 	}
-	s, err := d.s.ResetSettings(r.Context(), c, names)
+	s, err := d.s.Operations.ResetSettings(r.Context(), c, names)
 	if err != nil {
 		return err
 	}

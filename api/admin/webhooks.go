@@ -7,8 +7,8 @@ import (
 
 	"ringbin/api/internal/rest"
 	"ringbin/api/web"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 )
 
 // webhookJSON describes a webhook to which the cluster posts S3 event notifications. Its token is never shown.
@@ -24,7 +24,7 @@ type webhookJSON struct {
 }
 
 func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, err := d.s.EventTargets(r.Context(), c)
+	all, err := d.s.Operations.EventTargets(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -41,19 +41,19 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 		return err
 	}
 	to, token := in.StringMember("url"), in.StringMember("token")
-	options := node.EventTargetOptions{Accounts: in.StringListMember("accounts"), Overtaking: in.BoolMember("overtaking")}
+	options := operations.EventTargetOptions{Accounts: in.StringListMember("accounts"), Overtaking: in.BoolMember("overtaking")}
 	address, err := requiredMember("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
+	if err := d.s.Operations.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
 }
 
 func (d *dialect) removeWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	if err := d.s.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
+	if err := d.s.Operations.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})
@@ -65,11 +65,11 @@ type resumedJSON struct {
 }
 
 func (d *dialect) resumeWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	digest, err := d.s.IsDigestPaused(r.Context(), c)
+	digest, err := d.s.Operations.IsDigestPaused(r.Context(), c)
 	if err != nil {
 		return err
 	}
-	names, err := d.s.ResumeEvents(r.Context(), c)
+	names, err := d.s.Operations.ResumeEvents(r.Context(), c)
 	if err != nil {
 		return err
 	}

@@ -179,7 +179,7 @@ func serveNode(t *testing.T, n *testNode) *rig {
 
 func (r *rig) set(t *testing.T, p meta.SettingsPatch) {
 	t.Helper()
-	_, err := r.SetSettings(t.Context(), theOperator, p)
+	_, err := r.Operations.SetSettings(t.Context(), theOperator, p)
 	check(t, err)
 }
 

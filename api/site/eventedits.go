@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node"
 	"ringbin/node/audit"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
 // DescribeInitiator says who caused an event. It returns "" for the events of the cluster itself and of visitors, and
 // for those that an older version has recorded.
-func DescribeInitiator(e node.Event) string {
+func DescribeInitiator(e operations.Event) string {
 	switch {
 	case e.Token != "":
 		return "payment token " + e.Token
@@ -28,7 +28,7 @@ func DescribeInitiator(e node.Event) string {
 
 // DescribeEdits returns one line for each value that an event has changed, such as "quota: from default to 2 GiB". An arrow
 // would point backwards between two values in a right-to-left script.
-func DescribeEdits(e node.Event) []string {
+func DescribeEdits(e operations.Event) []string {
 	lines := make([]string, len(e.Edits))
 	for i, edit := range e.Edits {
 		name, format := editWords(e, edit.Name)
@@ -42,7 +42,7 @@ func DescribeEdits(e node.Event) []string {
 }
 
 // editWords returns the label of an edit, and the function that formats its values.
-func editWords(e node.Event, name string) (label string, format func(string) string) {
+func editWords(e operations.Event, name string) (label string, format func(string) string) {
 	asStored := func(text string) string { return text }
 	member, isAccess := strings.CutPrefix(name, meta.EditAccessOf)
 	switch {

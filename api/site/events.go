@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 )
 
 // EventWords describes an event in the cluster for people.
@@ -26,7 +26,7 @@ var problemWords = map[string][2]string{
 }
 
 // DescribeEvent describes an entry of the cluster's event log. The web pages and the command line both use it.
-func DescribeEvent(e node.Event) EventWords {
+func DescribeEvent(e operations.Event) EventWords {
 	about := func(format string) string { return fmt.Sprintf(format, e.Subject) }
 	if e.Subject == "" && e.Kind == "leader" { // older versions record the first leader after a restore without a name
 		e.Subject = "A new node"
@@ -70,7 +70,7 @@ func DescribeEvent(e node.Event) EventWords {
 	return describeOperatorEvent(e)
 }
 
-func describePaymentEvent(e node.Event) EventWords {
+func describePaymentEvent(e operations.Event) EventWords {
 	more := e.Text
 	if e.Token != "" {
 		more += ", with the payment token " + e.Token
@@ -81,7 +81,7 @@ func describePaymentEvent(e node.Event) EventWords {
 	return EventWords{FormatMoney(e.Amount) + " deposited for " + e.AccountName(e.Subject), more, ""}
 }
 
-func describeOperatorEvent(e node.Event) EventWords {
+func describeOperatorEvent(e operations.Event) EventWords {
 	switch e.Kind {
 	case "settings":
 		if len(e.Edits) > 0 { // they name the settings
@@ -117,7 +117,7 @@ func describeOperatorEvent(e node.Event) EventWords {
 	return EventWords{strings.ReplaceAll(e.Kind, "_", " "), e.Subject, ""} // written by a newer version
 }
 
-func describeAccountEvent(e node.Event) EventWords {
+func describeAccountEvent(e operations.Event) EventWords {
 	name := cmp.Or(e.Text, e.Subject)
 	switch e.Kind {
 	case "account_deleting":

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +24,7 @@ func TestEventsHaveWords(t *testing.T) {
 	said := map[string]string{}
 	for _, k := range kinds {
 		kind := string(k[1])
-		what := DescribeEvent(node.Event{Activity: meta.Activity{Kind: kind, Subject: "it"}}).What
+		what := DescribeEvent(operations.Event{Activity: meta.Activity{Kind: kind, Subject: "it"}}).What
 		if before, again := said[what]; again || what == strings.ReplaceAll(kind, "_", " ") {
 			t.Errorf("%s has no words: %q, as %q", kind, what, before)
 		}
@@ -45,7 +45,7 @@ func TestTellEvent(t *testing.T) {
 		{meta.Activity{Kind: meta.ActivityProblem, Subject: "newer"}, EventWords{"Health reports newer", "", "bad"}},
 		{meta.Activity{Kind: "newer_kind", Subject: "x"}, EventWords{"newer kind", "x", ""}},
 	} {
-		if got := DescribeEvent(node.Event{Activity: c.event, Names: map[string]string{"": "Ann"}}); got != c.want {
+		if got := DescribeEvent(operations.Event{Activity: c.event, Names: map[string]string{"": "Ann"}}); got != c.want {
 			t.Errorf("%+v: %q, want %q", c.event, got, c.want)
 		}
 	}

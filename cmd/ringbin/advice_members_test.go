@@ -17,6 +17,7 @@ import (
 	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 )
@@ -376,7 +377,7 @@ func (o *operator) checkRedundancy() {
 	o.waitHealthy()
 	o.WaitConverged()
 	s, copies := o.Status(o.asked), o.Node(o.asked).Service().Settings().Copies
-	voters := len(slices.DeleteFunc(s.Nodes, func(m node.MemberStatus) bool { return !m.Voter }))
+	voters := len(slices.DeleteFunc(s.Nodes, func(m operations.MemberStatus) bool { return !m.Voter }))
 	if s.R != copies || voters < 3 {
 		o.t.Fatalf("%d of %d replicas and %d voters are left", s.R, copies, voters)
 	}

@@ -139,7 +139,7 @@ func (o *operator) doctor(admin string) []health.Finding {
 // checkNow makes a node check its health, and returns the findings. Otherwise a node that has just started would have none.
 func (o *operator) checkNow(i int) []health.Finding {
 	o.t.Helper()
-	s, err := o.Node(i).Service().ClusterStatus(o.t.Context(), accounts.Caller{Operator: true})
+	s, err := o.Node(i).Service().Operations.ClusterStatus(o.t.Context(), accounts.Caller{Operator: true})
 	o.must(err)
 	return s.Findings
 }

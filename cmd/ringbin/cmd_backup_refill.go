@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -83,7 +83,7 @@ func newRefill(cmd *cobra.Command, source refillSource, c *client.Client) *refil
 
 func (r *refill) run(cmd *cobra.Command) error {
 	ctx := cmd.Context()
-	err := forEachLostPage(ctx, r.cluster, func(page []node.LostContent) error { return r.refillPage(ctx, page) })
+	err := forEachLostPage(ctx, r.cluster, func(page []operations.LostContent) error { return r.refillPage(ctx, page) })
 	counts := fmt.Sprintf(`, "refilled_blobs": %d, "refilled_bytes": %d}`, r.blobs, r.bytes)
 	if err = r.left.finish(err, counts); err != nil {
 		if r.blobs > 0 {
@@ -100,7 +100,7 @@ func (r *refill) run(cmd *cobra.Command) error {
 }
 
 // refillPage refills the blobs of one page, and lists those that are still lost.
-func (r *refill) refillPage(ctx context.Context, page []node.LostContent) error {
+func (r *refill) refillPage(ctx context.Context, page []operations.LostContent) error {
 	cids := make([]storage.CID, len(page))
 	for i, l := range page {
 		cids[i] = l.CID

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -40,7 +40,7 @@ advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 	o := addOperatorFlags(cmd)
 	cached := addCachedFlag(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster?test_drives="+strconv.FormatBool(!*cached), nil, func(w io.Writer, s node.ClusterStatus) {
+		return printResponse(cmd, c, http.MethodGet, "/api/admin/cluster?test_drives="+strconv.FormatBool(!*cached), nil, func(w io.Writer, s operations.ClusterStatus) {
 			printStatus(w, s)
 			// Scripts search standard output for words such as "down" and "leader", which advice also contains.
 			if !isFlagTrue(cmd, "quiet") {
@@ -58,7 +58,7 @@ advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 	return cmd
 }
 
-func printStatus(w io.Writer, s node.ClusterStatus) {
+func printStatus(w io.Writer, s operations.ClusterStatus) {
 	_, _ = fmt.Fprintf(w, "cluster %s  term %d  applied %d  ring %d  R %d  W %d  level %d\n", s.ClusterID, s.Term, s.Applied, s.RingVersion, s.R, s.W, s.Level)
 	if len(s.Behind) > 0 {
 		_, _ = fmt.Fprintf(w, "level %d waits for: %s\n", s.Newest, strings.Join(s.Behind, ", "))
@@ -108,12 +108,12 @@ func printStatus(w io.Writer, s node.ClusterStatus) {
 }
 
 // printMembers prints the table of members. It has a column for zones only if a member is in one.
-func printMembers(w io.Writer, s node.ClusterStatus) {
+func printMembers(w io.Writer, s operations.ClusterStatus) {
 	header := "NAME\tID\tROLE\tSTATE\tRPC\tPARTITIONS\tBLOBS\tBYTES\tMISSING\tAPPLIED\tFREE"
 	if len(s.Zones) > 0 {
 		header += "\tZONE"
 	}
-	printTable(w, header, s.Nodes, func(n node.MemberStatus) []any {
+	printTable(w, header, s.Nodes, func(n operations.MemberStatus) []any {
 		role, state, free := "non-voter", "down", "-"
 		switch {
 		case n.Leader:
@@ -142,7 +142,7 @@ func printMembers(w io.Writer, s node.ClusterStatus) {
 }
 
 // printCapacity prints the zones, and how much content fits into the cluster.
-func printCapacity(w io.Writer, s node.ClusterStatus) {
+func printCapacity(w io.Writer, s operations.ClusterStatus) {
 	for _, z := range s.Zones {
 		_, _ = fmt.Fprintf(w, "zone %s: %d of %s up, %s\n", escapeCell(z.Name), z.Alive, english.Plural(z.Nodes, "node", ""), english.Plural(z.Voters, "voter", ""))
 	}
@@ -158,15 +158,15 @@ func printCapacity(w io.Writer, s node.ClusterStatus) {
 }
 
 // printStored prints the cluster's total. The time matters because a large cluster is counted less often than it is asked.
-func printStored(w io.Writer, s node.StoredStatus) {
+func printStored(w io.Writer, s operations.StoredStatus) {
 	_, _ = fmt.Fprintf(w, "total content %s in %s, counted at %s\n",
 		humanize.IBytes(uint64(s.Bytes)), english.Plural(int(s.Contents), "blob", ""), s.CountedAt.Format(time.RFC3339))
 }
 
 // printCoding prints how much content is stored in each form, and what it survives.
-func printCoding(w io.Writer, c node.CodingStatus) {
+func printCoding(w io.Writer, c operations.CodingStatus) {
 	size := func(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
-	tally := func(t node.ContentTally) string {
+	tally := func(t operations.ContentTally) string {
 		return size(t.Bytes) + " in " + english.Plural(int(t.Contents), "blob", "")
 	}
 	_, _ = fmt.Fprintf(w, "erasure coding %s: %s due for conversion, %s waiting for the grace period\n", c.Setting, tally(c.Due), tally(c.Waiting))

@@ -10,7 +10,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 )
 
 func clusterHandoverCommand() *cobra.Command {
@@ -45,7 +45,7 @@ standby promote" at the standby. Until then, --cancel resumes service.`,
 	return cmd
 }
 
-func printHandover(w io.Writer, h node.HandoverStatus) {
+func printHandover(w io.Writer, h operations.HandoverStatus) {
 	next := `stop that standby, and run "ringbin standby promote" there`
 	if h.Successor != "" {
 		next = "it is now cluster " + h.Successor

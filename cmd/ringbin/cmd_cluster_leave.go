@@ -12,7 +12,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 )
 
 // Times for waiting until a member has left.
@@ -58,7 +58,7 @@ and coded content must still survive the loss of any one node or zone.`,
 		}
 
 		id := m.ID
-		var l node.Leaving
+		var l operations.Leaving
 		if err := c.Call(cmd.Context(), http.MethodPost, leavePath(id), map[string]bool{"force": force}, &l); err != nil {
 			return err
 		}
@@ -84,10 +84,10 @@ and coded content must still survive the loss of any one node or zone.`,
 func leavePath(id string) string { return "/api/admin/cluster/nodes/" + url.PathEscape(id) + "/leave" }
 
 // resolveMember returns the member with the given id or name. If args is empty, it returns the node that answers.
-func resolveMember(cmd *cobra.Command, c *client.Client, args []string) (node.MemberStatus, error) {
-	var s node.ClusterStatus
+func resolveMember(cmd *cobra.Command, c *client.Client, args []string) (operations.MemberStatus, error) {
+	var s operations.ClusterStatus
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
-		return node.MemberStatus{}, err
+		return operations.MemberStatus{}, err
 	}
 	if len(args) == 0 {
 		return findMember(s, s.Node)
@@ -104,8 +104,8 @@ func (e noMemberError) Error() string {
 }
 
 // findMember returns the member with an id or a name.
-func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
-	var found []node.MemberStatus
+func findMember(s operations.ClusterStatus, ref string) (operations.MemberStatus, error) {
+	var found []operations.MemberStatus
 	for _, n := range s.Nodes {
 		if n.ID == ref {
 			return n, nil
@@ -116,7 +116,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	}
 	switch len(found) {
 	case 0:
-		return node.MemberStatus{}, exitcode.Attach(exitcode.NotFound, noMemberError(ref))
+		return operations.MemberStatus{}, exitcode.Attach(exitcode.NotFound, noMemberError(ref))
 	case 1:
 		return found[0], nil
 	}
@@ -124,7 +124,7 @@ func findMember(s node.ClusterStatus, ref string) (node.MemberStatus, error) {
 	for i, n := range found {
 		ids[i] = n.ID
 	}
-	return node.MemberStatus{}, fmt.Errorf("several members have the name %q: use one of the IDs %s", ref, strings.Join(ids, ", "))
+	return operations.MemberStatus{}, fmt.Errorf("several members have the name %q: use one of the IDs %s", ref, strings.Join(ids, ", "))
 }
 
 // waitUntilLeft polls the cluster's status until the member with this id has left. A member that has left stops
@@ -135,7 +135,7 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
 	empty, obstacle := false, ""
 	for {
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			if empty {
 				return nil // the member has left
@@ -176,7 +176,7 @@ func abortLeave(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	return printResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ node.Leaving) { _, _ = fmt.Fprintln(w, m.ID, "stays") })
+	return printResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ operations.Leaving) { _, _ = fmt.Fprintln(w, m.ID, "stays") })
 }
 
 func clusterHoldCommand(hold bool) *cobra.Command {

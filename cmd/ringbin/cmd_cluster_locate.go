@@ -17,7 +17,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -99,8 +99,8 @@ func parseUploadAddress(what string) (storage.CID, error) {
 }
 
 // fetchLocation joins all pages of a location.
-func fetchLocation(ctx context.Context, c *client.Client, path string) (node.Location, error) {
-	var all node.Location
+func fetchLocation(ctx context.Context, c *client.Client, path string) (operations.Location, error) {
+	var all operations.Location
 	if err := c.Call(ctx, http.MethodGet, path, nil, &all); err != nil {
 		return all, err
 	}
@@ -109,7 +109,7 @@ func fetchLocation(ctx context.Context, c *client.Client, path string) (node.Loc
 	}
 
 	for all.Next != nil {
-		var page node.Location
+		var page operations.Location
 		if err := c.Call(ctx, http.MethodGet, path+"&cursor="+url.QueryEscape(*all.Next), nil, &page); err != nil {
 			return all, err
 		}
@@ -124,9 +124,9 @@ func fetchLocation(ctx context.Context, c *client.Client, path string) (node.Loc
 }
 
 // unknownContentError returns nil unless l is about a CID without a record.
-func unknownContentError(l node.Location) error {
+func unknownContentError(l operations.Location) error {
 	switch {
-	case l.Object != nil || l.Contents[0].State != node.ContentUnknown:
+	case l.Object != nil || l.Contents[0].State != operations.ContentUnknown:
 		return nil
 	case l.Stale:
 		return exitcode.Attach(exitcode.Unavailable, errors.New("this node has no record of the CID: try again when the cluster has a leader"))
@@ -136,14 +136,14 @@ func unknownContentError(l node.Location) error {
 }
 
 // contentStateTexts explains the states whose names are not enough.
-var contentStateTexts = map[node.ContentState]string{
-	node.ContentUnused:    "deleted or expired; the nodes erase it after the grace period",
-	node.ContentErased:    "erased, or about to be",
-	node.ContentTakenDown: "taken down",
-	node.ContentUnknown:   "unknown: never stored, or erased long ago",
+var contentStateTexts = map[operations.ContentState]string{
+	operations.ContentUnused:    "deleted or expired; the nodes erase it after the grace period",
+	operations.ContentErased:    "erased, or about to be",
+	operations.ContentTakenDown: "taken down",
+	operations.ContentUnknown:   "unknown: never stored, or erased long ago",
 }
 
-func printLocation(w io.Writer, l node.Location) {
+func printLocation(w io.Writer, l operations.Location) {
 	if l.Object != nil {
 		printLocatedObject(w, *l.Object)
 	}
@@ -159,7 +159,7 @@ func printLocationLine(w io.Writer, label, format string, args ...any) {
 	_, _ = fmt.Fprintf(w, "%-10s %s\n", label, sanitizeForTerminal(fmt.Sprintf(format, args...)))
 }
 
-func printLocatedObject(w io.Writer, o node.LocatedObject) {
+func printLocatedObject(w io.Writer, o operations.LocatedObject) {
 	printLocationLine(w, "object", "%s/%s", o.Bucket, o.Key)
 	if o.Version != "" {
 		printLocationLine(w, "version", "%s", o.Version)
@@ -182,7 +182,7 @@ func printLocatedObject(w io.Writer, o node.LocatedObject) {
 	}
 }
 
-func printLocatedContent(w io.Writer, c node.LocatedContent) {
+func printLocatedContent(w io.Writer, c operations.LocatedContent) {
 	if c.Part > 0 {
 		printLocationLine(w, "part", "%d", c.Part)
 	}
@@ -200,15 +200,15 @@ func printLocatedContent(w io.Writer, c node.LocatedContent) {
 }
 
 // summarizeCopies counts the copies on the owners in the current ring.
-func summarizeCopies(c node.LocatedContent) string {
+func summarizeCopies(c operations.LocatedContent) string {
 	present, wanted := 0, 0
 	kind := "replicas"
 	for _, one := range c.Copies {
-		if one.Role != node.RoleOwner && one.Role != node.RoleOldOwner {
+		if one.Role != operations.RoleOwner && one.Role != operations.RoleOldOwner {
 			continue
 		}
 		wanted++
-		if one.State == node.CopyPresent {
+		if one.State == operations.CopyPresent {
 			present++
 		}
 		if one.Shard > 0 {
@@ -219,14 +219,14 @@ func summarizeCopies(c node.LocatedContent) string {
 }
 
 // printCopies prints a table, which has a column for zones only if a node is in one.
-func printCopies(w io.Writer, copies []node.LocatedCopy) {
-	hasZones := slices.ContainsFunc(copies, func(c node.LocatedCopy) bool { return c.Zone != "" })
+func printCopies(w io.Writer, copies []operations.LocatedCopy) {
+	hasZones := slices.ContainsFunc(copies, func(c operations.LocatedCopy) bool { return c.Zone != "" })
 	header := "NODE\tCOPY\tROLE\tSTATE"
 	if hasZones {
 		header += "\tZONE"
 	}
 
-	printTable(w, header, copies, func(c node.LocatedCopy) []any {
+	printTable(w, header, copies, func(c operations.LocatedCopy) []any {
 		kind := "replica"
 		if c.Shard > 0 {
 			kind = fmt.Sprintf("shard %d", c.Shard)

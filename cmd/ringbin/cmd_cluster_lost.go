@@ -18,9 +18,9 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -42,7 +42,7 @@ Use "ringbin backup refill" to recover lost content from a standby or a backup.`
 	o := addOperatorFlags(cmd)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		list := newLostList(cmd, "")
-		err := forEachLostPage(cmd.Context(), c, func(page []node.LostContent) error {
+		err := forEachLostPage(cmd.Context(), c, func(page []operations.LostContent) error {
 			for _, l := range page {
 				list.add(l, "")
 			}
@@ -61,11 +61,11 @@ Use "ringbin backup refill" to recover lost content from a standby or a backup.`
 }
 
 // forEachLostPage searches the whole cluster for lost content.
-func forEachLostPage(ctx context.Context, c *client.Client, each func([]node.LostContent) error) error {
+func forEachLostPage(ctx context.Context, c *client.Client, each func([]operations.LostContent) error) error {
 	for query := ""; ; {
 		var page struct {
-			Lost []node.LostContent `json:"lost"`
-			Next *string            `json:"next_cursor"`
+			Lost []operations.LostContent `json:"lost"`
+			Next *string                  `json:"next_cursor"`
 		}
 		err := c.Call(ctx, http.MethodGet, "/api/admin/cluster/lost"+query, nil, &page)
 		if err == nil && page.Lost == nil {
@@ -130,7 +130,7 @@ func newLostList(cmd *cobra.Command, beforeJSON string) *lostList {
 func (l *lostList) isEmpty() bool { return l.lost+l.unknown == 0 }
 
 // add adds a blob to the list. The parts of an object are adjacent, and become one item.
-func (l *lostList) add(c node.LostContent, reason backup.Outcome) {
+func (l *lostList) add(c operations.LostContent, reason backup.Outcome) {
 	if l.last == nil || c.Part == 0 || l.last.ContentUser != c.ContentUser {
 		l.printLast()
 		l.last = &lostItem{ContentUser: c.ContentUser, Email: c.Email, State: stateUnknown, Reason: reason}
@@ -212,7 +212,7 @@ func (l *lostList) finish(searchErr error, afterJSON string) error {
 
 // loadAdvice asks the cluster whether the listed items may be on a standby, or on drives that wait for a takeover.
 func (l *lostList) loadAdvice(ctx context.Context, c *client.Client) {
-	var s node.ClusterStatus
+	var s operations.ClusterStatus
 	if l.isEmpty() || c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s) != nil {
 		return // the list is valid without it
 	}

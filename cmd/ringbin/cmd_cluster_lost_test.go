@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -15,7 +15,7 @@ func TestLostPartsAreOneItem(t *testing.T) {
 	list := &lostList{out: &resultWriter{Writer: &out}, json: true}
 	part := func(key string, number int64, unanswered ...string) {
 		user := meta.ContentUser{Kind: meta.UseObject, Bucket: "b", Key: key, Size: 9}
-		list.add(node.LostContent{ContentUse: meta.ContentUse{ContentUser: user, Part: number}, Unanswered: unanswered}, "")
+		list.add(operations.LostContent{ContentUse: meta.ContentUse{ContentUser: user, Part: number}, Unanswered: unanswered}, "")
 	}
 	part("x", 1, "n2")
 	part("x", 3)

@@ -13,8 +13,8 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 )
 
 func clusterRemoveCommand() *cobra.Command {
@@ -38,7 +38,7 @@ the command also requires --force.`,
 	o := addOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeMemberNames)
 	o.setRunWithClient(o.operatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ the command also requires --force.`,
 
 // confirmRemoval prints what the removal costs, and requires a confirmation. Only a person who removes a failed member
 // without shards is not asked.
-func confirmRemoval(cmd *cobra.Command, m node.MemberStatus, yes bool) error {
+func confirmRemoval(cmd *cobra.Command, m operations.MemberStatus, yes bool) error {
 	w := cmd.ErrOrStderr()
 	if m.RemovalCost != "" {
 		_, _ = fmt.Fprintln(w, m.RemovalCost)
@@ -87,7 +87,7 @@ func confirmRemoval(cmd *cobra.Command, m node.MemberStatus, yes bool) error {
 
 // checkQuorumForRemoval returns an error that explains why no member can be removed, or nil if a majority of the
 // voters answers.
-func checkQuorumForRemoval(s node.ClusterStatus) error {
+func checkQuorumForRemoval(s operations.ClusterStatus) error {
 	voters, responding := 0, 0
 	var down []string
 	for _, n := range s.Nodes {
@@ -122,7 +122,7 @@ func removeMember(cmd *cobra.Command, c *client.Client, id string, force bool) e
 	}
 	return printResult(cmd, r, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, "removed", r.ID)
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return // the member is removed, even if the cluster's status can't be read
 		}

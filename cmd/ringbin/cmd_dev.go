@@ -25,10 +25,10 @@ import (
 	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/offline"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -300,7 +300,7 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
-	var status node.ClusterStatus
+	var status operations.ClusterStatus
 	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &status); err != nil {
 		return err
 	}

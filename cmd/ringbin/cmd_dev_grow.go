@@ -14,7 +14,7 @@ import (
 
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/oldnodes"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 )
 
 // Limits of waiting for the rebalance after a development cluster has grown.
@@ -109,11 +109,11 @@ func (d *devCluster) awaitRebalance(ctx context.Context) (unfinished bool, err e
 
 	late := time.After(devRebalanceWait)
 	for {
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return false, err
 		}
-		anyEmpty := slices.ContainsFunc(s.Nodes, func(m node.MemberStatus) bool { return m.Partitions == 0 })
+		anyEmpty := slices.ContainsFunc(s.Nodes, func(m operations.MemberStatus) bool { return m.Partitions == 0 })
 		if len(s.Nodes) >= len(d.nodes) && !anyEmpty && s.NextRing == 0 {
 			return false, nil
 		}

@@ -18,8 +18,8 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/option"
-	"ringbin/node"
 	"ringbin/node/offline"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -127,7 +127,7 @@ type memberDrive struct {
 }
 
 // drivesOf returns the drives of some members. Members that are unreachable report none.
-func drivesOf(members []node.MemberStatus) []memberDrive {
+func drivesOf(members []operations.MemberStatus) []memberDrive {
 	all := []memberDrive{}
 	for _, m := range members {
 		for _, d := range m.Drives {
@@ -145,13 +145,13 @@ func addMemberFlag(cmd *cobra.Command, o *clientOptions, member *string, usage s
 }
 
 // fetchMembers returns the member with the given id or name, or all members if ref is empty.
-func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]node.MemberStatus, error) {
-	var s node.ClusterStatus
+func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]operations.MemberStatus, error) {
+	var s operations.ClusterStatus
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil || ref == "" {
 		return s.Nodes, err
 	}
 	m, err := findMember(s, ref)
-	return []node.MemberStatus{m}, err
+	return []operations.MemberStatus{m}, err
 }
 
 func driveListCommand() *cobra.Command {

@@ -14,7 +14,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -70,13 +70,13 @@ by its ID from "ringbin drive list".`,
 
 // findDrive returns the only drive that the members have at a path. Members often use the
 // same paths, so it does not guess, not even while one of them is unreachable.
-func findDrive(members []node.MemberStatus, at string) (memberDrive, error) {
+func findDrive(members []operations.MemberStatus, at string) (memberDrive, error) {
 	var found memberDrive
 	var candidates []string
 	for _, m := range members {
-		d, has := node.DriveAt(m.Drives, at)
+		d, has := operations.DriveAt(m.Drives, at)
 		if !has {
-			d, has = node.DriveAt(m.Drives, path.Clean(at))
+			d, has = operations.DriveAt(m.Drives, path.Clean(at))
 		}
 		if has {
 			found = memberDrive{m.Name, m.ID, d}
@@ -118,7 +118,7 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 		if !members[0].Alive {
 			continue
 		}
-		now, found := node.DriveAt(members[0].Drives, d.Path)
+		now, found := operations.DriveAt(members[0].Drives, d.Path)
 		if !found { // the node has restarted without it
 			return storage.DriveStatus{Path: d.Path, ID: d.ID, State: storage.DriveRemoved, Since: time.Now()}, nil
 		}

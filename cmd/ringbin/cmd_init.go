@@ -25,6 +25,7 @@ import (
 	"ringbin/node/health"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
@@ -51,7 +52,7 @@ type initResult struct {
 	Secret     string   `json:"secret"`
 	Warnings   []string `json:"warnings"`
 
-	Missing []node.SetupStep `json:"missing,omitempty"`
+	Missing []operations.SetupStep `json:"missing,omitempty"`
 }
 
 func initCommand() *cobra.Command {
@@ -238,7 +239,7 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	return nil
 }
 
-func (o *clientOptions) describeMissingSteps(steps []node.SetupStep) string {
+func (o *clientOptions) describeMissingSteps(steps []operations.SetupStep) string {
 	lines := []string{`still missing (see "Run a public service" in the manual):`}
 	for _, step := range steps {
 		lines = append(lines, "  - "+step.Text)

@@ -20,9 +20,9 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage/errcode"
 )
 
@@ -380,7 +380,7 @@ func (o *clientOptions) checkOperatorLogin(l *login) (who string, err error) {
 	if err != nil {
 		return "", err
 	}
-	var status node.ClusterStatus
+	var status operations.ClusterStatus
 	err = c.Call(o.cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == errcode.BackupsOnly {
 		return "a token that only reads backups", nil
@@ -394,11 +394,11 @@ func (o *clientOptions) checkOperatorLogin(l *login) (who string, err error) {
 
 // findPublicURL returns the URL of the public port of the node that c talks to. It returns "" unless c talks to the
 // node's admin port and the public port is reachable.
-func findPublicURL(ctx context.Context, c *client.Client, status node.ClusterStatus) string {
+func findPublicURL(ctx context.Context, c *client.Client, status operations.ClusterStatus) string {
 	anonymous := c.Clone()
 	anonymous.Key = ""
 	refused, ok := errors.AsType[*client.Error](anonymous.Call(ctx, http.MethodGet, "/openapi/hashbin.yaml", nil, nil))
-	at := slices.IndexFunc(status.Nodes, func(m node.MemberStatus) bool { return m.ID == status.Node || m.Name == status.Node })
+	at := slices.IndexFunc(status.Nodes, func(m operations.MemberStatus) bool { return m.ID == status.Node || m.Name == status.Node })
 	if !ok || !refused.NoRoute() || at < 0 {
 		return ""
 	}

@@ -180,8 +180,8 @@ func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 	var logged time.Time
 	for {
 		found := standby.SurveySite(ctx, s.endpoints, s.identity().Cluster)
-		isHandedOver := n.Service().CheckNotHandedOver(ctx) != nil
-		if err := n.Service().RememberHandover(); err != nil {
+		isHandedOver := n.Service().Operations.CheckNotHandedOver(ctx) != nil
+		if err := n.Service().Operations.RememberHandover(); err != nil {
 			s.follow.Logger.Warn("failed to record the handover", "err", err)
 		}
 

@@ -70,7 +70,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 	if err := first.WaitReady(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := first.Service().Init(t.Context(), accounts.Caller{Operator: true}, accounts.FirstAccount{Public: true}.WithRandomKeys()); err != nil {
+	if _, err := first.Service().Operations.Init(t.Context(), accounts.Caller{Operator: true}, accounts.FirstAccount{Public: true}.WithRandomKeys()); err != nil {
 		t.Fatal(err)
 	}
 	var broken, failed atomic.Bool

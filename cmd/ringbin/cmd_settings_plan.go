@@ -13,7 +13,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -67,7 +67,7 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	return err
 }
 
-func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (plan node.SettingsPlan, err error) {
+func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (plan operations.SettingsPlan, err error) {
 	if err := c.Call(ctx, http.MethodPost, "/api/admin/settings/plan", patch, &plan); err != nil {
 		return plan, err
 	}
@@ -79,7 +79,7 @@ func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (pla
 
 // describePlan returns the sentences of a plan, and the settings whose change needs confirmation. A script needs none
 // for a shorter grace period that makes nothing final, as when it sets up a cluster.
-func describePlan(plan node.SettingsPlan, isTerminal bool) (lines, risky []string) {
+func describePlan(plan operations.SettingsPlan, isTerminal bool) (lines, risky []string) {
 	if plan.Encryption != nil {
 		lines = plan.Encryption.Summary
 	}
@@ -100,7 +100,7 @@ func describePlan(plan node.SettingsPlan, isTerminal bool) (lines, risky []strin
 
 // planGraceWithoutFigures returns a plan if a patch shortens the grace period, and otherwise nil. During a rolling
 // upgrade, a node of the previous release returns none.
-func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[string]any) (*node.GracePlan, error) {
+func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[string]any) (*operations.GracePlan, error) {
 	var present, wanted struct {
 		Seconds int64 `json:"deletion_grace_seconds"`
 	}
@@ -115,7 +115,7 @@ func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[st
 		return nil, err
 	}
 	warning := fmt.Sprintf("Whatever was deleted, overwritten or taken down more than %d seconds ago becomes final. This node is too old to count it.", wanted.Seconds)
-	return &node.GracePlan{GraceLoss: meta.GraceLoss{Incomplete: true}, Warnings: []string{warning}}, nil
+	return &operations.GracePlan{GraceLoss: meta.GraceLoss{Incomplete: true}, Warnings: []string{warning}}, nil
 }
 
 // confirmResetPlan is like confirmPlan for a reset of the named settings.

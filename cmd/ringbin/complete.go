@@ -13,8 +13,8 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/bench"
-	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -122,7 +122,7 @@ func commandContext(cmd *cobra.Command) context.Context {
 }
 
 func completeMemberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	var s node.ClusterStatus
+	var s operations.ClusterStatus
 	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return nil, err
 	}

@@ -141,7 +141,7 @@ func (m *minioNode) applyOrigins(ctx context.Context) error {
 		return nil
 	}
 
-	_, err := m.s.SetSettings(ctx, m.operator, meta.SettingsPatch{CORSOrigins: &m.Origins})
+	_, err := m.s.Operations.SetSettings(ctx, m.operator, meta.SettingsPatch{CORSOrigins: &m.Origins})
 	return err
 }
 

@@ -343,3 +343,8 @@ func (r *Replicator) standingForRepair(cid storage.CID) storage.Standing {
 	}
 	return storage.Standing{Referenced: true}
 }
+
+// Standings returns the metadata by which garbage collection would judge this node's copies. The CIDs must be sorted.
+func (r *Replicator) Standings(cids []storage.CID) ([]storage.Standing, error) {
+	return r.o.Standings(cids)
+}

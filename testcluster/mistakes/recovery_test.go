@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/cluster/peer"
 	"ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/storage/drive"
@@ -262,7 +263,7 @@ func (s *sequence) reclaimDrives() {
 				collected = true
 			}
 			s.guardOnlyRealContent()
-			err := s.Node(i).ReclaimDrive(s.t.Context(), status.Path)
+			_, err := s.Node(i).Service().Operations.ReclaimOwnDrive(s.t.Context(), peer.ReclaimDriveRequest{Path: status.Path, Confirm: true})
 			s.note("advice: reclaim a drive", "%s; error: %v", s.describeDrive(i, s.mountPointAt(i, status.Path)), err)
 		}
 	}

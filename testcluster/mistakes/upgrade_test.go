@@ -5,6 +5,7 @@ import (
 	"errors"
 	"path"
 
+	"ringbin/cluster/peer"
 	"ringbin/storage/drive"
 	"ringbin/storage/durable"
 )
@@ -37,7 +38,7 @@ func (s *sequence) reclaimKeptFiles() {
 			if !d.Writable() || d.Unlisted {
 				continue
 			}
-			if err := s.Node(i).ReclaimDrive(s.t.Context(), d.Path); err != nil {
+			if _, err := s.Node(i).Service().Operations.ReclaimOwnDrive(s.t.Context(), peer.ReclaimDriveRequest{Path: d.Path, Confirm: true}); err != nil {
 				s.t.Fatal(err)
 			}
 		}

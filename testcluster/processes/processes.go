@@ -25,8 +25,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/cluster"
-	"ringbin/node"
 	"ringbin/node/offline"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/internal/leaks"
@@ -357,8 +357,8 @@ func (p *Cluster) Ready(i int) bool {
 }
 
 // Status returns the cluster's status as one node reports it.
-func (p *Cluster) Status(i int) (node.ClusterStatus, error) {
-	var s node.ClusterStatus
+func (p *Cluster) Status(i int) (operations.ClusterStatus, error) {
+	var s operations.ClusterStatus
 	a, err := p.clients.Operator(i).Do(http.MethodGet, "/api/admin/cluster", nil, nil)
 	if err != nil {
 		return s, err

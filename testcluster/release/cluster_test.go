@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"ringbin/api"
+	"ringbin/cluster/peer"
 	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/health"
@@ -148,7 +149,7 @@ func (s clusterStage) finishConversion(t *testing.T, nodes []*node.Node) {
 	attachNode(nodes[0]).Call(t, http.MethodPatch, "/api/admin/settings", nodes[0].AdminToken(), `{"deletion_grace_seconds": 2}`)
 	for _, n := range nodes {
 		for _, d := range n.Drives() { // the data directory has moved, so nothing is erased on them until then
-			if err := n.ReclaimDrive(t.Context(), d.Path); err != nil {
+			if _, err := n.Service().Operations.ReclaimOwnDrive(t.Context(), peer.ReclaimDriveRequest{Path: d.Path, Confirm: true}); err != nil {
 				t.Fatal(err)
 			}
 		}

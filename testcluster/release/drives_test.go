@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/meta"
@@ -103,7 +104,7 @@ func (f *fixture) checkDrives(t *testing.T, stage string, first storage.DriveSta
 		r, _ := f.open(t, dir, f.Time, withDrives)
 		f.play(t, r, f.reads()...) // the other members are absent, so no repair hides a lost blob
 		wait.Until(t, time.Minute, "end of the move", func() string {
-			if d, _ := node.DriveAt(r.Node.Drives(), drives[0]); d.State != first {
+			if d, _ := operations.DriveAt(r.Node.Drives(), drives[0]); d.State != first {
 				return fmt.Sprintf("the first drive is %+v, want %s", d, first)
 			}
 			return unmoved(t, r.Node)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node"
 	"ringbin/node/backup"
+	"ringbin/node/service/operations"
 	"ringbin/testcluster/dialogue"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -185,7 +185,7 @@ func (p primary) waitListed(t *testing.T, f *follower, at time.Time) {
 	t.Helper()
 	url, _, _ := strings.Cut(p.urls, ",")
 	wait.Until(t, followWait, "report of "+f.name, func() string {
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		err := getJSON(url+"/api/admin/cluster", p.adminToken, &s)
 		for _, listed := range s.Followers {
 			if listed.Name == f.name && listed.Reaches != nil && listed.Reaches.After(at) {

@@ -17,6 +17,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/datadir"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
@@ -154,7 +155,7 @@ func (f *fixture) checkKilled(t *testing.T, root string) {
 
 	nodes = append(nodes, f.openMembersIn(t, network, root, []int{told.Leader}, configure)...)
 	wait.For(t, time.Minute, "the newest cluster level", func() bool {
-		var s node.ClusterStatus
+		var s operations.ClusterStatus
 		err := getJSON("http://"+nodes[2].Addresses().HTTP+"/api/admin/cluster", nodes[2].AdminToken(), &s)
 		return err == nil && s.Level == uint64(meta.LevelNewest)
 	})

@@ -15,7 +15,7 @@ import (
 // requireFloor checks the level of a ready node. Absent members and the release's followers must not have held it.
 func requireFloor(t *testing.T, n *node.Node) {
 	t.Helper()
-	s, err := n.Service().ClusterStatus(t.Context(), accounts.Caller{Operator: true})
+	s, err := n.Service().Operations.ClusterStatus(t.Context(), accounts.Caller{Operator: true})
 	if err != nil || meta.Level(s.Level) < meta.LevelFloor {
 		t.Fatalf("the node is ready at level %d, below the floor: %v", s.Level, err)
 	}
@@ -29,7 +29,7 @@ func unfollowReleasedBackups(t *testing.T, n *node.Node) {
 	t.Helper()
 	operator := accounts.Caller{Operator: true}
 	wait.Until(t, time.Minute, "the cluster level", func() string {
-		s, err := n.Service().ClusterStatus(t.Context(), operator)
+		s, err := n.Service().Operations.ClusterStatus(t.Context(), operator)
 		if err != nil {
 			return err.Error()
 		}
@@ -39,7 +39,7 @@ func unfollowReleasedBackups(t *testing.T, n *node.Node) {
 			advice := backupJobAdvice.FindStringSubmatch(holder)
 			if advice == nil {
 				isHeldByOthers = true
-			} else if err := n.Service().RemoveFollower(t.Context(), operator, advice[1]); err != nil {
+			} else if err := n.Service().Operations.RemoveFollower(t.Context(), operator, advice[1]); err != nil {
 				return err.Error()
 			}
 		}

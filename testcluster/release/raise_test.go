@@ -26,6 +26,7 @@ import (
 	"ringbin/api"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/dialogue"
@@ -145,13 +146,13 @@ func (c *oldCluster) waitReady() {
 	}
 }
 
-func (c *oldCluster) memberStatus(through *node.Node, id storage.NodeID) (member node.MemberStatus, level meta.Level) {
+func (c *oldCluster) memberStatus(through *node.Node, id storage.NodeID) (member operations.MemberStatus, level meta.Level) {
 	c.t.Helper()
-	s, err := through.Service().ClusterStatus(c.t.Context(), accounts.Caller{Operator: true})
+	s, err := through.Service().Operations.ClusterStatus(c.t.Context(), accounts.Caller{Operator: true})
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if at := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.ID == string(id) }); at >= 0 {
+	if at := slices.IndexFunc(s.Nodes, func(m operations.MemberStatus) bool { return m.ID == string(id) }); at >= 0 {
 		member = s.Nodes[at]
 	}
 	return member, meta.Level(s.Level)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -150,7 +150,7 @@ func rollBack(t *testing.T, l *load, i int, old string) {
 	l.p.Replace(i, old)
 	l.p.WaitFor("the drive in service after a rollback", func() bool {
 		s, _ := l.p.Status(i) // a node that does not respond yet has no members
-		return l.p.Ready(i) && slices.ContainsFunc(s.Nodes, func(m node.MemberStatus) bool {
+		return l.p.Ready(i) && slices.ContainsFunc(s.Nodes, func(m operations.MemberStatus) bool {
 			return m.HTTP == l.p.Addr(i) && blobsOn(m.Drives) > 0
 		})
 	})

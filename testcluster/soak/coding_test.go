@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster/processes"
 )
@@ -131,8 +131,8 @@ func (s *soak) convertTo(scheme storage.Scheme) {
 
 // isConverted reports whether no content has another scheme, and a node has shards of each large object if it should.
 // The load also has a few large contents.
-func (s *soak) isConverted(status node.ClusterStatus, scheme storage.Scheme) bool {
-	var schemes []node.SchemeStatus
+func (s *soak) isConverted(status operations.ClusterStatus, scheme storage.Scheme) bool {
+	var schemes []operations.SchemeStatus
 	if status.Coding != nil {
 		schemes = status.Coding.Schemes
 	}
@@ -163,7 +163,7 @@ func (s *soak) growAndShrink() {
 	}})
 	status = s.waitForRing(nodes + 1)
 	s.checkLarge(guest, 0)
-	id := status.Nodes[slices.IndexFunc(status.Nodes, func(m node.MemberStatus) bool { return m.Name == name })].ID
+	id := status.Nodes[slices.IndexFunc(status.Nodes, func(m operations.MemberStatus) bool { return m.Name == name })].ID
 	s.waitFor("the start of a leave", func() string {
 		a, err := s.p.Clients().Operator(0).Do(http.MethodPost, "/api/admin/cluster/nodes/"+id+"/leave", nil, strings.NewReader(`{}`))
 		if err != nil || a.Status != http.StatusOK {
@@ -179,12 +179,12 @@ func (s *soak) growAndShrink() {
 }
 
 // waitForRing waits until the cluster has so many members, and each of them has its share of the shards.
-func (s *soak) waitForRing(members int) (status node.ClusterStatus) {
+func (s *soak) waitForRing(members int) (status operations.ClusterStatus) {
 	s.waitFor(fmt.Sprintf("ring of %d nodes", members), func() string {
 		var err error
 		status, err = s.p.Status(0)
 		if err != nil || len(status.Nodes) != members || status.NextRing != 0 ||
-			slices.ContainsFunc(status.Nodes, func(m node.MemberStatus) bool { return m.Shards == 0 }) {
+			slices.ContainsFunc(status.Nodes, func(m operations.MemberStatus) bool { return m.Shards == 0 }) {
 			return fmt.Sprintf("%+v: %v", status, err)
 		}
 		return ""

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
@@ -276,7 +276,7 @@ func (s *soak) replace() {
 	s.waitReady(shortLived)
 	s.waitFor("the end of the replacement", func() string {
 		status, err := s.p.Status(shortLived)
-		if err != nil || len(status.Nodes) != nodes || slices.ContainsFunc(status.Nodes, func(m node.MemberStatus) bool { return !m.Voter || !m.Alive }) {
+		if err != nil || len(status.Nodes) != nodes || slices.ContainsFunc(status.Nodes, func(m operations.MemberStatus) bool { return !m.Voter || !m.Alive }) {
 			return fmt.Sprintf("%+v: %v", status.Nodes, err)
 		}
 		m, err := metricsOf(s.p, shortLived)

@@ -169,7 +169,7 @@ func (p *Pages) finishLogin(w http.ResponseWriter, r *http.Request, _ httprouter
 	next := p.siteAddress(r).Prefix + t.To
 	switch t.Purpose {
 	case accounts.AsOperator:
-		p.s.RecordLogin(ctx, who)
+		p.s.Operations.RecordLogin(ctx, who)
 		site.CookiesFor(w, r).SetOperator(cookie, accounts.OperatorLife)
 		return p.redirectWithRefresh(w, r, site.OperatorHeaderInfo(0, accounts.OperatorLife.Milliseconds()), "You are logged in", next)
 	case accounts.AsUser:

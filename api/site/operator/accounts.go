@@ -67,7 +67,7 @@ func (p *Pages) showAccounts(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	counts, err := p.s.RecordCounts(v.Caller)
+	counts, err := p.s.Operations.RecordCounts(v.Caller)
 	if err != nil {
 		return err
 	}

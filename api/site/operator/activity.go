@@ -7,8 +7,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node"
 	"ringbin/node/audit"
+	"ringbin/node/service/operations"
 	"ringbin/node/service/state"
 	"ringbin/storage/meta"
 )
@@ -69,7 +69,7 @@ func enumerate(parts []sentence) (s sentence) {
 
 func (p *Pages) showActivity(v *forms.Visit) error {
 	at := v.Position("", state.PageMax)
-	found, total, err := p.s.CountedEvents(v.Caller, at.Size, at.Cursor)
+	found, total, err := p.s.Operations.CountedEvents(v.Caller, at.Size, at.Cursor)
 	if err != nil {
 		return err
 	}
@@ -80,8 +80,10 @@ func (p *Pages) showActivity(v *forms.Visit) error {
 	return v.Show("activity", "Activity", forms.NewList(at, events, found.Next, total))
 }
 
-func (p *Pages) describeEvents(v *forms.Visit, all []node.Event) ([]event, error) {
-	n := narrator{at: v.Site, lookUp: func(kind audit.Kind, id string) (string, error) { return p.s.CurrentName(v.Caller, kind, id) }}
+func (p *Pages) describeEvents(v *forms.Visit, all []operations.Event) ([]event, error) {
+	n := narrator{at: v.Site, lookUp: func(kind audit.Kind, id string) (string, error) {
+		return p.s.Operations.CurrentName(v.Caller, kind, id)
+	}}
 	events := make([]event, len(all))
 	for i, e := range all {
 		events[i] = n.describe(e)
@@ -119,7 +121,7 @@ func (n *narrator) bucket(name string) sentence { return n.link(audit.Bucket, na
 func (n *narrator) member(idOrName string) sentence { return n.link(audit.Member, idOrName, idOrName) }
 
 // describe takes the words of most events from [site.DescribeEvent], and adds the link to their subject.
-func (n *narrator) describe(e node.Event) event {
+func (n *narrator) describe(e operations.Event) event {
 	words := site.DescribeEvent(e)
 	shown := event{Sentence: plain(words.What), More: words.More, Class: words.Class, Date: e.Date}
 	shown.By, shown.Edits = site.DescribeInitiator(e), site.DescribeEdits(e)

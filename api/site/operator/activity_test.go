@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node"
 	"ringbin/node/audit"
+	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 )
 
@@ -27,7 +27,7 @@ func TestEventsReadAsSentences(t *testing.T) {
 	n := narrator{lookUp: func(_ audit.Kind, id string) (string, error) { return names[id], nil }}
 	check := func(a meta.Activity, want string) {
 		t.Helper()
-		if got := withBrackets(n.describe(node.Event{Activity: a}).Sentence); got != want {
+		if got := withBrackets(n.describe(operations.Event{Activity: a}).Sentence); got != want {
 			t.Errorf("%+v:\n got %s\nwant %s", a, got, want)
 		}
 	}

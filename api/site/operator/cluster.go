@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"ringbin/api/site/forms"
-	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 )
 
 type clusterPage struct {
-	node.ClusterStatus
+	operations.ClusterStatus
 
 	Verdict notice   // the most severe problem, or that there is none
 	Waiting []notice // what the operator has to do, besides the Verdict
@@ -43,7 +43,7 @@ func (c clusterPage) Paused64() int64   { return int64(c.Move.Paused) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
 // newClusterPage builds the cluster page from the members' status reports and this node's findings.
-func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
+func newClusterPage(s operations.ClusterStatus, now int64) clusterPage {
 	page := clusterPage{ClusterStatus: s, Ring: newRingView(s), Drives: driveRows(s.Nodes)}
 	page.Nodes = unreachableFirst(s.Nodes)
 	voters := 0
@@ -66,8 +66,8 @@ func newClusterPage(s node.ClusterStatus, now int64) clusterPage {
 }
 
 // unreachableFirst orders the members so that a phone shows those that are down without scrolling.
-func unreachableFirst(members []node.MemberStatus) []node.MemberStatus {
-	var down, up []node.MemberStatus
+func unreachableFirst(members []operations.MemberStatus) []operations.MemberStatus {
+	var down, up []operations.MemberStatus
 	for _, m := range members {
 		if m.Alive {
 			up = append(up, m)
@@ -92,7 +92,7 @@ func (c clusterPage) Down(id string) health.DownMember {
 
 // estimateOfflineReplicas estimates how many replicas are on nodes that are down, from their share of the ring. It
 // uses the cluster's count of content, because the nodes' own counts include leftover copies.
-func estimateOfflineReplicas(s node.ClusterStatus) int64 {
+func estimateOfflineReplicas(s operations.ClusterStatus) int64 {
 	if s.Stored == nil {
 		return 0
 	}
@@ -107,16 +107,16 @@ func estimateOfflineReplicas(s node.ClusterStatus) int64 {
 }
 
 func (p *Pages) showCluster(v *forms.Visit) error {
-	s, err := p.s.MeasureClusterStatus(v.R.Context(), v.Caller)
+	s, err := p.s.Operations.MeasureClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
 	page := newClusterPage(s, v.Now)
-	recent, err := p.s.Events(v.R.Context(), v.Caller, eventsShown, "")
+	recent, err := p.s.Operations.Events(v.R.Context(), v.Caller, eventsShown, "")
 	if err != nil {
 		return err
 	}
-	today := slices.DeleteFunc(recent.Items, func(e node.Event) bool { return e.Date <= v.Now-state.DayMillis })
+	today := slices.DeleteFunc(recent.Items, func(e operations.Event) bool { return e.Date <= v.Now-state.DayMillis })
 	if page.Events, err = p.describeEvents(v, today); err != nil {
 		return err
 	}
@@ -127,11 +127,11 @@ func (p *Pages) showCluster(v *forms.Visit) error {
 const eventsShown = 10
 
 func (p *Pages) pauseRebalance(v *forms.Visit) error {
-	before, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+	before, err := p.s.Operations.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	if err := p.s.HoldMoves(v.R.Context(), v.Caller, true); err != nil { // also if it is paused: this node may lag
+	if err := p.s.Operations.HoldMoves(v.R.Context(), v.Caller, true); err != nil { // also if it is paused: this node may lag
 		return err
 	}
 
@@ -142,11 +142,11 @@ func (p *Pages) pauseRebalance(v *forms.Visit) error {
 }
 
 func (p *Pages) resumeRebalance(v *forms.Visit) error {
-	before, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+	before, err := p.s.Operations.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return err
 	}
-	if err := p.s.HoldMoves(v.R.Context(), v.Caller, false); err != nil {
+	if err := p.s.Operations.HoldMoves(v.R.Context(), v.Caller, false); err != nil {
 		return err
 	}
 

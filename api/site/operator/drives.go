@@ -1,7 +1,7 @@
 package operator
 
 import (
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -15,7 +15,7 @@ type driveRow struct {
 }
 
 // driveRows returns the drives of all members that are reachable.
-func driveRows(members []node.MemberStatus) []driveRow {
+func driveRows(members []operations.MemberStatus) []driveRow {
 	var rows []driveRow
 	for _, m := range members {
 		for _, d := range m.Drives {

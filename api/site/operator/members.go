@@ -8,22 +8,22 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
 // findMember returns the cluster member that the URL path names, and the data of the cluster page. Only a form needs
 // the leader to confirm the name, so a member's page opens without a quorum.
-func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPage, err error) {
-	s, err := p.s.ClusterStatus(v.R.Context(), v.Caller)
+func (p *Pages) findMember(v *forms.Visit) (m operations.MemberStatus, page clusterPage, err error) {
+	s, err := p.s.Operations.ClusterStatus(v.R.Context(), v.Caller)
 	if err != nil {
 		return m, page, err
 	}
 	name := v.Params.ByName("name")
-	if i := slices.IndexFunc(s.Nodes, func(m node.MemberStatus) bool { return m.Name == name }); i >= 0 && v.R.Method != http.MethodPost {
+	if i := slices.IndexFunc(s.Nodes, func(m operations.MemberStatus) bool { return m.Name == name }); i >= 0 && v.R.Method != http.MethodPost {
 		return s.Nodes[i], newClusterPage(s, v.Now), nil
 	}
-	id, err := p.s.MemberID(v.R.Context(), v.Caller, name)
+	id, err := p.s.Operations.MemberID(v.R.Context(), v.Caller, name)
 	if err != nil {
 		return m, page, err
 	}
@@ -36,7 +36,7 @@ func (p *Pages) findMember(v *forms.Visit) (m node.MemberStatus, page clusterPag
 }
 
 type memberPage struct {
-	node.MemberStatus
+	operations.MemberStatus
 
 	Cluster clusterPage
 }
@@ -109,8 +109,8 @@ func (p *Pages) drainMember(v *forms.Visit) error {
 		return v.Unchanged(m.Name + " is already draining")
 	}
 
-	leaving, err := p.s.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), force)
-	if loss, ok := node.LossOfForcedLeave(err); ok {
+	leaving, err := p.s.Operations.Leave(v.R.Context(), v.Caller, storage.NodeID(m.ID), force)
+	if loss, ok := operations.LossOfForcedLeave(err); ok {
 		text := toSentence(loss) + " To drain it anyway, select the checkbox below"
 		return &storage.Error{Op: "operator.drainMember", Kind: storage.KindConflict, Text: text, Err: err}
 	}
@@ -133,7 +133,7 @@ func (p *Pages) abortLeave(v *forms.Visit) error {
 	if err := v.Check(memberPage{m, cluster}.Terms()); err != nil {
 		return err
 	}
-	if err := p.s.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil { // in any case: this node may lag
+	if err := p.s.Operations.AbortLeave(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil { // in any case: this node may lag
 		return err
 	}
 
@@ -156,7 +156,7 @@ func (p *Pages) removeMember(v *forms.Visit) error {
 		return err
 	}
 
-	if err := p.s.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil {
+	if err := p.s.Operations.RemoveNode(v.R.Context(), v.Caller, storage.NodeID(m.ID)); err != nil {
 		return err
 	}
 	return memberChanged(v, cluster, "Removed "+m.Name+" from the cluster")

@@ -137,7 +137,7 @@ func (p *Pages) login(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	p.s.RecordLogin(v.R.Context(), "")
+	p.s.Operations.RecordLogin(v.R.Context(), "")
 	site.CookiesFor(v.W, v.R).SetOperator(cookie, accounts.OperatorLife)
 	v.Next, web.RecordOf(v.R).Unchanged = PathAfterLogin(v.Field("to")), true
 	return v.Done("You are logged in as the operator")

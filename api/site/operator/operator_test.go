@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"ringbin/node"
 	"ringbin/node/health"
+	"ringbin/node/service/operations"
 )
 
 // TestNotices checks that each reason is on the page once: in the verdict, in what waits for the operator, or in
@@ -43,7 +43,7 @@ func TestNotices(t *testing.T) {
 		"no quorum":      {[]health.Reason{down("b", "c"), {Code: health.CodeNoLeader}}, "bad", "cannot reach a quorum", "members are unreachable", 0},
 	} {
 		findings := health.Diagnose(c.reasons)
-		page := newClusterPage(node.ClusterStatus{Findings: findings}, now.UnixMilli())
+		page := newClusterPage(operations.ClusterStatus{Findings: findings}, now.UnixMilli())
 		var waiting strings.Builder
 		for _, w := range page.Waiting {
 			waiting.WriteString(w.Detail + w.Page.Path)
@@ -61,18 +61,18 @@ func TestNotices(t *testing.T) {
 // The replicas on a node that does not answer follow from its share, whatever leftover copies the others have.
 func TestCopiesOutOfReach(t *testing.T) {
 	t.Parallel()
-	member := func(alive bool, partitions int) node.MemberStatus {
-		return node.MemberStatus{Alive: alive, Partitions: partitions, Blobs: 5000}
+	member := func(alive bool, partitions int) operations.MemberStatus {
+		return operations.MemberStatus{Alive: alive, Partitions: partitions, Blobs: 5000}
 	}
 	for _, c := range []struct {
-		nodes []node.MemberStatus
+		nodes []operations.MemberStatus
 		want  int64
 	}{
-		{[]node.MemberStatus{member(true, 1024), member(true, 1024), member(false, 1024)}, 400},
-		{[]node.MemberStatus{member(true, 1024), member(true, 1024)}, 0},
-		{[]node.MemberStatus{member(true, 768), member(true, 768), member(false, 512), member(false, 0)}, 200},
+		{[]operations.MemberStatus{member(true, 1024), member(true, 1024), member(false, 1024)}, 400},
+		{[]operations.MemberStatus{member(true, 1024), member(true, 1024)}, 0},
+		{[]operations.MemberStatus{member(true, 768), member(true, 768), member(false, 512), member(false, 0)}, 200},
 	} {
-		status := node.ClusterStatus{Nodes: c.nodes, Stored: &node.StoredStatus{ContentTally: node.ContentTally{Contents: 400}}}
+		status := operations.ClusterStatus{Nodes: c.nodes, Stored: &operations.StoredStatus{ContentTally: operations.ContentTally{Contents: 400}}}
 		if got := estimateOfflineReplicas(status); got != c.want {
 			t.Errorf("%+v: %d copies are out of reach, want %d", c.nodes, got, c.want)
 		}
@@ -96,7 +96,7 @@ func TestNoticesHaveNoCodesOrIDs(t *testing.T) {
 func TestDatesOfCluster(t *testing.T) {
 	t.Parallel()
 	at := func(day int) *time.Time { return new(time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)) }
-	page := newClusterPage(node.ClusterStatus{Nodes: []node.MemberStatus{
+	page := newClusterPage(operations.ClusterStatus{Nodes: []operations.MemberStatus{
 		{Name: "a", Alive: true},
 		{Name: "b", Alive: true, CertificateEnds: at(9)},
 		{Name: "c", Alive: true, CertificateEnds: at(8)},

@@ -114,7 +114,7 @@ func (p *Pages) listReports(v *forms.Visit) (forms.List[report], error) {
 	for i, w := range waiting.Items {
 		rows[i] = p.newReport(v, w)
 	}
-	counts, err := p.s.RecordCounts(v.Caller)
+	counts, err := p.s.Operations.RecordCounts(v.Caller)
 	return forms.NewList(at, rows, waiting.Next, counts.Reports), err
 }
 

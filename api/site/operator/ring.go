@@ -1,7 +1,7 @@
 package operator
 
 import (
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -26,7 +26,7 @@ type ringShare struct {
 	FetchBytes int64
 }
 
-func newRingView(s node.ClusterStatus) ringView {
+func newRingView(s operations.ClusterStatus) ringView {
 	view := ringView{Partitions: storage.Partitions, Moved: int64(s.Move.Moved), Moving: int64(s.Move.Moved + s.Move.Left)}
 	for _, m := range s.Nodes {
 		now := int64(m.Partitions)

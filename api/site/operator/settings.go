@@ -13,8 +13,8 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node"
 	"ringbin/node/search"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -126,12 +126,12 @@ func checkConflicts(v *forms.Visit, edited []setting) error {
 type settingsPage struct {
 	Groups  []group
 	Changes []setting // changes that await confirmation; if empty, the page shows the form
-	Plan    node.SettingsPlan
+	Plan    operations.SettingsPlan
 }
 
 func (p *Pages) showSettings(v *forms.Visit) error {
 	page, query := settingsPage{}, search.For(v.Field("q"))
-	for _, s := range allSettings(v, p.s.Settings(), p.s.DefaultSettings()) {
+	for _, s := range allSettings(v, p.s.Settings(), p.s.Operations.DefaultSettings()) {
 		if !query.Matches(s.Name + " " + s.Text) {
 			continue
 		}
@@ -153,7 +153,7 @@ func (p *Pages) showSettings(v *forms.Visit) error {
 // changedSettings returns the settings that the form changes, which may be none.
 func (p *Pages) changedSettings(v *forms.Visit) (changed []setting, patch meta.SettingsPatch, err error) {
 	const op = "operator.changedSettings"
-	current, defaults := p.s.Settings(), p.s.DefaultSettings()
+	current, defaults := p.s.Settings(), p.s.Operations.DefaultSettings()
 	changed = slices.DeleteFunc(allSettings(v, current, defaults), func(s setting) bool { return !s.differs() })
 	if err := checkConflicts(v, changed); err != nil {
 		return nil, patch, err
@@ -187,7 +187,7 @@ func (p *Pages) reviewSettings(v *forms.Visit) error {
 		return v.Unchanged(noEdits)
 	}
 
-	plan, err := p.s.PlanSettings(v.R.Context(), v.Caller, patch)
+	plan, err := p.s.Operations.PlanSettings(v.R.Context(), v.Caller, patch)
 	if err != nil {
 		return explainSettingError(err)
 	}
@@ -206,7 +206,7 @@ func (page settingsPage) ShownLoss() (string, error) {
 }
 
 // checkGraceLoss refuses a form whose review did not show what becomes final. The plan may be nil.
-func checkGraceLoss(v *forms.Visit, plan *node.GracePlan) error {
+func checkGraceLoss(v *forms.Visit, plan *operations.GracePlan) error {
 	var shown meta.GraceLoss
 	wasShown := json.Unmarshal([]byte(v.Field("final")), &shown) == nil
 	if plan == nil || wasShown && !plan.Exceeds(shown) {
@@ -230,7 +230,7 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 
 	shortensGrace := patch.DeletionGraceSeconds != nil && *patch.DeletionGraceSeconds < before.DeletionGraceSeconds
 	if shortensGrace {
-		plan, err := p.s.PlanSettings(v.R.Context(), v.Caller, patch)
+		plan, err := p.s.Operations.PlanSettings(v.R.Context(), v.Caller, patch)
 		if err != nil {
 			return explainSettingError(err)
 		}
@@ -240,7 +240,7 @@ func (p *Pages) applySettings(v *forms.Visit) error {
 		}
 	}
 
-	after, err := p.s.SetSettings(v.R.Context(), v.Caller, patch)
+	after, err := p.s.Operations.SetSettings(v.R.Context(), v.Caller, patch)
 	if err != nil {
 		return explainSettingError(err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 )
 
@@ -232,10 +232,10 @@ func TestRowOfSamples(t *testing.T) {
 // longer changes and every member owns its part.
 func TestIsSettled(t *testing.T) {
 	t.Parallel()
-	settled := func(nodes int) *node.ClusterStatus {
-		s := &node.ClusterStatus{RingVersion: 1, R: min(3, nodes)}
+	settled := func(nodes int) *operations.ClusterStatus {
+		s := &operations.ClusterStatus{RingVersion: 1, R: min(3, nodes)}
 		for i := range nodes {
-			s.Nodes = append(s.Nodes, node.MemberStatus{Alive: true, Voter: i < 5 && nodes != 4 || i < 3, Partitions: 1})
+			s.Nodes = append(s.Nodes, operations.MemberStatus{Alive: true, Voter: i < 5 && nodes != 4 || i < 3, Partitions: 1})
 		}
 		return s
 	}
@@ -243,14 +243,14 @@ func TestIsSettled(t *testing.T) {
 		if !hasFinalLayout(settled(nodes), nodes) {
 			t.Errorf("%d nodes are not settled", nodes)
 		}
-		for name, change := range map[string]func(*node.ClusterStatus){
-			"no ring":       func(s *node.ClusterStatus) { s.RingVersion = 0 },
-			"a next ring":   func(s *node.ClusterStatus) { s.NextRing = 2 },
-			"too few":       func(s *node.ClusterStatus) { s.Nodes = s.Nodes[1:] },
-			"fewer copies":  func(s *node.ClusterStatus) { s.R-- },
-			"one is down":   func(s *node.ClusterStatus) { s.Nodes[0].Alive = false },
-			"one is empty":  func(s *node.ClusterStatus) { s.Nodes[nodes-1].Partitions = 0 },
-			"one less vote": func(s *node.ClusterStatus) { s.Nodes[0].Voter = false },
+		for name, change := range map[string]func(*operations.ClusterStatus){
+			"no ring":       func(s *operations.ClusterStatus) { s.RingVersion = 0 },
+			"a next ring":   func(s *operations.ClusterStatus) { s.NextRing = 2 },
+			"too few":       func(s *operations.ClusterStatus) { s.Nodes = s.Nodes[1:] },
+			"fewer copies":  func(s *operations.ClusterStatus) { s.R-- },
+			"one is down":   func(s *operations.ClusterStatus) { s.Nodes[0].Alive = false },
+			"one is empty":  func(s *operations.ClusterStatus) { s.Nodes[nodes-1].Partitions = 0 },
+			"one less vote": func(s *operations.ClusterStatus) { s.Nodes[0].Voter = false },
 		} {
 			s := settled(nodes)
 			if change(s); hasFinalLayout(s, nodes) {

@@ -15,7 +15,7 @@ import (
 	"ringbin/api/s3"
 	"ringbin/cluster"
 	"ringbin/cluster/layout"
-	"ringbin/node"
+	"ringbin/node/service/operations"
 )
 
 // NodesMax is the largest cluster that Run starts.
@@ -55,7 +55,7 @@ func StartCluster(ctx context.Context, s *Servers, o *Options) error {
 		return err
 	}
 	err = s.WaitFor(ctx, "a stable ring", func(ctx context.Context) error {
-		var status node.ClusterStatus
+		var status operations.ClusterStatus
 		err := op.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &status)
 		if err == nil && !hasFinalLayout(&status, o.Nodes) {
 			err = errors.New("the layout is still changing")
@@ -105,7 +105,7 @@ func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) 
 
 // hasFinalLayout reports whether the cluster has its final layout with the given number of nodes. Every node
 // must own partitions, the number of Raft voters must be right, and no partition may be about to move.
-func hasFinalLayout(s *node.ClusterStatus, nodes int) bool {
+func hasFinalLayout(s *operations.ClusterStatus, nodes int) bool {
 	voters := 0
 	for _, n := range s.Nodes {
 		if !n.Alive || n.Partitions == 0 {

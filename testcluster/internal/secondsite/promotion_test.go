@@ -34,7 +34,7 @@ func TestSimPromotionNeedsOnlySecretsInUse(t *testing.T) {
 		}
 
 		// A handover refuses the commands that would encrypt the S3 key with the third secret.
-		_, err := c.Node(0).Service().BeginHandover(c.t.Context(), accounts.Caller{Operator: true}, "b", true)
+		_, err := c.Node(0).Service().Operations.BeginHandover(c.t.Context(), accounts.Caller{Operator: true}, "b", true)
 		c.must(err)
 		third := numberedSecret(3, cluster.NewSecret())
 		restartWith(third, next, old)
@@ -43,7 +43,7 @@ func TestSimPromotionNeedsOnlySecretsInUse(t *testing.T) {
 		c.wantRefusal("still in use", rehearsalWith(third+"\n"+numberedSecret(2, cluster.NewSecret())))
 		_, err = c.promote(rehearsalWith(third + "\n" + next))
 		c.must(err)
-		c.must(c.Node(0).Service().CancelHandover(c.t.Context(), accounts.Caller{Operator: true}, false))
+		c.must(c.Node(0).Service().Operations.CancelHandover(c.t.Context(), accounts.Caller{Operator: true}, false))
 	})
 }
 

@@ -452,7 +452,7 @@ func TestSimSuccessorIsFollowed(t *testing.T) {
 		second.Options.Name = "c"
 		c.must(second.Start())
 		c.follow()
-		handover, err := c.Node(0).Service().BeginHandover(c.t.Context(), accounts.Caller{Operator: true}, "b", true)
+		handover, err := c.Node(0).Service().Operations.BeginHandover(c.t.Context(), accounts.Caller{Operator: true}, "b", true)
 		c.must(err)
 		p, err := c.promote(standby.PromoteOptions{})
 		c.must(err)
@@ -607,9 +607,9 @@ func TestSimStandbyStopsAtWrongEntries(t *testing.T) {
 		stopsAt(meta.Tick{}, "another state hash")
 
 		operator := accounts.Caller{Operator: true}
-		_, err := c.Node(0).Service().BeginHandover(c.t.Context(), operator, "b", true)
+		_, err := c.Node(0).Service().Operations.BeginHandover(c.t.Context(), operator, "b", true)
 		c.must(err)
-		if p, err := c.promote(standby.PromoteOptions{Force: true}); err != nil || p.Planned || c.Node(0).Service().CancelHandover(c.t.Context(), operator, false) == nil {
+		if p, err := c.promote(standby.PromoteOptions{Force: true}); err != nil || p.Planned || c.Node(0).Service().Operations.CancelHandover(c.t.Context(), operator, false) == nil {
 			c.t.Errorf("a forced promotion leaves the handover open: %+v, %v", p, err)
 		}
 		c.servePromoted()
@@ -637,9 +637,9 @@ func TestSimPromotionNeedsTheSecret(t *testing.T) {
 func TestSimOnlyOneSideAcknowledges(t *testing.T) {
 	simulateStandby(t, 3, 0, func(c *standbyRig) {
 		operator := accounts.Caller{Operator: true}
-		cancel := func() error { return c.Node(1).Service().CancelHandover(c.t.Context(), operator, false) }
+		cancel := func() error { return c.Node(1).Service().Operations.CancelHandover(c.t.Context(), operator, false) }
 		handOver := func() {
-			_, err := c.Node(2).Service().BeginHandover(c.t.Context(), operator, "b", false)
+			_, err := c.Node(2).Service().Operations.BeginHandover(c.t.Context(), operator, "b", false)
 			c.must(err)
 		}
 		c.follow()

@@ -1,0 +1,154 @@
+package operations
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"ringbin/node/health"
+	"ringbin/node/internal/membership"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/errcode"
+	"ringbin/storage/meta"
+)
+
+// MemberID returns the id of the member whose id or name is `ref`. The lookup sees every write that
+// was committed before the call.
+func (s *Service) MemberID(ctx context.Context, c accounts.Caller, ref string) (storage.NodeID, error) {
+	const op = "operations.MemberID"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return "", err
+	}
+	if err := s.reads.CatchUp(ctx); err != nil {
+		return "", err
+	}
+
+	m, err := membership.FindMember(op, s.fsm.Nodes(), ref)
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.NoSuchMember {
+		return "", state.NotFoundError(op)
+	}
+	return m.ID, err
+}
+
+// Leaving is the result of [Service.Leave].
+type Leaving struct {
+	ID       string   `json:"id"`
+	Leaving  bool     `json:"leaving"`
+	Warnings []string `json:"warnings"` // what the cluster loses with the member
+}
+
+// Leave starts the graceful removal of a member. The member's content moves to other nodes, it gives up
+// its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
+// removal then continues in the background, even across leader changes and restarts.
+//
+// Without `force`, Leave returns KindConflict if uploads would stop, if content would have fewer copies than now, if
+// the cluster could no longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the
+// coded content.
+func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
+	const op = "operations.Leave"
+	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
+		return Leaving{}, err
+	}
+
+	if slices.ContainsFunc(s.fsm.Nodes(), func(m meta.Node) bool {
+		return m.ID != id && m.Capacity == 0
+	}) && s.fsm.CountOtherStorageNodes(id) == 0 {
+		return Leaving{}, &storage.Error{
+			Op:   op,
+			Kind: storage.KindConflict,
+			Text: "the last node that stores content can't leave: add another one first",
+		}
+	}
+
+	warnings, grave := s.manager.DescribeRedundancyLoss(id)
+	coding := s.monitor.MeasureCoding(ctx)
+	if outage := coding.DescribeUploadOutage(s.view.StorageNodesWithout(id), s.fsm.Settings().Copies); outage != "" {
+		grave = slices.Insert(grave, 0, outage)
+	}
+
+	codedWarnings, codedGrave := s.describeCodedLoss(coding, id)
+	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
+		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
+	}
+
+	warnings = append(warnings, codedWarnings...)
+	grave = append(grave, codedGrave...)
+	if len(grave) > 0 && !force {
+		return Leaving{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
+	}
+
+	if err := s.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
+		if storage.CodeOf(err) == errcode.LastNode {
+			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
+		}
+		return Leaving{}, err
+	}
+
+	s.logger.Info("node is leaving", "node", string(id), "warnings", append(grave, warnings...))
+	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
+}
+
+// leaveRefusedError is a refusal of [Service.Leave] that force overrides.
+type leaveRefusedError struct {
+	refusal *storage.Error
+	loss    string
+}
+
+func (e *leaveRefusedError) Error() string { return e.refusal.Error() }
+
+func (e *leaveRefusedError) Unwrap() error { return e.refusal }
+
+func refuseLeave(loss, advice string) error {
+	refusal := &storage.Error{Op: "operations.Leave", Kind: storage.KindConflict, Text: loss + advice}
+	return &leaveRefusedError{refusal: refusal, loss: loss}
+}
+
+// LossOfForcedLeave reports whether force would override an error of [Service.Leave], and describes what the cluster
+// would then lose.
+func LossOfForcedLeave(err error) (loss string, ok bool) {
+	refused, ok := errors.AsType[*leaveRefusedError](err)
+	if !ok {
+		return "", false
+	}
+	return refused.loss, true
+}
+
+// describeCodedLoss is like [membermanager.Manager.DescribeRedundancyLoss] for coded content.
+func (s *Service) describeCodedLoss(coding health.Coding, id storage.NodeID) (warnings, grave []string) {
+	if len(coding.Schemes()) == 0 {
+		return nil, nil
+	}
+	if m, _ := s.fsm.Node(id); m.Capacity == 0 {
+		return nil, nil
+	}
+
+	remaining := s.view.StorageNodesWithout(id)
+	planned, err := coding.PlanRing(remaining, s.fsm.Settings().Copies)
+	if err != nil {
+		return nil, nil // no node would remain, which DrainNode refuses even with force
+	}
+
+	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned)}
+	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
+}
+
+// AbortLeave cancels the draining of a member that was asked to leave.
+func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
+	if err := s.requireOperatorAndMember(ctx, "operations.AbortLeave", c, id); err != nil {
+		return err
+	}
+	return s.state.RunCommand(ctx, meta.DrainNode{ID: id})
+}
+
+// HoldMoves pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
+// rebalancing in progress; data that has already moved stays on its new nodes. No new rebalancing begins
+// until the operator calls HoldMoves with false, or the membership changes.
+func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
+	if err := accounts.RequireOperator("operations.HoldMoves", c); err != nil {
+		return err
+	}
+	return s.state.RunCommand(ctx, meta.HoldRing{Hold: hold})
+}

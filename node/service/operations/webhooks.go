@@ -1,0 +1,100 @@
+package operations
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"ringbin/cluster"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/errcode"
+	"ringbin/storage/meta"
+)
+
+// webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
+const webhookTokenMax = 512
+
+// EventTargetOptions are the optional properties of a webhook target. A nil field changes nothing.
+type EventTargetOptions struct {
+	Accounts   *[]string // ids of the accounts that may use the target; empty: all. A new target requires it
+	Overtaking *bool     // see [meta.Webhook].Overtaking
+}
+
+// SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their events. If
+// `token` is empty, requests to it have no Authorization header. Only the operator may call it.
+func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string, o EventTargetOptions) error {
+	const op = "operations.SetEventTarget"
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return err
+	}
+	u, err := url.Parse(to)
+	unprintable := func(r rune) bool { return r < ' ' || r > '~' }
+	switch {
+	case !meta.IsWebhookName(name):
+		return storage.Invalid(op, errcode.InvalidParameter, "name", "1 to 64 letters, digits, hyphens and underscores")
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.WebhookURLMax:
+		return storage.Invalid(op, errcode.InvalidParameter, "url", "an absolute http or https URL without a user, at most 1024 bytes")
+	case len(token) > webhookTokenMax || strings.ContainsFunc(token, unprintable):
+		return storage.Invalid(op, errcode.InvalidParameter, "token", "at most 512 printable ASCII characters")
+	}
+	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
+	if owners := o.Accounts; owners != nil {
+		set.Accounts = slices.Compact(slices.Sorted(slices.Values(*owners)))
+		set.AllAccounts = len(*owners) == 0
+	} else if err := s.requireEventTarget(ctx, c, name); err != nil {
+		return err
+	}
+	if token != "" {
+		sealer, err := s.keys.Sealer(cluster.SealWebhooks)
+		if err != nil {
+			return err
+		}
+		set.Sealed = sealer.Seal([]byte(token), []byte(name))
+	}
+	return s.state.RunCommandFor(ctx, c, set)
+}
+
+// requireEventTarget refuses a change without a list of accounts if it would create the target, and so open it to all.
+func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, name string) error {
+	all, err := s.EventTargets(ctx, c)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(all, func(w meta.Webhook) bool { return w.Name == name }) {
+		return nil
+	}
+	return storage.Invalid("operations.requireEventTarget", errcode.InvalidParameter, "accounts",
+		"required for the new target "+name+": name the accounts that may use it (--account), or allow all with an empty list (--all-accounts)")
+}
+
+// EventTargets returns all targets, sorted by name. Only the operator may call it.
+func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.Webhook, error) {
+	if err := accounts.RequireOperator("operations.EventTargets", c); err != nil {
+		return nil, err
+	}
+	if err := s.state.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	return s.state.Applied.Webhooks()
+}
+
+// RemoveEventTarget removes a target, and the events that wait for it. It returns KindNotFound (not_found) if there is none of
+// this name. Only the operator may call it.
+func (s *Service) RemoveEventTarget(ctx context.Context, c accounts.Caller, name string) error {
+	if err := accounts.RequireOperator("operations.RemoveEventTarget", c); err != nil {
+		return err
+	}
+	return s.state.RunCommandFor(ctx, c, meta.RemoveWebhook{Name: name})
+}
+
+// ResumeEvents resumes the delivery to the targets that a restore has paused, and returns their names. Only the
+// operator may call it.
+func (s *Service) ResumeEvents(ctx context.Context, c accounts.Caller) ([]string, error) {
+	if err := accounts.RequireOperator("operations.ResumeEvents", c); err != nil {
+		return nil, err
+	}
+	return state.Submit[[]string](ctx, s.state, c, meta.ResumeEvents{})
+}
