@@ -74,6 +74,17 @@ func (t *tx) requireEmailFree(email, by string) {
 	}
 }
 
+// CreateAccount makes an account; applying it returns an [Account].
+type CreateAccount struct {
+	ID           string `cbor:"1,keyasint"`
+	Email        string `cbor:"2,keyasint"`
+	Name         string `cbor:"3,keyasint"`
+	BalanceCents int64  `cbor:"4,keyasint,omitempty"` // opening balance; if it is above 0, it is recorded as a deposit
+	EntryID      string `cbor:"5,keyasint,omitempty"`
+
+	Numbered bool `cbor:"6,keyasint,omitempty"` // the account gets its Number at once; false in old commands, from before accounts had numbers
+}
+
 func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 	t.requireEmailFree(c.Email, "")
 	t.requireAccountIDUnused(c.ID)
@@ -108,6 +119,16 @@ func (t *tx) addAccount(a Account) {
 		t.Set(emailKey(a.Email), []byte(a.ID))
 	}
 	t.putAccount(a)
+}
+
+// UpdateAccount changes the fields that are not nil; applying it returns an [Account].
+type UpdateAccount struct {
+	ID         string  `cbor:"1,keyasint"`
+	Disabled   *bool   `cbor:"2,keyasint,omitempty"`
+	Name       *string `cbor:"3,keyasint,omitempty"`
+	Email      *string `cbor:"4,keyasint,omitempty"`
+	QuotaBytes *int64  `cbor:"5,keyasint,omitempty"`
+	Admin      *bool   `cbor:"6,keyasint,omitempty"`
 }
 
 func (t *tx) updateAccount(_ Header, c UpdateAccount) Account {
@@ -164,6 +185,18 @@ var keys = declareTable(records[Key]{
 	extraCheck: func(c *check, k Key) { c.checkOwnerExists(k.Account, "key "+k.ID) },
 })
 
+// CreateKey adds a key; applying it returns a [Key].
+type CreateKey struct {
+	ID            string   `cbor:"1,keyasint"`
+	Account       string   `cbor:"2,keyasint"`
+	API           string   `cbor:"3,keyasint"`
+	Name          string   `cbor:"4,keyasint"`
+	Hash          [32]byte `cbor:"5,keyasint"`
+	Days          int      `cbor:"6,keyasint"` // number of days until the key expires; 0: it never expires
+	Scopes        []string `cbor:"7,keyasint,omitempty"`
+	RatePerMinute int64    `cbor:"8,keyasint,omitempty"`
+}
+
 func (t *tx) createKey(h Header, c CreateKey) Key {
 	refuseInvalidIf(c.Days < 0 || c.Days > daysAheadMax, "days", "0 to 36500")
 	t.requireLiveAccount(c.Account)
@@ -212,10 +245,24 @@ func (t *tx) countActiveKeys(account, api string) (active int64) {
 	return active
 }
 
+// RevokeKey revokes a key; applying it returns a [Key]. Revoking it again changes
+// nothing.
+type RevokeKey struct {
+	Account string `cbor:"1,keyasint"`
+	ID      string `cbor:"2,keyasint"`
+}
+
 func (t *tx) revokeKey(_ Header, c RevokeKey) Key {
 	k, ok := keys.Get(t, c.ID)
 	refuseMissingIf(!ok || k.Account != c.Account || k.Revoked != 0 && k.Expires != 0 && k.Expires <= t.now.Date)
 	return t.revokeKeyAndSessions(k)
+}
+
+// RenameKey changes the name of an unrevoked key of any API; applying it returns a [Key].
+type RenameKey struct {
+	Account string `cbor:"1,keyasint"`
+	ID      string `cbor:"2,keyasint"`
+	Name    string `cbor:"3,keyasint"`
 }
 
 func (t *tx) renameKey(_ Header, c RenameKey) Key {
@@ -254,6 +301,17 @@ func (t *tx) revokeKeyAndSessions(k Key) Key {
 // touchMax is the largest number of keys in one TouchKeys command, which records when
 // keys were last used.
 const touchMax = 1000
+
+// TouchKeys records when keys were last used. Applying it returns nothing.
+type TouchKeys struct {
+	Used []KeyUse `cbor:"1,keyasint"`
+}
+
+// KeyUse is the time of the last use of a key or a login.
+type KeyUse struct {
+	ID   string `cbor:"1,keyasint"` // key id or, from the feature level Level2 on, [Session.ID]
+	Time int64  `cbor:"2,keyasint"`
+}
 
 func (t *tx) touchKeys(_ Header, c TouchKeys) none {
 	refuseInvalidIf(len(c.Used) > touchMax, "used", "at most 1000")

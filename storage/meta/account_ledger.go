@@ -116,6 +116,29 @@ func findPayment(r table.Reader, kind, reference string) (Entry, bool) {
 	return e, true
 }
 
+// Deposit adds money to an account's balance. Reference identifies the payment, which is only ever credited once.
+// Repeating the same deposit returns the first result, and a different deposit with the same Reference is refused.
+// Applying it returns a [DepositResult].
+type Deposit struct {
+	EntryID     string `cbor:"1,keyasint"`
+	Account     string `cbor:"2,keyasint"`
+	AmountCents int64  `cbor:"3,keyasint"`
+	Reference   string `cbor:"4,keyasint"`
+
+	// Token is the Hash of the sender's [PaymentToken], and zero for the operator. From Level7 on.
+	Token [32]byte `cbor:"5,keyasint,omitzero"`
+}
+
+// DepositResult is the result of Deposit.
+type DepositResult struct {
+	EntryID           string `cbor:"1,keyasint"`
+	Account           string `cbor:"2,keyasint"`
+	AmountCents       int64  `cbor:"3,keyasint"`
+	BalanceAfterCents int64  `cbor:"4,keyasint"`
+	Reference         string `cbor:"5,keyasint"`
+	Created           int64  `cbor:"6,keyasint"`
+}
+
 func (c Deposit) requiredLevel() Level {
 	if c.Token != [32]byte{} {
 		return Level7

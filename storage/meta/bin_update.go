@@ -21,6 +21,27 @@ type binPlacement struct {
 	class   usageClass
 }
 
+// UpdateBin gives a bin new content, as a new version or in place of the latest one.
+// Apply chooses between the two by the fields below and the cluster's settings for versions of bins.
+// Applying it returns a [BinUpdate].
+type UpdateBin struct {
+	ID             string            `cbor:"1,keyasint"`
+	CID            storage.CID       `cbor:"2,keyasint"`
+	Versioning     *bool             `cbor:"3,keyasint,omitempty"` // what the client asked for; nil: nothing
+	Master         bool              `cbor:"4,keyasint,omitempty"` // the request came with the master key of the bin's account
+	Keyless        bool              `cbor:"5,keyasint,omitempty"` // the request has no key with a right to the bin; allowed for public bins only
+	SchemaDoc      string            `cbor:"6,keyasint,omitempty"` // id of the schema doc that validated the record; empty: none
+	SchemaRevision uint64            `cbor:"7,keyasint,omitempty"`
+	IfMatch        *Match            `cbor:"8,keyasint,omitempty"`
+	Receipts       []storage.Receipt `cbor:"9,keyasint,omitempty"` // empty if the CID itself contains the content
+}
+
+// BinUpdate is the result of UpdateBin.
+type BinUpdate struct {
+	Bin     Bin   `cbor:"1,keyasint"`
+	Version int64 `cbor:"2,keyasint,omitempty"` // number of the new version; 0: the update replaced the latest content
+}
+
 func (t *tx) updateBin(h Header, c UpdateBin) BinUpdate {
 	b := t.requireBin(h, c.ID)
 	t.binRules().requireUpdateAllowed(b, c)

@@ -57,6 +57,37 @@ func (b blobRecord) contentTypeOf(upload refRecord) string {
 	return cmp.Or(upload.ContentType, b.ContentType)
 }
 
+// CommitUpload records that an account has uploaded content, and charges for it. If the account has uploaded the same
+// content before, that upload's expiry is extended. Receipts must prove that enough storage nodes have synced the bytes
+// to disk. Applying it returns an [UploadResult].
+type CommitUpload struct {
+	Account     string            `cbor:"1,keyasint"` // empty: an anonymous upload, which is free and counts against the common quota of all anonymous uploads
+	CID         storage.CID       `cbor:"2,keyasint"`
+	Days        int               `cbor:"3,keyasint"`
+	ContentType string            `cbor:"4,keyasint"`
+	Receipts    []storage.Receipt `cbor:"5,keyasint,omitempty"` // empty if the CID itself contains the content
+	EntryID     string            `cbor:"6,keyasint"`
+	Filename    string            `cbor:"7,keyasint,omitempty"` // is added to the filenames of the upload
+	// TypeDeclared means that ContentType comes from the client and is no guess, so it replaces the type of the account's
+	// existing upload.
+	TypeDeclared bool `cbor:"8,keyasint,omitempty"`
+	// CostMax is the most cents that the upload may cost, or nil for any. From Level8 on.
+	CostMax *int64 `cbor:"9,keyasint,omitempty"`
+}
+
+// UploadResult is the result of CommitUpload.
+type UploadResult struct {
+	CID          storage.CID `cbor:"1,keyasint"`
+	CostCents    int64       `cbor:"2,keyasint"`
+	BalanceCents int64       `cbor:"3,keyasint"` // balance of the account after the charge
+	Existing     bool        `cbor:"4,keyasint"` // the account had uploaded the content before, and that upload had not expired
+	Uploaded     int64       `cbor:"5,keyasint"`
+	Expires      int64       `cbor:"6,keyasint"`
+
+	Filename string       `cbor:"7,keyasint,omitempty"`
+	Former   *storage.CID `cbor:"8,keyasint,omitempty"` // other content of the account that had the filename until now
+}
+
 func (c CommitUpload) requiredLevel() Level {
 	if c.CostMax != nil {
 		return Level8
@@ -137,6 +168,22 @@ func (t *tx) priceCents(a Account, cid storage.CID, days int) int64 {
 		return 0
 	}
 	return PriceCents(cid.Size(), days, t.cache.settings.PriceCentsPerGiB)
+}
+
+// DeleteReference deletes an account's upload of the content CID, if it is unexpired or has a renewal. Other accounts'
+// uploads of the same content are not affected. Applying it returns a [DeleteResult].
+type DeleteReference struct {
+	Account string      `cbor:"1,keyasint"`
+	CID     storage.CID `cbor:"2,keyasint"`
+	// Filename, if set, is the one filename to remove. Removing the last filename deletes the upload,
+	// unless the account has also uploaded the content without a filename.
+	Filename string `cbor:"3,keyasint,omitempty"`
+}
+
+// DeleteResult is the result of DeleteReference.
+type DeleteResult struct {
+	CID    storage.CID `cbor:"1,keyasint"`
+	Exists bool        `cbor:"2,keyasint"` // the content can still be read: another account has uploaded it, or the CID contains it
 }
 
 func (t *tx) deleteReference(h Header, c DeleteReference) DeleteResult {

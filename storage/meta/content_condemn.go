@@ -112,6 +112,20 @@ func oldestQueuedCIDs(r table.Reader, letter byte, until int64, limit int) (cids
 	return cids, more
 }
 
+// Condemn allows all nodes to erase the listed content (at most 500 CIDs), which was deleted at least a grace period
+// ago. A node may erase only copies that it stored or confirmed before it applied this command. Apply skips content
+// that is referenced again, or that was deleted too recently. Applying it returns a [CondemnResult].
+type Condemn struct {
+	CIDs []storage.CID `cbor:"1,keyasint"`
+}
+
+// CondemnResult is the result of Condemn.
+type CondemnResult struct {
+	Condemned int  `cbor:"1,keyasint"`
+	Dropped   int  `cbor:"2,keyasint"` // references that were removed from content that was taken down
+	More      bool `cbor:"3,keyasint"` // some of the CIDs still have references: repeat the command for them
+}
+
 func (t *tx) condemn(_ Header, c Condemn) CondemnResult {
 	refuseInvalidIf(len(c.CIDs) > condemnMax, "cids", "at most 500")
 	var res CondemnResult
@@ -212,6 +226,19 @@ func (t *tx) markHolderTakenDown(id refID) {
 	case refObject:
 		t.markObjectTakenDown(id.holder)
 	}
+}
+
+// DropCondemned removes the metadata records of up to Limit blobs that a Condemn command has allowed nodes to erase. A
+// record is needed to refuse receipts (confirmations of a stored copy) issued before that Condemn. So it is removed
+// only after all such receipts have expired. Applying it returns a [DropResult].
+type DropCondemned struct {
+	Limit int `cbor:"1,keyasint"`
+}
+
+// DropResult is the result of DropCondemned.
+type DropResult struct {
+	Dropped int  `cbor:"1,keyasint"`
+	More    bool `cbor:"2,keyasint"`
 }
 
 // dropCondemned removes the records of blobs that a Condemn command marked for erasure at least

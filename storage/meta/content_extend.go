@@ -80,6 +80,31 @@ func CheckCostLimit(cost int64, limit *int64) error {
 	return nil
 }
 
+// Extend postpones the expiry of an account's upload by Days, and charges for them. From Level7 on, the upload may
+// have expired, and the days then begin now. Applying it returns an [ExtendResult].
+type Extend struct {
+	Account string      `cbor:"1,keyasint"`
+	CID     storage.CID `cbor:"2,keyasint"`
+	Days    int         `cbor:"3,keyasint"`
+	EntryID string      `cbor:"4,keyasint"`
+
+	// The fields below are set from Level7 on.
+
+	CostMax   *int64 `cbor:"5,keyasint,omitempty"` // most cents that it may cost
+	IfExpires int64  `cbor:"6,keyasint,omitempty"` // the expiry that the upload must have
+	// Receipts are needed only if the upload has expired. The pointer keeps this released type comparable.
+	Receipts *[]storage.Receipt `cbor:"7,keyasint,omitempty"`
+}
+
+// ExtendResult is the result of Extend.
+type ExtendResult struct {
+	CID          storage.CID `cbor:"1,keyasint"`
+	CostCents    int64       `cbor:"2,keyasint"`
+	BalanceCents int64       `cbor:"3,keyasint"`
+	Expires      int64       `cbor:"4,keyasint"`
+	Days         int         `cbor:"5,keyasint"`
+}
+
 func (t *tx) extend(h Header, c Extend) ExtendResult {
 	requireOwnAccount(h, c.Account)
 	return t.extendUpload(c, false)

@@ -78,6 +78,18 @@ func splitScheduledRemovalKey(k []byte) (at int64, kind byte, id []byte) {
 	return int64(binary.BigEndian.Uint64(k[1:])), k[1+8], k[1+8+1:]
 }
 
+// Sweep removes up to Limit records that have expired or whose removal is due, expired
+// references first. Applying it returns a [SweepResult].
+type Sweep struct {
+	Limit int `cbor:"1,keyasint"`
+}
+
+// SweepResult is the result of Sweep.
+type SweepResult struct {
+	Removed int  `cbor:"1,keyasint"`
+	More    bool `cbor:"2,keyasint"`
+}
+
 // sweep removes expired records: first references, then all others, the oldest first. It also deletes
 // their rows from the expiry indexes, so the next sweep needs no cursor.
 func (t *tx) sweep(_ Header, c Sweep) SweepResult {

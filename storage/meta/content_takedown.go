@@ -8,6 +8,24 @@ import (
 	"ringbin/storage/table"
 )
 
+// BlockContent takes a CID down, or allows it again; applying it returns a
+// [BlockResult]. Content that was taken down is neither served nor accepted. After the
+// deletion grace its references are removed without a refund, and all nodes erase it.
+// If it is allowed again within the grace, its references and expiry times are
+// unchanged.
+type BlockContent struct {
+	CID    storage.CID `cbor:"1,keyasint"`
+	Block  bool        `cbor:"2,keyasint"`
+	Reason string      `cbor:"3,keyasint"`
+	Name   string      `cbor:"4,keyasint,omitempty"` // name of the file or paste that showed the content
+}
+
+// BlockResult is the result of BlockContent.
+type BlockResult struct {
+	CID     storage.CID `cbor:"1,keyasint"`
+	Blocked bool        `cbor:"2,keyasint"`
+}
+
 // blockContent takes content down, or allows it again, and records the reason.
 func (t *tx) blockContent(_ Header, c BlockContent) BlockResult {
 	b, known := readBlobRecord(t, c.CID)

@@ -154,5 +154,3 @@ func (t *tx) replayIdempotent(d decoded) (Result, bool) {
 	r.Replayed = true
 	return r, true
 }
-
-func (t *tx) tick(Header, Tick) none { return none{} }

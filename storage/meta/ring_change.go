@@ -115,6 +115,15 @@ func checkRing(r storage.Ring) {
 	}
 }
 
+// SetRing proposes a ring, which assigns each partition of the content to several
+// nodes. The leader computed it from the ring of version From (0: none). The first ring
+// becomes current at once. A later one becomes the next ring, and nodes begin to copy
+// content for it. Applying it returns nothing.
+type SetRing struct {
+	From uint64       `cbor:"1,keyasint"`
+	Ring storage.Ring `cbor:"2,keyasint"`
+}
+
 // setRing stores a new placement ring that the leader has computed from the current one. Apply only validates the ring
 // and never computes one, so two versions of the program cannot disagree about it (invariant I11).
 func (t *tx) setRing(_ Header, c SetRing) none {
@@ -139,6 +148,17 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	t.recordRingChangeTime(nil)
 	t.reloadCache()
 	return none{}
+}
+
+// PartitionsSynced reports, during a change of the placement ring, that a node has finished copying some of the
+// partitions that the new ring assigns to it. The node must hold all content of those partitions that was committed
+// before the change began. A partition moves to its new owners once enough of them have reported it. When all
+// partitions have moved, the new ring becomes current. Applying it returns a [Handover].
+type PartitionsSynced struct {
+	Node        storage.NodeID `cbor:"1,keyasint"`
+	Incarnation uint64         `cbor:"2,keyasint"`
+	Version     uint64         `cbor:"3,keyasint"`
+	Partitions  PartitionSet   `cbor:"4,keyasint"` // empty: only check whether anything is left to move
 }
 
 // recordPartitionsSynced records which partitions a node has finished copying during a ring change. Each partition that
@@ -292,6 +312,12 @@ func (t *tx) dropNextRing() {
 	}
 }
 
+// AbortRing cancels a change of the placement ring by discarding the pending ring, which must have the given Version.
+// Applying it returns nothing.
+type AbortRing struct {
+	Version uint64 `cbor:"1,keyasint"`
+}
+
 // abortRing cancels a ring change by discarding the next ring. The current ring gets a version above the discarded one.
 // So that version is never reused, and a late progress report for it can't count for a later ring.
 func (t *tx) abortRing(_ Header, c AbortRing) none {
@@ -308,6 +334,12 @@ func (t *tx) abortNextRing() {
 	cur.Version = t.cache.next.Version + 1
 	t.dropNextRing()
 	table.Put(t, singletonKey(singleRing), cur)
+}
+
+// HoldRing blocks changes of the placement ring and cancels any change in progress. The block lasts until the members
+// change, or until the operator sends the command with Hold false. Applying it returns nothing.
+type HoldRing struct {
+	Hold bool `cbor:"1,keyasint"`
 }
 
 // holdRing blocks ring changes on the operator's request, or allows them again.

@@ -30,6 +30,15 @@ func (c *cached) readLeavingMembers(r table.Reader) {
 	})
 }
 
+// DrainNode records that a member is leaving the cluster, or that it stays after all.
+// Rings that are computed later give a leaving member no partitions. Applying it
+// returns nothing.
+type DrainNode struct {
+	ID    storage.NodeID `cbor:"1,keyasint"`
+	Drain bool           `cbor:"2,keyasint"`
+	Force bool           `cbor:"3,keyasint"` // leave even while other members do not answer
+}
+
 // drainNode records that a member is leaving the cluster, or that it stays after all.
 // At least one member must stay.
 func (t *tx) drainNode(_ Header, c DrainNode) none {
@@ -58,6 +67,15 @@ func (t *tx) drainNode(_ Header, c DrainNode) none {
 	t.releaseRing()
 	t.reloadCache()
 	return none{}
+}
+
+// ReplaceNode records that a member replaces a dead one of the same name. With Cancel
+// it deletes that record, because the old member is not dead. Applying it returns
+// nothing.
+type ReplaceNode struct {
+	Old    storage.NodeID `cbor:"1,keyasint"`
+	New    storage.NodeID `cbor:"2,keyasint"`
+	Cancel bool           `cbor:"3,keyasint"`
 }
 
 // replaceNode records the replacement of a dead member. The command may be applied before the new node

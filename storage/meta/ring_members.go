@@ -72,6 +72,12 @@ func readRing(r table.Reader, name string) *storage.Ring {
 
 func nodeKey(id storage.NodeID) []byte { return key(tableNodes).str(string(id)) }
 
+// PutNode adds a member to the address book, the replicated list of the cluster's
+// nodes, or changes its record there. Applying it returns a [Node].
+type PutNode struct {
+	Node Node `cbor:"1,keyasint"`
+}
+
 func (t *tx) putNode(_ Header, c PutNode) Node {
 	n := c.Node
 	refuseInvalidIf(n.ID == "" || n.Incarnation == 0, "id", "a node has an id and an incarnation")
@@ -121,6 +127,12 @@ func (f *FSM) CountOtherStorageNodes(id storage.NodeID) int {
 // IsNeededForReplicas reports whether content would have fewer copies if a member stopped storing any.
 func (f *FSM) IsNeededForReplicas(id storage.NodeID) bool {
 	return f.state.Load().isNeededForReplicas(id)
+}
+
+// RemoveNode removes a node from the replicated list of cluster members. Its id can never join again (invariant I15).
+// Applying it returns nothing.
+type RemoveNode struct {
+	ID storage.NodeID `cbor:"1,keyasint"`
 }
 
 func (t *tx) removeNode(_ Header, c RemoveNode) none {

@@ -238,6 +238,11 @@ func jsonName(f reflect.StructField) string {
 	return name
 }
 
+// SetSettings changes settings; applying it returns the new [Settings].
+type SetSettings struct {
+	Patch SettingsPatch `cbor:"1,keyasint"`
+}
+
 func (t *tx) setSettings(_ Header, c SetSettings) Settings {
 	s := t.cache.settings.patched(c.Patch)
 	if isKeysModeOfOtherLevel(s.Paste69.KeysMode, t.level()) {
