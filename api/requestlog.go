@@ -19,6 +19,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -65,7 +66,7 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 // pathForLog returns a request's path without the ids that would give away content.
 func pathForLog(rec *web.Record) string {
 	if strings.HasSuffix(rec.Route, "/:kind/:id") {
-		if dir, id := path.Split(rec.Path); strings.HasPrefix(path.Base(dir), string(audit.Note)) {
+		if dir, id := path.Split(rec.Path); strings.HasPrefix(path.Base(dir), string(audited.Note)) {
 			return dir + audit.Fingerprint(id)
 		}
 	}
@@ -153,12 +154,12 @@ func (a *auditLines) write(r *http.Request, attrs []slog.Attr, trail *audit.Trai
 	}
 }
 
-func appendTarget(line []byte, t audit.Target) []byte {
+func appendTarget(line []byte, t audited.Target) []byte {
 	id := t.ID
 	switch {
-	case t.Kind == audit.Note:
+	case t.Kind == audited.Note:
 		id = audit.Fingerprint(id)
-	case (t.Kind == audit.Key || t.Kind == audit.Login) && t.Error == "": // the id of a record, which must match key_id or session
+	case (t.Kind == audited.Key || t.Kind == audited.Login) && t.Error == "": // the id of a record, which must match key_id or session
 	default:
 		id = nameForLog(audit.MaskInlineCIDs(id))
 	}

@@ -17,6 +17,7 @@ import (
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -247,10 +248,10 @@ func (c *call) recordTarget() {
 	if !trail.WantsTargets() || trail.Identity().Key == "" || !isBucketName(c.bucket) {
 		return
 	}
-	target := audit.Target{Kind: audit.Object, Name: audit.Name{Bucket: c.bucket, Key: c.key}}
+	target := audited.Target{Kind: audited.Object, Name: audited.Name{Bucket: c.bucket, Key: c.key}}
 	if c.key == "" {
 		if !trail.HasTargets() {
-			trail.Add(audit.Target{Kind: audit.Bucket, Name: target.Name})
+			trail.Add(audited.Target{Kind: audited.Bucket, Name: target.Name})
 		}
 		return
 	}
@@ -258,7 +259,7 @@ func (c *call) recordTarget() {
 		target.Version = version
 	}
 	if from, err := parseCopySource(c.r.Header); err == nil {
-		target.Source = audit.Name{Bucket: from.Bucket, Key: from.Key, Version: from.Version}
+		target.Source = audited.Name{Bucket: from.Bucket, Key: from.Key, Version: from.Version}
 	}
 	trail.Add(target)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -20,7 +21,7 @@ const (
 type changeOfAccess struct{ principal, access string }
 
 // addChangesOfAccess records the target once for each change, or just once if there is none.
-func (t *Trail) addChangesOfAccess(target Target, changes []changeOfAccess) {
+func (t *Trail) addChangesOfAccess(target audited.Target, changes []changeOfAccess) {
 	if len(changes) == 0 {
 		t.Add(target)
 	}
@@ -31,8 +32,8 @@ func (t *Trail) addChangesOfAccess(target Target, changes []changeOfAccess) {
 }
 
 // AddCompletion records the object that a multipart upload has written, because its command names only the upload.
-func (t *Trail) AddCompletion(n Name, p meta.ObjectProperties, err error) {
-	target := Target{Action: Write, Kind: Object, Name: n, Error: ErrorCode(err)}
+func (t *Trail) AddCompletion(n audited.Name, p meta.ObjectProperties, err error) {
+	target := audited.Target{Action: audited.Write, Kind: audited.Object, Name: n, Error: ErrorCode(err)}
 	t.addChangesOfAccess(target, changesOfAccess(meta.PutObject{Properties: p}, meta.Result{}))
 }
 
@@ -41,7 +42,7 @@ func (t *Trail) AddFormerPrincipals(b meta.Bucket, replacement meta.SetBucketTex
 	left := principalsOf(replacement.Grants, replacement.Policy)
 	for _, principal := range principalsOf(b.Grants, b.Policy) {
 		if !slices.Contains(left, principal) {
-			t.Add(Target{Action: Update, Kind: Bucket, Name: Name{Bucket: b.Name}, Setting: meta.TextPolicy, Principal: principal, Access: accessNone})
+			t.Add(audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: b.Name}, Setting: meta.TextPolicy, Principal: principal, Access: accessNone})
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -22,15 +23,15 @@ func (t *Trail) AddCommand(cmd meta.Command, res meta.Result, err error) {
 	if c, ok := cmd.(meta.SetSettings); ok {
 		patch, _ := json.Marshal(c.Patch) // it has only numbers, strings and lists
 		for _, name := range settingNames(patch) {
-			t.Add(Target{Action: Update, Kind: Setting, ID: name, Error: ErrorCode(err)})
+			t.Add(audited.Target{Action: audited.Update, Kind: audited.Setting, ID: name, Error: ErrorCode(err)})
 		}
 	}
 	if c, ok := cmd.(meta.DeleteObjects); ok {
 		done, _ := res.Value.(meta.ObjectsDeleted)
 		for i, o := range c.Objects {
 			version := done.Versions[int64(i)]
-			t.Add(Target{
-				Action: Delete, Kind: Object, Name: Name{c.Bucket, o.Key, cmp.Or(version.ID, o.Version)}, Marker: version.Marker,
+			t.Add(audited.Target{
+				Action: audited.Delete, Kind: audited.Object, Name: audited.Name{c.Bucket, o.Key, cmp.Or(version.ID, o.Version)}, Marker: version.Marker,
 				Error: cmp.Or(ErrorCode(err), done.Refused[int64(i)]),
 			})
 		}
@@ -53,13 +54,13 @@ func (t *Trail) addMoves(c meta.MoveObjects, res meta.Result, err error) {
 		if !m.HasObject() || slices.Contains(done.Skipped, int64(i)) {
 			continue
 		}
-		from := Name{Bucket: c.Bucket, Key: m.From}
-		t.Add(Target{Action: Copy, Kind: Object, Name: Name{Bucket: c.Bucket, Key: m.To}, Source: from, Error: ErrorCode(err)})
-		t.Add(Target{Action: Delete, Kind: Object, Name: from, Error: ErrorCode(err)})
+		from := audited.Name{Bucket: c.Bucket, Key: m.From}
+		t.Add(audited.Target{Action: audited.Copy, Kind: audited.Object, Name: audited.Name{Bucket: c.Bucket, Key: m.To}, Source: from, Error: ErrorCode(err)})
+		t.Add(audited.Target{Action: audited.Delete, Kind: audited.Object, Name: from, Error: ErrorCode(err)})
 	}
 }
 
-func targetOf(cmd meta.Command, res meta.Result) Target {
+func targetOf(cmd meta.Command, res meta.Result) audited.Target {
 	target := cmp.Or(bucketTarget(cmd, res), itemTarget(cmd), binTarget(cmd), accountTarget(cmd), paymentTarget(cmd), teamTarget(cmd), clusterTarget(cmd), undoTarget(cmd, res))
 	if target.Bucket == "" {
 		target.ID = cmp.Or(target.ID, resultID(res))
@@ -82,58 +83,58 @@ func settingNames(patch json.RawMessage) (names []string) {
 	return names
 }
 
-func teamTarget(cmd meta.Command) Target {
+func teamTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.SetMembers:
-		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Bucket}}
+		return audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Bucket}}
 	case meta.TransferBucket:
-		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
+		return audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Name}}
 	case meta.CreateGroup:
-		return Target{Action: Create, Kind: Group, ID: c.Group.Name}
+		return audited.Target{Action: audited.Create, Kind: audited.Group, ID: c.Group.Name}
 	case meta.ChangeGroup:
-		return Target{Action: Update, Kind: Group, ID: c.Name}
+		return audited.Target{Action: audited.Update, Kind: audited.Group, ID: c.Name}
 	case meta.DeleteGroup:
-		return Target{Action: Delete, Kind: Group, ID: c.Name}
+		return audited.Target{Action: audited.Delete, Kind: audited.Group, ID: c.Name}
 	case meta.ImportS3Key:
-		return Target{Action: Update, Kind: Key, ID: c.Key.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Key, ID: c.Key.ID}
 	case meta.RotateImportedKey:
-		return Target{Action: Update, Kind: Key, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Key, ID: c.ID}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
-func paymentTarget(cmd meta.Command) Target {
+func paymentTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.Deposit:
-		return Target{Action: Update, Kind: Account, ID: c.Account}
+		return audited.Target{Action: audited.Update, Kind: audited.Account, ID: c.Account}
 	case meta.ReverseDeposit:
-		return Target{Action: Update, Kind: Account, ID: c.Account}
+		return audited.Target{Action: audited.Update, Kind: audited.Account, ID: c.Account}
 	case meta.CreatePaymentToken:
-		return Target{Action: Create, Kind: Key, ID: PaymentToken(c.Name)}
+		return audited.Target{Action: audited.Create, Kind: audited.Key, ID: audited.PaymentToken(c.Name)}
 	case meta.RevokePaymentToken:
-		return Target{Action: Revoke, Kind: Key, ID: PaymentToken(c.Name)}
+		return audited.Target{Action: audited.Revoke, Kind: audited.Key, ID: audited.PaymentToken(c.Name)}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
-func clusterTarget(cmd meta.Command) Target {
+func clusterTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.DrainNode:
-		return Target{Action: Update, Kind: Member, ID: string(c.ID)}
+		return audited.Target{Action: audited.Update, Kind: audited.Member, ID: string(c.ID)}
 	case meta.BeginHandover:
-		return Target{Action: Create, Kind: Handover, ID: c.Name}
+		return audited.Target{Action: audited.Create, Kind: audited.Handover, ID: c.Name}
 	case meta.CompleteHandover:
-		return Target{Action: Update, Kind: Handover, ID: c.Successor}
+		return audited.Target{Action: audited.Update, Kind: audited.Handover, ID: c.Successor}
 	case meta.CancelHandover:
-		return Target{Action: Delete, Kind: Handover}
+		return audited.Target{Action: audited.Delete, Kind: audited.Handover}
 	case meta.RemoveFollower:
-		return Target{Action: Delete, Kind: Follower, ID: c.Name}
+		return audited.Target{Action: audited.Delete, Kind: audited.Follower, ID: c.Name}
 	case meta.SetWebhook:
-		return Target{Action: Update, Kind: Webhook, ID: c.Name}
+		return audited.Target{Action: audited.Update, Kind: audited.Webhook, ID: c.Name}
 	case meta.RemoveWebhook:
-		return Target{Action: Delete, Kind: Webhook, ID: c.Name}
+		return audited.Target{Action: audited.Delete, Kind: audited.Webhook, ID: c.Name}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
 // ErrorCode returns the value of Target.Error for an error, which may be nil.
@@ -144,127 +145,127 @@ func ErrorCode(err error) string {
 	return cmp.Or(storage.CodeOf(err), storage.KindOf(err).String())
 }
 
-func bucketTarget(cmd meta.Command, res meta.Result) Target {
+func bucketTarget(cmd meta.Command, res meta.Result) audited.Target {
 	written, _ := res.Value.(meta.ObjectWritten)
 	switch c := cmd.(type) {
 	case meta.PutObject:
-		return Target{Action: Write, Kind: Object, Name: Name{c.Bucket, c.Key, written.Version}}
+		return audited.Target{Action: audited.Write, Kind: audited.Object, Name: audited.Name{c.Bucket, c.Key, written.Version}}
 	case meta.CopyObject:
-		return Target{Action: Copy, Kind: Object, Name: Name{c.Bucket, c.Key, written.Version}, Source: Name{c.FromBucket, c.FromKey, c.FromVersion}}
+		return audited.Target{Action: audited.Copy, Kind: audited.Object, Name: audited.Name{c.Bucket, c.Key, written.Version}, Source: audited.Name{c.FromBucket, c.FromKey, c.FromVersion}}
 	case meta.UpdateObject:
-		return Target{Action: Update, Kind: Object, Name: Name{c.Bucket, c.Key, cmp.Or(written.Version, c.Version)}}
+		return audited.Target{Action: audited.Update, Kind: audited.Object, Name: audited.Name{c.Bucket, c.Key, cmp.Or(written.Version, c.Version)}}
 	case meta.CreateBucket:
-		return Target{Action: Create, Kind: Bucket, Name: Name{Bucket: c.Name}}
+		return audited.Target{Action: audited.Create, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Name}}
 	case meta.UpdateBucket:
-		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
+		return audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Name}}
 	case meta.SetBucketQuota:
-		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Name}}
+		return audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Name}}
 	case meta.SetBucketText:
-		return Target{Action: Update, Kind: Bucket, Name: Name{Bucket: c.Bucket}}
+		return audited.Target{Action: audited.Update, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Bucket}}
 	case meta.DeleteBucket:
-		return Target{Action: Delete, Kind: Bucket, Name: Name{Bucket: c.Name}}
+		return audited.Target{Action: audited.Delete, Kind: audited.Bucket, Name: audited.Name{Bucket: c.Name}}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
-func itemTarget(cmd meta.Command) Target {
+func itemTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.CommitUpload:
-		return Target{Action: Create, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Create, Kind: audited.Content, ID: c.CID.String()}
 	case meta.Extend:
-		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Update, Kind: audited.Content, ID: c.CID.String()}
 	case meta.KeepLostUpload:
-		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Update, Kind: audited.Content, ID: c.CID.String()}
 	case meta.SetRenewal:
-		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Update, Kind: audited.Content, ID: c.CID.String()}
 	case meta.BlockContent:
-		return Target{Action: Update, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Update, Kind: audited.Content, ID: c.CID.String()}
 	case meta.DeleteReference:
-		return Target{Action: Delete, Kind: Content, ID: c.CID.String()}
+		return audited.Target{Action: audited.Delete, Kind: audited.Content, ID: c.CID.String()}
 	case meta.CreatePaste:
-		return Target{Action: Create, Kind: Paste}
+		return audited.Target{Action: audited.Create, Kind: audited.Paste}
 	case meta.SetPasteExpiry:
-		return Target{Action: Update, Kind: Paste, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Paste, ID: c.ID}
 	case meta.DeletePaste:
-		return Target{Action: Delete, Kind: Paste, ID: c.ID}
+		return audited.Target{Action: audited.Delete, Kind: audited.Paste, ID: c.ID}
 	case meta.CreateLink:
-		return Target{Action: Create, Kind: Link}
+		return audited.Target{Action: audited.Create, Kind: audited.Link}
 	case meta.SetLinkExpiry:
-		return Target{Action: Update, Kind: Link, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Link, ID: c.ID}
 	case meta.UpdateLink:
-		return Target{Action: Update, Kind: Link, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Link, ID: c.ID}
 	case meta.DeleteLink:
-		return Target{Action: Delete, Kind: Link, ID: c.ID}
+		return audited.Target{Action: audited.Delete, Kind: audited.Link, ID: c.ID}
 	case meta.CreateNote:
-		return Target{Action: Create, Kind: Note}
+		return audited.Target{Action: audited.Create, Kind: audited.Note}
 	case meta.EditNote:
-		return Target{Action: Update, Kind: Note, ID: c.Hash}
+		return audited.Target{Action: audited.Update, Kind: audited.Note, ID: c.Hash}
 	case meta.DeleteNote:
-		return Target{Action: Delete, Kind: Note, ID: c.Hash}
+		return audited.Target{Action: audited.Delete, Kind: audited.Note, ID: c.Hash}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
-func binTarget(cmd meta.Command) Target {
+func binTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.CreateBin:
-		return Target{Action: Create, Kind: Bin}
+		return audited.Target{Action: audited.Create, Kind: audited.Bin}
 	case meta.UpdateBin:
-		return Target{Action: Write, Kind: Bin, ID: c.ID}
+		return audited.Target{Action: audited.Write, Kind: audited.Bin, ID: c.ID}
 	case meta.SetBinPrivacy:
-		return Target{Action: Update, Kind: Bin, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Bin, ID: c.ID}
 	case meta.RenameBin:
-		return Target{Action: Update, Kind: Bin, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Bin, ID: c.ID}
 	case meta.ClearVersions:
-		return Target{Action: Update, Kind: Bin, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Bin, ID: c.ID}
 	case meta.DeleteBin:
-		return Target{Action: Delete, Kind: Bin, ID: c.ID}
+		return audited.Target{Action: audited.Delete, Kind: audited.Bin, ID: c.ID}
 	case meta.CreateCollection:
-		return Target{Action: Create, Kind: Collection}
+		return audited.Target{Action: audited.Create, Kind: audited.Collection}
 	case meta.RenameCollection:
-		return Target{Action: Update, Kind: Collection, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Collection, ID: c.ID}
 	case meta.AttachSchema:
-		return Target{Action: Update, Kind: Collection, ID: c.Collection}
+		return audited.Target{Action: audited.Update, Kind: audited.Collection, ID: c.Collection}
 	case meta.DeleteCollection:
-		return Target{Action: Delete, Kind: Collection, ID: c.ID}
+		return audited.Target{Action: audited.Delete, Kind: audited.Collection, ID: c.ID}
 	case meta.CreateSchemaDoc:
-		return Target{Action: Create, Kind: Schema}
+		return audited.Target{Action: audited.Create, Kind: audited.Schema}
 	case meta.UpdateSchemaDoc:
-		return Target{Action: Update, Kind: Schema, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Schema, ID: c.ID}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
-func accountTarget(cmd meta.Command) Target {
+func accountTarget(cmd meta.Command) audited.Target {
 	switch c := cmd.(type) {
 	case meta.CreateKey, meta.CreateS3Key, meta.CreateToken, meta.CreateAccessKey, meta.SetMasterKey, meta.OpenKey, meta.RedeemToken:
-		return Target{Action: Create, Kind: Key}
+		return audited.Target{Action: audited.Create, Kind: audited.Key}
 	case meta.SetKeyPolicy:
-		return Target{Action: Update, Kind: Key, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Key, ID: c.ID}
 	case meta.RenameKey:
-		return Target{Action: Update, Kind: Key, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Key, ID: c.ID}
 	case meta.UpdateAccessKey, meta.UpdateToken, meta.GrantScopes, meta.AdmitIdentity:
-		return Target{Action: Update, Kind: Key}
+		return audited.Target{Action: audited.Update, Kind: audited.Key}
 	case meta.RevokeKey, meta.RevokeToken, meta.DeleteAccessKey: // the id comes from the result, since a client may send a secret instead
-		return Target{Action: Revoke, Kind: Key}
+		return audited.Target{Action: audited.Revoke, Kind: audited.Key}
 	case meta.RequestLogin:
-		return Target{Action: Update, Kind: Account, ID: c.Account}
+		return audited.Target{Action: audited.Update, Kind: audited.Account, ID: c.Account}
 	case meta.OpenSession, meta.RedeemLogin:
-		return Target{Action: Create, Kind: Login}
+		return audited.Target{Action: audited.Create, Kind: audited.Login}
 	case meta.CloseSession:
-		return Target{Action: Revoke, Kind: Login, ID: meta.Session{Hash: c.Hash}.ID()}
+		return audited.Target{Action: audited.Revoke, Kind: audited.Login, ID: meta.Session{Hash: c.Hash}.ID()}
 	case meta.CreateAccount:
-		return Target{Action: Create, Kind: Account}
+		return audited.Target{Action: audited.Create, Kind: audited.Account}
 	case meta.UpdateAccount:
-		return Target{Action: Update, Kind: Account, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Account, ID: c.ID}
 	case meta.InitCluster:
-		return Target{Action: Create, Kind: Account, ID: c.Account.ID}
+		return audited.Target{Action: audited.Create, Kind: audited.Account, ID: c.Account.ID}
 	case meta.DeleteAccount:
-		return Target{Action: Delete, Kind: Account, ID: c.ID}
+		return audited.Target{Action: audited.Delete, Kind: audited.Account, ID: c.ID}
 	case meta.RestoreAccount:
-		return Target{Action: Update, Kind: Account, ID: c.ID}
+		return audited.Target{Action: audited.Update, Kind: audited.Account, ID: c.ID}
 	}
-	return Target{}
+	return audited.Target{}
 }
 
 // resultID returns the id of the record that a command returned, or "".

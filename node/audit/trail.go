@@ -3,6 +3,8 @@ package audit
 import (
 	"context"
 	"sync"
+
+	"ringbin/storage/audited"
 )
 
 // Identity says who sent a request. It holds no secret.
@@ -26,9 +28,6 @@ const (
 	AdminSession = "admin_session"
 )
 
-// PaymentToken returns the value of Identity.Key for the payment token with a name.
-func PaymentToken(name string) string { return "payment_token:" + name }
-
 // Values of Identity.Via.
 const (
 	ViaPresigned = "presigned"
@@ -38,63 +37,6 @@ const (
 // Unverified is the Identity.Failure of an S3 request with a wrong or expired signature. Anybody can send one, because
 // access key ids are not secret.
 const Unverified = "signature_invalid"
-
-// Action is what a request did to a [Target]. It is empty if the request only named the target.
-type Action string
-
-// The actions.
-const (
-	Read   Action = "read"
-	Create Action = "create"
-	Write  Action = "write"
-	Copy   Action = "copy"
-	Update Action = "update"
-	Delete Action = "delete"
-	Revoke Action = "revoke"
-)
-
-// Kind is the type of a [Target].
-type Kind string
-
-// The kinds of target.
-const (
-	Bucket     Kind = "bucket"
-	Object     Kind = "object"
-	Content    Kind = "content"
-	Paste      Kind = "paste"
-	Link       Kind = "link"
-	Note       Kind = "note"
-	Bin        Kind = "bin"
-	Collection Kind = "collection"
-	Schema     Kind = "schema"
-	Key        Kind = "key"
-	Login      Kind = "login"
-	Account    Kind = "account"
-	Group      Kind = "group"
-	Setting    Kind = "setting"
-	Member     Kind = "member"
-	Follower   Kind = "follower"
-	Handover   Kind = "handover"
-	Webhook    Kind = "event_target"
-)
-
-// Name names a bucket, an object or a version of an object.
-type Name struct{ Bucket, Key, Version string }
-
-// Target is something that a request touched.
-type Target struct {
-	Action Action
-	Kind   Kind
-	Name          // of a bucket or an object
-	ID     string // of any other kind
-	Source Name   // of a copy
-	Marker bool   // the version is a delete marker
-	Error  string // the code with which the action failed
-
-	Setting   string // which of a bucket's settings, or of an object's, was changed
-	Principal string // whose access was changed: an account, group:NAME, or * for all clients
-	Access    string // what the principal has now: read, write, owner, member, policy or none
-}
 
 // targetsMax limits the targets of one request. The largest one deletes 100,000 objects in the dashboard.
 const targetsMax = 120_000
@@ -107,7 +49,7 @@ type Trail struct {
 	who           Identity
 	authenticated bool
 	hasInitiator  bool // see [Trail.Initiator]
-	targets       []Target
+	targets       []audited.Target
 	latest        map[subject]int // index in targets
 	omitted       int
 	commands      []command // the first that succeeded, up to commandsMax
@@ -115,7 +57,7 @@ type Trail struct {
 
 // subject identifies a target regardless of its version.
 type subject struct {
-	kind            Kind
+	kind            audited.Kind
 	bucket, key, id string
 	principal       string
 }
@@ -171,7 +113,7 @@ func (t *Trail) WantsTargets() bool { return t != nil && t.detailed }
 
 // Add records a target. A change replaces the lookup before it and any failed attempt, so that each target
 // appears once.
-func (t *Trail) Add(target Target) {
+func (t *Trail) Add(target audited.Target) {
 	if !t.WantsTargets() {
 		return
 	}
@@ -180,10 +122,10 @@ func (t *Trail) Add(target Target) {
 	about := subject{target.Kind, target.Bucket, target.Key, target.ID, target.Principal}
 	if i, seen := t.latest[about]; seen {
 		old := &t.targets[i]
-		switch retried := old.Error != "" && old.Action == target.Action && (old.Version == target.Version || old.Action != Delete); {
-		case target.Action == "", target.Action == Read && (old.Action != Read || old.Version == target.Version):
+		switch retried := old.Error != "" && old.Action == target.Action && (old.Version == target.Version || old.Action != audited.Delete); {
+		case target.Action == "", target.Action == audited.Read && (old.Action != audited.Read || old.Version == target.Version):
 			return
-		case retried, old.Action == Read && target.Action != Read:
+		case retried, old.Action == audited.Read && target.Action != audited.Read:
 			*old = target
 			return
 		}
@@ -210,7 +152,7 @@ func (t *Trail) HasTargets() bool {
 }
 
 // TakeTargets removes and returns the recorded targets, and the number of those beyond the limit.
-func (t *Trail) TakeTargets() (targets []Target, omitted int) {
+func (t *Trail) TakeTargets() (targets []audited.Target, omitted int) {
 	if t == nil {
 		return nil, 0
 	}

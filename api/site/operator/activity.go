@@ -7,9 +7,9 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/node/audit"
 	"ringbin/node/service/operations"
 	"ringbin/node/service/state"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -81,7 +81,7 @@ func (p *Pages) showActivity(v *forms.Visit) error {
 }
 
 func (p *Pages) describeEvents(v *forms.Visit, all []operations.Event) ([]event, error) {
-	n := narrator{at: v.Site, lookUp: func(kind audit.Kind, id string) (string, error) {
+	n := narrator{at: v.Site, lookUp: func(kind audited.Kind, id string) (string, error) {
 		return p.s.Operations.CurrentName(v.Caller, kind, id)
 	}}
 	events := make([]event, len(all))
@@ -94,12 +94,12 @@ func (p *Pages) describeEvents(v *forms.Visit, all []operations.Event) ([]event,
 // narrator turns events into sentences. It looks up names when a page is shown, so old events get them too.
 type narrator struct {
 	at     site.Site
-	lookUp func(kind audit.Kind, id string) (name string, err error)
+	lookUp func(kind audited.Kind, id string) (name string, err error)
 	err    error // of a failed lookup
 }
 
 // link returns the present name of something with a link to its page, or the text `gone` if it no longer exists.
-func (n *narrator) link(kind audit.Kind, id, gone string) sentence {
+func (n *narrator) link(kind audited.Kind, id, gone string) sentence {
 	name, err := n.lookUp(kind, id)
 	if err != nil {
 		n.err = err
@@ -108,17 +108,19 @@ func (n *narrator) link(kind audit.Kind, id, gone string) sentence {
 		return plain(gone)
 	}
 
-	page := map[audit.Kind]string{audit.Account: "/accounts/" + id, audit.Bucket: "/buckets/" + name, audit.Member: "/nodes/" + url.PathEscape(name)}[kind]
+	page := map[audited.Kind]string{audited.Account: "/accounts/" + id, audited.Bucket: "/buckets/" + name, audited.Member: "/nodes/" + url.PathEscape(name)}[kind]
 	return sentence{{name, n.at.Path(site.OperatorPath + page)}}
 }
 
 func (n *narrator) account(id string) sentence {
-	return n.link(audit.Account, id, "a deleted account ("+id+")")
+	return n.link(audited.Account, id, "a deleted account ("+id+")")
 }
 
-func (n *narrator) bucket(name string) sentence { return n.link(audit.Bucket, name, name) }
+func (n *narrator) bucket(name string) sentence { return n.link(audited.Bucket, name, name) }
 
-func (n *narrator) member(idOrName string) sentence { return n.link(audit.Member, idOrName, idOrName) }
+func (n *narrator) member(idOrName string) sentence {
+	return n.link(audited.Member, idOrName, idOrName)
+}
 
 // describe takes the words of most events from [site.DescribeEvent], and adds the link to their subject.
 func (n *narrator) describe(e operations.Event) event {
@@ -131,7 +133,7 @@ func (n *narrator) describe(e operations.Event) event {
 	case meta.ActivityChange:
 		shown.Sentence, shown.More, shown.Record = n.describeChanges(e.By, e.Text), "", e.Text
 	case meta.ActivityAccountChanged:
-		shown.Sentence = say("The account %s was changed", n.link(audit.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
+		shown.Sentence = say("The account %s was changed", n.link(audited.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
 	case meta.ActivityKeyChanged:
 		if e.Owner != "" {
 			shown.Sentence = say("The key “%s” of %s was changed", plain(e.Text), n.account(e.Owner))
@@ -150,7 +152,7 @@ func (n *narrator) describe(e operations.Event) event {
 		shown.Sentence = say("%s of a deposit was reversed for %s", plain(site.FormatMoney(e.Amount)), n.account(e.Subject))
 	case meta.ActivityAccountDeleting, meta.ActivityAccountRestored, meta.ActivityAccountDeleted:
 		marked.Text = placeholder
-		shown.Sentence = fill(site.DescribeEvent(marked).What, n.link(audit.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
+		shown.Sentence = fill(site.DescribeEvent(marked).What, n.link(audited.Account, e.Subject, cmp.Or(e.Text, e.Subject)))
 		shown.More, shown.Record = strings.TrimPrefix(strings.TrimPrefix(words.More, e.Subject), ", "), e.Subject
 	case meta.ActivityReported, meta.ActivityDismissed, meta.ActivityTakedown, meta.ActivityAllowed:
 		shown.Sentence[0].Link = n.at.Path(takedownsPath)

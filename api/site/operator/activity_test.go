@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"ringbin/node/audit"
 	"ringbin/node/service/operations"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -24,7 +24,7 @@ func withBrackets(s sentence) string {
 func TestEventsReadAsSentences(t *testing.T) {
 	t.Parallel()
 	names := map[string]string{"user_A": "Ann", "user_B": "%s Ben", "team": "team", "f00d": "n2", "n2": "n2", "e": "e"}
-	n := narrator{lookUp: func(_ audit.Kind, id string) (string, error) { return names[id], nil }}
+	n := narrator{lookUp: func(_ audited.Kind, id string) (string, error) { return names[id], nil }}
 	check := func(a meta.Activity, want string) {
 		t.Helper()
 		if got := withBrackets(n.describe(operations.Event{Activity: a}).Sentence); got != want {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringbin/api/site"
-	"ringbin/node/audit"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -80,14 +80,14 @@ func (n *narrator) describeChanges(by meta.Initiator, text string) sentence {
 // account or a member.
 var requestDeeds = []struct {
 	pattern *regexp.Regexp
-	kind    audit.Kind
+	kind    audited.Kind
 	format  string
 }{
-	{regexp.MustCompile(`^POST /api/admin/accounts/([^/]+)/items$`), audit.Account, "imported items for %s"},
-	{regexp.MustCompile(`^DELETE /api/admin/cluster/nodes/([^/]+)$`), audit.Member, "requested the removal of the node %s"},
-	{regexp.MustCompile(`^POST /api/admin/cluster/nodes/([^/]+)/remove-drive$`), audit.Member, "removed a drive of %s"},
-	{regexp.MustCompile(`^POST /api/admin/cluster/nodes/([^/]+)/reclaim-drive$`), audit.Member, "reclaimed a drive for %s"},
-	{regexp.MustCompile(`^POST /admin/nodes/([^/]+)$`), audit.Member, "changed the membership of the node %s"},
+	{regexp.MustCompile(`^POST /api/admin/accounts/([^/]+)/items$`), audited.Account, "imported items for %s"},
+	{regexp.MustCompile(`^DELETE /api/admin/cluster/nodes/([^/]+)$`), audited.Member, "requested the removal of the node %s"},
+	{regexp.MustCompile(`^POST /api/admin/cluster/nodes/([^/]+)/remove-drive$`), audited.Member, "removed a drive of %s"},
+	{regexp.MustCompile(`^POST /api/admin/cluster/nodes/([^/]+)/reclaim-drive$`), audited.Member, "reclaimed a drive for %s"},
+	{regexp.MustCompile(`^POST /admin/nodes/([^/]+)$`), audited.Member, "changed the membership of the node %s"},
 	{regexp.MustCompile(`^POST /api/admin/cluster/repair$`), "", "started a repair"},
 	{regexp.MustCompile(`^PUT /api/admin/cluster/lost/`), "", "refilled lost content"},
 	{regexp.MustCompile(`^POST /api/admin/s3/resume-events$`), "", "resumed the delivery of bucket events"},
@@ -115,25 +115,25 @@ var pastTense = map[string]string{
 func (n *narrator) describeChange(c change) []sentence {
 	var deeds []sentence
 	switch c.kind {
-	case string(audit.Account):
+	case string(audited.Account):
 		deeds = n.describeAccountChange(c)
-	case string(audit.Key):
+	case string(audited.Key):
 		deeds = []sentence{n.describeKeyChange(c)}
-	case string(audit.Bucket):
+	case string(audited.Bucket):
 		deeds = n.describeBucketChange(c)
-	case string(audit.Group):
+	case string(audited.Group):
 		deeds = n.describeGroupChange(c)
-	case string(audit.Login):
+	case string(audited.Login):
 		if account := c.fields["account"]; account != "" {
 			deeds = []sentence{say("created a login link for %s", n.account(account))}
-		} else if c.action == string(audit.Revoke) {
+		} else if c.action == string(audited.Revoke) {
 			deeds = []sentence{plain("revoked a session")}
 		}
-	case string(audit.Member):
+	case string(audited.Member):
 		deeds = c.choose("leaving", "started to drain the node %s", "stopped draining the node %s", n.member(c.id))
 	case "rebalancing":
 		deeds = c.choose("paused", "paused rebalancing", "resumed rebalancing")
-	case string(audit.Handover):
+	case string(audited.Handover):
 		formats := map[string]string{"create": "started a handover to %s", "update": "completed the handover", "delete": "canceled the handover"}
 		if format, known := formats[c.action]; known {
 			deeds = []sentence{say(format, plain(c.id))}
@@ -178,8 +178,8 @@ func (c change) describeQuota(owner sentence, ifZero string) []sentence {
 }
 
 func (n *narrator) describeAccountChange(c change) []sentence {
-	if c.action == string(audit.Create) {
-		return []sentence{say("created the account %s", n.link(audit.Account, c.id, cmp.Or(c.fields["email"], c.id)))}
+	if c.action == string(audited.Create) {
+		return []sentence{say("created the account %s", n.link(audited.Account, c.id, cmp.Or(c.fields["email"], c.id)))}
 	}
 
 	who := n.account(c.id)
@@ -199,7 +199,7 @@ func (n *narrator) describeAccountChange(c change) []sentence {
 }
 
 func (n *narrator) describeKeyChange(c change) sentence {
-	if name, isToken := strings.CutPrefix(c.id, audit.PaymentToken("")); isToken {
+	if name, isToken := strings.CutPrefix(c.id, audited.PaymentToken("")); isToken {
 		return say("%s the payment token “%s”", c.verb(), plain(name))
 	}
 

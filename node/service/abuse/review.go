@@ -8,6 +8,7 @@ import (
 	"ringbin/node/audit"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -40,6 +41,6 @@ func (s *Service) ReadReported(ctx context.Context, c accounts.Caller, link stri
 
 	body := s.o.Content.Open(ctx, w.Details.CID, "")
 	head, err := io.ReadAll(io.LimitReader(body, limit))
-	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Content, ID: w.Details.CID.String(), Error: audit.ErrorCode(err)})
+	audit.From(ctx).Add(audited.Target{Action: audited.Read, Kind: audited.Content, ID: w.Details.CID.String(), Error: audit.ErrorCode(err)})
 	return head, errors.Join(err, body.Close())
 }

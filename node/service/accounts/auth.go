@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -71,7 +72,7 @@ func (c Caller) Scope() string {
 		return "operator"
 	}
 	if c.payments != nil {
-		return audit.PaymentToken(c.payments.Name)
+		return audited.PaymentToken(c.payments.Name)
 	}
 	return c.Account
 }

@@ -9,6 +9,7 @@ import (
 	"ringbin/node/audit"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -130,7 +131,7 @@ func (p PaymentTokens) refuse(ctx context.Context, op, secret string) error {
 }
 
 func paymentIdentity(token meta.PaymentToken, failure string) audit.Identity {
-	return audit.Identity{Account: audit.Operator, Key: audit.PaymentToken(token.Name), Failure: failure}
+	return audit.Identity{Account: audit.Operator, Key: audited.PaymentToken(token.Name), Failure: failure}
 }
 
 // paymentTokenHash returns the field Token of the caller's deposits and reversals.

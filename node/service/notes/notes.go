@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -317,7 +318,7 @@ func (s *Service) findReadableNote(ctx context.Context, op string, r NoteReader,
 	if err == nil {
 		err = s.checkPassword(ctx, op, r, n)
 	}
-	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Note, ID: hash, Error: audit.ErrorCode(err)})
+	audit.From(ctx).Add(audited.Target{Action: audited.Read, Kind: audited.Note, ID: hash, Error: audit.ErrorCode(err)})
 	if err != nil {
 		return meta.Note{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -128,7 +129,7 @@ func (s *Service) findReadableObject(ctx context.Context, op string, c accounts.
 		if found.Found {
 			n.Version = found.Bucket.VersionID(found.Object)
 		}
-		trail.Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
+		trail.Add(audited.Target{Action: audited.Read, Kind: audited.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
 	}
 	return found, err
 }
@@ -152,8 +153,8 @@ func (s *Service) decideTags(c accounts.Caller, b meta.Bucket, n Name) access.De
 	return s.authorizer.decide(c.Client(), b, noACL, n.request(access.SeeTags).OfVersion(s.versionForCommand(b, n.Version)))
 }
 
-func (n Name) forAudit() audit.Name {
-	return audit.Name{Bucket: n.Bucket, Key: n.Key, Version: n.Version}
+func (n Name) forAudit() audited.Name {
+	return audited.Name{Bucket: n.Bucket, Key: n.Key, Version: n.Version}
 }
 
 // Keys in the Details of an error about a delete marker, the version that records an object's deletion.
@@ -492,7 +493,7 @@ func (s *Service) DeleteMany(ctx context.Context, c accounts.Caller, bucket stri
 		name := Name{Bucket: bucket, Key: d.Key, Version: d.Version}
 		results[i].Err = checks.check(checking, name)
 		if err := results[i].Err; err != nil {
-			audit.From(ctx).Add(audit.Target{Action: audit.Delete, Kind: audit.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
+			audit.From(ctx).Add(audited.Target{Action: audited.Delete, Kind: audited.Object, Name: name.forAudit(), Error: audit.ErrorCode(err)})
 			continue
 		}
 		if s.state.Applied.Level() < meta.Level8 {

@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -82,7 +83,7 @@ func (s *Service) ReviewEncrypted(ctx context.Context, c accounts.Caller, n Name
 		return mode, nil, err
 	}
 	body, err := s.openRange(ctx, r, 0, limit)
-	audit.From(ctx).Add(audit.Target{Action: audit.Read, Kind: audit.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
+	audit.From(ctx).Add(audited.Target{Action: audited.Read, Kind: audited.Object, Name: n.forAudit(), Error: audit.ErrorCode(err)})
 	if err != nil {
 		return mode, nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -269,7 +270,7 @@ func (s *Service) CompleteUpload(ctx context.Context, c accounts.Caller, n Uploa
 			}
 		}
 		written, err := state.Submit[meta.ObjectWritten](ctx, s.state, c, cmd)
-		audit.From(ctx).AddCompletion(audit.Name{Bucket: bucket, Key: key, Version: written.Version}, u.Upload.Properties, err)
+		audit.From(ctx).AddCompletion(audited.Name{Bucket: bucket, Key: key, Version: written.Version}, u.Upload.Properties, err)
 		if err == nil {
 			return s.writtenObject(bucket, key, u.Upload.Header, written, data), nil
 		}

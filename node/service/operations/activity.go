@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/node/audit"
 	"ringbin/node/internal/printable"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/audited"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -117,21 +117,21 @@ func (s *Service) CountedEvents(c accounts.Caller, limit int, cursor string) (pa
 
 // CurrentName returns the name of an account, bucket or member that an event mentions, or "" if it no longer exists.
 // Like [Service.Events], it is only for the operator and needs no quorum.
-func (s *Service) CurrentName(c accounts.Caller, kind audit.Kind, id string) (string, error) {
+func (s *Service) CurrentName(c accounts.Caller, kind audited.Kind, id string) (string, error) {
 	if err := accounts.RequireOperator("operations.CurrentName", c); err != nil {
 		return "", err
 	}
 
-	if kind == audit.Bucket {
+	if kind == audited.Bucket {
 		b, _, err := s.fsm.Bucket(id)
 		return b.Name, err
 	}
-	if kind == audit.Account {
+	if kind == audited.Account {
 		a, _, err := s.fsm.Account(id)
 		return cmp.Or(a.Name, a.Email, a.ID), err
 	}
 	for _, m := range s.fsm.Nodes() {
-		if kind == audit.Member && (string(m.ID) == id || m.Name == id) {
+		if kind == audited.Member && (string(m.ID) == id || m.Name == id) {
 			return m.Name, nil
 		}
 	}
