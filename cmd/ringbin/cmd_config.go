@@ -15,7 +15,7 @@ import (
 // packagedConfig is where the OS packages install the configuration file of the ringbin service.
 const packagedConfig = "/etc/ringbin/ringbin.toml"
 
-func configCommand() *cobra.Command {
+func configCommand(newRoot func() *cobra.Command) *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),
 		Long: `Check a configuration file for unknown options and invalid values.
@@ -42,7 +42,7 @@ checks that file under systemd, the command tests every path as the service sees
 			if len(file) == 0 {
 				return exitcode.Usagef("%s sets no option: a node requires at least data-dir", path)
 			}
-			c := configCheck{cmd: cmd, path: path, file: file, asService: isFlagTrue(cmd, asServiceFlag), startOnly: isFlagTrue(cmd, startOnlyFlag)}
+			c := configCheck{cmd: cmd, newRoot: newRoot, path: path, file: file, asService: isFlagTrue(cmd, asServiceFlag), startOnly: isFlagTrue(cmd, startOnlyFlag)}
 			ofNode, err := c.run()
 			if err != nil {
 				return exitcode.Usagef("%s: %s", path, errorLine(err))

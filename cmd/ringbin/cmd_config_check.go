@@ -39,6 +39,8 @@ type configCheck struct {
 	path string
 	file map[string]any
 
+	newRoot func() *cobra.Command // constructs a silent tree of all commands, because any of them may read the file
+
 	asService    bool // this process has the user and the view of the service
 	forPromotion bool // the owner of the data directory is known to be the service's user
 	startOnly    bool // ignore the faults with which a node still starts
@@ -161,7 +163,9 @@ func (c configCheck) commandAsOwner(path string, line []string) (*exec.Cmd, erro
 }
 
 func (c configCheck) scratchRoot() *cobra.Command {
-	return newRootCommand(streams{in: c.cmd.InOrStdin(), out: io.Discard, err: io.Discard})
+	root := c.newRoot()
+	root.SetIn(c.cmd.InOrStdin())
+	return root
 }
 
 // checkValues checks each option on its own.

@@ -89,6 +89,7 @@ type devOptions struct {
 	httpPort int    // 0: use 8080 if it is free, else the previous run's port or another free port
 	s3       string // address of the first node's S3 port; "": none
 	level    string
+	version  string // of this program
 }
 
 // check rejects addresses that a node would only refuse after the cluster's directory was created.
@@ -127,6 +128,7 @@ replaces it with a new one.`,
 	ignoreEnvironment(f, "s3") // RINGBIN_S3 may be set for a node of another cluster
 	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		o.version = cmd.Root().Version
 		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	}
 	return cmd

@@ -52,7 +52,7 @@ func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
 	}
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "ringbin %s: %d nodes on loopback, data in %s, processes %s\n", programVersion(), len(d.nodes), d.o.dir, strings.Join(pids, " "))
+	fmt.Fprintf(&b, "ringbin %s: %d nodes on loopback, data in %s, processes %s\n", d.o.version, len(d.nodes), d.o.dir, strings.Join(pids, " "))
 	for i, u := range urls {
 		fmt.Fprintf(&b, "  %s  %s   admin http://%s\n", nodeName(i), u, d.addr(i, adminOffset))
 	}

@@ -58,7 +58,7 @@ func devServeCommand() *cobra.Command {
 			defer stop()
 			// The process exits as soon as either of these two goroutines ends.
 			ended := make(chan error, 2)
-			go func() { ended <- c.serve(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr()) }()
+			go func() { ended <- c.serve(ctx, cmd.Root().Version, cmd.OutOrStdout(), cmd.ErrOrStderr()) }()
 			go func() {
 				for _, err := in.ReadByte(); err == nil; _, err = in.ReadByte() {
 					stop()
@@ -72,7 +72,7 @@ func devServeCommand() *cobra.Command {
 
 // serve runs the node until ctx ends or the node fails. If the node has left the cluster or was removed
 // from it, the error has the code exitcode.Removed.
-func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
+func (c devNode) serve(ctx context.Context, version string, stages, errOut io.Writer) error {
 	log, err := newLogger(errOut, "text", c.LogLevel)
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (c devNode) serve(ctx context.Context, stages, errOut io.Writer) error {
 	for {
 		n, err := openWatchedNode(ctx, node.Config{
 			DataDir: c.Dir, Name: c.Name, HTTP: c.HTTP, S3: c.S3, RPC: c.RPC, Gossip: c.Gossip, Admin: c.Admin, Join: c.Join, BootstrapExpect: c.Found,
-			Secret: []byte(c.Secret), FreeFloorBytes: -1, Logger: log.With("at", c.Name), Version: programVersion(),
+			Secret: []byte(c.Secret), FreeFloorBytes: -1, Logger: log.With("at", c.Name), Version: version,
 		})
 		if err != nil {
 			return err

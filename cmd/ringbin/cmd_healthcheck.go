@@ -19,7 +19,7 @@ func healthcheckCommand() *cobra.Command {
 		Use: "healthcheck", Short: "Check the node in this container", Args: cobra.NoArgs, Hidden: true,
 		PersistentPreRun: func(*cobra.Command, []string) {}, // only the node's options matter
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n := findContainerNode()
+			n := findContainerNode(cmd)
 			if n == nil || len(n.urls()) == 0 {
 				warn(cmd, "found no node to check in this container")
 				return nil

@@ -132,7 +132,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 
 // deriveOptions sets the fields that follow from other options.
 func deriveOptions(cmd *cobra.Command, cfg *node.Config) {
-	cfg.Version = programVersion()
+	cfg.Version = cmd.Root().Version
 	setDefaultPeerPorts(cfg)
 	if isTrialRun(cmd, cfg.DataDir) {
 		cfg.BallastBytes = trialBallastBytes
@@ -394,7 +394,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	if inImage() && cfg.PasteBaseURL == "" {
 		pages = "inside the container; " + pages
 	}
-	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", programVersion(), n.ID())
+	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", cfg.Version, n.ID())
 	for _, row := range [][3]string{
 		{"web", n.Service().SiteURL(), pages},
 		{"public API", a.HTTP, public},

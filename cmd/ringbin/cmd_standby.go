@@ -27,8 +27,8 @@ import (
 	"ringbin/storage/meta"
 )
 
-func standbyCommand() *cobra.Command {
-	return groupCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)", standbyFollowCommand(), standbyPromoteCommand(), standbyReclaimCommand())
+func standbyCommand(newRoot func() *cobra.Command) *cobra.Command {
+	return groupCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)", standbyFollowCommand(), standbyPromoteCommand(newRoot), standbyReclaimCommand())
 }
 
 func addStandbyDirFlag(cmd *cobra.Command, o *standby.Options) {
@@ -111,7 +111,7 @@ func completeFollowOptions(o *standby.FollowOptions, c *clientOptions, admin str
 func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string) error {
 	isForService := cmd.Flags().Changed("other-site") && (o.Reuse || o.Resync)
 	if !isForService {
-		return followWithStatusPort(cmd.Context(), o, node.Config{DataDir: o.DataDir, Drives: o.Drives, Admin: admin, Logger: o.Logger})
+		return followWithStatusPort(cmd.Context(), o, node.Config{DataDir: o.DataDir, Drives: o.Drives, Admin: admin, Logger: o.Logger, Version: cmd.Root().Version})
 	}
 
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -141,14 +141,14 @@ func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client
 // firstResponseWait is how long "systemctl start" waits for the primary to accept or reject a new standby.
 const firstResponseWait = 10 * time.Second
 
-// followWithStatusPort runs a standby as a service. It takes the admin address and the paths to test from cfg.
+// followWithStatusPort runs a standby as a service. It takes the admin address, the version and the paths to test from cfg.
 func followWithStatusPort(ctx context.Context, o standby.FollowOptions, cfg node.Config) error {
 	onStart := sync.OnceFunc(func() { reportStarted(ctx, cfg) })
 	withoutPrimary := time.AfterFunc(firstResponseWait, onStart)
 	defer withoutPrimary.Stop()
 
 	address := cfg.Admin
-	o.Logger.Info("standby", "version", programVersion(), "name", o.Name, "data", o.DataDir, "admin", address)
+	o.Logger.Info("standby", "version", cfg.Version, "name", o.Name, "data", o.DataDir, "admin", address)
 	o.OnStart = func(func() standby.Status) { onStart() }
 	if address == "" {
 		return standby.Follow(ctx, o)

@@ -65,7 +65,7 @@ func configOfPromotion(t *testing.T, path string) configCheck {
 	if err := mergeOptions(cmd); err != nil {
 		t.Fatal(err)
 	}
-	return servingConfig(cmd)
+	return servingConfig(cmd, newSilentRoot)
 }
 
 func TestPromotionReadsPipeOnce(t *testing.T) {
@@ -161,7 +161,7 @@ func TestServerThatCannotBeAskedIsNotGone(t *testing.T) {
 			_, _ = io.WriteString(w, c.body)
 		}))
 		t.Cleanup(server.Close)
-		cmd := standbyPromoteCommand()
+		cmd := standbyPromoteCommand(newSilentRoot)
 		cmd.SetContext(t.Context())
 		endpoints, err := connectToEach(&clientOptions{cmd: cmd, urls: []string{server.URL}, timeout: time.Minute}, "")
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"ringbin/node/standby"
 )
 
-func standbyPromoteCommand() *cobra.Command {
+func standbyPromoteCommand(newRoot func() *cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "promote", Short: "Make a standby the first node of a new cluster",
 		Long: `Turn a stopped standby into a single-node cluster with the same keys, balances
@@ -44,7 +44,7 @@ can start with it. A fault fails the dry run and a planned promotion. With
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
-		config := servingConfig(cmd)
+		config := servingConfig(cmd, newRoot)
 		hasOtherSite := config.file["other-site"] != nil
 		warnings, err := checkServingConfig(config, o)
 		if err != nil {

@@ -20,9 +20,9 @@ import (
 )
 
 // servingConfig returns the check of the file that a promotion was given, if any.
-func servingConfig(cmd *cobra.Command) configCheck {
+func servingConfig(cmd *cobra.Command, newRoot func() *cobra.Command) configCheck {
 	given, _ := givenConfig(cmd)
-	return configCheck{cmd: cmd, path: given.path, file: given.options, forPromotion: true}
+	return configCheck{cmd: cmd, newRoot: newRoot, path: given.path, file: given.options, forPromotion: true}
 }
 
 // checkServingConfig checks the configuration with which the promoted node will start. A fault that would keep that

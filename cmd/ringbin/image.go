@@ -44,7 +44,7 @@ func withImageCommand(root *cobra.Command, args []string) []string {
 
 	// Cobra would take the value in "--plain-http --name backup" for a command, so the flags of serve decide.
 	probe := serveCommand()
-	probe.Flags().AddFlagSet(newRootCommand(streams{}).PersistentFlags())
+	probe.Flags().AddFlagSet(newSilentRoot().PersistentFlags())
 	hasOnlyOptions := probe.ParseFlags(args) == nil && probe.Flags().NArg() == 0
 	if named, _, _ := root.Find(args); named != root && !hasOnlyOptions {
 		return args
@@ -137,7 +137,7 @@ func explainRootInContainer(cmd *cobra.Command, args []string, err error) error 
 	}
 
 	advice := `To be root in the container, add "-u 0" after "docker run"`
-	if findContainerNode() != nil {
+	if findContainerNode(cmd) != nil {
 		words := []string{"docker exec -u 0 CONTAINER ringbin"}
 		for _, arg := range args {
 			words = append(words, health.ShellQuote(arg))

@@ -2,8 +2,8 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -24,16 +24,28 @@ type containerNode struct {
 	workDir string
 }
 
+// serveParser returns a new "serve" command that has parsed a command line, or nil if that line starts no node.
+// Only package main can construct the commands.
+type serveParser func(args []string) *cobra.Command
+
+type serveParserKey struct{}
+
+// withServeParser returns the context in which commands can find the container's node.
+func withServeParser(ctx context.Context, parse serveParser) context.Context {
+	return context.WithValue(ctx, serveParserKey{}, parse)
+}
+
 // findContainerNode returns nil outside the image, and in a container that runs no node.
-func findContainerNode() *containerNode {
-	if !inImage() {
+func findContainerNode(cmd *cobra.Command) *containerNode {
+	parse, ok := commandContext(cmd).Value(serveParserKey{}).(serveParser)
+	if !ok || !inImage() {
 		return nil
 	}
-	return findNodeProcess(os.DirFS("/proc"))
+	return findNodeProcess(os.DirFS("/proc"), parse)
 }
 
 // findNodeProcess returns the node with the lowest process id among those that have the root file system of this process.
-func findNodeProcess(proc fs.FS) *containerNode {
+func findNodeProcess(proc fs.FS, parse serveParser) *containerNode {
 	entries, _ := fs.ReadDir(proc, ".") // without /proc, no node is found
 	var pids []int
 	for _, entry := range entries {
@@ -44,7 +56,7 @@ func findNodeProcess(proc fs.FS) *containerNode {
 	slices.Sort(pids)
 
 	for _, pid := range pids {
-		if n := readNodeProcess(proc, strconv.Itoa(pid)); n != nil {
+		if n := readNodeProcess(proc, strconv.Itoa(pid), parse); n != nil {
 			return n
 		}
 	}
@@ -52,15 +64,14 @@ func findNodeProcess(proc fs.FS) *containerNode {
 }
 
 // readNodeProcess returns nil unless a process is a node of this container whose options can be read.
-func readNodeProcess(proc fs.FS, pid string) *containerNode {
+func readNodeProcess(proc fs.FS, pid string, parse serveParser) *containerNode {
 	args := readProcessList(proc, pid+"/cmdline")
 	if len(args) == 0 || filepath.Base(args[0]) != "ringbin" || firstMount(proc, pid) != firstMount(proc, "self") {
 		return nil
 	}
 
-	root := newRootCommand(streams{out: io.Discard, err: io.Discard})
-	serve, flags, err := root.Find(withImageCommand(root, args[1:]))
-	if err != nil || serve.CommandPath() != "ringbin serve" || serve.ParseFlags(flags) != nil {
+	serve := parse(args[1:])
+	if serve == nil {
 		return nil
 	}
 
@@ -195,7 +206,7 @@ func setDefaultURLFromContainer(cmd *cobra.Command) error {
 		return nil
 	}
 
-	n := findContainerNode()
+	n := findContainerNode(cmd)
 	if n == nil || n.servesAll(urls) {
 		return nil
 	}
@@ -208,7 +219,7 @@ func (o *clientOptions) useContainerSecret() error {
 		return nil
 	}
 
-	if n := findContainerNode(); n != nil {
+	if n := findContainerNode(o.cmd); n != nil {
 		if err := n.configFor(o.cmd).apply(o.cmd, []string{"cluster-secret", "cluster-secret-file"}); err != nil {
 			return err
 		}

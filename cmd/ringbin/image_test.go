@@ -55,7 +55,7 @@ func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
 		{"--auto-init --behind-tls", "", imageHTTP, true},
 		{"--auto-init --tls-cert cert.pem", "", imageHTTP, true},
 	} {
-		n := findNodeProcess(processTable("100", "ringbin "+tt.args, tt.environment))
+		n := findNodeProcess(processTable("100", "ringbin "+tt.args, tt.environment), parseServeLine)
 		if n == nil {
 			t.Fatalf("%+v: found no node", tt)
 		}
@@ -71,7 +71,7 @@ func TestImageIgnoresOtherProcesses(t *testing.T) {
 		"ringbin serve": "200", "other serve": "100", "ringbin": "100", "ringbin --version": "100", "ringbin --help": "100",
 		"ringbin -q standby follow": "100", "ringbin --output json cluster status": "100",
 	} {
-		if findNodeProcess(processTable(mount, commandLine, "")) != nil {
+		if findNodeProcess(processTable(mount, commandLine, ""), parseServeLine) != nil {
 			t.Errorf("%q with the mount %s counts as this container's node", commandLine, mount)
 		}
 	}
@@ -97,7 +97,7 @@ func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		config := findNodeProcess(processTable("100", "ringbin "+tt.args, "")).configFor(cmd)
+		config := findNodeProcess(processTable("100", "ringbin "+tt.args, ""), parseServeLine).configFor(cmd)
 		if _, got := config.options["cluster-secret-file"]; got != tt.want {
 			t.Errorf("%+v: the command gets %v", tt, config.options)
 		}
@@ -116,7 +116,7 @@ func TestImageHealthCheck(t *testing.T) {
 		{"serve --join n2", http.StatusServiceUnavailable, true},
 	} {
 		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(tt.status) }))
-		n := findNodeProcess(processTable("100", "ringbin "+tt.args+" --admin= --tls-cert cert.pem --http "+server.Listener.Addr().String(), ""))
+		n := findNodeProcess(processTable("100", "ringbin "+tt.args+" --admin= --tls-cert cert.pem --http "+server.Listener.Addr().String(), ""), parseServeLine)
 
 		if err := n.checkHealth(t.Context()); (err == nil) != tt.healthy {
 			t.Errorf("%+v: got %v", tt, err)

@@ -30,7 +30,7 @@ var version string
 const lastLineWait = 500 * time.Millisecond
 
 func main() {
-	if code, called := runIfCalledAsMinIO(os.Stdout, escapeIfTerminal(os.Stderr), os.Args); called {
+	if code, called := runIfCalledAsMinIO(os.Stdout, escapeIfTerminal(os.Stderr), os.Args, programVersion()); called {
 		os.Exit(code)
 	}
 
@@ -59,7 +59,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 		args = []string{"--version"}
 	}
 	root.SetArgs(withImageCommand(root, args))
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := root.ExecuteContextC(withServeParser(ctx, parseServeLine))
 	if err == nil {
 		return exitcode.OK
 	}

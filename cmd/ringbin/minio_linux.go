@@ -27,14 +27,14 @@ import (
 
 // runIfCalledAsMinIO is the entry point of the image target "minio", which links MinIO's names to this program. It
 // replaces the process with "ringbin serve", so that other commands in the container find the node's options.
-func runIfCalledAsMinIO(stdout, stderr io.Writer, argv []string) (code int, called bool) {
+func runIfCalledAsMinIO(stdout, stderr io.Writer, argv []string, version string) (code int, called bool) {
 	if name := filepath.Base(argv[0]); !inImage() || name != "minio" && name != "docker-entrypoint.sh" {
 		return 0, false
 	}
 
 	err := startAsMinIO(stderr, argv[1:])
 	if errors.Is(err, minioentry.ErrHelp) {
-		_, _ = fmt.Fprintf(stdout, "ringbin %s, in MinIO's place\nUsage: %s\n", programVersion(), minioentry.Usage)
+		_, _ = fmt.Fprintf(stdout, "ringbin %s, in MinIO's place\nUsage: %s\n", version, minioentry.Usage)
 		return exitcode.OK, true
 	}
 

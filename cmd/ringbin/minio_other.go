@@ -10,6 +10,8 @@ import (
 
 // Only the Linux image takes MinIO's place.
 
-func runIfCalledAsMinIO(io.Writer, io.Writer, []string) (code int, called bool) { return 0, false }
+func runIfCalledAsMinIO(io.Writer, io.Writer, []string, string) (code int, called bool) {
+	return 0, false
+}
 
 func loadMinIODeclaration(*node.InitConfig) error { return nil }

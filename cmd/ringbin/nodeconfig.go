@@ -45,7 +45,7 @@ func readNodeConfig(cmd *cobra.Command) (nodeConfig, error) {
 	path := packagedConfigFor(cmd)
 	options, err := readConfigFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if n := findContainerNode(); n != nil {
+		if n := findContainerNode(cmd); n != nil {
 			return n.configFor(cmd), nil
 		}
 		err = nil

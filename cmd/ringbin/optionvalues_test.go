@@ -125,7 +125,7 @@ func TestConfigCheckRejects(t *testing.T) {
 		}
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
-		if _, err := (configCheck{cmd: cmd, file: file}).run(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err := (configCheck{cmd: cmd, newRoot: newSilentRoot, file: file}).run(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", lines, err, want)
 		}
 	}

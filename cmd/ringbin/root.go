@@ -50,7 +50,7 @@ func newRootCommand(s streams) *cobra.Command {
 	}
 	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), extendCommand(), rmCommand(), undoCommand(), cidCommand(), pasteCommand(), shortenCommand())
 	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
-	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(), benchCommand())
+	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(newSilentRoot), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(newSilentRoot), benchCommand())
 	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
 	root.AddCommand(versionCommand(), manCommand(), healthcheckCommand())
 	adaptToLocalNode(root)
@@ -58,6 +58,23 @@ func newRootCommand(s streams) *cobra.Command {
 	addUsageHints(root)
 	addSpellings(root, "")
 	return root
+}
+
+// newSilentRoot returns a command tree that prints nothing, with which a command reads the options of another.
+func newSilentRoot() *cobra.Command { return newRootCommand(streams{out: io.Discard, err: io.Discard}) }
+
+// parseServeLine returns a new "serve" command that has parsed a command line, or nil if that line starts no node.
+func parseServeLine(args []string) *cobra.Command {
+	root := newSilentRoot()
+	cmd, flags, err := root.Find(withImageCommand(root, args))
+	if err != nil || cmd.CommandPath() != "ringbin serve" {
+		return nil
+	}
+
+	if err := cmd.ParseFlags(flags); err != nil {
+		return nil
+	}
+	return cmd
 }
 
 // adaptToLocalNode makes all commands use the backup options of this machine's node, and leave files that it can use.
