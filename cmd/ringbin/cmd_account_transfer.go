@@ -122,7 +122,7 @@ func accountExportCommand() *cobra.Command {
 		if fromBackup, err := past.isChosen(); err != nil {
 			return err
 		} else if fromBackup {
-			return past.exportAccount(options(args[0], nil))
+			return exportAccountFromBackup(past, options(args[0], nil))
 		}
 		c, err := o.accountClient()
 		if err != nil {

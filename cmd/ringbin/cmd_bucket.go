@@ -141,7 +141,7 @@ func bucketListCommand() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("all", "account")
 	isLong := addLongFlag(cmd, "each bucket's quota and state")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, operator, err := o.ownerOrOperatorClient(*all || *owner != "")
+		c, operator, err := ownerOrOperatorClient(o, *all || *owner != "")
 		if err != nil {
 			return err
 		}
@@ -176,7 +176,7 @@ func bucketListCommand() *cobra.Command {
 
 // ownerOrOperatorClient returns a client with the API key. It uses the admin token instead if `asOperator` is true, or
 // if there is only that.
-func (o *clientOptions) ownerOrOperatorClient(asOperator bool) (c *client.Client, operator bool, err error) {
+func ownerOrOperatorClient(o *clientOptions, asOperator bool) (c *client.Client, operator bool, err error) {
 	if !asOperator {
 		if c, err = o.accountClient(); !errors.Is(err, errNoKey) {
 			return c, false, err
@@ -200,7 +200,7 @@ func setRunOnBucket(cmd *cobra.Command, action func(c *client.Client, path strin
 		if err != nil {
 			return err
 		}
-		c, operator, err := o.ownerOrOperatorClient(*asOperator)
+		c, operator, err := ownerOrOperatorClient(o, *asOperator)
 		switch {
 		case err != nil:
 			return err

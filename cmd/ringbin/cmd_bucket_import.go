@@ -85,7 +85,7 @@ func bucketImportCommand() *cobra.Command {
 			}
 		}
 		if fromBackup {
-			return past.importBucket(in)
+			return importBucketFromBackup(past, in)
 		}
 		report, err := transfer.ImportFromServer(cmd.Context(), in)
 		return printImportResult(cmd, in, report, err)

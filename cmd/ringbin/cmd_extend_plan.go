@@ -92,7 +92,7 @@ func (o *extendOptions) findOwnUploads(c *client.Client, arg string) ([]metadata
 	if arg != "" && arg != "." && path.Clean(arg) == "." { // such as "./$DIR" with an empty variable
 		return nil, exitcode.Usagef("%q would select all your files. If you intend that, give a single dot", arg)
 	}
-	t, err := o.resolveOperandAmong(arg, extendableFiles)
+	t, err := resolveOperandAmong(o.clientOptions, arg, extendableFiles)
 	switch {
 	case err != nil:
 		return nil, explainLocalPath(arg, err)

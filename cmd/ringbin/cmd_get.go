@@ -56,9 +56,9 @@ resumes an interrupted download.`,
 		if err := rejectS3Destination(to); err != nil {
 			return err
 		}
-		t, err := o.resolveOperand(args[0])
+		t, err := resolveOperand(o, args[0])
 		if err == nil {
-			t.note, err = o.openNote(t, password)
+			t.note, err = openNote(o, t, password)
 		}
 		switch {
 		case err != nil:

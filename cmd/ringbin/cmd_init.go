@@ -83,7 +83,7 @@ through ` + packagedConfig + `, which requires sudo, and falls back to
 		if err := first.Validate(); err != nil {
 			return exitcode.Attach(exitcode.Usage, err)
 		}
-		if err := o.findLocalSecret(packagedConfig, &dataDir); err != nil {
+		if err := findLocalSecret(o, packagedConfig, &dataDir); err != nil {
 			return err
 		}
 		return runInit(cmd, o, first)
@@ -93,7 +93,7 @@ through ` + packagedConfig + `, which requires sudo, and falls back to
 
 // findLocalSecret makes the command use the secret of the node on this machine, unless it already has a credential. It
 // loads the configuration file `packaged` if no option describes the node, which may set *dataDir.
-func (o *clientOptions) findLocalSecret(packaged string, dataDir *string) error {
+func findLocalSecret(o *clientOptions, packaged string, dataDir *string) error {
 	hasCredential := func() bool { return o.adminToken+o.adminTokenFile+o.secret+o.secretFile != "" }
 	if !hasCredential() && *dataDir == "" {
 		// A URL may come from a login to another cluster, which must not get this machine's secret.
@@ -210,7 +210,7 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 		Public    bool     `json:"public"`
 	}(first)
 	r := initResult{Public: first.Public, Key: first.Key, AccessKey: first.AccessKey, Secret: first.Secret}
-	newKey := o.operatorCommandLine("key create --account "+health.ShellQuote(first.Normalized().Email)+" --name new", true)
+	newKey := operatorCommandLine(o, "key create --account "+health.ShellQuote(first.Normalized().Email)+" --name new", true)
 	err = c.Call(cmd.Context(), http.MethodPost, "/api/admin/init", in, &r)
 	refused, responded := errors.AsType[*client.Error](err)
 	switch {
@@ -220,8 +220,8 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 			guide = `. For the remaining steps, see "Run a public service" in the manual`
 		}
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("nothing was changed, because this cluster already has or had accounts. "+
-			"\"%s\" lists them. To create a new key for one, run \"%s\"%s", o.operatorCommandLine("account list", true),
-			o.operatorCommandLine("key create --account EMAIL --name new", true), guide))
+			"\"%s\" lists them. To create a new key for one, run \"%s\"%s", operatorCommandLine(o, "account list", true),
+			operatorCommandLine(o, "key create --account EMAIL --name new", true), guide))
 	case client.Unclear(err):
 		return fmt.Errorf("%w. Run init again. If it then reports existing accounts, this attempt succeeded, and \"%s\" creates a key", err, newKey)
 	case err != nil:
@@ -230,21 +230,21 @@ func runInit(cmd *cobra.Command, o *clientOptions, first accounts.FirstAccount) 
 	for _, warning := range r.Warnings {
 		warn(cmd, "%s", warning)
 	}
-	if err := printResult(cmd, r, func(w io.Writer) { r.print(w, o.operatorCommandLine("admin token", false)) }); err != nil {
+	if err := printResult(cmd, r, func(w io.Writer) { r.print(w, operatorCommandLine(o, "admin token", false)) }); err != nil {
 		return fmt.Errorf("%w. The cluster is initialized, and \"%s\" creates another key", err, newKey)
 	}
 	if len(r.Missing) > 0 {
-		printNotice(cmd, "%s", o.describeMissingSteps(r.Missing))
+		printNotice(cmd, "%s", describeMissingSteps(o, r.Missing))
 	}
 	return nil
 }
 
-func (o *clientOptions) describeMissingSteps(steps []operations.SetupStep) string {
+func describeMissingSteps(o *clientOptions, steps []operations.SetupStep) string {
 	lines := []string{`still missing (see "Run a public service" in the manual):`}
 	for _, step := range steps {
 		lines = append(lines, "  - "+step.Text)
 		if step.Command != "" {
-			lines = append(lines, "      "+o.operatorCommandLine(step.Command, true))
+			lines = append(lines, "      "+operatorCommandLine(o, step.Command, true))
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -252,7 +252,7 @@ func (o *clientOptions) describeMissingSteps(steps []operations.SetupStep) strin
 
 // operatorCommandLine returns a command line that uses the same secret file as this command and, if withURL is set, the
 // same nodes. It never contains a secret.
-func (o *clientOptions) operatorCommandLine(command string, withURL bool) string {
+func operatorCommandLine(o *clientOptions, command string, withURL bool) string {
 	line := "ringbin " + command
 	if os.Getenv("SUDO_USER") != "" {
 		line = "sudo " + line

@@ -80,7 +80,7 @@ func TestInitFindsThePackagedNode(t *testing.T) {
 		if err := cmd.ParseFlags(strings.Fields(c.args)); err != nil {
 			t.Fatal(err)
 		}
-		err := o.findLocalSecret(packaged, new(string)) // it also fails if ringbin is installed on this machine
+		err := findLocalSecret(o, packaged, new(string)) // it also fails if ringbin is installed on this machine
 		if o.secretFile != c.secretFile || o.urls[0] != c.url {
 			t.Errorf("%q uses %q for %s: %v", c.args, o.secretFile, o.urls, err)
 		}

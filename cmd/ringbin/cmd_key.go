@@ -69,7 +69,7 @@ func actsAsUser(cmd *cobra.Command) bool {
 
 // credentialsEndpoint returns a client and the path of an account's credentials. If account is
 // empty, the path is for the account of the API key.
-func (o *clientOptions) credentialsEndpoint(account string) (c *client.Client, path string, err error) {
+func credentialsEndpoint(o *clientOptions, account string) (c *client.Client, path string, err error) {
 	if account == "" {
 		c, err = o.accountClient()
 		return c, "/api/auth/credentials", err
@@ -119,7 +119,7 @@ The operator passes an ACCOUNT, by ID or email address, to list its keys and ses
 	cmd.ValidArgsFunction = o.remoteCompletion(o.operatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open sessions")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, path, err := o.credentialsEndpoint(strings.Join(args, ""))
+		c, path, err := credentialsEndpoint(o, strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
@@ -188,7 +188,7 @@ func keyGrantCommand() *cobra.Command {
 		if len(scopes) == 0 {
 			return exitcode.Usagef("scopes: required; pass lock, publish or both")
 		}
-		c, path, err := o.credentialsEndpoint(strings.Join(args[:len(args)-1], ""))
+		c, path, err := credentialsEndpoint(o, strings.Join(args[:len(args)-1], ""))
 		if err != nil {
 			return err
 		}
@@ -251,7 +251,7 @@ func keyRevokeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]
-		c, path, err := o.credentialsEndpoint(account)
+		c, path, err := credentialsEndpoint(o, account)
 		if err != nil && account == "" {
 			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)
 		} else if err != nil {

@@ -118,16 +118,18 @@ admin.`,
 		if cmd.Flags().Changed("rate-limit") {
 			in.Rate = &rate
 		}
-		return o.createKey(account, in)
+		return createKey(o, account, in)
 	}
 	return cmd
 }
 
 // createKey creates a key and prints it. If an account is named, it uses the admin token even if there is an API key.
-func (o *clientOptions) createKey(account string, in keyRequest) error {
+func createKey(o *clientOptions, account string, in keyRequest) error {
 	connect, check, path := o.accountClient, oldnodes.Check, "/api/auth/credentials"
 	if account != "" {
-		connect, check, path = o.operatorClientOrKey, oldnodes.CheckCluster, "/api/admin/accounts/"+url.PathEscape(account)+"/apikeys"
+		connect = func() (*client.Client, error) { return operatorClientOrKey(o) }
+		check = oldnodes.CheckCluster
+		path = "/api/admin/accounts/" + url.PathEscape(account) + "/apikeys"
 	}
 	c, err := connect()
 	switch {
@@ -147,7 +149,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
 		warn(o.cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
 	}
-	replaces := account != "" && in.API == accounts.APIJSONBin && o.hasMasterKey(c, account)
+	replaces := account != "" && in.API == accounts.APIJSONBin && hasMasterKey(o, c, account)
 	var k apiKey
 	switch err := c.CallOnce(o.cmd.Context(), http.MethodPost, path, in, &k); {
 	case client.Unclear(err):
@@ -167,7 +169,7 @@ func (o *clientOptions) createKey(account string, in keyRequest) error {
 
 // operatorClientOrKey also accepts the admin token in place of the API key, because a caller who sends it there is
 // advised to run "key create --account".
-func (o *clientOptions) operatorClientOrKey() (*client.Client, error) {
+func operatorClientOrKey(o *clientOptions) (*client.Client, error) {
 	c, err := o.operatorClient()
 	if !errors.Is(err, errNoSecret) {
 		return c, err
@@ -179,7 +181,7 @@ func (o *clientOptions) operatorClientOrKey() (*client.Client, error) {
 }
 
 // hasMasterKey reports whether an account is known to have a JSONBin master key.
-func (o *clientOptions) hasMasterKey(c *client.Client, account string) bool {
+func hasMasterKey(o *clientOptions, c *client.Client, account string) bool {
 	all, err := fetchAllPages[credential](o.cmd.Context(), c, accountPath(account)+"/credentials", "credentials")
 	return err == nil && slices.ContainsFunc(all, func(k credential) bool { return k.Kind == string(accounts.KindMasterKey) })
 }

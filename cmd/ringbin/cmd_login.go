@@ -110,13 +110,13 @@ port, user commands use the latest login at a public port, or that node's public
 		if _, err := o.client(); err != nil { // a login without a new key sends no request, which would check the URLs
 			return err
 		}
-		return o.verifyAndSaveLogin()
+		return verifyAndSaveLogin(o)
 	}
 	return cmd
 }
 
 // verifyAndSaveLogin verifies a new login and stores it as the first entry of the login file.
-func (o *clientOptions) verifyAndSaveLogin() error {
+func verifyAndSaveLogin(o *clientOptions) error {
 	path, err := loginFilePath()
 	if err != nil {
 		return err
@@ -126,11 +126,11 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 	if ca, ok := same["ca-file"].(string); ok && o.caFile == "" {
 		o.caFile = ca
 	}
-	l, err := o.collectLoginCredentials(same != nil)
+	l, err := collectLoginCredentials(o, same != nil)
 	if err != nil {
 		return err
 	}
-	who, err := o.checkLogin(&l)
+	who, err := checkLogin(o, &l)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (o *clientOptions) verifyAndSaveLogin() error {
 
 // collectLoginCredentials collects the URLs and credentials that "ringbin login" stores. A key is optional if `again`
 // is true, which means that a login is already stored.
-func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
+func collectLoginCredentials(o *clientOptions, again bool) (login, error) {
 	l := login{AdminToken: o.adminToken}
 	for _, option := range []string{"key", "admin-token"} {
 		if o.onCommandLine[option] && o.onCommandLine[option+"-file"] {
@@ -201,7 +201,7 @@ func (o *clientOptions) collectLoginCredentials(again bool) (login, error) {
 			return l, err
 		}
 	}
-	if err := o.addKeysFromInput(&l, again); err != nil {
+	if err := addKeysFromInput(o, &l, again); err != nil {
 		return l, err
 	}
 	if !l.hasCredentials() && !again {
@@ -214,7 +214,7 @@ func (l *login) hasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.S
 
 // addKeysFromInput adds the keys that the user types or pipes in. They take precedence over the environment and the
 // configuration file. A script that supplies a credential must neither meet a prompt nor lose its own standard input.
-func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
+func addKeysFromInput(o *clientOptions, l *login, again bool) error {
 	flags := []string{"key", "key-file", "paste-key-file", "admin-token", "admin-token-file", "cluster-secret-file"}
 	terminal := terminalOf(o.cmd.InOrStdin())
 	var text string
@@ -243,7 +243,7 @@ func (o *clientOptions) addKeysFromInput(l *login, again bool) error {
 	if err != nil {
 		return err
 	}
-	return l.addKeys(text)
+	return addKeys(l, text)
 }
 
 // mayHoldKey reports whether a stream begins with a key, or cannot be inspected. It consumes nothing.
@@ -306,7 +306,7 @@ func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
 
 // addKeys stores each line of a text in the field for its kind of key. Later lines that are not keys are ignored,
 // because password managers print notes there.
-func (l *login) addKeys(text string) error {
+func addKeys(l *login, text string) error {
 	filled := map[*string]bool{}
 	for line := range strings.Lines(strings.TrimSpace(text)) {
 		key := strings.TrimSpace(line)
@@ -331,8 +331,8 @@ func (l *login) addKeys(text string) error {
 }
 
 // checkLogin asks a node whether the keys are valid, and returns whose they are.
-func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
-	operator, err := o.checkOperatorLogin(l)
+func checkLogin(o *clientOptions, l *login) (who []string, err error) {
+	operator, err := checkOperatorLogin(o, l)
 	if err != nil {
 		return nil, err
 	}
@@ -371,7 +371,7 @@ func (o *clientOptions) checkLogin(l *login) (who []string, err error) {
 }
 
 // checkOperatorLogin checks the admin credentials of a login, if it has any, and describes them. It sets l.PublicURL.
-func (o *clientOptions) checkOperatorLogin(l *login) (who string, err error) {
+func checkOperatorLogin(o *clientOptions, l *login) (who string, err error) {
 	if l.AdminToken+l.SecretFile == "" {
 		return "", nil
 	}

@@ -208,9 +208,9 @@ func statCommand() *cobra.Command {
 	o.addPasteKeyFlags()
 	cmd.ValidArgsFunction = o.remoteCompletion(o.accountClient, false, completeContentNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := o.resolveOperand(args[0])
+		t, err := resolveOperand(o, args[0])
 		if err == nil {
-			t.note, err = o.openNote(t, password)
+			t.note, err = openNote(o, t, password)
 		}
 		switch {
 		case err != nil:

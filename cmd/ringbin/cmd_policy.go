@@ -116,7 +116,7 @@ func setRunAsOwnerOrOperator(cmd *cobra.Command, action func(c *client.Client, b
 	asOperator := cmd.Flags().Bool("as-operator", false, "use the admin token, which works for any account; the default if there is no API key")
 	ignoreEnvironment(cmd.Flags(), "as-operator")
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		c, operator, err := o.ownerOrOperatorClient(*asOperator)
+		c, operator, err := ownerOrOperatorClient(o, *asOperator)
 		if err != nil {
 			return err
 		}

@@ -66,7 +66,7 @@ that. Short links, and pastes that you remove by their delete URL, do not come b
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
 	ignoreEnvironment(cmd.Flags(), "recursive")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		jobs, err := o.planRemovals(args, recursive)
+		jobs, err := planRemovals(o, args, recursive)
 		if err != nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func mentionUndo(cmd *cobra.Command, c *client.Client) {
 
 // planRemovals returns the deletions that the arguments of "ringbin rm" ask for, without duplicates. It deletes
 // nothing, so a mistyped argument is found before anything is removed.
-func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []removalJob, err error) {
+func planRemovals(o *clientOptions, args []string, recursive bool) (jobs []removalJob, err error) {
 	type removable struct {
 		removal
 
@@ -132,7 +132,7 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 		if err := checkRemovable(arg); err != nil {
 			return nil, err
 		}
-		t, err := o.resolveOperandAmong(arg, removableFiles)
+		t, err := resolveOperandAmong(o, arg, removableFiles)
 		switch {
 		case err != nil:
 			return nil, err
@@ -148,7 +148,7 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 			}
 			add(removalJob{removal: removal{CID: t.cid.String()}})
 		default:
-			j, err := o.newPasteRemoval(t)
+			j, err := newPasteRemoval(o, t)
 			if err != nil {
 				return nil, err
 			}
@@ -161,8 +161,8 @@ func (o *clientOptions) planRemovals(args []string, recursive bool) (jobs []remo
 // shortLinkPath matches the path of a short link.
 var shortLinkPath = regexp.MustCompile(`^/u/([^/]+)$`)
 
-func (o *clientOptions) newPasteRemoval(t operand) (removalJob, error) {
-	n, err := o.findOwnNote(t)
+func newPasteRemoval(o *clientOptions, t operand) (removalJob, error) {
+	n, err := findOwnNote(o, t)
 	if err != nil {
 		return removalJob{}, err
 	}
@@ -186,7 +186,7 @@ func (o *clientOptions) newPasteRemoval(t operand) (removalJob, error) {
 
 // findOwnNote returns the account's note that a link names. It returns nil if the link names no note, or if there is no
 // full-access key for its host.
-func (o *clientOptions) findOwnNote(t operand) (*note, error) {
+func findOwnNote(o *clientOptions, t operand) (*note, error) {
 	key, err := o.apiKey()
 	if err != nil || !t.known || !isFullAccessKey(key) {
 		return nil, err

@@ -85,7 +85,7 @@ func (n pastNode) source() transfer.Source {
 }
 
 // describeOmitted returns a line for each member of a bucket, its policy, and each rule that this node has disabled.
-func (n pastNode) describeOmitted(ctx context.Context, bucket string) (lines []string, err error) {
+func describeOmitted(ctx context.Context, n pastNode, bucket string) (lines []string, err error) {
 	operator := accounts.Caller{Operator: true}
 	people, err := n.service.Objects.People(ctx, operator, bucket)
 	if err != nil {
@@ -209,8 +209,8 @@ func (t pastTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// importBucket copies one bucket of the backup into a new one.
-func (s *pastSource) importBucket(in transfer.ServerOptions) error {
+// importBucketFromBackup copies one bucket of the backup into a new one.
+func importBucketFromBackup(s *pastSource, in transfer.ServerOptions) error {
 	switch {
 	case s.o.cmd.Flags().Changed("from"):
 		return exitcode.Usagef("from-backup: cannot be combined with --from")
@@ -229,7 +229,7 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 		in.From = n.source()
 		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.as, s.Bucket), Prefix: s.prefix}
 		var err error
-		if in.Backup.Omitted, err = n.describeOmitted(ctx, s.Bucket); err != nil {
+		if in.Backup.Omitted, err = describeOmitted(ctx, n, s.Bucket); err != nil {
 			return err
 		}
 		in.Backup.IsRestricted = slices.ContainsFunc(n.Corrections, func(c meta.Correction) bool { return c.Kind == "bucket" && c.Bucket == s.Bucket })
@@ -248,7 +248,7 @@ func (s *pastSource) importBucket(in transfer.ServerOptions) error {
 	})
 }
 
-func (s *pastSource) exportAccount(o transfer.Options) error {
+func exportAccountFromBackup(s *pastSource, o transfer.Options) error {
 	if s.Account == "" {
 		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account, or %q", meta.AnonymousOwner)
 	}

@@ -81,7 +81,7 @@ func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 // openNote returns the note that a link names, or nil if it names something else. It checks the password, and asks for
 // it if necessary, but does not read the note. It sends the account's key only for a private note, so an author who
 // tries a link sees what its recipient will see.
-func (o *clientOptions) openNote(t operand, password *pastePassword) (*note, error) {
+func openNote(o *clientOptions, t operand, password *pastePassword) (*note, error) {
 	n, err := noteAt(o.cmd, t)
 	if n == nil {
 		return nil, err

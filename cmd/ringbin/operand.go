@@ -56,8 +56,8 @@ func newCIDDownload(cid storage.CID) download {
 
 // resolveOperand resolves a command-line argument, which is a URL, a CID or the name of a stored file. If a file's
 // name looks like a CID, the user must write ./NAME.
-func (o *clientOptions) resolveOperand(arg string) (operand, error) {
-	return o.resolveOperandAmong(arg, liveFiles)
+func resolveOperand(o *clientOptions, arg string) (operand, error) {
+	return resolveOperandAmong(o, arg, liveFiles)
 }
 
 // fileScope selects the files among which a name is looked up.
@@ -74,10 +74,10 @@ func (s fileScope) omits(m metadata) bool {
 	return s == removableFiles && m.isExpired() && !m.mayReturn()
 }
 
-func (o *clientOptions) resolveOperandAmong(arg string, scope fileScope) (operand, error) {
+func resolveOperandAmong(o *clientOptions, arg string, scope fileScope) (operand, error) {
 	link, key := cutDecryptionKey(arg)
 	if link = strings.Trim(link, linkPunctuation); strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
-		return o.resolveURL(link, key)
+		return resolveURL(o, link, key)
 	}
 	c, err := o.client()
 	if err != nil {
@@ -128,7 +128,7 @@ func cutDecryptionKey(arg string) (link, key string) {
 }
 
 // resolveURL resolves an argument that is a URL. The result has a client for the host in that URL.
-func (o *clientOptions) resolveURL(link, key string) (operand, error) {
+func resolveURL(o *clientOptions, link, key string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
 		return operand{}, exitcode.Usagef("%q is not a valid URL", link)
