@@ -111,7 +111,7 @@ func (o *operator) try(args ...string) (string, error) {
 		args = append(args, "--url=http://"+o.Addr(o.asked), "--admin-token="+o.AdminToken())
 	}
 	root.SetArgs(args)
-	err := root.ExecuteContext(context.WithValue(o.t.Context(), transportKey{}, o.Transport()))
+	err := root.ExecuteContext(withTransport(o.t.Context(), o.Transport()))
 	return out.String(), err
 }
 

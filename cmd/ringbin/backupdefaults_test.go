@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -54,7 +53,7 @@ func (m packagedMachine) run(line string, work func(*cobra.Command, []string) er
 		adaptToLocalNode(cmd)
 	}
 	root.SetArgs(args)
-	return root.ExecuteContext(context.WithValue(m.t.Context(), packagedConfigKey{}, m.expand("@/etc/ringbin.toml")))
+	return root.ExecuteContext(withPackagedConfig(m.t.Context(), m.expand("@/etc/ringbin.toml")))
 }
 
 const configWithBackup = `data-dir = "@/data"

@@ -185,8 +185,18 @@ func (o *clientOptions) clientWithKey(urls []string, key string) (*client.Client
 	return c, nil
 }
 
+// forOtherService returns the options for a server that must get neither the keys nor the certificates of the cluster.
+func (o *clientOptions) forOtherService(caFile string) *clientOptions {
+	return &clientOptions{cmd: o.cmd, caFile: caFile, timeout: o.timeout, bars: o.progress()}
+}
+
 // transportKey is the context key of an http.RoundTripper with which a test lets commands reach a simulated network.
 type transportKey struct{}
+
+// withTransport returns a context in which commands send their requests through a test's transport.
+func withTransport(ctx context.Context, transport http.RoundTripper) context.Context {
+	return context.WithValue(ctx, transportKey{}, transport)
+}
 
 // transportFor returns the transport of a command's context, or `own` if it has none.
 func transportFor(ctx context.Context, own http.RoundTripper) http.RoundTripper {

@@ -136,7 +136,7 @@ func (s sourceOptions) open(own *clientOptions) (source transfer.Source, err err
 	}
 	// A signature covers the host as it is sent, and proxies drop a default port.
 	base := u.Scheme + "://" + strings.TrimSuffix(u.Host, map[string]string{"http": ":80", "https": ":443"}[u.Scheme])
-	o := &clientOptions{cmd: own.cmd, caFile: s.caFile, timeout: own.timeout, bars: own.progress()}
+	o := own.forOtherService(s.caFile)
 	if source.Client, err = o.clientWithKey([]string{base}, ""); err != nil {
 		return source, exitcode.Usagef("from-%w", err) // only the certificate can be wrong
 	}
@@ -164,19 +164,9 @@ func confirmImportDeletions(cmd *cobra.Command, plan []transfer.BucketPlan, yes 
 				p.Bucket, english.Plural(p.Deletions, "version", ""), formatBytes(p.DeletedBytes), humanize.Comma(int64(p.Unchanged+p.Versions)))
 		}
 	}
-	switch {
-	case yes:
-		return nil
-	case !isTerminal(cmd.InOrStdin()):
-		return exitcode.Usagef("nothing was copied or deleted: add --yes to confirm")
-	}
-	_, _ = fmt.Fprintf(w, "Permanently delete %s in ringbin? [y/N] ", english.Plural(total, "version", ""))
-	return readInterruptibly(cmd.Context(), func() error {
-		if !readConfirmation(cmd.InOrStdin()) {
-			return errors.New("nothing was copied or deleted")
-		}
-		return nil
-	})
+
+	question := fmt.Sprintf("Permanently delete %s in ringbin?", english.Plural(total, "version", ""))
+	return confirm(cmd, yes, question, "nothing was copied or deleted")
 }
 
 // printImportResult is printTransferResult, with other tables for the modes that copy nothing.

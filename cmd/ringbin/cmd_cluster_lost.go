@@ -99,14 +99,6 @@ type lostItem struct {
 	Reason     backup.Outcome `json:"reason,omitempty"` // why the first of the blobs was not refilled
 }
 
-// name returns the name by which the item's owner knows it.
-func (i *lostItem) name() string {
-	if i.Bucket != "" {
-		return "s3://" + i.Bucket + "/" + i.Key
-	}
-	return i.ID
-}
-
 // lostList prints lost items during the search, because there may be too many for memory. For the same reason,
 // its table has fixed columns. The JSON of an incomplete search is not closed, so that no script takes it for the whole.
 type lostList struct {
@@ -191,7 +183,7 @@ func (l *lostList) printRow(item *lostItem) {
 	if item.Kind == meta.UseMultipart {
 		size = "-"
 	}
-	line(string(item.Reason), item.State, string(item.Kind), size, cmp.Or(item.Email, item.Account, "anonymous"), cmp.Or(item.Version, "-"), item.name())
+	line(string(item.Reason), item.State, string(item.Kind), size, cmp.Or(item.Email, item.Account, "anonymous"), cmp.Or(item.Version, "-"), itemName(item.ContentUser))
 }
 
 // finish prints the rest of the list, and the text that follows a JSON array. It returns the error of the search, or

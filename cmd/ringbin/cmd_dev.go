@@ -503,6 +503,9 @@ func (d *devCluster) awaitReadyAndCreateAccount(ctx context.Context) error {
 // already, if an earlier run was interrupted after creating it.
 func ensureDevAccount(ctx context.Context, c *client.Client) (string, error) {
 	const path, email = "/api/admin/accounts", "dev@localhost"
+	type account struct {
+		ID string `json:"id"`
+	}
 	var found struct {
 		Accounts []account `json:"accounts"`
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +30,9 @@ func healthcheckCommand() *cobra.Command {
 	}
 }
 
+// healthCheckWithin is how long the container's node may take to respond.
+const healthCheckWithin = 10 * time.Second
+
 // checkHealth requires a single node to be ready. A node that depends on others only has to respond, because Swarm
 // resolves the names of healthy containers only, so that a cluster could never form.
 func (n *containerNode) checkHealth(ctx context.Context) error {
@@ -38,7 +42,7 @@ func (n *containerNode) checkHealth(ctx context.Context) error {
 	}
 
 	anyCertificate := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // it names the public host, and the request has no secret
-	probe := http.Client{Timeout: examineWithin, Transport: &http.Transport{TLSClientConfig: anyCertificate, DisableKeepAlives: true}}
+	probe := http.Client{Timeout: healthCheckWithin, Transport: &http.Transport{TLSClientConfig: anyCertificate, DisableKeepAlives: true}}
 	response, err := probe.Do(request)
 	if err != nil {
 		return fmt.Errorf("the node does not respond: %w", err)

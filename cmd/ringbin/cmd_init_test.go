@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -47,7 +46,7 @@ func TestInitSurvivesALostResponse(t *testing.T) {
 	url := "http://" + n.Addresses().HTTP
 	root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: io.Discard})
 	root.SetArgs([]string{"init", "--url", url, "--admin-token", n.AdminToken(), "--output", "json"})
-	if err := root.ExecuteContext(context.WithValue(t.Context(), transportKey{}, http.RoundTripper(&transport))); err != nil || !transport.lost {
+	if err := root.ExecuteContext(withTransport(t.Context(), &transport)); err != nil || !transport.lost {
 		t.Fatalf("init: %v; a response was lost: %t", err, transport.lost)
 	}
 	var r initResult

@@ -217,7 +217,7 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 	}
 	line("former    cluster %s at %s", f.Cluster, f.Reaches.Format(time.RFC3339))
 	for _, item := range f.Listed {
-		line("%-9s %s", item.Kind, (&lostItem{ContentUser: item}).name())
+		line("%-9s %s", item.Kind, itemName(item))
 	}
 	for _, p := range f.Payments {
 		if p.Cents > 0 {

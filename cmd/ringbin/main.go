@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"ringbin/cmd/internal/exitcode"
 	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
@@ -70,17 +72,23 @@ func execute(ctx context.Context, s streams, args []string) int {
 	if ctx.Err() != nil && !endsBySignal {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
-	err = addAdviceToError(explainSecretMismatch(cmd, err))
-	err = adviseForContainer(cmd, err)
-	err = explainFileError(err)
-	err = explainRootInContainer(cmd, args, err)
-	err = nameContainerUser(cmd, err)
+	err = explainError(cmd, args, err)
 	if isService(cmd) { // the reader of its log may have stalled
 		defer watchdog.Arm(ctx, closeRest, err)()
 		err = explainFailedStart(ctx, cmd, err)
 	}
 	printErrorLine(s.err, err)
 	return exitcode.ForError(err)
+}
+
+// explainError adds the cause and the next step to the error of a command that was run with the given arguments.
+func explainError(cmd *cobra.Command, args []string, err error) error {
+	err = explainSecretMismatch(cmd, err)
+	err = addAdviceToError(err)
+	err = adviseForContainer(cmd, err)
+	err = explainFileError(err)
+	err = explainRootInContainer(cmd, args, err)
+	return nameContainerUser(cmd, err)
 }
 
 func printErrorLine(w io.Writer, err error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -25,6 +26,11 @@ type (
 	givenConfigKey    struct{} // the nodeConfig of --config, which may be a pipe that can be read only once
 	packagedConfigKey struct{} // a path with which a test replaces packagedConfig
 )
+
+// withPackagedConfig returns a context in which commands take a test's file for that of the packaged service.
+func withPackagedConfig(ctx context.Context, path string) context.Context {
+	return context.WithValue(ctx, packagedConfigKey{}, path)
+}
 
 func packagedConfigFor(cmd *cobra.Command) string {
 	path, _ := cmd.Context().Value(packagedConfigKey{}).(string)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/storage/meta"
 )
 
 // annotationOnlySubcommands marks the commands that groupCommand returns. The manual has no sections for them.
@@ -144,4 +145,12 @@ func formatMoment(t time.Time) string { return t.UTC().Format(time.DateTime) + "
 // printList prints a list as a table, or as JSON with --output json.
 func printList[T any](cmd *cobra.Command, all []T, head string, row func(T) []any) error {
 	return printResult(cmd, all, func(w io.Writer) { printTable(w, head, all, row) })
+}
+
+// itemName returns the name by which the owner of an upload, a paste or an object knows it.
+func itemName(item meta.ContentUser) string {
+	if item.Bucket != "" {
+		return "s3://" + item.Bucket + "/" + item.Key
+	}
+	return item.ID
 }

@@ -36,9 +36,7 @@ func newRootCommand(s streams) *cobra.Command {
 	root.SetIn(s.in)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
-	root.PersistentFlags().String("config", "", "TOML configuration file, overridden by flags and RINGBIN_* environment variables; with a node's file, commands connect to that node")
-	root.PersistentFlags().String("output", "text", "output format: text or json")
-	addVerbosityFlags(root)
+	addGlobalFlags(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := checkEnvNames(cmd, cmd); err != nil {
 			return err

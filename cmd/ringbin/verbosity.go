@@ -6,9 +6,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// addVerbosityFlags adds -q and -v to all commands. They change only what goes to standard error.
-func addVerbosityFlags(root *cobra.Command) {
+// addGlobalFlags adds the options of all commands. -q and -v change only what goes to standard error.
+func addGlobalFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
+	f.String("config", "", "TOML configuration file, overridden by flags and RINGBIN_* environment variables; with a node's file, commands connect to that node")
+	f.String("output", "text", "output format: text or json")
 	f.BoolP("quiet", "q", false, "suppress progress output and notices")
 	f.BoolP("verbose", "v", false, "log each HTTP request and response; for a node, enable debug logging")
 }
