@@ -203,14 +203,3 @@ func (c nodeConfig) namesUnreadableFile(cmd *cobra.Command, option string) bool 
 	_, err := optionfile.Read(c.text(option))
 	return err != nil
 }
-
-// apply sets some options of a command from the file, unless another source has set them.
-func (c nodeConfig) apply(cmd *cobra.Command, options []string) error {
-	values := map[string]any{}
-	for _, option := range options {
-		if value, ok := c.options[option]; ok && !cmd.Flags().Changed(option) {
-			values[option] = value
-		}
-	}
-	return applyOptionSource(cmd, values, func(option string) string { return c.path + ": " + option })
-}

@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net/http"
-	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,11 +19,9 @@ import (
 	"ringbin/api/web"
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
-	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
 
@@ -36,9 +30,6 @@ const (
 	responseMax   = 4 << 20
 	connectWithin = 5 * time.Second
 )
-
-// secretMax is the maximum size, in bytes, of a secret that is read from standard input.
-const secretMax = 64 << 10
 
 // clientOptions are the options of every command that sends requests to a cluster.
 type clientOptions struct {
@@ -216,6 +207,15 @@ func printRetryReason(w io.Writer, urls []string, last error, left time.Duration
 		strings.Join(urls, ", "), rootCauseMessage(last), quantity.FormatDuration(left))
 }
 
+// waitingNotice returns a function for [client.Client].Waiting that says once that another service does not respond.
+func (o *clientOptions) waitingNotice(base string) func(error, time.Duration) {
+	return func(last error, left time.Duration) {
+		o.once.Do(func() {
+			_, _ = fmt.Fprintf(o.cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.FormatDuration(left))
+		})
+	}
+}
+
 var errNoKey = exitcode.Attach(exitcode.Denied,
 	errors.New(`key: required. Store one with "ringbin login", or pass --key-file. The operator creates one with "ringbin key create --account EMAIL --name NAME"`))
 
@@ -353,69 +353,4 @@ func (o *clientOptions) loadTrust() (*cluster.Trust, error) {
 		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
 	return t, nil
-}
-
-// explainSecretMismatch explains an HTTP 401. If the rejected token was derived from a cluster secret, it
-// returns an error that says that the secret is wrong. It returns other errors unchanged.
-func explainSecretMismatch(cmd *cobra.Command, err error) error {
-	value := func(flag string) string {
-		s, _ := cmd.Flags().GetString(flag) // "" for a command without the option
-		return s
-	}
-	source := value("cluster-secret-file")
-	if value("cluster-secret") != "" {
-		source = envName("cluster-secret")
-	}
-	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
-		return err
-	}
-	return exitcode.Attach(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
-		"give --cluster-secret-file with the file that its nodes use, or --url of the cluster that has this secret", source, e.Node))
-}
-
-// sitePath matches the APIs of accounts, operators and pastes, which an S3 port takes for buckets.
-var sitePath = regexp.MustCompile(`^/(api/|[pu]($|[/?]))`)
-
-// addAdviceToError adds the cause and the next step to an error about TLS, the wrong port, an old node or
-// the balance. It returns other errors unchanged.
-func addAdviceToError(err error) error {
-	var at string // the URL of the node without the path
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		if u, parseErr := url.Parse(e.URL); parseErr == nil {
-			at = u.Scheme + "://" + u.Host
-		}
-	}
-	e, responded := errors.AsType[*client.Error](err)
-	switch {
-	case responded && e.Code() == errcode.HTTPSOnly:
-		return exitcode.Usagef("%s requires HTTPS, but the URL is plain HTTP: give --url %s", e.Node, strings.Replace(e.Node, "http:", "https:", 1))
-	case responded && e.NoRoute() && !strings.HasPrefix(e.Path, "/api/admin/"):
-		return fmt.Errorf(`%w. %s may be an admin port: give the node's public port with --url or "ringbin login"`, err, e.Node)
-	case responded && e.FromS3() && sitePath.MatchString(e.Path):
-		return fmt.Errorf(`%w. %s is an S3 port: give the port of the node's site, such as 8080, or 9001 in the MinIO image`, err, e.Node)
-	case responded && oldnodes.AdviceFor(e) != "":
-		return fmt.Errorf("%w. %s", err, oldnodes.AdviceFor(e))
-	case responded && e.Code() == errcode.InsufficientBalance && e.Detail("payment_url") != nil: // the message includes the details
-		return fmt.Errorf("%w. Add funds at that URL", err)
-	case responded && e.Code() == errcode.InsufficientBalance:
-		return fmt.Errorf(`%w. Ask the operator to add credit with "ringbin account deposit"`, err)
-	case errors.Is(err, http.ErrSchemeMismatch):
-		return exitcode.Usagef("%s serves plain HTTP, but the URL is HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))
-	}
-	if distrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		next := ""
-		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-			next = ". If this is your node, give its certificate, or that of the authority that signed it, with --ca-file FILE"
-		}
-		if other, ok := errors.AsType[x509.HostnameError](err); ok && len(other.Certificate.DNSNames) > 0 {
-			name := strings.Replace(other.Certificate.DNSNames[0], "*", "HOST", 1)
-			if u, parseErr := url.Parse(at); parseErr == nil && u.Port() != "" {
-				name += ":" + u.Port()
-			}
-			next = ". Give a URL with a name of the certificate, such as --url https://" + name
-		}
-		return exitcode.Attach(exitcode.Denied, fmt.Errorf("%s: %w%s", at, distrusted, next))
-	}
-	return err
 }

@@ -1,73 +1,23 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/mailbox"
 	"ringbin/storage/errcode"
 )
-
-func adminCommand() *cobra.Command {
-	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
-	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."
-	return groupCommand("admin", "Manage operator tokens, abuse reports and takedowns", token, paymentTokenCommand(), adminRemoveCommand(), adminReportsCommand())
-}
-
-// tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
-func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
-	var o clientOptions
-	var file string
-	cmd := &cobra.Command{
-		Use: "token", Short: short, Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.cmd = cmd; o.secret+o.secretFile == "" && !cmd.Flags().Changed("config") {
-				if err := o.usePackagedNode(packagedConfig); err != nil {
-					return err
-				}
-			}
-			if err := o.useContainerSecret(); err != nil {
-				return err
-			}
-			if o.secret+o.secretFile == "" {
-				return exitcode.Usagef("cluster-secret-file: required")
-			}
-			trust, err := o.loadTrust()
-			if err != nil {
-				return err
-			}
-			t := of(trust)
-			if file != "" {
-				return writeTokenFile(cmd, file, t)
-			}
-			return printResult(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
-		},
-	}
-	addSecretOption(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
-	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
-	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
-	ignoreEnvironment(cmd.Flags(), "file")
-	return cmd
-}
-
-func writeTokenFile(cmd *cobra.Command, file, token string) error {
-	if _, err := os.Lstat(file); err == nil {
-		return fmt.Errorf("%s already exists: choose another file, or remove it if it holds an old token", file)
-	}
-	return writeServiceSecret(cmd, file, token, false)
-}
 
 // account is an account as the API returns it.
 type account struct {
@@ -99,8 +49,6 @@ func (a account) state() string {
 
 // accountPath returns the path in the admin API of the account with an id or an email address.
 func accountPath(name string) string { return "/api/admin/accounts/" + url.PathEscape(name) }
-
-func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
 func accountCommand() *cobra.Command {
 	cmd := groupCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountInviteCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
@@ -246,15 +194,14 @@ func accountRoleCommand() *cobra.Command {
 	return cmd
 }
 
-func balanceCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "balance", Short: "Print the account's balance", Args: cobra.NoArgs}
-	o := addClientFlags(cmd)
-	o.setRunWithClient(o.accountClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		type balance struct {
-			Cents     int64  `json:"balance_cents"`
-			Formatted string `json:"balance_formatted"`
+func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
+	found, err := fetchAllPages[account](ctx, c, "/api/admin/accounts", "accounts")
+	all := make([]cobra.Completion, 0, len(found))
+	for _, a := range found {
+		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))
+		if a.Email != "" {
+			all = append(all, cobra.CompletionWithDesc(a.Email, a.ID))
 		}
-		return printResponse(cmd, c, http.MethodGet, "/api/balance", nil, func(w io.Writer, b balance) { _, _ = fmt.Fprintln(w, b.Formatted) })
-	})
-	return cmd
+	}
+	return all, err
 }

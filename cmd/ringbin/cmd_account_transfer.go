@@ -2,11 +2,13 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +21,8 @@ import (
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/cmd/ringbin/internal/transfer"
 	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 	"ringbin/storage/quantity"
 )
 
@@ -132,6 +136,27 @@ func accountExportCommand() *cobra.Command {
 		return printTransferResult(cmd, report, err)
 	}
 	return cmd
+}
+
+func exportAccountFromBackup(s *pastSource, o transfer.Options) error {
+	if s.Account == "" {
+		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account, or %q", meta.AnonymousOwner)
+	}
+	return s.withNode(accounts.NewKey{API: accounts.APIHashBin}, func(ctx context.Context, n pastNode) error {
+		o.Client, n.client.Key = n.client, n.secret
+		report, err := transfer.ExportFromBackup(ctx, o, n.Name, n.references)
+		for _, c := range n.Corrections {
+			switch {
+			case c.Account == n.account:
+				report.Remarks = append(report.Remarks, "stays restricted: "+describeCorrection(c))
+			case c.Account == "" && slices.Contains([]string{"note", "content", "destination"}, c.Kind):
+				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported, if the account had it: %s %s was %s later", c.Kind, c.ID, c.Text))
+			case c.Kind == "paste":
+				report.Remarks = append(report.Remarks, fmt.Sprintf("not exported: paste %s is %s", c.ID, c.Text))
+			}
+		}
+		return printTransferResult(s.o.cmd, report, err)
+	})
 }
 
 func accountImportCommand() *cobra.Command {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -11,9 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cluster"
-	"ringbin/cmd/ringbin/internal/option"
-	"ringbin/cmd/ringbin/internal/watchdog"
-	"ringbin/node"
 	"ringbin/node/backup"
 )
 
@@ -27,37 +23,6 @@ machine needs neither the cluster secret nor the admin token.`
 		withDefaultTarget(backupCreateCommand()), withDefaultTarget(backupListCommand()), withDefaultTarget(backupVerifyCommand()),
 		withDefaultTarget(backupRestoreCommand()), withDefaultTarget(backupRefillCommand()),
 		backupUnfollowCommand(), backupKeyCommand(), token)
-}
-
-// exitIfFull returns a context for the package backup that makes the process exit if a database finds its volume full,
-// because that would wait indefinitely. The functions in `before` run first.
-func exitIfFull(ctx context.Context, before ...func()) context.Context {
-	return backup.WithOnFatal(ctx, func(err error) {
-		for _, f := range before {
-			f()
-		}
-		watchdog.Arm(ctx, 0, err)
-		<-ctx.Done() // the database must not go on before the process has exited
-	})
-}
-
-// addBackupAccessFlags adds the options for accessing a backup: encryption key, credentials, region and CA. The
-// server and the backup commands share these options, so a node's configuration file works for both.
-func addBackupAccessFlags(f *pflag.FlagSet, a *backup.Access) {
-	f.StringVar(&a.KeyFile, "backup-key-file", "", "file with the encryption key from \"ringbin backup key\"; default: no encryption")
-	f.StringVar(&a.CredentialsFile, "backup-credentials-file", "", "file with the access key ID and secret for the backup's bucket, separated by a space; default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
-	f.StringVar(&a.Region, "backup-region", "", "region of the backup's bucket; default: detected automatically")
-	f.StringVar(&a.CAFile, "backup-ca-file", "", "additional certificate (PEM) to trust for the backup's S3 endpoint")
-	setFlagGroup(f, groupBackupAccess, "backup-key-file", "backup-credentials-file", "backup-region", "backup-ca-file")
-}
-
-// addBackupScheduleFlags adds the options for a node's scheduled backups.
-func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
-	f.StringVar(&s.To, "backup-to", "", "destination for scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
-	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
-	option.RetentionVar(f, &s.Keep, "backup-keep", "remove backups older than this duration; 0: keep all")
-	f.BoolVar(&s.Follow, "backup-follow", false, "also store every change between the scheduled backups, so that any moment can be restored")
-	addBackupAccessFlags(f, &s.Access)
 }
 
 // aboutLocations is the last paragraph in the help of commands that take a backup location.

@@ -6,27 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/backup"
-	"ringbin/storage/meta"
 )
-
-const atUsage = `a time such as 2026-12-30T14:00:00Z or "20 minutes ago", "latest", or a name from "ringbin backup list"`
-
-const (
-	lostHistoryFlag  = "allow-lost-history"
-	lostHistoryUsage = "continue although a later part of the backup cannot be read; its writes, revocations and restrictions are lost"
-)
-
-// refuseEmptyAt keeps a script with an unset variable from restoring another moment than it meant.
-func refuseEmptyAt(cmd *cobra.Command) error {
-	if at := cmd.Flags().Lookup("at"); at.Changed && at.Value.String() == "" {
-		return exitcode.Usagef("at: must not be empty: give %s", atUsage)
-	}
-	return nil
-}
 
 // printTimeline prints the ranges with times that --at accepts, so it rounds them inward.
 func printTimeline(w io.Writer, t *backup.Timeline) {
@@ -68,10 +49,6 @@ func printPoint(w io.Writer, p *backup.Point) {
 		_, _ = fmt.Fprintln(w, label, describeCorrection(c))
 	}
 	printBackupWarnings(w, p.Warnings)
-}
-
-func describeCorrection(c meta.Correction) string {
-	return sanitizeForTerminal(c.Kind + " " + c.ID + ": " + c.Text)
 }
 
 func printBackupWarnings(w io.Writer, warnings []string) {

@@ -52,8 +52,6 @@ type bucket struct {
 	Ownership string          `json:"object_ownership,omitempty"`
 }
 
-func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
-
 func (b bucket) quota() string {
 	if b.QuotaBytes == nil {
 		return "none"

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/url"
 	"strings"
-	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
@@ -144,15 +143,6 @@ func (s sourceOptions) open(own *clientOptions) (source transfer.Source, err err
 		source.Client.Waiting = o.waitingNotice(base)
 	}
 	return source, nil
-}
-
-// waitingNotice returns a function for [client.Client].Waiting that says once that another service does not respond.
-func (o *clientOptions) waitingNotice(base string) func(error, time.Duration) {
-	return func(last error, left time.Duration) {
-		o.once.Do(func() {
-			_, _ = fmt.Fprintf(o.cmd.ErrOrStderr(), "waiting for %s: %s. Trying for another %s\n", base, sanitizeForTerminal(last.Error()), quantity.FormatDuration(left))
-		})
-	}
 }
 
 // confirmImportDeletions shows what --delete removes, and returns an error unless the user agrees.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -228,4 +229,20 @@ kept for 90 days, up to 1000 of each kind.`,
 		})
 	})
 	return cmd
+}
+
+func completeMemberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
+	var s operations.ClusterStatus
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
+		return nil, err
+	}
+	var all []cobra.Completion
+	for _, n := range s.Nodes {
+		state := "down"
+		if n.Alive {
+			state = "up"
+		}
+		all = append(all, cobra.CompletionWithDesc(n.Name, n.RPC+", "+state))
+	}
+	return all, nil
 }

@@ -229,3 +229,11 @@ figures, and --force starts that rebalance anyway.`
 	})
 	return cmd
 }
+
+// addHiddenUndoFlag adds --undo to a command whose reversal the help shows as a command of its own.
+func addHiddenUndoFlag(cmd *cobra.Command) *bool {
+	undo := cmd.Flags().Bool("undo", false, "")
+	cmd.Flags().Lookup("undo").Hidden = true
+	ignoreEnvironment(cmd.Flags(), "undo")
+	return undo
+}

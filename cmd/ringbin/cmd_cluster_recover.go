@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,11 +16,6 @@ import (
 // running node.
 func addDataDirFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "data-dir", "", "the data directory of the stopped node (required)")
-}
-
-// offlineLogger returns a logger that only writes errors.
-func offlineLogger(cmd *cobra.Command) *slog.Logger {
-	return slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 }
 
 var errNotSure = exitcode.Usagef("nothing was changed: run the command again with --yes to proceed")

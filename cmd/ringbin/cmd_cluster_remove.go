@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -140,11 +139,4 @@ func removeMember(cmd *cobra.Command, c *client.Client, id string, force bool) e
 // terminals.
 func isInteractive(cmd *cobra.Command) bool {
 	return isTerminal(cmd.InOrStdin()) && isTerminal(cmd.OutOrStdout())
-}
-
-// readConfirmation reads one line and reports whether it is y or yes.
-func readConfirmation(in io.Reader) bool {
-	line, _ := bufio.NewReader(in).ReadString('\n') // an end of input means no
-	answer := strings.ToLower(strings.TrimSpace(line))
-	return answer == "y" || answer == "yes"
 }

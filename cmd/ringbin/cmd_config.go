@@ -12,9 +12,6 @@ import (
 	"ringbin/cmd/internal/exitcode"
 )
 
-// packagedConfig is where the OS packages install the configuration file of the ringbin service.
-const packagedConfig = "/etc/ringbin/ringbin.toml"
-
 func configCommand(newRoot func() *cobra.Command) *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),

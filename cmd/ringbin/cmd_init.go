@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,9 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
-	"ringbin/api/web"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node"
 	"ringbin/node/datadir"
 	"ringbin/node/health"
 	"ringbin/node/optionfile"
@@ -32,12 +28,6 @@ import (
 
 // trialDataDir is the data directory in the examples of "ringbin serve".
 const trialDataDir = "data"
-
-// How long and how often init looks for the secret file, which a node writes at the beginning of its start.
-const (
-	secretWaitMax = 10 * time.Second
-	secretPoll    = 50 * time.Millisecond
-)
 
 // initResult is what "ringbin init" prints: the node's response, and the keys that the command generated.
 type initResult struct {
@@ -123,67 +113,6 @@ func findLocalSecret(o *clientOptions, packaged string, dataDir *string) error {
 		_, err = optionfile.Read(o.secretFile) // other errors are reported when the secret is loaded
 	}
 	return adviseSudo(err)
-}
-
-// awaitGeneratedSecret waits briefly if the command needs a secret file that a starting node may still write.
-// It fails only if the command is interrupted.
-func (o *clientOptions) awaitGeneratedSecret() error {
-	isMissing := func() bool {
-		_, err := os.Stat(o.secretFile)
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	generated := filepath.Base(o.secretFile) == datadir.SecretFile && o.secretFile != node.PackagedSecretFile
-	if !generated || o.adminToken+o.adminTokenFile+o.secret != "" || !isMissing() {
-		return nil
-	}
-	limit := min(o.timeout, secretWaitMax)
-	printNotice(o.cmd, `waiting up to %s for a node to write %s. Start one, or give the --data-dir of a running one`,
-		quantity.FormatDuration(limit), o.secretFile)
-	for deadline := time.Now().Add(limit); isMissing() && time.Now().Before(deadline); {
-		select {
-		case <-o.cmd.Context().Done():
-			return o.cmd.Context().Err()
-		case <-time.After(secretPoll):
-		}
-	}
-	return nil
-}
-
-func isLoopbackURL(text string) bool {
-	u, err := url.Parse(text)
-	return err == nil && web.IsLoopbackHost(u.Host)
-}
-
-// usePackagedNode takes the secret and the default URL from the packaged service's configuration, if there is one. Only
-// init takes its other options, too. The caller has checked that the URLs are on this machine.
-func (o *clientOptions) usePackagedNode(packaged string) error {
-	file, err := readConfigFile(packaged)
-	if err == nil {
-		taken := maps.Clone(file)
-		maps.DeleteFunc(taken, func(key string, _ any) bool {
-			return !slices.Contains([]string{"cluster-secret", "cluster-secret-file", "admin-token", "admin-token-file", "url", "ca-file"}, key) && o.cmd.Name() != "init"
-		})
-		err = applyEnvAndConfig(o.cmd, taken, os.LookupEnv)
-	}
-	if err == nil {
-		err = setDefaultURLFromNodeConfig(o.cmd, file)
-	}
-	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-
-	if advice := adviseSudo(err); advice != nil {
-		return advice
-	}
-	return exitcode.Usagef("config %s: %w", packaged, err)
-}
-
-// adviseSudo returns an error that tells the user to use sudo if err is a missing file permission, and otherwise nil.
-func adviseSudo(err error) error {
-	if e, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrPermission) {
-		return exitcode.Attach(exitcode.Denied, fmt.Errorf("you do not have permission to read %s. Run the command with sudo, as in \"sudo ringbin init\"", e.Path))
-	}
-	return nil
 }
 
 // runInit sends the request and prints the result. The client retries with the same keys, which the cluster recognizes.

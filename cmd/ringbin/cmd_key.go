@@ -42,29 +42,12 @@ func addKeyAndTokenFlags(cmd *cobra.Command) *clientOptions {
 	return o
 }
 
-// Annotations of a command that acts on the API key's account unless the operator names another: by passing more
-// operands than the user would, or by one of the listed flags.
-const (
-	annotationOwnOperands   = "ringbin_own_operands"
-	annotationOperatorFlags = "ringbin_operator_flags"
-)
-
 // addOwnOrOperatorFlags is addKeyAndTokenFlags for a command with these annotations.
 func addOwnOrOperatorFlags(cmd *cobra.Command, ownOperands int, operatorFlags ...string) *clientOptions {
 	o := addKeyAndTokenFlags(cmd)
 	cmd.Annotations[annotationOwnOperands] = strconv.Itoa(ownOperands)
 	cmd.Annotations[annotationOperatorFlags] = strings.Join(operatorFlags, " ")
 	return o
-}
-
-// actsAsUser reports whether a command uses the login of user commands, at a public port, rather than the operator's.
-func actsAsUser(cmd *cobra.Command) bool {
-	f := cmd.Flags()
-	if f.Lookup("admin-token") == nil {
-		return true
-	}
-	own, err := strconv.Atoi(cmd.Annotations[annotationOwnOperands])
-	return err == nil && f.NArg() <= own && !slices.ContainsFunc(strings.Fields(cmd.Annotations[annotationOperatorFlags]), f.Changed) && hasSavedKey()
 }
 
 // credentialsEndpoint returns a client and the path of an account's credentials. If account is
@@ -158,21 +141,11 @@ func listHashBinKeys(cmd *cobra.Command, c *client.Client) error {
 	})
 }
 
-// escapeCell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
-func escapeCell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
-
 func dateOrNever(t *time.Time) string {
 	if t == nil {
 		return "never"
 	}
 	return t.Format(time.DateOnly)
-}
-
-func stringOr(text *string, missing string) string {
-	if text == nil {
-		return missing
-	}
-	return *text
 }
 
 func keyGrantCommand() *cobra.Command {

@@ -26,58 +26,6 @@ import (
 	"ringbin/storage/errcode"
 )
 
-// loginFile is the name of the file of "ringbin login" in the user's configuration directory.
-const loginFile = "ringbin/client.toml"
-
-// login is what the user gives to "ringbin login".
-type login struct {
-	URL                                           []string
-	CAFile, Key, PasteKey, AdminToken, SecretFile string
-	PublicURL                                     string // of the node's public port, if URL is that of its admin port
-}
-
-// annotationLogin marks commands that use the file of "ringbin login".
-const annotationLogin = "ringbin_login"
-
-func loginFilePath() (string, error) {
-	dir, err := os.UserConfigDir()
-	if err != nil {
-		return "", fmt.Errorf("cannot locate the configuration directory for the login: %w", err)
-	}
-	return filepath.Join(dir, filepath.FromSlash(loginFile)), nil
-}
-
-// applyStoredLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
-// login are sent only to its URLs: with any other --url the login is ignored.
-func applyStoredLogin(cmd *cobra.Command) error {
-	if cmd.Annotations[annotationLogin] == "" {
-		return nil
-	}
-	path, err := loginFilePath()
-	if err != nil {
-		return nil //nolint:nilerr // without a configuration directory nobody has logged in
-	}
-	stored, err := readLogins(path)
-	if err != nil {
-		return fmt.Errorf("%w; correct the file, or delete it with \"ringbin logout\"", err)
-	}
-	var urls []string // if empty, the latest login is used
-	if cmd.Flags().Changed("url") {
-		if urls, err = cmd.Flags().GetStringSlice("url"); err != nil {
-			return err
-		}
-	}
-	if actsAsUser(cmd) {
-		stored = append(stored.publicPortFirst(), stored...) // --url may name either port of a login
-	}
-	for _, l := range stored {
-		if !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) }) {
-			return applyOptionSource(cmd, l, func(option string) string { return path + ": " + option })
-		}
-	}
-	return nil
-}
-
 func loginCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "login [URL...]", Short: "Save the URL and keys for other commands",
@@ -210,8 +158,6 @@ func collectLoginCredentials(o *clientOptions, again bool) (login, error) {
 	return l, nil
 }
 
-func (l *login) hasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.SecretFile != "" }
-
 // addKeysFromInput adds the keys that the user types or pipes in. They take precedence over the environment and the
 // configuration file. A script that supplies a credential must neither meet a prompt nor lose its own standard input.
 func addKeysFromInput(o *clientOptions, l *login, again bool) error {
@@ -271,6 +217,9 @@ func isRedirected(stream io.Reader) bool {
 // pipedKeyWithin is how long "ringbin login" waits for a piped key if it has other credentials. Scripts often inherit a
 // pipe that stays open and empty.
 const pipedKeyWithin = 5 * time.Second
+
+// secretMax is the maximum size, in bytes, of a secret that is read from standard input.
+const secretMax = 64 << 10
 
 // readPipedKeys returns the first line of standard input that is not blank, and whatever arrived with it.
 func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
@@ -414,28 +363,4 @@ func findPublicURL(ctx context.Context, c *client.Client, status operations.Clus
 		return ""
 	}
 	return public.URL()
-}
-
-func logoutCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "logout", Short: "Delete the saved URL and keys", Args: cobra.NoArgs,
-		Long: "Delete the file that \"ringbin login\" wrote, with the credentials for all URLs. The keys stay valid; use \"ringbin key revoke ID\" to revoke one.",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			path, err := loginFilePath()
-			if err != nil {
-				return err
-			}
-			// If the file is a symbolic link, the keys are in its target.
-			if path, err = resolveSymlinkTarget(path); err == nil {
-				err = os.Remove(path)
-			}
-			if errors.Is(err, fs.ErrNotExist) {
-				return exitcode.Attach(exitcode.NotFound, errors.New("no login is stored"))
-			}
-			if err != nil {
-				return err
-			}
-			return printResult(cmd, map[string]string{"removed": path}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "removed", path) })
-		},
-	}
 }

@@ -231,12 +231,10 @@ func addAddressFlags(f *pflag.FlagSet, c *node.Config) {
 	f.StringVar(&c.AdvertiseHost, "advertise-host", "", "host that other nodes connect to; default: the listen address or, for 0.0.0.0, this node's entry in --join or an address of this machine")
 }
 
-// Default ports and addresses.
+// Default ports for other nodes.
 const (
-	rpcPort      = "8081"
-	gossipPort   = "8082"
-	defaultHTTP  = "127.0.0.1:8080"
-	defaultAdmin = "127.0.0.1:8083"
+	rpcPort    = "8081"
+	gossipPort = "8082"
 )
 
 // setDefaultPeerPorts fills in the RPC and gossip listen addresses if they were not given. A new node
@@ -435,4 +433,22 @@ func addLinkAndMailFlags(f *pflag.FlagSet, cfg *node.Config) {
 	f.StringVar(&cfg.PasteBaseURL, "paste-base-url", "", "base URL of pastes and short links; default: taken from the request")
 	f.StringVar(&cfg.GeoIPFile, "geoip-file", "", "GeoIP database (MMDB) for the countries in click statistics")
 	addMailFlags(f, &cfg.SMTP)
+}
+
+// addFlagGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
+func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
+	group := pflag.NewFlagSet("", pflag.ContinueOnError)
+	group.SortFlags = false
+	add(group)
+	group.VisitAll(func(flag *pflag.Flag) { setFlagGroup(group, title, flag.Name) })
+	f.AddFlagSet(group)
+}
+
+// addBackupScheduleFlags adds the options for a node's scheduled backups.
+func addBackupScheduleFlags(f *pflag.FlagSet, s *node.BackupSchedule) {
+	f.StringVar(&s.To, "backup-to", "", "destination for scheduled backups: a directory or s3:https://HOST/BUCKET/PREFIX")
+	option.DurationVar(f, &s.Every, "backup-every", 0, "interval between scheduled backups; 0: daily (1d), at midnight UTC")
+	option.RetentionVar(f, &s.Keep, "backup-keep", "remove backups older than this duration; 0: keep all")
+	f.BoolVar(&s.Follow, "backup-follow", false, "also store every change between the scheduled backups, so that any moment can be restored")
+	addBackupAccessFlags(f, &s.Access)
 }

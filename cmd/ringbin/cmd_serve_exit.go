@@ -13,14 +13,8 @@ import (
 	"ringbin/node"
 )
 
-// Time limits for stopping. Only the watchdog enforces them, so nothing else needs to give up on a step that hangs.
-const (
-	closeWithin = 30 * time.Second // total time to stop
-	closeRest   = 5 * time.Second  // the last part of closeWithin, for closing files if requests did not finish
-	faultDrain  = 5 * time.Second  // time for current requests after a fault; some may hang
-
-	exitWithin = closeWithin - lastLineWait // until the watchdog begins to exit
-)
+// faultDrain is the time for current requests after a fault; some may hang.
+const faultDrain = 5 * time.Second
 
 // openWatchedNode opens a node, and arms the watchdog at its first fault, which may come while it is still opening.
 func openWatchedNode(ctx context.Context, cfg node.Config) (*node.Node, error) {

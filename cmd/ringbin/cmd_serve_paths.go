@@ -129,3 +129,17 @@ func markInvalidConfig(cfg node.Config, err error) error {
 	}
 	return err
 }
+
+// logDisposablePaths warns of the directories of a node or a standby.
+func logDisposablePaths(cfg node.Config) {
+	problems := []error{
+		inOption("data-dir", checkOutlivesContainer(cfg.DataDir)),
+		inOption("backup-to", checkOutlivesContainer(cfg.Backup.To)),
+	}
+	for _, path := range cfg.Drives {
+		problems = append(problems, inOption("drive", checkOutlivesContainer(path)))
+	}
+	if err := errors.Join(problems...); err != nil {
+		cfg.Logger.Warn("data can be lost when this container is replaced", "err", errorLine(err))
+	}
+}

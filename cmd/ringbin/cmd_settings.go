@@ -288,3 +288,15 @@ func forEachSetting(prefix string, v map[string]any, each func(name string, valu
 		}
 	}
 }
+
+// completeSettingNames returns a shell completion function that offers the names of all settings, with `suffix`
+// appended.
+func completeSettingNames(suffix string, then cobra.ShellCompDirective) cobra.CompletionFunc {
+	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		var all []cobra.Completion
+		for _, s := range meta.DescribeSettings() {
+			all = append(all, s.Name+suffix)
+		}
+		return all, then
+	}
+}

@@ -35,12 +35,6 @@ func addStandbyDirFlag(cmd *cobra.Command, o *standby.Options) {
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "the standby's data directory (required)")
 }
 
-// addDecisionFlag adds an option that only the command line can set, so that no file repeats the decision.
-func addDecisionFlag(cmd *cobra.Command, value *bool, name, usage string) {
-	cmd.Flags().BoolVar(value, name, false, usage)
-	ignoreEnvironment(cmd.Flags(), name)
-}
-
 func standbyFollowCommand() *cobra.Command { return commandWithFollowFlags(runStandbyFollow) }
 
 // commandWithFollowFlags returns a command that reads and checks a standby's options, and passes them to the function `use`.

@@ -62,11 +62,6 @@ func servingConfigError(effect, path, fault string) error {
 		"If the node gets further options, give --data-dir and --cluster-secret-file instead of --config", effect, path, fault)
 }
 
-func isRegularFile(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular()
-}
-
 func isSameDirectory(a, b string) bool {
 	first, errFirst := os.Stat(a)
 	second, errSecond := os.Stat(b)

@@ -2,66 +2,24 @@ package main
 
 import (
 	"context"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"ringbin/api/client"
-	"ringbin/cmd/internal/bench"
-	"ringbin/node/service/accounts"
-	"ringbin/node/service/operations"
-	"ringbin/storage/meta"
 )
 
 // completeWithin is the timeout for fetching names from the cluster during shell completion.
 const completeWithin = 2 * time.Second
-
-// apis are the names of the HTTP APIs for which there are keys.
-var apis = []string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, meta.APIS3}
-
-// flagValues maps each option that has a fixed set of values to those values, for shell completion.
-var flagValues = map[string][]string{
-	"output":     {"text", "json"},
-	"log-level":  {"debug", "info", "warn", "error"},
-	"log-format": {"text", "json"},
-	"raft-log":   {"bolt", "pebble"},
-	"smtp-tls":   {"starttls", "tls", "none"},
-	"api":        apis,
-	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "lock", "publish", "bypass"},
-	"keys":       {"uniform", "zipf"},
-	"workloads":  bench.WorkloadNames(),
-}
 
 // completeFlag registers a flag's completion if a shell is asking for one. Cobra stores it in a global
 // map, which would otherwise keep every command tree of the process alive.
 func completeFlag(cmd *cobra.Command, flag string, values cobra.CompletionFunc) {
 	if slices.Contains(os.Args, cobra.ShellCompRequestCmd) || slices.Contains(os.Args, cobra.ShellCompNoDescRequestCmd) {
 		_ = cmd.RegisterFlagCompletionFunc(flag, values) // fails only for an unknown or already registered flag
-	}
-}
-
-// registerFlagCompletions registers shell completion for the values of a command's flags.
-func registerFlagCompletions(cmd *cobra.Command) {
-	complete := func(f *pflag.Flag) {
-		values := cobra.NoFileCompletions
-		switch {
-		case flagValues[f.Name] != nil:
-			values = cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
-		case isFileFlag(f):
-			return // the shell's own completion
-		case isDirectoryFlag(f):
-			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
-		}
-		completeFlag(cmd, f.Name, values)
-	}
-	visitDeclaredFlags(cmd, complete)
-	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {
-		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
 }
 
@@ -119,56 +77,4 @@ func commandContext(cmd *cobra.Command) context.Context {
 		return ctx
 	}
 	return context.Background()
-}
-
-func completeMemberNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	var s operations.ClusterStatus
-	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
-		return nil, err
-	}
-	var all []cobra.Completion
-	for _, n := range s.Nodes {
-		state := "down"
-		if n.Alive {
-			state = "up"
-		}
-		all = append(all, cobra.CompletionWithDesc(n.Name, n.RPC+", "+state))
-	}
-	return all, nil
-}
-
-func completeAccountNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := fetchAllPages[account](ctx, c, "/api/admin/accounts", "accounts")
-	all := make([]cobra.Completion, 0, len(found))
-	for _, a := range found {
-		all = append(all, cobra.CompletionWithDesc(a.ID, a.Email))
-		if a.Email != "" {
-			all = append(all, cobra.CompletionWithDesc(a.Email, a.ID))
-		}
-	}
-	return all, err
-}
-
-func completeContentNames(ctx context.Context, c *client.Client) ([]cobra.Completion, error) {
-	found, err := listUploads(ctx, c, nil, true, liveFiles)
-	all := make([]cobra.Completion, 0, len(found))
-	for _, m := range found {
-		all = append(all, cobra.CompletionWithDesc(m.CID, "of "+m.Uploaded.Format(time.DateTime)))
-		if m.Filename != "" && m.Filename == sanitizeForTerminal(m.Filename) {
-			all = append(all, m.Filename)
-		}
-	}
-	return all, err
-}
-
-// completeSettingNames returns a shell completion function that offers the names of all settings, with `suffix`
-// appended.
-func completeSettingNames(suffix string, then cobra.ShellCompDirective) cobra.CompletionFunc {
-	return func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		var all []cobra.Completion
-		for _, s := range meta.DescribeSettings() {
-			all = append(all, s.Name+suffix)
-		}
-		return all, then
-	}
 }

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
-	"ringbin/node"
 	"ringbin/node/backup"
 	"ringbin/node/pathcheck"
 )
@@ -17,20 +14,6 @@ func checkOutlivesContainer(location string) error {
 		return nil
 	}
 	return pathcheck.OutlivesContainer(location)
-}
-
-// logDisposablePaths warns of the directories of a node or a standby.
-func logDisposablePaths(cfg node.Config) {
-	problems := []error{
-		inOption("data-dir", checkOutlivesContainer(cfg.DataDir)),
-		inOption("backup-to", checkOutlivesContainer(cfg.Backup.To)),
-	}
-	for _, path := range cfg.Drives {
-		problems = append(problems, inOption("drive", checkOutlivesContainer(path)))
-	}
-	if err := errors.Join(problems...); err != nil {
-		cfg.Logger.Warn("data can be lost when this container is replaced", "err", errorLine(err))
-	}
 }
 
 // warnIfDisposable warns of the directory in which a command leaves its result.

@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node/health"
 )
 
 // explainExpiredName replaces the error for a name that was not found, if its files can still be extended.
@@ -31,12 +29,4 @@ func (t operand) explainExpiredCID(ctx context.Context, failure error) error {
 		return failure
 	}
 	return fmt.Errorf("%w. Your upload has expired. To bring it back, run: ringbin extend %s", failure, t.cid)
-}
-
-// quotePathForShell returns a path as an operand of a suggested command.
-func quotePathForShell(name string) string {
-	if strings.HasPrefix(name, "-") {
-		name = "./" + name
-	}
-	return health.ShellQuote(sanitizeForTerminal(name))
 }

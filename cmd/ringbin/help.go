@@ -13,7 +13,10 @@ import (
 	"golang.org/x/term"
 	"golang.org/x/tools/txtar"
 
+	"ringbin/cmd/internal/bench"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/node/service/accounts"
+	"ringbin/storage/meta"
 )
 
 // examples has command lines for the help of each command.
@@ -67,6 +70,42 @@ func addValidationAndCompletion(cmd *cobra.Command) {
 	}
 }
 
+// apis are the names of the HTTP APIs for which there are keys.
+var apis = []string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, meta.APIS3}
+
+// flagValues maps each option that has a fixed set of values to those values, for shell completion.
+var flagValues = map[string][]string{
+	"output":     {"text", "json"},
+	"log-level":  {"debug", "info", "warn", "error"},
+	"log-format": {"text", "json"},
+	"raft-log":   {"bolt", "pebble"},
+	"smtp-tls":   {"starttls", "tls", "none"},
+	"api":        apis,
+	"scopes":     {"read", "write", "admin", "append", "get", "list", "put", "delete", "lock", "publish", "bypass"},
+	"keys":       {"uniform", "zipf"},
+	"workloads":  bench.WorkloadNames(),
+}
+
+// registerFlagCompletions registers shell completion for the values of a command's flags.
+func registerFlagCompletions(cmd *cobra.Command) {
+	complete := func(f *pflag.Flag) {
+		values := cobra.NoFileCompletions
+		switch {
+		case flagValues[f.Name] != nil:
+			values = cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
+		case isFileFlag(f):
+			return // the shell's own completion
+		case isDirectoryFlag(f):
+			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
+		}
+		completeFlag(cmd, f.Name, values)
+	}
+	visitDeclaredFlags(cmd, complete)
+	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {
+		cmd.ValidArgsFunction = cobra.NoFileCompletions
+	}
+}
+
 // exitCodesTopic returns the help topic that explains the exit codes.
 func exitCodesTopic() *cobra.Command {
 	var b strings.Builder
@@ -109,33 +148,8 @@ Numbers are decimal, without thousands separators. Sizes accept a unit: 64MiB is
 90s, 12h, 7d, "2 weeks", 6mo (180 days) or 1y (365 days).`}
 }
 
-// annotationGroup names the heading that a flag has in the help.
-const annotationGroup = "ringbin_group"
-
-// Headings of the flags that many commands share.
-const (
-	groupBackupAccess = "Access to the backup"
-	groupConnection   = "Connection and credentials"
-)
-
 // sharedGroups follow a command's own flags in the help, in this order.
 var sharedGroups = []string{groupBackupAccess, groupConnection}
-
-// addFlagGroup adds the flags that the callback `add` defines to f, and lists them under their own heading in the help.
-func addFlagGroup(f *pflag.FlagSet, title string, add func(f *pflag.FlagSet)) {
-	group := pflag.NewFlagSet("", pflag.ContinueOnError)
-	group.SortFlags = false
-	add(group)
-	group.VisitAll(func(flag *pflag.Flag) { setFlagGroup(group, title, flag.Name) })
-	f.AddFlagSet(group)
-}
-
-// setFlagGroup lists existing flags under a heading in the help.
-func setFlagGroup(f *pflag.FlagSet, title string, names ...string) {
-	for _, name := range names {
-		_ = f.SetAnnotation(name, annotationGroup, []string{title}) // fails only for an unknown flag
-	}
-}
 
 // terminalWidth returns the width of a terminal in characters. It returns 0, which means no line breaks, for
 // any other stream.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,26 +30,6 @@ func imageVolume() string { return os.Getenv(imageVolumeVariable) }
 
 // inImage reports whether the program runs in a container of ringbin's image.
 func inImage() bool { return imageVolume() != "" }
-
-// withImageCommand puts "serve" before a command line that has only options, because any argument of "docker run"
-// replaces the image's whole command.
-func withImageCommand(root *cobra.Command, args []string) []string {
-	if !inImage() || len(args) == 0 || !strings.HasPrefix(args[0], "-") {
-		return args
-	}
-	if args[0] == "-h" || args[0] == "--help" || slices.Contains(args, "--version") {
-		return args
-	}
-
-	// Cobra would take the value in "--plain-http --name backup" for a command, so the flags of serve decide.
-	probe := serveCommand()
-	probe.Flags().AddFlagSet(newSilentRoot().PersistentFlags())
-	hasOnlyOptions := probe.ParseFlags(args) == nil && probe.Flags().NArg() == 0
-	if named, _, _ := root.Find(args); named != root && !hasOnlyOptions {
-		return args
-	}
-	return append([]string{"serve"}, args...)
-}
 
 // imageDefaults returns the defaults of serve in the image.
 //

@@ -3,14 +3,18 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -229,6 +233,32 @@ func (o *clientOptions) useContainerSecret() error {
 	inVolume := filepath.Join(imageVolume(), datadir.SecretFile)
 	if _, err := os.Stat(inVolume); err == nil && o.cmd.Flags().Lookup("url") == nil { // the command sends nothing
 		o.secretFile = inVolume
+	}
+	return nil
+}
+
+// healthCheckWithin is how long the container's node may take to respond.
+const healthCheckWithin = 10 * time.Second
+
+// checkHealth requires a single node to be ready. A node that depends on others only has to respond, because Swarm
+// resolves the names of healthy containers only, so that a cluster could never form.
+func (n *containerNode) checkHealth(ctx context.Context) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, n.urls()[0]+"/readyz", http.NoBody)
+	if err != nil {
+		return err
+	}
+
+	anyCertificate := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // it names the public host, and the request has no secret
+	probe := http.Client{Timeout: healthCheckWithin, Transport: &http.Transport{TLSClientConfig: anyCertificate, DisableKeepAlives: true}}
+	response, err := probe.Do(request)
+	if err != nil {
+		return fmt.Errorf("the node does not respond: %w", err)
+	}
+	_ = response.Body.Close() // only the status matters
+
+	dependsOnOthers := hasOtherNodes(n.serve) || len(datadir.PeekIdentity(n.dataDir()).Peers) > 1
+	if response.StatusCode != http.StatusOK && !dependsOnOthers {
+		return errors.New(`the node is not ready: run "ringbin doctor" in the container for the reasons`)
 	}
 	return nil
 }

@@ -17,9 +17,6 @@ import (
 	"ringbin/storage"
 )
 
-// stdinName is the argument that stands for standard input.
-const stdinName = "-"
-
 // input is content that a command uploads. It can be read several times, because each attempt to
 // send it starts from the beginning.
 type input struct {
@@ -150,17 +147,4 @@ func copyInput(ctx context.Context, w io.Writer, r io.Reader) error {
 		_, err := io.Copy(w, r)
 		return err
 	})
-}
-
-// readInterruptibly calls the function `read`, and returns early if ctx ends. A read from a terminal or a pipe
-// can't be interrupted, so its goroutine then stays blocked until the process exits, shortly afterwards.
-func readInterruptibly(ctx context.Context, read func() error) error {
-	done := make(chan error, 1)
-	go func() { done <- read() }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -9,12 +9,26 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/BurntSushi/toml"
+	"github.com/spf13/cobra"
 
 	"ringbin/node/datadir"
 )
+
+// loginFile is the name of the file of "ringbin login" in the user's configuration directory.
+const loginFile = "ringbin/client.toml"
+
+// login is what the user gives to "ringbin login".
+type login struct {
+	URL                                           []string
+	CAFile, Key, PasteKey, AdminToken, SecretFile string
+	PublicURL                                     string // of the node's public port, if URL is that of its admin port
+}
+
+func (l *login) hasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.SecretFile != "" }
 
 // storedLogin holds the options that "ringbin login" saved for one cluster, keyed by option name.
 type storedLogin map[string]any
@@ -31,6 +45,65 @@ const publicURL = "public-url"
 // replacedKeys is the key under which a login keeps the secrets that later logins replaced. Commands do not use them,
 // but the file may have the only copy of a key that is still valid.
 const replacedKeys = "replaced-keys"
+
+// annotationLogin marks commands that use the file of "ringbin login".
+const annotationLogin = "ringbin_login"
+
+// Annotations of a command that acts on the API key's account unless the operator names another: by passing more
+// operands than the user would, or by one of the listed flags.
+const (
+	annotationOwnOperands   = "ringbin_own_operands"
+	annotationOperatorFlags = "ringbin_operator_flags"
+)
+
+// actsAsUser reports whether a command uses the login of user commands, at a public port, rather than the operator's.
+func actsAsUser(cmd *cobra.Command) bool {
+	f := cmd.Flags()
+	if f.Lookup("admin-token") == nil {
+		return true
+	}
+	own, err := strconv.Atoi(cmd.Annotations[annotationOwnOperands])
+	return err == nil && f.NArg() <= own && !slices.ContainsFunc(strings.Fields(cmd.Annotations[annotationOperatorFlags]), f.Changed) && hasSavedKey()
+}
+
+// applyStoredLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
+// login are sent only to its URLs: with any other --url the login is ignored.
+func applyStoredLogin(cmd *cobra.Command) error {
+	if cmd.Annotations[annotationLogin] == "" {
+		return nil
+	}
+	path, err := loginFilePath()
+	if err != nil {
+		return nil //nolint:nilerr // without a configuration directory nobody has logged in
+	}
+	stored, err := readLogins(path)
+	if err != nil {
+		return fmt.Errorf("%w; correct the file, or delete it with \"ringbin logout\"", err)
+	}
+	var urls []string // if empty, the latest login is used
+	if cmd.Flags().Changed("url") {
+		if urls, err = cmd.Flags().GetStringSlice("url"); err != nil {
+			return err
+		}
+	}
+	if actsAsUser(cmd) {
+		stored = append(stored.publicPortFirst(), stored...) // --url may name either port of a login
+	}
+	for _, l := range stored {
+		if !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) }) {
+			return applyOptionSource(cmd, l, func(option string) string { return path + ": " + option })
+		}
+	}
+	return nil
+}
+
+func loginFilePath() (string, error) {
+	dir, err := os.UserConfigDir()
+	if err != nil {
+		return "", fmt.Errorf("cannot locate the configuration directory for the login: %w", err)
+	}
+	return filepath.Join(dir, filepath.FromSlash(loginFile)), nil
+}
 
 // readLogins reads the file of logins. A missing or empty file has none.
 func readLogins(path string) (logins, error) {

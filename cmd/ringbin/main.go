@@ -6,15 +6,10 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
 	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
@@ -22,14 +17,10 @@ import (
 	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
-	"ringbin/storage"
 )
 
 // version can be set at build time. It then replaces `release`, the program's default version.
 var version string
-
-// lastLineWait is how long a forced exit waits for standard error to take its message.
-const lastLineWait = 500 * time.Millisecond
 
 func main() {
 	if code, called := runIfCalledAsMinIO(os.Stdout, escapeIfTerminal(os.Stderr), os.Args, programVersion()); called {
@@ -79,58 +70,4 @@ func execute(ctx context.Context, s streams, args []string) int {
 	}
 	printErrorLine(s.err, err)
 	return exitcode.ForError(err)
-}
-
-// explainError adds the cause and the next step to the error of a command that was run with the given arguments.
-func explainError(cmd *cobra.Command, args []string, err error) error {
-	err = explainSecretMismatch(cmd, err)
-	err = addAdviceToError(err)
-	err = adviseForContainer(cmd, err)
-	err = explainFileError(err)
-	err = explainRootInContainer(cmd, args, err)
-	return nameContainerUser(cmd, err)
-}
-
-func printErrorLine(w io.Writer, err error) {
-	_, _ = fmt.Fprintln(w, "ringbin: "+errorLineFor(w, err)) // an error here can't be reported anywhere
-}
-
-// errorLine returns an error as one line. If the error has a text for users, it returns
-// that text.
-func errorLine(err error) string {
-	text := err.Error()
-	if e, ok := errors.AsType[*storage.Error](err); ok {
-		switch {
-		case e.Text != "" && e.Err != nil:
-			text = e.Text + ": " + rootCauseMessage(e.Err)
-		case e.Text != "":
-			text = e.Text
-		case e.Field != "" && e.Details[e.Field] != nil:
-			text = fmt.Sprintf("%s: %v", e.Field, e.Details[e.Field])
-		}
-	}
-	line := ""
-	for part := range strings.Lines(text) {
-		part = strings.Join(strings.Fields(part), " ")
-		switch {
-		case part == "":
-		case line == "":
-			line = part
-		case strings.HasSuffix(line, "?"):
-			line += " " + part
-		default:
-			line += "; " + part
-		}
-	}
-	return line
-}
-
-func rootCauseMessage(err error) string {
-	for {
-		next := errors.Unwrap(err)
-		if next == nil {
-			return err.Error()
-		}
-		err = next
-	}
 }

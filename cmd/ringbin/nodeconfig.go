@@ -14,6 +14,15 @@ import (
 	"ringbin/node/backup"
 )
 
+// Default addresses of a node.
+const (
+	defaultHTTP  = "127.0.0.1:8080"
+	defaultAdmin = "127.0.0.1:8083"
+)
+
+// packagedConfig is where the OS packages install the configuration file of the ringbin service.
+const packagedConfig = "/etc/ringbin/ringbin.toml"
+
 // nodeConfig is the configuration of the node on this machine: the file of --config, the packaged one, or else
 // the options of the container's node.
 type nodeConfig struct {
@@ -65,6 +74,17 @@ func (c nodeConfig) text(option string) string {
 	return cmp.Or(os.Getenv(envName(option)), inFile)
 }
 
+// apply sets some options of a command from the file, unless another source has set them.
+func (c nodeConfig) apply(cmd *cobra.Command, options []string) error {
+	values := map[string]any{}
+	for _, option := range options {
+		if value, ok := c.options[option]; ok && !cmd.Flags().Changed(option) {
+			values[option] = value
+		}
+	}
+	return applyOptionSource(cmd, values, func(option string) string { return c.path + ": " + option })
+}
+
 // isSameLocation reports whether two paths or backup targets name the same thing, which need not exist.
 func isSameLocation(a, b string) bool {
 	if a == "" || b == "" {
@@ -86,20 +106,7 @@ func resolvedPath(path string) string {
 	return path
 }
 
-// flagText returns the value of an option, or "" if the command does not have it.
-func flagText(cmd *cobra.Command, name string) string {
-	if f := cmd.Flags().Lookup(name); f != nil {
-		return f.Value.String()
-	}
-	return ""
-}
-
-// listOption returns the values of a repeatable option, or nil if the command does not have it.
-func listOption(cmd *cobra.Command, name string) []string {
-	text := flagText(cmd, name)
-	if strings.HasPrefix(text, "[") { // pflag's own format; a list of paths has no brackets
-		list, _ := cmd.Flags().GetStringSlice(name) // pflag can read what it has written
-		return list
-	}
-	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
+func isRegularFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
 }

@@ -114,11 +114,6 @@ func isNoNote(err error) bool {
 	return ok && (e.FromS3() || e.Status == http.StatusNotFound || e.Status == http.StatusMethodNotAllowed)
 }
 
-func hasStatus(err error, status int) bool {
-	e, ok := errors.AsType[*client.Error](err)
-	return ok && e.Status == status
-}
-
 // post submits the note's form, and returns the body of a response that has the expected content type. After a read
 // error it also returns the part that arrived.
 func (n *note) post(ctx context.Context, reply, contentType string, once bool) ([]byte, error) {

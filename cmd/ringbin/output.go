@@ -6,15 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 	"unicode"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/node/health"
 	"ringbin/storage/meta"
 )
 
@@ -153,4 +156,31 @@ func itemName(item meta.ContentUser) string {
 		return "s3://" + item.Bucket + "/" + item.Key
 	}
 	return item.ID
+}
+
+func formatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
+
+func formatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
+
+// escapeCell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
+func escapeCell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
+
+func stringOr(text *string, missing string) string {
+	if text == nil {
+		return missing
+	}
+	return *text
+}
+
+// quotePathForShell returns a path as an operand of a suggested command.
+func quotePathForShell(name string) string {
+	if strings.HasPrefix(name, "-") {
+		name = "./" + name
+	}
+	return health.ShellQuote(sanitizeForTerminal(name))
+}
+
+// offlineLogger returns a logger that only writes errors.
+func offlineLogger(cmd *cobra.Command) *slog.Logger {
+	return slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelError}))
 }

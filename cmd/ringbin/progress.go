@@ -98,31 +98,6 @@ func (p *progress) printAbove(write func()) {
 	p.paused = time.Now().Add(barPause)
 }
 
-// attempt is an io.Writer that adds the bytes of one file's transfer to the progress of a task.
-type attempt struct {
-	task *task
-
-	mu    sync.Mutex // the transport may still read the body of an attempt that has failed
-	bytes int64
-}
-
-// Write implements io.Writer.
-func (a *attempt) Write(p []byte) (int, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.bytes += int64(len(p))
-	a.task.addProgress(int64(len(p)), 0)
-	return len(p), nil
-}
-
-// resetProgress subtracts this attempt's bytes from the task's progress.
-func (a *attempt) resetProgress() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.task.addProgress(-a.bytes, 0)
-	a.bytes = 0
-}
-
 // speedometer measures speed as bytes per elapsed time. Timing single reads would be misleading:
 // a file is read much faster than the network sends it.
 type speedometer struct {

@@ -1,17 +1,22 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"ringbin/cmd/internal/exitcode"
 )
+
+// stdinName is the argument that stands for standard input.
+const stdinName = "-"
 
 // promptHidden prints a prompt to w and reads a line from a terminal, without echo.
 func promptHidden(ctx context.Context, terminal *os.File, w io.Writer, prompt string) (string, error) {
@@ -63,4 +68,24 @@ func addYesFlag(cmd *cobra.Command) *bool {
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	ignoreEnvironment(cmd.Flags(), "yes")
 	return yes
+}
+
+// readConfirmation reads one line and reports whether it is y or yes.
+func readConfirmation(in io.Reader) bool {
+	line, _ := bufio.NewReader(in).ReadString('\n') // an end of input means no
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
+}
+
+// readInterruptibly calls the function `read`, and returns early if ctx ends. A read from a terminal or a pipe
+// can't be interrupted, so its goroutine then stays blocked until the process exits, shortly afterwards.
+func readInterruptibly(ctx context.Context, read func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- read() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

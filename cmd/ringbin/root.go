@@ -1,16 +1,13 @@
 package main
 
 import (
-	"fmt"
 	"io"
-	"log/slog"
-	"runtime"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
-	"ringbin/api"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/cmd/ringbin/internal/loglines"
 )
 
 // streams are a command's standard input, output and error output.
@@ -75,68 +72,22 @@ func parseServeLine(args []string) *cobra.Command {
 	return cmd
 }
 
-// adaptToLocalNode makes all commands use the backup options of this machine's node, and leave files that it can use.
-func adaptToLocalNode(cmd *cobra.Command) {
-	for _, sub := range cmd.Commands() {
-		adaptToLocalNode(sub)
+// withImageCommand puts "serve" before a command line that has only options, because any argument of "docker run"
+// replaces the image's whole command.
+func withImageCommand(root *cobra.Command, args []string) []string {
+	if !inImage() || len(args) == 0 || !strings.HasPrefix(args[0], "-") {
+		return args
 	}
-	run := cmd.RunE
-	if run == nil {
-		return
+	if args[0] == "-h" || args[0] == "--help" || slices.Contains(args, "--version") {
+		return args
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		args, err := applyBackupDefaults(cmd, args)
-		if err != nil {
-			return err
-		}
-		if err := checkBackupVolume(cmd, args); err != nil {
-			return err
-		}
-		if err := checkMounted(cmd, args); err != nil {
-			return err
-		}
-		warnIfDisposable(cmd, args)
-		return runForService(cmd, args, run)
-	}
-}
 
-func versionCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "version", Short: "Print the version", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			v := struct {
-				Version  string `json:"version"`
-				Go       string `json:"go"`
-				Platform string `json:"platform"`
-			}{programVersion(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-			return printResult(cmd, v, func(w io.Writer) {
-				_, _ = fmt.Fprintf(w, "ringbin %s %s %s\n", v.Version, v.Go, v.Platform)
-			})
-		},
+	// Cobra would take the value in "--plain-http --name backup" for a command, so the flags of serve decide.
+	probe := serveCommand()
+	probe.Flags().AddFlagSet(newSilentRoot().PersistentFlags())
+	hasOnlyOptions := probe.ParseFlags(args) == nil && probe.Flags().NArg() == 0
+	if named, _, _ := root.Find(args); named != root && !hasOnlyOptions {
+		return args
 	}
-}
-
-// newLogger returns a server's logger, which writes to w.
-func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
-	var l slog.Level
-	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, exitcode.Usagef("log-level: %q is not one of debug, info, warn, error", level)
-	}
-	o := &slog.HandlerOptions{Level: l}
-	switch format {
-	case "text":
-		return slog.New(slog.NewTextHandler(w, o)), nil
-	case "json":
-		return slog.New(slog.NewJSONHandler(w, o)), nil
-	}
-	return nil, exitcode.Usagef("log-format: %q is neither text nor json", format)
-}
-
-// newBufferedLogger returns a logger that buffers the lines about requests and writes them in batches.
-func newBufferedLogger(lines *loglines.Lines, format, level string) (*slog.Logger, error) {
-	log, err := newLogger(lines, format, level)
-	if err != nil {
-		return nil, err
-	}
-	return slog.New(lines.FlushingHandler(log.Handler(), api.RequestLine)), nil
+	return append([]string{"serve"}, args...)
 }

@@ -1,6 +1,11 @@
 package main
 
 import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -113,4 +118,35 @@ func writeServiceSecret(cmd *cobra.Command, path, secret string, force bool) err
 		return err
 	}
 	return writeSecretFile(secretOwner(cmd, path), path, secret, force)
+}
+
+// writeSecretFile writes a secret to a file that only its owner can read. The zero owner stands for this user. With force
+// it replaces an existing file, which stays as it is until the new one is complete.
+func writeSecretFile(owner datadir.Owner, path, secret string, force bool) (err error) {
+	name := path
+	if force {
+		if path, err = resolveSymlinkTarget(path); err != nil {
+			return err
+		}
+		name = filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text())
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s already exists and may contain a cluster secret: choose another file. If no cluster or backup needs that secret, overwrite it with --force", path)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(f, secret+"\n")
+	if err == nil {
+		err = owner.GiveOpenFile(f)
+	}
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err == nil && force {
+		err = os.Rename(name, path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(name))
+	}
+	return nil
 }

@@ -151,8 +151,6 @@ func keyPeriodToDays(cmd *cobra.Command, value string) (string, error) {
 	return "0", nil
 }
 
-func isNever(period string) bool { return strings.EqualFold(strings.TrimSpace(period), "never") }
-
 // addSpellings makes the subcommands of a command accept their other forms. `path` is its path with a final space, and
 // empty for the root. It must wrap the commands last, so that all other wrappers see the translation.
 func addSpellings(parent *cobra.Command, path string) {
@@ -236,14 +234,6 @@ func recorded(cmd *cobra.Command, name string) []string {
 		}
 	}
 	return nil
-}
-
-// addHiddenUndoFlag adds --undo to a command whose reversal the help shows as a command of its own.
-func addHiddenUndoFlag(cmd *cobra.Command) *bool {
-	undo := cmd.Flags().Bool("undo", false, "")
-	cmd.Flags().Lookup("undo").Hidden = true
-	ignoreEnvironment(cmd.Flags(), "undo")
-	return undo
 }
 
 // translate sets the command's own flags from the other forms, and returns its operands.

@@ -33,3 +33,12 @@ func followSymlinks(name string) (string, error) {
 	}
 	return "", fmt.Errorf("%s: too many levels of symbolic links", name)
 }
+
+// resolveSymlinkTarget returns the file that path leads to through symbolic links. It rejects a device or a pipe, which
+// must be neither replaced nor deleted.
+func resolveSymlinkTarget(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return "", fmt.Errorf("%s is not a regular file", path)
+	}
+	return followSymlinks(path)
+}

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"ringbin/cluster"
+	"ringbin/cmd/internal/exitcode"
+)
+
+func adminCommand() *cobra.Command {
+	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
+	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."
+	return groupCommand("admin", "Manage operator tokens, abuse reports and takedowns", token, paymentTokenCommand(), adminRemoveCommand(), adminReportsCommand())
+}
+
+// tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
+func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
+	var o clientOptions
+	var file string
+	cmd := &cobra.Command{
+		Use: "token", Short: short, Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if o.cmd = cmd; o.secret+o.secretFile == "" && !cmd.Flags().Changed("config") {
+				if err := o.usePackagedNode(packagedConfig); err != nil {
+					return err
+				}
+			}
+			if err := o.useContainerSecret(); err != nil {
+				return err
+			}
+			if o.secret+o.secretFile == "" {
+				return exitcode.Usagef("cluster-secret-file: required")
+			}
+			trust, err := o.loadTrust()
+			if err != nil {
+				return err
+			}
+			t := of(trust)
+			if file != "" {
+				return writeTokenFile(cmd, file, t)
+			}
+			return printResult(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
+		},
+	}
+	addSecretOption(cmd.Flags(), &o.secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
+	cmd.Flags().StringVar(&o.secretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
+	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
+	ignoreEnvironment(cmd.Flags(), "file")
+	return cmd
+}
+
+func writeTokenFile(cmd *cobra.Command, file, token string) error {
+	if _, err := os.Lstat(file); err == nil {
+		return fmt.Errorf("%s already exists: choose another file, or remove it if it holds an old token", file)
+	}
+	return writeServiceSecret(cmd, file, token, false)
+}
