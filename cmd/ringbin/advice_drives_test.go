@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -133,7 +132,7 @@ var driveAdviceCases = []adviceCase{
 		},
 		follow: func(o *operator) {
 			command := o.quoted("drive reclaim", "PATH", o.DrivePath(0, 0))
-			if out, err := o.try(command...); !errors.Is(err, errNotSure) {
+			if out, err := o.try(command...); !asksForYes(err) {
 				o.t.Fatalf("the command does not ask for --yes: %v\n%s", err, out)
 			}
 			o.cli(append(command, "--yes")...)

@@ -160,7 +160,7 @@ var memberAdviceCases = []adviceCase{
 			o.told("stop a survivor")
 			o.Stop(0)
 			command := o.quoted("cluster recover", "DIR", o.DataDir(0))
-			if out, err := o.try(command...); !errors.Is(err, errNotSure) || !strings.Contains(out, "lost        0 blobs") {
+			if out, err := o.try(command...); !asksForYes(err) || !strings.Contains(out, "lost        0 blobs") {
 				o.t.Fatalf("the recovery does not show its effect and ask for --yes: %v\n%s", err, out)
 			}
 			o.cli(append(command, "--yes")...)

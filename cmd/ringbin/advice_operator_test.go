@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
@@ -129,7 +130,7 @@ func (o *operator) cli(args ...string) string {
 func (o *operator) doctor(admin string) []health.Finding {
 	o.t.Helper()
 	out, err := o.try("doctor", "--output=json", "--admin-url=http://"+admin) // it fails if there are findings
-	var all []examined
+	var all []diagnosisJSON
 	if json.Unmarshal([]byte(out), &all) != nil || len(all) != 1 {
 		o.t.Fatalf("ringbin doctor: %v\n%s", err, out)
 	}
@@ -316,4 +317,9 @@ func (o *operator) checkContent() {
 			}
 		}
 	}
+}
+
+// asksForYes reports whether a command has only shown what it would do.
+func asksForYes(err error) bool {
+	return exitcode.ForError(err) == exitcode.Usage && strings.Contains(err.Error(), "nothing was changed: run the command again with --yes")
 }

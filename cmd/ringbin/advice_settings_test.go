@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/exec"
 	"strings"
@@ -132,8 +133,12 @@ var settingAdviceCases = []adviceCase{
 		provoke: func(o *operator) { o.requestThroughProxy("http") },
 		follow: func(o *operator) {
 			o.told("add it to --trusted-proxies and restart the node")
-			proxies, err := parsePrefixes(strings.Split(o.detail("--trusted-proxies "), ","))
-			o.must(err)
+			var proxies []netip.Prefix
+			for text := range strings.SplitSeq(o.detail("--trusted-proxies "), ",") {
+				prefix, err := netip.ParsePrefix(text)
+				o.must(err)
+				proxies = append(proxies, prefix)
+			}
 			o.restartWith(0, func(c *node.Config) { c.TrustedProxies = proxies })
 			o.checkProxyWorks("http")
 		},

@@ -131,8 +131,8 @@ func (r *objectRig) unreadable() (keys []string) {
 func (r *objectRig) wantLost(state string, want []string) {
 	r.t.Helper()
 	code, out, problems := r.run("cluster", "lost", "--output=json")
-	var items []lostItem
-	if err := json.Unmarshal([]byte(out), &items); err != nil || code != map[string]int{stateLost: exitcode.Failed, stateUnknown: exitcode.Unavailable}[state] {
+	var items []lostJSON
+	if err := json.Unmarshal([]byte(out), &items); err != nil || code != map[string]int{"lost": exitcode.Failed, "unknown": exitcode.Unavailable}[state] {
 		r.t.Fatalf("exit code %d: %v\n%s%s", code, err, out, problems)
 	}
 	var got []string
@@ -153,7 +153,7 @@ func (r *objectRig) refill(args ...string) (refilled int, left map[string]backup
 	r.t.Helper()
 	code, out, problems := r.run(append([]string{"backup", "refill", "--output=json"}, args...)...)
 	var report struct {
-		Lost     []lostItem `json:"lost"`
+		Lost     []lostJSON `json:"lost"`
 		Refilled int        `json:"refilled_blobs"`
 	}
 	if err := json.Unmarshal([]byte(out), &report); err != nil || (code == 0) != (len(report.Lost) == 0) {
@@ -198,11 +198,11 @@ func TestSingleNodeRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a
 	r.must("settings", "set", "free_quota_bytes=1") // a refill needs neither quota nor balance
 
 	r.PullDrive(0, 0)
-	r.wantLost(stateLost, slices.Concat(newer, older))
+	r.wantLost("lost", slices.Concat(newer, older))
 	r.ReturnDrive(0, 0)
 	r.wantLost("", nil)
 	r.PullDrive(0, 0)
-	r.wantLost(stateLost, slices.Concat(newer, older))
+	r.wantLost("lost", slices.Concat(newer, older))
 	r.waitHealthLost(true)
 
 	r.FillDrive(0, 1)
@@ -219,7 +219,7 @@ func TestSingleNodeRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a
 			t.Errorf("%d blobs were refilled, want %d; left: %v", refilled, want, left)
 		}
 	}
-	r.wantLost(stateLost, newer)
+	r.wantLost("lost", newer)
 	if got := r.unreadable(); !slices.Equal(got, newer) {
 		t.Errorf("unreadable: %q, want %q", got, newer)
 	}
@@ -244,10 +244,10 @@ func TestClusterRecoversFromBackup(t *testing.T) { //nolint:paralleltest // a wh
 		r.ReplaceDrive(i, 1)
 	}
 	r.Restart(1)
-	r.wantLost(stateUnknown, large)
+	r.wantLost("unknown", large)
 	r.Restart(2)
 	r.WaitReady()
-	r.wantLost(stateLost, large)
+	r.wantLost("lost", large)
 	r.waitHealthLost(true)
 
 	for i := range 3 {
@@ -288,7 +288,7 @@ func TestLostListHasManyPages(t *testing.T) { //nolint:paralleltest // a whole c
 	}
 	r.must("backup", "create", dir)
 	r.PullDrive(0, len(r.BlobsOnDrive(0, 1)))
-	r.wantLost(stateLost, slices.Sorted(maps.Keys(r.objects)))
+	r.wantLost("lost", slices.Sorted(maps.Keys(r.objects)))
 	r.waitHealthLost(true)
 	_, table, _ := r.run("cluster", "lost")
 	lines := strings.Split(strings.TrimSpace(table), "\n")

@@ -5,35 +5,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"strconv"
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"ringbin/cmd/ringbin/internal/pty"
 )
-
-// terminal returns both ends of a new pseudoterminal.
-func terminal(t *testing.T) (person, program *os.File) {
-	t.Helper()
-	person, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Skip(err)
-	}
-	fd := int(person.Fd())
-	if err := unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0); err != nil {
-		t.Fatal(err)
-	}
-	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if program, err = os.OpenFile("/dev/pts/"+strconv.Itoa(number), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _, _ = program.Close(), person.Close() })
-	return person, program
-}
 
 // TestRemoveAsks checks that the command asks a person before it removes a live
 // member or one with shards, and that a script needs --yes.
@@ -75,7 +51,7 @@ func TestRemoveAsks(t *testing.T) {
 			var out, questions bytes.Buffer
 			s := streams{in: strings.NewReader(""), out: &out, err: &questions}
 			if c.terminal {
-				person, program := terminal(t)
+				person, program := pty.Open(t)
 				if _, err := io.WriteString(person, c.types); err != nil {
 					t.Fatal(err)
 				}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/json"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -42,6 +44,31 @@ func TestFirstChoiceOfPorts(t *testing.T) {
 	for last, want := range map[int]int{8080: 8080, 8180: 8080, 7000: 7000, 9000: 9000, 40_080: 40_080} {
 		if got := candidateBasePorts(last)[0]; got != want {
 			t.Errorf("after a run at %d: %d, not %d", last, got, want)
+		}
+	}
+}
+
+func TestDevOrderNeedsItsToken(t *testing.T) {
+	t.Parallel()
+	for sent, want := range map[string]bool{"token": true, "": false, "toke": false, "tokens": false, "Token": false} {
+		sender, receiver := net.Pipe()
+		orders := make(chan devOrder)
+		go func() {
+			handleControlConn(t.Context(), receiver, "token", orders)
+			close(orders)
+		}()
+		if err := json.NewEncoder(sender).Encode(devOrder{Token: sent}); err != nil {
+			t.Fatal(err)
+		}
+		_ = sender.Close()
+
+		accepted := false
+		for o := range orders {
+			accepted = true
+			o.done <- devResult{}
+		}
+		if accepted != want {
+			t.Errorf("%q: accepted is %t", sent, accepted)
 		}
 	}
 }

@@ -69,14 +69,14 @@ func (r extendRig) setPrice(cents string) {
 // wantExtended checks that every upload was extended by 30 days, and paid for, exactly n times.
 func (r extendRig) wantExtended(n int) {
 	r.t.Helper()
-	var files []metadata
+	var files []contentJSON
 	listed := ringbin(r.t, "", "ls", "--by-expiry", "--output=json", r.key, r.url)
 	if err := json.Unmarshal([]byte(listed), &files); err != nil || len(files) != 13 {
 		r.t.Fatal(files, err)
 	}
 	for i, m := range files {
 		months := 1 + max(i-1, 0)/4 + n
-		if kept := m.Expires.Sub(m.Uploaded); kept != time.Duration(months)*monthDays*24*time.Hour {
+		if kept := m.Expires.Sub(m.Uploaded); kept != time.Duration(months)*daysPerMonth*24*time.Hour {
 			r.t.Errorf("%s is kept for %s, want %d months", m.Filename, kept, months)
 		}
 	}
@@ -165,13 +165,13 @@ func TestExtendRescuesAndRenews(t *testing.T) {
 	same(t, "the list for scripts", r.run(exitcode.OK, "ls"), plain)
 	r.wantExtended(0)
 
-	r.run(exitcode.OK, "put", "--name=large", fileSet{"file": strings.Repeat("x", largeFile)}.write(t))
+	r.run(exitcode.OK, "put", "--name=large", fileSet{"file": strings.Repeat("x", serialTransferBytes)}.write(t))
 	r.setPrice("1000000")
 	balance := r.run(exitcode.OK, "balance")
 	r.says(r.run(exitcode.Refused, "extend", ".", "--days=3600", "--yes"), "nothing was extended")
 	same(t, "the balance", r.run(exitcode.OK, "balance"), balance)
 
-	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
+	r.cluster.SetClock(0, daysPerMonth*24*time.Hour+10*time.Minute)
 	r.setPrice("3")
 	for _, what := range []string{"photos/twin", storage.SumCID([]byte(strings.Repeat("30", 100))).String()} {
 		r.says(r.run(exitcode.NotFound, "get", what), "has expired", "ringbin extend "+what)
@@ -202,7 +202,7 @@ func TestPutAndRmKnowOfRenewals(t *testing.T) {
 	r.run(exitcode.OK, "put", large.write(t))
 	r.run(exitcode.OK, "extend", "photos/30/a", "photos/30/b", "photos/30/c", "--renew=on", "--days=3600", "--yes")
 	r.cluster.Configure(`{"price_cents_per_gib_month":1000000,"clock_proof_seconds":1}`)
-	r.cluster.SetClock(0, monthDays*24*time.Hour+10*time.Minute)
+	r.cluster.SetClock(0, daysPerMonth*24*time.Hour+10*time.Minute)
 	list := func() string { return r.run(exitcode.OK, "ls", "--by-expiry", "photos/30") }
 	r.cluster.WaitFor("unpaid renewals", func() bool { return strings.Count(list(), "expired;") == 7 })
 	same(t, "unpaid renewals", strings.Count(list(), "renews after a deposit"), 3)

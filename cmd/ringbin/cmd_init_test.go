@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,7 +19,17 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
+	"ringbin/testcluster/testenv"
 )
+
+func localConfig(t *testing.T, name string, secret []byte) node.Config {
+	t.Helper()
+	return node.Config{
+		DataDir: t.TempDir(), Name: name, Secret: secret, FreeFloorBytes: -1, CacheBytes: 1 << 20,
+		HTTP: "127.0.0.1:0", RPC: "127.0.0.1:0", Gossip: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler),
+		RaftMultiplier: testenv.RaftMultiplierFor(1),
+	}
+}
 
 // losesFirstSuccess is a transport that drops the first successful response.
 type losesFirstSuccess struct{ lost bool }
@@ -40,7 +50,7 @@ func TestInitSurvivesALostResponse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = closeNode(n, faultDrain) }()
+	defer func() { _ = n.Close(t.Context()) }()
 	var out bytes.Buffer
 	var transport losesFirstSuccess
 	url := "http://" + n.Addresses().HTTP
@@ -49,7 +59,7 @@ func TestInitSurvivesALostResponse(t *testing.T) {
 	if err := root.ExecuteContext(withTransport(t.Context(), &transport)); err != nil || !transport.lost {
 		t.Fatalf("init: %v; a response was lost: %t", err, transport.lost)
 	}
-	var r initResult
+	var r initJSON
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil || r.URL != url {
 		t.Fatalf("%v: %s", err, &out)
 	}
@@ -58,35 +68,6 @@ func TestInitSurvivesALostResponse(t *testing.T) {
 	}
 	if _, secret, err := n.Service().Accounts.Key(t.Context(), r.AccessKey); err != nil || secret != r.Secret {
 		t.Errorf("the printed S3 key does not work: %v", err)
-	}
-}
-
-func TestInitFindsThePackagedNode(t *testing.T) {
-	t.Parallel()
-	packaged := filepath.Join(t.TempDir(), "ringbin.toml")
-	if err := os.WriteFile(packaged, readSource(t, "cmd/ringbin/package/ringbin.toml"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, c := range []struct{ args, secretFile, url string }{
-		{"", "/etc/ringbin/cluster.secret", "http://127.0.0.1:8083"},
-		{"--url http://localhost:9000", "/etc/ringbin/cluster.secret", "http://localhost:9000"},
-		{"--url https://other.example", "", "https://other.example"},
-		{"--admin-token t", "", "http://127.0.0.1:8080"},
-	} {
-		cmd := &cobra.Command{Use: "try"}
-		o := addOperatorFlags(cmd)
-		testRoot().AddCommand(cmd)
-		if err := cmd.ParseFlags(strings.Fields(c.args)); err != nil {
-			t.Fatal(err)
-		}
-		err := findLocalSecret(o, packaged, new(string)) // it also fails if ringbin is installed on this machine
-		if o.secretFile != c.secretFile || o.urls[0] != c.url {
-			t.Errorf("%q uses %q for %s: %v", c.args, o.secretFile, o.urls, err)
-		}
-	}
-	denied := adviseSudo(&fs.PathError{Op: "open", Path: "/etc/ringbin/cluster.secret", Err: fs.ErrPermission})
-	if denied == nil || !strings.Contains(denied.Error(), "sudo ringbin init") {
-		t.Errorf("an unreadable secret is reported as %v", denied)
 	}
 }
 
@@ -103,8 +84,9 @@ func TestOperatorCommandsFindThePackagedNode(t *testing.T) {
 		if err := cmd.ParseFlags(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
-		token, err := o.packagedOperatorToken(packaged)
-		if !errors.Is(err, want) || *name != "" || err == nil && (token == "" || o.urls[0] != "http://"+defaultAdmin) {
+		cmd.SetContext(withPackagedConfig(t.Context(), packaged))
+		c, err := o.operatorClient()
+		if !errors.Is(err, want) || *name != "" || err == nil && (c.Key == "" || o.urls[0] != "http://"+defaultAdmin) {
 			t.Errorf("%q uses %s, with the name %q: %v", args, o.urls, *name, err)
 		}
 	}

@@ -32,7 +32,7 @@ func TestPutChoosesRetentionByPrice(t *testing.T) {
 		mux.HandleFunc("POST /api/content", func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			asked <- r.Header.Get("X-Retention-Days") + " days, limit " + r.URL.Query().Get("max_cost_cents")
-			_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String()})
+			_ = json.NewEncoder(w).Encode(uploadJSON{CID: storage.SumCID(body).String()})
 		})
 		server := httptest.NewServer(mux)
 		t.Cleanup(server.Close)

@@ -22,6 +22,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
+	"ringbin/node/optionfile"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -194,7 +195,7 @@ func TestServeAsAService(t *testing.T) {
 		}
 	}
 
-	packaged := datadir.Identity{Format: datadir.FormatLeveled, Node: "n", SecretMarks: fingerprints("", filepath.Join(dir, datadir.SecretFile))}
+	packaged := datadir.Identity{Format: datadir.FormatLeveled, Node: "n", SecretMarks: marksOfSecret(t, "", filepath.Join(dir, datadir.SecretFile))}
 	data = t.TempDir()
 	if err := datadir.WriteIdentity(vfs.Default, data, packaged); err != nil {
 		t.Fatal(err)
@@ -205,7 +206,7 @@ func TestServeAsAService(t *testing.T) {
 
 	data = t.TempDir()
 	start("RINGBIN_CLUSTER_SECRET="+own, "READY=1")
-	wait.For(t, time.Minute, "the configured secret", func() bool { return slices.Equal(datadir.PeekIdentity(data).SecretMarks, fingerprints(own, "")) })
+	wait.For(t, time.Minute, "the configured secret", func() bool { return slices.Equal(datadir.PeekIdentity(data).SecretMarks, marksOfSecret(t, own, "")) })
 }
 
 // listenAsSystemd returns a socket for notifications, and a function that checks how the next one begins.
@@ -252,4 +253,14 @@ func TestStandbyAsAService(t *testing.T) {
 
 	start("RINGBIN_ADMIN_TOKEN=token")
 	wantMessage("READY=1")
+}
+
+// marksOfSecret returns what a node that uses a secret, or the one in a file, writes into its identity.
+func marksOfSecret(t *testing.T, secret, file string) []string {
+	t.Helper()
+	trust, err := optionfile.LoadClusterSecret([]byte(secret), file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return trust.Fingerprints()
 }

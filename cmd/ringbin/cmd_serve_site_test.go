@@ -14,7 +14,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
-	"ringbin/node/standby"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
@@ -116,16 +115,4 @@ func TestWhichSiteServes(t *testing.T) { //nolint:paralleltest // whole nodes
 	a.serveUntil(replaced, other(c))()
 	a.serveUntil(serving)()
 	a.serveUntil(serving, other(b))
-}
-
-func TestSuccessorOfACancelledHandover(t *testing.T) {
-	t.Parallel()
-	id := datadir.Identity{HandedOverTo: "b", HandedOverUntil: 20}
-	for found, want := range map[standby.Survey]bool{
-		{Successor: "b", Began: 21}: true,
-		{Successor: "b", Began: 22}: false,
-		{Successor: "c", Began: 18}: false,
-	} {
-		same(t, fmt.Sprintf("%+v", found), isFromHandover(found, id), want)
-	}
 }

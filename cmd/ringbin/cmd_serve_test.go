@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"os"
 	"runtime/pprof"
 	"strings"
 	"sync/atomic"
@@ -18,11 +19,13 @@ import (
 	"ringbin/cluster"
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/node/service/accounts"
+	"ringbin/node/standby"
 	"ringbin/testcluster/testenv"
 )
 
-func localConfig(t *testing.T, name string, secret []byte) node.Config {
+func loopbackConfig(t *testing.T, name string, secret []byte) node.Config {
 	t.Helper()
 	return node.Config{
 		DataDir: t.TempDir(), Name: name, Secret: secret, FreeFloorBytes: -1, CacheBytes: 1 << 20,
@@ -56,7 +59,7 @@ func TestServeExitsAfterADiskErrorInAPeersUpload(t *testing.T) {
 func meetDiskError(t *testing.T, fails string, size int) {
 	t.Helper()
 	secret := []byte(cluster.NewSecret())
-	founder := localConfig(t, "first", secret)
+	founder := loopbackConfig(t, "first", secret)
 	founder.RaftMultiplier = testenv.RaftMultiplierFor(2)
 	first, err := node.Open(t.Context(), founder, api.New)
 	if err != nil {
@@ -74,7 +77,7 @@ func meetDiskError(t *testing.T, fails string, size int) {
 		t.Fatal(err)
 	}
 	var broken, failed atomic.Bool
-	cfg := localConfig(t, "second", secret)
+	cfg := loopbackConfig(t, "second", secret)
 	cfg.RaftMultiplier = founder.RaftMultiplier
 	cfg.Join = []string{first.Addresses().RPC}
 	cfg.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -157,6 +160,53 @@ func TestQuotedSecretGetsAWarning(t *testing.T) {
 		warnOfQuotedSecrets(&node.Config{Logger: slog.New(slog.NewTextHandler(&log, nil)), Init: node.InitConfig{Secret: secret}})
 		if strings.Contains(log.String(), "init-secret") != want || strings.Contains(log.String(), "horse") {
 			t.Errorf("%s: %q", secret, log.String())
+		}
+	}
+}
+
+func TestSuccessorOfACancelledHandover(t *testing.T) {
+	t.Parallel()
+	id := datadir.Identity{HandedOverTo: "b", HandedOverUntil: 20}
+	for found, want := range map[standby.Survey]bool{
+		{Successor: "b", Began: 21}: true,
+		{Successor: "b", Began: 22}: false,
+		{Successor: "c", Began: 18}: false,
+	} {
+		if got := isFromHandover(found, id); got != want {
+			t.Errorf("%+v: got %t", found, got)
+		}
+	}
+}
+
+func TestRoleWithAnotherSite(t *testing.T) {
+	t.Parallel()
+	joins := node.Config{Join: []string{"a.example"}}
+	for i, c := range []struct {
+		format  int
+		cfg     node.Config
+		standby bool
+	}{
+		{0, node.Config{}, true},
+		{0, joins, false},
+		{0, node.Config{BootstrapExpect: 1}, false},
+		{datadir.FormatLeveled, node.Config{}, false},
+		{datadir.FormatStandby, joins, true},
+	} {
+		if startsAsStandby(datadir.Identity{Format: c.format}, c.cfg) != c.standby {
+			t.Errorf("case %d: want standby = %v", i, c.standby)
+		}
+	}
+}
+
+func TestBannerAdmitsAnOpenVolume(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for mode, want := range map[os.FileMode]string{0o700: "this user only", 0o777: "open to other users"} {
+		if err := os.Chmod(dir, mode); err != nil {
+			t.Fatal(err)
+		}
+		if got := describeAccess(dir); !strings.Contains(got, want) {
+			t.Errorf("%q is not in %q", want, got)
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"ringbin/cmd/ringbin/internal/pty"
 )
 
 func TestShorterGracePeriodAsks(t *testing.T) {
@@ -48,7 +50,7 @@ func TestShorterGracePeriodAsks(t *testing.T) {
 			var said bytes.Buffer
 			s := streams{in: strings.NewReader("y\n"), out: io.Discard, err: &said}
 			if c.types != "" {
-				person, program := terminal(t)
+				person, program := pty.Open(t)
 				if _, err := io.WriteString(person, c.types); err != nil {
 					t.Fatal(err)
 				}

@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ringbin/cmd/ringbin/internal/pty"
 )
 
 func TestSettingsHaveUnitsOnTerminal(t *testing.T) {
@@ -24,7 +26,7 @@ func TestSettingsHaveUnitsOnTerminal(t *testing.T) {
 	for args, want := range map[string]string{
 		"quota_bytes": "25.2GiB (27055317401 bytes)", "s3": "s3.upload_days  14d", "--changed": "s3.upload_days  14d  default: 7d", "newer": "1",
 	} {
-		person, program := terminal(t)
+		person, program := pty.Open(t)
 		root := newRootCommand(streams{in: strings.NewReader(""), out: program, err: io.Discard})
 		root.SetArgs([]string{"settings", "get", "--admin-token", "x", "--url", server.URL, args})
 		if err := root.ExecuteContext(t.Context()); err != nil {
@@ -32,15 +34,6 @@ func TestSettingsHaveUnitsOnTerminal(t *testing.T) {
 		}
 		if got, err := bufio.NewReader(person).ReadString('\n'); err != nil || strings.TrimSpace(got) != want {
 			t.Errorf("%s: %q, %v; want %q", args, got, err, want)
-		}
-	}
-}
-
-func TestEmptySchemeIsNotOff(t *testing.T) {
-	t.Parallel()
-	for _, text := range []string{"", " ", `""`} {
-		if value, err := settingToJSON(codingSetting, text); err == nil {
-			t.Errorf("%q became %s", text, value)
 		}
 	}
 }
@@ -75,7 +68,7 @@ func TestChangeOfSchemeAsks(t *testing.T) {
 			var said bytes.Buffer
 			s := streams{in: strings.NewReader("y\n"), out: io.Discard, err: &said}
 			if c.terminal {
-				person, program := terminal(t)
+				person, program := pty.Open(t)
 				if _, err := io.WriteString(person, c.types); err != nil {
 					t.Fatal(err)
 				}

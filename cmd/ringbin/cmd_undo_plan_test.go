@@ -148,7 +148,7 @@ func TestUndoCommandNamesAndChoosesItems(t *testing.T) {
 	h.must("s3", "PUT /site", "")
 	h.must("s3", "PUT /site?policy", `{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::site/www/*"}}`)
 	names := []string{"www/salaries.csv"}
-	for i := range itemsInPlan + 2 {
+	for i := range namesInPlan + 2 {
 		names = append(names, fmt.Sprintf("a/%02d", i))
 	}
 	for _, name := range names {

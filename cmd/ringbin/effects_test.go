@@ -40,7 +40,7 @@ func newEffectsRig(t *testing.T) *effectsRig {
 	foreign := ringbin(t, "of another user", "paste")
 	t.Setenv("RINGBIN_KEY", ringbin(t, "", "key", "create", "--account="+account, "--name=files"))
 	t.Setenv("RINGBIN_PASTE_KEY", ringbin(t, "", "key", "create", "--account="+account, "--name=pastes", "--api=paste69"))
-	var paste pasted
+	var paste pasteJSON
 	if err := json.Unmarshal([]byte(ringbin(t, "a paste", "paste", "--output=json")), &paste); err != nil {
 		t.Fatal(err)
 	}

@@ -68,7 +68,7 @@ func readTree(t *testing.T, dir string) fileSet {
 
 // someFiles returns n files: empty ones, ones that their CID contains, equal ones, and odd names.
 func someFiles(n int) fileSet {
-	files := fileSet{"empty/": "", "-": "a dash", ".hidden": "", "a b/100% ä+#?&=;.txt": "odd", "line\nbreak\\": "odder", "large": strings.Repeat("x", largeFile)}
+	files := fileSet{"empty/": "", "-": "a dash", ".hidden": "", "a b/100% ä+#?&=;.txt": "odd", "line\nbreak\\": "odder", "large": strings.Repeat("x", serialTransferBytes)}
 	for i := 0; len(files) < n; i++ {
 		content := [...]string{"", fmt.Sprint(i), strings.Repeat("equal ", 20)}
 		name := fmt.Sprintf("%d/%d/file %d", i%7, i%31, i)
@@ -113,7 +113,7 @@ func roundTrip(t *testing.T, nodes, n int) {
 	if lines := strings.Count(timed("put", files.write(t)), "\n") + 1; lines != n {
 		t.Errorf("put prints %d lines for %d files", lines, n)
 	}
-	var listed []metadata
+	var listed []contentJSON
 	if err := json.Unmarshal([]byte(timed("ls", "--names", "--output=json")), &listed); err != nil || len(listed) != n {
 		t.Fatalf("ls lists %d of %d files: %v", len(listed), n, err)
 	}
@@ -155,9 +155,9 @@ func TestNamesStayInTheFolder(t *testing.T) {
 	if err := os.Symlink("../other", around+"/out/link"); err != nil {
 		t.Fatal(err)
 	}
-	var items []metadata
+	var items []contentJSON
 	for _, name := range []string{"d/../up", "d/" + around + "/whole", "d/link/through", "d/link/folder/", "d/.", "e/else", "d/good"} {
-		items = append(items, metadata{CID: storage.SumCID([]byte("text")).String(), Size: 4, Filename: name})
+		items = append(items, contentJSON{CID: storage.SumCID([]byte("text")).String(), Size: 4, Filename: name})
 	}
 	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/api/files" {
@@ -193,7 +193,7 @@ func uploadServer(t *testing.T, h http.HandlerFunc) (url string) {
 // acceptUpload answers an upload as a node does that knows no names.
 func acceptUpload(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String(), Filename: r.URL.Query().Get("filename")})
+	_ = json.NewEncoder(w).Encode(uploadJSON{CID: storage.SumCID(body).String(), Filename: r.URL.Query().Get("filename")})
 }
 
 // TestPutSendsSeveralAtATime uses a server that answers only once three uploads have arrived.
@@ -217,7 +217,7 @@ func TestPutSendsSeveralAtATime(t *testing.T) {
 // TestPutOfAGrowingFile appends to a file after it was hashed.
 func TestPutOfAGrowingFile(t *testing.T) {
 	t.Parallel()
-	text := strings.Repeat("a line\n", expectFrom)
+	text := strings.Repeat("a line\n", continueBytes)
 	file := fileSet{"log": text}.write(t) + "/log"
 	url := uploadServer(t, func(w http.ResponseWriter, r *http.Request) {
 		f, err := os.OpenFile(file, os.O_APPEND|os.O_WRONLY, 0)
@@ -277,7 +277,7 @@ func TestPutGivesANameOnce(t *testing.T) {
 		if name != "" && string(body) != "first" {
 			t.Errorf("%s takes the name %s", body, name)
 		}
-		_ = json.NewEncoder(w).Encode(stored{CID: storage.SumCID(body).String(), Filename: name})
+		_ = json.NewEncoder(w).Encode(uploadJSON{CID: storage.SumCID(body).String(), Filename: name})
 	})
 	for below, want := range map[string][2]int{"/a": {exitcode.OK, 3}, "": {exitcode.Usage, 2}} {
 		code, out, problems := failing("put", first+below, second+below, first+below, "--key=k", url)
@@ -300,29 +300,5 @@ func TestRemoveAPasteOnTwoHosts(t *testing.T) {
 	old := link()
 	if ringbin(t, "", "rm", old, link(), old); removed.Load() != 2 {
 		t.Errorf("%d removals, want one for each host", removed.Load())
-	}
-}
-
-func TestNameOf(t *testing.T) {
-	t.Parallel()
-	for arg, want := range map[string]string{
-		"a.txt": "a.txt", "./a//b/": "a/b", ".": "", "/": "", "/home/ann/photos/": "photos", "../up/a.txt": "a.txt", "..": "cmd", "a/../b": "b",
-	} {
-		if got := remoteName(arg); got != want {
-			t.Errorf("%q: got %q, want %q", arg, got, want)
-		}
-	}
-}
-
-// TestSpeedIsThatOfTheLine sends 1 MiB a second, after buffers have taken 4 MiB at once.
-func TestSpeedIsThatOfTheLine(t *testing.T) {
-	t.Parallel()
-	var s speedometer
-	var got []string
-	for second, mib := range []int64{4, 5, 6, 7, 0, 1, 3} { // with a retry on a faster line
-		got = append(got, s.speedAndETA(time.Unix(int64(second), 0), mib<<20, 11<<20))
-	}
-	if diff := cmp.Diff([]string{"", "", "1.0 MiB/s 5s", "1.0 MiB/s 4s", "", "", "2.0 MiB/s 4s"}, got); diff != "" {
-		t.Error(diff)
 	}
 }

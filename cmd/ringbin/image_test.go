@@ -9,8 +9,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/spf13/cobra"
-
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/storage"
 )
@@ -59,8 +57,8 @@ func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
 		if n == nil {
 			t.Fatalf("%+v: found no node", tt)
 		}
-		if n.option("http") != tt.http || isFlagTrue(n.serve, "auto-init") != tt.autoInit {
-			t.Errorf("%+v: http is %s, and auto-init is %s", tt, n.option("http"), n.option("auto-init"))
+		if flagText(n.serve, "http") != tt.http || isFlagTrue(n.serve, "auto-init") != tt.autoInit {
+			t.Errorf("%+v: http is %s, and auto-init is %s", tt, flagText(n.serve, "http"), flagText(n.serve, "auto-init"))
 		}
 	}
 }
@@ -92,7 +90,7 @@ func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
 		{"--admin=", "http://127.0.0.1:8083", false},
 		{"--tls-cert cert.pem", "http://127.0.0.1:8080", false},
 	} {
-		cmd := accountInviteCommand()
+		cmd := parsed(t, "account", "invite")
 		if err := cmd.Flags().Set("url", tt.urls); err != nil {
 			t.Fatal(err)
 		}
@@ -125,26 +123,13 @@ func TestImageHealthCheck(t *testing.T) {
 	}
 }
 
-func TestBannerAdmitsAnOpenVolume(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for mode, want := range map[os.FileMode]string{0o700: "this user only", 0o777: "open to other users"} {
-		if err := os.Chmod(dir, mode); err != nil {
-			t.Fatal(err)
-		}
-		contains(t, describeAccess(dir), want)
-	}
-}
-
 func TestImageExplainsHowToBeRoot(t *testing.T) {
 	t.Setenv(imageVolumeVariable, t.TempDir())
-	root, drive, add := &cobra.Command{Use: "ringbin"}, &cobra.Command{Use: "drive"}, driveAddCommand()
-	root.AddCommand(drive)
-	drive.AddCommand(add)
+	add := parsed(t, "drive", "add")
 
 	for kind, needsRoot := range map[storage.Kind]bool{storage.KindForbidden: true, storage.KindInvalid: false} {
 		cause := &storage.Error{Kind: kind, Text: "refused"}
-		got := explainRootInContainer(add, nil, cause)
+		got := explainError(add, nil, cause)
 		if strings.Contains(errorLine(got), "-u 0") != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
 			t.Errorf("%v became %q, with the exit code %d", kind, errorLine(got), exitcode.ForError(got))
 		}

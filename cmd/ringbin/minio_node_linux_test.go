@@ -31,10 +31,14 @@ func TestStartNeverRevivesARootPassword(t *testing.T) {
 	start("root", "first-password", true)
 	start("root", "second-password", true)
 	start("root", "first-password", false)
-	same(t, "the key that a refused start has found works", works("root", "second-password"), true)
+	if !works("root", "second-password") {
+		t.Error("the key that a refused start has found no longer works")
+	}
 
 	start("admin", "second-password", true)
-	same(t, "the former user works", works("root", "second-password"), false)
+	if works("root", "second-password") {
+		t.Error("the former user still works")
+	}
 	start("admin", "second-password", true)
 
 	if _, err := s.Accounts.RevokeKey(t.Context(), operator, account, "admin"); err != nil {

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"ringbin/cmd/ringbin/internal/pty"
 )
 
 // TestOnlyScriptsGetCodes checks the last line of a failed command on a terminal and in a pipe.
@@ -32,7 +34,7 @@ func TestOnlyScriptsGetCodes(t *testing.T) {
 		}))
 		t.Cleanup(server.Close)
 		var piped strings.Builder
-		person, program := terminal(t)
+		person, program := pty.Open(t)
 		for _, w := range []io.Writer{&piped, program} {
 			execute(t.Context(), streams{in: strings.NewReader(""), out: io.Discard, err: w}, []string{"account", "list", "--admin-token", "x", "--url", server.URL})
 		}

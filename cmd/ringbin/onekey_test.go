@@ -234,7 +234,7 @@ func logInAgain(r userRig) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(t, "login", all[0], storedLogin{"url": []any{r.base}, "key": second, "paste-key": pastes, "admin-token": r.token, replacedKeys: []any{r.key}})
+	same(t, "login", all[0], storedLogin{"url": []any{r.base}, "key": second, "paste-key": pastes, "admin-token": r.token, "replaced-keys": []any{r.key}})
 
 	if err := os.WriteFile(path, []byte("key = "+second), 0o600); err != nil {
 		t.Fatal(err)

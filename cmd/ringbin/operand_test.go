@@ -57,9 +57,9 @@ func TestRemoveRejectsPathsThatShrink(t *testing.T) {
 // TestNewerOfFileAndFolderIsDownloaded gets a folder in which two names are both a file and a folder.
 func TestNewerOfFileAndFolderIsDownloaded(t *testing.T) {
 	t.Parallel()
-	var items []metadata
+	var items []contentJSON
 	for i, name := range []string{"d/a", "d/a/new", "d/b/old", "d/b"} {
-		items = append(items, metadata{CID: storage.SumCID([]byte("text")).String(), Size: 4, Filename: name, Uploaded: time.Unix(int64(i), 0)})
+		items = append(items, contentJSON{CID: storage.SumCID([]byte("text")).String(), Size: 4, Filename: name, Uploaded: time.Unix(int64(i), 0)})
 	}
 	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/api/files" {
@@ -73,11 +73,4 @@ func TestNewerOfFileAndFolderIsDownloaded(t *testing.T) {
 	same(t, "exit code", code, exitcode.Refused)
 	contains(t, problems, "2 of 4 files failed")
 	same(t, "files", readTree(t, dir), fileSet{"a/new": "text", "b": "text"})
-}
-
-func TestCommonFolder(t *testing.T) {
-	t.Parallel()
-	for names, want := range map[string]string{"a/b/c a/b/d/e": "a/b", "a/b/c a/bb/c": "a", "a/b a": "", "a b": ""} {
-		same(t, names, commonFolder(strings.Fields(names)), want)
-	}
 }

@@ -123,10 +123,18 @@ func TestConfigCheckRejects(t *testing.T) {
 		if err := toml.Unmarshal([]byte(strings.ReplaceAll(lines, "DIR", dir)), &file); err != nil {
 			t.Fatal(err)
 		}
-		cmd := &cobra.Command{}
-		cmd.SetContext(t.Context())
-		if _, err := (configCheck{cmd: cmd, newRoot: newSilentRoot, file: file}).run(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", lines, err, want)
+		text, err := toml.Marshal(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		path := filepath.Join(dir, "ringbin.toml")
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		code, _, problems := failing("config", "check", path)
+		if (code == 0) != (want == "") || !strings.Contains(problems, want) {
+			t.Errorf("%s: got exit status %d and %q, want %q", lines, code, problems, want)
 		}
 	}
 }

@@ -161,7 +161,7 @@ func useOtherSpellings(r userRig) {
 	r.says("doctor --ready --url "+r.base, r.base+": ")
 
 	for period, want := range map[string]time.Duration{"--expires=3d": 3 * day, "--days=7": 7 * day, "--expires=90min": 90 * time.Minute} {
-		var info noteInfo
+		var info noteJSON
 		link := r.ok("text", "paste", "--burn", period)
 		if err := json.Unmarshal([]byte(r.ok("", "stat", link, "--output=json")), &info); err != nil {
 			t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/pty"
 )
 
 // hostileTexts are tried in this order, because some fields refuse control characters. All contain hostileMark.
@@ -23,7 +24,7 @@ const hostileMark = `\u202e`
 // onTerminal runs a command, and returns what both its output streams send to a terminal.
 func onTerminal(t *testing.T, args ...string) string {
 	t.Helper()
-	person, program := terminal(t)
+	person, program := pty.Open(t)
 	shown := make(chan []byte)
 	go func() {
 		text, _ := io.ReadAll(person) // ends with an error once the other side is closed
@@ -105,7 +106,7 @@ func TestUsersTextStaysText(t *testing.T) {
 		_, out, _ := failing(strings.Fields(line)...)
 		same(t, line+" in a pipe", out, want)
 	}
-	var shown storedPolicy
+	var shown policyJSON
 	if err := json.Unmarshal([]byte(onTerminal(t, "bucket", "policy", "files", "--output=json")), &shown); err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,9 @@ func TestEscapeControls(t *testing.T) {
 		"\u009b\u0085\x9b\xc2":     `\u009b\u0085\x9b\xc2`,
 		"\u202e\u2066\u061c\u2028": `\u202e\u2066\u061c\u2028`,
 	} {
-		same(t, want, string(escapeControls([]byte(text))), want)
+		if got := string(escapeControls([]byte(text))); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 
@@ -62,5 +64,8 @@ func TestStreamsAreEscapedAsAWhole(t *testing.T) {
 func TestCompletionsAreText(t *testing.T) {
 	t.Parallel()
 	found := []cobra.Completion{"plain", "typed\tbefore", "a\u202e@x\tuser_1", "user_1\ta\u202e@x"}
-	same(t, "completions", usableCompletions(found, []string{"typed"}), []cobra.Completion{"plain", "user_1\t" + `a\u202e@x`})
+	want := []cobra.Completion{"plain", "user_1\t" + `a\u202e@x`}
+	if got := usableCompletions(found, []string{"typed"}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringbin/cmd/ringbin/internal/transfer"
+	"ringbin/cmd/ringbin/internal/pty"
 )
 
 // A deletion or a charge needs --yes, or a person who agrees in a terminal.
@@ -15,9 +15,6 @@ func TestConfirmationTerms(t *testing.T) {
 	t.Parallel()
 	questions := map[string]func(cmd *cobra.Command, yes bool) error{
 		"confirm": func(cmd *cobra.Command, yes bool) error { return confirm(cmd, yes, "Delete?", "kept") },
-		"import": func(cmd *cobra.Command, yes bool) error {
-			return confirmImportDeletions(cmd, []transfer.BucketPlan{{Deletions: 1}}, yes)
-		},
 		"extend": func(cmd *cobra.Command, yes bool) error {
 			o := extendOptions{clientOptions: &clientOptions{cmd: cmd}, yes: &yes}
 			return o.confirmPlan(&extensionPlan{})
@@ -42,7 +39,7 @@ func TestConfirmationTerms(t *testing.T) {
 		for name, ask := range questions {
 			var in io.Reader = strings.NewReader(tt.typed)
 			if !tt.piped {
-				person, program := terminal(t)
+				person, program := pty.Open(t)
 				if _, err := io.Copy(person, in); err != nil {
 					t.Fatal(err)
 				}
