@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/storage"
@@ -225,7 +226,7 @@ func TestStatusAndRemoveDescribeCodedContent(t *testing.T) {
 		var out bytes.Buffer
 		root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: &out})
 		root.SetArgs([]string{"cluster", "remove", "n2", "--yes", "--url=http://" + o.Addr(0), "--admin-token=" + o.AdminToken()})
-		o.must(root.ExecuteContext(withTransport(t.Context(), o.Transport())))
+		o.must(root.ExecuteContext(cli.WithTransport(t.Context(), o.Transport())))
 		mustContain(out.String(), "store 1.0 MiB more", "its replicas take 4.0 MiB", "start a new one with --replace n2.\nremoved ")
 		o.checkContent()
 	})

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node"
 	"ringbin/node/health"
 	"ringbin/node/service/accounts"
@@ -112,7 +113,7 @@ func (o *operator) try(args ...string) (string, error) {
 		args = append(args, "--url=http://"+o.Addr(o.asked), "--admin-token="+o.AdminToken())
 	}
 	root.SetArgs(args)
-	err := root.ExecuteContext(withTransport(o.t.Context(), o.Transport()))
+	err := root.ExecuteContext(cli.WithTransport(o.t.Context(), o.Transport()))
 	return out.String(), err
 }
 

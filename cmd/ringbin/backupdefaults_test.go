@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/backup"
 )
 
@@ -50,10 +51,10 @@ func (m packagedMachine) run(line string, work func(*cobra.Command, []string) er
 	args := strings.Fields(m.expand(line))
 	if cmd, _, err := root.Find(args); err == nil && work != nil {
 		cmd.RunE = work
-		adaptToLocalNode(cmd)
+		cli.AdaptToLocalNode(cmd)
 	}
 	root.SetArgs(args)
-	return root.ExecuteContext(withPackagedConfig(m.t.Context(), m.expand("@/etc/ringbin.toml")))
+	return root.ExecuteContext(cli.WithPackagedConfig(m.t.Context(), m.expand("@/etc/ringbin.toml")))
 }
 
 const configWithBackup = `data-dir = "@/data"
@@ -93,7 +94,7 @@ func TestBackupCommandsDefaultToTheNode(t *testing.T) {
 		m.check(m.run(line, func(cmd *cobra.Command, args []string) error {
 			got = fmt.Sprint(args)
 			for _, option := range []string{"from-backup", "backup-key-file", "cluster-secret-file", "data-dir", "drive"} {
-				got = strings.TrimSpace(got + " " + flagText(cmd, option))
+				got = strings.TrimSpace(got + " " + cli.FlagText(cmd, option))
 			}
 			return nil
 		}))

@@ -17,6 +17,7 @@ import (
 
 	"ringbin/api"
 	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
 	"ringbin/testcluster/testenv"
@@ -56,7 +57,7 @@ func TestInitSurvivesALostResponse(t *testing.T) {
 	url := "http://" + n.Addresses().HTTP
 	root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: io.Discard})
 	root.SetArgs([]string{"init", "--url", url, "--admin-token", n.AdminToken(), "--output", "json"})
-	if err := root.ExecuteContext(withTransport(t.Context(), &transport)); err != nil || !transport.lost {
+	if err := root.ExecuteContext(cli.WithTransport(t.Context(), &transport)); err != nil || !transport.lost {
 		t.Fatalf("init: %v; a response was lost: %t", err, transport.lost)
 	}
 	var r initJSON
@@ -77,17 +78,17 @@ func TestOperatorCommandsFindThePackagedNode(t *testing.T) {
 	if err := os.WriteFile(packaged, fmt.Appendf(nil, "data-dir = 'd'\nname = 'a'\ncluster-secret = %q\n", cluster.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for args, want := range map[string]error{"": nil, "--url https://other.example": errNoSecret, "--config other.toml": errNoSecret} {
+	for args, want := range map[string]error{"": nil, "--url https://other.example": cli.ErrNoSecret, "--config other.toml": cli.ErrNoSecret} {
 		cmd := &cobra.Command{Use: "try"}
-		o, name := addOperatorFlags(cmd), cmd.Flags().String("name", "", "")
+		o, name := cli.AddOperatorFlags(cmd), cmd.Flags().String("name", "", "")
 		testRoot().AddCommand(cmd)
 		if err := cmd.ParseFlags(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
-		cmd.SetContext(withPackagedConfig(t.Context(), packaged))
-		c, err := o.operatorClient()
-		if !errors.Is(err, want) || *name != "" || err == nil && (c.Key == "" || o.urls[0] != "http://"+defaultAdmin) {
-			t.Errorf("%q uses %s, with the name %q: %v", args, o.urls, *name, err)
+		cmd.SetContext(cli.WithPackagedConfig(t.Context(), packaged))
+		c, err := o.OperatorClient()
+		if !errors.Is(err, want) || *name != "" || err == nil && (c.Key == "" || o.URLs[0] != "http://"+cli.DefaultAdmin) {
+			t.Errorf("%q uses %s, with the name %q: %v", args, o.URLs, *name, err)
 		}
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/datadir"
 	"ringbin/node/optionfile"
 	"ringbin/testcluster/testenv"
@@ -91,7 +92,7 @@ func (p *servedProcess) wait() int {
 	p.t.Helper()
 	select {
 	case <-p.exited:
-	case <-time.After(testenv.Scale(2 * closeWithin)):
+	case <-time.After(testenv.Scale(2 * cli.CloseWithin)):
 		p.t.Fatal("the process does not exit")
 	}
 	return p.cmd.ProcessState.ExitCode()

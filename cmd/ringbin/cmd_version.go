@@ -7,6 +7,8 @@ import (
 	"runtime"
 
 	"github.com/spf13/cobra"
+
+	"ringbin/cmd/ringbin/internal/cli"
 )
 
 // release is the version of this source code. Packages, archives and metrics get their version from
@@ -25,7 +27,7 @@ func versionCommand() *cobra.Command {
 				Go       string `json:"go"`
 				Platform string `json:"platform"`
 			}{programVersion(), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
-			return printResult(cmd, v, func(w io.Writer) {
+			return cli.PrintResult(cmd, v, func(w io.Writer) {
 				_, _ = fmt.Fprintf(w, "ringbin %s %s %s\n", v.Version, v.Go, v.Platform)
 			})
 		},

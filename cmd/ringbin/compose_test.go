@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v4"
+
+	"ringbin/cmd/ringbin/internal/cli"
 )
 
 // readSource returns a file by its path from the root of the repository.
@@ -75,8 +77,8 @@ func TestComposeLetsNodesStop(t *testing.T) {
 
 	for _, name := range []string{"n1", "n2", "n3"} {
 		text := file.Services[name].Grace
-		if grace, err := time.ParseDuration(text); err != nil || grace <= closeWithin {
-			t.Errorf("%s has %q to stop, and a node may take %s", name, text, closeWithin)
+		if grace, err := time.ParseDuration(text); err != nil || grace <= cli.CloseWithin {
+			t.Errorf("%s has %q to stop, and a node may take %s", name, text, cli.CloseWithin)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"ringbin/cmd/ringbin/internal/cli"
 )
 
 // parsed returns the command that args name, with its flags parsed. It does not
@@ -90,7 +92,7 @@ func TestApply(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			cmd := parsed(t, strings.Fields(c.args)...)
-			if err := applyEnvAndConfig(cmd, decode(t, c.file), environment(c.env)); err != nil {
+			if err := cli.ApplyEnvAndConfig(cmd, decode(t, c.file), environment(c.env)); err != nil {
 				t.Fatal(err)
 			}
 			got := map[string]string{}
@@ -109,11 +111,11 @@ func TestFileOptionOverridesSecretInEnvironment(t *testing.T) {
 	checked := 0
 	for queue := []*cobra.Command{parsed(t)}; len(queue) > 0; queue = append(queue[1:], queue[0].Commands()...) {
 		queue[0].Flags().VisitAll(func(secret *pflag.Flag) {
-			for _, file := range secret.Annotations[annotationSecret] {
+			for _, file := range secret.Annotations[cli.AnnotationSecret] {
 				cmd := parsed(t, append(strings.Fields(queue[0].CommandPath())[1:], "--"+file+"=file")...)
-				err := applyEnvAndConfig(cmd, nil, environment(map[string]string{envName(secret.Name): "text"}))
+				err := cli.ApplyEnvAndConfig(cmd, nil, environment(map[string]string{cli.EnvName(secret.Name): "text"}))
 				if checked++; err != nil || cmd.Flags().Changed(secret.Name) {
-					t.Errorf("%s: --%s does not override %s: %v", cmd.CommandPath(), file, envName(secret.Name), err)
+					t.Errorf("%s: --%s does not override %s: %v", cmd.CommandPath(), file, cli.EnvName(secret.Name), err)
 				}
 			}
 		})
@@ -145,7 +147,7 @@ func TestApplyRefuses(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			err := applyEnvAndConfig(parsed(t, strings.Fields(c.args)...), decode(t, c.file), environment(c.env))
+			err := cli.ApplyEnvAndConfig(parsed(t, strings.Fields(c.args)...), decode(t, c.file), environment(c.env))
 			if err == nil || !strings.HasPrefix(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
@@ -172,7 +174,7 @@ func TestApplyNode(t *testing.T) {
 		{"doctor", file + "admin = '[::]:9'", "admin-url", "[http://127.0.0.1:9]"},
 	} {
 		cmd, file := parsed(t, strings.Fields(c.args)...), decode(t, c.file)
-		if err := errors.Join(applyEnvAndConfig(cmd, file, environment(nil)), setDefaultURLFromNodeConfig(cmd, file)); err != nil {
+		if err := errors.Join(cli.ApplyEnvAndConfig(cmd, file, environment(nil)), cli.SetDefaultURLFromNodeConfig(cmd, file)); err != nil {
 			t.Fatal(err)
 		}
 		if got := cmd.Flags().Lookup(c.option).Value.String(); got != c.want {
@@ -185,7 +187,7 @@ func TestApplyNode(t *testing.T) {
 // their names alone.
 func TestOptionsOfRoot(t *testing.T) {
 	t.Parallel()
-	known := allOptionNames(parsed(t, "serve").Root())
+	known := cli.AllOptionNames(parsed(t, "serve").Root())
 	for _, name := range []string{"data-dir", "tls-cert", "nodes", "http-base-port", "key", "url", "days", "file", "undo", "amount-cents", "self"} {
 		if !known[name] {
 			t.Errorf("%q is not known", name)
@@ -216,15 +218,15 @@ func FuzzConfig(f *testing.F) {
 		for _, args := range []string{"serve", "put", "account deposit"} {
 			cmd := parsed(t, strings.Fields(args)...)
 			before := values(cmd)
-			if err := applyEnvAndConfig(cmd, maps.Clone(file), environment(nil)); err != nil {
-				if strings.TrimSpace(err.Error()) == "" || strings.Contains(errorLine(err), "\n") {
+			if err := cli.ApplyEnvAndConfig(cmd, maps.Clone(file), environment(nil)); err != nil {
+				if strings.TrimSpace(err.Error()) == "" || strings.Contains(cli.ErrorLine(err), "\n") {
 					t.Errorf("%q is not one line", err)
 				}
 				continue
 			}
-			known := allOptionNames(cmd.Root())
+			known := cli.AllOptionNames(cmd.Root())
 			for key := range file {
-				if !known[key] || slices.Contains(notInFile, key) {
+				if !known[key] || slices.Contains(cli.NotInFile, key) {
 					t.Errorf("%s: %q was taken", args, key)
 				}
 			}
@@ -240,7 +242,7 @@ func FuzzConfig(f *testing.F) {
 // values returns the current values of all options of a command.
 func values(cmd *cobra.Command) map[string]string {
 	all := map[string]string{}
-	for name := range ownOptionNames(cmd) {
+	for name := range cli.OwnOptionNames(cmd) {
 		if f := cmd.Flags().Lookup(name); f != nil {
 			all[name] = f.Value.String()
 		}
@@ -252,7 +254,7 @@ func values(cmd *cobra.Command) map[string]string {
 func TestMergeReadsTheFile(t *testing.T) {
 	t.Parallel()
 	cmd := parsed(t, "serve", "--config", filepath.Join(t.TempDir(), "missing.toml"))
-	if err := mergeOptions(cmd); err == nil || !strings.Contains(err.Error(), "missing.toml") {
+	if err := cli.MergeOptions(cmd); err == nil || !strings.Contains(err.Error(), "missing.toml") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"ringbin/cmd/internal/bench"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/meta"
 )
@@ -35,7 +36,7 @@ func addCommandGroup(root *cobra.Command, title string, commands ...*cobra.Comma
 
 // finishCommandTree adds help topics, examples and shell completion to the command tree. The manual
 // can then be generated from the tree and [exitcode.Table] alone. A generator finds each flag's
-// help heading in Annotations[annotationGroup].
+// help heading in Annotations[cli.AnnotationGroup].
 func finishCommandTree(root *cobra.Command) {
 	root.AddCommand(exitCodesTopic(), configurationTopic())
 	width := terminalWidth(root.OutOrStdout())
@@ -58,7 +59,7 @@ func finishCommandTree(root *cobra.Command) {
 }
 
 func addValidationAndCompletion(cmd *cobra.Command) {
-	normalizeFlagValues(cmd)
+	cli.NormalizeFlagValues(cmd)
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			return exitcode.Attach(exitcode.Usage, check(cmd, args))
@@ -93,14 +94,14 @@ func registerFlagCompletions(cmd *cobra.Command) {
 		switch {
 		case flagValues[f.Name] != nil:
 			values = cobra.FixedCompletions(flagValues[f.Name], cobra.ShellCompDirectiveNoFileComp)
-		case isFileFlag(f):
+		case cli.IsFileFlag(f):
 			return // the shell's own completion
-		case isDirectoryFlag(f):
+		case cli.IsDirectoryFlag(f):
 			values = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
-		completeFlag(cmd, f.Name, values)
+		cli.CompleteFlag(cmd, f.Name, values)
 	}
-	visitDeclaredFlags(cmd, complete)
+	cli.VisitDeclaredFlags(cmd, complete)
 	if cmd.ValidArgsFunction == nil && !strings.Contains(cmd.Use, "FILE") && !strings.Contains(cmd.Use, "DIR") {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
@@ -149,12 +150,12 @@ Numbers are decimal, without thousands separators. Sizes accept a unit: 64MiB is
 }
 
 // sharedGroups follow a command's own flags in the help, in this order.
-var sharedGroups = []string{groupBackupAccess, groupConnection}
+var sharedGroups = []string{cli.GroupBackupAccess, cli.GroupConnection}
 
 // terminalWidth returns the width of a terminal in characters. It returns 0, which means no line breaks, for
 // any other stream.
 func terminalWidth(stream any) int {
-	f := fileOf(stream)
+	f := cli.FileOf(stream)
 	if f == nil {
 		return 0
 	}
@@ -227,7 +228,7 @@ func printUsage(cmd *cobra.Command, width int) {
 		line("\nUse \"%s [command] --help\" for more information about a command.", cmd.CommandPath())
 	}
 	if !cmd.HasParent() {
-		line("%s", manualLocationHint())
+		line("%s", cli.ManualLocationHint())
 	}
 }
 
@@ -254,7 +255,7 @@ func flagUsages(all *pflag.FlagSet, width int) string {
 	groups := map[string]*pflag.FlagSet{}
 	all.VisitAll(func(f *pflag.Flag) {
 		title := "Other"
-		if named := f.Annotations[annotationGroup]; named != nil {
+		if named := f.Annotations[cli.AnnotationGroup]; named != nil {
 			title = named[0]
 		}
 		if groups[title] == nil {

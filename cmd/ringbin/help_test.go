@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/tools/txtar"
 
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/testcluster/testenv"
 )
 
@@ -90,7 +91,7 @@ func TestHelpGroups(t *testing.T) {
 	}
 	serve := parsed(t, "serve")
 	serve.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Annotations[annotationGroup] == nil && f.Name != "help" {
+		if f.Annotations[cli.AnnotationGroup] == nil && f.Name != "help" {
 			t.Errorf("--%s of serve is in no group", f.Name)
 		}
 	})

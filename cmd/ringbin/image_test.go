@@ -10,6 +10,7 @@ import (
 	"testing/fstest"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/storage"
 )
 
@@ -27,7 +28,7 @@ func processTable(mount, commandLine, environment string) fstest.MapFS {
 }
 
 func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
-	t.Setenv(imageVolumeVariable, t.TempDir())
+	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
 	config := filepath.Join(t.TempDir(), "ringbin.toml")
 	if err := os.WriteFile(config, []byte(`http = "127.0.0.1:9000"`), 0o600); err != nil {
 		t.Fatal(err)
@@ -37,46 +38,46 @@ func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
 		args, environment, http string
 		autoInit                bool
 	}{
-		{"serve --data-dir /data", "", defaultHTTP, false},
-		{"serve", "RINGBIN_INIT_ACCESS_KEY=admin RINGBIN_INIT_SECRET=password123", defaultHTTP, false},
-		{"serve --behind-tls --init-access-key admin", "", defaultHTTP, false},
-		{"serve --tls-cert cert.pem", "", defaultHTTP, false},
-		{"--auto-init", "", defaultHTTP, true},
-		{"--plain-http --auto-init=false", "", defaultHTTP, false},
-		{"--plain-http --join n2", "", defaultHTTP, false},
-		{"--plain-http --other-site http://b.example", "", defaultHTTP, false},
+		{"serve --data-dir /data", "", cli.DefaultHTTP, false},
+		{"serve", "RINGBIN_INIT_ACCESS_KEY=admin RINGBIN_INIT_SECRET=password123", cli.DefaultHTTP, false},
+		{"serve --behind-tls --init-access-key admin", "", cli.DefaultHTTP, false},
+		{"serve --tls-cert cert.pem", "", cli.DefaultHTTP, false},
+		{"--auto-init", "", cli.DefaultHTTP, true},
+		{"--plain-http --auto-init=false", "", cli.DefaultHTTP, false},
+		{"--plain-http --join n2", "", cli.DefaultHTTP, false},
+		{"--plain-http --other-site http://b.example", "", cli.DefaultHTTP, false},
 		{"--plain-http --config " + config, "", "127.0.0.1:9000", true},
 		{"--plain-http", "RINGBIN_HTTP=:9001", ":9001", true},
-		{"--plain-http", "", imageHTTP, true},
-		{"--plain-http --name backup", "", imageHTTP, true},
-		{"serve", "RINGBIN_PLAIN_HTTP=true", imageHTTP, true},
-		{"--auto-init --behind-tls", "", imageHTTP, true},
-		{"--auto-init --tls-cert cert.pem", "", imageHTTP, true},
+		{"--plain-http", "", cli.ImageHTTP, true},
+		{"--plain-http --name backup", "", cli.ImageHTTP, true},
+		{"serve", "RINGBIN_PLAIN_HTTP=true", cli.ImageHTTP, true},
+		{"--auto-init --behind-tls", "", cli.ImageHTTP, true},
+		{"--auto-init --tls-cert cert.pem", "", cli.ImageHTTP, true},
 	} {
-		n := findNodeProcess(processTable("100", "ringbin "+tt.args, tt.environment), parseServeLine)
+		n := cli.FindNodeProcess(processTable("100", "ringbin "+tt.args, tt.environment), parseServeLine)
 		if n == nil {
 			t.Fatalf("%+v: found no node", tt)
 		}
-		if flagText(n.serve, "http") != tt.http || isFlagTrue(n.serve, "auto-init") != tt.autoInit {
-			t.Errorf("%+v: http is %s, and auto-init is %s", tt, flagText(n.serve, "http"), flagText(n.serve, "auto-init"))
+		if cli.FlagText(n.Serve, "http") != tt.http || cli.IsFlagTrue(n.Serve, "auto-init") != tt.autoInit {
+			t.Errorf("%+v: http is %s, and auto-init is %s", tt, cli.FlagText(n.Serve, "http"), cli.FlagText(n.Serve, "auto-init"))
 		}
 	}
 }
 
 func TestImageIgnoresOtherProcesses(t *testing.T) {
-	t.Setenv(imageVolumeVariable, t.TempDir())
+	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
 	for commandLine, mount := range map[string]string{
 		"ringbin serve": "200", "other serve": "100", "ringbin": "100", "ringbin --version": "100", "ringbin --help": "100",
 		"ringbin -q standby follow": "100", "ringbin --output json cluster status": "100",
 	} {
-		if findNodeProcess(processTable(mount, commandLine, ""), parseServeLine) != nil {
+		if cli.FindNodeProcess(processTable(mount, commandLine, ""), parseServeLine) != nil {
 			t.Errorf("%q with the mount %s counts as this container's node", commandLine, mount)
 		}
 	}
 }
 
 func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
-	t.Setenv(imageVolumeVariable, t.TempDir())
+	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
 	for _, tt := range []struct {
 		args, urls string
 		want       bool
@@ -95,15 +96,15 @@ func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		config := findNodeProcess(processTable("100", "ringbin "+tt.args, ""), parseServeLine).configFor(cmd)
-		if _, got := config.options["cluster-secret-file"]; got != tt.want {
-			t.Errorf("%+v: the command gets %v", tt, config.options)
+		config := cli.FindNodeProcess(processTable("100", "ringbin "+tt.args, ""), parseServeLine).ConfigFor(cmd)
+		if _, got := config.Options["cluster-secret-file"]; got != tt.want {
+			t.Errorf("%+v: the command gets %v", tt, config.Options)
 		}
 	}
 }
 
 func TestImageHealthCheck(t *testing.T) {
-	t.Setenv(imageVolumeVariable, t.TempDir())
+	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
 	for _, tt := range []struct {
 		args    string
 		status  int
@@ -114,9 +115,9 @@ func TestImageHealthCheck(t *testing.T) {
 		{"serve --join n2", http.StatusServiceUnavailable, true},
 	} {
 		server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(tt.status) }))
-		n := findNodeProcess(processTable("100", "ringbin "+tt.args+" --admin= --tls-cert cert.pem --http "+server.Listener.Addr().String(), ""), parseServeLine)
+		n := cli.FindNodeProcess(processTable("100", "ringbin "+tt.args+" --admin= --tls-cert cert.pem --http "+server.Listener.Addr().String(), ""), parseServeLine)
 
-		if err := n.checkHealth(t.Context()); (err == nil) != tt.healthy {
+		if err := n.CheckHealth(t.Context()); (err == nil) != tt.healthy {
 			t.Errorf("%+v: got %v", tt, err)
 		}
 		server.Close()
@@ -124,14 +125,14 @@ func TestImageHealthCheck(t *testing.T) {
 }
 
 func TestImageExplainsHowToBeRoot(t *testing.T) {
-	t.Setenv(imageVolumeVariable, t.TempDir())
+	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
 	add := parsed(t, "drive", "add")
 
 	for kind, needsRoot := range map[storage.Kind]bool{storage.KindForbidden: true, storage.KindInvalid: false} {
 		cause := &storage.Error{Kind: kind, Text: "refused"}
-		got := explainError(add, nil, cause)
-		if strings.Contains(errorLine(got), "-u 0") != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
-			t.Errorf("%v became %q, with the exit code %d", kind, errorLine(got), exitcode.ForError(got))
+		got := cli.ExplainError(add, nil, cause)
+		if strings.Contains(cli.ErrorLine(got), "-u 0") != needsRoot || exitcode.ForError(got) != exitcode.ForError(cause) {
+			t.Errorf("%v became %q, with the exit code %d", kind, cli.ErrorLine(got), exitcode.ForError(got))
 		}
 	}
 }

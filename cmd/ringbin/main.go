@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	_ "ringbin/cmd/ringbin/internal/largepages"   // fewer page faults in memtables
 	_ "ringbin/cmd/ringbin/internal/mallocpolicy" // freed memtables leave the process
-	_ "ringbin/cmd/ringbin/internal/timerslack"   // fewer wake-ups
+	"ringbin/cmd/ringbin/internal/serve"
+	_ "ringbin/cmd/ringbin/internal/timerslack" // fewer wake-ups
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
 )
@@ -23,13 +25,13 @@ import (
 var version string
 
 func main() {
-	if code, called := runIfCalledAsMinIO(os.Stdout, escapeIfTerminal(os.Stderr), os.Args, programVersion()); called {
+	if code, called := serve.RunIfCalledAsMinIO(os.Stdout, cli.EscapeIfTerminal(os.Stderr), os.Args, programVersion()); called {
 		os.Exit(code)
 	}
 
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	ctx := watchdog.Start(context.Background(), signals, exitWithin, forceExit)
+	ctx := watchdog.Start(context.Background(), signals, cli.ExitWithin, forceExit)
 	os.Exit(execute(ctx, streams{in: os.Stdin, out: os.Stdout, err: os.Stderr}, os.Args[1:]))
 }
 
@@ -39,20 +41,20 @@ func forceExit(cause error) {
 		cause = exitcode.Attach(exitcode.Interrupted, cause)
 	}
 	code := exitcode.ForError(cause)
-	time.AfterFunc(lastLineWait, func() { os.Exit(code) })
-	printErrorLine(escapeIfTerminal(os.Stderr), cause)
+	time.AfterFunc(cli.LastLineWait, func() { os.Exit(code) })
+	cli.PrintErrorLine(cli.EscapeIfTerminal(os.Stderr), cause)
 	os.Exit(code)
 }
 
 // execute runs the command that args name, and returns the exit code. It writes an error as one line.
 func execute(ctx context.Context, s streams, args []string) int {
-	s.out, s.err = escapeIfTerminal(s.out), escapeIfTerminal(s.err)
+	s.out, s.err = cli.EscapeIfTerminal(s.out), cli.EscapeIfTerminal(s.err)
 	root := newRootCommand(s)
 	if len(args) == 1 && args[0] == "-v" { // -v alone means --version; with a command it means --verbose
 		args = []string{"--version"}
 	}
 	root.SetArgs(withImageCommand(root, args))
-	cmd, err := root.ExecuteContextC(withServeParser(ctx, parseServeLine))
+	cmd, err := root.ExecuteContextC(cli.WithServeParser(ctx, parseServeLine))
 	if err == nil {
 		return exitcode.OK
 	}
@@ -63,11 +65,11 @@ func execute(ctx context.Context, s streams, args []string) int {
 	if ctx.Err() != nil && !endsBySignal {
 		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
 	}
-	err = explainError(cmd, args, err)
-	if isService(cmd) { // the reader of its log may have stalled
-		defer watchdog.Arm(ctx, closeRest, err)()
-		err = explainFailedStart(ctx, cmd, err)
+	err = cli.ExplainError(cmd, args, err)
+	if serve.IsService(cmd) { // the reader of its log may have stalled
+		defer watchdog.Arm(ctx, cli.CloseRest, err)()
+		err = serve.ExplainFailedStart(ctx, cmd, err)
 	}
-	printErrorLine(s.err, err)
+	cli.PrintErrorLine(s.err, err)
 	return exitcode.ForError(err)
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/testcluster"
 )
 
@@ -229,12 +230,12 @@ func logInAgain(r userRig) {
 	t.Setenv("RINGBIN_ADMIN_TOKEN", r.token)
 	t.Setenv("RINGBIN_KEY", r.key)
 	r.ok("\ufeff\r\n"+second+"\r\nnote: laptop\r\n"+pastes+"\r\n", "login", r.base)
-	path, _ := loginFilePath()
-	all, err := readLogins(path)
+	path, _ := cli.LoginFilePath()
+	all, err := cli.ReadLogins(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(t, "login", all[0], storedLogin{"url": []any{r.base}, "key": second, "paste-key": pastes, "admin-token": r.token, "replaced-keys": []any{r.key}})
+	same(t, "login", all[0], cli.StoredLogin{"url": []any{r.base}, "key": second, "paste-key": pastes, "admin-token": r.token, "replaced-keys": []any{r.key}})
 
 	if err := os.WriteFile(path, []byte("key = "+second), 0o600); err != nil {
 		t.Fatal(err)

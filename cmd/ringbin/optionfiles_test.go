@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"ringbin/cmd/ringbin/internal/cli"
 )
 
 // TestEveryOptionFileIsDecoded gives each option that names a file one that only package optionfile can explain, so that
@@ -47,7 +49,7 @@ func TestEveryOptionFileIsDecoded(t *testing.T) {
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
 		cmd.NonInheritedFlags().VisitAll(func(f *pflag.Flag) {
-			if _, tried := uses[f.Name]; isFileFlag(f) && !tried && !slices.Contains(notText, f.Name) {
+			if _, tried := uses[f.Name]; cli.IsFileFlag(f) && !tried && !slices.Contains(notText, f.Name) {
 				t.Errorf("%s --%s: read the file with package optionfile, and add the option to this test", cmd.CommandPath(), f.Name)
 			}
 		})

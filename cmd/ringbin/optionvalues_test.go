@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cluster"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/testcluster/testenv"
 )
 
@@ -27,7 +28,7 @@ func readServeOptions(t *testing.T, flags, variable, file string) (cmd *cobra.Co
 	if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
 		return cmd, "", err
 	}
-	err = applyEnvAndConfig(cmd, options, func(name string) (string, bool) { return strings.CutPrefix(variable, name+"=") })
+	err = cli.ApplyEnvAndConfig(cmd, options, func(name string) (string, bool) { return strings.CutPrefix(variable, name+"=") })
 	return cmd, stderr.String(), err
 }
 
@@ -66,7 +67,7 @@ func TestEveryFlagIsStrict(t *testing.T) {
 			if strings.Contains(f.Value.Type(), "int") && (f.Value.Set("010") != nil || f.Value.String() != "10") {
 				t.Errorf("%s --%s reads 010 as %s", cmd.CommandPath(), f.Name, f.Value)
 			}
-			takesPath := isFileFlag(f) || isDirectoryFlag(f) || strings.HasPrefix(f.Usage, "file ") || strings.HasPrefix(f.Usage, "directory ")
+			takesPath := cli.IsFileFlag(f) || cli.IsDirectoryFlag(f) || strings.HasPrefix(f.Usage, "file ") || strings.HasPrefix(f.Usage, "directory ")
 			if takesPath && f.Value.Set("~/x") == nil {
 				t.Errorf("%s --%s accepts ~/x", cmd.CommandPath(), f.Name)
 			}

@@ -22,6 +22,7 @@ import (
 
 	"ringbin/api/hashbin"
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node"
 	"ringbin/node/offline"
 	"ringbin/storage"
@@ -147,7 +148,7 @@ func cliPage(t *testing.T) string {
 	shared, operands := sharedFlags(root), map[string]string{}
 	var commands strings.Builder
 	eachCommand(root, func(cmd *cobra.Command) {
-		if !cmd.Runnable() || cmd.Annotations[annotationOnlySubcommands] != "" {
+		if !cmd.Runnable() || cmd.Annotations[cli.AnnotationOnlySubcommands] != "" {
 			return
 		}
 		usage := strings.TrimSuffix(strings.TrimPrefix(cmd.UseLine(), "ringbin "), " [flags]")
@@ -184,7 +185,7 @@ func optionsPage(t *testing.T) string {
 	var titles []string
 	serve.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
 		title := "Other"
-		if named := f.Annotations[annotationGroup]; named != nil {
+		if named := f.Annotations[cli.AnnotationGroup]; named != nil {
 			title = named[0]
 		}
 		if groups[title] == nil {

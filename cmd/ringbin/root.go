@@ -8,6 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/accounts"
+	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/files"
+	"ringbin/cmd/ringbin/internal/operate"
+	"ringbin/cmd/ringbin/internal/serve"
 )
 
 // streams are a command's standard input, output and error output.
@@ -33,22 +38,22 @@ func newRootCommand(s streams) *cobra.Command {
 	root.SetIn(s.in)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
-	addGlobalFlags(root)
+	cli.AddGlobalFlags(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := checkEnvNames(cmd, cmd); err != nil {
+		if err := cli.CheckEnvNames(cmd, cmd); err != nil {
 			return err
 		}
-		if err := mergeOptions(cmd); err != nil {
+		if err := cli.MergeOptions(cmd); err != nil {
 			return exitcode.Attach(exitcode.Usage, err)
 		}
-		return checkOutputFormat(cmd)
+		return cli.CheckOutputFormat(cmd)
 	}
-	addCommandGroup(root, "Content", putCommand(), getCommand(), lsCommand(), statCommand(), extendCommand(), rmCommand(), undoCommand(), cidCommand(), pasteCommand(), shortenCommand())
-	addCommandGroup(root, "Your account", loginCommand(), logoutCommand(), balanceCommand(), keyCommand(), bucketCommand(), explainCommand())
-	addCommandGroup(root, "Nodes", serveCommand(), initCommand(), configCommand(newSilentRoot), driveCommand(), devCommand(), secretCommand(), doctorCommand(), fsckCommand(), backupCommand(), standbyCommand(newSilentRoot), benchCommand())
-	addCommandGroup(root, "For operators", clusterCommand(), settingsCommand(), accountCommand(), accountGroupsCommand(), adminCommand(), s3Command())
-	root.AddCommand(versionCommand(), manCommand(), healthcheckCommand())
-	adaptToLocalNode(root)
+	addCommandGroup(root, "Content", files.PutCommand(), files.GetCommand(), files.LsCommand(), files.StatCommand(), files.ExtendCommand(), files.RmCommand(), files.UndoCommand(), files.CIDCommand(), files.PasteCommand(), files.ShortenCommand())
+	addCommandGroup(root, "Your account", accounts.LoginCommand(), accounts.LogoutCommand(), accounts.BalanceCommand(), accounts.KeyCommand(), accounts.BucketCommand(), accounts.ExplainCommand())
+	addCommandGroup(root, "Nodes", serve.Command(), serve.InitCommand(), serve.ConfigCommand(newSilentRoot), operate.DriveCommand(), serve.DevCommand(), operate.SecretCommand(), operate.DoctorCommand(), operate.FsckCommand(), operate.BackupCommand(), serve.StandbyCommand(newSilentRoot), operate.BenchCommand())
+	addCommandGroup(root, "For operators", operate.ClusterCommand(), operate.SettingsCommand(), accounts.AccountCommand(), accounts.GroupCommand(), operate.AdminCommand(), accounts.S3Command())
+	root.AddCommand(versionCommand(), manCommand(), serve.HealthcheckCommand())
+	cli.AdaptToLocalNode(root)
 	finishCommandTree(root)
 	addUsageHints(root)
 	addSpellings(root, "")
@@ -75,7 +80,7 @@ func parseServeLine(args []string) *cobra.Command {
 // withImageCommand puts "serve" before a command line that has only options, because any argument of "docker run"
 // replaces the image's whole command.
 func withImageCommand(root *cobra.Command, args []string) []string {
-	if !inImage() || len(args) == 0 || !strings.HasPrefix(args[0], "-") {
+	if !cli.InImage() || len(args) == 0 || !strings.HasPrefix(args[0], "-") {
 		return args
 	}
 	if args[0] == "-h" || args[0] == "--help" || slices.Contains(args, "--version") {
@@ -83,7 +88,7 @@ func withImageCommand(root *cobra.Command, args []string) []string {
 	}
 
 	// Cobra would take the value in "--plain-http --name backup" for a command, so the flags of serve decide.
-	probe := serveCommand()
+	probe := serve.Command()
 	probe.Flags().AddFlagSet(newSilentRoot().PersistentFlags())
 	hasOnlyOptions := probe.ParseFlags(args) == nil && probe.Flags().NArg() == 0
 	if named, _, _ := root.Find(args); named != root && !hasOnlyOptions {

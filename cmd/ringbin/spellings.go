@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/service/accounts"
 	"ringbin/storage/quantity"
 )
@@ -142,10 +143,10 @@ func daysToPeriod(_ *cobra.Command, value string) (string, error) {
 
 // keyPeriodToDays translates "never", which --days 0 means for all keys but full-access ones.
 func keyPeriodToDays(cmd *cobra.Command, value string) (string, error) {
-	if !isNever(value) {
+	if !cli.IsNever(value) {
 		return value, nil
 	}
-	if flagText(cmd, "api") == accounts.APIHashBin {
+	if cli.FlagText(cmd, "api") == accounts.APIHashBin {
 		return "", errors.New("a full-access key must expire: give a period such as 1y, or another kind of key with --api")
 	}
 	return "0", nil
@@ -222,8 +223,8 @@ func (r *recordedValues) Set(text string) error {
 func addRecordingFlag(cmd *cobra.Command, name, implied string) {
 	f := cmd.Flags().VarPF(&recordedValues{}, name, "", "")
 	f.Hidden, f.NoOptDefVal = true, implied
-	ignoreEnvironment(cmd.Flags(), name)
-	completeFlag(cmd, name, cobra.NoFileCompletions)
+	cli.IgnoreEnvironment(cmd.Flags(), name)
+	cli.CompleteFlag(cmd, name, cobra.NoFileCompletions)
 }
 
 // recorded returns the values of a flag that [addRecordingFlag] has added.
@@ -257,7 +258,7 @@ func (a flagAlias) apply(cmd *cobra.Command) error {
 
 	for _, value := range values {
 		if err := a.set(cmd, value); err != nil {
-			return fmt.Errorf("%s: %s", a.name, rootCauseMessage(err)) // pflag's wrapper names the flag that was not typed
+			return fmt.Errorf("%s: %s", a.name, cli.RootCauseMessage(err)) // pflag's wrapper names the flag that was not typed
 		}
 	}
 	return nil

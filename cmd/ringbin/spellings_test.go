@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 )
 
 // meaningOf returns a command line as the command's code sees it: its path, its visible flags and its operands.
@@ -126,7 +127,7 @@ func TestOwnFlagsComeFirst(t *testing.T) {
 		if cmd.Flags().Lookup("ca-file") == nil || cmd.Name() == "serve" {
 			return
 		}
-		own, shared, _ := strings.Cut(flagUsages(cmd.LocalFlags(), 0), "\n "+groupConnection+"\n")
+		own, shared, _ := strings.Cut(flagUsages(cmd.LocalFlags(), 0), "\n "+cli.GroupConnection+"\n")
 		for _, flag := range []string{"url", "ca-file", "timeout", "key-file", "admin-token-file"} {
 			if strings.Contains(own, "\n      --"+flag+" ") {
 				t.Errorf("%s lists --%s among its own flags", cmd.CommandPath(), flag)
@@ -167,7 +168,7 @@ func useOtherSpellings(r userRig) {
 			t.Fatal(err)
 		}
 		created, _ := time.Parse(time.DateTime, info.Created) // an error fails the comparison
-		expires, _ := time.Parse(time.DateTime, stringOr(info.Expires, ""))
+		expires, _ := time.Parse(time.DateTime, cli.StringOr(info.Expires, ""))
 		same(t, "lifetime with "+period, expires.Sub(created), want)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"ringbin/cmd/internal/exitcode"
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/cmd/ringbin/internal/pty"
 )
 
@@ -110,7 +111,7 @@ func TestUsersTextStaysText(t *testing.T) {
 	if err := json.Unmarshal([]byte(onTerminal(t, "bucket", "policy", "files", "--output=json")), &shown); err != nil {
 		t.Fatal(err)
 	}
-	same(t, "the policy in JSON on a terminal", stringOr(shown.Policy, ""), bucketPolicy)
+	same(t, "the policy in JSON on a terminal", cli.StringOr(shown.Policy, ""), bucketPolicy)
 }
 
 // TestObjectKeysStayOnTheirLine plants a line break too, with which a key could imitate the command's own output.

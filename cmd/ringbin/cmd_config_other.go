@@ -1,8 +1,0 @@
-//go:build !unix
-
-package main
-
-import "syscall"
-
-// processOfOwner returns nil, because this system has no root.
-func processOfOwner(string) *syscall.SysProcAttr { return nil }

@@ -1,0 +1,84 @@
+package serve
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// devExport is a shell variable that "ringbin dev" prints.
+type devExport struct {
+	name, value string
+	sameAs      string // an earlier variable with the same value, or ""
+	joins       bool   // on a terminal, it shares the line of the previous variable
+}
+
+// exports returns the variables for the client, for S3 clients and for the examples in the manual. They are paired so
+// that shared lines fit in 80 columns.
+func (d *devCluster) exports(urls []string, endpoint string) []devExport {
+	dir, err := filepath.Abs(d.o.dir)
+	if err != nil {
+		dir = d.o.dir
+	}
+	return []devExport{
+		{name: "RINGBIN_URL", value: strings.Join(urls, ",")},
+		{name: "RINGBIN_DEV_DIR", value: dir},
+		{name: "RINGBIN_ADMIN_TOKEN", value: d.token},
+		{name: "RINGBIN_KEY", value: d.state.Key},
+		{name: "RINGBIN_PASTE_KEY", value: d.state.PasteKey},
+		{name: "ACCOUNT", value: d.state.Account},
+		{name: "P69", value: d.state.PasteKey, sameAs: "RINGBIN_PASTE_KEY", joins: true},
+		{name: "T", value: d.state.WizardKey},
+		{name: "KEY", value: d.state.Key, sameAs: "RINGBIN_KEY", joins: true},
+		{name: "MASTER", value: d.state.BinKey},
+		{name: "AWS_ENDPOINT_URL", value: endpoint},
+		{name: "AWS_REGION", value: s3Region, joins: true},
+		{name: "AWS_ACCESS_KEY_ID", value: d.state.S3ID},
+		{name: "AWS_DEFAULT_REGION", value: s3Region, joins: true},
+		{name: "AWS_SECRET_ACCESS_KEY", value: d.state.S3Secret},
+	}
+}
+
+// printUsageHints prints the nodes' addresses and the export lines, in at most 24 lines for three nodes. For a terminal
+// it prints each key once. Scripts parse the lines, so otherwise each variable has its own line and a literal value.
+func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
+	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
+	for i, p := range d.nodes {
+		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
+	}
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "ringbin %s: %d nodes on loopback, data in %s, processes %s\n", d.o.version, len(d.nodes), d.o.dir, strings.Join(pids, " "))
+	for i, u := range urls {
+		fmt.Fprintf(&b, "  %s  %s   admin http://%s\n", nodeName(i), u, d.addr(i, adminOffset))
+	}
+	endpoint := urls[0]
+	if d.o.s3 != "" {
+		endpoint = "http://" + d.o.s3
+		fmt.Fprintf(&b, "  S3  %s   on n1\n", endpoint)
+	}
+	fmt.Fprintf(&b, "Log in at %s/login (RINGBIN_KEY) or /admin (admin token).\n", urls[0])
+	b.WriteString("Paste these lines into another shell. KEY is the full-access (HashBin) key, P69\n" +
+		"the Paste69 key, MASTER the JSONBin master key and T the PasteWizard token.")
+	if _, err := exec.LookPath("ringbin"); err != nil {
+		if program, err := os.Executable(); err == nil {
+			fmt.Fprintf(&b, "\n  export PATH=\"$PATH:%s\"", filepath.Dir(program))
+		}
+	}
+	for _, v := range d.exports(urls, endpoint) {
+		if !terminal || !v.joins {
+			b.WriteString("\n  export")
+		}
+		if terminal && v.sameAs != "" {
+			fmt.Fprintf(&b, ` %s="$%s"`, v.name, v.sameAs)
+		} else {
+			fmt.Fprintf(&b, " %s='%s'", v.name, strings.ReplaceAll(v.value, "'", `'\''`))
+		}
+	}
+	b.WriteString("\nCtrl-C stops it; the next run reuses the data.\n")
+	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
+}
