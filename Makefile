@@ -123,9 +123,10 @@ precompile: ## fills the build cache for the targets that compile with other fla
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
 # has no effect, but differs between clones, keeps only those packages from being shared.
 lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
-lint: ## the linters, and the rules for imports, chains of errors and the Go API
+lint: ## the linters, and the rules for imports, chains of errors, error codes and the Go API
 	$(GO) test -C .ci/rules .
 	$(GO) run -C .ci/rules . errors
+	$(GO) run -C .ci/rules . codes
 	$(GO) run -C .ci/rules . api
 	$(GO) run $(LINT) run ./...
 

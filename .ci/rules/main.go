@@ -1,6 +1,7 @@
 // Rules checks the rules of ringbin's source that golangci-lint cannot express. It compiles nothing.
 //
 //	go run -C .ci/rules . errors   # no cmp.Or of errors has a call in a later argument
+//	go run -C .ci/rules . codes    # an error code that several packages use is a constant of storage/errcode
 //	go run -C .ci/rules . api      # the names that docs/use/go.md covers exist, unchanged since the last release
 package main
 
@@ -15,6 +16,7 @@ import (
 // rules return their violations in the module at root, one line for each.
 var rules = map[string]func(root string) ([]string, error){
 	"errors": checkErrorChains,
+	"codes":  checkErrorCodes,
 	"api":    checkAPI,
 }
 
@@ -27,7 +29,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 1 || rules[args[0]] == nil {
-		return errors.New("usage: go run -C .ci/rules . errors|api")
+		return errors.New("usage: go run -C .ci/rules . errors|codes|api")
 	}
 	root, err := filepath.Abs("../..")
 	if err != nil {

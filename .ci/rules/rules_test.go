@@ -59,6 +59,54 @@ func _(err error, all []error) {
 	}
 }
 
+func TestErrorCodes(t *testing.T) {
+	t.Parallel()
+	violations, err := checkErrorCodes(writeModule(t, map[string]string{
+		"errcode/a.go": `package errcode
+const Shared, Aliased, Key, Value = "shared", "aliased", "key", "value"`,
+		"health/a.go": `package health; const CodeReason, CodeHomonym = "reason", "shared"`,
+		"low/a.go": `package low
+import ("m/errcode"; "m/health")
+const CodeExported, codePrivate = "exported", "private"
+type Error struct{ Code, Field string }
+func CodeOf(e Error) string { return e.Code }
+func Refuse(field, code string) {}
+var _ = []Error{
+	{Code: errcode.Shared}, {Code: health.CodeReason}, {Code: codePrivate}, {Code: "private"}, {Code: "NoSuchKey"},
+	{Code: "field"}, {Code: "assigned"}, {Code: "argument"}, {Code: "compared"}, {Code: "case"}, {Code: "listed"},
+}`,
+		"high/a.go": `package high
+import ("m/errcode"; "m/health"; "m/low")
+const codeAlias = errcode.Aliased
+var _ = low.CodeExported
+var _ = map[string]string{errcode.Shared: "private", "key": ""}
+var _ = map[int]string{1: errcode.Shared, 2: "value"}
+var _ = []string{errcode.Shared, "listed"}
+var _ = map[string]int{"private": 1}
+func _(e low.Error) bool {
+	e = low.Error{Code: "field", Field: "private"}
+	e.Code = "assigned"
+	low.Refuse("private", "argument")
+	switch e.Code { case "case", "NoSuchKey", health.CodeReason, errcode.Shared: }
+	return low.CodeOf(e) == "compared"
+}`,
+		"high/a_test.go":   `package high; const codeOfTest = "private"`,
+		"testcluster/a.go": `package testcluster; const codeOfTest = "private"`,
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	for _, violation := range violations {
+		got = append(got, strings.Split(violation, `"`)[1])
+	}
+	want := []string{"aliased", "argument", "assigned", "case", "compared", "exported", "field", "key", "listed", "value"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", violations, want)
+	}
+}
+
 func loadTestModule(t *testing.T, files map[string]string) module {
 	t.Helper()
 	m, err := newLoader().loadModule(writeModule(t, files))
