@@ -10,6 +10,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/internal/consensus"
+	"ringbin/node/internal/localview"
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -68,7 +69,8 @@ func (g *Gate) tryToRaise(ctx context.Context, raft *cluster.Raft) error {
 
 	mayBeOlder := g.isRunningMemberSilent(raft, members, responses)
 	leaderWillRaise := !g.isFounded() && len(responses) == len(members) // to the founders' own level, in one entry
-	if catchUpErr != nil || mayBeOlder || leaderWillRaise || !responses.haveQuorumOf(raft.Voters()) {
+	hasQuorum := localview.CountVoters(raft.Voters(), responses).HasQuorum()
+	if catchUpErr != nil || mayBeOlder || leaderWillRaise || !hasQuorum {
 		return catchUpErr
 	}
 
@@ -172,16 +174,6 @@ func (g *Gate) isRunningMemberSilent(raft *cluster.Raft, members []storage.NodeI
 	}
 	g.silentSince = silentSince
 	return found
-}
-
-func (s statuses) haveQuorumOf(voters []storage.NodeID) bool {
-	responding := 0
-	for _, id := range voters {
-		if _, responds := s[id]; responds {
-			responding++
-		}
-	}
-	return responding > len(voters)/2
 }
 
 // yieldLeadership lets an older node lead. This node does none of a leader's work below the floor, so the cluster would

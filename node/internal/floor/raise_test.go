@@ -107,14 +107,6 @@ func TestWhoDoesNotRaise(t *testing.T) {
 	}
 }
 
-func TestOnlyVotersFormTheQuorum(t *testing.T) {
-	t.Parallel()
-	voters := []storage.NodeID{"a", "b", "c"}
-	if (statuses{"a": {}, "non-voter": {}}).haveQuorumOf(voters) || !(statuses{"a": {}, "c": {}}).haveQuorumOf(voters) {
-		t.Error("the quorum is not two of the three voters")
-	}
-}
-
 func TestSilentLeaderHoldsTheFloorForAWhile(t *testing.T) {
 	t.Parallel()
 	g, raft := newOldCluster(t, nil)

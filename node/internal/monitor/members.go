@@ -10,6 +10,7 @@ import (
 
 	"ringbin/cluster/peer"
 	"ringbin/node/health"
+	"ringbin/node/internal/localview"
 	"ringbin/node/internal/membership"
 	"ringbin/storage"
 	"ringbin/storage/meta"
@@ -33,7 +34,7 @@ func (mon *Monitor) DownMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 	}
 
-	voters, responding := mon.respondingVoters(statuses)
+	hasQuorum := mon.countVoters(statuses).HasQuorum()
 	coding := mon.view.Coding(statuses)
 	remaining := slices.DeleteFunc(mon.view.StorageNodesWithout(""), func(n storage.RingNode) bool {
 		_, responded := statuses[n.ID]
@@ -71,7 +72,7 @@ func (mon *Monitor) DownMembers(statuses map[storage.NodeID]peer.Status) []healt
 		}
 
 		hasOtherRemedy := is.OtherSecret || is.ReplacedBy != "" || len(is.StrandedDrives) > 0
-		if responding > voters/2 && !hasOtherRemedy {
+		if hasQuorum && !hasOtherRemedy {
 			is.Replace = membership.ReplacementShellCommand(m, members, join, withDrives)
 			is.Removable = removable
 		}
@@ -97,22 +98,13 @@ func (mon *Monitor) remainingMembers(statuses map[storage.NodeID]peer.Status) he
 	return health.Remainder{Voters: mon.view.DesiredVoterCount(staying), WithContent: withContent}
 }
 
-// respondingVoters returns the number of voters, and how many of them answered the last health
-// check.
-func (mon *Monitor) respondingVoters(statuses map[storage.NodeID]peer.Status) (voters, responding int) {
+// countVoters counts the voters, and those that answered a health check. Without Raft, there are none.
+func (mon *Monitor) countVoters(statuses map[storage.NodeID]peer.Status) localview.VoterCount {
 	raft, ok := mon.view.Raft()
 	if !ok {
-		return 0, 0
+		return localview.VoterCount{}
 	}
-
-	all := raft.Voters()
-	for _, id := range all {
-		_, responded := statuses[id]
-		if responded {
-			responding++
-		}
-	}
-	return len(all), responding
+	return localview.CountVoters(raft.Voters(), statuses)
 }
 
 // MembersBelowLevel returns the names of the members that did not report support for the given feature level

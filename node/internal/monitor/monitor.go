@@ -224,8 +224,7 @@ func (mon *Monitor) acceptUnconfirmed(err error) error {
 // stopped responding. If a firewall has silently dropped them, each would otherwise cost a request its full timeout.
 func (mon *Monitor) reactToSilentMembers(statuses map[storage.NodeID]peer.Status) {
 	if raft, ok := mon.view.Raft(); ok {
-		voters, responding := mon.respondingVoters(statuses)
-		raft.ReportQuorumResponds(responding > voters/2)
+		raft.ReportQuorumResponds(mon.countVoters(statuses).HasQuorum())
 	}
 	for id := range mon.LastStatuses() {
 		if _, responded := statuses[id]; !responded {

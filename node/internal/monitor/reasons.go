@@ -58,7 +58,7 @@ func (mon *Monitor) collectHealthReasons(
 
 	coding := mon.view.Coding(statuses)
 	coding.Untested = untested
-	if mon.hasVoterQuorum(statuses) { // otherwise all writes fail, which no_leader reports
+	if mon.countVoters(statuses).HasQuorum() { // otherwise all writes fail, which no_leader reports
 		reasons = append(reasons, coding.WriteQuorumReasons(next)...)
 	}
 	reasons = append(reasons, health.DriveReasons(statuses)...)
@@ -118,22 +118,6 @@ func (mon *Monitor) collectHealthReasons(
 
 	health.NameVolumes(reasons, statuses)
 	return reasons
-}
-
-// hasVoterQuorum reports whether a majority of the voters has responded.
-func (mon *Monitor) hasVoterQuorum(statuses map[storage.NodeID]peer.Status) bool {
-	raft, ok := mon.view.Raft()
-	if !ok {
-		return false
-	}
-
-	voters, responding := raft.Voters(), 0
-	for _, id := range voters {
-		if _, responds := statuses[id]; responds {
-			responding++
-		}
-	}
-	return responding > len(voters)/2
 }
 
 // selfReportedReasons returns the health problems that members report about themselves. It adds one if
@@ -246,9 +230,9 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 // countNoFaultTolerance returns 1 if at most a bare majority of the voters answers, so that the cluster can't afford to
 // lose another one. Otherwise, and in a cluster with a single voter, it returns 0.
 func (mon *Monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Status) int64 {
-	voters, alive := mon.respondingVoters(statuses)
-	hasNoneToSpare := voters >= 2 && alive <= voters/2+1
-	return oneIf(hasNoneToSpare && (voters == 2 || alive < voters))
+	voters := mon.countVoters(statuses)
+	hasNoneToSpare := voters.All >= 2 && voters.Responding <= voters.All/2+1
+	return oneIf(hasNoneToSpare && (voters.All == 2 || voters.Responding < voters.All))
 }
 
 // deliveryReasons reports what a restore has paused, and why digests are not sent.
