@@ -29,7 +29,7 @@ func asClientError(err error) error {
 }
 
 // ParsePolicy returns a bucket that has only this name and this policy.
-func (ImportLimits) ParsePolicy(text []byte, bucket string) (meta.Bucket, error) {
+func ParsePolicy(text []byte, bucket string) (meta.Bucket, error) {
 	p, err := policy.ForBucket(text, bucket)
 	return meta.Bucket{Name: bucket, Grants: p.Grants, Policy: p.Statements}, asClientError(err)
 }

@@ -274,7 +274,7 @@ func (b *bucketImport) planPolicy(ctx context.Context, denies []jsonObject) erro
 		s.want["policy"] = s.finalPolicy
 	}
 
-	_, err := b.cluster.ParsePolicy([]byte(s.interimPolicy), b.name)
+	_, err := s3api.ParsePolicy([]byte(s.interimPolicy), b.name)
 	return err
 }
 

@@ -78,7 +78,7 @@ const bucketActions = access.ReadSettings | access.Configure | access.List | acc
 
 // parseExportedPolicy returns a bucket with a policy from ringbin, or without one if it is not valid.
 func parseExportedPolicy(text, bucket string) meta.Bucket {
-	b, _ := s3api.ImportLimits{}.ParsePolicy([]byte(text), bucket)
+	b, _ := s3api.ParsePolicy([]byte(text), bucket)
 	return b
 }
 
@@ -114,7 +114,7 @@ func (b *bucketImport) reducePolicy() {
 	}
 	text, err := r.reduce(s.original["policy"])
 	if err == nil && text != "" {
-		s.policy, err = b.cluster.ParsePolicy([]byte(text), b.name)
+		s.policy, err = s3api.ParsePolicy([]byte(text), b.name)
 	}
 	if err != nil {
 		s.restricted, s.policy = true, meta.Bucket{}
@@ -142,7 +142,7 @@ func (r *policyReducer) lose(format string, args ...any) {
 }
 
 func (r *policyReducer) parse(statement jsonObject) (meta.Bucket, error) {
-	return r.cluster.ParsePolicy(encodeJSON(jsonObject{"Statement": encodeJSON(statement)}), r.name)
+	return s3api.ParsePolicy(encodeJSON(jsonObject{"Statement": encodeJSON(statement)}), r.name)
 }
 
 func (r *policyReducer) check(statement jsonObject) error {
