@@ -30,17 +30,8 @@ var countryPaths = [][]any{
 // Countries finds the country of an address in a local GeoIP database. It makes no
 // network requests. Without a database no country is known.
 type Countries struct {
-	db countryFinder // nil if there is no database
+	find func(netip.Addr) (country string, err error) // nil if there is no database
 }
-
-// countryFinder hides the reader's generic fields, which every package that mentions Countries would compile again.
-type countryFinder interface {
-	find(netip.Addr) (country string, err error)
-}
-
-type geoIPDatabase struct{ reader *maxminddb.Reader }
-
-func (d geoIPDatabase) find(a netip.Addr) (string, error) { return decodeCountry(d.reader.Lookup(a)) }
 
 // OpenGeoIP reads a GeoIP database in the MMDB format. An empty file name means that
 // there is no database. OpenGeoIP returns KindInvalid, with field geoip-file, if the
@@ -53,7 +44,7 @@ func OpenGeoIP(file string) (*Countries, error) {
 	if err != nil {
 		return nil, &storage.Error{Op: "counters.OpenGeoIP", Kind: storage.KindInvalid, Field: "geoip-file", Text: "geoip-file: " + err.Error()}
 	}
-	return &Countries{geoIPDatabase{db}}, nil
+	return &Countries{find: func(a netip.Addr) (string, error) { return decodeCountry(db.Lookup(a)) }}, nil
 }
 
 func readDatabase(file string) (*maxminddb.Reader, error) {
@@ -132,9 +123,9 @@ func decodeCountry(record maxminddb.Result) (string, error) {
 
 // countryOf returns the two-letter code of an address's country, or "" if it is unknown.
 func (c *Countries) countryOf(a netip.Addr) string {
-	if c.db == nil || !a.IsValid() {
+	if c.find == nil || !a.IsValid() {
 		return ""
 	}
-	code, _ := c.db.find(a.Unmap().WithZone("")) // a click counts even without its country
+	code, _ := c.find(a.Unmap().WithZone("")) // a click counts even without its country
 	return code
 }
