@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/coder"
+	"ringbin/node/internal/coder"
 	"ringbin/storage"
 )
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"ringbin/node"
-	"ringbin/node/coder"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 	"ringbin/storage/replica"
@@ -237,6 +236,7 @@ func TestSimShardsAreReadBeforeReplicasGo(t *testing.T) {
 // TestSimCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
 func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
 	const size, floor = 39 << 20, 12 << 20
+	const floorFactor = 2 // a conversion leaves this many times the floor free
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
 		for i := range 3 {
@@ -250,7 +250,7 @@ func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
 		c.WaitFor("coded content", func() bool { return c.countCoded() >= 2 })
 		time.Sleep(8 * time.Second) // the members learn of each other's free space from their health checks
 		for i := range 3 {
-			if free := c.Drives(i)[0].Usage().AvailBytes; free >= coder.FloorFactor*floor+codedBytes {
+			if free := c.Drives(i)[0].Usage().AvailBytes; free >= floorFactor*floor+codedBytes {
 				c.t.Fatalf("node %d has %d bytes free, which is room for another replica", i, free)
 			}
 		}

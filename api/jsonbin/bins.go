@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/jsonbin/jsonpath"
+	"ringbin/api/jsonbin/internal/jsonpath"
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
 	"ringbin/node/fairshare"

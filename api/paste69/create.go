@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"ringbin/api/paste69/fetch"
+	"ringbin/api/paste69/internal/fetch"
 	"ringbin/api/web"
 	"ringbin/api/web/expiry"
 	"ringbin/api/web/fields"

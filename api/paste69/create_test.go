@@ -20,7 +20,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"ringbin/api/paste69/fetch"
+	"ringbin/api/paste69/internal/fetch"
 	"ringbin/api/web/fields"
 	"ringbin/node/service/pastes"
 	"ringbin/node/service/spool"

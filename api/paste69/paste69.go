@@ -10,7 +10,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
-	"ringbin/api/paste69/fetch"
+	"ringbin/api/paste69/internal/fetch"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
 	"ringbin/api/site/highlight"

@@ -9,7 +9,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cluster/layout"
-	"ringbin/node/coder"
+	"ringbin/node/internal/coder"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/quantity"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"ringbin/api/jsonbin/pattern"
+	"ringbin/api/jsonbin/internal/pattern"
 	"ringbin/api/web/rawjson"
 )
 

@@ -11,7 +11,7 @@ import (
 	"bytes"
 	"math"
 
-	"ringbin/api/jsonbin/pattern"
+	"ringbin/api/jsonbin/internal/pattern"
 	"ringbin/api/web/rawjson"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"ringbin/api/jsonbin/pattern"
+	"ringbin/api/jsonbin/internal/pattern"
 	"ringbin/api/web/rawjson"
 )
 

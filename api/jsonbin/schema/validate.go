@@ -13,7 +13,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"ringbin/api/jsonbin/pattern"
+	"ringbin/api/jsonbin/internal/pattern"
 	"ringbin/api/web/rawjson"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
-	"ringbin/api/site/places"
+	"ringbin/api/site/internal/places"
 	"ringbin/node/service/objects"
 	"ringbin/storage"
 	"ringbin/storage/meta"

@@ -6,7 +6,7 @@ import (
 
 	"ringbin/api/site/deletion"
 	"ringbin/api/site/forms"
-	"ringbin/api/site/places"
+	"ringbin/api/site/internal/places"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/objects"
 	"ringbin/storage"

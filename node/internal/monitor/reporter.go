@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
-	"ringbin/node/coder"
 	"ringbin/node/httpserver"
+	"ringbin/node/internal/coder"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/keyring"

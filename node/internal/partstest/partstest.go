@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"ringbin/cluster"
-	"ringbin/node/coder"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/addresses"
 	"ringbin/node/internal/backupschedule"
+	"ringbin/node/internal/coder"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/disk"
 	"ringbin/node/internal/faults"

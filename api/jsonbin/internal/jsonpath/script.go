@@ -7,7 +7,7 @@ import (
 	"github.com/tdewolff/parse/v2"
 	"github.com/tdewolff/parse/v2/js"
 
-	"ringbin/api/jsonbin/pattern"
+	"ringbin/api/jsonbin/internal/pattern"
 )
 
 // patternMax limits the size of a regular expression, as [pattern.Source.EstimateSize] estimates it.
