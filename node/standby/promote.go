@@ -23,8 +23,7 @@ import (
 type PromoteOptions struct {
 	Options
 
-	Source  Source         // nil, and no Primary: the primary is not asked, which needs Force
-	Primary *Primary       // in place of Source
+	Primary []Endpoint     // the nodes to ask; none: the primary is not asked, which needs Force
 	Trust   *cluster.Trust // the cluster secret, or nil
 
 	Force           bool // without a handover
@@ -32,9 +31,6 @@ type PromoteOptions struct {
 	AllowLost       bool
 	AllowLostSecret bool
 }
-
-// Primary lists the nodes that a promotion asks. It is a type of its own so that [PromoteOptions] is comparable.
-type Primary struct{ Endpoints []Endpoint }
 
 // Promotion describes the new cluster, or after a dry run the one that a promotion would create.
 type Promotion struct {
@@ -224,19 +220,11 @@ func (p *promotion) meetPrimary(ctx context.Context) error {
 }
 
 func (p *promotion) askPrimary(ctx context.Context) []response {
-	var endpoints []Endpoint
-	if p.o.Primary != nil {
-		endpoints = p.o.Primary.Endpoints
-	}
-	if len(endpoints) == 0 && p.o.Source != nil {
-		endpoints = []Endpoint{{Source: p.o.Source, URL: "its URL"}}
-	}
-
 	connectTimeout := responseTimeout
 	if p.o.Force {
 		connectTimeout = briefTimeout
 	}
-	return askAll(ctx, endpoints, p.report.From, connectTimeout)
+	return askAll(ctx, p.o.Primary, p.report.From, connectTimeout)
 }
 
 // explainSilence refuses a promotion that no node has confirmed, and says what forcing it would leave behind.

@@ -189,7 +189,7 @@ func TestPromotionObeysItsChecks(t *testing.T) {
 			r.primary.putNote("last", nil)
 
 			c.o.Options = r.o.Options
-			c.o.Source = r.primary
+			c.o.Primary = []Endpoint{{Source: r.primary, URL: "its URL"}}
 			c.o.Trust = trust
 			p, err := Promote(r.t.Context(), c.o)
 

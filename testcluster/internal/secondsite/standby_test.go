@@ -167,8 +167,8 @@ func (c *standbyRig) promote(o standby.PromoteOptions) (standby.Promotion, error
 	if o.Trust == nil {
 		o.Trust, _ = cluster.ParseTrust(c.Config(0).Secret)
 	}
-	if o.Source == nil {
-		o.Source = c.site.Source()
+	if o.Primary == nil {
+		o.Primary = []standby.Endpoint{{Source: c.site.Source(), URL: "its URL"}}
 	}
 	return standby.Promote(c.t.Context(), o)
 }
@@ -647,11 +647,12 @@ func TestSimOnlyOneSideAcknowledges(t *testing.T) {
 		c.site.Stop()
 		handOver()
 		c.awaitReason(nodehealth.CodeHandedOver)
-		c.wantRefusal("not handed over", standby.PromoteOptions{Source: tamperedSource{Source: c.site.Source(), beforeTakeOver: func() {
+		tampered := tamperedSource{Source: c.site.Source(), beforeTakeOver: func() {
 			c.must(cancel())
 			c.put("between", 100)
 			handOver()
-		}}})
+		}}
+		c.wantRefusal("not handed over", standby.PromoteOptions{Primary: []standby.Endpoint{{Source: tampered, URL: "its URL"}}})
 		c.must(cancel())
 
 		body, rest := io.Pipe()

@@ -81,8 +81,7 @@ func connectToPrimary(c *cli.ClientOptions, o *standby.PromoteOptions) error {
 		}
 	}
 	if err == nil {
-		o.Primary = &standby.Primary{}
-		o.Primary.Endpoints, err = connectToEach(c, token) // even without a token, a running node shows itself
+		o.Primary, err = connectToEach(c, token) // even without a token, a running node shows itself
 	}
 	return err
 }
