@@ -39,7 +39,8 @@ type Options struct {
 type Tally struct{ Contents, Bytes int64 }
 
 func (t *Tally) add(cid storage.CID, n int64) {
-	t.Contents, t.Bytes = t.Contents+n, t.Bytes+n*cid.Size()
+	t.Contents += n
+	t.Bytes += n * cid.Size()
 }
 
 // Status is the state of one node's coder. Each content is the job of one node, so the tallies of all nodes add up.
@@ -86,7 +87,8 @@ func (c *Coder) update(change func(*Status)) {
 
 // setObstacle records what holds up the work; "" for nothing.
 func (s *Status) setObstacle(text string) {
-	switch s.Obstacle = text; {
+	s.Obstacle = text
+	switch {
 	case text == "":
 		s.StalledSince = time.Time{}
 	case s.StalledSince.IsZero():
@@ -99,19 +101,33 @@ func (s *Status) setObstacle(text string) {
 func (c *Coder) Run(ctx context.Context) {
 	changes, stop := c.o.FSM.Watch()
 	defer stop()
-	for failures := 0; ctx.Err() == nil; {
+
+	failures := 0
+	for ctx.Err() == nil {
 		p := &pass{Coder: c, changes: changes}
-		err := p.run(ctx)
-		if failures++; err == nil {
+		if err := p.run(ctx); err == nil {
 			failures = 0
-		} else if ctx.Err() == nil {
-			c.o.Logger.Warn("not all content was converted, and the rest will be retried", "err", err)
-			self, _ := c.o.FSM.Node(c.o.Self)
-			c.update(func(s *Status) { s.setObstacle(describeFailure(err, cmp.Or(self.Name, string(c.o.Self)))) })
+		} else {
+			failures++
+			c.reportFailure(ctx, err)
 		}
-		every := min(min(max(c.grace()/4, minPassGap), passEvery)<<min(failures, 10), passEvery)
-		p.awaitNext(ctx, max(every, min(idleFactor*p.listing, idleTimeMax)))
+
+		usual := min(max(c.grace()/4, minPassGap), passEvery)
+		every := min(usual<<min(failures, 10), passEvery)
+		rest := min(idleFactor*p.listing, idleTimeMax)
+		p.awaitNext(ctx, max(every, rest))
 	}
+}
+
+// reportFailure logs the error of a pass and makes it the obstacle, unless the coder is stopping.
+func (c *Coder) reportFailure(ctx context.Context, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+
+	c.o.Logger.Warn("not all content was converted, and the rest will be retried", "err", err)
+	obstacle := describeFailure(err, c.nameOf(c.o.Self))
+	c.update(func(s *Status) { s.setObstacle(obstacle) })
 }
 
 func (c *Coder) grace() time.Duration {
@@ -136,10 +152,15 @@ type pass struct {
 // awaitNext returns after the time `every`, or sooner if something has changed. A ring change alters the metadata every
 // second, so it does not shorten the pause that the last listing has earned.
 func (p *pass) awaitNext(ctx context.Context, every time.Duration) {
-	earliest, rested, latest := time.Now().Add(p.listing), time.Now().Add(min(idleFactor*p.listing, every)), time.Now().Add(every)
+	now := time.Now()
+	earliest := now.Add(p.listing)
+	rested := now.Add(min(idleFactor*p.listing, every))
+	latest := now.Add(every)
+
 	for {
 		wait := time.Until(latest)
-		switch _, next := p.o.FSM.Ring(); {
+		_, next := p.o.FSM.Ring()
+		switch {
 		case p.changed && next != nil:
 			wait = time.Until(rested)
 		case p.changed:
@@ -150,6 +171,7 @@ func (p *pass) awaitNext(ctx context.Context, every time.Duration) {
 		if wait <= 0 {
 			return
 		}
+
 		if p.paused {
 			wait = min(wait, pausePoll)
 		}
@@ -166,25 +188,31 @@ func (p *pass) awaitNext(ctx context.Context, every time.Duration) {
 // run counts the work, and then does it. Content that fails or does not fit keeps no other from being converted. The
 // result is the first error.
 func (p *pass) run(ctx context.Context) error {
-	if due, err := p.count(ctx); err != nil || !due {
+	due, err := p.count(ctx)
+	if err != nil || !due {
 		return err
 	}
+
 	var failure error
 	var obstacle shortage
-	err := p.forEachJob(ctx, func(j job) bool {
+	err = p.forEachJob(ctx, func(j job) bool {
 		if j.recent {
 			return true
 		}
 		if reason := p.pauseReason(); reason != "" {
-			obstacle, p.paused = shortage{text: reason}, true
+			obstacle = shortage{text: reason}
+			p.paused = true
 			return false
 		}
-		if room, lack := p.findRoom(j); lack == nil {
+
+		room, lack := p.findRoom(j)
+		if lack == nil {
 			err := p.convert(ctx, j, room) // also after a failure
 			failure = cmp.Or(failure, err)
 		} else if !obstacle.expected {
 			obstacle = *lack
 		}
+
 		select {
 		case <-p.changes:
 			p.changed = true
@@ -192,23 +220,28 @@ func (p *pass) run(ctx context.Context) error {
 		}
 		return !p.changed
 	})
-	if err == nil && failure == nil {
-		p.update(func(s *Status) {
-			if s.setObstacle(obstacle.text); obstacle.expected {
-				s.StalledSince = time.Time{}
-			}
-		})
-	} else if err == nil {
-		err = failure
+	if err != nil {
+		return err
 	}
-	return err
+	if failure != nil {
+		return failure
+	}
+
+	p.update(func(s *Status) {
+		s.setObstacle(obstacle.text)
+		if obstacle.expected {
+			s.StalledSince = time.Time{}
+		}
+	})
+	return nil
 }
 
 // count updates the tallies, and reports whether any content is due.
 func (p *pass) count(ctx context.Context) (bool, error) {
 	var due, recent Tally
 	used, err := p.o.FSM.UsesCoding()
-	if began := time.Now(); used {
+	if used {
+		began := time.Now()
 		err = p.forEachJob(ctx, func(j job) bool {
 			if j.recent {
 				recent.add(j.cid, 1)
@@ -222,8 +255,11 @@ func (p *pass) count(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	p.update(func(s *Status) {
-		if s.Due, s.Recent = due, recent; due.Contents == 0 {
+		s.Due = due
+		s.Recent = recent
+		if due.Contents == 0 {
 			s.setObstacle("")
 		}
 	})
@@ -235,9 +271,11 @@ func (p *pass) convert(ctx context.Context, j job, room grant) error {
 	if err != nil && storage.CodeOf(err) != errcode.NotFound { // otherwise the content was deleted in the meantime
 		return err
 	}
+
 	p.round.spend(room, p.grace())
 	p.update(func(s *Status) {
-		if s.Due.add(j.cid, -1); s.Due.Contents <= 0 || s.Due.Bytes < 0 { // more may have become due since the count
+		s.Due.add(j.cid, -1)
+		if s.Due.Contents <= 0 || s.Due.Bytes < 0 { // more may have become due since the count
 			s.Due = Tally{}
 		}
 		if err == nil {
@@ -257,20 +295,29 @@ type job struct {
 
 // forEachJob calls `each` for the jobs of this node, until that returns false.
 func (c *Coder) forEachJob(ctx context.Context, each func(job) bool) error {
-	for after := (*storage.CID)(nil); ; {
+	var after *storage.CID
+	for {
 		page, err := c.o.FSM.CodableContent(after, pageSize, c.o.FSM.Times().Settled)
 		if err != nil {
 			return err
 		}
+
 		for _, form := range page {
 			j, found, err := c.findJob(form)
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			if err != nil || found && !each(j) {
+			if err != nil {
 				return err
 			}
+			if !found {
+				continue
+			}
+			if proceed := each(j); !proceed {
+				return nil
+			}
 		}
+
 		if len(page) < pageSize {
 			return nil
 		}
@@ -283,9 +330,13 @@ func (c *Coder) forEachJob(ctx context.Context, each func(job) bool) error {
 func (c *Coder) findJob(form storage.Form) (j job, found bool, err error) {
 	j = job{cid: form.Content, to: c.o.FSM.WantedScheme(form.Content)}
 	ring, _ := c.o.FSM.Ring()
-	if j.to == form.Scheme || ring == nil || ring.OwnersOf(j.cid)[0].ID != c.o.Self {
+	if j.to == form.Scheme || ring == nil {
 		return j, false, nil
 	}
+	if firstOwner := ring.OwnersOf(j.cid)[0]; firstOwner.ID != c.o.Self {
+		return j, false, nil
+	}
+
 	if form.Scheme == storage.Replicated {
 		info, held, err := c.o.Stat(j.cid)
 		if err != nil {

@@ -3,6 +3,7 @@
 package coder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,11 +56,13 @@ func (c *Converter) Convert(ctx context.Context, cid storage.CID, to storage.Sch
 	if to.IsCoded() {
 		return c.encode(ctx, cid, to)
 	}
+
 	body, err := c.open(ctx, cid, 0, cid.Size())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }() // it was only read
+
 	receipts, err := c.Blobs.Put(ctx, cid, body)
 	if err != nil {
 		return err
@@ -81,15 +84,21 @@ func (c *Converter) encode(ctx context.Context, cid storage.CID, scheme storage.
 	if err != nil {
 		return err
 	}
+
 	set := meta.SetForm{CID: cid, Scheme: scheme}
-	if set.Receipts, err = c.storeShards(ctx, cid, digests); err != nil {
+	set.Receipts, err = c.storeShards(ctx, cid, digests)
+	if err != nil {
 		return err
 	}
+
 	var shards []storage.CID
 	for _, d := range digests {
-		shards, set.Hashes = append(shards, d.CID), append(set.Hashes, d.CID.ShardHash()...)
-		defer c.Receipts.ProtectFromCollection(ctx, d.CID)()
+		shards = append(shards, d.CID)
+		set.Hashes = append(set.Hashes, d.CID.ShardHash()...)
+		stopProtecting := c.Receipts.ProtectFromCollection(ctx, d.CID)
+		defer stopProtecting()
 	}
+
 	if err := c.readBack(ctx, cid, shards); err != nil {
 		return err
 	}
@@ -105,13 +114,16 @@ func (c *Converter) writeShards(ctx context.Context, cid storage.CID, scheme sto
 		return err
 	}
 	defer func() { _ = e.Close() }() // the content was only read
+
 	for {
 		stripe, err := e.NextStripe()
 		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
+
 		if c.alter != nil {
 			c.alter(stripe)
 		}
@@ -129,9 +141,11 @@ func (c *Converter) hashShards(ctx context.Context, cid storage.CID, scheme stor
 	for i := range digesters {
 		digesters[i] = storage.NewShardDigester(cid, scheme, i)
 	}
+
 	if err := c.writeShards(ctx, cid, scheme, func(i int) io.Writer { return digesters[i] }); err != nil {
 		return nil, err
 	}
+
 	digests := make([]storage.Digest, len(digesters))
 	for i := range digests {
 		digests[i], _ = digesters[i].Digest() // never fails for a shard
@@ -142,7 +156,8 @@ func (c *Converter) hashShards(ctx context.Context, cid storage.CID, scheme stor
 // storeShards sends all shards to their owners concurrently. A shard that differs from its digest is not stored.
 func (c *Converter) storeShards(ctx context.Context, cid storage.CID, digests []storage.Digest) ([]storage.Receipt, error) {
 	var g errgroup.Group
-	pipes, receipts := make([]*io.PipeWriter, len(digests)), make([][]storage.Receipt, len(digests))
+	pipes := make([]*io.PipeWriter, len(digests))
+	receipts := make([][]storage.Receipt, len(digests))
 	for i, d := range digests {
 		var body *io.PipeReader
 		body, pipes[i] = io.Pipe()
@@ -152,32 +167,36 @@ func (c *Converter) storeShards(ctx context.Context, cid storage.CID, digests []
 			return err
 		})
 	}
+
 	err := c.writeShards(ctx, cid, digests[0].CID.Scheme(), func(i int) io.Writer { return pipes[i] })
 	for _, pipe := range pipes {
 		_ = pipe.CloseWithError(err) // never fails
 	}
-	if failed := g.Wait(); err == nil {
-		err = failed
-	}
-	return slices.Concat(receipts...), err
+
+	storeErr := g.Wait()
+	return slices.Concat(receipts...), cmp.Or(err, storeErr)
 }
 
 // readBack proves that the stored shards reproduce the CID (invariant I21): the data shards directly, and the parity
 // shards by reproducing data shards. No later check could find wrong parity, because it matches its own hash.
 func (c *Converter) readBack(ctx context.Context, cid storage.CID, shards []storage.CID) error {
-	body := erasure.NewReader(onlyShards{c, ctx, shards[:shards[0].Scheme().Data()]}, shards, 0, cid.Size())
+	data := shards[:shards[0].Scheme().Data()]
+	body := erasure.NewReader(onlyShards{c, ctx, data}, shards, 0, cid.Size())
 	check := storage.NewHashCheck(cid)
 	_, err := body.WriteTo(check)
-	if err = errors.Join(err, body.Close()); err == nil && check.Err() != nil {
+	err = errors.Join(err, body.Close())
+	if err == nil && check.Err() != nil {
 		c.Blobs.RequestRepair(cid) // hashes this node's replica, which may be the cause
 		return storage.E("coder.readBack", storage.KindCorrupt, errors.New("the new data shards do not reproduce the content"))
 	}
+
 	if err == nil {
 		err = erasure.VerifyParity(onlyShards{c, ctx, shards}, shards)
 	}
 	if errors.Is(err, erasure.ErrWrongParity) {
 		return storage.E("coder.readBack", storage.KindCorrupt, err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return fmt.Errorf("reading the new shards back: %w", err)
 	}
 	return nil
@@ -196,6 +215,7 @@ func (s onlyShards) OpenShard(shard storage.CID, offset, length int64) (storage.
 	if !slices.Contains(s.allowed, shard) {
 		return nil, errLeftOut
 	}
+
 	body, err := s.c.Blobs.Shards(s.ctx).OpenShard(shard, offset, length)
 	if err != nil {
 		return nil, err
@@ -207,9 +227,11 @@ func (onlyShards) IsSlow(storage.CID) bool { return false }
 
 // commit proposes a new form. If its receipts have expired in the meantime, it renews them once.
 func (c *Converter) commit(ctx context.Context, set meta.SetForm, blobs ...storage.CID) error {
-	if err := c.Propose(ctx, set); storage.CodeOf(err) != errcode.NotEnoughReplicas {
+	err := c.Propose(ctx, set)
+	if storage.CodeOf(err) != errcode.NotEnoughReplicas {
 		return err
 	}
+
 	set.Receipts = nil
 	for _, name := range blobs {
 		set.Receipts = append(set.Receipts, c.Receipts.CollectReceipts(ctx, name)...)

@@ -32,12 +32,15 @@ const (
 // rebuild any one of its drives on the others, the round leaves it that room, as far as the conversion still advances.
 func Allowance(st peer.Status) int64 {
 	space := contentSpace(st)
-	room, largest := max(space.Free-space.Floor, 0), int64(0)
+	room := max(space.Free-space.Floor, 0)
+
+	var largest int64
 	for _, d := range st.Drives {
 		if d.Writable() {
 			largest = max(largest, d.Bytes+d.Room())
 		}
 	}
+
 	if spare := room - largest; largest > 0 && spare > 0 {
 		return min(max(spare, room/smallRoundParts), room/RoundParts)
 	}
@@ -62,6 +65,7 @@ func (r *round) available(id storage.NodeID, st peer.Status, coders int) int64 {
 	if !time.Now().Before(r.ends) {
 		*r = round{}
 	}
+
 	space := contentSpace(st)
 	if s, used := r.shares[id]; used && s.total == space.Total {
 		return min(s.left, (space.Free-space.Floor)/RoundParts/int64(coders)) // uploads may have taken the room
@@ -77,6 +81,7 @@ func (r *round) spend(g grant, grace time.Duration) {
 	if len(g) == 0 {
 		return
 	}
+
 	if r.shares == nil {
 		r.shares = grant{}
 	}
@@ -92,34 +97,47 @@ type shortage struct {
 
 // findRoom returns the permission for a job, or names a member that lacks the room for its part.
 func (c *Coder) findRoom(j job) (grant, *shortage) {
-	if info, held, err := c.o.Stat(j.cid); j.to == storage.Replicated && err == nil && held && !info.Corrupt {
+	info, held, err := c.o.Stat(j.cid)
+	hasGoodReplica := err == nil && held && !info.Corrupt
+	if j.to == storage.Replicated && hasGoodReplica {
 		return nil, nil // the replicas have not been erased yet, so decoding takes no space and frees that of the shards
 	}
+
 	ring, _ := c.o.FSM.Ring()
 	owners, size := ring.OwnersOf(j.cid), j.cid.Size()
 	if j.to.IsCoded() {
 		owners, size = ring.ShardOwners(j.cid.Partition()), j.to.ShardSize(size)
 	}
-	statuses, needed, g := c.o.Statuses(), map[storage.NodeID]int64{}, grant{}
+
+	needed := map[storage.NodeID]int64{}
 	for _, o := range owners {
 		needed[o.ID] += size
 	}
+
+	statuses := c.o.Statuses()
+	g := grant{}
 	for _, o := range owners {
-		st, need := statuses[o.ID], needed[o.ID]
+		st := statuses[o.ID]
 		space := contentSpace(st)
 		if space.Total == 0 {
 			continue
 		}
+
+		need := needed[o.ID]
 		left := c.round.available(o.ID, st, len(ring.Nodes))
 		isFirst := c.round.ends.IsZero()
 		least := max(FloorFactor*space.Floor+need, space.Floor+RoundParts*need)
+
 		switch {
 		case space.Free < least:
-			return nil, &shortage{text: fmt.Sprintf("%s has %s free, and converting needs more than %s", c.nameOf(o.ID), formatBytes(space.Free), formatBytes(least))}
+			text := fmt.Sprintf("%s has %s free, and converting needs more than %s", c.nameOf(o.ID), formatBytes(space.Free), formatBytes(least))
+			return nil, &shortage{text: text}
 		case need > left && !isFirst:
-			return nil, &shortage{expected: true, text: fmt.Sprintf("the free space of %s is kept for uploads and rebuilds until the old forms of converted content are erased", c.nameOf(o.ID))}
+			text := fmt.Sprintf("the free space of %s is kept for uploads and rebuilds until the old forms of converted content are erased", c.nameOf(o.ID))
+			return nil, &shortage{expected: true, text: text}
 		case need > left && !c.mayExceedShare(statuses):
-			return nil, &shortage{text: fmt.Sprintf("%s has only %s free, so the nodes convert large content one after the other", c.nameOf(o.ID), formatBytes(space.Free))}
+			text := fmt.Sprintf("%s has only %s free, so the nodes convert large content one after the other", c.nameOf(o.ID), formatBytes(space.Free))
+			return nil, &shortage{text: text}
 		}
 		g[o.ID] = share{left - need, space.Total}
 	}
