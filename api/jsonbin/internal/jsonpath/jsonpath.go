@@ -62,6 +62,7 @@ func (p *Path) Find(ctx context.Context, record []byte, reserve func(int64) erro
 		record: record, meter: rawjson.NewMeter(ctx), reserve: reserve, memory: memoryStep,
 		left: max(resultFactor*len(record), resultFree),
 	}
+
 	w.applySteps(record, p.steps)
 	if !w.chargeBytes(0) { // the context may have ended in the middle of a script
 		return nil, w.err
@@ -96,7 +97,8 @@ func (w *walk) fail(reason pathError) {
 
 // reserveValue reserves memory for one more value in a list.
 func (w *walk) reserveValue() {
-	if w.memory -= memoryChild; w.memory < 0 && w.err == nil {
+	w.memory -= memoryChild
+	if w.memory < 0 && w.err == nil {
 		w.err = w.reserve(memoryStep)
 		w.memory += memoryStep
 	}
@@ -133,12 +135,15 @@ func (w *walk) orderedChildren(n *node) []child {
 		return n.children
 	}
 	n.isListed = true
+
 	places := map[string]int{}
 	for c := range w.scanChildren(n.text) {
-		if w.nodes++; w.nodes > nodesMax {
+		w.nodes++
+		if w.nodes > nodesMax {
 			w.fail("the query visits too many values")
 		}
 		w.reserveValue()
+
 		one := child{text: n.text[c.Start:c.End]}
 		if c.Name != nil {
 			one.name = rawjson.Unquote(c.Name)
@@ -150,6 +155,7 @@ func (w *walk) orderedChildren(n *node) []child {
 		}
 		n.children = appendDoubling(n.children, one)
 	}
+
 	if n.text[0] == '{' {
 		slices.SortStableFunc(n.children, func(a, b child) int { return cmp.Compare(parseArrayIndex(a.name), parseArrayIndex(b.name)) })
 	}
@@ -170,14 +176,17 @@ func (w *walk) applySteps(value []byte, steps []step) {
 	if w.err != nil {
 		return
 	}
+
 	if len(steps) == 0 {
 		w.reserveValue()
 		w.found = appendDoubling(w.found, value)
-		if w.left -= len(value) + 1; w.left < 0 {
+		w.left -= len(value) + 1
+		if w.left < 0 {
 			w.fail("the result is too large")
 		}
 		return
 	}
+
 	next := func(value []byte) { w.applySteps(value, steps[1:]) }
 	n := &node{text: value}
 	steps[0].selectChildren(w, n, next)
@@ -197,6 +206,7 @@ func (w *walk) descendRecursively(n *node, s step, next func([]byte)) {
 			inner = append(inner, &node{text: c.text})
 		}
 	}
+
 	isUnion := len(s.selectors) > 1
 	for _, c := range inner {
 		s.selectChildren(w, c, next)
@@ -204,8 +214,8 @@ func (w *walk) descendRecursively(n *node, s step, next func([]byte)) {
 			w.descendRecursively(c, s, next)
 		}
 	}
-	for _, c := range inner {
-		if isUnion {
+	if isUnion {
+		for _, c := range inner {
 			w.descendRecursively(c, s, next)
 		}
 	}

@@ -58,6 +58,7 @@ func comparisonOperator(holds func(order int) bool) operator {
 		if isText && isOtherText {
 			return holds(cmp.Compare(s, t))
 		}
+
 		x, y := w.toNumber(a), w.toNumber(b)
 		return !math.IsNaN(x) && !math.IsNaN(y) && holds(cmp.Compare(x, y))
 	}
@@ -71,6 +72,7 @@ func (w *walk) evalPlus(a, b any) any {
 	if !isText && !isOtherText {
 		return w.toNumber(a) + w.toNumber(b)
 	}
+
 	text := w.toText(a) + w.toText(b)
 	if len(text) > textMax {
 		w.fail(errLongText)
@@ -94,11 +96,13 @@ func (w *walk) isLooselyEqual(a, b any) bool {
 	if isNullish(a) || isNullish(b) {
 		return isNullish(a) && isNullish(b)
 	}
+
 	_, isContainer := a.(container)
 	_, isOther := b.(container)
 	if isContainer && isOther {
 		return isStrictlyEqual(a, b)
 	}
+
 	a, b = w.toPrimitive(a), w.toPrimitive(b)
 	_, isText := a.(string)
 	_, isOtherText := b.(string)

@@ -16,10 +16,14 @@ func Parse(path string) (*Path, error) {
 	if path == "" || utf8.RuneCountInString(path) > charsMax || !utf8.ValidString(path) {
 		return nil, pathError(fmt.Sprintf("a path must have 1 to %d characters in UTF-8", charsMax))
 	}
+
 	p := &pathParser{rest: path}
-	if !p.consume("$") && !strings.HasPrefix(path, ".") && !strings.HasPrefix(path, "[") {
+	hasRoot := p.consume("$")
+	beginsWithStep := strings.HasPrefix(path, ".") || strings.HasPrefix(path, "[")
+	if !hasRoot && !beginsWithStep {
 		p.rest = "." + path
 	}
+
 	var steps []step
 	for p.rest != "" {
 		before := path[:max(0, len(path)-len(p.rest))]
@@ -50,7 +54,9 @@ func (p *pathParser) skipBlanks() { p.rest = strings.TrimLeft(p.rest, " \t") }
 func (p *pathParser) parseStep() (step, error) {
 	s := step{isDeep: p.consume("..")}
 	afterDot := s.isDeep || p.consume(".")
-	if (s.isDeep || !afterDot) && p.consume("[") {
+	allowsBrackets := s.isDeep || !afterDot
+
+	if allowsBrackets && p.consume("[") {
 		err := p.parseBrackets(&s)
 		return s, err
 	}
@@ -58,6 +64,7 @@ func (p *pathParser) parseStep() (step, error) {
 		s.selectors = []selector{wildcard{}}
 		return s, nil
 	}
+
 	name := word.FindString(p.rest)
 	if !afterDot || name == "" {
 		return s, pathError("expected .name, .* or [")
@@ -86,6 +93,7 @@ func (p *pathParser) parseBrackets(s *step) error {
 			return err
 		}
 		s.selectors = append(s.selectors, one)
+
 		p.skipBlanks()
 		if p.consume("]") {
 			break
@@ -94,6 +102,7 @@ func (p *pathParser) parseBrackets(s *step) error {
 			return pathError("expected , or ]")
 		}
 	}
+
 	if name, ok := s.selectors[0].(property); ok && len(s.selectors) == 1 {
 		s.selectors[0] = nameSelector(string(name), s.isDeep)
 	}
@@ -111,23 +120,27 @@ func (p *pathParser) parseSelector() (selector, error) {
 		s, err := p.parseScript()
 		return computed{s}, err
 	}
+
 	if text := quoted.FindString(p.rest); text != "" {
 		p.rest = p.rest[len(text):]
 		return property(text[1 : len(text)-1]), nil
 	}
+
 	end := strings.IndexAny(p.rest, ",]")
 	if end < 0 {
 		return nil, pathError("a [ is not closed")
 	}
 	text := strings.TrimRight(p.rest[:end], " \t")
 	p.rest = p.rest[end:]
+
 	if index, ok := parseInteger(text); ok {
 		return item(index), nil
 	}
 	if strings.Contains(text, ":") {
 		return parseSlice(text)
 	}
-	if word.FindString(text) != text || text == "" || strings.Contains("-0123456789", text[:1]) {
+	isName := text != "" && word.FindString(text) == text && !strings.Contains("-0123456789", text[:1])
+	if !isName {
 		return nil, pathError("expected an index, a slice, a quoted name, * or ?(filter)")
 	}
 	return property(text), nil
@@ -168,9 +181,11 @@ func parseSlice(text string) (selector, error) {
 	if len(parts) > 3 {
 		return nil, errSlice
 	}
+
 	var bounds [3]*int
 	for i, part := range parts {
-		if part = strings.Trim(part, " \t"); part == "" {
+		part = strings.Trim(part, " \t")
+		if part == "" {
 			continue
 		}
 		n, ok := parseInteger(part)
@@ -179,6 +194,7 @@ func parseSlice(text string) (selector, error) {
 		}
 		bounds[i] = &n
 	}
+
 	s := slice{first: bounds[0], last: bounds[1], gap: 1}
 	if bounds[2] != nil {
 		s.gap = *bounds[2]

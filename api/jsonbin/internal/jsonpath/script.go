@@ -60,11 +60,13 @@ func parseScript(source string, cost *regexpCost) (script, error) {
 		at++
 	}
 	c := compiler{at: string(at), cost: cost}
+
 	text := "(" + strings.ReplaceAll(source, "@", c.at) + "\n)"
 	tree, err := js.Parse(parse.NewInputString(text), js.Options{})
 	if err != nil || len(tree.List) != 1 {
 		return script{}, errNoExpression
 	}
+
 	statement, ok := tree.List[0].(*js.ExprStmt)
 	if !ok {
 		return script{}, errNoExpression
@@ -73,6 +75,7 @@ func parseScript(source string, cost *regexpCost) (script, error) {
 	if !ok {
 		return script{}, errNoExpression // the source has closed the parenthesis that we put around it
 	}
+
 	e, err := c.compile(group.X)
 	return script{e, len(source)}, err
 }
@@ -120,6 +123,7 @@ func (c compiler) compileLiteral(e *js.LiteralExpr) (expression, error) {
 	if !ok {
 		return nil, errScript
 	}
+
 	if text, isText := v.(string); isText {
 		v = strings.ReplaceAll(text, c.at, "@")
 	}
@@ -145,6 +149,7 @@ func (c compiler) compileMember(of js.IExpr, isOptional bool, name expression) (
 	if isOptional {
 		return nil, operatorError("?.")
 	}
+
 	return func(w *walk, current []byte) (any, bool) {
 		from, ok := owner(w, current)
 		if !ok || isNullish(from) {
@@ -167,6 +172,7 @@ func (c compiler) compileUnary(e *js.UnaryExpr) (expression, error) {
 	if !ok {
 		return nil, operatorError(e.Op.String())
 	}
+
 	return func(w *walk, current []byte) (any, bool) {
 		v, ok := operand(w, current)
 		if !ok || operator == nil {
@@ -189,15 +195,20 @@ func (c compiler) compileBinary(e *js.BinaryExpr) (expression, error) {
 	if !ok {
 		return nil, operatorError(e.Op.String())
 	}
+
 	return func(w *walk, current []byte) (any, bool) {
 		a, ok := left(w, current)
-		if !ok || e.Op == js.AndToken && !isTruthy(a) || e.Op == js.OrToken && isTruthy(a) {
+		skipsRight := e.Op == js.AndToken && !isTruthy(a) || e.Op == js.OrToken && isTruthy(a)
+		if !ok || skipsRight {
 			return a, ok
 		}
+
 		b, ok := right(w, current)
-		if !ok || e.Op == js.AndToken || e.Op == js.OrToken {
+		isLogical := e.Op == js.AndToken || e.Op == js.OrToken
+		if !ok || isLogical {
 			return b, ok
 		}
+
 		if operator == nil {
 			return nil, false
 		}
@@ -208,11 +219,13 @@ func (c compiler) compileBinary(e *js.BinaryExpr) (expression, error) {
 func (c compiler) compileConditional(e *js.CondExpr) (expression, error) {
 	var parts [3]expression
 	for i, part := range []js.IExpr{e.Cond, e.X, e.Y} {
-		var err error
-		if parts[i], err = c.compile(part); err != nil {
+		compiled, err := c.compile(part)
+		if err != nil {
 			return nil, err
 		}
+		parts[i] = compiled
 	}
+
 	return func(w *walk, current []byte) (any, bool) {
 		v, ok := parts[0](w, current)
 		switch {
@@ -228,13 +241,16 @@ func (c compiler) compileConditional(e *js.CondExpr) (expression, error) {
 // compileRegexpTest compiles /pattern/flags.test(value), the only function call that scripts may make.
 func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 	method, ok := e.X.(*js.DotExpr)
-	if !ok || method.Y.String() != "test" || len(e.Args.List) != 1 || e.Args.List[0].Rest || e.Optional || method.Optional {
+	callsTest := ok && method.Y.String() == "test" && !method.Optional && !e.Optional
+	hasOneArgument := len(e.Args.List) == 1 && !e.Args.List[0].Rest
+	if !callsTest || !hasOneArgument {
 		return nil, errCall
 	}
 	literal, ok := method.X.(*js.LiteralExpr)
 	if !ok || literal.TokenType != js.RegExpToken {
 		return nil, errCall
 	}
+
 	compiled, err := c.compileRegexp(strings.ReplaceAll(string(literal.Data), c.at, "@"))
 	if err != nil {
 		return nil, err
@@ -243,11 +259,14 @@ func (c compiler) compileRegexpTest(e *js.CallExpr) (expression, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return func(w *walk, current []byte) (any, bool) {
 		v, ok := value(w, current)
 		p, err := compiled()
-		ok = ok && err == nil // it has been parsed, so err is nil
-		return ok && p.Match(w.toText(v), &w.meter), ok
+		if !ok || err != nil { // it has been parsed, so err is nil
+			return false, false
+		}
+		return p.Match(w.toText(v), &w.meter), true
 	}, nil
 }
 
@@ -258,10 +277,13 @@ func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error
 	if strings.Trim(flags, "ims") != "" {
 		return nil, pathError("a regular expression can only have the flags g, i, m, s and u")
 	}
+
 	source := pattern.Translate(literal[1:end], flags)
-	if c.cost.parsing += source.ParseCost(); c.cost.parsing > parseCostMax {
+	c.cost.parsing += source.ParseCost()
+	if c.cost.parsing > parseCostMax {
 		return nil, pathError("the regular expressions are too costly")
 	}
+
 	size, err := source.EstimateSize(patternMax)
 	if size > patternMax {
 		err = pattern.ErrTooLarge
@@ -269,6 +291,7 @@ func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error
 	if err != nil {
 		return nil, pathError(err.Error())
 	}
+
 	c.cost.size += size
 	return sync.OnceValues(func() (*pattern.Pattern, error) { return source.Compile(patternMax) }), nil
 }

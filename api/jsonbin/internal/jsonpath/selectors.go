@@ -21,6 +21,7 @@ func (s step) selectChildren(w *walk, n *node, next func([]byte)) {
 		s.selectors[0].selectChildren(w, n, next)
 		return
 	}
+
 	seen := map[*byte]bool{}
 	for _, one := range s.selectors {
 		one.selectChildren(w, n, func(value []byte) {
@@ -66,7 +67,8 @@ func (p property) selectChildren(w *walk, n *node, next func([]byte)) {
 // lookupProperty returns the member, the item or the length that name selects. It returns nil if the
 // value has no such property.
 func (w *walk) lookupProperty(value []byte, name string) []byte {
-	index, length := parseArrayIndex(name), 0
+	index := parseArrayIndex(name)
+	length := 0
 	switch {
 	case value[0] == '{':
 		var found []byte
@@ -88,6 +90,7 @@ func (w *walk) lookupProperty(value []byte, name string) []byte {
 	default:
 		return nil
 	}
+
 	if name != "length" {
 		return nil
 	}
@@ -97,7 +100,9 @@ func (w *walk) lookupProperty(value []byte, name string) []byte {
 func (d deepName) selectChildren(w *walk, n *node, next func([]byte)) {
 	index := parseArrayIndex(string(d))
 	for i, c := range w.orderedChildren(n) {
-		if n.text[0] == '{' && c.name == string(d) || n.text[0] == '[' && i == index {
+		isMember := n.text[0] == '{' && c.name == string(d)
+		isItem := n.text[0] == '[' && i == index
+		if isMember || isItem {
 			next(c.text)
 		}
 	}
@@ -119,6 +124,7 @@ func (s slice) selectChildren(w *walk, n *node, next func([]byte)) {
 	if n.text[0] != '[' {
 		return
 	}
+
 	items := w.orderedChildren(n)
 	length := len(items)
 	bound := func(p *int, unset, minimum, maximum int) int {
@@ -130,6 +136,7 @@ func (s slice) selectChildren(w *walk, n *node, next func([]byte)) {
 		}
 		return min(*p, maximum)
 	}
+
 	if s.gap > 0 {
 		end := bound(s.last, length, 0, length)
 		for i := bound(s.first, 0, 0, length); i < end; i += s.gap {
@@ -137,6 +144,7 @@ func (s slice) selectChildren(w *walk, n *node, next func([]byte)) {
 		}
 		return
 	}
+
 	end := bound(s.last, -1, -1, length-1)
 	for i := bound(s.first, length-1, -1, length-1); i > end; i += s.gap {
 		next(items[i].text)
@@ -169,8 +177,10 @@ func parseArrayIndex(name string) int {
 	if name == "" || name[0] < '0' || name[0] > '9' {
 		return noIndex
 	}
+
 	n, err := strconv.ParseUint(name, 10, 32)
-	if err != nil || name[0] == '0' && name != "0" {
+	hasLeadingZero := name[0] == '0' && name != "0"
+	if err != nil || hasLeadingZero {
 		return noIndex
 	}
 	return int(n)

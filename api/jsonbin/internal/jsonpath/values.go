@@ -46,6 +46,7 @@ func parseLiteral(literal js.LiteralExpr) (v any, ok bool) {
 		n := parseNumber(string(literal.Data))
 		return n, !math.IsNaN(n)
 	}
+
 	var text bytes.Buffer
 	if err := literal.JSON(&text); err != nil {
 		return nil, false
@@ -66,7 +67,9 @@ func (w *walk) memberOf(v any, name string) any {
 		if name == "length" {
 			return float64(utf16Length(v))
 		}
-		at, index := 0, parseArrayIndex(name)
+
+		index := parseArrayIndex(name)
+		at := 0
 		for _, c := range v {
 			if at == index {
 				return string(c)
@@ -148,6 +151,7 @@ func parseNumber(text string) float64 {
 		}
 		return math.NaN()
 	}
+
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil && n == 0 {
 		return math.NaN()
@@ -187,6 +191,7 @@ func (w *walk) writeAsString(b *strings.Builder, v container) {
 		b.WriteString("[object Object]")
 		return
 	}
+
 	for c := range w.scanChildren(v) {
 		if c.Index > 0 {
 			b.WriteByte(',')
@@ -214,6 +219,7 @@ func formatNumber(n float64) string {
 	case math.IsInf(n, 0):
 		return strings.TrimPrefix(strconv.FormatFloat(n, 'f', -1, 64), "+") + "inity"
 	}
+
 	text, err := json.Marshal(n)
 	if err != nil {
 		panic("jsonpath: a number can't be written: " + err.Error())

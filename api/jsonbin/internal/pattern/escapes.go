@@ -59,6 +59,7 @@ func (t *translator) readEscape() (member, error) {
 	if t.rest == "" {
 		return member{}, errors.New(`the pattern ends in \`)
 	}
+
 	if match := t.consumeMatch(surrogatePair); match != nil {
 		return member{char: utf16.DecodeRune(parseHex(match[1]), parseHex(match[2]))}, nil
 	}
@@ -71,6 +72,7 @@ func (t *translator) readEscape() (member, error) {
 	if match := t.consumeMatch(propertyEscape); match != nil {
 		return propertySet(match[2], match[1] == "P")
 	}
+
 	if backreference.MatchString(t.rest) || octalEscape.MatchString(t.rest) {
 		return member{}, fmt.Errorf(`backreferences and octal escapes, such as \%c, are not supported`, t.rest[0])
 	}
@@ -84,9 +86,11 @@ func parseHex(digits string) rune {
 
 // letterEscape returns the meaning of a backslash that is followed by one character.
 func letterEscape(r rune) (member, error) {
-	switch i := strings.IndexRune("0tnvfr", r); {
-	case i >= 0:
+	if i := strings.IndexRune("0tnvfr", r); i >= 0 {
 		return member{char: rune("\x00\t\n\v\f\r"[i])}, nil
+	}
+
+	switch {
 	case strings.ContainsRune("dDwW", r):
 		return member{set: `\` + string(r)}, nil
 	case r == 's':
@@ -119,16 +123,19 @@ func propertySet(name string, negated bool) (member, error) {
 	if !found {
 		kind, value = "", name
 	}
+
 	category := cmp.Or(unicode.CategoryAliases[value], value)
 	isCategory := (kind == "" || kind == "gc" || kind == "General_Category") && unicode.Categories[category] != nil
 	script := unicode.Scripts[cmp.Or(scriptCodes[value], value)]
+	isScript := (kind == "" || kind == "sc" || kind == "Script") && script != nil
+
 	switch {
 	case isCategory, name == "Any", name == "ASCII", name == "Assigned":
 		if negated {
 			return member{set: `\P{` + category + "}"}, nil
 		}
 		return member{set: `\p{` + category + "}"}, nil
-	case (kind == "" || kind == "sc" || kind == "Script") && script != nil:
+	case isScript:
 		return member{set: formatTables(negated, script)}, nil
 	case derivedProperties[name] != nil:
 		return member{set: formatTables(negated, derivedProperties[name]...)}, nil
@@ -146,6 +153,7 @@ func formatTables(negated bool, tables ...*unicode.RangeTable) string {
 			b.WriteString(quoteRune(first) + "-" + quoteRune(last))
 		}
 	}
+
 	next := rune(0) // the first character after the ranges so far
 	for _, r := range sortedRanges(tables) {
 		if negated {
@@ -172,6 +180,7 @@ func sortedRanges(tables []*unicode.RangeTable) (all [][2]rune) {
 			all = append(all, [2]rune{r, r})
 		}
 	}
+
 	for _, table := range tables {
 		for _, r := range table.R16 {
 			add(rune(r.Lo), rune(r.Hi), rune(r.Stride))
@@ -180,6 +189,7 @@ func sortedRanges(tables []*unicode.RangeTable) (all [][2]rune) {
 			add(rune(r.Lo), rune(r.Hi), rune(r.Stride))
 		}
 	}
+
 	slices.SortFunc(all, func(a, b [2]rune) int { return cmp.Compare(a[0], b[0]) })
 	return all
 }

@@ -42,10 +42,14 @@ func (s Source) EstimateSize(sizeMax int) (int, error) {
 // because stored schemas must keep loading. For example, RE2 takes the count in a{0999999} for literal text.
 func (s Source) choose(sizeMax int) (text string, size int, err error) {
 	size, err = s.measure(s.text)
-	if tooLarge := err != nil || size > sizeMax; tooLarge && s.original != s.text {
-		if size, err := s.measure(s.original); err == nil && size <= sizeMax {
-			return s.original, size, nil
-		}
+	fits := err == nil && size <= sizeMax
+	if fits || s.original == s.text {
+		return s.text, size, err
+	}
+
+	originalSize, originalErr := s.measure(s.original)
+	if originalErr == nil && originalSize <= sizeMax {
+		return s.original, originalSize, nil
 	}
 	return s.text, size, err
 }
@@ -76,6 +80,7 @@ func (s Source) ParseCost() int {
 	if !ignoresCase.MatchString(s.text) {
 		return cost
 	}
+
 	for part := range strings.SplitSeq(s.text, "-") { // all but the first may start with the end of a range
 		last, _ := utf8.DecodeRuneInString(part)
 		if hex, ok := strings.CutPrefix(part, `\x{`); ok {
@@ -101,10 +106,12 @@ func expandedSize(re *syntax.Regexp) (instructions, runes int) {
 	if re.Op == syntax.OpCharClass {
 		return 1, len(re.Rune)
 	}
+
 	instructions = 1 + len(re.Rune)
 	for _, sub := range re.Sub {
 		i, r := expandedSize(sub)
-		instructions, runes = instructions+i, runes+r
+		instructions += i
+		runes += r
 	}
 	return instructions * copiesOf(re), runes
 }
@@ -126,6 +133,7 @@ func (s Source) Compile(sizeMax int) (*Pattern, error) {
 	if size > sizeMax {
 		return nil, ErrTooLarge
 	}
+
 	if size > onePassMax {
 		text = "()" + text
 	}
@@ -157,6 +165,7 @@ func (r *reader) ReadRune() (rune, int, error) {
 	if r.rest == "" || !r.meter.ChargeBytes(r.cost) {
 		return 0, 0, io.EOF
 	}
+
 	next, size := utf8.DecodeRuneInString(r.rest)
 	r.rest = r.rest[size:]
 	return next, size, nil

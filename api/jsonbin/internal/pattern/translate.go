@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -32,11 +31,13 @@ type Source struct {
 // the methods of Source return the translation's error.
 func Translate(text, flags string) Source {
 	t := &translator{rest: text, dotAll: strings.Contains(flags, "s"), outMax: len(text) + growthMax, groups: []group{{}}, atom: -1}
-	s := Source{text: text, original: text, err: t.translate()}
-	s.work = max(0, len(t.out)-len(text))
-	if s.err == nil {
+	err := t.translate()
+
+	s := Source{text: text, original: text, work: max(0, len(t.out)-len(text)), err: err}
+	if err == nil {
 		s.text = string(t.out)
 	}
+
 	if flags != "" {
 		s.text = "(?" + flags + ")" + s.text
 		s.original = "(?" + flags + ")" + s.original
@@ -71,9 +72,11 @@ func (t *translator) translate() error {
 		if len(t.out) > t.outMax {
 			return ErrTooLarge
 		}
+
 		inner := &t.groups[len(t.groups)-1]
 		inner.repeats = max(inner.repeats, t.repeats)
 	}
+
 	if len(t.groups) > 1 {
 		return errors.New("a ( is not closed")
 	}
@@ -103,7 +106,8 @@ func (t *translator) nextRune() rune {
 
 // writeAtom writes something that a quantifier may follow, and writeOperator something that it may not.
 func (t *translator) writeAtom(text string) {
-	t.atom, t.repeats = len(t.out), 1
+	t.atom = len(t.out)
+	t.repeats = 1
 	t.out = append(t.out, text...)
 }
 
@@ -115,7 +119,8 @@ func (t *translator) writeOperator(text string) {
 const anyCharacter = "(?s:.)"
 
 func (t *translator) translateToken() error {
-	switch r := t.nextRune(); {
+	r := t.nextRune()
+	switch {
 	case r == '^', r == '$', r == '|':
 		t.writeOperator(string(r))
 	case r == '.' && t.dotAll:
@@ -149,15 +154,31 @@ var (
 
 // openGroup writes every group as one that does not capture, because callers only ask whether a text matches.
 func (t *translator) openGroup() error {
-	if strings.HasPrefix(t.rest, "?") && !t.consume("?:") && t.consumeMatch(groupName) == nil {
-		if start := lookaround.FindString(t.rest); start != "" {
-			return fmt.Errorf("lookahead and lookbehind, such as (%s...), are not supported; test that part with a second pattern", start)
+	if strings.HasPrefix(t.rest, "?") {
+		if err := t.skipGroupKind(); err != nil {
+			return err
 		}
-		return fmt.Errorf("the group (%.2s is not valid in JavaScript", t.rest)
 	}
-	t.groups, t.repeats = append(t.groups, group{start: len(t.out)}), 1
+
+	t.groups = append(t.groups, group{start: len(t.out)})
+	t.repeats = 1
 	t.writeOperator("(?:")
 	return nil
+}
+
+// skipGroupKind skips the ?: or ?<name> at the start of a group. No other kind is supported.
+func (t *translator) skipGroupKind() error {
+	if t.consume("?:") {
+		return nil
+	}
+	if name := t.consumeMatch(groupName); name != nil {
+		return nil
+	}
+
+	if start := lookaround.FindString(t.rest); start != "" {
+		return fmt.Errorf("lookahead and lookbehind, such as (%s...), are not supported; test that part with a second pattern", start)
+	}
+	return fmt.Errorf("the group (%.2s is not valid in JavaScript", t.rest)
 }
 
 func (t *translator) closeGroup() error {
@@ -165,8 +186,11 @@ func (t *translator) closeGroup() error {
 	if last == 0 {
 		return errors.New("a ) has no matching (")
 	}
+
 	t.out = append(t.out, ')')
-	t.atom, t.repeats, t.groups = t.groups[last].start, t.groups[last].repeats, t.groups[:last]
+	t.atom = t.groups[last].start
+	t.repeats = t.groups[last].repeats
+	t.groups = t.groups[:last]
 	return nil
 }
 
@@ -175,6 +199,7 @@ func (t *translator) translateQuantifier(text string, write func()) error {
 	if t.atom < 0 {
 		return fmt.Errorf("%.20s has nothing to repeat", text)
 	}
+
 	t.consume("?") // a lazy quantifier matches the same texts
 	write()
 	return nil
@@ -189,6 +214,7 @@ func (t *translator) translateCount() error {
 		t.writeAtom(`\{`)
 		return nil
 	}
+
 	least, _ := strconv.Atoi(match[1]) // on overflow, Atoi returns the largest int
 	most := least
 	if match[3] != "" {
@@ -196,6 +222,7 @@ func (t *translator) translateCount() error {
 	} else if match[2] != "" {
 		most = unbounded
 	}
+
 	if most != unbounded && most < least {
 		return fmt.Errorf("the numbers in {%.20s are out of order", match[0])
 	}
@@ -213,20 +240,27 @@ func (t *translator) writeRepeat(least, most int) {
 		t.writeOperator(formatCount(least, most))
 		return
 	}
+
 	atom := string(t.out[t.atom:])
-	t.out, t.repeats = t.out[:t.atom], t.repeats*step
+	t.out = t.out[:t.atom]
+	t.repeats *= step
 	for left := least; left > 0 && len(t.out) <= t.outMax; left -= step {
 		t.writeOperator(atom + formatCount(min(left, step), min(left, step)))
 	}
+
 	if most == unbounded {
 		t.writeOperator(atom + "*")
 		return
 	}
+
 	// x{0,2500} becomes (x{0,999}|x{1000}(x{0,999}|x{1000}x{0,500})). The shorter x{0,1000}x{0,1000}x{0,500} could
 	// match a text in many ways, and the matcher would follow all of them.
-	left, depth := most-least, 0
-	for ; left > step && len(t.out) <= t.outMax; left, depth = left-step, depth+1 {
+	left := most - least
+	depth := 0
+	for left > step && len(t.out) <= t.outMax {
 		t.writeOperator("(?:" + atom + formatCount(0, step-1) + "|" + atom + formatCount(step, step))
+		left -= step
+		depth++
 	}
 	t.writeOperator(atom + formatCount(0, left) + strings.Repeat(")", depth))
 }
@@ -264,14 +298,16 @@ var posixClass = regexp.MustCompile(`^\[:\^?[a-z]+:\]`)
 
 // translateClass translates what follows a [.
 func (t *translator) translateClass() error {
-	if slices.ContainsFunc([]string{`\s\S]`, `\S\s]`}, t.consume) {
+	if t.consume(`\s\S]`) || t.consume(`\S\s]`) {
 		t.writeAtom(anyCharacter)
 		return nil
 	}
+
 	negated := t.consume("^")
 	if t.consume("]") {
 		return t.writeEmptyClass(negated)
 	}
+
 	t.writeAtom("[")
 	if negated {
 		t.out = append(t.out, '^')
@@ -296,6 +332,7 @@ func (t *translator) writeEmptyClass(negated bool) error {
 	default:
 		t.writeAtom(`[^\d\D]`)
 	}
+
 	t.hasEmptyClass = true
 	return nil
 }
@@ -303,9 +340,12 @@ func (t *translator) writeEmptyClass(negated bool) error {
 // readRange reads one member of a class, or a range, and returns its translation.
 func (t *translator) readRange() (string, error) {
 	first, err := t.readMember()
-	if err != nil || first.set != "" || strings.HasPrefix(t.rest, "-]") || !t.consume("-") {
+	beginsRange := first.set == "" && strings.HasPrefix(t.rest, "-") && !strings.HasPrefix(t.rest, "-]")
+	if err != nil || !beginsRange {
 		return first.String(), err
 	}
+
+	t.consume("-")
 	last, err := t.readMember()
 	switch {
 	case err != nil:

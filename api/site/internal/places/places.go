@@ -92,6 +92,7 @@ func (w *walk) step(name string) error {
 	if found || err != nil {
 		return err
 	}
+
 	if err := checkNewName(trimmed); err != nil {
 		return err
 	}
@@ -114,8 +115,10 @@ func (w *walk) enterExisting(spellings ...string) (found bool, err error) {
 	if w.missing > 0 {
 		return false, nil
 	}
+
 	for _, name := range slices.Compact(spellings) {
-		if found, err = w.exists(w.folder + name + "/"); err != nil {
+		found, err = w.exists(w.folder + name + "/")
+		if err != nil {
 			return false, err
 		}
 		if found {
