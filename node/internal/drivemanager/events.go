@@ -27,19 +27,24 @@ type driveEvents struct {
 // recordChanges writes an event for each path whose state differs from its last event. What fails is
 // written by a later call.
 func (e *driveEvents) recordChanges(ctx context.Context) {
-	if e.out == nil && e.readLog(ctx) != nil {
-		return
+	if e.out == nil {
+		if err := e.readLog(ctx); err != nil {
+			return
+		}
 	}
+
 	for _, d := range e.drives() {
 		event := meta.RecordActivity{Kind: meta.ActivityDriveBack, Node: e.view.SelfID(), Drive: d.Path}
 		switch {
 		case d.Displaced:
 			continue
 		case d.Out() && !e.out[d.Path]:
-			event.Kind, event.Drive = meta.ActivityDriveOut, d.Path+" is "+d.StateText()
+			event.Kind = meta.ActivityDriveOut
+			event.Drive = d.Path + " is " + d.StateText()
 		case !d.State.InService() || !e.out[d.Path]:
 			continue
 		}
+
 		if err := e.state.RunCommand(ctx, event); err != nil {
 			e.view.Logger.Debug("the state of a drive is not in the event log yet", "drive", d.Path, "err", err)
 			return
@@ -52,11 +57,13 @@ func (e *driveEvents) readLog(ctx context.Context) error {
 	if err := e.catchUp(ctx); err != nil {
 		return err
 	}
+
 	self, _ := e.view.FSM.Node(e.view.SelfID())
 	events, err := e.view.FSM.DriveActivities(e.view.FSM.Now())
 	if err != nil {
 		return err
 	}
+
 	e.out = map[string]bool{}
 	for _, d := range e.drives() {
 		// The stored events have the path only as part of their text.

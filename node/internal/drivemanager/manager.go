@@ -70,6 +70,7 @@ func (m *Manager) Run(ctx context.Context) {
 		if len(m.store.DrivePaths()) == 0 && m.store.IndexStatus().Enabled {
 			return
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -83,10 +84,12 @@ func (m *Manager) attachNewDrives(ctx context.Context) {
 	if !m.view.HasJoined() || !m.view.HasReachedFloor() {
 		return
 	}
+
 	if err := m.store.EnableIndex(); err != nil {
 		m.view.Logger.Error("cannot enable the blob index", "err", err)
 		return
 	}
+
 	m.store.MoveMediumBlobs(m.view.FSM.Settings().MediumBlobsOnDrives)
 	m.store.AttachAndRefreshDrives(ctx, blob.Membership{Cluster: m.view.ClusterID(), Node: m.view.SelfID(), WasRemoved: m.view.WasRemoved})
 }
@@ -98,11 +101,14 @@ func (m *Manager) Probe(ctx context.Context) {
 	lostOnPeers := m.monitor.IsAnyContentLost()
 	m.store.ProbeDrives()
 	m.attachNewDrives(ctx)
+
 	st := m.replicas.Status()
 	unreadable := slices.ContainsFunc(m.store.Drives(), func(d storage.DriveStatus) bool { return d.Unreadable > 0 })
-	if st.Lost+st.Corrupt+st.Missing > 0 || unreadable || lostOnPeers {
+	lacksCopies := st.Lost+st.Corrupt+st.Missing > 0
+	if lacksCopies || unreadable || lostOnPeers {
 		m.store.RequestScans()
 	}
+
 	if st.Lost > 0 || m.store.HasAbsentCopies() { // the operator may have deleted the items
 		m.replicas.ScheduleReconcile()
 	}
@@ -110,8 +116,10 @@ func (m *Manager) Probe(ctx context.Context) {
 
 // RecordEvents keeps the cluster's event log in step with this node's drives until ctx ends.
 func (m *Manager) RecordEvents(ctx context.Context) {
-	if len(m.store.DrivePaths()) > 0 {
-		events := &driveEvents{view: m.view, state: m.state, catchUp: m.reads.CatchUp, drives: m.store.Drives}
-		periodic.Repeat(ctx, m.every, m.changes.Watch, events.recordChanges)
+	if len(m.store.DrivePaths()) == 0 {
+		return
 	}
+
+	events := &driveEvents{view: m.view, state: m.state, catchUp: m.reads.CatchUp, drives: m.store.Drives}
+	periodic.Repeat(ctx, m.every, m.changes.Watch, events.recordChanges)
 }

@@ -74,7 +74,7 @@ func cleanupInterval(s meta.Settings) time.Duration {
 
 // runTasksOnce gives each task one turn, and reports whether any may have more to do.
 func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
-	for _, task := range []struct {
+	tasks := []struct {
 		failure string
 		turn    func(context.Context) (more bool, err error)
 	}{
@@ -83,10 +83,14 @@ func (j *janitor) runTasksOnce(ctx context.Context) (more bool) {
 		{"marking dead content for erasure failed", j.markBlobsForErasure},
 		{"dropping the records of erased content failed", j.dropErasedBlobRecords},
 		{"dropping settled abuse reports failed", j.dropStaleReports},
-	} {
+	}
+
+	for _, task := range tasks {
 		again, err := task.turn(ctx)
 		warnOfFailure(j.view.Logger, task.failure, err)
-		more = more || again && err == nil
+		if again && err == nil {
+			more = true
+		}
 	}
 	return more
 }
@@ -106,13 +110,16 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 	if began.Before(j.searchPaidUntil) {
 		return false, nil
 	}
+
 	c, due, err := j.view.FSM.ExpiredObjects(&j.expiry, j.clock.EstimateTimes().Settled)
 	if err != nil || !due {
 		return false, err
 	}
+
 	if c.IsEmpty() {
 		credit := min(began.Sub(j.searchPaidUntil), searchCreditMax)
 		j.searchPaidUntil = began.Add(searchPauseFactor*time.Since(began) - credit)
+
 		// Each change of a bucket's rules restarts its search. Resting limits that to half a core.
 		select {
 		case <-ctx.Done():
@@ -120,7 +127,9 @@ func (j *janitor) expireObjects(ctx context.Context) (more bool, err error) {
 		}
 		return true, nil
 	}
-	if err = j.state.RunCommand(ctx, c); err != nil {
+
+	err = j.state.RunCommand(ctx, c)
+	if err != nil {
 		j.expiry.Restart(c.Bucket) // the scan is already past these objects
 	}
 	return true, err
@@ -134,6 +143,7 @@ func (j *janitor) markBlobsForErasure(ctx context.Context) (more bool, err error
 	if err != nil || len(cids) == 0 {
 		return false, err
 	}
+
 	r, err := state.Submit[meta.CondemnResult](ctx, j.state, state.Nobody{}, meta.Condemn{CIDs: cids})
 	return r.Condemned+r.Dropped > 0, err
 }
@@ -144,6 +154,7 @@ func (j *janitor) dropErasedBlobRecords(ctx context.Context) (more bool, err err
 	if err != nil || !due {
 		return false, err
 	}
+
 	r, err := state.Submit[meta.DropResult](ctx, j.state, state.Nobody{}, meta.DropCondemned{Limit: dropBatch})
 	return r.More, err
 }
@@ -155,6 +166,7 @@ func (j *janitor) dropStaleReports(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	j.reports = time.Now()
+
 	gone, err := j.view.FSM.StaleReports(j.clock.EstimateTimes().Settled)
 	if err != nil || len(gone) == 0 {
 		return false, err

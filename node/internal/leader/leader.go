@@ -93,11 +93,13 @@ func (l *Loops) RunClusterTasks(ctx context.Context, raft *cluster.Raft) {
 	defer stopChanges()
 	timer := time.NewTicker(loopEvery)
 	defer timer.Stop()
+
 	for {
 		l.clock.EstimateTimes() // called for its side effect: the first call after a log entry starts counting the running time
 		if raft.IsLeader() {
 			l.runTasksOnce(ctx, raft)
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -112,6 +114,7 @@ func (l *Loops) runTasksOnce(ctx context.Context, raft *cluster.Raft) {
 	if !l.commitTermStart(ctx, raft) {
 		return
 	}
+
 	warnOfFailure(l.view.Logger, "advancing the cluster's time failed", l.advanceClusterClock(ctx))
 	warnOfFailure(l.view.Logger, "raising the cluster's level failed", l.raiseLevel(ctx, raft))
 	if !l.view.HasReachedFloor() {
@@ -157,6 +160,7 @@ func (l *Loops) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
 	if l.reads.HasTermStarted(term) {
 		return true
 	}
+
 	if err := l.state.RunCommand(ctx, meta.Tick{}); err != nil {
 		l.view.Logger.Debug("tick not committed", "term", term, "err", err)
 		return false
@@ -164,6 +168,7 @@ func (l *Loops) commitTermStart(ctx context.Context, raft *cluster.Raft) bool {
 	if raft.Term() != term || !raft.IsLeader() {
 		return false
 	}
+
 	l.reads.MarkTermStarted(term)
 	return true
 }
@@ -175,8 +180,10 @@ const idleTick = time.Minute
 // advanceClusterClock updates the cluster's replicated clock, which advances only with log entries. It commits an empty
 // command (a Tick) if nothing was committed for a while, or if the voters' wall clocks have jumped.
 func (l *Loops) advanceClusterClock(ctx context.Context) error {
-	s, now := l.view.FSM.Settings(), l.clock.EstimateTimes()
+	s := l.view.FSM.Settings()
 	pause := min(idleTick.Milliseconds(), s.DeletionGraceSeconds*1000/4, s.ClockProofMillis()/4)
+
+	now := l.clock.EstimateTimes()
 	idle := now.Running-l.view.FSM.Times().Running >= pause
 	if !idle && !l.clock.ClocksJumped(ctx, now) {
 		return nil

@@ -39,21 +39,13 @@ const (
 // raiseLevel raises the cluster's feature level to the highest one that every member
 // supports. It waits for standbys and for the backups of other machines too, which would stop at the entry.
 func (l *Loops) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
-	cur, _ := l.view.FSM.Ring()
-	founding := cur == nil // the first settings and the first ring follow at once
-	if l.view.FSM.Level() >= l.view.FSM.KnownLevel() {
-		return nil
-	}
-	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
-	// does not support the next level. Asking such a member again would only block the leader.
-	if !founding && (time.Since(l.levels) < levelEvery || len(l.monitor.MembersBelowLevel(l.view.FSM.Level()+1)) > 0) {
-		return nil
-	}
-	if len(l.monitor.FollowersBelowLevel(l.view.FSM.Level()+1)) > 0 { // this can last for days
+	if !l.isLevelAttemptDue() {
 		return nil
 	}
 	l.levels = time.Now()
-	term, asked := raft.Term(), l.view.MemberIDs(raft)
+
+	term := raft.Term()
+	asked := l.view.MemberIDs(raft)
 	level := l.manager.HighestCommonLevel(ctx, asked)
 	if level <= l.view.FSM.Level() || level < meta.LevelFloor { // a level in between would only prevent a rollback
 		return nil
@@ -68,6 +60,25 @@ func (l *Loops) raiseLevel(ctx context.Context, raft *cluster.Raft) error {
 	return l.manager.CommitLevel(ctx, raft, term, asked, level)
 }
 
+// isLevelAttemptDue reports whether the leader should ask the members now which level they support.
+func (l *Loops) isLevelAttemptDue() bool {
+	cur, _ := l.view.FSM.Ring()
+	founding := cur == nil // the first settings and the first ring follow at once
+	if l.view.FSM.Level() >= l.view.FSM.KnownLevel() {
+		return false
+	}
+
+	// Skip the attempt if the last one was recent, or if the last health check found a member that is down or
+	// does not support the next level. Asking such a member again would only block the leader.
+	next := l.view.FSM.Level() + 1
+	isRecent := time.Since(l.levels) < levelEvery
+	if !founding && (isRecent || len(l.monitor.MembersBelowLevel(next)) > 0) {
+		return false
+	}
+
+	return len(l.monitor.FollowersBelowLevel(next)) == 0 // a follower can hold the level for days
+}
+
 // storeInitialSettings stores the cluster's settings in the metadata if none are stored yet.
 //
 // A new cluster (one without a hash ring) gets this version's defaults. An existing cluster must keep the settings that
@@ -78,6 +89,7 @@ func (l *Loops) storeInitialSettings(ctx context.Context, raft *cluster.Raft) er
 	if fsm.HasAllSettings() {
 		return nil
 	}
+
 	var set meta.SetSettings
 	if cur, _ := fsm.Ring(); cur == nil {
 		first, ready := l.initialSettings(ctx, raft)
@@ -99,8 +111,11 @@ func (l *Loops) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta
 	if l.founding.IsZero() {
 		l.founding = time.Now()
 	}
+
 	statuses := map[storage.NodeID]peer.Status{l.view.SelfID(): l.reporter.Status()}
-	level, responded := l.view.FSM.KnownLevel(), true
+	level := l.view.FSM.KnownLevel()
+	responded := true
+
 	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
 	defer cancel()
 	others := slices.DeleteFunc(founders, func(id storage.NodeID) bool { return id == l.view.SelfID() })
@@ -112,7 +127,9 @@ func (l *Loops) initialSettings(ctx context.Context, raft *cluster.Raft) (s meta
 		level = min(level, meta.Level(a.Value.Level))
 		statuses[a.ID] = a.Value
 	}
-	if (!responded || l.view.FSM.Level() < level) && time.Since(l.founding) < foundingWait {
+
+	isComplete := responded && l.view.FSM.Level() >= level
+	if !isComplete && time.Since(l.founding) < foundingWait {
 		return s, false
 	}
 	return meta.NewClusterSettings(health.SmallestVolume(statuses)), true

@@ -27,14 +27,18 @@ func (l *Loops) recordClusterObservations(ctx context.Context) error {
 	if time.Since(l.observed) < observeEvery {
 		return nil
 	}
+
 	statuses, reasons := l.monitor.LastHealthCheck()
 	if len(statuses) == 0 { // there was no check yet
 		return nil
 	}
+
 	// After a restore, the leader's record has no name until the node has updated it, and the event log needs one.
-	if !slices.ContainsFunc(l.view.FSM.Nodes(), func(m meta.Node) bool { return m.ID == l.view.SelfID() && m.Name != "" }) {
+	hasName := slices.ContainsFunc(l.view.FSM.Nodes(), func(m meta.Node) bool { return m.ID == l.view.SelfID() && m.Name != "" })
+	if !hasName {
 		return nil
 	}
+
 	was, _, err := l.view.FSM.LastObservation()
 	if err != nil {
 		return err
@@ -42,26 +46,33 @@ func (l *Loops) recordClusterObservations(ctx context.Context) error {
 	knows := func(code string, id storage.NodeID) bool {
 		return slices.ContainsFunc(was.Conditions, func(c meta.Condition) bool { return c.Code == code && c.Node == id })
 	}
+
 	_, term := l.view.LeaderTerm()
 	now := meta.ObserveCluster{Leader: l.view.SelfID()}
 	for _, m := range l.view.FSM.Nodes() {
-		_, responded := statuses[m.ID]
 		// Report a member as down once it has been unreachable for awayAfter. A new leader has not measured that
 		// yet, so it also keeps an outage that is already recorded, as long as the member does not answer.
-		if l.monitor.Unreachable().DowntimeInTerm(m.ID, term) >= awayAfter || !responded && knows(health.CodeNodeDown, m.ID) {
+		_, responded := statuses[m.ID]
+		isAway := l.monitor.Unreachable().DowntimeInTerm(m.ID, term) >= awayAfter
+		isStillAway := !responded && knows(health.CodeNodeDown, m.ID)
+		if isAway || isStillAway {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: health.CodeNodeDown, Node: m.ID})
 		}
 	}
+
 	for _, r := range reasons {
-		if slices.Contains(recordedProblems, r.Code) && (time.Since(r.Since) >= problemAfter || knows(r.Code, "")) {
+		persists := time.Since(r.Since) >= problemAfter || knows(r.Code, "")
+		if persists && slices.Contains(recordedProblems, r.Code) {
 			now.Conditions = append(now.Conditions, meta.Condition{Code: r.Code, Count: r.Count})
 		}
 	}
-	changed := now.Leader != was.Leader || len(now.Conditions) != len(was.Conditions) ||
-		slices.ContainsFunc(now.Conditions, func(c meta.Condition) bool { return !knows(c.Code, c.Node) })
+
+	hasNewCondition := slices.ContainsFunc(now.Conditions, func(c meta.Condition) bool { return !knows(c.Code, c.Node) })
+	changed := now.Leader != was.Leader || len(now.Conditions) != len(was.Conditions) || hasNewCondition
 	if !changed {
 		return nil
 	}
+
 	l.observed = time.Now()
 	return l.state.RunCommand(ctx, now)
 }

@@ -21,6 +21,7 @@ func (l *Loops) RunRenewals(ctx context.Context, raft *cluster.Raft) {
 		more := time.Since(checked) >= cleanupInterval(l.view.FSM.Settings())
 		for more && mayRunUpkeep(ctx, raft.IsLeader(), l.view.FSM.Handover()) {
 			checked = time.Now()
+
 			var err error
 			more, err = l.uploads.RenewDue(ctx, l.clock.EstimateTimes().Settled)
 			warnOfFailure(l.view.Logger, "renewing uploads failed", err)
@@ -125,13 +126,15 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 			r.view.Logger.Warn("retrying a renewal failed", "account", account, "err", err)
 			pause *= renewalFailurePause
 		}
+
 		if retried > 0 {
 			progress = true
-		} else {
-			grace := time.Duration(r.view.FSM.Settings().DeletionGraceSeconds) * time.Second
-			rest := restAfterFutileTurn(time.Since(began), len(r.turns), grace)
-			turn.notBefore = time.Now().Add(max(pause, rest))
+			continue
 		}
+
+		grace := time.Duration(r.view.FSM.Settings().DeletionGraceSeconds) * time.Second
+		rest := restAfterFutileTurn(time.Since(began), len(r.turns), grace)
+		turn.notBefore = time.Now().Add(max(pause, rest))
 	}
 	return progress
 }
@@ -148,7 +151,8 @@ func (r *renewalRetrier) takeTurn(ctx context.Context, account string, turn *ren
 	if err != nil {
 		return 0, err
 	}
-	turn.from, turn.finished = next, next == nil
+	turn.from = next
+	turn.finished = next == nil
 
 	cids := make([]storage.CID, len(page))
 	for i, w := range page {
@@ -159,14 +163,16 @@ func (r *renewalRetrier) takeTurn(ctx context.Context, account string, turn *ren
 		return 0, err
 	}
 
-	began, attempts := time.Now(), 0
+	began := time.Now()
+	attempts := 0
 	for _, w := range page {
 		_, lost := unreadable[w.CID]
 		if lost && w.Paused {
 			continue
 		}
 		if attempts == renewalsPerTurn || time.Since(began) > renewalTurnTime {
-			turn.from, turn.finished = w.Position, false
+			turn.from = w.Position
+			turn.finished = false
 			break
 		}
 

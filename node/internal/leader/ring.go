@@ -23,8 +23,10 @@ type RingRequest struct {
 // RequestedRing returns the request that the members and the settings call for, and the pending ring, if any.
 func RequestedRing(v *localview.View) (q RingRequest, next *storage.Ring, err error) {
 	q.Current, next = v.FSM.Ring()
-	q.mixed, q.nodes = v.FSM.RingChange().Mixed, ringMembers(v, v.FSM.Nodes())
+	q.mixed = v.FSM.RingChange().Mixed
+	q.nodes = ringMembers(v, v.FSM.Nodes())
 	q.copies = min(v.FSM.Settings().Copies, countStorageNodes(q.nodes))
+
 	coding, err := v.FSM.UsesCoding()
 	if coding {
 		q.parity = v.Coding(nil).Parity()
@@ -67,10 +69,14 @@ func (q RingRequest) IsMetBy(ring *storage.Ring) bool {
 // Compute returns the requested ring.
 func (q RingRequest) Compute() (*storage.Ring, error) {
 	ring, err := layout.ComputeRing(q.Current, q.nodes, q.copies)
-	if err == nil && q.parity > 0 {
+	if err != nil {
+		return &ring, err
+	}
+
+	if q.parity > 0 {
 		layout.PlaceShards(q.Current, &ring, q.parity)
 	}
-	return &ring, err
+	return &ring, nil
 }
 
 // proposeRing proposes a new hash ring when the cluster's members differ from those in the current ring, or when places
@@ -79,28 +85,41 @@ func (q RingRequest) Compute() (*storage.Ring, error) {
 func (l *Loops) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	var verdict ringVerdict
 	defer func() { l.reportHeldRing(verdict.held) }()
+
 	q, next, err := RequestedRing(l.view)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case next != nil:
-		return l.superviseRingChange(ctx, next, q.nodes, q.parity > 0)
-	case l.view.FSM.RingChange().Held, q.parity > 0 && l.awaitsSuccessor(), !q.NeedsRing():
+	}
+	needsShards := q.parity > 0
+	if next != nil {
+		return l.superviseRingChange(ctx, next, q.nodes, needsShards)
+	}
+
+	mustWait := l.view.FSM.RingChange().Held || needsShards && l.awaitsSuccessor()
+	if mustWait || !q.NeedsRing() {
 		return nil
-	case q.Current != nil:
+	}
+
+	if q.Current != nil {
 		verdict, err = l.guard.decide(ctx, q)
-	case localview.AllServersAreMembers(l.view.FSM.Nodes(), raft.Servers()) && l.view.FSM.HasAllSettings(): // the first ring waits for both
+	} else if l.isReadyForFirstRing(raft) {
 		verdict.ring, err = q.Compute()
 	}
 	if err != nil || verdict.ring == nil {
 		return err
 	}
+
 	set := meta.SetRing{Ring: *verdict.ring}
 	if q.Current != nil {
 		set.From = q.Current.Version
 		l.view.Logger.Info("rebalance proposed", "version", set.Ring.Version, "nodes", len(set.Ring.Nodes), "partitions_moved", layout.CountMoves(q.Current, &set.Ring))
 	}
 	return l.state.RunCommand(ctx, set)
+}
+
+// isReadyForFirstRing reports whether all founders are in the member list, and the first settings are stored.
+func (l *Loops) isReadyForFirstRing(raft *cluster.Raft) bool {
+	return localview.AllServersAreMembers(l.view.FSM.Nodes(), raft.Servers()) && l.view.FSM.HasAllSettings()
 }
 
 // reportHeldRing puts the reason for which a ring is held, or "", into this node's status, and logs when a hold begins.
@@ -117,6 +136,7 @@ func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nod
 	isNew := func(n storage.RingNode) bool {
 		return n.Capacity > 0 && !slices.ContainsFunc(next.Nodes, n.IsSame) && !l.guard.hasLeftOut(n, next)
 	}
+
 	switch {
 	case !isPendingRingValid(next, nodes):
 		l.view.Logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
@@ -148,12 +168,15 @@ func (l *Loops) awaitsSuccessor() bool {
 // ringMembers returns the members for the next ring. Draining members have capacity
 // 0. Dead members that are being replaced are left out.
 func ringMembers(v *localview.View, members []meta.Node) []storage.RingNode {
-	draining, replaced := v.FSM.DrainingNodes(), v.FSM.Replacements()
+	draining := v.FSM.DrainingNodes()
+	replaced := v.FSM.Replacements()
+
 	nodes := make([]storage.RingNode, 0, len(members))
 	for _, m := range members {
 		if _, dead := replaced[m.ID]; dead {
 			continue
 		}
+
 		rn := storage.RingNode{ID: m.ID, Incarnation: m.Incarnation, Zone: m.Zone, Capacity: m.Capacity}
 		if _, leaves := draining[m.ID]; leaves {
 			rn.Capacity = 0
@@ -169,10 +192,16 @@ func ringMembers(v *localview.View, members []meta.Node) []storage.RingNode {
 func isPendingRingValid(next *storage.Ring, now []storage.RingNode) bool {
 	for _, rn := range next.Nodes {
 		i := slices.IndexFunc(now, func(m storage.RingNode) bool { return m.ID == rn.ID })
-		switch {
-		case i < 0 && rn.Capacity == 0:
-			// This node has left, but the ring assigns it no data, so the ring is still valid.
-		case i < 0, now[i].Incarnation != rn.Incarnation, (now[i].Capacity == 0) != (rn.Capacity == 0):
+		if i < 0 && rn.Capacity == 0 {
+			continue // this node has left, but the ring assigns it no data
+		}
+		if i < 0 {
+			return false
+		}
+
+		lostBlobs := now[i].Incarnation != rn.Incarnation
+		changedRole := (now[i].Capacity == 0) != (rn.Capacity == 0)
+		if lostBlobs || changedRole {
 			return false
 		}
 	}

@@ -40,11 +40,13 @@ func (p *plannedRing) update(q RingRequest) (changed bool, err error) {
 	if p.ring != nil && p.request.equals(q) {
 		return false, nil
 	}
+
 	ring, err := q.Compute()
-	if err == nil {
-		*p = plannedRing{q, ring}
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	*p = plannedRing{q, ring}
+	return true, nil
 }
 
 // ringVerdict is the ring to propose, or why there is none. Both are unset while the guard waits for a member's status.
@@ -64,9 +66,11 @@ func (g *ringGuard) decide(ctx context.Context, q RingRequest) (ringVerdict, err
 	case g.verdict.held != "" && time.Since(g.judged) < monitor.CheckEvery:
 		return g.verdict, nil
 	}
+
 	if changed || g.verdict.held == "" { // a new member is not in the last periodic check
 		g.monitor.CheckHealth(ctx)
 	}
+
 	g.verdict, err = g.judge(q)
 	g.judged = time.Now()
 	return g.verdict, err
@@ -78,20 +82,28 @@ func (g *ringGuard) judge(q RingRequest) (ringVerdict, error) {
 
 // chooseRing returns the wanted ring, a reduced one, or the reason to hold both.
 func (g *ringGuard) chooseRing(q RingRequest, coding health.Coding) (ringVerdict, error) {
-	demands, urgent := coding.Demands(g.wanted.ring), g.isUrgent(q)
-	if !urgent && time.Since(g.since) < roomReportWait && slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known }) {
+	demands := coding.Demands(g.wanted.ring)
+	urgent := g.isUrgent(q)
+	lacksReport := slices.ContainsFunc(demands, func(d health.Demand) bool { return !d.Known })
+	if !urgent && lacksReport && time.Since(g.since) < roomReportWait {
 		return ringVerdict{}, nil
 	}
-	objections := g.findObjections(coding, g.wanted.ring)
-	ring, gravity := g.wanted.ring, objections.Gravity()
-	if reduced := g.reduce(q, demands); gravity > 0 && !reduced.equals(q) && reduced.NeedsRing() {
+
+	ring := g.wanted.ring
+	objections := g.findObjections(coding, ring)
+	gravity := objections.Gravity()
+
+	reduced := g.reduce(q, demands)
+	if gravity > 0 && !reduced.equals(q) && reduced.NeedsRing() {
 		if _, err := g.reduced.update(reduced); err != nil {
 			return ringVerdict{}, err
 		}
 		if less := g.findObjections(coding, g.reduced.ring).Gravity(); less < gravity {
-			ring, gravity = g.reduced.ring, less
+			ring = g.reduced.ring
+			gravity = less
 		}
 	}
+
 	if gravity > 0 && !urgent {
 		return ringVerdict{held: coding.DescribeHeldRing(g.wanted.ring, objections)}, nil
 	}
@@ -102,17 +114,20 @@ func (g *ringGuard) chooseRing(q RingRequest, coding health.Coding) (ringVerdict
 // changes, because "cluster leave" and --no-content have always done so with a warning.
 func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) health.Objections {
 	o := coding.JudgeRing(planned, g.view.FSM.Settings().ErasureCoding.Scheme())
-	departs, changes := false, false
+
+	var departs, changes bool
 	for _, n := range planned.Nodes {
 		was, _ := coding.Ring.Node(n.ID)
 		if n.Capacity == 0 && coding.Ring.Stores(n.ID) {
 			departs = true
 		}
+
 		stays := n.Capacity > 0 && was.Capacity > 0
 		if stays && (n.Zone != was.Zone || n.Capacity != was.Capacity) {
 			changes = true
 		}
 	}
+
 	if departs && !changes {
 		o.Weaker = ""
 	}
@@ -123,30 +138,37 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 func (g *ringGuard) isUrgent(q RingRequest) bool {
 	draining := g.view.FSM.DrainingNodes()
 	return slices.ContainsFunc(q.Current.Nodes, func(n storage.RingNode) bool {
-		return q.Current.Stores(n.ID) && (draining[n.ID].Force || !slices.ContainsFunc(q.nodes, n.IsSame))
+		isGone := !slices.ContainsFunc(q.nodes, n.IsSame)
+		return q.Current.Stores(n.ID) && (isGone || draining[n.ID].Force)
 	})
 }
 
 // reduce returns a request without the changes that can wait: new zones and capacities, a higher setting copies, and
 // additional members that lack room. A member that takes the place of another is not additional.
 func (g *ringGuard) reduce(q RingRequest, demands []health.Demand) RingRequest {
-	reduced, before := q, countStorageNodes(q.Current.Nodes)
-	additional, successors := countStorageNodes(q.nodes)-before, map[storage.NodeID]bool{}
+	successors := map[storage.NodeID]bool{}
 	for _, id := range g.view.FSM.Replacements() {
 		successors[id] = true
 	}
+	before := countStorageNodes(q.Current.Nodes)
+	additional := countStorageNodes(q.nodes) - before
+
+	reduced := q
 	reduced.nodes = nil
 	for _, n := range q.nodes {
+		was, _ := q.Current.Node(n.ID)
 		lacksRoom := slices.ContainsFunc(demands, func(d health.Demand) bool { return d.ID == n.ID && d.IsUnmet() })
-		switch was, _ := q.Current.Node(n.ID); {
+		switch {
 		case n.Capacity > 0 && was.Capacity > 0:
-			n.Zone, n.Capacity = was.Zone, was.Capacity
+			n.Zone = was.Zone
+			n.Capacity = was.Capacity
 		case lacksRoom && additional > 0 && !successors[n.ID]:
 			additional--
 			continue
 		}
 		reduced.nodes = append(reduced.nodes, n)
 	}
+
 	reduced.copies = min(q.copies, countStorageNodes(reduced.nodes))
 	if q.Current.R < before { // so the setting was the limit, and not the number of nodes
 		reduced.copies = min(reduced.copies, q.Current.R)
@@ -156,5 +178,6 @@ func (g *ringGuard) reduce(q RingRequest, demands []health.Demand) RingRequest {
 
 // hasLeftOut reports whether the guard chose the pending ring `next` without the member n.
 func (g *ringGuard) hasLeftOut(n storage.RingNode, next *storage.Ring) bool {
-	return g.verdict.ring != nil && g.verdict.ring.Version == next.Version && slices.ContainsFunc(g.wanted.request.nodes, n.IsSame)
+	choseNext := g.verdict.ring != nil && g.verdict.ring.Version == next.Version
+	return choseNext && slices.ContainsFunc(g.wanted.request.nodes, n.IsSame)
 }
