@@ -89,6 +89,7 @@ func (s *Service) CountedEvents(c accounts.Caller, limit int, cursor string) (pa
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return page, 0, err
 	}
+
 	before, wrong := strconv.ParseInt(cmp.Or(cursor, "0"), 10, 64)
 	if wrong != nil {
 		return page, 0, storage.Invalid(op, errcode.InvalidParameter, "cursor", "the cursor from the previous page")
@@ -101,10 +102,12 @@ func (s *Service) CountedEvents(c accounts.Caller, limit int, cursor string) (pa
 	total = int64(len(all))
 
 	older := slices.DeleteFunc(all, func(a meta.Activity) bool { return before != 0 && a.Number >= before })
-	if limit = max(1, min(limit, state.PageMax)); len(older) > limit {
+	limit = max(1, min(limit, state.PageMax))
+	if len(older) > limit {
 		older = older[:limit]
 		page.Next = strconv.FormatInt(older[limit-1].Number, 10)
 	}
+
 	for _, a := range older {
 		e, err := s.newEvent(a)
 		if err != nil {
@@ -130,6 +133,7 @@ func (s *Service) CurrentName(c accounts.Caller, kind audited.Kind, id string) (
 		a, _, err := s.fsm.Account(id)
 		return cmp.Or(a.Name, a.Email, a.ID), err
 	}
+
 	for _, m := range s.fsm.Nodes() {
 		if kind == audited.Member && (string(m.ID) == id || m.Name == id) {
 			return m.Name, nil
@@ -143,7 +147,9 @@ func (s *Service) CurrentName(c accounts.Caller, kind audited.Kind, id string) (
 func (s *Service) RecordOperatorChange(ctx context.Context, change string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeRecorded) // hanging up must not hide the change
 	defer cancel()
-	if err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityChange, Node: s.view.SelfID(), Change: printable.Text(change)}); err != nil {
+
+	event := meta.RecordActivity{Kind: meta.ActivityChange, Node: s.view.SelfID(), Change: printable.Text(change)}
+	if err := s.state.RunCommand(ctx, event); err != nil {
 		s.logger.Warn("a change by the operator may be missing from the cluster's events", "change", change, "err", err)
 	}
 }
@@ -153,6 +159,7 @@ func (s *Service) RecordOperatorChange(ctx context.Context, change string) {
 func (s *Service) RecordLogin(ctx context.Context, who string) {
 	ctx, cancel := context.WithTimeout(ctx, loginRecorded)
 	defer cancel()
+
 	err := s.state.RunCommand(ctx, meta.RecordActivity{Kind: meta.ActivityLogin, Node: s.view.SelfID(), Who: who})
 	s.logger.Info("operator logged in", "who", cmp.Or(who, "token"), "recorded", err == nil)
 }

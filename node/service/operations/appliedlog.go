@@ -30,11 +30,14 @@ func (r AppliedLog) read(index uint64) (e feed.Entry, s meta.EntrySummary, err e
 	if err != nil || stored.Data == nil {
 		return e, s, err
 	}
+
 	s, err = meta.SummarizeEntry(stored.Data)
 	if s.Stamp.Date == 0 {
 		s.Stamp.Date = s.Stamp.Running + r.clocksAhead
 	}
-	return feed.Entry{Index: index, Term: stored.Term, Date: s.Stamp.Date, Data: stored.Data, Blobs: s.Blobs, Burnable: s.Burnable}, s, err
+
+	e = feed.Entry{Index: index, Term: stored.Term, Date: s.Stamp.Date, Data: stored.Data, Blobs: s.Blobs, Burnable: s.Burnable}
+	return e, s, err
 }
 
 func (r AppliedLog) findBreak(after feed.Position) (feed.Break, error) {
@@ -44,11 +47,15 @@ func (r AppliedLog) findBreak(after feed.Position) (feed.Break, error) {
 	case after.Index > r.applied:
 		return feed.Fork, nil
 	}
+
 	e, _, err := r.read(after.Index)
-	if err == nil && e.Position().Digest != after.Digest {
+	if err != nil {
+		return "", err
+	}
+	if e.Position().Digest != after.Digest {
 		return feed.Fork, nil
 	}
-	return "", err
+	return "", nil
 }
 
 // fill adds the entries after an index. It fails only if it has none.
@@ -56,16 +63,21 @@ func (r AppliedLog) fill(b *feed.Batch, after uint64) error {
 	var data, content int64
 	for i := after + 1; i <= r.applied; i++ {
 		e, summary, err := r.read(i)
+		isFull := len(b.Entries) == feed.EntriesMax || data >= feed.DataMax || content >= feed.BlobBytesMax
 		switch {
 		case err != nil && len(b.Entries) == 0:
 			return err
-		case err != nil, len(b.Entries) == feed.EntriesMax, data >= feed.DataMax, content >= feed.BlobBytesMax:
+		case err != nil, isFull:
 			b.StateHash = nil
 			return nil //nolint:nilerr // the follower's next request begins with this entry
 		case e.Data == nil:
 			continue
 		}
-		b.Entries, b.Changes, data = append(b.Entries, e), b.Changes || summary.Changes, data+int64(len(e.Data))
+
+		b.Entries = append(b.Entries, e)
+		b.Changes = b.Changes || summary.Changes
+
+		data += int64(len(e.Data))
 		for _, cid := range e.Blobs {
 			content += cid.Size()
 		}
@@ -75,10 +87,11 @@ func (r AppliedLog) fill(b *feed.Batch, after uint64) error {
 
 func (r AppliedLog) head() (feed.Position, error) {
 	for i := r.applied; ; i-- {
-		switch e, _, err := r.read(i); {
-		case err != nil: // as after the installation of a snapshot, until the next command
+		e, _, err := r.read(i)
+		if err != nil { // as after the installation of a snapshot, until the next command
 			return feed.Position{}, &storage.Error{Op: "operations.ReadFeed", Kind: storage.KindUnavailable, Code: errcode.NoLeader, Err: err}
-		case e.Data != nil:
+		}
+		if e.Data != nil {
 			return e.Position(), nil
 		}
 	}
@@ -98,6 +111,7 @@ func (r AppliedLog) IsReachedBy(f meta.Follower) bool {
 	if f.Last.Reaches == 0 {
 		return false
 	}
+
 	last, _, err := r.read(f.Last.Index)
 	if err != nil || f.Last.Reaches < last.Date { // after a gap, Reaches stays behind until the next snapshot
 		return false

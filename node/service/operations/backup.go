@@ -49,14 +49,18 @@ func (s *Service) Snapshot(ctx context.Context, c accounts.Caller) (*Snapshot, e
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
+
 	stream, err := s.fsm.OpenSnapshotStream()
 	if err != nil {
 		return nil, err
 	}
-	return &Snapshot{Cluster: s.view.ClusterID(), stream: stream, release: s.snapshots.keep(stream), sent: func() {
+
+	release := s.snapshots.keep(stream)
+	sent := func() {
 		s.snapshots.recordRead()
 		s.reporter.RecordBackupRead()
-	}}, nil
+	}
+	return &Snapshot{Cluster: s.view.ClusterID(), stream: stream, release: release, sent: sent}, nil
 }
 
 // StoredBlob returns stored content for a backup, including content that was taken
@@ -69,17 +73,23 @@ func (s *Service) StoredBlob(ctx context.Context, c accounts.Caller, cid storage
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
+
 	s.snapshots.recordRead()
 	stored := s.content.Open(ctx, cid, "")
 	unreadable := stored.Prepare()
 	if unreadable == nil {
 		return stored, nil
 	}
-	if !s.isStoppingAlone() && s.reads.CatchUp(ctx) != nil {
-		return nil, unreadable
+
+	if !s.isStoppingAlone() {
+		if err := s.reads.CatchUp(ctx); err != nil {
+			return nil, unreadable
+		}
 	}
+
 	// Backups select their blobs by the settled date, too.
-	if blob, _, err := s.fsm.Blob(cid, s.fsm.Times().Settled); err != nil || blob.Alive {
+	blob, _, err := s.fsm.Blob(cid, s.fsm.Times().Settled)
+	if err != nil || blob.Alive {
 		return nil, unreadable
 	}
 	return nil, &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.ContentNotFound}

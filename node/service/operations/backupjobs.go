@@ -25,11 +25,12 @@ func (s *Service) RecordBackup(ctx context.Context, c accounts.Caller, b Finishe
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
 	}
-	name := cmp.Or(printable.Text(b.Target), health.UnnamedBackupJob)
+
 	if err := s.backups.RecordBackup(ctx, b.Target, b.FoundEmpty); err != nil {
 		return err
 	}
 
+	name := cmp.Or(printable.Text(b.Target), health.UnnamedBackupJob)
 	if job, found := s.findBackupJob(name); found {
 		s.monitor.AcceptBackupLevel(job, min(b.Level, s.fsm.KnownLevel()))
 	}
@@ -39,6 +40,7 @@ func (s *Service) RecordBackup(ctx context.Context, c accounts.Caller, b Finishe
 func (s *Service) findBackupJob(name string) (job health.BackupJob, found bool) {
 	s.backups.RereadJobs()
 	jobs := s.backups.Jobs()
+
 	at := slices.IndexFunc(jobs, func(j health.BackupJob) bool { return j.Name == name })
 	if at < 0 {
 		return job, false
@@ -52,6 +54,7 @@ func (s *Service) unfollowBackupJob(ctx context.Context, job health.BackupJob) e
 	if err := s.state.RunCommand(ctx, event); err != nil {
 		return err
 	}
+
 	s.monitor.UnfollowBackupJob(job)
 	return nil
 }

@@ -46,16 +46,19 @@ func (b *backupSnapshots) keep(stream *meta.Stream) (release func()) {
 	if b.stopped {
 		return stream.Close
 	}
+
 	shared := &sharedStream{stream: stream}
 	shared.users.Store(2) // the caller and b
-	b.kept, b.lastRead = append(b.kept, shared), time.Now()
+	b.kept = append(b.kept, shared)
+	b.lastRead = time.Now()
 	b.trimLocked(backupSnapshotsMax)
 	return shared.release
 }
 
 func (b *backupSnapshots) trimLocked(n int) {
-	for ; len(b.kept) > n; b.kept = b.kept[1:] {
+	for len(b.kept) > n {
 		b.kept[0].release()
+		b.kept = b.kept[1:]
 	}
 }
 
@@ -71,6 +74,7 @@ func (s *Service) MarkBackupUses(cids []storage.CID, uses []storage.BlobUse) err
 	b := s.snapshots
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	for _, kept := range b.kept {
 		referenced, err := meta.ReferencedIn(kept.stream, cids)
 		if err != nil {
@@ -93,8 +97,10 @@ func (b *backupSnapshots) run(ctx context.Context) {
 			stopped = true
 		case <-time.After(backupIdleCheck):
 		}
+
 		b.mu.Lock()
-		if b.stopped = stopped; stopped || time.Since(b.lastRead) >= backupIdleMax {
+		b.stopped = stopped
+		if stopped || time.Since(b.lastRead) >= backupIdleMax {
 			b.trimLocked(0)
 		}
 		b.mu.Unlock()

@@ -16,10 +16,12 @@ func (s *Service) ProbeDrives(ctx context.Context, c accounts.Caller, id storage
 	if err := accounts.RequireOperator("operations.ProbeDrives", c); err != nil {
 		return nil, err
 	}
+
 	statuses := s.monitor.LastStatuses()
 	if id != "" {
 		statuses = map[storage.NodeID]peer.Status{id: statuses[id]}
 	}
+
 	unfinished = []string{}
 	for member := range monitor.CallMembersWithDrives(ctx, statuses, s.peers.ProbeDrives) {
 		unfinished = append(unfinished, statuses[member].Name)

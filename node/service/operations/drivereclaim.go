@@ -15,6 +15,7 @@ func (s *Service) ReclaimDrive(ctx context.Context, c accounts.Caller, id storag
 	if err := s.requireOperatorAndMember(ctx, "operations.ReclaimDrive", c, id); err != nil {
 		return storage.DriveReclaim{}, err
 	}
+
 	q := peer.ReclaimDriveRequest{Path: path, Confirm: confirm}
 	if id == s.view.SelfID() {
 		return s.ReclaimOwnDrive(ctx, q)
@@ -29,26 +30,39 @@ func (s *Service) ReclaimOwnDrive(ctx context.Context, q peer.ReclaimDriveReques
 	if !found {
 		return storage.DriveReclaim{}, noSuchDriveError("operations.ReclaimOwnDrive", q.Path)
 	}
+
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return storage.DriveReclaim{}, err
 	}
+
 	r := storage.DriveReclaim{Path: d.Path, ProtectedFor: cmp.Or(d.ProtectedFor, s.store.KeepsFilesFor(d.Path))}
 	err := s.store.ForEachFileOnDrive(ctx, q.Path, func(cids []storage.CID) error {
 		standings, err := s.replicas.Standings(cids)
-		for i := 0; err == nil && i < len(cids); i++ {
-			r.Blobs, r.Bytes = r.Blobs+1, r.Bytes+cids[i].Size()
+		if err != nil {
+			return err
+		}
+
+		for i, cid := range cids {
+			r.Blobs++
+			r.Bytes += cid.Size()
 			if !standings[i].Referenced {
-				r.UnneededBlobs, r.UnneededBytes = r.UnneededBlobs+1, r.UnneededBytes+cids[i].Size()
+				r.UnneededBlobs++
+				r.UnneededBytes += cid.Size()
 			}
 		}
-		return err
+		return nil
 	})
-	if err != nil || !q.Confirm || r.ProtectedFor == "" {
+	if err != nil {
 		return r, err
+	}
+
+	if !q.Confirm || r.ProtectedFor == "" {
+		return r, nil
 	}
 	if err := s.store.EndProtection(q.Path); err != nil {
 		return r, err
 	}
+
 	s.logger.Info("reclaiming a drive at the operator's request", "path", d.Path, "protected_for", r.ProtectedFor, "unneeded_blobs", r.UnneededBlobs)
 	r.Reclaimed = true
 	return r, nil

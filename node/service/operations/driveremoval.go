@@ -1,7 +1,6 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -23,6 +22,7 @@ func (s *Service) RemoveDrive(ctx context.Context, c accounts.Caller, id storage
 	if err := s.requireOperatorAndMember(ctx, "operations.RemoveDrive", c, id); err != nil {
 		return storage.DriveStatus{}, err
 	}
+
 	q := peer.RemoveDriveRequest{Path: path, Force: force}
 	if id == s.view.SelfID() {
 		return s.RemoveOwnDrive(ctx, q)
@@ -36,6 +36,7 @@ func (s *Service) RemoveOwnDrive(ctx context.Context, q peer.RemoveDriveRequest)
 	if !q.Force && s.hasCodedContent() {
 		s.store.CheckDrives() // the checks below count on the other drives
 	}
+
 	if d, _ := DriveAt(s.reporter.Drives(), q.Path); d.Out() && !q.Force {
 		if err := s.replicas.ForgetUnneededAbsentCopies(ctx); err != nil { // the count then stays too high, which is safe
 			s.logger.Warn("cannot tell which blobs of a drive are still needed", "path", d.Path, "err", err)
@@ -44,6 +45,7 @@ func (s *Service) RemoveOwnDrive(ctx context.Context, q peer.RemoveDriveRequest)
 			return removedStatus(d), nil
 		}
 	}
+
 	drives := s.reporter.Drives()
 	d, found := DriveAt(drives, q.Path)
 	if !found {
@@ -52,20 +54,26 @@ func (s *Service) RemoveOwnDrive(ctx context.Context, q peer.RemoveDriveRequest)
 	if d.State == storage.DriveRemoved {
 		return d, nil
 	}
+
 	if d.Conflict == storage.ConflictClone && !q.Force {
 		only, err := s.store.CountBlobsOnlyOnClone(ctx, d.Path)
 		if risk := cloneRemovalRisk(d.Path, only, err, s.describeOnlyCopies()); risk != "" {
 			return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
 		}
 	}
+
 	free, _, err := s.store.FreeBytes()
 	if err != nil {
 		return d, err
 	}
-	risk := cmp.Or(driveRemovalRisk(d, drives, free-s.store.FloorBytes(), s.describeOnlyCopies()), sharedDriveRisk(d, drives, s.mostSiblings()))
+	risk := driveRemovalRisk(d, drives, free-s.store.FloorBytes(), s.describeOnlyCopies())
+	if risk == "" {
+		risk = sharedDriveRisk(d, drives, s.mostSiblings())
+	}
 	if risk != "" && !q.Force {
 		return d, &storage.Error{Op: op, Kind: storage.KindConflict, Text: risk}
 	}
+
 	remove := s.store.RemoveDrive
 	if q.Force {
 		remove = s.store.ForceRemoveDrive
@@ -78,6 +86,7 @@ func (s *Service) RemoveOwnDrive(ctx context.Context, q peer.RemoveDriveRequest)
 		return d, err
 	}
 	s.logger.Info("removing a drive at the operator's request", "path", d.Path, "state", d.State, "blobs", d.Blobs, "force", q.Force)
+
 	if now, found := DriveAt(s.reporter.Drives(), q.Path); found {
 		return now, nil
 	}
@@ -117,6 +126,7 @@ func (s *Service) mostSiblings() (most int) {
 	if cur == nil || !s.hasCodedContent() {
 		return 0
 	}
+
 	for p := range storage.Partitions {
 		own := slices.DeleteFunc(cur.ShardOwners(p), func(o storage.RingNode) bool { return o.ID != s.view.SelfID() })
 		most = max(most, len(own))
@@ -133,7 +143,10 @@ func sharedDriveRisk(d storage.DriveStatus, drives []storage.DriveStatus, siblin
 			left++
 		}
 	}
-	if d.Blobs == 0 || !d.State.InService() || d.State == storage.DriveRemoving || left == 0 || left >= siblings {
+
+	wouldMoveBlobs := d.Blobs != 0 && d.State.InService() && d.State != storage.DriveRemoving
+	leavesTooFew := left > 0 && left < siblings
+	if !wouldMoveBlobs || !leavesTooFew {
 		return ""
 	}
 	return fmt.Sprintf("the node stores up to %d shards of the same content, but has only %s besides %s, so one drive failure would cost "+
@@ -164,11 +177,13 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	if d.Blobs == 0 || d.State == storage.DriveRemoving {
 		return ""
 	}
+
 	size := humanize.IBytes(uint64(d.Bytes))
 	if !d.State.InService() {
 		return fmt.Sprintf("drive %s is %s, and repair has not replaced %d of its blobs (%s), so it may hold their only %s: "+
 			`bring it back, or wait until "ringbin drive list" shows 0 blobs, which requires another drive with free space. To discard them, use --force`, d.Name(), d.State, d.Blobs, size, copies)
 	}
+
 	var room int64
 	var receivers []storage.DriveStatus
 	for _, other := range drives {
@@ -183,10 +198,13 @@ func driveRemovalRisk(d storage.DriveStatus, drives []storage.DriveStatus, dataR
 	for _, other := range storage.OnePerVolume(receivers) {
 		room += other.Room()
 	}
+
 	target := "the node's other drives have"
 	if len(receivers) == 0 {
-		room, target = room+dataRoom, "the data directory has"
+		room += dataRoom
+		target = "the data directory has"
 	}
+
 	if d.Bytes <= room {
 		return ""
 	}

@@ -27,9 +27,11 @@ func (s *Service) ReadFeed(ctx context.Context, c accounts.Caller, after feed.Po
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return feed.Batch{}, err
 	}
+
 	if s.isStoppingAlone() {
 		return s.readFeedAlone(after)
 	}
+
 	now := s.clock.NowForExpiry()
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return feed.Batch{}, err
@@ -44,12 +46,15 @@ func (s *Service) readFeedAlone(after feed.Position) (feed.Batch, error) {
 	if err != nil {
 		return feed.Batch{}, err
 	}
+
 	isAhead := after.Index > s.fsm.AppliedIndex()
 	if b.Break != "" && !isAhead {
 		const text = "the cluster has no leader, and the backup cannot continue its log without a new snapshot"
 		return feed.Batch{}, &storage.Error{Op: "operations.ReadFeed", Kind: storage.KindUnavailable, Code: errcode.NoLeader, Text: text}
 	}
-	b.Break, b.StateHash = "", nil
+
+	b.Break = ""
+	b.StateHash = nil
 	return b, nil
 }
 
@@ -60,34 +65,49 @@ func (s *Service) readAppliedFeed(after feed.Position, now int64) (feed.Batch, e
 	if !ok {
 		return feed.Batch{}, state.NoLeaderError(op, nil)
 	}
-	applied, hash, err := s.fsm.StateHash()
+
+	applied, hash, hashErr := s.fsm.StateHash()
 	epoch, epochErr := s.fsm.Epoch()
-	if err = errors.Join(err, epochErr); err != nil {
+	if err := errors.Join(hashErr, epochErr); err != nil {
 		return feed.Batch{}, err
 	}
+
 	r := s.AppliedLog(raft)
 	r.applied = applied // the index of the hash
 	b := feed.Batch{
-		Cluster: s.view.ClusterID(), Epoch: epoch.Number, StateHash: hash[:],
-		Now: now, Former: epoch.FormerClusters, Secrets: s.trust.Fingerprints(), HandedTo: s.fsm.Handover().Log,
-		Promoted: s.view.Dir.Identity().Promoted || isFromPromotion(epoch), HandedOverBy: epoch.HandedOverBy, EpochIndex: epoch.Index,
+		Cluster:      s.view.ClusterID(),
+		Epoch:        epoch.Number,
+		StateHash:    hash[:],
+		Now:          now,
+		Former:       epoch.FormerClusters,
+		Secrets:      s.trust.Fingerprints(),
+		HandedTo:     s.fsm.Handover().Log,
+		Promoted:     s.view.Dir.Identity().Promoted || isFromPromotion(epoch),
+		HandedOverBy: epoch.HandedOverBy,
+		EpochIndex:   epoch.Index,
 	}
-	if b.Break, err = r.findBreak(after); err == nil && b.Break == "" {
+
+	var err error
+	b.Break, err = r.findBreak(after)
+	if err == nil && b.Break == "" {
 		err = r.fill(&b, after.Index)
 	}
 	if storage.KindOf(err) == storage.KindGone {
 		b.Break = feed.Gap
 	}
-	if b.Break != "" {
-		b.Reported = map[string]uint64{}
-		for _, f := range s.view.Followers() {
-			b.Reported[f.Last.Log] = f.Last.Index
-			if !f.Last.Standby && f.Last.Reaches != 0 {
-				b.Backups = append(b.Backups, f.Last.Name)
-			}
-		}
-		b.Head, err = r.head()
+	if b.Break == "" {
+		return b, err
 	}
+
+	b.Reported = map[string]uint64{}
+	for _, f := range s.view.Followers() {
+		b.Reported[f.Last.Log] = f.Last.Index
+		if !f.Last.Standby && f.Last.Reaches != 0 {
+			b.Backups = append(b.Backups, f.Last.Name)
+		}
+	}
+
+	b.Head, err = r.head()
 	return b, err
 }
 
@@ -108,6 +128,7 @@ func (s *Service) ReadBundle(ctx context.Context, c accounts.Caller, cids []stor
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return nil, err
 	}
+
 	var size int64
 	for _, cid := range cids {
 		size += cid.Size()
@@ -115,22 +136,33 @@ func (s *Service) ReadBundle(ctx context.Context, c accounts.Caller, cids []stor
 	if len(cids) > storage.BundleBlobsMax || size > storage.FetchBytesMax {
 		return nil, storage.Invalid(op, errcode.InvalidParameter, "cids", fmt.Sprintf("at most %d, of %d bytes in total", storage.BundleBlobsMax, storage.FetchBytesMax))
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, bundleTimeMax)
 	defer cancel()
+
 	bundle := make(feed.Bundle, len(cids))
 	var readers sync.WaitGroup
 	for first := range bundleReaders {
 		readers.Go(func() {
 			for i := first; i < len(cids) && ctx.Err() == nil; i += bundleReaders {
-				stored, content := s.content.Open(ctx, cids[i], ""), make([]byte, cids[i].Size())
-				if _, err := io.ReadFull(stored, content); errors.Join(err, stored.Close()) == nil {
-					bundle[i] = content
-				}
+				bundle[i] = s.readSmallBlob(ctx, cids[i])
 			}
 		})
 	}
 	readers.Wait()
 	return bundle, nil
+}
+
+// readSmallBlob returns a blob's bytes, or nil if it cannot be read.
+func (s *Service) readSmallBlob(ctx context.Context, cid storage.CID) []byte {
+	stored := s.content.Open(ctx, cid, "")
+	data := make([]byte, cid.Size())
+	_, readErr := io.ReadFull(stored, data)
+	closeErr := stored.Close()
+	if readErr != nil || closeErr != nil {
+		return nil
+	}
+	return data
 }
 
 // ReportProgress records how far a follower is. The nodes keep their logs from there, and report its lag.
@@ -139,17 +171,21 @@ func (s *Service) ReportProgress(ctx context.Context, c accounts.Caller, p feed.
 	if err := accounts.RequireBackupAccess(op, c); err != nil {
 		return err
 	}
+
 	if backup.MayHaveCredentials(p.Name) {
 		return storage.Invalid(op, errcode.InvalidParameter, "name", "a path, or a URL without @, ? and #")
 	}
 	if p.Cluster != "" && p.Cluster != s.view.ClusterID() {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.Conflict, Text: "The report has reached another cluster than the one that is followed: check the URLs"}
 	}
-	p.Name, p.Problem = printable.Text(p.Name), printable.Text(p.Problem)
+
+	p.Name = printable.Text(p.Name)
+	p.Problem = printable.Text(p.Problem)
 	p.Warning = printable.Text(p.Warning)
 	if err := s.monitor.AcceptFollowerReport(p); err != nil {
 		return err
 	}
+
 	if s.isStoppingAlone() && !p.Standby {
 		s.rememberReport(p)
 		return nil
@@ -173,6 +209,7 @@ func (s *Service) RemoveFollower(ctx context.Context, c accounts.Caller, name st
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return err
 	}
+
 	if job, found := s.findBackupJob(name); found {
 		return s.unfollowBackupJob(ctx, job)
 	}
@@ -196,7 +233,13 @@ type FollowerStatus struct {
 
 func describeFollowers(followers []meta.Follower, now int64) (all []FollowerStatus) {
 	for _, f := range followers {
-		s := FollowerStatus{Name: f.Last.Name, Index: f.Last.Index, Reported: time.Unix(f.Reported/1000, 0).UTC(), LagSeconds: f.Lag(now) / 1000, Standby: f.Last.Standby}
+		s := FollowerStatus{
+			Name:       f.Last.Name,
+			Index:      f.Last.Index,
+			Reported:   time.Unix(f.Reported/1000, 0).UTC(),
+			LagSeconds: f.Lag(now) / 1000,
+			Standby:    f.Last.Standby,
+		}
 		if f.Last.Reaches != 0 {
 			s.Reaches = new(time.Unix(f.Last.Reaches/1000, 0).UTC())
 		}

@@ -60,6 +60,7 @@ func (s *Service) BeginHandover(ctx context.Context, c accounts.Caller, to strin
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return nil, err
 	}
+
 	if !force {
 		if err := s.awaitReadyStandby(ctx, to); err != nil {
 			return nil, err
@@ -78,9 +79,13 @@ func (s *Service) BeginHandover(ctx context.Context, c accounts.Caller, to strin
 func (s *Service) awaitReadyStandby(ctx context.Context, to string) error {
 	ctx, cancel := context.WithTimeout(ctx, standbyReportWait)
 	defer cancel()
+
 	for {
 		unready := s.checkStandbyIsReady(to)
-		if unready == nil || periodic.Sleep(ctx, standbyReportPoll) != nil {
+		if unready == nil {
+			return nil
+		}
+		if err := periodic.Sleep(ctx, standbyReportPoll); err != nil {
 			return unready
 		}
 	}
@@ -117,11 +122,13 @@ func checkMayHandOver(followers []meta.Follower, to string, now int64) error {
 func (s *Service) RememberHandover() error {
 	applied := s.fsm.AppliedIndex() // first, so that it never includes the cancellation
 	successor := s.fsm.Handover().Successor
+
 	known := s.view.Dir.Identity()
 	isRecorded := successor == known.HandedOverTo && applied <= known.HandedOverUntil
 	if successor == "" || isRecorded {
 		return nil
 	}
+
 	return s.view.Dir.UpdateIdentity(func(id *datadir.Identity) {
 		id.HandedOverTo = successor
 		id.HandedOverUntil = applied
@@ -133,9 +140,11 @@ func (s *Service) CancelHandover(ctx context.Context, c accounts.Caller, force b
 	if err := accounts.RequireOperator("operations.CancelHandover", c); err != nil {
 		return err
 	}
+
 	if err := s.RememberHandover(); err != nil {
 		return err
 	}
+
 	err := s.state.RunCommand(ctx, meta.CancelHandover{Force: force})
 	if storage.KindOf(err) == storage.KindConflict {
 		return handoverConflict(`The standby was already promoted, and may have later writes. If its node does not start, run "ringbin config check" there. ` +
@@ -150,6 +159,7 @@ func (s *Service) CompleteHandover(ctx context.Context, c accounts.Caller, t fee
 	if err := accounts.RequireBackupAccess("operations.CompleteHandover", c); err != nil {
 		return err
 	}
+
 	t.Successor = printable.Text(t.Successor)
 	err := s.state.RunCommand(ctx, meta.CompleteHandover(t))
 	if storage.KindOf(err) == storage.KindConflict {

@@ -34,9 +34,11 @@ func (s *Service) Init(ctx context.Context, c accounts.Caller, a accounts.FirstA
 	}
 
 	done.InitResult, err = s.accounts.Init(ctx, c, a, settings, s.config.ExtraScopes)
-	if err == nil && a.Public {
-		done.Missing, err = s.missingSetupSteps(done.Account)
+	if err != nil || !a.Public {
+		return done, err
 	}
+
+	done.Missing, err = s.missingSetupSteps(done.Account)
 	return done, err
 }
 

@@ -53,7 +53,8 @@ func (p publicSetup) missingSteps() (steps []SetupStep) {
 
 	providerOnly := p.config.OIDC.UserRole != ""
 	providerSignsUp := p.config.OIDC.Issuer != "" && p.config.OIDC.FirstLogin == openid.FirstCreate
-	addIf(!strings.HasPrefix(strings.ToLower(p.config.PasteBaseURL), "https://"), "public_url",
+	hasPublicURL := strings.HasPrefix(strings.ToLower(p.config.PasteBaseURL), "https://")
+	addIf(!hasPublicURL, "public_url",
 		"A public HTTPS URL for login links. Set the option paste-base-url on every node.", "")
 	addIf(p.config.SMTPHost == "", "mail_server",
 		"A mail server for sign-up and warnings. Set the options smtp-host and smtp-from on every node.", "")
@@ -74,7 +75,8 @@ func (p publicSetup) missingSteps() (steps []SetupStep) {
 
 	lowerQuota := "settings set free_quota_bytes=" + quantity.FormatSize(modestFreeQuota)
 	freeBytes := s.FreeQuotaBytes
-	if freeBytes == 0 || s.QuotaBytes != 0 && s.QuotaBytes < freeBytes {
+	isQuotaLower := s.QuotaBytes != 0 && s.QuotaBytes < freeBytes
+	if freeBytes == 0 || isQuotaLower {
 		freeBytes = s.QuotaBytes
 	}
 	addIf(freeBytes == 0, "free_quota",

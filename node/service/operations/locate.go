@@ -118,13 +118,20 @@ func (s *Service) LocateObject(ctx context.Context, c accounts.Caller, a ObjectA
 	if err != nil {
 		return Location{}, err
 	}
+
 	l, err := s.locate(ctx, contents)
 	l.Stale = noLeader != nil
 	l.Next = next
 	l.Object = &LocatedObject{
-		Bucket: a.Bucket, Key: a.Key, Version: o.Bucket.VersionID(o.Object),
-		Size: o.Object.Size, Modified: time.UnixMilli(o.Object.Modified).UTC().Truncate(time.Second), Parts: len(o.Parts),
-		Encrypted: o.Object.Encryption.Mode != meta.Unencrypted, DeleteMarker: o.Object.Marker, TakenDown: o.Blocked,
+		Bucket:       a.Bucket,
+		Key:          a.Key,
+		Version:      o.Bucket.VersionID(o.Object),
+		Size:         o.Object.Size,
+		Modified:     time.UnixMilli(o.Object.Modified).UTC().Truncate(time.Second),
+		Parts:        len(o.Parts),
+		Encrypted:    o.Object.Encryption.Mode != meta.Unencrypted,
+		DeleteMarker: o.Object.Marker,
+		TakenDown:    o.Blocked,
 	}
 	return l, err
 }
@@ -146,7 +153,8 @@ func pageOfContents(o meta.ObjectState, cursor string) (page []LocatedContent, n
 	if cursor != "" {
 		index, sameUpload := strings.CutPrefix(cursor, o.Object.Upload+".")
 		first, err = strconv.Atoi(index)
-		if !sameUpload || err != nil || first < 0 || first >= len(o.Parts) {
+		namesPart := err == nil && first >= 0 && first < len(o.Parts)
+		if !sameUpload || !namesPart {
 			return nil, nil, storage.Invalid("operations.pageOfContents", errcode.InvalidParameter, "cursor", "the previous page's next_cursor; start again if the object was replaced")
 		}
 	}
@@ -175,10 +183,13 @@ func (s *Service) locate(ctx context.Context, contents []LocatedContent) (Locati
 	for i := range contents {
 		c := &contents[i]
 		var err error
-		if c.State, err = s.contentState(c.CID); err != nil {
+		c.State, err = s.contentState(c.CID)
+		if err != nil {
 			return Location{}, err
 		}
-		if forms[i], err = s.fsm.Form(c.CID); err != nil {
+
+		forms[i], err = s.fsm.Form(c.CID)
+		if err != nil {
 			return Location{}, err
 		}
 		blobs = append(blobs, blobsOfAllForms(forms[i])...)

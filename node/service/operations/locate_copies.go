@@ -200,7 +200,9 @@ func (s copySurvey) describeCopy(id storage.NodeID, name storage.CID, role CopyR
 	}
 
 	m := s.members[i]
-	c.Node, c.Zone = m.name, m.zone
+	c.Node = m.name
+	c.Zone = m.zone
+
 	switch {
 	case m.copies == nil:
 		c.State = CopyUnreachable

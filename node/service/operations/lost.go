@@ -41,10 +41,12 @@ func (s *Service) LostContent(ctx context.Context, c accounts.Caller, cursor str
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return page, err
 	}
+
 	began := time.Now()
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return page, err
 	}
+
 	if cursor == "" {
 		// A member that is down soon drops out of the test, and a drive that hangs soon fails, so a retry succeeds.
 		unfinished, err := s.ProbeDrives(ctx, c, "")
@@ -58,15 +60,24 @@ func (s *Service) LostContent(ctx context.Context, c accounts.Caller, cursor str
 			}
 		}
 	}
-	for page.Next = cursor; ; {
-		var uses []meta.ContentUse
+
+	page.Next = cursor
+	for {
 		// Repair and backups decide expiry by the settled date, too.
-		if uses, page.Next, err = s.fsm.ContentUses(page.Next, lostBatch, s.fsm.Times().Settled); err != nil {
+		var uses []meta.ContentUse
+		uses, page.Next, err = s.fsm.ContentUses(page.Next, lostBatch, s.fsm.Times().Settled)
+		if err != nil {
 			return page, err
 		}
+
 		page.Items, err = s.selectLost(ctx, uses)
-		if err != nil || len(page.Items) > 0 || page.Next == "" || time.Since(began) >= lostPageTime {
+		if err != nil {
 			return page, err
+		}
+
+		endsPage := len(page.Items) > 0 || page.Next == "" || time.Since(began) >= lostPageTime
+		if endsPage {
+			return page, nil
 		}
 	}
 }
@@ -81,12 +92,14 @@ func (s *Service) selectLost(ctx context.Context, uses []meta.ContentUse) ([]Los
 	if err != nil {
 		return nil, err
 	}
+
 	found := []LostContent{}
 	for _, u := range uses {
 		ids, lost := silent[u.CID]
 		if !lost {
 			continue
 		}
+
 		account, _, err := s.fsm.Account(u.Account)
 		if err != nil {
 			return nil, err
@@ -113,10 +126,13 @@ func (s *Service) ScheduleRepair(ctx context.Context, c accounts.Caller) (unansw
 	if err := accounts.RequireOperator("operations.ScheduleRepair", c); err != nil {
 		return nil, err
 	}
-	var members, failed []storage.NodeID
+
+	var members []storage.NodeID
 	for _, m := range s.fsm.Nodes() {
 		members = append(members, m.ID)
 	}
+
+	var failed []storage.NodeID
 	for _, r := range peer.FanOut(ctx, members, len(members), s.peers.ScheduleRepair) {
 		if r.Err != nil {
 			failed = append(failed, r.ID)

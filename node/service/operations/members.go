@@ -53,9 +53,8 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, err
 	}
 
-	if slices.ContainsFunc(s.fsm.Nodes(), func(m meta.Node) bool {
-		return m.ID != id && m.Capacity == 0
-	}) && s.fsm.CountOtherStorageNodes(id) == 0 {
+	leavesMembersWithoutContent := slices.ContainsFunc(s.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 })
+	if leavesMembersWithoutContent && s.fsm.CountOtherStorageNodes(id) == 0 {
 		return Leaving{}, &storage.Error{
 			Op:   op,
 			Kind: storage.KindConflict,
@@ -87,8 +86,9 @@ func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeI
 		return Leaving{}, err
 	}
 
-	s.logger.Info("node is leaving", "node", string(id), "warnings", append(grave, warnings...))
-	return Leaving{ID: string(id), Leaving: true, Warnings: append(grave, warnings...)}, nil
+	warnings = append(grave, warnings...)
+	s.logger.Info("node is leaving", "node", string(id), "warnings", warnings)
+	return Leaving{ID: string(id), Leaving: true, Warnings: warnings}, nil
 }
 
 // leaveRefusedError is a refusal of [Service.Leave] that force overrides.
@@ -132,7 +132,8 @@ func (s *Service) describeCodedLoss(coding health.Coding, id storage.NodeID) (wa
 	}
 
 	grave = []string{coding.DescribeUnprotected(remaining), coding.DescribeLackOfRoom(planned)}
-	return coding.DescribeLowerTolerance(planned), slices.DeleteFunc(grave, func(text string) bool { return text == "" })
+	grave = slices.DeleteFunc(grave, func(text string) bool { return text == "" })
+	return coding.DescribeLowerTolerance(planned), grave
 }
 
 // AbortLeave cancels the draining of a member that was asked to leave.

@@ -17,15 +17,19 @@ func (s *Service) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveS
 	if cur != nil {
 		m.From = cur.Version
 	}
+
 	if next != nil {
-		m.To, m.Obstacle = next.Version, s.view.Coding(statuses).DescribeRebalanceObstacles(next)
+		m.To = next.Version
+		m.Obstacle = s.view.Coding(statuses).DescribeRebalanceObstacles(next)
 		m.Moved, _ = s.fsm.MovedPartitions() // after an error the node halts
 	} else {
 		m.Obstacle = s.view.Coding(statuses).HeldRing()
 	}
+
 	if c.Held {
 		m.Paused = s.countPausedMoves()
 	}
+
 	for _, st := range statuses {
 		m.Blobs += st.RebalanceBlobs
 		m.Bytes += st.RebalanceBytes
@@ -39,6 +43,7 @@ func (s *Service) countPausedMoves() (moves int) {
 	if err != nil || next != nil || q.Current == nil || !q.NeedsRing() {
 		return 0
 	}
+
 	planned, err := q.Compute()
 	if err != nil {
 		return 0
@@ -59,10 +64,12 @@ func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accept
 	if err := s.HoldMoves(ctx, c, false); err != nil {
 		return "", err
 	}
+
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return "", err
 	}
 	s.monitor.MeasureCoding(ctx)
+
 	q, next, err := leader.RequestedRing(s.view)
 	switch {
 	case err != nil || q.Current == nil || !q.NeedsRing():
@@ -72,14 +79,18 @@ func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accept
 	case next != nil:
 		return "", &storage.Error{Op: op, Kind: storage.KindConflict, Text: `another rebalance is in progress: try again when "ringbin cluster status" shows that it has finished`}
 	}
+
 	ring, err := q.Compute()
 	if err != nil {
 		return "", err
 	}
-	accepted = s.view.Coding(s.monitor.LastStatuses()).JudgeRing(ring, s.fsm.Settings().ErasureCoding.Scheme()).String()
+	coding := s.view.Coding(s.monitor.LastStatuses())
+	objections := coding.JudgeRing(ring, s.fsm.Settings().ErasureCoding.Scheme())
+	accepted = objections.String()
 	if accepted == "" {
 		return "", nil // the leader proposes it
 	}
+
 	if err := s.state.RunCommand(ctx, meta.SetRing{From: q.Current.Version, Ring: *ring}); err != nil {
 		return "", err
 	}

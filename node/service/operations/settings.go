@@ -26,6 +26,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if err := accounts.RequireOperator("operations.SetSettings", c); err != nil {
 		return meta.Settings{}, err
 	}
+
 	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
 		return meta.Settings{}, meta.InvalidSettingError(s.state.Settings(), p, name)
@@ -33,12 +34,15 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	if err := s.checkMailSettings(ctx, p); err != nil {
 		return meta.Settings{}, err
 	}
+
 	if needsPlan(p) {
 		var err error
-		if p, err = s.preparePatch(ctx, c, p); err != nil {
+		p, err = s.preparePatch(ctx, c, p)
+		if err != nil {
 			return meta.Settings{}, err
 		}
 	}
+
 	s.recordUndoChoice(ctx, p)
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.InvalidParameter {
@@ -46,6 +50,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 			err = meta.InvalidSettingError(s.state.Settings(), p, e.Field)
 		}
 	}
+
 	if err == nil {
 		s.warnOfUnusableOrigins(p)
 	}
@@ -95,18 +100,21 @@ func (s *Service) preparePatch(ctx context.Context, c accounts.Caller, p meta.Se
 	if err != nil {
 		return p, err
 	}
+
 	if plan.ErasureCoding == nil {
 		p.ErasureCoding = nil
 	}
+
 	switch to := wantedEncryption(p); {
 	case to == nil:
 	case plan.Encryption == nil:
 		others := *p.S3
-		others.Encryption, p.S3 = nil, &others
+		others.Encryption = nil
+		p.S3 = &others
 	case to.IsOn():
-		err = s.prepareEncryption(ctx)
+		return p, s.prepareEncryption(ctx)
 	}
-	return p, err
+	return p, nil
 }
 
 // SettingsPlan describes what a change of settings would do, beyond changing their values.
@@ -122,10 +130,12 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 	if err := accounts.RequireOperator("operations.PlanSettings", c); err != nil {
 		return plan, err
 	}
+
 	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
 		return plan, meta.InvalidSettingError(s.state.Settings(), p, name)
 	}
+
 	if needsPlan(p) || p.DeletionGraceSeconds != nil {
 		if err := s.reads.CatchUp(ctx); err != nil { // another node may just have changed the setting
 			return plan, err
@@ -134,20 +144,26 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 	if err := s.checkMailSettings(ctx, p); err != nil {
 		return plan, err
 	}
+
 	now := s.state.Settings()
 	if err := now.CheckPatch(p); err != nil {
 		return plan, err
 	}
+
 	if to := p.DeletionGraceSeconds; to != nil && *to < now.DeletionGraceSeconds {
-		if plan.Grace, err = s.planGrace(now.DeletionGraceSeconds, *to); err != nil {
+		plan.Grace, err = s.planGrace(now.DeletionGraceSeconds, *to)
+		if err != nil {
 			return plan, err
 		}
 	}
+
 	if to := wantedEncryption(p); to != nil && to.String() != now.S3.Encryption.String() {
-		if plan.Encryption, err = s.planEncryption(ctx, *to); err != nil {
+		plan.Encryption, err = s.planEncryption(ctx, *to)
+		if err != nil {
 			return plan, err
 		}
 	}
+
 	if p.ErasureCoding != nil && p.ErasureCoding.Scheme() != now.ErasureCoding.Scheme() {
 		plan.ErasureCoding, err = s.planCoding(ctx, p)
 	}
@@ -157,18 +173,14 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 // malformedSetting returns the name of a setting with an invalid network, URL or email address, or "". Apply does not
 // check these, because it must not depend on a library's parser. It also accepts an empty scheme or encryption, which no operator means.
 func malformedSetting(p meta.SettingsPatch) string {
-	malformed := func(network string) bool {
-		_, err := netip.ParsePrefix(network)
-		return err != nil
-	}
 	switch {
-	case p.Paste69 != nil && p.Paste69.FetchDeny != nil && slices.ContainsFunc(*p.Paste69.FetchDeny, malformed):
+	case p.Paste69 != nil && hasMalformedNetwork(p.Paste69.FetchDeny):
 		return "paste69.fetch_deny"
 	case wantedKeysMode(p) != nil && !meta.IsKeysMode(*p.Paste69.KeysMode):
 		return "paste69.keys_mode"
-	case p.PasteWizard != nil && p.PasteWizard.BaseURL != nil && *p.PasteWizard.BaseURL != "" && !addresses.IsBaseURL(*p.PasteWizard.BaseURL):
+	case p.PasteWizard != nil && isMalformedBaseURL(p.PasteWizard.BaseURL):
 		return "pastewizard.base_url"
-	case p.Contact != nil && *p.Contact != "" && !addresses.IsBaseURL(*p.Contact) && !isEmailAddress(*p.Contact):
+	case isMalformedBaseURL(p.Contact) && !isEmailAddress(*p.Contact):
 		return "contact"
 	case isMalformedLink(p.PaymentURL), p.PaymentURL != nil && accounts.HasUnknownPlaceholder(*p.PaymentURL):
 		return "payment_url"
@@ -182,12 +194,29 @@ func malformedSetting(p meta.SettingsPatch) string {
 	return ""
 }
 
+// hasMalformedNetwork reports whether a setting is changed to a list with an entry that is not a network.
+func hasMalformedNetwork(networks *[]string) bool {
+	if networks == nil {
+		return false
+	}
+	return slices.ContainsFunc(*networks, func(network string) bool {
+		_, err := netip.ParsePrefix(network)
+		return err != nil
+	})
+}
+
+// isMalformedBaseURL reports whether a setting is changed to something other than "" or a URL without a query.
+func isMalformedBaseURL(text *string) bool {
+	return text != nil && *text != "" && !addresses.IsBaseURL(*text)
+}
+
 // isMalformedLink reports whether a setting is changed to something other than "" or the URL of a web page, which may
 // have a query and a fragment.
 func isMalformedLink(link *string) bool {
 	if link == nil || *link == "" {
 		return false
 	}
+
 	page, _, _ := strings.Cut(*link, "#")
 	page, _, _ = strings.Cut(page, "?")
 	return !addresses.IsBaseURL(page) || strings.Contains(*link, " ") || printable.Text(*link) != *link

@@ -24,23 +24,33 @@ func (s *Service) planCoding(ctx context.Context, p meta.SettingsPatch) (*health
 	if p.DeletionGraceSeconds != nil {
 		settings.DeletionGraceSeconds = *p.DeletionGraceSeconds
 	}
+
 	change := health.CodingChange{
-		From: settings.ErasureCoding.Scheme(), To: p.ErasureCoding.Scheme(), Nodes: s.view.StorageNodesWithout(""),
-		Grace: time.Duration(settings.DeletionGraceSeconds) * time.Second, Content: &health.Inventory{},
+		From:    settings.ErasureCoding.Scheme(),
+		To:      p.ErasureCoding.Scheme(),
+		Nodes:   s.view.StorageNodesWithout(""),
+		Grace:   time.Duration(settings.DeletionGraceSeconds) * time.Second,
+		Content: &health.Inventory{},
 	}
 	if text := health.DescribeTooFewZones(change.To, change.Nodes); text != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: text}
 	}
-	err := countLargeContent(ctx, s.view, change.Content)
+
+	if err := countLargeContent(ctx, s.view, change.Content); err != nil {
+		return nil, err
+	}
+
+	change.Coding = s.monitor.MeasureCoding(ctx)
+	if change.Ring == nil {
+		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
+	}
+
+	planned, err := change.PlanFinalRing(settings.Copies)
 	if err != nil {
 		return nil, err
 	}
-	if change.Coding = s.monitor.MeasureCoding(ctx); change.Ring == nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Text: "the cluster is still forming: try again in a moment"}
-	}
-	if change.Planned, err = change.PlanFinalRing(settings.Copies); err != nil {
-		return nil, err
-	}
+	change.Planned = planned
+
 	if change.DescribeMisfit() != "" { // small content can take long to list, and is needed only for an exact figure
 		if err := countSmallContent(ctx, s.view, change.Content); err != nil {
 			return nil, err
@@ -54,11 +64,13 @@ func (s *Service) planCoding(ctx context.Context, p meta.SettingsPatch) (*health
 
 // countLargeContent adds the content that is large enough to be coded to an inventory.
 func countLargeContent(ctx context.Context, v *localview.View, to *health.Inventory) error {
-	for after := (*storage.CID)(nil); ctx.Err() == nil; {
+	var after *storage.CID
+	for ctx.Err() == nil {
 		page, err := v.FSM.CodableContent(after, inventoryPage, v.FSM.Times().Settled)
 		for _, form := range page {
 			to.Add(form.Content, form.Scheme)
 		}
+
 		if err != nil || len(page) < inventoryPage {
 			return err
 		}
@@ -70,7 +82,9 @@ func countLargeContent(ctx context.Context, v *localview.View, to *health.Invent
 // countSmallContent adds all other content, which sorts first.
 func countSmallContent(ctx context.Context, v *localview.View, to *health.Inventory) error {
 	to.CountSmall()
-	for after := (*storage.CID)(nil); ctx.Err() == nil; {
+
+	var after *storage.CID
+	for ctx.Err() == nil {
 		page, err := v.FSM.Blobs(after, inventoryPage, v.FSM.Times().Settled)
 		for _, b := range page {
 			if b.CID.Size() >= storage.CodedMin {
@@ -78,6 +92,7 @@ func countSmallContent(ctx context.Context, v *localview.View, to *health.Invent
 			}
 			to.Add(b.CID, storage.Replicated)
 		}
+
 		if err != nil || len(page) < inventoryPage {
 			return err
 		}

@@ -37,16 +37,19 @@ func (s *Service) planEncryption(ctx context.Context, to meta.EncryptionSetting)
 			"Uploads that ask for SSE-S3, or whose bucket encrypts by default, are refused unless s3.encrypted_volumes is set.",
 		}}, nil
 	}
+
 	// First, because the advice to move a wrong secret could make the operator overwrite the right one.
 	if err := s.keys.CheckNewestMasterKey(); err != nil {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Err: err, Text: "this node's cluster secret does not unlock the cluster's master key: first restore the previous secret file on every node"}
 	}
+
 	s.monitor.CheckHealth(ctx)
 	if names := s.membersWithSecret(peer.SecretOnlyInDataDir); names != "" {
 		return nil, &storage.Error{Op: op, Kind: storage.KindConflict, Text: fmt.Sprintf(
 			"s3.encryption makes the cluster secret the key to the data, but %s reads it from the data directory or a drive, where it would be lost or stolen with the data: "+
 				"move the secret file (by default %q) out of that directory (in a container, to another volume), keep a copy on another machine, and restart the node with --cluster-secret-file", names, datadir.SecretFile)}
 	}
+
 	plan := &EncryptionPlan{Summary: []string{
 		"The cluster secret is now the key to the encrypted objects. If you lose it, neither the nodes nor a backup can return them: keep a copy on another machine, apart from the backups.",
 		"Existing objects and their old versions stay as they are.",
@@ -72,15 +75,22 @@ func (s *Service) membersWithSecret(place peer.SecretPlace) string {
 			names = append(names, st.Name)
 		}
 	}
+
 	slices.Sort(names)
 	return strings.Join(names, ", ")
 }
 
 // prepareEncryption does what must precede a change of s3.encryption to a value that is on.
 func (s *Service) prepareEncryption(ctx context.Context) error {
-	if err := s.keys.CreateFirstMasterKey(ctx); err != nil || s.fsm.Settings().S3.Encryption.IsOn() || len(s.view.OtherMembers()) == 0 {
+	if err := s.keys.CreateFirstMasterKey(ctx); err != nil {
 		return err
 	}
+
+	wasOn := s.fsm.Settings().S3.Encryption.IsOn()
+	if wasOn || len(s.view.OtherMembers()) == 0 {
+		return nil
+	}
+
 	// A member that has not applied the master key stores plaintext without asking until its lease expires.
 	select {
 	case <-ctx.Done():

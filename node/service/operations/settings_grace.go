@@ -29,6 +29,7 @@ func (s *Service) planGrace(from, to int64) (*GracePlan, error) {
 	if loss.Incomplete {
 		bound = "at least "
 	}
+
 	return &GracePlan{GraceLoss: loss, Warnings: []string{
 		fmt.Sprintf("The grace period shrinks from %s to %s. Whatever was deleted, overwritten or taken down, or has expired, more than %[2]s ago "+
 			"becomes final immediately, and a longer period does not bring it back.", period(from), period(to)),

@@ -16,10 +16,12 @@ func (s *Service) checkMailSettings(ctx context.Context, p meta.SettingsPatch) e
 	}
 
 	now := s.state.Settings()
+	turnsDigestOn := p.ExpiryDigest != nil && *p.ExpiryDigest && !now.ExpiryDigest
+	turnsLoginOn := p.EmailLogin != nil && p.EmailLogin.IsOn() && !now.EmailLogin.IsOn()
 	switch {
-	case p.ExpiryDigest != nil && *p.ExpiryDigest && !now.ExpiryDigest:
+	case turnsDigestOn:
 		return s.requireMailServer(ctx, "expiry_digest")
-	case p.EmailLogin != nil && p.EmailLogin.IsOn() && !now.EmailLogin.IsOn():
+	case turnsLoginOn:
 		return s.requireMailServer(ctx, "email_login")
 	}
 	return nil
@@ -45,6 +47,7 @@ func (s *Service) requireMailServer(ctx context.Context, setting string) error {
 			return nil
 		}
 	}
+
 	return &storage.Error{
 		Op: "operations.requireMailServer", Kind: storage.KindConflict,
 		Text: setting + " needs a mail server: first restart at least one node with smtp-host, smtp-from and paste-base-url",

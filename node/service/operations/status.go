@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // ClusterStatus is the cluster as one node sees it.
@@ -126,6 +127,7 @@ func (s *Service) ClusterStatus(ctx context.Context, c accounts.Caller) (Cluster
 	if err := accounts.RequireOperator("operations.ClusterStatus", c); err != nil {
 		return ClusterStatus{}, err
 	}
+
 	s.monitor.CheckHealth(ctx)
 	return s.clusterStatus(ctx, s.view.Coding(s.monitor.LastStatuses()))
 }
@@ -139,10 +141,19 @@ func (s *Service) MeasureClusterStatus(ctx context.Context, c accounts.Caller) (
 }
 
 func (s *Service) clusterStatus(ctx context.Context, coding health.Coding) (ClusterStatus, error) {
-	out := ClusterStatus{ClusterID: s.view.ClusterID(), Node: string(s.view.SelfID()), Applied: s.fsm.AppliedIndex(), Nodes: []MemberStatus{}, Behind: []string{}}
-	out.Level, out.Newest = uint64(s.fsm.Level()), uint64(s.fsm.KnownLevel())
-	out.Findings = health.Diagnose(s.monitor.CurrentHealth().Reasons)
-	out.Followers, out.Handover = describeFollowers(s.view.Followers(), s.clock.NowForExpiry()), describeHandover(s.fsm.Handover())
+	out := ClusterStatus{
+		ClusterID: s.view.ClusterID(),
+		Node:      string(s.view.SelfID()),
+		Applied:   s.fsm.AppliedIndex(),
+		Nodes:     []MemberStatus{},
+		Behind:    []string{},
+		Level:     uint64(s.fsm.Level()),
+		Newest:    uint64(s.fsm.KnownLevel()),
+		Findings:  health.Diagnose(s.monitor.CurrentHealth().Reasons),
+		Followers: describeFollowers(s.view.Followers(), s.clock.NowForExpiry()),
+		Handover:  describeHandover(s.fsm.Handover()),
+	}
+
 	_, last, err := s.fsm.LastObservation()
 	if err != nil {
 		return out, err
@@ -150,52 +161,48 @@ func (s *Service) clusterStatus(ctx context.Context, coding health.Coding) (Clus
 	if last.Date != 0 {
 		out.LastBackup = &LastBackup{time.UnixMilli(last.Date).UTC(), last.Node, last.Target}
 	}
+
 	raft, ok := s.view.Raft()
 	if !ok {
 		return out, nil
 	}
 	leader, term, _ := raft.Leader()
-	out.Leader, out.Term = string(leader), term
+	out.Leader = string(leader)
+	out.Term = term
+
 	cur, next := s.fsm.Ring()
 	if cur != nil {
-		out.RingVersion, out.R, out.W = cur.Version, cur.R, cur.W
+		out.RingVersion = cur.Version
+		out.R = cur.R
+		out.W = cur.W
 	}
 	if next != nil {
 		out.NextRing = next.Version
 	}
-	voters := raft.Voters()
-	statuses := coding.Statuses
-	out.Move = s.rebalanceStatus(statuses)
+	out.Move = s.rebalanceStatus(coding.Statuses)
+
 	if s.fsm.Level() < s.fsm.KnownLevel() {
-		out.Behind = s.monitor.HoldingBack(statuses, s.fsm.KnownLevel())
+		out.Behind = s.monitor.HoldingBack(coding.Statuses, s.fsm.KnownLevel())
 	}
+
 	down := map[string]health.DownMember{}
-	for _, m := range s.monitor.DownMembers(statuses) {
+	for _, m := range s.monitor.DownMembers(coding.Statuses) {
 		down[m.ID] = m
 	}
-	for _, m := range s.fsm.Nodes() {
-		row := MemberStatus{
-			ID: string(m.ID), Name: m.Name, HTTP: m.HTTP, RPC: m.RPC, Zone: m.Zone, NoContent: m.Capacity == 0, Version: m.Version,
-			Voter: slices.Contains(voters, m.ID), Leader: m.ID == leader, Partitions: cur.CountPartitions(m.ID),
-			Next: next.CountPartitions(m.ID), Leaving: s.view.IsLeaving(m.ID), Shards: cur.CountShards(m.ID),
-			RemovalCost: coding.DescribeRemoval(m.ID, s.view.StorageNodesWithout(m.ID), s.fsm.Settings().Copies),
 
-			UploadOutage: coding.DescribeUploadOutage(s.view.StorageNodesWithout(m.ID), s.fsm.Settings().Copies),
-		}
-		if st, ok := statuses[m.ID]; ok {
-			row.Alive, row.Applied, row.Blobs, row.Bytes, row.ShardBytes = true, st.Applied, st.Blobs, st.BlobBytes, st.ShardBytes
-			row.setSpace(st)
-			row.MoveBlobs, row.MoveBytes, row.PulledBlobs, row.PulledBytes = st.RebalanceBlobs, st.RebalanceBytes, st.PulledBlobs, st.PulledBytes
-			row.Corrupt, row.Lost, row.Rebuilding, row.Level = st.Corrupt, st.Lost, st.Rebuilding, st.Level
-			row.Missing, row.StateIndex, row.StateHash = st.Missing, st.StateIndex, hex.EncodeToString(st.StateHash[:])
-			row.CertificateEnds, row.BackupRead = timeOrNil(st.CertificateExpires), timeOrNil(st.BackupRead)
-		}
-		if m, silent := down[row.ID]; silent {
-			row.SilentSince, row.Replace = &m.Since, m.Replace
+	voters := raft.Voters()
+	for _, m := range s.fsm.Nodes() {
+		row := s.describeMember(m, coding, cur, next)
+		row.Voter = slices.Contains(voters, m.ID)
+		row.Leader = m.ID == leader
+		if d, silent := down[row.ID]; silent {
+			row.SilentSince = &d.Since
+			row.Replace = d.Replace
 		}
 		out.Nodes = append(out.Nodes, row)
 	}
 	slices.SortFunc(out.Nodes, func(a, b MemberStatus) int { return strings.Compare(a.Name, b.Name) })
+
 	out.Zones = summarizeZones(out.Nodes)
 	out.Capacity = usableCapacity(out.Nodes, coding, s.fsm.Settings().MediumBlobsOnDrives)
 	out.Coding = summarizeCoding(coding, s.fsm.Settings().ErasureCoding.Scheme())
@@ -203,12 +210,70 @@ func (s *Service) clusterStatus(ctx context.Context, coding health.Coding) (Clus
 	return out, nil
 }
 
+// describeMember returns what the metadata and the rings say about a member, and what it has reported itself.
+func (s *Service) describeMember(m meta.Node, coding health.Coding, cur, next *storage.Ring) MemberStatus {
+	copies := s.fsm.Settings().Copies
+	row := MemberStatus{
+		ID:        string(m.ID),
+		Name:      m.Name,
+		HTTP:      m.HTTP,
+		RPC:       m.RPC,
+		Zone:      m.Zone,
+		NoContent: m.Capacity == 0,
+		Version:   m.Version,
+
+		Partitions: cur.CountPartitions(m.ID),
+		Next:       next.CountPartitions(m.ID),
+		Shards:     cur.CountShards(m.ID),
+		Leaving:    s.view.IsLeaving(m.ID),
+
+		RemovalCost:  coding.DescribeRemoval(m.ID, s.view.StorageNodesWithout(m.ID), copies),
+		UploadOutage: coding.DescribeUploadOutage(s.view.StorageNodesWithout(m.ID), copies),
+	}
+
+	if st, ok := coding.Statuses[m.ID]; ok {
+		row.setReported(st)
+	}
+	return row
+}
+
+// setReported fills in the status of a member that has responded.
+func (m *MemberStatus) setReported(st peer.Status) {
+	m.Alive = true
+	m.Level = st.Level
+	m.Applied = st.Applied
+	m.StateIndex = st.StateIndex
+	m.StateHash = hex.EncodeToString(st.StateHash[:])
+
+	m.Blobs = st.Blobs
+	m.Bytes = st.BlobBytes
+	m.ShardBytes = st.ShardBytes
+	m.setSpace(st)
+
+	m.MoveBlobs = st.RebalanceBlobs
+	m.MoveBytes = st.RebalanceBytes
+	m.PulledBlobs = st.PulledBlobs
+	m.PulledBytes = st.PulledBytes
+
+	m.Missing = st.Missing
+	m.Corrupt = st.Corrupt
+	m.Lost = st.Lost
+	m.Rebuilding = st.Rebuilding
+
+	m.CertificateEnds = timeOrNil(st.CertificateExpires)
+	m.BackupRead = timeOrNil(st.BackupRead)
+}
+
 // setSpace fills in a member's drives and its free and total bytes.
 func (m *MemberStatus) setSpace(st peer.Status) {
 	space := st.ContentSpace(0)
-	m.FreeBytes, m.TotalBytes, m.Drives = space.Free, space.Total, st.Drives
+	m.FreeBytes = space.Free
+	m.TotalBytes = space.Total
+
+	m.Drives = st.Drives
 	if len(st.Drives) > 0 {
-		m.DataFreeBytes, m.DataTotalBytes = st.FreeBytes, st.TotalBytes
+		m.DataFreeBytes = st.FreeBytes
+		m.DataTotalBytes = st.TotalBytes
 	}
 }
 
@@ -228,6 +293,7 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
 		return err
 	}
+
 	loss, err := s.manager.DescribeLossByRemoval(ctx, id)
 	if err != nil {
 		return err
@@ -235,6 +301,7 @@ func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.
 	if loss != "" {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
 	}
+
 	return s.removeMember(ctx, id)
 }
 

@@ -42,13 +42,16 @@ func usableCapacity(members []MemberStatus, coding health.Coding, movesMedium bo
 		if load == 0 {
 			continue
 		}
+
 		st := coding.Statuses[storage.NodeID(m.ID)]
 		if st.TotalBytes == 0 {
 			return nil
 		}
+
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
 		room, dataDirFirst := roomForContent(st, movesMedium, st.FloorBytes)
-		if usable := scale(max(st.BlobBytes+room, 0)); least == nil || usable < least.UsableBytes {
+		usable := scale(max(st.BlobBytes+room, 0))
+		if least == nil || usable < least.UsableBytes {
 			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst}
 		}
 	}
@@ -97,7 +100,8 @@ func roomForContent(st peer.Status, movesMedium bool, floor int64) (room int64, 
 func estimateReplicatedBytes(members []MemberStatus) float64 {
 	var bytes, partitions float64
 	for _, m := range members {
-		bytes, partitions = bytes+float64(m.Bytes-m.ShardBytes), partitions+float64(m.Partitions)
+		bytes += float64(m.Bytes - m.ShardBytes)
+		partitions += float64(m.Partitions)
 	}
 	return bytes * storage.Partitions / max(partitions, 1)
 }
@@ -121,6 +125,7 @@ func summarizeZones(members []MemberStatus) []ZoneStatus {
 		}
 		byName[m.Zone] = z
 	}
+
 	var zones []ZoneStatus
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		zones = append(zones, byName[name])

@@ -59,7 +59,9 @@ func (s CodingStatus) MarginText() string {
 	case *s.Margin < 0:
 		return "coded content may have too few shards to be read"
 	}
-	text := "coded content can lose " + []string{"no more shards", "one more shard", "two more shards", "three more shards"}[min(*s.Margin, 3)]
+
+	amounts := []string{"no more shards", "one more shard", "two more shards", "three more shards"}
+	text := "coded content can lose " + amounts[min(*s.Margin, 3)]
 	if s.AnyLost {
 		return "some content is lost; the remaining " + text
 	}
@@ -68,26 +70,37 @@ func (s CodingStatus) MarginText() string {
 
 // summarizeCoding returns nil if coding is off, no content is coded, and the ring has no places for shards.
 func summarizeCoding(c health.Coding, setting storage.Scheme) *CodingStatus {
-	if !setting.IsCoded() && len(c.Schemes()) == 0 && !c.Ring.HasShardPlaces() {
+	hasCodedContent := len(c.Schemes()) > 0
+	if !setting.IsCoded() && !hasCodedContent && !c.Ring.HasShardPlaces() {
 		return nil
 	}
+
 	survival := func(s storage.Scheme) Survival {
 		t := c.Tolerance(c.Ring, s)
 		return Survival{t, t.String()}
 	}
 	progress := c.Progress()
 	out := &CodingStatus{
-		Setting: setting.String(), Replicas: survival(storage.Replicated), Schemes: []SchemeStatus{}, DrivesTested: c.Measured && len(c.Schemes()) > 0,
-		Due: ContentTally{progress.DueContents, progress.DueBytes}, Waiting: ContentTally{progress.RecentContents, progress.RecentBytes},
-		Obstacle: cmp.Or(progress.Obstacle, c.DescribeUnusableScheme(setting)),
+		Setting:      setting.String(),
+		Replicas:     survival(storage.Replicated),
+		Schemes:      []SchemeStatus{},
+		DrivesTested: c.Measured && hasCodedContent,
+		Due:          ContentTally{progress.DueContents, progress.DueBytes},
+		Waiting:      ContentTally{progress.RecentContents, progress.RecentBytes},
+		Obstacle:     cmp.Or(progress.Obstacle, c.DescribeUnusableScheme(setting)),
 	}
+
 	for _, st := range c.Statuses {
-		out.ReplicaBytes, out.ShardBytes = out.ReplicaBytes+st.BlobBytes-st.ShardBytes, out.ShardBytes+st.ShardBytes
+		out.ReplicaBytes += st.BlobBytes - st.ShardBytes
+		out.ShardBytes += st.ShardBytes
 		out.AnyLost = out.AnyLost || st.Lost > 0
 	}
+
 	for _, s := range c.Schemes() {
-		out.Schemes = append(out.Schemes, SchemeStatus{survival(s), s.String(), c.Tally(s).Contents, c.Tally(s).Bytes})
+		tally := c.Tally(s)
+		out.Schemes = append(out.Schemes, SchemeStatus{survival(s), s.String(), tally.Contents, tally.Bytes})
 	}
+
 	if m := c.Margin(); m != nil {
 		out.Margin = &m.Shards
 	}

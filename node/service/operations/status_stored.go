@@ -86,10 +86,12 @@ func (c *storedCounter) count(ctx context.Context) {
 			c.view.Logger.Warn("cannot count the cluster's content", "err", err)
 			return
 		}
+
 		for _, b := range page {
 			stored.Contents++
 			stored.Bytes += b.CID.Size()
 		}
+
 		if len(page) < storedPage {
 			c.last.Store(&stored)
 			return

@@ -30,16 +30,17 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
-	u, err := url.Parse(to)
+
 	unprintable := func(r rune) bool { return r < ' ' || r > '~' }
 	switch {
 	case !meta.IsWebhookName(name):
 		return storage.Invalid(op, errcode.InvalidParameter, "name", "1 to 64 letters, digits, hyphens and underscores")
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || u.Fragment != "" || len(to) > meta.WebhookURLMax:
+	case !isWebhookURL(to):
 		return storage.Invalid(op, errcode.InvalidParameter, "url", "an absolute http or https URL without a user, at most 1024 bytes")
 	case len(token) > webhookTokenMax || strings.ContainsFunc(token, unprintable):
 		return storage.Invalid(op, errcode.InvalidParameter, "token", "at most 512 printable ASCII characters")
 	}
+
 	set := meta.SetWebhook{Name: name, URL: to, Overtaking: o.Overtaking}
 	if owners := o.Accounts; owners != nil {
 		set.Accounts = slices.Compact(slices.Sorted(slices.Values(*owners)))
@@ -47,6 +48,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	} else if err := s.requireEventTarget(ctx, c, name); err != nil {
 		return err
 	}
+
 	if token != "" {
 		sealer, err := s.keys.Sealer(cluster.SealWebhooks)
 		if err != nil {
@@ -54,7 +56,19 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 		}
 		set.Sealed = sealer.Seal([]byte(token), []byte(name))
 	}
+
 	return s.state.RunCommandFor(ctx, c, set)
+}
+
+// isWebhookURL reports whether text is an absolute http or https URL without a user or a fragment, and not too long.
+func isWebhookURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || len(text) > meta.WebhookURLMax {
+		return false
+	}
+
+	isWeb := u.Scheme == "http" || u.Scheme == "https"
+	return isWeb && u.Hostname() != "" && u.User == nil && u.Fragment == ""
 }
 
 // requireEventTarget refuses a change without a list of accounts if it would create the target, and so open it to all.
@@ -63,6 +77,7 @@ func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, nam
 	if err != nil {
 		return err
 	}
+
 	if slices.ContainsFunc(all, func(w meta.Webhook) bool { return w.Name == name }) {
 		return nil
 	}
