@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringbin/cluster"
+	"ringbin/node/internal/coder"
 	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/clock"
@@ -226,3 +227,9 @@ func (n *Node) ProbeDrives(ctx context.Context) {
 // RemoveDrive starts moving the blobs off the drive at a path; [Node.Drives] shows the progress. If
 // the drive is out of service, the node stops expecting it.
 func (n *Node) RemoveDrive(path string) error { return n.store.RemoveDrive(path) }
+
+// Form returns the form of some content, or of the content that a shard belongs to, in this node's metadata.
+func (n *Node) Form(cid storage.CID) (storage.Form, error) { return n.fsm.Form(cid) }
+
+// Coding returns the progress of this node's share of the conversions between replicas and shards.
+func (n *Node) Coding() coder.Status { return n.coder.Status() }

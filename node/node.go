@@ -381,19 +381,6 @@ func (n *Node) buildConsensus() {
 	n.keys = keyring.New(n.view, n.cfg.forKeyring(), n.trust, n.state)
 }
 
-// buildReplication creates the parts that copy content between nodes.
-func (n *Node) buildReplication() {
-	n.owner = replica.NewOwner(n.view.SelfID(), n.store, n.stateForReceipt)
-	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
-	n.replicas = replica.New(replica.Options{
-		Owner: n.owner, Peers: n.peers, Placement: n.view.Placement(), Logger: n.logger,
-		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.view, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.erasureStandings, CatchUp: n.reads.CatchUp, CollectEvery: n.cfg.CollectEvery,
-		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
-	})
-	n.replicasNow.Store(n.replicas)
-}
-
 // openService creates the Service that the HTTP APIs call.
 func (n *Node) openService(geoIP *counters.Countries) error {
 	var bodies *spool.Spool
@@ -705,30 +692,6 @@ func (n *Node) HandOver(ctx context.Context) error {
 		return nil
 	}
 	return consensus.TransferLeadership(ctx, raft)
-}
-
-// stateForReceipt returns the part of this node's state that goes into a receipt, the confirmation
-// that this node stores a blob.
-func (n *Node) stateForReceipt() replica.HolderState {
-	v := replica.HolderState{
-		Incarnation: n.dir.Identity().Incarnation, Generation: n.fsm.AppliedIndex(), Time: n.fsm.Times().Running,
-	}
-	cur, next := n.fsm.Ring()
-	switch {
-	case next != nil:
-		v.RingVersion = next.Version
-	case cur != nil:
-		v.RingVersion = cur.Version
-	}
-	return v
-}
-
-// listLiveCIDs lists the replicas and shards of live content, sorted, so that replication can find
-// missing copies.
-func (n *Node) listLiveCIDs(after *storage.CID, limit int) ([]storage.CID, error) {
-	// Decide expiry by Settled, the cluster's time without recent clock jumps. Content must stay
-	// replicated if it only appears expired because a clock is wrong.
-	return n.fsm.StoredBlobs(after, limit, n.fsm.Times().Settled)
 }
 
 // warnOfFilePermissions logs a warning for each private file that other users of this machine can read.

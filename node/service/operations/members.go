@@ -153,3 +153,56 @@ func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) e
 	}
 	return s.state.RunCommand(ctx, meta.HoldRing{Hold: hold})
 }
+
+// RemoveNode removes a dead member: its vote, its address and its place in the
+// ring. Its id is never accepted again. For a living node use [Service.Leave].
+// It returns KindConflict if content may have no replica or too few shards without the member's.
+func (s *Service) RemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
+	const op = "operations.RemoveNode"
+	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
+		return err
+	}
+
+	loss, err := s.manager.DescribeLossByRemoval(ctx, id)
+	if err != nil {
+		return err
+	}
+	if loss != "" {
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: loss}
+	}
+
+	return s.removeMember(ctx, id)
+}
+
+// ForceRemoveNode is like [Service.RemoveNode], but accepts the loss of content.
+func (s *Service) ForceRemoveNode(ctx context.Context, c accounts.Caller, id storage.NodeID) error {
+	if err := s.requireOperatorAndMember(ctx, "operations.ForceRemoveNode", c, id); err != nil {
+		return err
+	}
+	return s.removeMember(ctx, id)
+}
+
+func (s *Service) removeMember(ctx context.Context, id storage.NodeID) error {
+	if err := s.manager.RemoveNode(ctx, id); err != nil {
+		return err
+	}
+	if err := s.reads.CatchUp(ctx); err != nil { // so that this node's next status is right
+		s.logger.Debug("a member is removed, and this node does not know it yet", "node", string(id), "err", err)
+	}
+	return nil
+}
+
+// requireOperatorAndMember returns an error unless `c` is the operator and `id` names a member. The check
+// sees every write that was committed before the call.
+func (s *Service) requireOperatorAndMember(ctx context.Context, op string, c accounts.Caller, id storage.NodeID) error {
+	if err := accounts.RequireOperator(op, c); err != nil {
+		return err
+	}
+	if err := s.reads.CatchUp(ctx); err != nil {
+		return err
+	}
+	if !s.view.IsMember(id) {
+		return state.NotFoundError(op)
+	}
+	return nil
+}
