@@ -79,7 +79,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Header["Authorization"] != nil { // an object's own Cache-Control may invite a shared cache to store it
 		w.Header().Add("Vary", "Authorization")
 	}
-	c := &call{s: d.s, w: w, r: r, caller: accounts.Caller{Facts: web.Facts(r, d.s)}}
+	c := &call{s: d.s, w: w, r: r, caller: accounts.Caller{Facts: web.Facts(r, d.s.Service)}}
 	c.bucket, c.key, c.ownHost = splitAddress(r, d.s.Config().S3Domain)
 	defer c.recordTarget()
 	var err error

@@ -158,7 +158,7 @@ func (d *Dashboard) authenticate(v *forms.Visit) (login string, err error) {
 	if v.Caller, err = d.logins.CurrentUser(v.R.Context(), v.R); err != nil {
 		return "", err
 	}
-	v.Caller.Facts = web.Facts(v.R, d.s)
+	v.Caller.Facts = web.Facts(v.R, d.s.Service)
 	v.Visitor = d.logins.HeaderInfo(v.Caller)
 	if v.Caller.Account == "" {
 		return "/login?" + url.Values{"to": {v.R.URL.RequestURI()}}.Encode(), nil
