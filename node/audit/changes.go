@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringbin/storage/audited"
 	"ringbin/storage/meta"
 )
 
@@ -33,7 +34,7 @@ func (t *Trail) Changes() (changes []string, covered bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.commands {
-		isLogged := writesOwnEvent(c.body) || t.hasInitiator && meta.LogsEdits(c.body)
+		isLogged := meta.WritesOwnEvent(c.body) || t.hasInitiator && meta.LogsEdits(c.body)
 		if c.result.Replayed || isLogged {
 			covered = true
 		} else if text := c.describe(); text != "" {
@@ -43,20 +44,18 @@ func (t *Trail) Changes() (changes []string, covered bool) {
 	return changes, covered
 }
 
-func writesOwnEvent(cmd meta.Command) bool {
-	switch cmd.(type) {
-	case meta.Deposit, meta.ReverseDeposit, meta.SetSettings, meta.DeleteAccount, meta.RestoreAccount, meta.BlockContent, meta.BlockDestination,
-		meta.DismissReports, meta.RecordActivity:
-		return true
-	}
-	return false
-}
-
-// describe returns "" for a command without a [Target].
+// describe names the target in a command's row, and adds the values that matter for some commands. It returns "" if
+// there is neither.
 func (c command) describe() string {
-	target := targetOf(c.body, c.result)
+	var target audited.Target
+	if all := meta.AuditTargets(c.body, c.result); len(all) > 0 {
+		target = all[0]
+	}
+
 	text := strings.TrimSpace(fmt.Sprintf("%s %s %s", target.Action, target.Kind, cmp.Or(target.Bucket, target.ID)))
 	switch body := c.body.(type) {
+	case meta.DeleteObjects, meta.MoveObjects: // no single target stands for a batch
+		return ""
 	case meta.UpdateAccount:
 		return text + field("disabled", body.Disabled) + field("admin", body.Admin) + field("quota_bytes", body.QuotaBytes) +
 			field("email", body.Email) + field("name", body.Name)

@@ -18,21 +18,13 @@ func (t *Trail) Initiator(cmd meta.Command) *meta.Initiator {
 	case !t.authenticated || t.who.Failure != "":
 		return nil
 	case t.who.Account == Operator:
-	case t.who.Administrator && isLoggedForAdministrators(cmd):
+	case t.who.Administrator && meta.IsAdministrative(cmd):
 		by.Account = t.who.Account
 	default:
 		return nil
 	}
 	t.hasInitiator = true
 	return &by
-}
-
-func isLoggedForAdministrators(cmd meta.Command) bool {
-	switch cmd.(type) {
-	case meta.CreateToken, meta.UpdateToken, meta.RevokeToken, meta.RecordActivity:
-		return true
-	}
-	return false
 }
 
 // HasInitiator reports whether [Trail.Initiator] has named somebody for a command of the request.

@@ -61,3 +61,11 @@ type Target struct {
 
 // PaymentToken returns the key id under which the payment token with a name is logged.
 func PaymentToken(name string) string { return "payment_token:" + name }
+
+// Values of Target.Access, besides the roles of members.
+const (
+	AccessNone   = "none"
+	AccessOwner  = "owner"
+	AccessMember = "member" // of a group
+	AccessPolicy = "policy" // whatever the bucket policy allows
+)

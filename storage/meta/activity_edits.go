@@ -52,15 +52,6 @@ type subjectState struct {
 	properties     map[string]property
 }
 
-// LogsEdits reports whether Apply records all that a command does, provided that it has an [Initiator].
-func LogsEdits(c Command) bool {
-	switch c.(type) {
-	case UpdateAccount, UpdateToken, RenameKey, GrantScopes, SetBucketQuota, TransferBucket, SetMembers, SetWebhook, DrainNode:
-		return true
-	}
-	return false
-}
-
 // applyAndLogEdits applies a command. If it has an [Initiator], the edits go into the event log in the same batch, so
 // that no crash or concurrent command separates the entry from the change.
 func (t *tx) applyAndLogEdits(d decoded) any {

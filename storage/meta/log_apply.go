@@ -75,7 +75,7 @@ func (t *tx) executeCommand(d decoded) Result {
 		if d.spec.requiredLevel(d.body) > t.level() {
 			table.AbortOnError(setRefusalOp(opCarryOut, refusalError(storage.KindUnavailable, errcode.UpgradeUnfinished, nil)))
 		}
-		t.checkNotHandedOver(d.body)
+		t.checkNotHandedOver(d.spec)
 		t.checkIdempotencyQuota(d.header)
 		value = t.applyAndLogEdits(d)
 	})

@@ -94,43 +94,39 @@ func decodeCommand(b []byte) (decoded, error) {
 	return d, nil
 }
 
-// spec describes a command: how to decode it, how to apply it, and how to
-// decode the value of its result.
+// spec is a row of [specs]. It describes a command, and how to decode it and the value of its result.
 type spec struct {
+	rules
+
 	typ         commandType
 	name        storedOp // stored in refusals, see [storedOp]
 	command     reflect.Type
 	level       Level // lowest feature level of the cluster at which it may be proposed
-	anonymous   bool  // see [AllowsAnonymous]
 	decode      func([]byte) (Command, error)
 	apply       func(*tx, Header, Command) any
+	audit       func(Command, Result) targets
 	decodeValue func([]byte) (any, error)
 }
 
 // none is the value of commands that return nothing.
 type none struct{}
 
-func defineCommand[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V) *spec {
+func defineCommand[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V, level Level, r rules, audit func(C, Result) targets) *spec {
 	return &spec{
-		typ: typ, name: name, command: reflect.TypeFor[C](),
+		typ: typ, name: name, command: reflect.TypeFor[C](), level: level, rules: r,
 		decode: func(b []byte) (Command, error) {
 			var c C
 			err := table.Unmarshal(b, &c)
 			return c, err
 		},
 		apply: func(t *tx, h Header, c Command) any { return apply(t, h, c.(C)) }, //nolint:forcetypeassert,errcheck // decode returns a C
+		audit: func(c Command, res Result) targets { return audit(c.(C), res) },   //nolint:forcetypeassert,errcheck // the spec was found by the type
 		decodeValue: func(b []byte) (any, error) {
 			var v V
 			err := table.Unmarshal(b, &v)
 			return v, err
 		},
 	}
-}
-
-// withMinLevel sets the lowest feature level of the cluster at which a command may be proposed.
-func (s *spec) withMinLevel(l Level) *spec {
-	s.level = l
-	return s
 }
 
 // storedResult is a Result in its stored form.

@@ -102,12 +102,9 @@ func SummarizeEntry(data []byte) (s EntrySummary, err error) {
 	for i := 0; err == nil && i < len(commands); i++ {
 		var d decoded
 		d, err = decodeCommand(commands[i])
-		switch d.body.(type) {
-		case Tick, ReportFollower:
-		default:
-			s.Changes = true
-		}
-		s.HasWrites = s.HasWrites || !isHousekeeping(d.body)
+		r := rulesOf(d.body)
+		s.Changes = s.Changes || !r.whenIdle
+		s.HasWrites = s.HasWrites || !r.housekeeping
 		if cid, burnable := newContentOf(d.body); !cid.Inline() {
 			if s.Blobs = append(s.Blobs, cid); burnable {
 				s.Burnable = append(s.Burnable, cid)
@@ -115,15 +112,6 @@ func SummarizeEntry(data []byte) (s EntrySummary, err error) {
 		}
 	}
 	return s, storage.Wrap("meta.SummarizeEntry", storage.KindCorrupt, err)
-}
-
-// isHousekeeping reports whether the nodes propose a command by themselves, so that no client has been promised its effect.
-func isHousekeeping(command Command) bool {
-	switch command.(type) {
-	case Tick, ReportFollower, ObserveCluster, RecordActivity, PutNode, AddCounts, TouchKeys, Sweep, Condemn, DropCondemned, SetForm:
-		return true
-	}
-	return false
 }
 
 // newContentOf returns the content for which a command has receipts, or the zero CID. Only such a command can give content

@@ -79,18 +79,9 @@ func (t *tx) putHandover(h SiteHandover) none {
 	return none{}
 }
 
-// checkNotHandedOver refuses every command that the successor would miss. The others keep the cluster itself running,
-// or record what has already happened.
-func (t *tx) checkNotHandedOver(command Command) {
-	if t.cache.handover.Index == 0 {
-		return
-	}
-	switch command.(type) {
-	case Tick, RaiseLevel, NewEpoch, FenceEpoch, PutNode, RemoveNode, DrainNode, ReplaceNode:
-	case SetRing, RingSynced, AbortRing, PartitionsSynced, HoldRing, SetForm:
-	case ReportFollower, RemoveFollower, BeginHandover, CancelHandover, CompleteHandover:
-	case RecordActivity, ObserveCluster, TouchKeys, AddCounts, PassEvents:
-	default:
+// checkNotHandedOver refuses every command that the successor would miss.
+func (t *tx) checkNotHandedOver(s *spec) {
+	if t.cache.handover.Index != 0 && s.duringHandover != yes {
 		table.AbortOnError(setRefusalOp(opAdmit, refusalError(storage.KindUnavailable, errcode.HandedOver, nil)))
 	}
 }

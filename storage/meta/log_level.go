@@ -21,7 +21,7 @@ import (
 // Raft log contains, or of what Apply stores or decides, gets a level here and stays
 // unused below it:
 //
-//   - A new command: define(N, "X", (*tx).x).from(LevelX) in log_types.go.
+//   - A new command: give its row in log_types.go the level.
 //   - A new field of an old command: tag it omitempty, and let the command's
 //     requiredLevel method return LevelX when the field is set. The proposer sets the
 //     field only when [FSM.Level] is LevelX or above.
@@ -160,15 +160,6 @@ func (t *tx) raiseLevel(_ Header, c RaiseLevel) Level {
 	t.reloadCache()
 	t.migrateQuotas(c.VolumeBytes)
 	return c.Level
-}
-
-// MayPrecedeFloor reports whether a node may propose a command before it has applied [LevelFloor].
-func MayPrecedeFloor(c Command) bool {
-	switch c.(type) {
-	case Tick, PutNode, RaiseLevel:
-		return true
-	}
-	return false
 }
 
 // RequiredLevel returns the feature level that the cluster must have reached before c may be proposed.

@@ -148,7 +148,7 @@ func TestFieldWaitsForItsLevel(t *testing.T) {
 func TestCommandWaitsForItsLevel(t *testing.T) {
 	t.Parallel()
 	w := above(t)
-	later := defineCommand(commandSpec(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }).withMinLevel(3)
+	later := defineCommand(commandSpec(Tick{}).typ, "Tick", func(*tx, Header, Tick) string { return "done" }, 3, rules{}, notAudited)
 	carryOut := func() (r Result) {
 		t.Helper()
 		w.poke(func(x *tx) {

@@ -61,7 +61,7 @@ func TestRefusalStoresDeclaredName(t *testing.T) {
 	s := defineCommand(1, "Original", func(*tx, Header, renamed) none {
 		refuseMissingIf(true)
 		return none{}
-	})
+	}, LevelReleased, rules{}, notAudited)
 	newWorld(t).poke(func(x *tx) {
 		equal(t, "stored name", toStoredResult(s.typ, x.executeCommand(decoded{spec: s, body: renamed{}})).Err.Op, "meta.Original")
 	})

@@ -1,7 +1,6 @@
 package meta
 
 import (
-	"reflect"
 	"slices"
 	"testing"
 
@@ -139,8 +138,8 @@ func TestCommandsDuringAHandover(t *testing.T) {
 	}
 	x := &tx{outcome: outcome{cache: &cached{handover: SiteHandover{Index: 1}}}}
 
-	for command := range byCommand {
-		err := table.Try(func() { x.checkNotHandedOver(reflect.Zero(command).Interface()) })
+	for command, s := range byCommand {
+		err := table.Try(func() { x.checkNotHandedOver(s) })
 		equal(t, command.Name()+" is allowed", err == nil, slices.Contains(allowed, command.Name()))
 	}
 }

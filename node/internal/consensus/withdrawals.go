@@ -19,17 +19,6 @@ const (
 	withdrawalRetryPause = 200 * time.Millisecond
 )
 
-// withdraws reports whether a command can change what nodes serve from local state: HashBin content, Paste69 pastes
-// and short links. All other items are read behind the read barrier, and so are items that a node does not find.
-func withdraws(c meta.Command) bool {
-	switch c.(type) {
-	case meta.DeleteReference, meta.DeletePaste, meta.SetPasteExpiry, meta.DeleteLink, meta.SetLinkExpiry, meta.UpdateLink,
-		meta.BlockContent, meta.BlockDestination, meta.AddReport, meta.DismissReports:
-		return true
-	}
-	return false
-}
-
 // Withdrawals keeps all members from serving an item once its deletion is acknowledged. The node that proposed the
 // command first announces its log index to the others, whose reads then wait until they have applied it. A member
 // confirms from memory, so its disk does not delay the write, and a read that has nothing to wait for sends no message.
@@ -66,7 +55,7 @@ func NewWithdrawals(
 // Propose implements state.Log.
 func (w *Withdrawals) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	result, err := w.Log.Propose(ctx, h, c)
-	if err == nil && result.Err == nil && withdraws(c) {
+	if err == nil && result.Err == nil && meta.Withdraws(c) {
 		w.announce(w.reads.view.FSM.AppliedIndex())
 	}
 	return result, err
