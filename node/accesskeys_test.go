@@ -212,7 +212,7 @@ func TestSealedKeysOutliveASecret(t *testing.T) {
 	r := rigOf(t, n)
 	want := []accounts.AccessKey{must(r.s(0).Accounts.CreateAccessKey(t.Context(), r.caller(0), "one", []string{meta.ScopeRead}))(t)}
 	s3 := newObjectKey(t, r)
-	if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", "https://example.org", "the token", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+	if err := r.s(0).Operations.SetWebhook(t.Context(), r.op, "thumbs", "https://example.org", "the token", operations.WebhookOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	stop(n)

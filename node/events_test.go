@@ -89,7 +89,7 @@ func TestEventsArrive(t *testing.T) {
 		level, knows := r.nodes[0].Levels()
 		return level == knows
 	})
-	if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", h.URL, "secret", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+	if err := r.s(0).Operations.SetWebhook(t.Context(), r.op, "thumbs", h.URL, "secret", operations.WebhookOptions{Accounts: &[]string{}}); err != nil {
 		t.Fatal(err)
 	}
 	k := newObjectKey(t, r)
@@ -136,7 +136,7 @@ func TestEventsArrive(t *testing.T) {
 	want = append(want, "s3:ObjectRemoved:Delete one/a 7 a+7")
 	waitUntil(t, "all events", h.has(func() bool { return len(h.got) >= len(want) }))
 	waitUntil(t, "no event waits", func() bool {
-		all, err := r.s(2).Operations.EventTargets(t.Context(), r.op)
+		all, err := r.s(2).Operations.Webhooks(t.Context(), r.op)
 		return err == nil && all[0].Waiting == 0
 	})
 	h.mu.Lock()
@@ -158,7 +158,7 @@ func TestPausedWebhookGetsNoEvents(t *testing.T) {
 	add := func(name string, h *hook) meta.EventRule {
 		t.Helper()
 		h.has(func() bool { h.fails = false; return true })()
-		if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, name, h.URL, "secret", operations.EventTargetOptions{Accounts: &[]string{}}); err != nil {
+		if err := r.s(0).Operations.SetWebhook(t.Context(), r.op, name, h.URL, "secret", operations.WebhookOptions{Accounts: &[]string{}}); err != nil {
 			t.Fatal(err)
 		}
 		return meta.EventRule{Webhook: name, Created: true}
@@ -270,7 +270,7 @@ func startTwoBuckets(t *testing.T, receiver http.HandlerFunc) (setOvertaking fun
 		return level == knows
 	})
 	setOvertaking = func(on *bool) {
-		if err := r.s(0).Operations.SetEventTarget(t.Context(), r.op, "thumbs", server.URL, "", operations.EventTargetOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
+		if err := r.s(0).Operations.SetWebhook(t.Context(), r.op, "thumbs", server.URL, "", operations.WebhookOptions{Accounts: &[]string{}, Overtaking: on}); err != nil {
 			t.Fatal(err)
 		}
 	}

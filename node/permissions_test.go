@@ -60,7 +60,7 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"MemberID":             s.MemberID,
 		"Leave":                s.Leave,
 		"AbortLeave":           s.AbortLeave,
-		"HoldMoves":            s.HoldMoves,
+		"HoldRebalancing":      s.HoldRebalancing,
 		"ForceRebalance":       s.ForceRebalance,
 		"SetSettings":          s.SetSettings,
 		"PlanSettings":         s.PlanSettings,
@@ -69,9 +69,9 @@ func TestWhoMayOperateTheCluster(t *testing.T) {
 		"MeasureClusterStatus": s.MeasureClusterStatus,
 		"RemoveNode":           s.RemoveNode,
 		"ForceRemoveNode":      s.ForceRemoveNode,
-		"SetEventTarget":       s.SetEventTarget,
-		"EventTargets":         s.EventTargets,
-		"RemoveEventTarget":    s.RemoveEventTarget,
+		"SetWebhook":           s.SetWebhook,
+		"Webhooks":             s.Webhooks,
+		"RemoveWebhook":        s.RemoveWebhook,
 		"ResumeEvents":         s.ResumeEvents,
 	}
 	expect := func(operations map[string]any, c accounts.Caller, allowed bool) {

@@ -70,7 +70,7 @@ func TestSimOnlyOldLargeContentIsCoded(t *testing.T) {
 func TestSimCoderPausesWhileTheClusterIsDegraded(t *testing.T) {
 	for obstacle, fault := range map[string]func(c *codedRig) (heal func()){
 		"is not responding":     func(c *codedRig) func() { c.Kill(3); return func() { c.Restart(3) } },
-		"rebalancing is paused": func(c *codedRig) func() { c.HoldMoves(0, true); return func() { c.HoldMoves(0, false) } },
+		"rebalancing is paused": func(c *codedRig) func() { c.HoldRebalancing(0, true); return func() { c.HoldRebalancing(0, false) } },
 		"has a drive that is": func(c *codedRig) func() {
 			c.Stop(3)
 			c.PullDrive(3, 0)

@@ -113,7 +113,7 @@ func TestSimSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 		c.WaitFor("waiting content", func() bool { s := c.Status(0).Coding; return s != nil && s.Waiting.Bytes == total })
 		c.mustHaveMetrics(map[string]float64{"coding_waiting_bytes": total, "coding_due_bytes": 0, "coding_stalled_seconds": 0})
 
-		c.HoldMoves(0, true)
+		c.HoldRebalancing(0, true)
 		c.SetGrace(2 * time.Second)
 		c.WaitFor("due content", func() bool {
 			s := c.Status(0).Coding
@@ -123,7 +123,7 @@ func TestSimSchemeIsPlannedAndItsProgressShown(t *testing.T) {
 		if c.mustHaveMetrics(map[string]float64{"coding_waiting_bytes": 0, "coding_due_bytes": total}); c.sumMetric("coding_stalled_seconds") == 0 {
 			c.t.Error("the metrics show no stall")
 		}
-		c.HoldMoves(0, false)
+		c.HoldRebalancing(0, false)
 		c.WaitCoded(storage.Scheme42)
 		c.WaitFor("the margin", func() bool { return c.sumMetric("coded_margin_shards") == 3*2 })
 		c.mustHaveMetrics(map[string]float64{

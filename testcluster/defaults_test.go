@@ -80,7 +80,7 @@ func callWithDefaults(r *recorder, receiver reflect.Value, name string) {
 var disruptiveMethods = []string{"Gone", "Grow", "JoinThrough", "Lose", "LoseDisk", "Recover", "Rejoin", "Remove", "RotManifest", "Wipe", "WipeBlobs"}
 
 // These methods take seconds, or wait for a minute before they fail, so they are called only in virtual time.
-var slowMethods = []string{"HoldMoves", "RunChaos", "RunFaults", "WaitLeader", "WaitLeft", "WaitCollected"}
+var slowMethods = []string{"HoldRebalancing", "RunChaos", "RunFaults", "WaitLeader", "WaitLeft", "WaitCollected"}
 
 // methodGroups returns all methods of a cluster, in groups that can share one.
 func methodGroups() [][]string {

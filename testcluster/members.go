@@ -104,13 +104,13 @@ func joinAddr(c *node.Config) string {
 	return net.JoinHostPort(c.AdvertiseHost, port)
 }
 
-// HoldMoves pauses or resumes the rebalancing of content between nodes. If the argument `hold` is true, it
+// HoldRebalancing pauses or resumes the rebalancing of content between nodes. If the argument `hold` is true, it
 // cancels the current change of the hash ring and prevents new ones. The request goes to node number `through`.
-func (c *Cluster) HoldMoves(through int, hold bool) {
+func (c *Cluster) HoldRebalancing(through int, hold bool) {
 	c.tb.Helper()
 	// The request is repeated while its outcome is unknown. Repeating it is
 	// harmless.
-	c.WaitFor(fmt.Sprintf("response of node %d, which must be running, to HoldMoves(%t)", through, hold), func() bool {
+	c.WaitFor(fmt.Sprintf("response of node %d, which must be running, to HoldRebalancing(%t)", through, hold), func() bool {
 		a, err := c.Operator(through).Do(http.MethodPost, "/api/admin/cluster/moves", nil, bytes.NewReader(fmt.Appendf(nil, `{"hold":%t}`, hold)))
 		return err == nil && a.Status == http.StatusOK
 	})

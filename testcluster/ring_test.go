@@ -250,7 +250,7 @@ func halfWay(c *testcluster.Cluster, through, i int) {
 		if next == nil || cur.CountPartitions(c.ID(i)) == 0 {
 			return false
 		}
-		left := c.Status(through).Move
+		left := c.Status(through).Rebalance
 		return left.Left > 0 && left.Blobs > 0 && left.Bytes > 0
 	})
 }
@@ -267,7 +267,7 @@ func TestRebalanceOutlastsRestarts(t *testing.T) {
 	c.WaitConverged()
 	c.Join(3)
 	halfWay(c, 0, 3)
-	left := c.Status(0).Move.Left
+	left := c.Status(0).Rebalance.Left
 	c.Kill(3)
 	c.Restart(3)
 	leader := c.WaitLeader()
@@ -281,7 +281,7 @@ func TestRebalanceOutlastsRestarts(t *testing.T) {
 		a, err := c.Operator(through).Do(http.MethodGet, "/api/admin/cluster", nil, nil)
 		return err == nil && a.Status == http.StatusOK
 	})
-	if now := c.Status(through).Move; now.To != 0 && now.Left > left {
+	if now := c.Status(through).Rebalance; now.To != 0 && now.Left > left {
 		t.Errorf("%d partitions to hand over, %d before the restarts", now.Left, left)
 	}
 	c.Restart(leader)
@@ -306,10 +306,10 @@ func TestRebalanceIsDropped(t *testing.T) {
 	if !reasons(t, c, 0)["ring_change"] {
 		c.WaitFor("reason of health", func() bool { return reasons(t, c, 0)["ring_change"] })
 	}
-	c.HoldMoves(1, true)
-	c.WaitFor("hold", func() bool { return c.Status(0).Move.Held })
+	c.HoldRebalancing(1, true)
+	c.WaitFor("hold", func() bool { return c.Status(0).Rebalance.Held })
 	s := c.Status(0)
-	if s.NextRing != 0 || s.Move.Left != 0 {
+	if s.NextRing != 0 || s.Rebalance.Left != 0 {
 		t.Errorf("ring %d is being filled", s.NextRing)
 	}
 	some := 0
@@ -322,7 +322,7 @@ func TestRebalanceIsDropped(t *testing.T) {
 		t.Errorf("the new node owns %d partitions", some)
 	}
 	mustRead(t, c, 2, cids)
-	c.HoldMoves(2, false)
+	c.HoldRebalancing(2, false)
 	placed(c, 0, 4)
 	balanced(t, c, 0, 4)
 	stop()

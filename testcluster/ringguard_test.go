@@ -154,7 +154,7 @@ func TestSimReplicasThatDoNotFitAreHeldAndAStuckRebalanceIsExplained(t *testing.
 		c.waitHeld("n3 needs 9.0 MiB and has ")
 		c.forceRebalance(2, "n3 needs")
 		c.WaitFor("the cause", func() bool {
-			move := c.Status(0).Move
+			move := c.Status(0).Rebalance
 			return move.Blobs > 0 && strings.HasPrefix(move.Obstacle, "n3 cannot fetch ") && strings.HasSuffix(move.Obstacle, "there is not enough free space")
 		})
 		c.readEverywhere()

@@ -191,7 +191,7 @@ func (d *dialect) pauseOrResumeRebalance(w http.ResponseWriter, r *http.Request,
 		accepted = new(string)
 		*accepted, err = d.s.Operations.ForceRebalance(r.Context(), c)
 	default:
-		err = d.s.Operations.HoldMoves(r.Context(), c, *hold)
+		err = d.s.Operations.HoldRebalancing(r.Context(), c, *hold)
 	}
 	if err != nil {
 		return err

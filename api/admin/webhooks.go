@@ -24,7 +24,7 @@ type webhookJSON struct {
 }
 
 func (d *dialect) listWebhooks(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	all, err := d.s.Operations.EventTargets(r.Context(), c)
+	all, err := d.s.Operations.Webhooks(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -41,19 +41,19 @@ func (d *dialect) setWebhook(w http.ResponseWriter, r *http.Request, p httproute
 		return err
 	}
 	to, token := in.StringMember("url"), in.StringMember("token")
-	options := operations.EventTargetOptions{Accounts: in.StringListMember("accounts"), Overtaking: in.BoolMember("overtaking")}
+	options := operations.WebhookOptions{Accounts: in.StringListMember("accounts"), Overtaking: in.BoolMember("overtaking")}
 	address, err := requiredMember("admin.setWebhook", in, to, "url")
 	if err != nil {
 		return err
 	}
-	if err := d.s.Operations.SetEventTarget(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
+	if err := d.s.Operations.SetWebhook(r.Context(), c, p.ByName("name"), address, rest.ValueOr(token, ""), options); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]string{"name": p.ByName("name"), "url": address})
 }
 
 func (d *dialect) removeWebhook(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	if err := d.s.Operations.RemoveEventTarget(r.Context(), c, p.ByName("name")); err != nil {
+	if err := d.s.Operations.RemoveWebhook(r.Context(), c, p.ByName("name")); err != nil {
 		return err
 	}
 	return rest.RespondJSON(w, http.StatusOK, map[string]any{"name": p.ByName("name"), "removed": true})

@@ -132,7 +132,7 @@ var codingAdviceCases = []adviceCase{
 		code: health.CodeCodingStalled, nodes: 3,
 		provoke: func(o *operator) {
 			o.storeCoded()
-			o.HoldMoves(0, true)
+			o.HoldRebalancing(0, true)
 			o.cli("settings", "set", "erasure_coding=off", "deletion_grace_seconds=20min", "--yes")
 			time.Sleep(9 * time.Minute)
 			if slices.ContainsFunc(o.checkNow(0), func(f health.Finding) bool { return f.Code == health.CodeCodingStalled }) {

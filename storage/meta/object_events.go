@@ -343,7 +343,7 @@ func (t *tx) checkEventRules(rules []EventRule) {
 
 // Webhooks returns all webhooks for S3 events, sorted by name.
 func (f *FSM) Webhooks() (all []Webhook, err error) {
-	err = f.view("EventTargets", func(r table.Reader) { all = readWebhooks(r) })
+	err = f.view("Webhooks", func(r table.Reader) { all = readWebhooks(r) })
 	return all, err
 }
 

@@ -407,7 +407,7 @@ func TestPastKeepsStricterSettings(t *testing.T) {
 	}
 }
 
-func TestPastKeepsRemovedEventTargets(t *testing.T) {
+func TestPastKeepsRemovedWebhooks(t *testing.T) {
 	t.Parallel()
 	w := newUndoWorld(t)
 	target := func(name string, accounts ...string) Command {

@@ -38,8 +38,8 @@ type certificate struct {
 // These methods return int64, because the template functions take that type.
 func (c clusterPage) OtherCount() int64 { return int64(len(c.Others)) }
 func (c clusterPage) Need64() int64     { return int64(c.Need) }
-func (c clusterPage) Left64() int64     { return int64(c.Move.Left) }
-func (c clusterPage) Paused64() int64   { return int64(c.Move.Paused) }
+func (c clusterPage) Left64() int64     { return int64(c.Rebalance.Left) }
+func (c clusterPage) Paused64() int64   { return int64(c.Rebalance.Paused) }
 func (c clusterPage) Applied64() int64  { return int64(c.Applied) }
 
 // newClusterPage builds the cluster page from the members' status reports and this node's findings.
@@ -55,7 +55,7 @@ func newClusterPage(s operations.ClusterStatus, now int64) clusterPage {
 			continue
 		}
 		page.Up++
-		if at := m.CertificateEnds; at != nil && (page.Certificate.Expires == 0 || at.UnixMilli() < page.Certificate.Expires) {
+		if at := m.CertificateExpires; at != nil && (page.Certificate.Expires == 0 || at.UnixMilli() < page.Certificate.Expires) {
 			page.Certificate = certificate{at.UnixMilli(), m.Name}
 		}
 		page.Missing, page.Lost, page.Corrupt = page.Missing+m.Missing, page.Lost+m.Lost, page.Corrupt+m.Corrupt
@@ -131,11 +131,11 @@ func (p *Pages) pauseRebalance(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := p.s.Operations.HoldMoves(v.R.Context(), v.Caller, true); err != nil { // also if it is paused: this node may lag
+	if err := p.s.Operations.HoldRebalancing(v.R.Context(), v.Caller, true); err != nil { // also if it is paused: this node may lag
 		return err
 	}
 
-	if before.Move.Held {
+	if before.Rebalance.Held {
 		return v.Unchanged("Rebalancing was already paused")
 	}
 	return v.Done("Paused rebalancing. Replicas that have already moved stay on their new nodes")
@@ -146,11 +146,11 @@ func (p *Pages) resumeRebalance(v *forms.Visit) error {
 	if err != nil {
 		return err
 	}
-	if err := p.s.Operations.HoldMoves(v.R.Context(), v.Caller, false); err != nil {
+	if err := p.s.Operations.HoldRebalancing(v.R.Context(), v.Caller, false); err != nil {
 		return err
 	}
 
-	if !before.Move.Held {
+	if !before.Rebalance.Held {
 		return v.Unchanged("Rebalancing was not paused")
 	}
 	return v.Done("Resumed rebalancing")

@@ -52,7 +52,7 @@ func (p *Pages) showMember(v *forms.Visit) error {
 // Terms pin the member behind the name, and say that a change of the members ends a pause.
 func (m memberPage) Terms() forms.Terms {
 	pause := "Rebalancing is not paused"
-	if m.Cluster.Move.Held {
+	if m.Cluster.Rebalance.Held {
 		pause = "Rebalancing is paused, and this change ends the pause"
 	}
 	return forms.Terms{{Name: "member", Statement: m.Name + " is the node " + m.ID}, {Name: "pause", Statement: pause}}
@@ -90,7 +90,7 @@ func (m memberPage) UploadWarning() string {
 // memberChanged ends the handler of a form that has changed the members.
 func memberChanged(v *forms.Visit, before clusterPage, message string) error {
 	v.Next = site.OperatorPath
-	if before.Move.Held {
+	if before.Rebalance.Held {
 		message += ". This has ended the pause of rebalancing"
 	}
 	return v.Done(message)

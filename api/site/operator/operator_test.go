@@ -98,9 +98,9 @@ func TestDatesOfCluster(t *testing.T) {
 	at := func(day int) *time.Time { return new(time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)) }
 	page := newClusterPage(operations.ClusterStatus{Nodes: []operations.MemberStatus{
 		{Name: "a", Alive: true},
-		{Name: "b", Alive: true, CertificateEnds: at(9)},
-		{Name: "c", Alive: true, CertificateEnds: at(8)},
-		{Name: "d", Alive: true, CertificateEnds: at(10)},
+		{Name: "b", Alive: true, CertificateExpires: at(9)},
+		{Name: "c", Alive: true, CertificateExpires: at(8)},
+		{Name: "d", Alive: true, CertificateExpires: at(10)},
 	}}, 0)
 	if want := (certificate{at(8).UnixMilli(), "c"}); page.Certificate != want {
 		t.Errorf("the certificate is %v, want %v", page.Certificate, want)

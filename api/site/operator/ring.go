@@ -27,15 +27,15 @@ type ringShare struct {
 }
 
 func newRingView(s operations.ClusterStatus) ringView {
-	view := ringView{Partitions: storage.Partitions, Moved: int64(s.Move.Moved), Moving: int64(s.Move.Moved + s.Move.Left)}
+	view := ringView{Partitions: storage.Partitions, Moved: int64(s.Rebalance.Moved), Moving: int64(s.Rebalance.Moved + s.Rebalance.Left)}
 	for _, m := range s.Nodes {
 		now := int64(m.Partitions)
 		target := now
-		if s.Move.To != 0 {
+		if s.Rebalance.To != 0 {
 			target = int64(m.Next)
 		}
 		view.Shares = append(view.Shares, ringShare{
-			Name: m.Name, Alive: m.Alive, Partitions: now, Shards: int64(m.Shards), FetchBytes: m.MoveBytes,
+			Name: m.Name, Alive: m.Alive, Partitions: now, Shards: int64(m.Shards), FetchBytes: m.RebalanceBytes,
 			Percent: (100*now + storage.Partitions/2) / storage.Partitions,
 			Target:  target, Solid: min(now, target), Reach: max(now, target),
 		})

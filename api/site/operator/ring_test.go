@@ -10,8 +10,8 @@ import (
 func TestRingShares(t *testing.T) {
 	t.Parallel()
 	s := operations.ClusterStatus{
-		Move:  operations.MoveStatus{To: 2, Left: 24, Moved: 6},
-		Nodes: []operations.MemberStatus{{Partitions: 614}, {Partitions: 256, Next: 768}},
+		Rebalance: operations.RebalanceStatus{To: 2, Left: 24, Moved: 6},
+		Nodes:     []operations.MemberStatus{{Partitions: 614}, {Partitions: 256, Next: 768}},
 	}
 	want := []ringShare{
 		{Partitions: 614, Percent: 60, Target: 0, Solid: 0, Reach: 614},
@@ -21,7 +21,7 @@ func TestRingShares(t *testing.T) {
 		t.Errorf("during a rebalance: %+v", got)
 	}
 
-	s.Move = operations.MoveStatus{}
+	s.Rebalance = operations.RebalanceStatus{}
 	if got := newRingView(s).Shares[0]; got.Target != 614 || got.Solid != 614 {
 		t.Errorf("without a next ring, a node seems to shrink: %+v", got)
 	}

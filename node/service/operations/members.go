@@ -144,11 +144,11 @@ func (s *Service) AbortLeave(ctx context.Context, c accounts.Caller, id storage.
 	return s.state.RunCommand(ctx, meta.DrainNode{ID: id})
 }
 
-// HoldMoves pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
+// HoldRebalancing pauses or resumes the rebalancing of content between nodes. If `hold` is true, it aborts the
 // rebalancing in progress; data that has already moved stays on its new nodes. No new rebalancing begins
-// until the operator calls HoldMoves with false, or the membership changes.
-func (s *Service) HoldMoves(ctx context.Context, c accounts.Caller, hold bool) error {
-	if err := accounts.RequireOperator("operations.HoldMoves", c); err != nil {
+// until the operator calls HoldRebalancing with false, or the membership changes.
+func (s *Service) HoldRebalancing(ctx context.Context, c accounts.Caller, hold bool) error {
+	if err := accounts.RequireOperator("operations.HoldRebalancing", c); err != nil {
 		return err
 	}
 	return s.state.RunCommand(ctx, meta.HoldRing{Hold: hold})

@@ -10,10 +10,10 @@ import (
 	"ringbin/storage/meta"
 )
 
-func (s *Service) rebalanceStatus(statuses map[storage.NodeID]peer.Status) MoveStatus {
+func (s *Service) rebalanceStatus(statuses map[storage.NodeID]peer.Status) RebalanceStatus {
 	cur, next := s.fsm.Ring()
 	c := s.fsm.RingChange()
-	m := MoveStatus{Left: c.Left, Since: c.Since, Held: c.Held}
+	m := RebalanceStatus{Left: c.Left, Since: c.Since, Held: c.Held}
 	if cur != nil {
 		m.From = cur.Version
 	}
@@ -61,7 +61,7 @@ func (s *Service) countPausedMoves() (moves int) {
 // returns the objections that this overrides, or "". The operator accepts only this one ring.
 func (s *Service) ForceRebalance(ctx context.Context, c accounts.Caller) (accepted string, err error) {
 	const op = "operations.ForceRebalance"
-	if err := s.HoldMoves(ctx, c, false); err != nil {
+	if err := s.HoldRebalancing(ctx, c, false); err != nil {
 		return "", err
 	}
 

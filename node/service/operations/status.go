@@ -16,21 +16,21 @@ import (
 
 // ClusterStatus is the cluster as one node sees it.
 type ClusterStatus struct {
-	ClusterID   string         `json:"cluster_id"`
-	Node        string         `json:"node"` // the node that answers
-	Leader      string         `json:"leader"`
-	Term        uint64         `json:"term"`
-	Applied     uint64         `json:"applied_index"`
-	RingVersion uint64         `json:"ring_version"`
-	NextRing    uint64         `json:"next_ring_version"` // 0: no ring change under way
-	R           int            `json:"r"`
-	W           int            `json:"w"`
-	Level       uint64         `json:"level"`                 // the cluster's feature level, which all members support
-	Newest      uint64         `json:"newest_level"`          // the highest level that the answering node's program supports
-	Behind      []string       `json:"behind"`                // members and followers that keep the cluster below the newest level, and why
-	LastBackup  *LastBackup    `json:"last_backup,omitempty"` // nil: none is known
-	Move        MoveStatus     `json:"move"`
-	Nodes       []MemberStatus `json:"nodes"`
+	ClusterID   string          `json:"cluster_id"`
+	Node        string          `json:"node"` // the node that answers
+	Leader      string          `json:"leader"`
+	Term        uint64          `json:"term"`
+	Applied     uint64          `json:"applied_index"`
+	RingVersion uint64          `json:"ring_version"`
+	NextRing    uint64          `json:"next_ring_version"` // 0: no ring change under way
+	R           int             `json:"r"`
+	W           int             `json:"w"`
+	Level       uint64          `json:"level"`                 // the cluster's feature level, which all members support
+	Newest      uint64          `json:"newest_level"`          // the highest level that the answering node's program supports
+	Behind      []string        `json:"behind"`                // members and followers that keep the cluster below the newest level, and why
+	LastBackup  *LastBackup     `json:"last_backup,omitempty"` // nil: none is known
+	Rebalance   RebalanceStatus `json:"move"`
+	Nodes       []MemberStatus  `json:"nodes"`
 
 	Stored   *StoredStatus   `json:"stored,omitempty"` // nil: the first count has not finished
 	Zones    []ZoneStatus    `json:"zones,omitempty"`
@@ -54,43 +54,43 @@ type LastBackup struct {
 
 // MemberStatus is the status of one member of the cluster.
 type MemberStatus struct {
-	ID          string `json:"id"`
-	Name        string `json:"name"`
-	HTTP        string `json:"http"`
-	RPC         string `json:"rpc"`
-	Zone        string `json:"zone"`
-	NoContent   bool   `json:"no_content,omitempty"` // it only votes and serves
-	Version     string `json:"version"`
-	Alive       bool   `json:"alive"`
-	Voter       bool   `json:"voter"`
-	Leader      bool   `json:"leader"`
-	Partitions  int    `json:"partitions"`
-	Applied     uint64 `json:"applied_index"`
-	Blobs       int64  `json:"blobs"`
-	Bytes       int64  `json:"bytes"`
-	FreeBytes   int64  `json:"free_bytes"`
-	TotalBytes  int64  `json:"total_bytes"` // of the volume with its content, or the sum over its drives; 0: not known
-	Missing     int64  `json:"missing_copies"`
-	Leaving     bool   `json:"leaving"`
-	Next        int    `json:"next_partitions"` // partitions in the next ring, which is being filled
-	MoveBlobs   int64  `json:"move_blobs_left"`
-	MoveBytes   int64  `json:"move_bytes_left"`
-	PulledBlobs int64  `json:"pulled_blobs"` // fetched for ring changes and repair since the node started
-	PulledBytes int64  `json:"pulled_bytes"`
-	StateHash   string `json:"state_hash"` // of the replicated state at StateIndex
-	StateIndex  uint64 `json:"state_index"`
-	Corrupt     int64  `json:"corrupt_copies"`
-	Lost        int64  `json:"lost_blobs"` // lost blobs of which this member is the first owner
-	Rebuilding  bool   `json:"store_rebuild"`
-	Level       uint64 `json:"level"` // the highest feature level that its program supports; 0 if it does not answer
+	ID             string `json:"id"`
+	Name           string `json:"name"`
+	HTTP           string `json:"http"`
+	RPC            string `json:"rpc"`
+	Zone           string `json:"zone"`
+	NoContent      bool   `json:"no_content,omitempty"` // it only votes and serves
+	Version        string `json:"version"`
+	Alive          bool   `json:"alive"`
+	Voter          bool   `json:"voter"`
+	Leader         bool   `json:"leader"`
+	Partitions     int    `json:"partitions"`
+	Applied        uint64 `json:"applied_index"`
+	Blobs          int64  `json:"blobs"`
+	Bytes          int64  `json:"bytes"`
+	FreeBytes      int64  `json:"free_bytes"`
+	TotalBytes     int64  `json:"total_bytes"` // of the volume with its content, or the sum over its drives; 0: not known
+	Missing        int64  `json:"missing_copies"`
+	Leaving        bool   `json:"leaving"`
+	Next           int    `json:"next_partitions"` // partitions in the next ring, which is being filled
+	RebalanceBlobs int64  `json:"move_blobs_left"`
+	RebalanceBytes int64  `json:"move_bytes_left"`
+	PulledBlobs    int64  `json:"pulled_blobs"` // fetched for ring changes and repair since the node started
+	PulledBytes    int64  `json:"pulled_bytes"`
+	StateHash      string `json:"state_hash"` // of the replicated state at StateIndex
+	StateIndex     uint64 `json:"state_index"`
+	Corrupt        int64  `json:"corrupt_copies"`
+	Lost           int64  `json:"lost_blobs"` // lost blobs of which this member is the first owner
+	Rebuilding     bool   `json:"store_rebuild"`
+	Level          uint64 `json:"level"` // the highest feature level that its program supports; 0 if it does not answer
 	// These are set only for a member that does not answer. SilentSince is when it stopped answering.
 	// Replace is the command line that starts a new node in its place.
 	SilentSince *time.Time `json:"silent_since,omitempty"`
 	Replace     string     `json:"replace,omitempty"`
-	// CertificateEnds is when the public port's TLS certificate expires; nil if there is no certificate.
+	// CertificateExpires is when the public port's TLS certificate expires; nil if there is no certificate.
 	// BackupRead is when a backup last read all metadata from this member; nil if none has since the member started.
-	CertificateEnds *time.Time `json:"certificate_ends,omitempty"`
-	BackupRead      *time.Time `json:"backup_read,omitempty"`
+	CertificateExpires *time.Time `json:"certificate_ends,omitempty"`
+	BackupRead         *time.Time `json:"backup_read,omitempty"`
 	// These are set only for a member with drives. DataFreeBytes and DataTotalBytes describe its data directory's volume.
 	Drives         []storage.DriveStatus `json:"drives,omitempty"`
 	DataFreeBytes  int64                 `json:"data_dir_free_bytes,omitempty"`
@@ -104,8 +104,8 @@ type MemberStatus struct {
 	UploadOutage string `json:"upload_outage,omitempty"`
 }
 
-// MoveStatus is the progress of a ring change.
-type MoveStatus struct {
+// RebalanceStatus is the progress of a ring change.
+type RebalanceStatus struct {
 	From  uint64 `json:"from_version"`
 	To    uint64 `json:"to_version"`      // 0: no change under way
 	Left  int    `json:"partitions_left"` // partitions that still have to be handed over
@@ -178,7 +178,7 @@ func (s *Service) clusterStatus(ctx context.Context, coding health.Coding) (Clus
 	if next != nil {
 		out.NextRing = next.Version
 	}
-	out.Move = s.rebalanceStatus(coding.Statuses)
+	out.Rebalance = s.rebalanceStatus(coding.Statuses)
 
 	if s.fsm.Level() < s.fsm.KnownLevel() {
 		out.Behind = s.monitor.HoldingBack(coding.Statuses, s.fsm.KnownLevel())
@@ -249,8 +249,8 @@ func (m *MemberStatus) setReported(st peer.Status) {
 	m.ShardBytes = st.ShardBytes
 	m.setSpace(st)
 
-	m.MoveBlobs = st.RebalanceBlobs
-	m.MoveBytes = st.RebalanceBytes
+	m.RebalanceBlobs = st.RebalanceBlobs
+	m.RebalanceBytes = st.RebalanceBytes
 	m.PulledBlobs = st.PulledBlobs
 	m.PulledBytes = st.PulledBytes
 
@@ -259,7 +259,7 @@ func (m *MemberStatus) setReported(st peer.Status) {
 	m.Lost = st.Lost
 	m.Rebuilding = st.Rebuilding
 
-	m.CertificateEnds = timeOrNil(st.CertificateExpires)
+	m.CertificateExpires = timeOrNil(st.CertificateExpires)
 	m.BackupRead = timeOrNil(st.BackupRead)
 }
 

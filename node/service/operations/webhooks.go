@@ -17,16 +17,16 @@ import (
 // webhookTokenMax is the maximum length in bytes of a webhook's authorization token.
 const webhookTokenMax = 512
 
-// EventTargetOptions are the optional properties of a webhook target. A nil field changes nothing.
-type EventTargetOptions struct {
-	Accounts   *[]string // ids of the accounts that may use the target; empty: all. A new target requires it
+// WebhookOptions are the optional properties of a webhook. A nil field changes nothing.
+type WebhookOptions struct {
+	Accounts   *[]string // ids of the accounts that may use the webhook; empty: all. A new webhook requires it
 	Overtaking *bool     // see [meta.Webhook].Overtaking
 }
 
-// SetEventTarget creates or changes a named webhook target, which bucket owners can choose for their events. If
+// SetWebhook creates or changes a named webhook, which bucket owners can choose for their events. If
 // `token` is empty, requests to it have no Authorization header. Only the operator may call it.
-func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, to, token string, o EventTargetOptions) error {
-	const op = "operations.SetEventTarget"
+func (s *Service) SetWebhook(ctx context.Context, c accounts.Caller, name, to, token string, o WebhookOptions) error {
+	const op = "operations.SetWebhook"
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (s *Service) SetEventTarget(ctx context.Context, c accounts.Caller, name, t
 	if owners := o.Accounts; owners != nil {
 		set.Accounts = slices.Compact(slices.Sorted(slices.Values(*owners)))
 		set.AllAccounts = len(*owners) == 0
-	} else if err := s.requireEventTarget(ctx, c, name); err != nil {
+	} else if err := s.requireWebhook(ctx, c, name); err != nil {
 		return err
 	}
 
@@ -71,9 +71,9 @@ func isWebhookURL(text string) bool {
 	return isWeb && u.Hostname() != "" && u.User == nil && u.Fragment == ""
 }
 
-// requireEventTarget refuses a change without a list of accounts if it would create the target, and so open it to all.
-func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, name string) error {
-	all, err := s.EventTargets(ctx, c)
+// requireWebhook refuses a change without a list of accounts if it would create the webhook, and so open it to all.
+func (s *Service) requireWebhook(ctx context.Context, c accounts.Caller, name string) error {
+	all, err := s.Webhooks(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -81,13 +81,13 @@ func (s *Service) requireEventTarget(ctx context.Context, c accounts.Caller, nam
 	if slices.ContainsFunc(all, func(w meta.Webhook) bool { return w.Name == name }) {
 		return nil
 	}
-	return storage.Invalid("operations.requireEventTarget", errcode.InvalidParameter, "accounts",
+	return storage.Invalid("operations.requireWebhook", errcode.InvalidParameter, "accounts",
 		"required for the new target "+name+": name the accounts that may use it (--account), or allow all with an empty list (--all-accounts)")
 }
 
-// EventTargets returns all targets, sorted by name. Only the operator may call it.
-func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.Webhook, error) {
-	if err := accounts.RequireOperator("operations.EventTargets", c); err != nil {
+// Webhooks returns all webhooks, sorted by name. Only the operator may call it.
+func (s *Service) Webhooks(ctx context.Context, c accounts.Caller) ([]meta.Webhook, error) {
+	if err := accounts.RequireOperator("operations.Webhooks", c); err != nil {
 		return nil, err
 	}
 	if err := s.state.CatchUp(ctx); err != nil {
@@ -96,10 +96,10 @@ func (s *Service) EventTargets(ctx context.Context, c accounts.Caller) ([]meta.W
 	return s.state.Applied.Webhooks()
 }
 
-// RemoveEventTarget removes a target, and the events that wait for it. It returns KindNotFound (not_found) if there is none of
+// RemoveWebhook removes a webhook, and the events that wait for it. It returns KindNotFound (not_found) if there is none of
 // this name. Only the operator may call it.
-func (s *Service) RemoveEventTarget(ctx context.Context, c accounts.Caller, name string) error {
-	if err := accounts.RequireOperator("operations.RemoveEventTarget", c); err != nil {
+func (s *Service) RemoveWebhook(ctx context.Context, c accounts.Caller, name string) error {
+	if err := accounts.RequireOperator("operations.RemoveWebhook", c); err != nil {
 		return err
 	}
 	return s.state.RunCommandFor(ctx, c, meta.RemoveWebhook{Name: name})

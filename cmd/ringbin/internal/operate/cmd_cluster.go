@@ -68,12 +68,12 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 	switch {
 	case s.NextRing != 0:
 		_, _ = fmt.Fprintf(w, "ring %d is being filled: %d of %d partitions to be handed over, %d blobs of %d bytes to be fetched\n",
-			s.NextRing, s.Move.Left, storage.Partitions, s.Move.Blobs, s.Move.Bytes)
-	case s.Move.Held:
+			s.NextRing, s.Rebalance.Left, storage.Partitions, s.Rebalance.Blobs, s.Rebalance.Bytes)
+	case s.Rebalance.Held:
 		_, _ = fmt.Fprintln(w, "rebalancing is paused: run \"ringbin cluster resume-move\" to continue")
 	}
-	if s.Move.Obstacle != "" && s.NextRing != 0 {
-		_, _ = fmt.Fprintln(w, "the rebalance is held up:", cli.SanitizeForTerminal(s.Move.Obstacle))
+	if s.Rebalance.Obstacle != "" && s.NextRing != 0 {
+		_, _ = fmt.Fprintln(w, "the rebalance is held up:", cli.SanitizeForTerminal(s.Rebalance.Obstacle))
 	}
 	printMembers(w, s)
 	printCapacity(w, s)

@@ -143,10 +143,10 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 			}
 			return err
 		}
-		if obstacle == "" && s.Move.Obstacle != "" {
-			cli.Warn(cmd, "still waiting: %s", cli.SanitizeForTerminal(s.Move.Obstacle))
+		if obstacle == "" && s.Rebalance.Obstacle != "" {
+			cli.Warn(cmd, "still waiting: %s", cli.SanitizeForTerminal(s.Rebalance.Obstacle))
 		}
-		obstacle = s.Move.Obstacle
+		obstacle = s.Rebalance.Obstacle
 		there := false
 		for _, n := range s.Nodes {
 			if n.ID == id {
