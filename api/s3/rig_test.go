@@ -86,7 +86,7 @@ func startNode(t *testing.T, configure func(*node.Config)) *testNode {
 	account, _, err := n.Accounts.CreateAccount(ctx, theOperator, accounts.NewAccount{Email: "ann@example.org", Name: "Ann"}, nil)
 	check(t, err)
 	_, _, err = n.Accounts.CreateKey(ctx, theOperator, account.ID, accounts.NewKey{
-		API: meta.APIS3, Name: "test", AccessKey: "KEY", Secret: testSecret, Scopes: meta.ScopesFor(^meta.ActionBackdate),
+		API: meta.APIS3, Name: "test", AccessKey: "KEY", Secret: testSecret, Scopes: (^meta.ActionBackdate).Scopes(),
 	})
 	check(t, err)
 	n.owner, _, err = n.Accounts.Key(ctx, "KEY")

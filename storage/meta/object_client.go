@@ -165,7 +165,7 @@ func ScopesAllowing(actions access.Actions) []string {
 			needed |= m.from
 		}
 	}
-	return ScopesFor(needed)
+	return needed.Scopes()
 }
 
 // statements returns what the rights allow on any name, on lock files, and only with a key for the whole bucket.

@@ -73,7 +73,7 @@ func (in *Import) Check(r ObjectRights, bucket string, now int64) error {
 
 // CheckImportedLock returns an error if an imported version with this lock would escape the bucket's default retention
 // without ActionBackdate. Applying the default instead would irreversibly lock what is not locked at the source.
-func CheckImportedLock(b Bucket, r ObjectRights, lock ObjectLock, now int64) error {
+func (b Bucket) CheckImportedLock(r ObjectRights, lock ObjectLock, now int64) error {
 	needsRetention := b.Lock.Mode != LockNone
 	hasRetention := lock.Mode != LockNone && lock.Until > now
 	if !needsRetention || hasRetention || r.may(access.Backdate, b.Name, "") {
@@ -89,7 +89,7 @@ func (t *tx) requireImportedLock(h Header, b Bucket, lock ObjectLock) {
 	if b.isExemptAt(t.level()) {
 		return
 	}
-	table.AbortOnError(CheckImportedLock(b, t.client(h).Rights, lock, t.now.Date))
+	table.AbortOnError(b.CheckImportedLock(t.client(h).Rights, lock, t.now.Date))
 }
 
 func isOriginID(id string) bool {

@@ -69,10 +69,10 @@ func ActionsForScope(scope string) Actions {
 	return 0
 }
 
-// ScopesFor returns the names of the S3 key scopes that allow at least one of the actions in `actions`.
-func ScopesFor(actions Actions) (names []string) {
+// Scopes returns the names of the S3 key scopes that allow at least one of the actions.
+func (a Actions) Scopes() (names []string) {
 	for _, s := range s3Scopes {
-		if s.actions&actions != 0 {
+		if s.actions&a != 0 {
 			names = append(names, s.name)
 		}
 	}

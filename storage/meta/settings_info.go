@@ -181,7 +181,7 @@ func (r settingRule) describeExpected(s *Settings, v reflect.Value) string {
 
 // InvalidSettingError returns the error for a setting whose value is invalid after s is patched with p. It names the
 // unit and the range. Apply cannot return this text itself, because its refusals are frozen.
-func InvalidSettingError(s Settings, p SettingsPatch, name string) error {
+func (s Settings) InvalidSettingError(p SettingsPatch, name string) error {
 	want := "a valid value"
 	for _, info := range describeSettings(s.patched(p)) {
 		if info.Name == name {
@@ -191,22 +191,22 @@ func InvalidSettingError(s Settings, p SettingsPatch, name string) error {
 	return storage.Invalid("meta.InvalidSettingError", errcode.InvalidParameter, name, "must be "+want)
 }
 
-// CheckPatch returns the [InvalidSettingError] for the first value that Apply would refuse, or nil.
+// CheckPatch returns the [Settings.InvalidSettingError] for the first value that Apply would refuse, or nil.
 func (s Settings) CheckPatch(p SettingsPatch) error {
 	if e, ok := errors.AsType[*storage.Error](checkSettings(new(s.patched(p)))); ok {
-		return InvalidSettingError(s, p, e.Field)
+		return s.InvalidSettingError(p, e.Field)
 	}
 	return nil
 }
 
-// ResetSettings returns the patch that gives the named settings their values in `defaults`.
-func ResetSettings(names []string, current, defaults Settings) (p SettingsPatch, err error) {
+// ResetPatch returns the patch that gives the named settings their values in `defaults`.
+func (s Settings) ResetPatch(names []string, defaults Settings) (p SettingsPatch, err error) {
 	for _, name := range names {
 		info, found := FindSetting(name)
 		if !found {
-			return p, storage.Invalid("meta.ResetSettings", errcode.InvalidParameter, "names", strconv.Quote(name)+" is not a setting")
+			return p, storage.Invalid("meta.ResetPatch", errcode.InvalidParameter, "names", strconv.Quote(name)+" is not a setting")
 		}
-		err = errors.Join(err, info.Set(&p, current, info.Value(defaults)))
+		err = errors.Join(err, info.Set(&p, s, info.Value(defaults)))
 	}
 	return p, err
 }

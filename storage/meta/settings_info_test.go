@@ -80,7 +80,7 @@ func TestResetSettings(t *testing.T) {
 	for _, info := range DescribeSettings() {
 		names = append(names, info.Name)
 	}
-	p, err := ResetSettings(names, changed, defaults)
+	p, err := changed.ResetPatch(names, defaults)
 	equal(t, "error", err, nil)
 	for _, info := range DescribeSettings() {
 		equal(t, info.Name, string(info.Value(changed.patched(p))), string(info.Value(defaults)))

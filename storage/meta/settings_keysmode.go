@@ -18,7 +18,7 @@ var keysModeChoices = []string{KeysModeClosed, KeysModeMail, KeysModeLog, KeysMo
 // IsKeysMode reports whether an operator can set paste69.keys_mode to a value.
 func IsKeysMode(mode string) bool { return slices.Contains(keysModeChoices, mode) }
 
-// checkKeysMode accepts the values of all levels. Its text is frozen; operators see [InvalidSettingError].
+// checkKeysMode accepts the values of all levels. Its text is frozen; operators see [Settings.InvalidSettingError].
 func checkKeysMode(s *Settings) string {
 	mode := s.Paste69.KeysMode
 	return requirementIfViolated(IsKeysMode(mode) || mode == keysModeOff, "closed, log or open")

@@ -162,7 +162,7 @@ func (m *matrix) createKeys() (guest string) {
 		}
 		m.keys[name] = k
 	}
-	for _, scopes := range append(meta.ScopesFor(^meta.Actions(0)), "read,write", "get,list,put,delete", "put,delete,bypass", "read,write,bypass", "append,lock", "put,publish") {
+	for _, scopes := range append((^meta.Actions(0)).Scopes(), "read,write", "get,list,put,delete", "put,delete,bypass", "read,write,bypass", "append,lock", "put,publish") {
 		create(scopes, owner, scopes, "")
 	}
 	for _, scopes := range []string{"read,write", "write", "append", "put"} {

@@ -76,7 +76,7 @@ func (k NewKey) checkS3Fields(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
 	for i, scope := range k.Scopes {
 		if meta.ActionsForScope(scope) == 0 || slices.Contains(k.Scopes[:i], scope) {
-			return invalid("scopes", strings.Join(meta.ScopesFor(^meta.ActionBackdate), ", ")+"; each at most once")
+			return invalid("scopes", strings.Join((^meta.ActionBackdate).Scopes(), ", ")+"; each at most once")
 		}
 	}
 	if k.RatePerMinute != nil && *k.RatePerMinute != 0 {

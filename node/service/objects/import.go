@@ -16,13 +16,13 @@ func (s *Service) checkImport(c accounts.Caller, bucket string, in *meta.Import)
 	return in.Check(c.Objects(), bucket, s.state.Now())
 }
 
-// checkImportedLock is [meta.CheckImportedLock] for a write, which Apply skips for some buckets below Level8.
+// checkImportedLock is [meta.Bucket.CheckImportedLock] for a write, which Apply skips for some buckets below Level8.
 func (s *Service) checkImportedLock(ctx context.Context, c accounts.Caller, w Write) error {
 	return s.authorizer.checkOnLatestBucket(ctx, w.Bucket, func(b meta.Bucket) error {
 		if b.Account != c.Account { // Apply refuses it, and reveals nothing about the bucket
 			return nil
 		}
-		return meta.CheckImportedLock(b, c.Objects(), w.Properties.Lock, s.state.Now())
+		return b.CheckImportedLock(c.Objects(), w.Properties.Lock, s.state.Now())
 	})
 }
 

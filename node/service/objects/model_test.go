@@ -348,7 +348,7 @@ func newPrincipals(t *testing.T, s *Service, buckets []string) (all []principal)
 		all = append(all, principal{caller: c, scopes: scopes, prefix: prefix})
 	}
 	combined := []string{"read,write,bypass", "get,put", "put,delete,bypass", "put,lock,publish"}
-	for _, scopes := range append(combined, meta.ScopesFor(^(meta.ActionRetain | meta.ActionPublish | meta.ActionBackdate))...) {
+	for _, scopes := range append(combined, (^(meta.ActionRetain | meta.ActionPublish | meta.ActionBackdate)).Scopes()...) {
 		add("a", scopes, "")
 		add("a", scopes, "in/")
 	}

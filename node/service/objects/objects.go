@@ -291,7 +291,7 @@ func (s *Service) checkDestination(ctx context.Context, c accounts.Caller, w Wri
 		err = found.Bucket.CheckProperties(c.Actor(), w.Properties)
 	}
 	if err == nil && w.Condition.Import != nil {
-		err = meta.CheckImportedLock(found.Bucket, c.Objects(), w.Properties.Lock, s.state.Now())
+		err = found.Bucket.CheckImportedLock(c.Objects(), w.Properties.Lock, s.state.Now())
 	}
 	if err != nil {
 		return content.Claim{}, err

@@ -29,7 +29,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 
 	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
-		return meta.Settings{}, meta.InvalidSettingError(s.state.Settings(), p, name)
+		return meta.Settings{}, s.state.Settings().InvalidSettingError(p, name)
 	}
 	if err := s.checkMailSettings(ctx, p); err != nil {
 		return meta.Settings{}, err
@@ -47,7 +47,7 @@ func (s *Service) SetSettings(ctx context.Context, c accounts.Caller, p meta.Set
 	all, err := state.Submit[meta.Settings](ctx, s.state, c, meta.SetSettings{Patch: p})
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Code == errcode.InvalidParameter {
 		if _, known := meta.FindSetting(e.Field); known {
-			err = meta.InvalidSettingError(s.state.Settings(), p, e.Field)
+			err = s.state.Settings().InvalidSettingError(p, e.Field)
 		}
 	}
 
@@ -133,7 +133,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 
 	p = withBareContact(p)
 	if name := malformedSetting(p); name != "" {
-		return plan, meta.InvalidSettingError(s.state.Settings(), p, name)
+		return plan, s.state.Settings().InvalidSettingError(p, name)
 	}
 
 	if needsPlan(p) || p.DeletionGraceSeconds != nil {
@@ -230,7 +230,7 @@ func (s *Service) DefaultSettings() meta.Settings {
 // ResetSettings gives the named settings their values in [Service.DefaultSettings], and returns all settings.
 // Only the operator may call it.
 func (s *Service) ResetSettings(ctx context.Context, c accounts.Caller, names []string) (meta.Settings, error) {
-	p, err := meta.ResetSettings(names, s.state.Settings(), s.DefaultSettings())
+	p, err := s.state.Settings().ResetPatch(names, s.DefaultSettings())
 	if err != nil {
 		return meta.Settings{}, err
 	}
