@@ -48,16 +48,61 @@ func newRootCommand(s streams) *cobra.Command {
 		}
 		return cli.CheckOutputFormat(cmd)
 	}
-	addCommandGroup(root, "Content", files.PutCommand(), files.GetCommand(), files.LsCommand(), files.StatCommand(), files.ExtendCommand(), files.RmCommand(), files.UndoCommand(), files.CIDCommand(), files.PasteCommand(), files.ShortenCommand())
-	addCommandGroup(root, "Your account", accounts.LoginCommand(), accounts.LogoutCommand(), accounts.BalanceCommand(), accounts.KeyCommand(), accounts.BucketCommand(), accounts.ExplainCommand())
-	addCommandGroup(root, "Nodes", serve.Command(), serve.InitCommand(), serve.ConfigCommand(newSilentRoot), operate.DriveCommand(), serve.DevCommand(), operate.SecretCommand(), operate.DoctorCommand(), operate.FsckCommand(), operate.BackupCommand(), serve.StandbyCommand(newSilentRoot), operate.BenchCommand())
-	addCommandGroup(root, "For operators", operate.ClusterCommand(), operate.SettingsCommand(), accounts.AccountCommand(), accounts.GroupCommand(), operate.AdminCommand(), accounts.S3Command())
-	root.AddCommand(versionCommand(), manCommand(), serve.HealthcheckCommand())
+
+	addCommands(root)
+
+	// Each of these wraps functions of the commands, so their order matters.
 	cli.AdaptToLocalNode(root)
 	finishCommandTree(root)
 	addUsageHints(root)
 	addSpellings(root, "")
 	return root
+}
+
+// addCommands adds every command to the root, under its heading in the help.
+func addCommands(root *cobra.Command) {
+	addCommandGroup(root, "Content",
+		files.PutCommand(),
+		files.GetCommand(),
+		files.LsCommand(),
+		files.StatCommand(),
+		files.ExtendCommand(),
+		files.RmCommand(),
+		files.UndoCommand(),
+		files.CIDCommand(),
+		files.PasteCommand(),
+		files.ShortenCommand(),
+	)
+	addCommandGroup(root, "Your account",
+		accounts.LoginCommand(),
+		accounts.LogoutCommand(),
+		accounts.BalanceCommand(),
+		accounts.KeyCommand(),
+		accounts.BucketCommand(),
+		accounts.ExplainCommand(),
+	)
+	addCommandGroup(root, "Nodes",
+		serve.Command(),
+		serve.InitCommand(),
+		serve.ConfigCommand(newSilentRoot),
+		operate.DriveCommand(),
+		serve.DevCommand(),
+		operate.SecretCommand(),
+		operate.DoctorCommand(),
+		operate.FsckCommand(),
+		operate.BackupCommand(),
+		serve.StandbyCommand(newSilentRoot),
+		operate.BenchCommand(),
+	)
+	addCommandGroup(root, "For operators",
+		operate.ClusterCommand(),
+		operate.SettingsCommand(),
+		accounts.AccountCommand(),
+		accounts.GroupCommand(),
+		operate.AdminCommand(),
+		accounts.S3Command(),
+	)
+	root.AddCommand(versionCommand(), manCommand(), serve.HealthcheckCommand())
 }
 
 // newSilentRoot returns a command tree that prints nothing, with which a command reads the options of another.

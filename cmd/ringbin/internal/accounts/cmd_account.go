@@ -51,6 +51,7 @@ func (a account) state() string {
 // accountPath returns the path in the admin API of the account with an id or an email address.
 func accountPath(name string) string { return "/api/admin/accounts/" + url.PathEscape(name) }
 
+// AccountCommand returns the command "account".
 func AccountCommand() *cobra.Command {
 	cmd := cli.ParentCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountInviteCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
 		accountReverseCommand(), accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())

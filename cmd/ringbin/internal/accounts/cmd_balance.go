@@ -11,6 +11,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 )
 
+// BalanceCommand returns the command "balance".
 func BalanceCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "balance", Short: "Print the account's balance", Args: cobra.NoArgs}
 	o := cli.AddClientFlags(cmd)

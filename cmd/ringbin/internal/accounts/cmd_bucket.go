@@ -81,6 +81,7 @@ func (b bucket) state() string {
 	return strings.Join(states, ",")
 }
 
+// BucketCommand returns the command "bucket".
 func BucketCommand() *cobra.Command {
 	cmd := cli.ParentCommand("bucket", "Create, import, share and remove S3 buckets",
 		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketVersioningCommand(), bucketPolicyCommand(),

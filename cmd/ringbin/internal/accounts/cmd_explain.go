@@ -26,6 +26,7 @@ type explanation struct {
 	} `json:"reasons"`
 }
 
+// ExplainCommand returns the command "explain".
 func ExplainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "explain ACTION [BUCKET[/KEY]]", Short: "Show why an S3 request is allowed or refused", Args: cobra.RangeArgs(1, 2),

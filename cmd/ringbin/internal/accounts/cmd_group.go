@@ -50,6 +50,7 @@ func groupPath(name string) string {
 	return groupsPath + "/" + url.PathEscape(strings.TrimPrefix(name, objects.GroupPrefix))
 }
 
+// GroupCommand returns the command "group".
 func GroupCommand() *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the groups", Args: cobra.NoArgs}
 	setRunAsOperator(list, func(cmd *cobra.Command, c *client.Client, _ []string) error {

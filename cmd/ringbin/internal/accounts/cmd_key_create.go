@@ -32,6 +32,7 @@ type apiKey struct {
 	LastUsed *time.Time `json:"lastUsed,omitempty"`
 }
 
+// KeyCommand returns the command "key".
 func KeyCommand() *cobra.Command {
 	return cli.ParentCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyImportCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand(), keyRotateCommand())
 }

@@ -27,6 +27,7 @@ import (
 	"ringbin/storage/errcode"
 )
 
+// LoginCommand returns the command "login".
 func LoginCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "login [URL...]", Short: "Save the URL and keys for other commands",

@@ -13,6 +13,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 )
 
+// LogoutCommand returns the command "logout".
 func LogoutCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "logout", Short: "Delete the saved URL and keys", Args: cobra.NoArgs,

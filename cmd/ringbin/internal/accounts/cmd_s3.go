@@ -30,6 +30,7 @@ type webhook struct {
 	Overtaking bool     `json:"overtaking,omitempty"`
 }
 
+// S3Command returns the command "s3".
 func S3Command() *cobra.Command {
 	webhooks := cli.ParentCommand("target", "Manage webhooks for S3 event notifications (operator)", webhookAddCommand(), webhookListCommand(), webhookRemoveCommand(), webhookResumeCommand())
 	return cli.ParentCommand("s3", "Administer the S3 API (operator)", webhooks)

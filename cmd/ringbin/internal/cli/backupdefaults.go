@@ -71,6 +71,7 @@ type optionalBackup struct {
 	next  int // position of the operand that follows the flag
 }
 
+// MakeBackupOptional lets --from-backup stand without a value. It then selects the node's backup target.
 func MakeBackupOptional(f *pflag.FlagSet) {
 	flag := f.Lookup("from-backup")
 	flag.Value = &optionalBackup{Value: flag.Value, flags: f}

@@ -9,8 +9,10 @@ import (
 	"ringbin/storage/meta"
 )
 
+// AtUsage describes the values of --at.
 const AtUsage = `a time such as 2026-12-30T14:00:00Z or "20 minutes ago", "latest", or a name from "ringbin backup list"`
 
+// The name and the description of the option with which a command reads a backup whose end is unreadable.
 const (
 	LostHistoryFlag  = "allow-lost-history"
 	LostHistoryUsage = "continue although a later part of the backup cannot be read; its writes, revocations and restrictions are lost"
@@ -34,6 +36,7 @@ func RefuseEmptyAt(cmd *cobra.Command) error {
 	return nil
 }
 
+// DescribeCorrection returns one line about a later decision that a restore keeps.
 func DescribeCorrection(c meta.Correction) string {
 	return SanitizeForTerminal(c.Kind + " " + c.ID + ": " + c.Text)
 }

@@ -35,7 +35,7 @@ const (
 type ClientOptions struct {
 	Cmd  *cobra.Command
 	once sync.Once // prints the notice about retrying only once
-	bars *Progress // created by the first call of the method progress
+	bars *Progress // created by the first call of the method Progress
 
 	OnCommandLine map[string]bool // the flags that were typed; see WithTypedFlags
 
@@ -49,6 +49,7 @@ type ClientOptions struct {
 	Secret, SecretFile         string // the cluster secret
 }
 
+// CAFileUsage describes --ca-file.
 const CAFileUsage = "additional certificate (PEM) to trust: a node's, or that of the CA that signed it"
 
 // addConnectionFlags adds the options that every command needs to reach a cluster: --url, --ca-file and --timeout.
@@ -107,6 +108,7 @@ func AddOperatorFlags(cmd *cobra.Command) *ClientOptions {
 	return o
 }
 
+// AddSecretFlags adds the options for the cluster secret. The text `purpose` says in the help what it is for.
 func (o *ClientOptions) AddSecretFlags(purpose string) {
 	f := o.Cmd.Flags()
 	AddSecretOption(f, &o.Secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
@@ -115,7 +117,7 @@ func (o *ClientOptions) AddSecretFlags(purpose string) {
 }
 
 // SetRunWithClient sets the command's RunE to a function that calls connect to get a client, and then calls action
-// with that client. Callers pass the method o.AccountClient or o.operatorClient as connect.
+// with that client. Callers pass the method o.AccountClient or o.OperatorClient as connect.
 func (o *ClientOptions) SetRunWithClient(connect func() (*client.Client, error), action func(cmd *cobra.Command, c *client.Client, args []string) error) {
 	o.Cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := connect()
@@ -216,6 +218,7 @@ func (o *ClientOptions) WaitingNotice(base string) func(error, time.Duration) {
 	}
 }
 
+// ErrNoKey is the error of a command that needs an API key and has none.
 var ErrNoKey = exitcode.Attach(exitcode.Denied,
 	errors.New(`key: required. Store one with "ringbin login", or pass --key-file. The operator creates one with "ringbin key create --account EMAIL --name NAME"`))
 
@@ -244,6 +247,7 @@ func (o *ClientOptions) PasteAPIKey() (key string, err error) {
 	return key, err
 }
 
+// IsFullAccessKey reports whether a secret has the form of a full-access key.
 func IsFullAccessKey(key string) bool { return accounts.KindOfSecret(key) == accounts.KindHashBinKey }
 
 // SetPasteCredentials gives c the key for pastes and short links: the Paste69 key if there is one, or else the API key.
@@ -328,9 +332,12 @@ func (o *ClientOptions) packagedOperatorToken(packaged string) (string, error) {
 	return o.OperatorToken()
 }
 
+// ErrNoSecret is the error of an operator's command that has neither the admin token nor the cluster secret.
 var ErrNoSecret = exitcode.Attach(exitcode.Denied,
 	errors.New("admin-token or cluster-secret-file: one is required. Give --cluster-secret-file FILE with the file that the nodes use; a node that was started without one has DATA-DIR/cluster.secret"))
 
+// OperatorToken returns the admin token of the options, or derives it from their cluster secret. It returns
+// [ErrNoSecret] if they have neither.
 func (o *ClientOptions) OperatorToken() (string, error) {
 	token, err := SecretOrFile(o.AdminToken, "admin-token-file", o.AdminTokenFile)
 	switch {

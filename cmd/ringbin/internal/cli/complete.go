@@ -28,7 +28,7 @@ func CompleteFlag(cmd *cobra.Command, flag string, values cobra.CompletionFunc) 
 type names func(ctx context.Context, c *client.Client) ([]cobra.Completion, error)
 
 // RemoteCompletion returns a shell completion function that calls n to fetch candidates from the cluster. It completes
-// only the first argument, unless `all` is true. It calls connect (o.AccountClient or o.operatorClient) to get a
+// only the first argument, unless `all` is true. It calls connect (o.AccountClient or o.OperatorClient) to get a
 // client.
 func (o *ClientOptions) RemoteCompletion(connect func() (*client.Client, error), all bool, n names) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {

@@ -223,6 +223,7 @@ func DialableAddress(listen string) string {
 	return net.JoinHostPort(host, port)
 }
 
+// EnvName returns the environment variable that sets an option.
 func EnvName(option string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(option, "-", "_"))
 }
@@ -308,6 +309,7 @@ func VisitDeclaredFlags(cmd *cobra.Command, visit func(*pflag.Flag)) {
 	cmd.PersistentFlags().VisitAll(visit)
 }
 
+// OwnOptionNames returns the option names of a command, including the inherited ones.
 func OwnOptionNames(cmd *cobra.Command) map[string]bool {
 	all := map[string]bool{}
 	add := func(f *pflag.Flag) { all[f.Name] = true }

@@ -20,6 +20,7 @@ import (
 	"ringbin/storage/errcode"
 )
 
+// PrintErrorLine prints an error as one line, after the program's name.
 func PrintErrorLine(w io.Writer, err error) {
 	_, _ = fmt.Fprintln(w, "ringbin: "+ErrorLineFor(w, err)) // an error here can't be reported anywhere
 }
@@ -54,6 +55,7 @@ func ErrorLine(err error) string {
 	return line
 }
 
+// RootCauseMessage returns the message of the innermost error.
 func RootCauseMessage(err error) string {
 	for {
 		next := errors.Unwrap(err)
@@ -139,6 +141,7 @@ func AddAdviceToError(err error) error {
 	return err
 }
 
+// HasStatus reports whether err is a response with the given HTTP status.
 func HasStatus(err error, status int) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && e.Status == status

@@ -62,4 +62,5 @@ func AddDecisionFlag(cmd *cobra.Command, value *bool, name, usage string) {
 	IgnoreEnvironment(cmd.Flags(), name)
 }
 
+// IsNever reports whether a period is the word "never".
 func IsNever(period string) bool { return strings.EqualFold(strings.TrimSpace(period), "never") }

@@ -30,12 +30,14 @@ type PastSource struct {
 	ownFlags   []string // those that need --from-backup
 }
 
+// AddPastFlags is [AddFromBackupFlags] with --at.
 func AddPastFlags(o *ClientOptions) *PastSource {
 	s := AddFromBackupFlags(o)
 	s.AddFlag(&s.At, "at", AtUsage+"; default: latest")
 	return s
 }
 
+// AddFromBackupFlags adds --from-backup and the options for accessing that backup.
 func AddFromBackupFlags(o *ClientOptions) *PastSource {
 	s, f := &PastSource{Connection: o}, o.Cmd.Flags()
 	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
@@ -46,6 +48,7 @@ func AddFromBackupFlags(o *ClientOptions) *PastSource {
 	return s
 }
 
+// AddFlag adds an option that needs --from-backup.
 func (s *PastSource) AddFlag(value *string, name, usage string) {
 	s.Connection.Cmd.Flags().StringVar(value, name, "", "with --from-backup: "+usage)
 	IgnoreEnvironment(s.Connection.Cmd.Flags(), name)
@@ -67,13 +70,15 @@ func (s *PastSource) IsChosen() (bool, error) {
 type PastNode struct {
 	backup.Point
 
-	Service       *node.Service
-	Client        *client.Client // without a key
-	Account       string
-	keyID, Secret string
-	References    map[string]string // of the account's payments, by ledger entry
+	Service    *node.Service
+	Client     *client.Client // without a key
+	Account    string
+	keyID      string
+	Secret     string
+	References map[string]string // of the account's payments, by ledger entry
 }
 
+// Source returns the node as the S3 source of an import.
 func (n PastNode) Source() transfer.Source {
 	return transfer.Source{Client: n.Client, AccessKey: n.keyID, Secret: n.Secret}
 }

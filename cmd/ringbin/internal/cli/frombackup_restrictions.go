@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/accounts"
 )
 
+// Bucket returns the creation time and the policy that a bucket had at the node's moment.
 func (n PastNode) Bucket(ctx context.Context, name string) (transfer.PastBucket, error) {
 	b, policy, err := n.Service.Objects.PolicyOf(ctx, accounts.Caller{Operator: true}, name)
 	return transfer.PastBucket{Time: n.Time, Created: time.UnixMilli(b.Created), Policy: policy}, err

@@ -52,6 +52,7 @@ func imageDefaults(serve *cobra.Command, volume string) map[string]any {
 	return defaults
 }
 
+// HasOtherNodes reports whether the options of a "serve" command name other members or another site.
 func HasOtherNodes(serve *cobra.Command) bool {
 	return len(listOption(serve, "join")) > 0 || len(listOption(serve, "other-site")) > 0
 }

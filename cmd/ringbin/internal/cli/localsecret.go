@@ -80,6 +80,7 @@ func AdviseSudo(err error) error {
 	return nil
 }
 
+// IsLoopbackURL reports whether a URL names a loopback host.
 func IsLoopbackURL(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && web.IsLoopbackHost(u.Host)

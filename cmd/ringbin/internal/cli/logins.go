@@ -28,6 +28,7 @@ type GivenLogin struct {
 	PublicURL                                     string // of the node's public port, if URL is that of its admin port
 }
 
+// HasCredentials reports whether the login has a key, a token or a secret file.
 func (l *GivenLogin) HasCredentials() bool { return l.Key+l.PasteKey+l.AdminToken+l.SecretFile != "" }
 
 // StoredLogin holds the options that "ringbin login" saved for one cluster, keyed by option name.
@@ -97,6 +98,7 @@ func applyStoredLogin(cmd *cobra.Command) error {
 	return nil
 }
 
+// LoginFilePath returns the path of the user's [LoginFile], which need not exist.
 func LoginFilePath() (string, error) {
 	dir, err := os.UserConfigDir()
 	if err != nil {
@@ -207,6 +209,7 @@ func (all Logins) publicPortFirst() Logins {
 	return slices.Concat(public, admin, other)
 }
 
+// URLs returns the URLs for which the login was saved.
 func (l StoredLogin) URLs() (urls []string) {
 	list, _ := l["url"].([]any)
 	for _, u := range list {

@@ -106,6 +106,7 @@ func resolvedPath(path string) string {
 	return path
 }
 
+// IsRegularFile reports whether a path leads to a regular file, which unlike a pipe can be read twice.
 func IsRegularFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().IsRegular()

@@ -12,10 +12,12 @@ import (
 	"ringbin/cmd/ringbin/internal/option"
 )
 
+// IsFileFlag reports whether an option names a file.
 func IsFileFlag(f *pflag.Flag) bool {
 	return strings.HasSuffix(f.Name, "-file") || slices.Contains([]string{"file", "config", "tls-cert", "tls-key", "ids", "audit-log"}, f.Name)
 }
 
+// IsDirectoryFlag reports whether an option names a directory.
 func IsDirectoryFlag(f *pflag.Flag) bool {
 	return strings.HasSuffix(f.Name, "-dir") || slices.Contains([]string{"dir", "profile"}, f.Name)
 }

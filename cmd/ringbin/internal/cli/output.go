@@ -60,6 +60,7 @@ func CheckOutputFormat(cmd *cobra.Command) error {
 	return exitcode.Usagef("output: %q is neither text nor json", o)
 }
 
+// WantsJSON reports whether a command has --output json.
 func WantsJSON(cmd *cobra.Command) bool {
 	o, err := cmd.Flags().GetString("output")
 	return err == nil && o == "json"
@@ -158,13 +159,16 @@ func ItemName(item meta.ContentUser) string {
 	return item.ID
 }
 
+// FormatDollars formats an amount that is not negative, such as $12.05.
 func FormatDollars(cents int64) string { return fmt.Sprintf("$%d.%02d", cents/100, cents%100) }
 
+// FormatBytes formats a size in binary units, such as 1.5 MiB.
 func FormatBytes(n int64) string { return humanize.IBytes(uint64(n)) }
 
 // EscapeCell prepares text for a table cell. It replaces tabs with spaces, because tabs separate the columns.
 func EscapeCell(text string) string { return strings.ReplaceAll(text, "\t", " ") }
 
+// StringOr returns the text, or `missing` if it is nil.
 func StringOr(text *string, missing string) string {
 	if text == nil {
 		return missing

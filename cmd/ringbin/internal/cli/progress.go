@@ -31,7 +31,7 @@ type Progress struct {
 	paused time.Time // until then no bar is shown
 }
 
-// NewProgress returns the progress of a command. The caller must call hide at the end.
+// NewProgress returns the progress of a command. The caller must call Hide at the end.
 func NewProgress(cmd *cobra.Command) *Progress {
 	if w := cmd.ErrOrStderr(); IsTerminal(w) && !IsFlagTrue(cmd, "quiet") && !IsFlagTrue(cmd, "verbose") {
 		return &Progress{Terminal: FileOf(w)} // the bar moves the cursor, and NewTask escapes its label
@@ -47,6 +47,7 @@ type ProgressTask struct {
 	speed       speedometer // used by the bar's goroutine only
 }
 
+// NewTask returns a task of `total` bytes. Its bar appears when it first reports progress.
 func (p *Progress) NewTask(label string, total int64) *ProgressTask {
 	if r := []rune(SanitizeForTerminal(label)); len(r) > labelMax {
 		label = string(r[:labelMax-3]) + "..."

@@ -64,6 +64,7 @@ func Confirm(cmd *cobra.Command, yes bool, question, declined string) error {
 	})
 }
 
+// AddYesFlag adds --yes, which only the command line can set.
 func AddYesFlag(cmd *cobra.Command) *bool {
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 	IgnoreEnvironment(cmd.Flags(), "yes")

@@ -16,6 +16,7 @@ var (
 	RcloneRemote = regexp.MustCompile(`^:?[\pL\pN_.+@][\pL\pN_.+@ -]*:`)
 )
 
+// S3Advice ends the error of a command that was given an address for an S3 client.
 const S3Advice = "this command does not work with buckets: use an S3 client such as aws, mc or rclone"
 
 // IsS3Address reports whether an operand looks like an address for an S3 client.

@@ -56,7 +56,7 @@ func escapeControls(text []byte) []byte {
 }
 
 // CharacterWriter passes a stream on to a [terminalWriter] without splitting a character or a CRLF. The caller must
-// call flush at the end.
+// call Flush at the end.
 type CharacterWriter struct {
 	Terminal io.Writer
 	held     []byte
@@ -73,6 +73,7 @@ func (w *CharacterWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Flush writes the bytes that were held back.
 func (w *CharacterWriter) Flush() error {
 	if len(w.held) == 0 {
 		return nil

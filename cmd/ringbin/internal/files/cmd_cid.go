@@ -11,6 +11,7 @@ import (
 	"ringbin/storage"
 )
 
+// CIDCommand returns the command "cid".
 func CIDCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cid FILE...", Short: "Compute the CID of files or standard input", Args: cobra.MinimumNArgs(1),

@@ -34,6 +34,7 @@ type extendOptions struct {
 	parallel *int
 }
 
+// ExtendCommand returns the command "extend".
 func ExtendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "extend WHAT...", Short: "Keep files and folders longer, or renew them automatically", Args: cobra.MinimumNArgs(1),

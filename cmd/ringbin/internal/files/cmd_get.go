@@ -25,6 +25,7 @@ import (
 	"ringbin/storage"
 )
 
+// GetCommand returns the command "get".
 func GetCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{

@@ -44,6 +44,7 @@ func totalSize(files []metadata) (bytes int64) {
 	return bytes
 }
 
+// LsCommand returns the command "ls".
 func LsCommand() *cobra.Command {
 	var pastes, names, byExpiry bool
 	cmd := &cobra.Command{

@@ -85,6 +85,7 @@ type newPaste struct {
 	noteExpiry string // --expires in the form of PasteWizard
 }
 
+// PasteCommand returns the command "paste".
 func PasteCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link",

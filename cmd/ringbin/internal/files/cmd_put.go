@@ -53,6 +53,7 @@ const retentionDaysMax = 100 * yearDays / monthDays * monthDays
 // yearDays is the length of the unit y in --days.
 const yearDays = 365
 
+// PutCommand returns the command "put".
 func PutCommand() *cobra.Command {
 	var days int
 	var name string

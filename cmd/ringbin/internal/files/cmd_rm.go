@@ -46,6 +46,7 @@ func (j removalJob) label() string {
 
 func (removalJob) needsSerialTransfer() bool { return false }
 
+// RmCommand returns the command "rm".
 func RmCommand() *cobra.Command {
 	var recursive bool
 	cmd := &cobra.Command{

@@ -11,6 +11,7 @@ import (
 	"ringbin/cmd/ringbin/internal/oldnodes"
 )
 
+// ShortenCommand returns the command "shorten".
 func ShortenCommand() *cobra.Command {
 	var in struct {
 		URL     string `json:"url"`

@@ -12,6 +12,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 )
 
+// StatCommand returns the command "stat".
 func StatCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "stat WHAT", Short: "Show the size, type and expiry of a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),

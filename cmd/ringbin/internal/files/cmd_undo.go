@@ -29,6 +29,7 @@ type undoOptions struct {
 	past         *cli.PastSource
 }
 
+// UndoCommand returns the command "undo".
 func UndoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "undo [WHAT...]", Short: "List recent deletions and overwrites, or undo them", Args: checkUndoOperands,
@@ -69,7 +70,7 @@ that were overwritten up to --until.`,
 	return cmd
 }
 
-// checkUndoOperands leaves room for the DIR of --from-backup; see [optionalBackup].
+// checkUndoOperands leaves room for the DIR of --from-backup; see [cli.MakeBackupOptional].
 func checkUndoOperands(cmd *cobra.Command, args []string) error {
 	if cli.FlagText(cmd, "from-backup") == cli.NodeBackupTarget {
 		return cobra.MaximumNArgs(2)(cmd, args)

@@ -12,6 +12,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 )
 
+// AdminCommand returns the command "admin".
 func AdminCommand() *cobra.Command {
 	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
 	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."

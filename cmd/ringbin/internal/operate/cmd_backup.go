@@ -14,6 +14,7 @@ import (
 	"ringbin/node/backup"
 )
 
+// BackupCommand returns the command "backup".
 func BackupCommand() *cobra.Command {
 	token := tokenCommand("Print a read-only token for creating backups", (*cluster.Trust).BackupToken)
 	token.Long = `Print a token that grants read-only access for backups.

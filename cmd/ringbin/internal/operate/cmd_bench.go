@@ -48,6 +48,7 @@ on the same machine. To read the results of --profile, run:
 
   go tool pprof -top ringbin DIR/put-1KiB-n*-cpu.pb.gz`
 
+// BenchCommand returns the command "bench".
 func BenchCommand() *cobra.Command {
 	o := bench.DefaultOptions()
 	cmd := &cobra.Command{

@@ -22,6 +22,7 @@ import (
 	"ringbin/storage"
 )
 
+// ClusterCommand returns the command "cluster".
 func ClusterCommand() *cobra.Command {
 	return cli.ParentCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLocateCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
 		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand(), clusterHandoverCommand())

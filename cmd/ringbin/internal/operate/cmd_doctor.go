@@ -44,6 +44,7 @@ type examined struct {
 	Findings []health.Finding `json:"findings"`
 }
 
+// DoctorCommand returns the command "doctor".
 func DoctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose problems and suggest fixes", Args: cobra.NoArgs,

@@ -24,6 +24,7 @@ import (
 	"ringbin/storage"
 )
 
+// DriveCommand returns the command "drive".
 func DriveCommand() *cobra.Command {
 	return cli.ParentCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveReclaimCommand(), driveRemoveCommand())
 }

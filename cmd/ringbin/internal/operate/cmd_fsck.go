@@ -11,6 +11,7 @@ import (
 	"ringbin/node/offline"
 )
 
+// FsckCommand returns the command "fsck".
 func FsckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "fsck", Short: "Check the data directory of a stopped node", Args: cobra.NoArgs,

@@ -15,6 +15,7 @@ const aboutFileOwner = `
 
 If root writes the file beside the node's configuration, the node's user owns it.`
 
+// SecretCommand returns the command "secret".
 func SecretCommand() *cobra.Command {
 	var file string
 	var force bool

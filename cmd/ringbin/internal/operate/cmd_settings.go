@@ -21,6 +21,7 @@ import (
 	"ringbin/storage/meta"
 )
 
+// SettingsCommand returns the command "settings".
 func SettingsCommand() *cobra.Command {
 	return cli.ParentCommand("settings", "Show, change and reset cluster settings (operator)", settingsGetCommand(), settingsSetCommand(), settingsResetCommand())
 }

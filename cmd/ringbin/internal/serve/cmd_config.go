@@ -13,6 +13,8 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 )
 
+// ConfigCommand returns the command "config". The function newRoot constructs a silent tree of all commands,
+// against which a configuration file is checked.
 func ConfigCommand(newRoot func() *cobra.Command) *cobra.Command {
 	check := &cobra.Command{
 		Use: "check [FILE]", Short: "Check a configuration file without starting a node", Args: cobra.MaximumNArgs(1),

@@ -108,6 +108,7 @@ func (o devOptions) check() error {
 	return nil
 }
 
+// DevCommand returns the command "dev".
 func DevCommand() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{

@@ -46,6 +46,7 @@ type initResult struct {
 	Missing []operations.SetupStep `json:"missing,omitempty"`
 }
 
+// InitCommand returns the command "init".
 func InitCommand() *cobra.Command {
 	var first accounts.FirstAccount
 	var dataDir string

@@ -43,6 +43,7 @@ To form a larger cluster, start each node with the same cluster secret, --join a
 
 With --other-site, the command runs a standby whenever that site is the primary.`
 
+// Command returns the command "serve".
 func Command() *cobra.Command { return commandWithNodeFlags(serveOrFollow) }
 
 // commandWithNodeFlags returns a command that reads a node's options and passes them to the function `use`.

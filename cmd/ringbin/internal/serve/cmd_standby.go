@@ -28,6 +28,8 @@ import (
 	"ringbin/storage/meta"
 )
 
+// StandbyCommand returns the command "standby". The function newRoot constructs a silent tree of all commands,
+// against which a configuration file is checked.
 func StandbyCommand(newRoot func() *cobra.Command) *cobra.Command {
 	return cli.ParentCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)", standbyFollowCommand(), standbyPromoteCommand(newRoot), standbyReclaimCommand())
 }

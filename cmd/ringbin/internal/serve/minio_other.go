@@ -10,6 +10,7 @@ import (
 
 // Only the Linux image takes MinIO's place.
 
+// RunIfCalledAsMinIO does nothing on this system.
 func RunIfCalledAsMinIO(io.Writer, io.Writer, []string, string) (code int, called bool) {
 	return 0, false
 }
