@@ -113,7 +113,7 @@ func newPublicHandler(s *node.Service) *root {
 	rt := mainRouter(s)
 	others := slices.Concat(rt.Routes(), pastewizard.PageRoutes())
 	bins, wizard, pastes := jsonbin.New(s), pastewizard.New(s), paste69.New(s, others)
-	s.Moving.SetReserved(reservedIDChecker(pastes))
+	s.Transfer.SetReserved(reservedIDChecker(pastes))
 	s.SetSiteSegments(siteSegments(pastes, others))
 	open := newTenants(s)
 	buckets := s3.New(s3.Services{Service: s, ChargeToAccount: open.ChargeToAccount, IsSiteSegment: siteSegmentChecker(pastes)})

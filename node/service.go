@@ -54,7 +54,7 @@ type Service struct {
 	Objects  *objects.Service
 	Requests *requestlog.Service
 	Abuse    *abuse.Service
-	Moving   *transfer.Service
+	Transfer *transfer.Service
 	Undo     *undo.Service
 
 	Operations *operations.Service
@@ -77,7 +77,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
 	s.Bins = bins.New(st, s.Content)
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.Sealer, n.trust)
-	s.Moving = transfer.New(st, s.Accounts, s.Content, s.Notes)
+	s.Transfer = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.Sealer, n.cfg.S3Domain)
 	s.Undo = undo.New(st, s.Content, s.Objects)
 	s.Requests = requestlog.New(requestlog.Options{

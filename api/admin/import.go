@@ -46,7 +46,7 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil && !errors.Is(err, io.EOF) || json.Unmarshal(line, &in.Item) != nil {
 		return &storage.Error{Op: opImport, Kind: storage.KindInvalid, Code: errcode.InvalidJSON, Text: "The first line of the body must describe an item, in at most 64 KiB of JSON"}
 	}
-	sizeMax, err := d.s.Moving.Check(ctx, c, in.Account, in.Item)
+	sizeMax, err := d.s.Transfer.Check(ctx, c, in.Account, in.Item)
 	if err == nil {
 		err = validateImportedFields(&in.Item)
 	}
@@ -60,7 +60,7 @@ func (d *dialect) importItem(w http.ResponseWriter, r *http.Request, p httproute
 			return err
 		}
 	}
-	created, err := d.s.Moving.Import(ctx, c, in)
+	created, err := d.s.Transfer.Import(ctx, c, in)
 	if err != nil {
 		return err
 	}

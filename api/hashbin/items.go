@@ -17,7 +17,7 @@ import (
 
 // getQuota responds with the account's quotas and the price. A client uses them to check whether an import will fit.
 func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
-	rooms, err := d.s.Moving.Quotas(r.Context(), c)
+	quotas, err := d.s.Transfer.Quotas(r.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -25,11 +25,11 @@ func (d *dialect) getQuota(w http.ResponseWriter, r *http.Request, _ httprouter.
 		Account string           `json:"account_id"`
 		Quotas  []rest.QuotaJSON `json:"quotas"`
 		Price   int64            `json:"price_cents_per_gib_month"`
-	}{c.Account, rest.RenderQuotas(rooms), d.s.Settings().PriceCentsPerGiB})
+	}{c.Account, rest.RenderQuotas(quotas), d.s.Settings().PriceCentsPerGiB})
 }
 
 func (d *dialect) listItems(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	page, err := d.s.Moving.Items(r.Context(), c, transfer.Kind(p.ByName("kind")), r.URL.Query().Get("cursor"))
+	page, err := d.s.Transfer.Items(r.Context(), c, transfer.Kind(p.ByName("kind")), r.URL.Query().Get("cursor"))
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (d *dialect) readItem(w http.ResponseWriter, r *http.Request, p httprouter.
 	if text != "" && !ok {
 		return storage.Invalid("hashbin.readItem", errcode.InvalidParameter, "version", "a non-negative integer")
 	}
-	content, err := d.s.Moving.Content(r.Context(), c, transfer.Kind(p.ByName("kind")), p.ByName("id"), version)
+	content, err := d.s.Transfer.Content(r.Context(), c, transfer.Kind(p.ByName("kind")), p.ByName("id"), version)
 	if err != nil {
 		return err
 	}

@@ -67,8 +67,8 @@ func TestOwnership(t *testing.T) {
 		w.refused(Header{}, c, storage.KindInvalid, errcode.ACLsDisabled)
 	}
 
-	policy := func(acts Actions) Command {
-		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Actions: acts}}}
+	policy := func(actions Actions) Command {
+		return SetBucketText{Bucket: "one", Kind: TextPolicy, Text: []byte("{}"), Grants: []Grant{{Account: "guest", Actions: actions}}}
 	}
 	w.must(policy(ActionAdd))
 	w.refused(Header{}, set(OwnershipWriter), storage.KindInvalid, errcode.ForeignWriters)

@@ -146,7 +146,7 @@ func TestOpenTicket(t *testing.T) {
 
 	for name, row := range map[string]struct {
 		issuer, state string
-		ends          int64
+		expires       int64
 		want          string
 	}{
 		"valid":          {"https://id.test", "s", 1001, ""},
@@ -154,7 +154,7 @@ func TestOpenTicket(t *testing.T) {
 		"another login":  {"https://id.test", "x", 1001, errcode.LoginStale},
 		"another issuer": {"https://x.test", "s", 1001, errcode.LoginStale},
 	} {
-		text, err := json.Marshal(Ticket{Expires: row.ends, Attempt: openid.Attempt{State: row.state}})
+		text, err := json.Marshal(Ticket{Expires: row.expires, Attempt: openid.Attempt{State: row.state}})
 		if err != nil {
 			t.Fatal(err)
 		}
