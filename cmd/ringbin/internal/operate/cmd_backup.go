@@ -21,10 +21,17 @@ func BackupCommand() *cobra.Command {
 
 Pass it to "ringbin backup create" with --admin-token-file, so that the backup
 machine needs neither the cluster secret nor the admin token.`
+
 	return cli.ParentCommand("backup", "Back up and restore the cluster (operator)",
-		cli.WithDefaultBackupTarget(backupCreateCommand()), cli.WithDefaultBackupTarget(backupListCommand()), cli.WithDefaultBackupTarget(backupVerifyCommand()),
-		cli.WithDefaultBackupTarget(backupRestoreCommand()), cli.WithDefaultBackupTarget(backupRefillCommand()),
-		backupUnfollowCommand(), backupKeyCommand(), token)
+		cli.WithDefaultBackupTarget(backupCreateCommand()),
+		cli.WithDefaultBackupTarget(backupListCommand()),
+		cli.WithDefaultBackupTarget(backupVerifyCommand()),
+		cli.WithDefaultBackupTarget(backupRestoreCommand()),
+		cli.WithDefaultBackupTarget(backupRefillCommand()),
+		backupUnfollowCommand(),
+		backupKeyCommand(),
+		token,
+	)
 }
 
 // aboutLocations is the last paragraph in the help of commands that take a backup location.
@@ -41,8 +48,10 @@ written with -o to a file that only its owner can read.
 Keep a copy outside the cluster. If you lose the key, the backup cannot be
 restored.` + aboutFileOwner,
 	}
+
 	var file string
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		key, err := backup.NewKey()
 		if err != nil {
@@ -51,6 +60,7 @@ restored.` + aboutFileOwner,
 		if file == "" {
 			return cli.PrintResult(cmd, map[string]string{"key": key}, func(w io.Writer) { _, _ = fmt.Fprintln(w, key) })
 		}
+
 		if _, err := os.Lstat(file); err == nil {
 			return fmt.Errorf("%s already exists and may contain a backup key: choose another file", file)
 		}

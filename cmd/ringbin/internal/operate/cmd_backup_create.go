@@ -30,6 +30,7 @@ With --follow, the command keeps running and stores every change within seconds.
 DIR then holds everything that was written during the period of --keep, even if
 it was deleted again.` + aboutLocations,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Flags().Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\", or with the admin token"
 	var b backup.FollowOptions
@@ -40,6 +41,7 @@ it was deleted again.` + aboutLocations,
 	cmd.Flags().BoolVar(&b.Prune, "prune", false, "remove older backups and any content that is no longer referenced")
 	cmd.Flags().BoolVar(&b.Adopt, "adopt", false, "take DIR over from the cluster from which this one was promoted or restored, or confirm that DIR was emptied on purpose; needed only once")
 	cli.IgnoreEnvironment(cmd.Flags(), "adopt")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkRetentionFlags(cmd, b, follow); err != nil {
 			return err
@@ -48,10 +50,15 @@ it was deleted again.` + aboutLocations,
 		if err != nil {
 			return err
 		}
-		b.Dir, b.Source, b.Logger, b.Prune = args[0], source, cli.OfflineLogger(cmd), b.Prune || b.Keep > 0
+
+		b.Dir = args[0]
+		b.Source = source
+		b.Logger = cli.OfflineLogger(cmd)
+		b.Prune = b.Prune || b.Keep > 0
 		if follow {
 			return followCluster(cmd, source, b)
 		}
+
 		r, err := backup.Create(cli.ExitIfFull(cmd.Context()), b.CreateOptions)
 		if err != nil {
 			return err
@@ -77,28 +84,11 @@ func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source
 			b.Logger.Error("failed to record the backup in the cluster's activity log", "err", err)
 		}
 	}
-	if err := cli.PrintResult(cmd, r, func(w io.Writer) {
-		printManifest(w, r.Manifest)
-		_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
-		if r.Damaged > 0 {
-			_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
-		}
-		if r.RepairedSegments > 0 {
-			_, _ = fmt.Fprintf(w, "repaired  %d segments of the log\n", r.RepairedSegments)
-		}
-		if r.LostSegments > 0 {
-			_, _ = fmt.Fprintf(w, "warning   %d segments of the log are beyond repair: the moments from each to the next snapshot cannot be restored\n", r.LostSegments)
-		}
-		_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
-		if b.Prune {
-			_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
-		}
-		if r.VersionsKept != "" {
-			_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
-		}
-	}); err != nil {
+
+	if err := cli.PrintResult(cmd, r, func(w io.Writer) { printCreateReport(w, r, b.Prune) }); err != nil {
 		return err
 	}
+
 	if len(r.Missing) > 0 {
 		return errBackupIncomplete
 	}
@@ -106,4 +96,27 @@ func reportBackup(ctx context.Context, cmd *cobra.Command, source *client.Source
 		return errors.New("the backup is complete, but pruning failed: " + r.NotPruned)
 	}
 	return nil
+}
+
+func printCreateReport(w io.Writer, r backup.CreateReport, prune bool) {
+	printManifest(w, r.Manifest)
+	_, _ = fmt.Fprintf(w, "fetched   %d blobs (%d bytes); %d were there\n", r.Fetched, r.FetchedBytes, r.Kept)
+
+	if r.Damaged > 0 {
+		_, _ = fmt.Fprintf(w, "damaged   %d blobs of the backup had wrong bytes\n", r.Damaged)
+	}
+	if r.RepairedSegments > 0 {
+		_, _ = fmt.Fprintf(w, "repaired  %d segments of the log\n", r.RepairedSegments)
+	}
+	if r.LostSegments > 0 {
+		_, _ = fmt.Fprintf(w, "warning   %d segments of the log are beyond repair: the moments from each to the next snapshot cannot be restored\n", r.LostSegments)
+	}
+	_, _ = fmt.Fprintf(w, "verified  the metadata and a sample of %d blobs\n", r.Verified)
+
+	if prune {
+		_, _ = fmt.Fprintf(w, "pruned    %d files\n", r.Pruned)
+	}
+	if r.VersionsKept != "" {
+		_, _ = fmt.Fprintln(w, "warning  ", r.VersionsKept)
+	}
 }

@@ -60,15 +60,18 @@ const (
 
 // followCluster runs a continuous backup until the command is interrupted, and then stores the last writes.
 func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOptions) error {
+	o.Name = backup.TargetName(o.Dir)
+	o.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	o.Feed = source
+	o.Flusher = backup.NewFlusher()
+
 	var started atomic.Bool
-	o.Name, o.Logger = backup.TargetName(o.Dir), slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	o.OnStart = func(backup.Manifest) {
 		started.Store(true)
 		if !cli.IsFlagTrue(cmd, "quiet") {
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "following the cluster into %s\n", o.Name)
 		}
 	}
-	o.Feed, o.Flusher = source, backup.NewFlusher()
 	o.OnSnapshot = func(ctx context.Context, r backup.CreateReport, err error) {
 		if err == nil {
 			err = reportBackup(ctx, cmd, source, o.CreateOptions, r)
@@ -91,6 +94,7 @@ func followCluster(cmd *cobra.Command, source *client.Source, o backup.FollowOpt
 		return err
 	case <-interrupted:
 	}
+
 	if !started.Load() {
 		const form = "%w: the command was interrupted before it began to follow the cluster into %s. Run it again"
 		return fmt.Errorf(form, node.ErrBackupBehind, o.Name)
@@ -108,6 +112,7 @@ func keepFollowing(ctx context.Context, o backup.FollowOptions, started *atomic.
 			return nil
 		default:
 		}
+
 		o.Flusher.Fail(err)
 		if !started.Load() || storage.KindOf(err) == storage.KindInvalid {
 			return err
@@ -165,8 +170,10 @@ logs for it, or delay an upgrade or a stop for it. Its files are not affected.
 "ringbin cluster status" shows the NAME.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return cli.PrintResponse(cmd, c, http.MethodDelete, "/api/admin/cluster/followers?name="+url.QueryEscape(args[0]), nil, func(w io.Writer, _ map[string]bool) {
+		path := "/api/admin/cluster/followers?name=" + url.QueryEscape(args[0])
+		return cli.PrintResponse(cmd, c, http.MethodDelete, path, nil, func(w io.Writer, _ map[string]bool) {
 			_, _ = fmt.Fprintf(w, "removed the follower %s\n", cli.SanitizeForTerminal(args[0]))
 		})
 	})

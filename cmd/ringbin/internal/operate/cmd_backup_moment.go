@@ -15,15 +15,19 @@ func printTimeline(w io.Writer, t *backup.Timeline) {
 	if len(t.Ranges) > 0 {
 		_, _ = fmt.Fprintln(w)
 	}
+
 	for _, r := range t.Ranges {
 		if at := slices.IndexFunc(t.Gaps, func(g backup.Gap) bool { return g.To.Equal(r.From) }); at >= 0 {
 			_, _ = fmt.Fprintf(w, "gap         %s to %s\n", t.Gaps[at].From.Format(time.RFC3339), r.From.Format(time.RFC3339))
 		}
-		from, to := r.From.Add(time.Second-1).Truncate(time.Second), r.To.Truncate(time.Second)
+
+		from := r.From.Add(time.Second - 1).Truncate(time.Second)
+		to := r.To.Truncate(time.Second)
 		if from.After(to) {
 			from, to = r.From, r.To
 		}
 		_, _ = fmt.Fprintf(w, "restorable  %s to %s\n", from.Format(time.RFC3339Nano), to.Format(time.RFC3339Nano))
+
 		for _, problem := range r.Problems {
 			_, _ = fmt.Fprintln(w, "warning    ", problem)
 		}
@@ -35,6 +39,7 @@ func printPoint(w io.Writer, p *backup.Point) {
 	if p == nil {
 		return
 	}
+
 	if !p.Asked.IsZero() {
 		_, _ = fmt.Fprintf(w, "asked     for %s\n", p.Asked.Format(time.RFC3339Nano))
 	}
@@ -42,6 +47,7 @@ func printPoint(w io.Writer, p *backup.Point) {
 	if !p.ProtectedUntil.IsZero() {
 		_, _ = fmt.Fprintf(w, "kept      the revocations, burns, takedowns and restrictions up to %s\n", p.ProtectedUntil.Format(time.RFC3339))
 	}
+
 	for _, c := range p.Corrections {
 		label := "check    "
 		if c.Changed {

@@ -37,10 +37,12 @@ Any content that could not be recovered is listed with the reason. The exit
 status is 0 only if everything was recovered. It is safe to run the command
 again, for example after an interruption or with a different DIR.` + aboutLocations,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	var access backup.Access
 	cli.AddBackupAccessFlags(cmd.Flags(), &access)
 	cmd.Args = o.WithTypedFlags(cobra.ExactArgs(1))
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if id := datadir.PeekIdentity(args[0]); id.Format == datadir.FormatStandby {
 			return refillFromStandby(cmd, o, args[0], id)
@@ -55,6 +57,7 @@ again, for example after an interruption or with a different DIR.` + aboutLocati
 			return err
 		}
 		defer source.Close()
+
 		return newRefill(cmd, source, c).run(cmd)
 	}
 	return cmd
@@ -77,8 +80,10 @@ type refill struct {
 
 func newRefill(cmd *cobra.Command, source refillSource, c *client.Client) *refill {
 	return &refill{
-		source: source, cluster: c, left: newLostList(cmd, `{"lost": `),
-		advice: "Fix the listed cause and run the command again, or try another backup. Ask the owners to upload or delete only the items of which no copy is left",
+		source:  source,
+		cluster: c,
+		left:    newLostList(cmd, `{"lost": `),
+		advice:  "Fix the listed cause and run the command again, or try another backup. Ask the owners to upload or delete only the items of which no copy is left",
 	}
 }
 
@@ -92,10 +97,12 @@ func (r *refill) run(cmd *cobra.Command) error {
 		}
 		return err
 	}
+
 	r.scheduleRepair(cmd) // even if nothing was refilled, because an interrupted run has not done it
 	if !r.left.json {
 		_, _ = fmt.Fprintf(r.left.out, "refilled  %d blobs (%d bytes)\nleft      %d items\n", r.blobs, r.bytes, r.left.lost+r.left.unknown)
 	}
+
 	r.left.loadAdvice(ctx, r.cluster)
 	return r.left.result(r.advice)
 }
@@ -107,6 +114,7 @@ func (r *refill) refillPage(ctx context.Context, page []operations.LostContent) 
 		cids[i] = l.CID
 	}
 	slices.SortFunc(cids, storage.CID.Compare)
+
 	outcomes, err := r.source.Refill(ctx, slices.Compact(cids), r.upload)
 	for cid, outcome := range outcomes {
 		if outcome == backup.Refilled {
@@ -117,6 +125,7 @@ func (r *refill) refillPage(ctx context.Context, page []operations.LostContent) 
 	if err != nil {
 		return err
 	}
+
 	for _, l := range page {
 		if outcome := outcomes[l.CID]; outcome != backup.Refilled && outcome != backup.Deleted {
 			r.left.add(l, outcome)
@@ -128,7 +137,8 @@ func (r *refill) refillPage(ctx context.Context, page []operations.LostContent) 
 // upload implements backup.Upload.
 func (r *refill) upload(ctx context.Context, cid storage.CID, open func() (io.ReadCloser, error)) (backup.Outcome, error) {
 	resp, err := r.cluster.Clone().Do(ctx, client.Request{
-		Method: http.MethodPut, Path: "/api/admin/cluster/lost/" + cid.String(),
+		Method: http.MethodPut,
+		Path:   "/api/admin/cluster/lost/" + cid.String(),
 		Header: map[string]string{"Content-Type": "application/octet-stream"},
 		Body: func() (io.ReadCloser, int64, error) {
 			body, err := open()
@@ -140,16 +150,21 @@ func (r *refill) upload(ctx context.Context, cid storage.CID, open func() (io.Re
 		_ = resp.Body.Close()                                                  // the status is the whole result
 		return backup.Refilled, nil
 	}
-	switch e, ok := errors.AsType[*client.Error](err); {
-	case !ok:
-	case e.Code() == errcode.ContentNotFound:
-		return backup.Deleted, nil
-	case e.Code() == errcode.InsufficientStorage:
-		return backup.NoRoom, nil
-	case e.Code() == errcode.Conflict:
-		return backup.NoOwner, nil
+
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return "", err
 	}
-	return "", err
+	switch e.Code() {
+	case errcode.ContentNotFound:
+		return backup.Deleted, nil
+	case errcode.InsufficientStorage:
+		return backup.NoRoom, nil
+	case errcode.Conflict:
+		return backup.NoOwner, nil
+	default:
+		return "", err
+	}
 }
 
 // scheduleRepair makes the members notice the refilled content. A failure only delays that until their next pass.
@@ -160,7 +175,9 @@ func (r *refill) scheduleRepair(cmd *cobra.Command) {
 	const late = "may report refilled content as lost until the next repair pass"
 	if err := r.cluster.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/repair", nil, &response); err != nil {
 		cli.Warn(cmd, "the cluster %s: %v", late, err)
-	} else if len(response.Unanswered) > 0 {
+		return
+	}
+	if len(response.Unanswered) > 0 {
 		cli.Warn(cmd, "%s %s", cli.SanitizeForTerminal(strings.Join(response.Unanswered, ", ")), late)
 	}
 }

@@ -26,6 +26,7 @@ func refillFromStandby(cmd *cobra.Command, o *cli.ClientOptions, dir string, id 
 	if o.CAFile == "" {
 		o.CAFile = id.Standby.Link.CAFile
 	}
+
 	c, err := o.OperatorClient()
 	if err != nil {
 		return err

@@ -43,6 +43,7 @@ node starts in the data directory until the restore has finished.
 Intact files that already exist on the drives are reused. To recover lost
 content in a running cluster, use "ringbin backup refill" instead.` + aboutLocations,
 	}
+
 	var o backup.RestoreOptions
 	cli.AddBackupAccessFlags(cmd.Flags(), &o.Access)
 	cmd.Flags().StringVar(&o.DataDir, "data-dir", "", "data directory to create or fill (required)")
@@ -50,22 +51,31 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
 	cli.AddDecisionFlag(cmd, &o.AllowLostHistory, cli.LostHistoryFlag, cli.LostHistoryUsage)
+
 	var secret string
 	cli.AddSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret from the time of the backup; RINGBIN_CLUSTER_SECRET can hold the secret itself")
 	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without that secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cli.RefuseEmptyAt(cmd); err != nil {
 			return err
 		}
-		o.Dir, o.Secret, o.Logger = args[0], []byte(secret), cli.OfflineLogger(cmd)
+
+		o.Dir = args[0]
+		o.Secret = []byte(secret)
+		o.Logger = cli.OfflineLogger(cmd)
+		o.OutageWait = restoreOutageWait
+
 		display := startRestoreDisplay(cmd)
-		o.OutageWait, o.Progress, o.Notice = restoreOutageWait, display.update, display.notify
+		o.Progress = display.update
+		o.Notice = display.notify
 		r, err := backup.Restore(cli.ExitIfFull(cmd.Context(), display.bar.Hide), o)
 		display.stop()
 		if err != nil {
 			return err
 		}
+
 		return cli.PrintResult(cmd, r, func(w io.Writer) { printRestoreReport(w, r, o.Drives) })
 	}
 	return cmd
@@ -83,6 +93,7 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	if len(drives) > 0 {
 		_, _ = fmt.Fprintf(w, "drives    start the node with --drive %s\n", strings.Join(drives, ","))
 	}
+
 	for _, cid := range r.Lost {
 		_, _ = fmt.Fprintf(w, "lost      %s\n", cid)
 	}
@@ -92,6 +103,7 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	if warning := r.SecretsWarning(); warning != "" {
 		_, _ = fmt.Fprintf(w, "warning   %s\n", warning)
 	}
+
 	if r.DigestPaused {
 		_, _ = fmt.Fprintln(w, `The expiry digest is paused. If this cluster replaces the original one, start it and run "ringbin s3 target resume".`)
 	}
@@ -99,6 +111,7 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 		_, _ = fmt.Fprintf(w, "S3 event delivery is paused for these targets: %s. If this cluster replaces the original one, start it and run \"ringbin s3 target resume\".\n",
 			strings.Join(r.PausedWebhooks, ", "))
 	}
+
 	printPoint(w, r.Point)
 	printPendingDeletions(w, r.PendingDeletions)
 }
@@ -108,12 +121,17 @@ func printPendingDeletions(w io.Writer, pending []backup.PendingDeletion) {
 	if len(pending) > 0 {
 		_, _ = fmt.Fprintln(w, "These accounts were being deleted, and the cluster removes their data after a new grace period. To keep one, start the node and run:")
 	}
+
 	for _, d := range pending {
-		flag, note := "", d.Email
+		flag := ""
+		note := d.Email
 		if d.Started {
-			flag, note = " --keep-remaining", note+" (partly removed; an older backup may have all of its data)"
+			flag = " --keep-remaining"
+			note += " (partly removed; an older backup may have all of its data)"
 		}
-		if note = strings.TrimSpace(note); note != "" {
+
+		note = strings.TrimSpace(note)
+		if note != "" {
 			note = "  # " + cli.SanitizeForTerminal(note)
 		}
 		_, _ = fmt.Fprintf(w, "  ringbin account delete --undo%s %s%s\n", flag, d.Account, note)

@@ -55,6 +55,7 @@ func (d *restoreDisplay) stop() {
 func (d *restoreDisplay) update(p backup.RestoreProgress) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if p.Stage != d.now.Stage {
 		d.bar.Hide()
 		d.task = d.bar.NewTask(p.Stage, p.Total)
@@ -76,7 +77,8 @@ func (d *restoreDisplay) printLine() {
 	case p.Total == 0:
 		d.notify(p.Stage)
 	case d.bar.Terminal == nil:
-		d.notify(fmt.Sprintf("%s: %s of %s (%d%%)", p.Stage, humanize.IBytes(uint64(p.Done)), humanize.IBytes(uint64(p.Total)), 100*p.Done/p.Total))
+		percent := 100 * p.Done / p.Total
+		d.notify(fmt.Sprintf("%s: %s of %s (%d%%)", p.Stage, humanize.IBytes(uint64(p.Done)), humanize.IBytes(uint64(p.Total)), percent))
 	}
 }
 
