@@ -24,8 +24,20 @@ import (
 
 // ClusterCommand returns the command "cluster".
 func ClusterCommand() *cobra.Command {
-	return cli.ParentCommand("cluster", "Manage cluster membership (operator)", clusterStatusCommand(), clusterEventsCommand(), clusterLocateCommand(), clusterLostCommand(), clusterRemoveCommand(), clusterLeaveCommand(), clusterAbortLeaveCommand(),
-		clusterHoldCommand(true), clusterHoldCommand(false), clusterRecoverCommand(), clusterRejoinCommand(), clusterHandoverCommand())
+	return cli.ParentCommand("cluster", "Manage cluster membership (operator)",
+		clusterStatusCommand(),
+		clusterEventsCommand(),
+		clusterLocateCommand(),
+		clusterLostCommand(),
+		clusterRemoveCommand(),
+		clusterLeaveCommand(),
+		clusterAbortLeaveCommand(),
+		clusterHoldCommand(true),
+		clusterHoldCommand(false),
+		clusterRecoverCommand(),
+		clusterRejoinCommand(),
+		clusterHandoverCommand(),
+	)
 }
 
 func clusterStatusCommand() *cobra.Command {
@@ -42,15 +54,19 @@ advice that "ringbin doctor" gives. Use --quiet to hide them.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
 	cached := addCachedFlag(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return cli.PrintResponse(cmd, c, http.MethodGet, "/api/admin/cluster?test_drives="+strconv.FormatBool(!*cached), nil, func(w io.Writer, s operations.ClusterStatus) {
+		path := "/api/admin/cluster?test_drives=" + strconv.FormatBool(!*cached)
+		return cli.PrintResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, s operations.ClusterStatus) {
 			printStatus(w, s)
+
 			// Scripts search standard output for words such as "down" and "leader", which advice also contains.
 			if !cli.IsFlagTrue(cmd, "quiet") {
 				for _, f := range s.Findings {
 					printFinding(cmd.ErrOrStderr(), f)
 				}
 			}
+
 			for _, n := range s.Nodes {
 				if n.SilentSince != nil {
 					printReplacementAdvice(w, health.DownMember{ID: n.ID, Name: n.Name, Since: *n.SilentSince, Replace: n.Replace})
@@ -66,6 +82,7 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 	if len(s.Behind) > 0 {
 		_, _ = fmt.Fprintf(w, "level %d waits for: %s\n", s.Newest, strings.Join(s.Behind, ", "))
 	}
+
 	switch {
 	case s.NextRing != 0:
 		_, _ = fmt.Fprintf(w, "ring %d is being filled: %d of %d partitions to be handed over, %d blobs of %d bytes to be fetched\n",
@@ -76,6 +93,7 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 	if s.Rebalance.Obstacle != "" && s.NextRing != 0 {
 		_, _ = fmt.Fprintln(w, "the rebalance is held up:", cli.SanitizeForTerminal(s.Rebalance.Obstacle))
 	}
+
 	printMembers(w, s)
 	printCapacity(w, s)
 	if s.Stored != nil {
@@ -84,16 +102,19 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 	if s.Coding != nil {
 		printCoding(w, *s.Coding)
 	}
+
 	if drives := drivesOf(s.Nodes); len(drives) > 0 {
 		_, _ = fmt.Fprintln(w)
 		printDrives(w, drives)
 	}
+
 	if s.LastBackup != nil {
 		_, _ = fmt.Fprintf(w, "last backup %s, through %s\n", s.LastBackup.At.Format(time.RFC3339), cmp.Or(s.LastBackup.Node, "unnamed"))
 		if s.LastBackup.Target != "" { // on its own line, because scripts read the node's name to the end of the previous one
 			_, _ = fmt.Fprintf(w, "  stored in %s\n", cli.SanitizeForTerminal(s.LastBackup.Target))
 		}
 	}
+
 	for _, f := range s.Followers {
 		state := "has not finished its first snapshot"
 		if f.Reaches != nil {
@@ -105,6 +126,7 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 		}
 		_, _ = fmt.Fprintln(w, kind, cli.SanitizeForTerminal(f.Name), state)
 	}
+
 	if s.Handover != nil {
 		printHandover(w, *s.Handover)
 	}
@@ -116,14 +138,17 @@ func printMembers(w io.Writer, s operations.ClusterStatus) {
 	if len(s.Zones) > 0 {
 		header += "\tZONE"
 	}
+
 	cli.PrintTable(w, header, s.Nodes, func(n operations.MemberStatus) []any {
-		role, state, free := "non-voter", "down", "-"
+		role := "non-voter"
 		switch {
 		case n.Leader:
 			role = "leader"
 		case n.Voter:
 			role = "voter"
 		}
+
+		state := "down"
 		if n.Alive {
 			state = "up"
 		}
@@ -133,9 +158,12 @@ func printMembers(w io.Writer, s operations.ClusterStatus) {
 		if n.NoContent {
 			state += ", no content"
 		}
+
+		free := "-"
 		if n.TotalBytes > 0 {
 			free = humanize.IBytes(uint64(n.FreeBytes))
 		}
+
 		row := []any{n.Name, n.ID, role, state, n.RPC, n.Partitions, n.Blobs, n.Bytes, n.Missing, n.Applied, free}
 		if len(s.Zones) > 0 {
 			row = append(row, cmp.Or(n.Zone, "-"))
@@ -149,11 +177,15 @@ func printCapacity(w io.Writer, s operations.ClusterStatus) {
 	for _, z := range s.Zones {
 		_, _ = fmt.Fprintf(w, "zone %s: %d of %s up, %s\n", cli.EscapeCell(z.Name), z.Alive, english.Plural(z.Nodes, "node", ""), english.Plural(z.Voters, "voter", ""))
 	}
-	if c := s.Capacity; c != nil {
-		_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
+
+	c := s.Capacity
+	if c == nil {
+		return
 	}
+	_, _ = fmt.Fprintf(w, "usable capacity %s, %s free, limited by %s\n", humanize.IBytes(uint64(c.UsableBytes)), humanize.IBytes(uint64(c.FreeBytes)), c.LimitedBy)
+
 	for _, n := range s.Nodes {
-		if c := s.Capacity; c != nil && c.DataDirFirst && n.Name == c.LimitedBy { // on its own line, because scripts read the previous one
+		if c.DataDirFirst && n.Name == c.LimitedBy { // on its own line, because scripts read the previous one
 			const form = "  its data directory fills before its drives: %s of %s are free on that volume\n"
 			_, _ = fmt.Fprintf(w, form, humanize.IBytes(uint64(n.DataFreeBytes)), humanize.IBytes(uint64(n.DataTotalBytes)))
 		}
@@ -172,15 +204,18 @@ func printCoding(w io.Writer, c operations.CodingStatus) {
 	tally := func(t operations.ContentTally) string {
 		return size(t.Bytes) + " in " + english.Plural(int(t.Contents), "blob", "")
 	}
+
 	_, _ = fmt.Fprintf(w, "erasure coding %s: %s due for conversion, %s waiting for the grace period\n", c.Setting, tally(c.Due), tally(c.Waiting))
 	if c.Obstacle != "" {
 		_, _ = fmt.Fprintln(w, "conversion is held up:", cli.SanitizeForTerminal(c.Obstacle))
 	}
+
 	_, _ = fmt.Fprintf(w, "on disk: %s of replicas, %s of shards\n", size(c.ReplicaBytes), size(c.ShardBytes))
 	_, _ = fmt.Fprintf(w, "replicated content: when complete, survives the loss of %s\n", c.Replicas.Survives)
 	for _, s := range c.Schemes {
 		_, _ = fmt.Fprintf(w, "coded with %s: %s in %s; when complete, survives the loss of %s\n", s.Scheme, size(s.Bytes), english.Plural(int(s.Contents), "blob", ""), s.Survives)
 	}
+
 	if text := c.MarginText(); text != "" {
 		_, _ = fmt.Fprintln(w, "margin now:", text)
 		if !c.DrivesTested {
@@ -220,11 +255,13 @@ shows who made it, and its old and new values except for secrets. Events are
 kept for 90 days, up to 1000 of each kind.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := cli.FetchAllPages[event](cmd.Context(), c, "/api/admin/cluster/events", "events")
 		if err != nil {
 			return err
 		}
+
 		slices.Reverse(all)
 		return cli.PrintList(cmd, all, "TIME\tWHAT\tMORE\tBY", func(e event) []any {
 			return []any{e.At.Format(time.RFC3339), cli.EscapeCell(e.What), cli.EscapeCell(e.More), cli.EscapeCell(e.By)}
@@ -238,6 +275,7 @@ func completeMemberNames(ctx context.Context, c *client.Client) ([]cobra.Complet
 	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return nil, err
 	}
+
 	var all []cobra.Completion
 	for _, n := range s.Nodes {
 		state := "down"

@@ -21,7 +21,9 @@ func clusterHandoverCommand() *cobra.Command {
 requests of clients with status 503, also after a restart. Next, run "ringbin
 standby promote" at the standby. Until then, --cancel resumes service.`,
 	}
-	o, f := cli.AddOperatorFlags(cmd), cmd.Flags()
+
+	o := cli.AddOperatorFlags(cmd)
+	f := cmd.Flags()
 	var body struct {
 		To    string `json:"to,omitempty"`
 		Force bool   `json:"force"`
@@ -32,10 +34,12 @@ standby promote" at the standby. Until then, --cancel resumes service.`,
 	for _, name := range []string{"to", "cancel", "force"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if *cancel == (body.To != "") {
 			return exitcode.Usagef("give either --to with the name of a standby, or --cancel")
 		}
+
 		if *cancel {
 			return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/cluster/handover/cancel", body, func(w io.Writer, _ map[string]bool) {
 				_, _ = fmt.Fprintln(w, "the cluster serves clients")

@@ -36,12 +36,14 @@ The process runs in the background and survives restarts and leader changes. Use
 With erasure coding, the remaining nodes need free space for the member's content,
 and coded content must still survive the loss of any one node or zone.`,
 	}
+
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
 	undo := addHiddenUndoFlag(cmd)
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Args = o.WithTypedFlags(cobra.MaximumNArgs(1))
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeMemberNames)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		switch {
 		case *undo && (o.OnCommandLine["force"] || o.OnCommandLine["wait"]):
@@ -63,11 +65,13 @@ and coded content must still survive the loss of any one node or zone.`,
 		if err := c.Call(cmd.Context(), http.MethodPost, leavePath(id), map[string]bool{"force": force}, &l); err != nil {
 			return err
 		}
+
 		if wait {
 			if err := waitUntilLeft(cmd, c, id); err != nil {
 				return err
 			}
 		}
+
 		return cli.PrintResult(cmd, l, func(w io.Writer) {
 			for _, text := range l.Warnings {
 				_, _ = fmt.Fprintln(w, "note:", text)
@@ -115,12 +119,14 @@ func findMember(s operations.ClusterStatus, ref string) (operations.MemberStatus
 			found = append(found, n)
 		}
 	}
+
 	switch len(found) {
 	case 0:
 		return operations.MemberStatus{}, exitcode.Attach(exitcode.NotFound, noMemberError(ref))
 	case 1:
 		return found[0], nil
 	}
+
 	ids := make([]string, len(found))
 	for i, n := range found {
 		ids[i] = n.ID
@@ -134,7 +140,9 @@ func findMember(s operations.ClusterStatus, ref string) (operations.MemberStatus
 func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
-	empty, obstacle := false, ""
+
+	empty := false
+	obstacle := ""
 	for {
 		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
@@ -143,19 +151,23 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 			}
 			return err
 		}
+
 		if obstacle == "" && s.Rebalance.Obstacle != "" {
 			cli.Warn(cmd, "still waiting: %s", cli.SanitizeForTerminal(s.Rebalance.Obstacle))
 		}
 		obstacle = s.Rebalance.Obstacle
+
 		there := false
 		for _, n := range s.Nodes {
 			if n.ID == id {
-				there, empty = true, n.Leaving && n.Partitions == 0 && n.Shards == 0
+				there = true
+				empty = n.Leaving && n.Partitions == 0 && n.Shards == 0
 			}
 		}
 		if !there {
 			return nil
 		}
+
 		select {
 		case <-cmd.Context().Done():
 			return cmd.Context().Err()
@@ -177,7 +189,9 @@ func abortLeave(cmd *cobra.Command, c *client.Client, args []string) error {
 	if err != nil {
 		return err
 	}
-	return cli.PrintResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ operations.Leaving) { _, _ = fmt.Fprintln(w, m.ID, "stays") })
+	return cli.PrintResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ operations.Leaving) {
+		_, _ = fmt.Fprintln(w, m.ID, "stays")
+	})
 }
 
 func clusterHoldCommand(hold bool) *cobra.Command {
@@ -189,12 +203,14 @@ cluster resume-move" or the membership changes.
 Partitions that have already moved stay on their new nodes, and no replicas are
 lost.`,
 	}
+
 	var force bool
 	undo := new(false)
 	if hold {
 		undo = addHiddenUndoFlag(cmd)
 	} else {
-		cmd.Use, cmd.Short = "resume-move", "Resume rebalancing after abort-move"
+		cmd.Use = "resume-move"
+		cmd.Short = "Resume rebalancing after abort-move"
 		cmd.Long = `Resume rebalancing after "ringbin cluster abort-move".
 
 The cluster also holds a rebalance whose result would not fit, or in which coded
@@ -203,12 +219,15 @@ figures, and --force starts that rebalance anyway.`
 		cmd.Flags().BoolVar(&force, "force", false, "also start a rebalance that the cluster holds")
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		type held struct {
 			Held     bool    `json:"held"`
 			Accepted *string `json:"accepted,omitempty"`
 		}
-		pause, said := hold && !*undo, "ring changes go on"
+
+		pause := hold && !*undo
+		said := "ring changes go on"
 		if pause {
 			said = "ring changes are held"
 		}
@@ -221,6 +240,7 @@ figures, and --force starts that rebalance anyway.`
 		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/moves", request, &h); err != nil {
 			return err
 		}
+
 		return cli.PrintResult(cmd, h, func(w io.Writer) {
 			if h.Accepted != nil && *h.Accepted != "" {
 				_, _ = fmt.Fprintln(w, "note: rebalancing although", cli.SanitizeForTerminal(*h.Accepted))

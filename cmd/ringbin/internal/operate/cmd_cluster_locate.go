@@ -50,6 +50,7 @@ content that cannot be read.`,
 		if err != nil {
 			return err
 		}
+
 		if err := cli.PrintResult(cmd, l, func(w io.Writer) { printLocation(w, l) }); err != nil {
 			return err
 		}
@@ -79,6 +80,7 @@ func locatePath(what, version string) (string, error) {
 	if !meta.IsBucketName(bucket) || key == "" {
 		return "", exitcode.Usagef(`expected a CID, the URL of an upload, or an object as BUCKET/KEY; "ringbin cid FILE" prints the CID of a file`)
 	}
+
 	query := url.Values{"bucket": {bucket}, "key": {key}}
 	if version != "" {
 		query.Set("version", version)
@@ -119,6 +121,7 @@ func fetchLocation(ctx context.Context, c *client.Client, path string) (operatio
 		all.Stale = all.Stale || page.Stale
 		all.Next = page.Next
 	}
+
 	slices.Sort(all.Unanswered)
 	all.Unanswered = slices.Compact(all.Unanswered)
 	return all, nil

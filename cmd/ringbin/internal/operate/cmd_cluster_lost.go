@@ -41,6 +41,7 @@ member that might have a replica or a shard is unreachable. The exit status is
 Use "ringbin backup refill" to recover lost content from a standby or a backup.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		list := newLostList(cmd, "")
 		err := forEachLostPage(cmd.Context(), c, func(page []operations.LostContent) error {
@@ -52,6 +53,7 @@ Use "ringbin backup refill" to recover lost content from a standby or a backup.`
 		if err = list.finish(err, ""); err != nil {
 			return err
 		}
+
 		if !list.json && list.isEmpty() {
 			_, _ = fmt.Fprintln(list.out, "No content is lost.")
 		}
@@ -75,6 +77,7 @@ func forEachLostPage(ctx context.Context, c *client.Client, each func([]operatio
 		if err != nil {
 			return fmt.Errorf("the search for lost content is incomplete: %w", err)
 		}
+
 		if err := each(page.Lost); err != nil || page.Next == nil {
 			return err
 		}
@@ -124,10 +127,12 @@ func (l *lostList) isEmpty() bool { return l.lost+l.unknown == 0 }
 
 // add adds a blob to the list. The parts of an object are adjacent, and become one item.
 func (l *lostList) add(c operations.LostContent, reason backup.Outcome) {
-	if l.last == nil || c.Part == 0 || l.last.ContentUser != c.ContentUser {
+	continuesLast := l.last != nil && c.Part != 0 && l.last.ContentUser == c.ContentUser
+	if !continuesLast {
 		l.printLast()
 		l.last = &lostItem{ContentUser: c.ContentUser, Email: c.Email, State: stateUnknown, Reason: reason}
 	}
+
 	item := l.last
 	item.CIDs = append(item.CIDs, c.CID)
 	if c.Part != 0 {
@@ -136,7 +141,9 @@ func (l *lostList) add(c operations.LostContent, reason backup.Outcome) {
 	if len(c.Unanswered) == 0 {
 		item.State = stateLost
 	}
-	item.Unanswered, l.unanswered = sortedUnion(item.Unanswered, c.Unanswered), sortedUnion(l.unanswered, c.Unanswered)
+
+	item.Unanswered = sortedUnion(item.Unanswered, c.Unanswered)
+	l.unanswered = sortedUnion(l.unanswered, c.Unanswered)
 }
 
 func sortedUnion(a, b []string) []string {
@@ -148,12 +155,15 @@ func (l *lostList) printLast() {
 	if item == nil {
 		return
 	}
+
 	if l.json {
 		l.printJSON(item)
 	} else {
 		l.printRow(item)
 	}
-	if l.last = nil; item.State == stateLost {
+	l.last = nil
+
+	if item.State == stateLost {
 		l.lost++
 	} else {
 		l.unknown++
@@ -165,6 +175,7 @@ func (l *lostList) printJSON(item *lostItem) {
 	if l.isEmpty() {
 		separator = l.before + "["
 	}
+
 	text, err := json.Marshal(item)
 	l.out.Err = cmp.Or(l.out.Err, err)
 	_, _ = fmt.Fprintf(l.out, "%s\n  %s", separator, text)
@@ -175,22 +186,28 @@ func (l *lostList) printRow(item *lostItem) {
 		if item.Reason != "" {
 			_, _ = fmt.Fprintf(l.out, "%-13s  ", reason)
 		}
-		_, _ = io.WriteString(l.out, cli.SanitizeForTerminal(fmt.Sprintf("%-7s  %-10s  %8s  %-24s  %-14s  %s", state, kind, size, owner, version, name))+"\n")
+		text := fmt.Sprintf("%-7s  %-10s  %8s  %-24s  %-14s  %s", state, kind, size, owner, version, name)
+		_, _ = io.WriteString(l.out, cli.SanitizeForTerminal(text)+"\n")
 	}
+
 	if l.isEmpty() {
 		line("REASON", "STATE", "KIND", "SIZE", "OWNER", "VERSION", "NAME")
 	}
+
 	size := humanize.IBytes(uint64(item.Size))
 	if item.Kind == meta.UseMultipart {
 		size = "-"
 	}
-	line(string(item.Reason), item.State, string(item.Kind), size, cmp.Or(item.Email, item.Account, "anonymous"), cmp.Or(item.Version, "-"), cli.ItemName(item.ContentUser))
+	owner := cmp.Or(item.Email, item.Account, "anonymous")
+	version := cmp.Or(item.Version, "-")
+	line(string(item.Reason), item.State, string(item.Kind), size, owner, version, cli.ItemName(item.ContentUser))
 }
 
 // finish prints the rest of the list, and the text that follows a JSON array. It returns the error of the search, or
 // else of printing.
 func (l *lostList) finish(searchErr error, afterJSON string) error {
 	l.printLast()
+
 	switch {
 	case !l.json:
 	case searchErr == nil && l.isEmpty():
@@ -205,15 +222,21 @@ func (l *lostList) finish(searchErr error, afterJSON string) error {
 
 // loadAdvice asks the cluster whether the listed items may be on a standby, or on drives that wait for a takeover.
 func (l *lostList) loadAdvice(ctx context.Context, c *client.Client) {
+	if l.isEmpty() {
+		return
+	}
+
 	var s operations.ClusterStatus
-	if l.isEmpty() || c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s) != nil {
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return // the list is valid without it
 	}
+
 	for _, f := range s.Followers {
 		if f.Standby && f.Name != l.readStandby {
 			l.standbys = append(l.standbys, f.Name)
 		}
 	}
+
 	for _, f := range s.Findings {
 		l.takeOver = cmp.Or(l.takeOver, health.TakeOverAdvice(f.Members))
 		if f.Code == health.CodeDataDirCopy {
@@ -232,6 +255,7 @@ func (l *lostList) result(advice string) error {
 	if l.out.Err != nil {
 		return fmt.Errorf("print: %w", l.out.Err)
 	}
+
 	var sentences []string
 	code := exitcode.Unavailable
 	if l.lost > 0 {
@@ -245,13 +269,19 @@ func (l *lostList) result(advice string) error {
 		}
 		sentences = append(sentences, advice)
 	}
+
 	if l.unknown > 0 {
 		sentences = append(sentences, fmt.Sprintf("%s may have replicas or shards on unreachable members: %s. Start them, and run the command again",
 			english.Plural(l.unknown, "item", ""), cli.SanitizeForTerminal(strings.Join(l.unanswered, ", "))))
 	}
+
 	if l.takeOver != "" {
-		sentences = []string{"the content of " + english.Plural(l.lost+l.unknown, "item", "") + " is unreadable", cli.SanitizeForTerminal(l.takeOver) + " Then run this command again"}
+		sentences = []string{
+			"the content of " + english.Plural(l.lost+l.unknown, "item", "") + " is unreadable",
+			cli.SanitizeForTerminal(l.takeOver) + " Then run this command again",
+		}
 	}
+
 	if len(sentences) == 0 {
 		return nil
 	}

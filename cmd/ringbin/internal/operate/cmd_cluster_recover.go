@@ -37,20 +37,24 @@ Do not use this command if a quorum might still come back, because the result
 would be two diverging clusters. As a safeguard, it contacts the other members
 first and refuses to continue if any of them is running.`,
 	}
+
 	var o offline.RecoverOptions
 	addDataDirFlag(cmd, &o.DataDir)
 	cmd.Flags().BoolVar(&o.Do, "yes", false, "perform the recovery instead of a dry run")
 	cmd.Flags().BoolVar(&o.Force, "force", false, "continue even if other members are running")
 	cmd.Flags().StringVar(&o.LostFile, "lost-file", "", "write the list of blobs that this node lacks to this file; default: lost-blobs.txt in the data directory")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = cli.OfflineLogger(cmd)
 		r, err := offline.Recover(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
+
 		if err := cli.PrintResult(cmd, r, func(w io.Writer) { printRecovery(w, r) }); err != nil {
 			return err
 		}
+
 		if o.Do {
 			return nil
 		}
@@ -74,7 +78,10 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	if r.Unapplied > 0 {
 		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
 	}
-	line("keeps       %d accounts, %d references, %d blobs (%d bytes)", r.Accounts, r.References, r.Blobs-r.Lost-r.Coded, r.BlobBytes-r.LostBytes-r.CodedBytes)
+
+	keptBlobs := r.Blobs - r.Lost - r.Coded
+	keptBytes := r.BlobBytes - r.LostBytes - r.CodedBytes
+	line("keeps       %d accounts, %d references, %d blobs (%d bytes)", r.Accounts, r.References, keptBlobs, keptBytes)
 	line("lost        %d blobs (%d bytes) have no good copy on this node; listed in %s", r.Lost, r.LostBytes, r.LostFile)
 	if r.BlobsBlank {
 		line("            this node has no blob store")
@@ -84,6 +91,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("            do not wipe the other members: \"ringbin cluster rejoin\" on them, or adding their drives to a member, brings this content back")
 		line("            if their disks are gone, use \"ringbin cluster lost\" and \"ringbin backup refill\"")
 	}
+
 	for _, d := range r.AbsentDrives {
 		line("drive       %s is %s", cli.SanitizeForTerminal(d.Path), cli.SanitizeForTerminal(d.StateText()))
 		if d.State == storage.DriveForeign {
@@ -92,6 +100,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 			line("            its %d blobs (%d bytes) are not counted as lost, but cannot be read until it is mounted again", d.Blobs, d.Bytes)
 		}
 	}
+
 	if !r.Voter {
 		line("            this node was not a voter, so it may be further behind than other survivors")
 	}
@@ -104,6 +113,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	if r.Voter && r.Majority == 1 && len(r.Removed) > 0 { // a removal needs a majority of the voters
 		line("            this node is the only voter: if it is healthy, \"ringbin cluster remove\" may be enough")
 	}
+
 	if r.Done {
 		line("done        epoch %d begins at index %d: start this node, then add new nodes", r.Epoch, r.Index)
 	}
@@ -121,18 +131,22 @@ with --join.
 Use this command for the remaining nodes after "ringbin cluster recover", or to
 reuse a removed node whose disks are still intact.`,
 	}
+
 	var dir string
 	var yes bool
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes {
 			return errNotSure
 		}
+
 		was, is, err := offline.ResetMembership(dir)
 		if err != nil {
 			return err
 		}
+
 		v := struct {
 			Was string `json:"was"`
 			Is  string `json:"is"`

@@ -32,33 +32,40 @@ with "ringbin serve --replace". Outside a terminal, it requires --yes.
 If content may lose its last replica, or have too few shards for the rebuild,
 the command also requires --force.`,
 	}
+
 	var force bool
 	yes := cli.AddYesFlag(cmd)
 	cli.AddDecisionFlag(cmd, &force, "force", "remove the member even if content may be lost with it")
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeMemberNames)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return err
 		}
+
 		m, err := findMember(s, args[0])
 		if _, unknown := errors.AsType[noMemberError](err); unknown {
 			m.ID = args[0] // the node that answered may not know the newest members, so the request below checks the id
 		} else if err != nil {
 			return err
 		}
+
 		if err := confirmRemoval(cmd, m, *yes); err != nil {
 			return err
 		}
+
 		why := checkQuorumForRemoval(s)
 		if why != nil && len(o.URLs) == 1 { // with several URLs, another node may still reach a majority
 			return why
 		}
-		if err := removeMember(cmd, c, m.ID, force); why == nil || !errors.Is(err, client.ErrTimeout) {
-			return err
+
+		err = removeMember(cmd, c, m.ID, force)
+		if why != nil && errors.Is(err, client.ErrTimeout) {
+			return why
 		}
-		return why
+		return err
 	})
 	return cmd
 }
@@ -73,6 +80,7 @@ func confirmRemoval(cmd *cobra.Command, m operations.MemberStatus, yes bool) err
 	if m.UploadOutage != "" {
 		_, _ = fmt.Fprintf(w, "Without it, %s.\n", cli.SanitizeForTerminal(m.UploadOutage))
 	}
+
 	isRoutine := !m.Alive && m.RemovalCost == "" && m.UploadOutage == ""
 	if yes || isRoutine && isInteractive(cmd) {
 		return nil
@@ -94,7 +102,8 @@ func checkQuorumForRemoval(s operations.ClusterStatus) error {
 		switch {
 		case !n.Voter:
 		case n.Alive:
-			voters, responding = voters+1, responding+1
+			voters++
+			responding++
 		default:
 			voters++
 			down = append(down, n.Name)
@@ -103,6 +112,7 @@ func checkQuorumForRemoval(s operations.ClusterStatus) error {
 	if voters == 0 || responding > voters/2 {
 		return nil
 	}
+
 	return exitcode.Attach(exitcode.Unavailable, fmt.Errorf(
 		"%d of %d voters are reachable, and without a quorum no member can be removed: start %s. %s",
 		responding, voters, strings.Join(down, ", "), strings.TrimSuffix(health.AdviceQuorumLost, ".")))
@@ -120,19 +130,23 @@ func removeMember(cmd *cobra.Command, c *client.Client, id string, force bool) e
 	if err := c.Call(cmd.Context(), http.MethodDelete, path, nil, &r); err != nil {
 		return err
 	}
+
 	return cli.PrintResult(cmd, r, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, "removed", r.ID)
+
 		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			return // the member is removed, even if the cluster's status can't be read
 		}
+
 		voters := 0
 		for _, n := range s.Nodes {
 			if n.Voter {
 				voters++
 			}
 		}
-		_, _ = fmt.Fprintf(w, "%d members, %d of them vote: %d may be lost at a time\n", len(s.Nodes), voters, max(voters-1, 0)/2)
+		tolerated := max(voters-1, 0) / 2
+		_, _ = fmt.Fprintf(w, "%d members, %d of them vote: %d may be lost at a time\n", len(s.Nodes), voters, tolerated)
 	})
 }
 

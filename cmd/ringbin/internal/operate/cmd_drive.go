@@ -26,7 +26,12 @@ import (
 
 // DriveCommand returns the command "drive".
 func DriveCommand() *cobra.Command {
-	return cli.ParentCommand("drive", "Manage the drives that store a node's large blobs", driveAddCommand(), driveListCommand(), driveReclaimCommand(), driveRemoveCommand())
+	return cli.ParentCommand("drive", "Manage the drives that store a node's large blobs",
+		driveAddCommand(),
+		driveListCommand(),
+		driveReclaimCommand(),
+		driveRemoveCommand(),
+	)
 }
 
 func driveAddCommand() *cobra.Command {
@@ -50,6 +55,7 @@ When run as root, the command also changes the directory's owner to the user
 given by --owner. The default is the owner of --data-dir, or otherwise the user
 "ringbin" if it exists.`,
 	}
+
 	var o offline.AddDriveOptions
 	var listed []string
 	f := cmd.Flags()
@@ -63,6 +69,7 @@ given by --owner. The default is the owner of --data-dir, or otherwise the user
 	for _, name := range []string{"min-free", "take-over", "same-volume", "owner"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if err := option.CheckPath(args[0]); err != nil {
 			return exitcode.Usagef("%q %w", args[0], err)
@@ -73,16 +80,19 @@ given by --owner. The default is the owner of --data-dir, or otherwise the user
 		if args[0] == "" || strings.Contains(o.Path, ",") {
 			return exitcode.Usagef("%q: the path of a drive must not be empty or contain a comma", args[0])
 		}
+
 		if _, err := user.Lookup(cli.PackagedUser); err == nil && os.Geteuid() == 0 {
 			o.DefaultOwner = cli.PackagedUser
 		}
 		if owner := cli.ServiceOwner(cmd, o.DataDir); !owner.IsRoot() && os.Geteuid() == 0 {
 			o.DefaultOwner = strconv.Itoa(owner.UID)
 		}
+
 		added, err := offline.AddDrive(o)
 		if err != nil {
 			return err
 		}
+
 		if added.MountPoint != "" {
 			cli.Warn(cmd, "%s is not a mount point, but a directory on the volume at %s. If a drive should be mounted there, mount it and repeat this command",
 				cli.SanitizeForTerminal(added.Path), cli.SanitizeForTerminal(added.MountPoint))
@@ -104,14 +114,17 @@ func printAddedDrive(w io.Writer, d offline.AddedDrive, listed bool) {
 	if d.Owner != "" {
 		line("owner  %s (if the node runs as another user, repeat the command with --owner)", d.Owner)
 	}
+
 	if d.InUse {
 		line(`next   run "ringbin drive list", which makes the node apply the new minimum free space`)
 		return
 	}
+
 	if d.Blobs > 0 {
 		line("holds  %d blobs (%s) of cluster %s", d.Blobs, humanize.IBytes(uint64(d.Bytes)), cli.SanitizeForTerminal(cmp.Or(d.FormerCluster, "unknown")))
 		line(`       a node of another cluster will erase none of them until you run "ringbin drive reclaim"`)
 	}
+
 	if listed {
 		line(`next   restart the node, unless it already runs with this path; then run "ringbin drive list"`)
 		return
@@ -149,9 +162,13 @@ func addMemberFlag(cmd *cobra.Command, o *cli.ClientOptions, member *string, usa
 // fetchMembers returns the member with the given id or name, or all members if ref is empty.
 func fetchMembers(cmd *cobra.Command, c *client.Client, ref string) ([]operations.MemberStatus, error) {
 	var s operations.ClusterStatus
-	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil || ref == "" {
+	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 		return s.Nodes, err
 	}
+	if ref == "" {
+		return s.Nodes, nil
+	}
+
 	m, err := findMember(s, ref)
 	return []operations.MemberStatus{m}, err
 }
@@ -165,25 +182,34 @@ The test spins up idle drives, detects drives that were added, removed or
 swapped, and retries files that were missing or unreadable. Use --cached to skip
 the test and show the last known values.`,
 	}
+
 	var member string
 	o := cli.AddOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "show only the member with this name or id")
 	cached := addCachedFlag(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		members, err := fetchMembers(cmd, c, member)
-		if err == nil && !*cached && len(drivesOf(members)) > 0 {
-			if err = probeDrives(cmd, c, member); err == nil {
-				members, err = fetchMembers(cmd, c, member)
-			}
-		}
 		if err != nil {
 			return err
 		}
+
+		if !*cached && len(drivesOf(members)) > 0 {
+			if err := probeDrives(cmd, c, member); err != nil {
+				return err
+			}
+			members, err = fetchMembers(cmd, c, member)
+			if err != nil {
+				return err
+			}
+		}
+
 		for _, m := range members {
 			if !m.Alive {
 				cli.Warn(cmd, "%s is unreachable, so its drives are not listed", cli.SanitizeForTerminal(m.Name))
 			}
 		}
+
 		drives := drivesOf(members)
 		return cli.PrintResult(cmd, drives, func(w io.Writer) {
 			if len(drives) == 0 {
@@ -209,6 +235,7 @@ func probeDrives(cmd *cobra.Command, c *client.Client, ref string) error {
 		Unfinished []string `json:"unfinished"`
 	}
 	err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/probe-drives", request, &response)
+
 	for _, name := range response.Unfinished {
 		cli.Warn(cmd, "%s has not finished testing its drives, so their state may be outdated", cli.SanitizeForTerminal(name))
 	}
@@ -218,7 +245,7 @@ func probeDrives(cmd *cobra.Command, c *client.Client, ref string) error {
 // printDrives prints a table of drives, and below it the reasons for their states.
 func printDrives(w io.Writer, drives []memberDrive) {
 	cli.PrintTable(w, "NODE\tDRIVE\tSTATE\tBLOBS\tSTORED\tFREE\tSIZE\tSCRUBBED", drives, func(d memberDrive) []any {
-		state, free, size, scrubbed := string(d.State), "-", "-", "-"
+		state := string(d.State)
 		if d.Full() {
 			state = "full"
 		}
@@ -228,14 +255,21 @@ func printDrives(w io.Writer, drives []memberDrive) {
 		if d.ProtectedFor != "" {
 			state += ", protected"
 		}
+
+		free, size := "-", "-"
 		if d.TotalBytes > 0 {
-			free, size = humanize.IBytes(uint64(d.FreeBytes)), humanize.IBytes(uint64(d.TotalBytes))
+			free = humanize.IBytes(uint64(d.FreeBytes))
+			size = humanize.IBytes(uint64(d.TotalBytes))
 		}
+
+		scrubbed := "-"
 		if !d.Scrubbed.IsZero() {
 			scrubbed = d.Scrubbed.UTC().Format("2006-01-02")
 		}
+
 		return []any{d.Node, d.Name(), state, d.Blobs, humanize.IBytes(uint64(d.Bytes)), free, size, scrubbed}
 	})
+
 	for _, d := range drives {
 		for _, note := range d.Notes() {
 			if note != string(d.State) {

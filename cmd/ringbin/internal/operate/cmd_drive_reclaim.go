@@ -32,11 +32,13 @@ With --yes, it lifts the protection, and the node erases those blobs within
 about half an hour (or within the deletion grace period after a restore). This
 cannot be undone, so make sure that the previous owner no longer needs them.`,
 	}
+
 	var member string
 	o := cli.AddOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
 	confirm := cmd.Flags().Bool("yes", false, "erase the blobs instead of only counting them")
 	cli.IgnoreEnvironment(cmd.Flags(), "yes")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err != nil {
@@ -46,6 +48,7 @@ cannot be undone, so make sure that the previous owner no longer needs them.`,
 		if err != nil {
 			return err
 		}
+
 		request := struct {
 			Path    string `json:"path"`
 			Confirm bool   `json:"confirm"`
@@ -54,11 +57,17 @@ cannot be undone, so make sure that the previous owner no longer needs them.`,
 			c.Timeout = reclaimWait
 		}
 		var r storage.DriveReclaim
-		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/nodes/"+url.PathEscape(d.NodeID)+"/reclaim-drive", request, &r); err != nil {
+		route := "/api/admin/cluster/nodes/" + url.PathEscape(d.NodeID) + "/reclaim-drive"
+		if err := c.Call(cmd.Context(), http.MethodPost, route, request, &r); err != nil {
 			return err
 		}
-		if err := cli.PrintResult(cmd, r, func(w io.Writer) { printDriveReclaim(w, r, d.Node) }); err != nil || r.Reclaimed || r.ProtectedFor == "" {
+
+		if err := cli.PrintResult(cmd, r, func(w io.Writer) { printDriveReclaim(w, r, d.Node) }); err != nil {
 			return err
+		}
+
+		if r.Reclaimed || r.ProtectedFor == "" {
+			return nil
 		}
 		return errNotSure
 	})
@@ -69,10 +78,12 @@ func printDriveReclaim(w io.Writer, r storage.DriveReclaim, member string) {
 	line := func(format string, args ...any) {
 		_, _ = fmt.Fprintln(w, cli.SanitizeForTerminal(fmt.Sprintf(format, args...)))
 	}
+
 	if r.ProtectedFor == "" {
 		line("%s on %s is not protected, so there is nothing to reclaim", r.Path, member)
 		return
 	}
+
 	line("drive          %s on %s", r.Path, member)
 	line("protected for  %s", r.ProtectedFor)
 	line("holds          %d blobs (%s)", r.Blobs, humanize.IBytes(uint64(r.Bytes)))

@@ -35,6 +35,7 @@ stops tracking it. This requires --force until repair has replaced all of those
 blobs. If another drive is now mounted at the same path, specify the old drive
 by its ID from "ringbin drive list".`,
 	}
+
 	var member string
 	var force, wait bool
 	o := cli.AddOperatorFlags(cmd)
@@ -42,6 +43,7 @@ by its ID from "ringbin drive list".`,
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if the blobs do not fit elsewhere or are damaged, if shards would share a drive, or if the drive is out of service and may hold their only copies")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
 	cli.IgnoreEnvironment(cmd.Flags(), "force")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)
 		if err != nil {
@@ -51,19 +53,23 @@ by its ID from "ringbin drive list".`,
 		if err != nil {
 			return err
 		}
+
 		request := struct {
 			Path  string `json:"path"`
 			Force bool   `json:"force"`
 		}{d.Name(), force}
 		d.DriveStatus = storage.DriveStatus{} // the response omits empty fields
-		if err := c.Call(cmd.Context(), http.MethodPost, "/api/admin/cluster/nodes/"+url.PathEscape(d.NodeID)+"/remove-drive", request, &d.DriveStatus); err != nil {
+		route := "/api/admin/cluster/nodes/" + url.PathEscape(d.NodeID) + "/remove-drive"
+		if err := c.Call(cmd.Context(), http.MethodPost, route, request, &d.DriveStatus); err != nil {
 			return err
 		}
+
 		if wait {
 			if d.DriveStatus, err = waitDriveRemoved(cmd, c, d); err != nil {
 				return err
 			}
 		}
+
 		return cli.PrintResult(cmd, d, func(w io.Writer) { printDriveRemoval(w, d) })
 	})
 	return cmd
@@ -86,7 +92,9 @@ func findDrive(members []operations.MemberStatus, at string) (memberDrive, error
 			candidates = append(candidates, m.Name)
 		}
 	}
-	switch names := strings.Join(candidates, ", "); {
+
+	names := strings.Join(candidates, ", ")
+	switch {
 	case len(candidates) == 0:
 		return found, exitcode.Attach(exitcode.NotFound, fmt.Errorf(`there is no drive at %q: see "ringbin drive list"`, at))
 	case len(candidates) > 1:
@@ -103,15 +111,19 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 	bar := cli.NewProgress(cmd)
 	defer bar.Hide()
 	moving := bar.NewTask(d.Path, d.Bytes)
+
 	for d.State != storage.DriveRemoved {
-		if d.Out() || d.Reason != "" && d.State == storage.DriveRemoving {
+		needsOperator := d.Out() || d.Reason != "" && d.State == storage.DriveRemoving
+		if needsOperator {
 			return d.DriveStatus, fmt.Errorf("%d blobs are still on %s, which is %s. The removal continues when that is resolved", d.Blobs, d.Path, d.StateText())
 		}
+
 		select {
 		case <-cmd.Context().Done():
 			return d.DriveStatus, cmd.Context().Err()
 		case <-time.After(drivePoll):
 		}
+
 		members, err := fetchMembers(cmd, c, d.NodeID)
 		if err != nil {
 			return d.DriveStatus, err
@@ -119,6 +131,7 @@ func waitDriveRemoved(cmd *cobra.Command, c *client.Client, d memberDrive) (stor
 		if !members[0].Alive {
 			continue
 		}
+
 		now, found := operations.DriveAt(members[0].Drives, d.Path)
 		if !found { // the node has restarted without it
 			return storage.DriveStatus{Path: d.Path, ID: d.ID, State: storage.DriveRemoved, Since: time.Now()}, nil
