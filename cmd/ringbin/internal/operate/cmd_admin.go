@@ -16,7 +16,12 @@ import (
 func AdminCommand() *cobra.Command {
 	token := tokenCommand("Print the admin token", (*cluster.Trust).AdminToken)
 	token.Long = "Print the token for the admin API and the pages at /admin. It is derived from the cluster secret, so this command does not contact a node."
-	return cli.ParentCommand("admin", "Manage operator tokens, abuse reports and takedowns", token, paymentTokenCommand(), adminRemoveCommand(), adminReportsCommand())
+	return cli.ParentCommand("admin", "Manage operator tokens, abuse reports and takedowns",
+		token,
+		paymentTokenCommand(),
+		adminRemoveCommand(),
+		adminReportsCommand(),
+	)
 }
 
 // tokenCommand returns a command that prints a token. The function `of` derives it from the cluster secret.
@@ -26,7 +31,8 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if o.Cmd = cmd; o.Secret+o.SecretFile == "" && !cmd.Flags().Changed("config") {
+			o.Cmd = cmd
+			if o.Secret+o.SecretFile == "" && !cmd.Flags().Changed("config") {
 				if err := o.UsePackagedNode(cli.PackagedConfig); err != nil {
 					return err
 				}
@@ -37,17 +43,20 @@ func tokenCommand(short string, of func(*cluster.Trust) string) *cobra.Command {
 			if o.Secret+o.SecretFile == "" {
 				return exitcode.Usagef("cluster-secret-file: required")
 			}
+
 			trust, err := o.LoadTrust()
 			if err != nil {
 				return err
 			}
 			t := of(trust)
+
 			if file != "" {
 				return writeTokenFile(cmd, file, t)
 			}
 			return cli.PrintResult(cmd, map[string]string{"token": t}, func(w io.Writer) { _, _ = fmt.Fprintln(w, t) })
 		},
 	}
+
 	cli.AddSecretOption(cmd.Flags(), &o.Secret, "cluster-secret", "cluster-secret-file", "the cluster secret")
 	cmd.Flags().StringVar(&o.SecretFile, "cluster-secret-file", "", "file with the cluster secret (required)")
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")

@@ -22,7 +22,11 @@ type paymentToken struct {
 }
 
 func paymentTokenCommand() *cobra.Command {
-	return cli.ParentCommand("payment-token", "Manage the tokens of payment scripts", paymentTokenCreateCommand(), paymentTokenListCommand(), paymentTokenRevokeCommand())
+	return cli.ParentCommand("payment-token", "Manage the tokens of payment scripts",
+		paymentTokenCreateCommand(),
+		paymentTokenListCommand(),
+		paymentTokenRevokeCommand(),
+	)
 }
 
 func paymentTokenCreateCommand() *cobra.Command {
@@ -32,6 +36,7 @@ func paymentTokenCreateCommand() *cobra.Command {
 works until you revoke it. The cluster's events and the audit log show its NAME.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var made paymentToken
 		err := c.CallOnce(cmd.Context(), http.MethodPost, paymentTokensPath, map[string]string{"name": args[0]}, &made)
@@ -41,6 +46,7 @@ works until you revoke it. The cluster's events and the audit log show its NAME.
 		if err != nil {
 			return err
 		}
+
 		return cli.PrintResult(cmd, made, func(w io.Writer) { _, _ = fmt.Fprintln(w, made.Token) })
 	})
 	return cmd
@@ -49,6 +55,7 @@ works until you revoke it. The cluster's events and the audit log show its NAME.
 func paymentTokenListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the payment tokens", Args: cobra.NoArgs}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var list struct {
 			Tokens []paymentToken `json:"tokens"`
@@ -56,6 +63,7 @@ func paymentTokenListCommand() *cobra.Command {
 		if err := c.Call(cmd.Context(), http.MethodGet, paymentTokensPath, nil, &list); err != nil {
 			return err
 		}
+
 		return cli.PrintResult(cmd, list.Tokens, func(w io.Writer) {
 			cli.PrintTable(w, "NAME\tCREATED", list.Tokens, func(t paymentToken) []any { return []any{t.Name, t.CreatedAt} })
 		})
@@ -66,6 +74,7 @@ func paymentTokenListCommand() *cobra.Command {
 func paymentTokenRevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "revoke NAME", Short: "Revoke a payment token; its deposits remain", Args: cobra.ExactArgs(1)}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return cli.PrintResponse(cmd, c, http.MethodDelete, paymentTokensPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t paymentToken) {
 			_, _ = fmt.Fprintf(w, "revoked the payment token %s\n", t.Name)

@@ -51,18 +51,27 @@ keep it with "ringbin admin reports dismiss LINK". A report also closes when
 its item is deleted or expires.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := cli.FetchAllPages[reported](cmd.Context(), c, reportsPath, "reported")
 		if err != nil {
 			return err
 		}
+
 		slices.SortFunc(all, func(a, b reported) int {
-			return cmp.Or(len(b.Reports)-len(a.Reports), a.Reports[0].At.Compare(b.Reports[0].At), strings.Compare(a.Link, b.Link))
+			return cmp.Or(
+				len(b.Reports)-len(a.Reports),
+				a.Reports[0].At.Compare(b.Reports[0].At),
+				strings.Compare(a.Link, b.Link),
+			)
 		})
+
 		return cli.PrintList(cmd, all, "LINK\tREPORTS\tSINCE\tHIDDEN\tLAST REASON", func(r reported) []any {
-			return []any{r.Link, len(r.Reports), r.Reports[0].At.Format(time.RFC3339), r.Hidden, firstLine(r.Reports[len(r.Reports)-1].Reason)}
+			first, last := r.Reports[0], r.Reports[len(r.Reports)-1]
+			return []any{r.Link, len(r.Reports), first.At.Format(time.RFC3339), r.Hidden, firstLine(last.Reason)}
 		})
 	})
+
 	cmd.AddCommand(reportsShowCommand(), reportsDismissCommand())
 	return cmd
 }
@@ -72,7 +81,8 @@ func firstLine(text string) string {
 	const charsMax = 60
 	line, rest, _ := strings.Cut(text, "\n")
 	if cut := []rune(line); len(cut) > charsMax {
-		line, rest = string(cut[:charsMax]), "..."
+		line = string(cut[:charsMax])
+		rest = "..."
 	}
 	if rest != "" {
 		line += "..."
@@ -86,17 +96,20 @@ func reportsShowCommand() *cobra.Command {
 		Use: "show LINK", Short: "Show an item's reports and a preview of its content", Args: cobra.ExactArgs(1),
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		r, err := fetchReported(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
+
 		begins := r.Preview
 		if r.Encryption == "" {
 			if begins, err = fetchTextPreview(cmd, c, r.CID); err != nil {
 				return err
 			}
 		}
+
 		return cli.PrintResult(cmd, r, func(w io.Writer) { printReportedItem(w, r, begins) })
 	})
 	return cmd
@@ -107,6 +120,7 @@ func fetchReported(ctx context.Context, c *client.Client, link string) (reported
 	if link == "" { // the node would list all reported items
 		return reported{}, exitcode.Usagef("the link is empty")
 	}
+
 	var page struct {
 		Reported []reported `json:"reported"`
 	}
@@ -126,6 +140,7 @@ func printReportedItem(w io.Writer, r reported, begins string) {
 			_, _ = fmt.Fprintf(w, "%s: %s\n", fact[0], cli.SanitizeForTerminal(fact[1]))
 		}
 	}
+
 	for _, one := range r.Reports {
 		_, _ = fmt.Fprintf(w, "\n%s", one.At.Format(time.RFC3339))
 		if one.Contact != "" {
@@ -133,6 +148,7 @@ func printReportedItem(w io.Writer, r reported, begins string) {
 		}
 		_, _ = fmt.Fprintf(w, "\n%s", indentLines(one.Reason))
 	}
+
 	if begins != "" {
 		_, _ = fmt.Fprintf(w, "\nThe content begins with\n%s", indentLines(begins))
 	}
@@ -155,14 +171,18 @@ func fetchTextPreview(cmd *cobra.Command, c *client.Client, cid string) (string,
 	if cid == "" {
 		return "", nil
 	}
+
 	const bytesMax = 1024
 	resp, err := c.Do(cmd.Context(), client.Request{
-		Method: http.MethodGet, Path: "/api/admin/backup/blobs/" + cid, Header: map[string]string{"Range": fmt.Sprintf("bytes=0-%d", bytesMax-1)},
+		Method: http.MethodGet,
+		Path:   "/api/admin/backup/blobs/" + cid,
+		Header: map[string]string{"Range": fmt.Sprintf("bytes=0-%d", bytesMax-1)},
 	})
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read, so an error does no harm
+
 	b, err := io.ReadAll(io.LimitReader(resp.Body, bytesMax))
 	if err != nil {
 		return "", err
@@ -178,6 +198,7 @@ func reportsDismissCommand() *cobra.Command {
 Use "ringbin admin reports" to list the links of all reported items.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var links []string // one for each item
 		for _, arg := range args {
@@ -189,12 +210,14 @@ Use "ringbin admin reports" to list the links of all reported items.`,
 				links = append(links, r.Link)
 			}
 		}
+
 		all := make([]itemDetails, len(links))
 		for i, link := range links {
 			if err := c.Call(cmd.Context(), http.MethodPost, reportsPath+"/dismiss", map[string]string{"link": link}, &all[i]); err != nil {
 				return fmt.Errorf("%s: %w", link, err)
 			}
 		}
+
 		return cli.PrintResult(cmd, all, func(w io.Writer) {
 			for _, s := range all {
 				_, _ = fmt.Fprintln(w, "dismissed:", s)

@@ -74,10 +74,12 @@ it to be uploaded again. Short links can be restored at any time.
 Use --list to show the history of takedowns and undos.`,
 		Args: cobra.MaximumNArgs(1),
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to record (required for a takedown)")
 	cmd.Flags().BoolVar(&undo, "undo", false, "undo the takedown")
 	cmd.Flags().BoolVar(&list, "list", false, "show the history of takedowns")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case list && (len(args) > 0 || undo):
@@ -87,6 +89,7 @@ Use --list to show the history of takedowns and undos.`,
 		case !list && !undo && strings.TrimSpace(reason) == "":
 			return exitcode.Usagef("reason: required")
 		}
+
 		c, err := o.OperatorClient()
 		if err != nil {
 			return err
@@ -94,6 +97,7 @@ Use --list to show the history of takedowns and undos.`,
 		if list {
 			return listTakedowns(cmd, c)
 		}
+
 		in := struct {
 			Link   string `json:"link"`
 			Block  bool   `json:"block"`

@@ -57,6 +57,7 @@ func BenchCommand() *cobra.Command {
 	target := cli.AddClientFlags(cmd)
 	cmd.Args = target.WithTypedFlags(cobra.NoArgs)
 	cmd.Annotations = nil // ignore the stored login: others may use that cluster
+
 	f := cmd.Flags()
 	f.StringSliceVar(&o.AdminURLs, "admin-url", o.AdminURLs, "admin URLs of all nodes, in the same order as --url; with --s3-url, they must belong to the cluster that serves it")
 	option.DurationVar(f, &o.Duration, "duration", o.Duration, "duration of each workload and size")
@@ -77,6 +78,7 @@ func BenchCommand() *cobra.Command {
 	cli.IgnoreEnvironment(f, "s3-url")
 	cli.IgnoreEnvironment(f, "s3-bucket")
 	goals := f.Bool("goals", false, "also compare the results with the developers' performance goals for three nodes; a missed goal is not a fault")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := setBenchTarget(&o, target); err != nil {
 			return err
@@ -84,6 +86,7 @@ func BenchCommand() *cobra.Command {
 		if *goals && o.Nodes != bench.DefaultOptions().Nodes {
 			return exitcode.Usagef("goals: they apply only to three nodes; remove --goals or --nodes")
 		}
+
 		var err error
 		if o.Program, err = os.Executable(); err != nil {
 			return err
@@ -91,17 +94,21 @@ func BenchCommand() *cobra.Command {
 		if w := cmd.ErrOrStderr(); cli.IsTerminal(w) {
 			o.Progress = w
 		}
+
 		report, err := bench.Run(cmd.Context(), o)
 		if report == nil {
 			return err
 		}
-		return errors.Join(err, cli.PrintResult(cmd, report, func(w io.Writer) { // after an error, the report is partial
+
+		printErr := cli.PrintResult(cmd, report, func(w io.Writer) { // after an error, the report is partial
 			report.WriteText(w)
 			if *goals {
 				report.WriteGoals(w)
 			}
-		}))
+		})
+		return errors.Join(err, printErr)
 	}
+
 	cmd.AddCommand(&cobra.Command{
 		Use: "floor-server", Short: "Run the in-memory baseline server", Args: cobra.NoArgs, Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -120,11 +127,13 @@ func setBenchTarget(o *bench.Options, target *cli.ClientOptions) (err error) {
 			return exitcode.Usagef("ca-file %w", err)
 		}
 	}
+
 	if !endpoint {
 		o.URLs = target.URLs
 		o.Key, err = target.APIKey()
 		return err
 	}
+
 	if len(o.S3.URLs) == 0 {
 		return exitcode.Usagef("s3-url: is empty; give a URL such as http://127.0.0.1:9000")
 	}
@@ -134,6 +143,7 @@ func setBenchTarget(o *bench.Options, target *cli.ClientOptions) (err error) {
 			return exitcode.Usagef("%s: has no effect with --s3-url; remove --%[1]s", name)
 		}
 	}
+
 	o.S3.ReadEnvironment()
 	if !target.Cmd.Flags().Changed("workloads") {
 		o.Workloads = []string{"s3"}

@@ -59,6 +59,7 @@ machine.
 If any content is coded, a check at an admin port first tests the drives of all members,
 which spins up idle ones. --cached and --ready skip that test, and so does a public URL.`,
 	}
+
 	var admins []string
 	var dir, caFile string
 	var ready, single bool
@@ -69,16 +70,19 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cached := addCachedFlag(cmd)
 	cli.SetFlagGroup(cmd.Flags(), cli.GroupConnection, "admin-url", "ca-file")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.Flags().Changed("admin-url") && dir == "" {
 			if urls := cli.SavedAdminURLs(); urls != nil {
 				admins = urls
 			}
 		}
+
 		query := healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports ignore the parameter
 		if *cached || ready {
 			query = healthQuery{"/healthz", examineWithin}
 		}
+
 		var all []examined
 		for _, u := range admins {
 			u = strings.TrimRight(u, "/")
@@ -92,12 +96,14 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 		if dir != "" {
 			all = append(all, diagnoseDataDir(dir))
 		}
+
 		found := 0
 		for _, e := range all {
 			if !ready || e.Status == "unavailable" || e.Status == "unreachable" {
 				found += len(e.Findings)
 			}
 		}
+
 		if err := cli.PrintResult(cmd, all, func(w io.Writer) { printDiagnoses(w, all) }); err != nil {
 			return err
 		}
@@ -108,10 +114,11 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 
 // findingsError returns the error of a run with `found` findings, or nil if there are none.
 func findingsError(all []examined, found int) error {
+	hasSingleCopy := func(e examined) bool { return slices.ContainsFunc(e.Findings, isSingleCopy) }
 	switch {
 	case found == 0:
 		return nil
-	case found == 1 && slices.ContainsFunc(all, func(e examined) bool { return slices.ContainsFunc(e.Findings, isSingleCopy) }):
+	case found == 1 && slices.ContainsFunc(all, hasSingleCopy):
 		return errors.New(`1 finding. If one replica is intended, pass --single-node, or on a single node run "ringbin settings set single_node_ok=true"`)
 	}
 	return errors.New(english.Plural(found, "finding", ""))
@@ -129,6 +136,7 @@ func printDiagnoses(w io.Writer, all []examined) {
 			}
 		}
 	}
+
 	if slices.ContainsFunc(all, func(e examined) bool { return len(e.Findings) > 0 }) {
 		_, _ = fmt.Fprintf(w, "\n%s\n", cli.ManualLocationHint())
 	}
@@ -157,20 +165,25 @@ func diagnoseNode(ctx context.Context, c *client.Client, query healthQuery, sing
 	u := c.URL()
 	ctx, cancel := context.WithTimeout(ctx, query.within)
 	defer cancel()
+
 	found, err := fetchHealth(ctx, c, query.path)
 	if err != nil {
 		return examined{Where: u, Status: "unreachable", Findings: []health.Finding{connectionFinding(err)}}
 	}
+
 	if text := checkLinkOrigin(u, found.link); text != "" {
 		found.Reasons = slices.DeleteFunc(found.Reasons, func(r health.Reason) bool { return r.Code == health.CodeLinks }) // this one has details
 		found.Reasons = append(found.Reasons, health.Reason{Code: health.CodeLinks, Text: text})
 	}
+
 	e := examined{Where: u, Status: found.Status, Findings: health.Diagnose(found.Reasons)}
 	if single && slices.ContainsFunc(e.Findings, isSingleCopy) {
-		if e.Findings = slices.DeleteFunc(e.Findings, isSingleCopy); len(e.Findings) == 0 && e.Status == "degraded" {
+		e.Findings = slices.DeleteFunc(e.Findings, isSingleCopy)
+		if len(e.Findings) == 0 && e.Status == "degraded" {
 			e.Status = "ok"
 		}
 	}
+
 	if found.off != 0 {
 		e.Findings = append(e.Findings, health.ClockFinding(found.off))
 		health.SortFindings(e.Findings)
@@ -181,12 +194,16 @@ func diagnoseNode(ctx context.Context, c *client.Client, query healthQuery, sing
 // connectionFinding returns the finding for a node whose health could not be fetched. A node that fails the TLS
 // handshake is running, so the advice must not be to start it.
 func connectionFinding(err error) health.Finding {
-	f := health.UnreachableFinding(err)
+	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	refused, responded := errors.AsType[*client.Error](err)
-	if _, distrusted := errors.AsType[*tls.CertificateVerificationError](err); distrusted {
+	wrongScheme := errors.Is(err, http.ErrSchemeMismatch) || responded && refused.Code() == errcode.HTTPSOnly
+
+	f := health.UnreachableFinding(err)
+	switch {
+	case distrusted:
 		f.Meaning = "A server responds at this address, but this machine does not trust its TLS certificate."
 		f.Do = "Pass a self-signed certificate, or that of its authority, with --ca-file. Use a host name that the certificate lists, and renew it if it has expired."
-	} else if errors.Is(err, http.ErrSchemeMismatch) || responded && refused.Code() == errcode.HTTPSOnly {
+	case wrongScheme:
 		f.Meaning = "A server responds at this address, but the URL has the wrong scheme."
 		f.Do = "Correct the scheme in --admin-url. The public port uses https:// if the node has a certificate, and the admin port uses http://."
 	}
@@ -205,6 +222,7 @@ func checkLinkOrigin(asked, link string) string {
 		return u.Scheme + "://" + strings.TrimSuffix(strings.ToLower(u.Host), usualPort)
 	}
 	from, to := site(asked), site(link)
+
 	// An https link is fine for an http request: a node with --behind-tls returns https links even when
 	// the request bypassed its TLS proxy.
 	if to == "" || to == from || to == strings.Replace(from, "http://", "https://", 1) {
@@ -229,11 +247,13 @@ func fetchHealth(ctx context.Context, c *client.Client, path string) (h healthRe
 		return h, err
 	}
 	took := time.Since(before)
+
 	b, err := io.ReadAll(io.LimitReader(resp.Body, cli.ResponseMax))
 	_ = resp.Body.Close() // it was only read
 	if err != nil {
 		return h, err
 	}
+
 	if h.Health, err = parseHealth(b); err != nil {
 		resp.Body = io.NopCloser(bytes.NewReader(b))
 		if refused := client.ReadError(resp); refused.Code() == errcode.HTTPSOnly {
@@ -241,11 +261,16 @@ func fetchHealth(ctx context.Context, c *client.Client, path string) (h healthRe
 		}
 		return h, err
 	}
+
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
-		if d := at.Sub(before); d > clockOffMax+took || d < -(clockOffMax+time.Second) {
+		d := at.Sub(before)
+		isAhead := d > clockOffMax+took
+		isBehind := d < -(clockOffMax + time.Second)
+		if isAhead || isBehind {
 			h.off = d.Round(time.Second)
 		}
 	}
+
 	h.link = resp.Header.Get("Content-Location")
 	return h, nil
 }
@@ -257,6 +282,7 @@ func parseHealth(b []byte) (health.Health, error) {
 	if err := json.Unmarshal(b, &h); err == nil && h.Status != "" {
 		return h, nil
 	}
+
 	var public struct {
 		Status  string   `json:"status"`
 		Ready   bool     `json:"ready"`
@@ -265,6 +291,7 @@ func parseHealth(b []byte) (health.Health, error) {
 	if err := json.Unmarshal(b, &public); err != nil || public.Status == "" {
 		return h, errors.New("the response is not a node's health report")
 	}
+
 	h = health.Health{Status: public.Status, Ready: public.Ready}
 	for _, code := range public.Reasons {
 		h.Reasons = append(h.Reasons, health.Reason{Code: code, Text: "the admin port has details"})
@@ -275,7 +302,8 @@ func parseHealth(b []byte) (health.Health, error) {
 func diagnoseDataDir(dir string) examined {
 	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []health.Finding{}}
 	if found := health.CheckDataDir(dir); len(found) > 0 {
-		e.Status, e.Findings = "degraded", found
+		e.Status = "degraded"
+		e.Findings = found
 	}
 	return e
 }

@@ -21,18 +21,22 @@ The command verifies the Raft log, the metadata and the ledger, and checks every
 replica and shard against its hash, including those on the node's drives. It
 prints one line for each problem. The exit status is 0 if none was found.`,
 	}
+
 	var o offline.FsckOptions
 	addDataDirFlag(cmd, &o.DataDir)
 	cmd.Flags().BoolVar(&o.Blobs, "blobs", true, "also read and hash every replica and shard")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = slog.New(slog.DiscardHandler) // the report lists the problems
 		r, err := offline.Fsck(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
+
 		if err := cli.PrintResult(cmd, r, func(w io.Writer) { printFsck(w, r, o.Blobs) }); err != nil {
 			return err
 		}
+
 		if n := len(r.Problems); n > 0 {
 			return fmt.Errorf("%d problems", n)
 		}
@@ -46,6 +50,7 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 	for _, p := range r.Problems {
 		line("PROBLEM   %s", p)
 	}
+
 	line("node      %s of cluster %s, incarnation %d, epoch %d", r.Node, r.Cluster, r.Incarnation, r.Epoch)
 	line("raft log  entries %d to %d, term %d, newest snapshot at %d", r.Log.First, r.Log.Last, r.Log.Term, r.Log.Snapshot)
 	if r.NotStarted {
@@ -53,6 +58,7 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 	} else {
 		line("metadata  index %d: %d accounts, %d keys, %d references, %d ledger entries", r.Applied, r.Counts.Accounts, r.Counts.Keys, r.Counts.References, r.Counts.Entries)
 	}
+
 	if blobs {
 		line("content   %d copies, %d hashed (%d bytes), %d orphans, %d owned and not held", r.Blobs, r.Hashed, r.HashedBytes, r.Orphans, r.Unheld)
 	}

@@ -28,9 +28,11 @@ All nodes of a cluster need the same secret. Keep it safe, because anyone who
 has it controls the cluster. With s3.encryption, it is also the key to the
 encrypted objects.` + aboutFileOwner,
 	}
+
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this new file, with mode 0600; default or -: standard output")
 	cmd.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
 	cmd.AddCommand(secretRecoverCommand())
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s := cluster.NewSecret()
 		if file != "" {

@@ -30,8 +30,10 @@ node's user, and do not restart the node before it has succeeded.
 The secret is printed to standard output, or written with -o to the node's
 secret file. Other lines in that file are kept as comments.`,
 	}
+
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "the data directory of the running node (required)")
 	cmd.Flags().StringVarP(&file, "file", "o", "", "write to this secret file; default or -: standard output")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if dataDir == "" {
 			return exitcode.Usagef("data-dir: required")
@@ -39,22 +41,27 @@ secret file. Other lines in that file are kept as comments.`,
 		if _, err := cli.ResolveSymlinkTarget(file); file != "" && err != nil {
 			return err
 		}
+
 		ctx, cancel := context.WithTimeout(cmd.Context(), secretAnswerWait)
 		defer cancel()
 		secrets, err := datadir.RequestSecret(ctx, dataDir)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return fmt.Errorf("the node in %s does not respond: it does so only while it runs and reports %s for its own file. Check its log", dataDir, health.CodeSecretFileLost)
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
+
 		if file == "" {
 			text := strings.TrimSpace(string(secrets))
 			return cli.PrintResult(cmd, map[string]string{"secret": text}, func(w io.Writer) { _, _ = fmt.Fprintln(w, text) })
 		}
+
 		commented, err := datadir.RestoreSecretFile(file, dataDir, secrets)
 		if err != nil {
 			return fmt.Errorf("%w: keep the node running, and repeat the command with another file", err)
 		}
+
 		return cli.PrintResult(cmd, map[string]string{"file": file}, func(w io.Writer) {
 			_, _ = fmt.Fprintf(w, "restored %s: keep a copy on another machine\n", file)
 			if commented > 0 {

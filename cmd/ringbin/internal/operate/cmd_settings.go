@@ -23,7 +23,11 @@ import (
 
 // SettingsCommand returns the command "settings".
 func SettingsCommand() *cobra.Command {
-	return cli.ParentCommand("settings", "Show, change and reset cluster settings (operator)", settingsGetCommand(), settingsSetCommand(), settingsResetCommand())
+	return cli.ParentCommand("settings", "Show, change and reset cluster settings (operator)",
+		settingsGetCommand(),
+		settingsSetCommand(),
+		settingsResetCommand(),
+	)
 }
 
 func settingsGetCommand() *cobra.Command {
@@ -36,9 +40,11 @@ On a terminal, sizes and durations have units. In a pipe or a file, they are pla
 numbers.`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
+
 	changed := cmd.Flags().Bool("changed", false, "print only the settings that differ from their defaults")
 	cli.IgnoreEnvironment(cmd.Flags(), "changed")
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return printSettings(cmd, c, args, *changed)
 	})
@@ -67,27 +73,33 @@ s3.encryption makes the cluster secret the key to the encrypted objects, so it i
 refused while a node reads that secret from its data directory.`,
 		ValidArgsFunction: completeSettingNames("=", cobra.ShellCompDirectiveNoFileComp|cobra.ShellCompDirectiveNoSpace),
 	}
+
 	yes := cli.AddYesFlag(cmd)
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		in, changed := map[string]any{}, []string{}
+		in := map[string]any{}
+		changed := []string{}
 		for _, a := range args {
 			name, value, ok := strings.Cut(a, "=")
 			if !ok {
 				return exitcode.Usagef("%q is not NAME=VALUE", a)
 			}
 			changed = append(changed, name)
+
 			v, err := settingToJSON(name, value)
-			if err == nil {
-				err = setNested(in, name, v)
-			}
 			if err != nil {
 				return err
 			}
+			if err := setNested(in, name, v); err != nil {
+				return err
+			}
 		}
+
 		if err := confirmPlan(cmd, c, in, *yes); err != nil {
 			return err
 		}
+
 		err := cli.PrintResponse(cmd, c, http.MethodPatch, "/api/admin/settings", in, newValuesPrinter(cmd, changed))
 		return explainNewerValue(err, args)
 	})
@@ -98,7 +110,8 @@ refused while a node reads that secret from its data directory.`,
 func explainNewerValue(err error, assignments []string) error {
 	const name = "paste69.keys_mode"
 	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Detail(name) == nil || !slices.Contains(assignments, name+"="+meta.KeysModeMail) {
+	refusesName := responded && e.Detail(name) != nil
+	if !refusesName || !slices.Contains(assignments, name+"="+meta.KeysModeMail) {
 		return err
 	}
 	return fmt.Errorf("%w. The value %s needs version %s on all nodes", err, meta.KeysModeMail, meta.Level8.Release())
@@ -114,13 +127,17 @@ The defaults are those of a new public cluster. Resetting a setting that
 quota back on. To see the defaults first, run "ringbin settings get --changed".`,
 		ValidArgsFunction: completeSettingNames("", cobra.ShellCompDirectiveNoFileComp),
 	}
+
 	yes := cli.AddYesFlag(cmd)
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, names []string) error {
 		if err := confirmResetPlan(cmd, c, names, *yes); err != nil {
 			return err
 		}
-		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/settings/reset", map[string][]string{"names": names}, newValuesPrinter(cmd, names))
+
+		request := map[string][]string{"names": names}
+		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/settings/reset", request, newValuesPrinter(cmd, names))
 	})
 	return cmd
 }
@@ -145,6 +162,7 @@ func setNested(in map[string]any, name string, value any) error {
 			in[name] = value
 			return nil
 		}
+
 		if in[first] == nil {
 			in[first] = map[string]any{}
 		}
@@ -180,6 +198,7 @@ func printSettings(cmd *cobra.Command, c *client.Client, names []string, onlyCha
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &all); err != nil {
 		return err
 	}
+
 	found := map[string]any{}
 	for _, name := range names {
 		value, ok := lookupSetting(all, name)
@@ -191,6 +210,7 @@ func printSettings(cmd *cobra.Command, c *client.Client, names []string, onlyCha
 	if len(names) == 0 {
 		found = all
 	}
+
 	if onlyChanged {
 		return printChangedSettings(cmd, c, found)
 	}
@@ -211,12 +231,14 @@ func printChangedSettings(cmd *cobra.Command, c *client.Client, settings map[str
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings/defaults", nil, &defaults); err != nil {
 		return fmt.Errorf("read the default settings: %w", err)
 	}
+
 	changed := map[string]any{}
 	forEachSetting("", settings, func(name string, value any) {
 		if initial, _ := lookupSetting(defaults, name); !reflect.DeepEqual(value, initial) {
 			changed[name] = value
 		}
 	})
+
 	if len(changed) == 0 {
 		cli.PrintNotice(cmd, "no settings differ from their defaults")
 	}
@@ -230,6 +252,7 @@ func lookupSetting(v map[string]any, name string) (any, bool) {
 	if !deeper || !ok {
 		return value, ok
 	}
+
 	inner, ok := value.(map[string]any)
 	if !ok {
 		return nil, false
@@ -251,6 +274,7 @@ func formatSetting(cmd *cobra.Command, name string, value any) string {
 	if !cli.IsTerminal(cmd.OutOrStdout()) {
 		return string(raw)
 	}
+
 	text, exact := string(raw), true
 	if info, known := meta.FindSetting(name); known {
 		text, exact = info.Format(raw)
@@ -269,6 +293,7 @@ func printSettingLines(cmd *cobra.Command, w io.Writer, settings, defaults map[s
 		})
 		return
 	}
+
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	forEachSetting("", settings, func(name string, value any) {
 		line := name + "\t" + formatSetting(cmd, name, value)

@@ -37,14 +37,17 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	if !slices.ContainsFunc(plannedSettings, isPatched) {
 		return nil
 	}
+
 	plan, err := fetchPlan(cmd.Context(), c, patch)
 	if err != nil {
 		return err
 	}
 
 	lines, risky := describePlan(plan, isInteractive(cmd))
-	w, asks := cmd.ErrOrStderr(), len(risky) > 0 && !yes
-	if asks || !cli.IsFlagTrue(cmd, "quiet") && !cli.WantsJSON(cmd) {
+	asks := len(risky) > 0 && !yes
+	wantsNotices := !cli.IsFlagTrue(cmd, "quiet") && !cli.WantsJSON(cmd)
+	if asks || wantsNotices {
+		w := cmd.ErrOrStderr()
 		for _, line := range lines {
 			_, _ = fmt.Fprintln(w, cli.SanitizeForTerminal(line))
 		}
@@ -57,15 +60,21 @@ func confirmPlan(cmd *cobra.Command, c *client.Client, patch map[string]any, yes
 	case !isInteractive(cmd):
 		return exitcode.Usagef("no setting was changed, because this change of %s needs confirmation: use --yes to continue", names)
 	}
-	if err := cli.Confirm(cmd, false, "Change "+names+"?", "no setting was changed"); err != nil || plan.Grace == nil {
+	if err := cli.Confirm(cmd, false, "Change "+names+"?", "no setting was changed"); err != nil {
 		return err
+	}
+	if plan.Grace == nil {
+		return nil
 	}
 
 	present, err := fetchPlan(cmd.Context(), c, patch) // the question may have waited for hours
-	if err == nil && present.Grace != nil && present.Grace.Exceeds(plan.Grace.GraceLoss) {
+	if err != nil {
+		return err
+	}
+	if present.Grace != nil && present.Grace.Exceeds(plan.Grace.GraceLoss) {
 		return errors.New("no setting was changed, because more would become final than was shown: repeat the command to see the new figures")
 	}
-	return err
+	return nil
 }
 
 func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (plan operations.SettingsPlan, err error) {
@@ -84,12 +93,14 @@ func describePlan(plan operations.SettingsPlan, isTerminal bool) (lines, risky [
 	if plan.Encryption != nil {
 		lines = plan.Encryption.Summary
 	}
+
 	if coding := plan.ErasureCoding; coding != nil {
 		lines = slices.Concat(lines, coding.Summary, coding.Warnings)
 		if len(coding.Warnings) > 0 {
 			risky = append(risky, codingSetting)
 		}
 	}
+
 	if plan.Grace != nil {
 		lines = slices.Concat(lines, plan.Grace.Warnings)
 		if isTerminal || plan.Grace.GraceLoss != (meta.GraceLoss{}) {
@@ -105,6 +116,7 @@ func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[st
 	var present, wanted struct {
 		Seconds int64 `json:"deletion_grace_seconds"`
 	}
+
 	text, err := json.Marshal(patch)
 	if err != nil {
 		return nil, err
@@ -112,9 +124,14 @@ func planGraceWithoutFigures(ctx context.Context, c *client.Client, patch map[st
 	if err := json.Unmarshal(text, &wanted); err != nil {
 		return nil, err
 	}
-	if err := c.Call(ctx, http.MethodGet, "/api/admin/settings", nil, &present); err != nil || wanted.Seconds >= present.Seconds {
+
+	if err := c.Call(ctx, http.MethodGet, "/api/admin/settings", nil, &present); err != nil {
 		return nil, err
 	}
+	if wanted.Seconds >= present.Seconds {
+		return nil, nil
+	}
+
 	warning := fmt.Sprintf("Whatever was deleted, overwritten or taken down more than %d seconds ago becomes final. This node is too old to count it.", wanted.Seconds)
 	return &operations.GracePlan{GraceLoss: meta.GraceLoss{Incomplete: true}, Warnings: []string{warning}}, nil
 }
@@ -124,10 +141,13 @@ func confirmResetPlan(cmd *cobra.Command, c *client.Client, names []string, yes 
 	if !slices.ContainsFunc(plannedSettings, func(name string) bool { return slices.Contains(names, name) }) {
 		return nil
 	}
-	defaults, patch := map[string]any{}, map[string]any{}
+
+	defaults := map[string]any{}
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings/defaults", nil, &defaults); err != nil {
 		return fmt.Errorf("read the default settings: %w", err)
 	}
+
+	patch := map[string]any{}
 	for _, name := range names {
 		value, known := lookupSetting(defaults, name)
 		if !known { // the reset reports it
@@ -137,5 +157,6 @@ func confirmResetPlan(cmd *cobra.Command, c *client.Client, names []string, yes 
 			return err
 		}
 	}
+
 	return confirmPlan(cmd, c, patch, yes)
 }
