@@ -40,6 +40,7 @@ func parseJobTable(page string) (jobTable, error) {
 	if len(lines) < 3 {
 		return jobTable{}, errors.New("the page has no table after " + strings.TrimSpace(chartMarker))
 	}
+
 	cells := func(line string) []string { return strings.Split(strings.Trim(line, "| "), " | ") }
 	t := jobTable{systems: cells(lines[0])[1:]}
 	for _, line := range lines[2:] {
@@ -47,6 +48,7 @@ func parseJobTable(page string) (jobTable, error) {
 		if len(row) != 1+len(t.systems) {
 			return jobTable{}, fmt.Errorf("the row %q has %d times for %d systems", row[0], len(row)-1, len(t.systems))
 		}
+
 		times := make([]float64, len(t.systems))
 		for i, cell := range row[1:] {
 			seconds, _, _ := strings.Cut(cell, " ") // without the spread
@@ -55,7 +57,9 @@ func parseJobTable(page string) (jobTable, error) {
 				return jobTable{}, fmt.Errorf("the row %q: %w", row[0], err)
 			}
 		}
-		t.jobs, t.seconds = append(t.jobs, row[0]), append(t.seconds, times)
+
+		t.jobs = append(t.jobs, row[0])
+		t.seconds = append(t.seconds, times)
 	}
 	return t, nil
 }
@@ -66,14 +70,21 @@ func drawChart(page string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	panelHeight := (len(t.systems) + 2) * lineHeight
-	width, height := margin+panelColumns*panelWidth, margin+(len(t.jobs)+panelColumns-1)/panelColumns*panelHeight
+	panelRows := (len(t.jobs) + panelColumns - 1) / panelColumns
+	width := margin + panelColumns*panelWidth
+	height := margin + panelRows*panelHeight
+
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="13">`+"\n", width, height)
 	b.WriteString("<title>Seconds for each job; shorter is better</title>\n" + `<rect width="100%" height="100%" fill="#fff"/>` + "\n")
+
 	for j, job := range t.jobs {
-		x, y := margin+j%panelColumns*panelWidth, margin+j/panelColumns*panelHeight+lineHeight/2
+		x := margin + j%panelColumns*panelWidth
+		y := margin + j/panelColumns*panelHeight + lineHeight/2
 		fmt.Fprintf(&b, `<text x="%d" y="%d" font-weight="bold">%s</text>`+"\n", x, y, html.EscapeString(job))
+
 		for i, system := range t.systems {
 			y += lineHeight
 			length := int(barWidth * t.seconds[j][i] / slices.Max(t.seconds[j]))

@@ -47,6 +47,7 @@ func slowDiskJobs() []job {
 		_, err := t.rclone(ctx, "delete", t.remote(fewDir))
 		return err
 	}
+
 	return inGroup(groupSlowDisk,
 		uploadJob(jobSlowSmall, fmt.Sprintf("Upload %d small files", fewFiles), fewDir),
 		job{name: "slow-delete", title: "Delete them one by one", needs: jobSlowSmall, run: deleteFew},
@@ -60,6 +61,7 @@ func slowMemberJobs() []job {
 	video := formatSize(videoBytes)
 	withoutIt := uploadJob("off-upload", "Upload "+video+" with that node off", otherVideoDir)
 	withoutIt.prepare = (*trial).killLastNode
+
 	return inGroup(groupSlowMember,
 		uploadJob("member-upload", "Upload "+video, videoDir),
 		downloadJob("member-download", "Download it", videoDir, "member-upload"),
@@ -81,10 +83,12 @@ func withoutImpossibleJobs(o *options, jobs []job, notes io.Writer) ([]job, erro
 	if !slices.ContainsFunc(jobs, needsDisks) {
 		return jobs, nil
 	}
+
 	err := slowdisk.Check()
 	if err == nil || o.jobs != nil {
 		return jobs, err
 	}
+
 	_, _ = fmt.Fprintf(notes, "Skipping %s and %s: %v.\n", groupSlowDisk, groupSlowMember, err)
 	return slices.DeleteFunc(jobs, needsDisks), nil
 }
@@ -96,7 +100,11 @@ func nodeDir(s *bench.Servers, i int) string { return filepath.Join(s.Dir, "n"+s
 type disks []*slowdisk.Disk
 
 func (t *trial) mountDisks(ctx context.Context) error {
-	for i := 0; t.hardware != "" && i < t.system.replicas; i++ {
+	if t.hardware == "" {
+		return nil
+	}
+
+	for i := range t.system.replicas {
 		d, err := slowdisk.Mount(ctx, nodeDir(t.servers, i), nodeDir(t.servers, i)+"-disk")
 		if err != nil {
 			return err
@@ -132,7 +140,11 @@ func (t *trial) killLastNode() error {
 // countDeviceWork returns the totals of the simulated disks, after syncing them. A slow member is never in step, and
 // is not waited for.
 func (t *trial) countDeviceWork() (total slowdisk.Counts, _ error) {
-	for i := 0; t.hardware == groupSlowDisk && i < len(t.disks); i++ {
+	if t.hardware != groupSlowDisk {
+		return total, nil
+	}
+
+	for i := range t.disks {
 		if err := bench.SyncDisk(nodeDir(t.servers, i)); err != nil {
 			return total, err
 		}
@@ -164,6 +176,7 @@ func (r *results) simulatedTables(group string) []table {
 	add := func(title, job string, value func(measurement) float64) {
 		t.add(title, of.cells(func(s systemResults) string { return formatMedian(s.values(job, value)) }))
 	}
+
 	written := func(m measurement) float64 { return m.WrittenBytes / m.UploadedBytes }
 	add("Bytes written per byte stored, small files", jobSlowSmall, written)
 	add("Bytes written per byte stored, 200 KB", jobSlowPhotos, written)
@@ -176,7 +189,8 @@ func (r *results) simulatedTables(group string) []table {
 func (r *results) only(matches func(job) bool) *results {
 	some := *r
 	some.Systems = slices.DeleteFunc(slices.Clone(r.Systems), func(s systemResults) bool {
-		return !slices.ContainsFunc(allJobs(r.Sizes), func(j job) bool { return matches(j) && s.values(j.name, timeOf) != nil })
+		hasRun := func(j job) bool { return matches(j) && s.values(j.name, timeOf) != nil }
+		return !slices.ContainsFunc(allJobs(r.Sizes), hasRun)
 	})
 	return &some
 }

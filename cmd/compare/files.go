@@ -37,6 +37,7 @@ func fileSizes(s sizes, dir string) (all []int64) {
 		}
 		return all
 	}
+
 	switch dir {
 	case smallDir:
 		return growing(s.SmallFiles)
@@ -62,6 +63,7 @@ func (f *files) downloads() string { return filepath.Join(f.dir, "downloads") }
 func (f *files) create(s sizes, jobs []job) error {
 	random := rand.NewChaCha8([32]byte{})
 	f.bytes = map[string]float64{}
+
 	write := func(dir, name string, size int64) error {
 		path := filepath.Join(f.dir, dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
@@ -71,6 +73,7 @@ func (f *files) create(s sizes, jobs []job) error {
 		if err != nil {
 			return err
 		}
+
 		f.bytes[dir] += float64(size)
 		_, err = io.CopyN(file, random, size)
 		return errors.Join(err, file.Close())
@@ -99,6 +102,7 @@ func compareTrees(uploaded, downloaded string) error {
 	if err != nil {
 		return err
 	}
+
 	if !maps.Equal(want, got) {
 		return fmt.Errorf("the %d downloaded files differ from the %d uploaded ones", len(got), len(want))
 	}
@@ -114,17 +118,20 @@ type checksum struct {
 func checksums(dir string) (map[string]checksum, error) {
 	sums := map[string]checksum{}
 	tree := os.DirFS(dir)
-	return sums, fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
+
 		file, err := tree.Open(name)
 		if err != nil {
 			return err
 		}
+
 		h := crc32.NewIEEE()
 		size, err := io.Copy(h, file)
 		sums[name] = checksum{size, h.Sum32()}
 		return errors.Join(err, file.Close())
 	})
+	return sums, err
 }

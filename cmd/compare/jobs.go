@@ -61,9 +61,14 @@ func allJobs(s sizes) []job {
 			uploadJob(jobUploadLarge, "Upload "+large, largeDir),
 			downloadJob("download-large", "Download "+large, largeDir, jobUploadLarge),
 		},
-		requestJobs("s3", 1<<10, 1), requestJobs("s3", 1<<10, 64), requestJobs("hashbin", 1<<10, 64),
-		requestJobs("s3", 200<<10, 8), requestJobs("s3", 1<<20, 8), requestJobs("hashbin", 1<<20, 8),
-		slowDiskJobs(), slowMemberJobs(),
+		requestJobs("s3", 1<<10, 1),
+		requestJobs("s3", 1<<10, 64),
+		requestJobs("hashbin", 1<<10, 64),
+		requestJobs("s3", 200<<10, 8),
+		requestJobs("s3", 1<<20, 8),
+		requestJobs("hashbin", 1<<20, 8),
+		slowDiskJobs(),
+		slowMemberJobs(),
 	)
 }
 
@@ -81,18 +86,20 @@ func selectJobs(o *options) []job {
 	named := func(j job) bool {
 		return o.jobs == nil || slices.Contains(o.jobs, j.name) || slices.Contains(o.jobs, j.group)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(j job) bool {
-		return !named(j) && !slices.ContainsFunc(all, func(other job) bool { return other.needs == j.name && named(other) })
-	})
+	needed := func(j job) bool {
+		return slices.ContainsFunc(all, func(other job) bool { return other.needs == j.name && named(other) })
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(j job) bool { return !named(j) && !needed(j) })
 }
 
 // requestJobs returns an upload and a download job for the load generator, named like s3-put-1KiB-64.
 func requestJobs(api string, size int64, clients int) []job {
 	newJob := func(verb, kind string) job {
 		return job{
-			name:  fmt.Sprintf("%s-%s-%s-%d", api, verb, strings.ReplaceAll(formatSize(size), " ", ""), clients),
-			title: fmt.Sprintf("%s, %s × %d", (&bench.Row{Kind: kind}).RequestName(), formatSize(size), clients),
-			group: groupRequests, onlyRingbin: api != "s3",
+			name:        fmt.Sprintf("%s-%s-%s-%d", api, verb, strings.ReplaceAll(formatSize(size), " ", ""), clients),
+			title:       fmt.Sprintf("%s, %s × %d", (&bench.Row{Kind: kind}).RequestName(), formatSize(size), clients),
+			group:       groupRequests,
+			onlyRingbin: api != "s3",
 			run: func(ctx context.Context, t *trial, m *measurement) error {
 				row, err := t.generator.Measure(ctx, kind, size, clients)
 				if err == nil && row.Failed > 0 { // failures would distort the figures
@@ -103,25 +110,37 @@ func requestJobs(api string, size int64, clients int) []job {
 			},
 		}
 	}
-	put, get := newJob("put", bench.S3Upload), newJob("get", bench.S3Download)
+
+	put := newJob("put", bench.S3Upload)
+	get := newJob("get", bench.S3Download)
 	if put.onlyRingbin {
-		put, get = newJob("put", bench.HashBinUpload), newJob("get", bench.HashBinDownload)
+		put = newJob("put", bench.HashBinUpload)
+		get = newJob("get", bench.HashBinDownload)
 	}
 	get.needs = put.name
 	return []job{put, get}
 }
 
 func uploadJob(name, title, dir string) job {
-	return job{name: name, group: groupRclone, title: title, uploads: dir, run: func(ctx context.Context, t *trial, m *measurement) error {
-		m.UploadedBytes = t.files.bytes[dir]
-		_, err := t.rclone(ctx, "copy", filepath.Join(t.files.dir, dir), t.remote(dir))
-		return err
-	}}
+	return job{
+		name:    name,
+		group:   groupRclone,
+		title:   title,
+		uploads: dir,
+		run: func(ctx context.Context, t *trial, m *measurement) error {
+			m.UploadedBytes = t.files.bytes[dir]
+			_, err := t.rclone(ctx, "copy", filepath.Join(t.files.dir, dir), t.remote(dir))
+			return err
+		},
+	}
 }
 
 func downloadJob(name, title, dir, upload string) job {
 	return job{
-		name: name, group: groupRclone, title: title, needs: upload,
+		name:  name,
+		group: groupRclone,
+		title: title,
+		needs: upload,
 		run: func(ctx context.Context, t *trial, _ *measurement) error {
 			_, err := t.rclone(ctx, "copy", t.remote(dir), t.files.downloads())
 			return err
@@ -149,10 +168,15 @@ func verifyDeleted(ctx context.Context, t *trial) error { return t.expectListed(
 // expectListed lists the small files, which takes a HEAD request for each, and checks their number.
 func (t *trial) expectListed(ctx context.Context, want int) error {
 	out, err := t.rclone(ctx, "lsl", t.remote(smallDir))
-	if got := len(slices.Collect(strings.Lines(out))); err == nil && got != want {
-		err = fmt.Errorf("rclone listed %d files instead of %d", got, want)
+	if err != nil {
+		return err
 	}
-	return err
+
+	got := len(slices.Collect(strings.Lines(out)))
+	if got != want {
+		return fmt.Errorf("rclone listed %d files instead of %d", got, want)
+	}
+	return nil
 }
 
 func (t *trial) remote(dir string) string { return ":s3:" + t.target.S3.Bucket + "/" + dir }
@@ -160,7 +184,12 @@ func (t *trial) remote(dir string) string { return ":s3:" + t.target.S3.Bucket +
 // rclone runs rclone with its default options against the first endpoint.
 func (t *trial) rclone(ctx context.Context, args ...string) (string, error) {
 	s := t.target.S3
-	env := append(bench.Environment(t.files.dir), "RCLONE_S3_PROVIDER=Other", "RCLONE_S3_ENDPOINT="+s.URLs[0], "RCLONE_S3_REGION="+s.Region,
-		"RCLONE_S3_ACCESS_KEY_ID="+s.AccessKey, "RCLONE_S3_SECRET_ACCESS_KEY="+s.Secret)
+	env := append(bench.Environment(t.files.dir),
+		"RCLONE_S3_PROVIDER=Other",
+		"RCLONE_S3_ENDPOINT="+s.URLs[0],
+		"RCLONE_S3_REGION="+s.Region,
+		"RCLONE_S3_ACCESS_KEY_ID="+s.AccessKey,
+		"RCLONE_S3_SECRET_ACCESS_KEY="+s.Secret,
+	)
 	return command(ctx, env, "", append([]string{"rclone"}, args...)...)
 }

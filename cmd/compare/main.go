@@ -37,6 +37,7 @@ func main() {
 	for _, name := range bench.RuntimeVariables() {
 		_ = os.Unsetenv(name) // servers run with their defaults; the name is valid
 	}
+
 	err := run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	if err != nil && !errors.Is(err, flag.ErrHelp) {
@@ -49,17 +50,28 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	o := &options{sizes: sizes{LargeBytes: 1 << 30}}
 	f := flag.NewFlagSet("compare", flag.ContinueOnError)
 	f.SetOutput(usage)
+
 	list := func(to *[]string) func(string) error {
-		return func(s string) error { *to = strings.Split(s, ","); return nil }
+		return func(s string) error {
+			*to = strings.Split(s, ",")
+			return nil
+		}
 	}
+
 	f.StringVar(&o.ringbin, "ringbin", "bin/ringbin", "the ringbin `program` to measure")
 	f.StringVar(&o.baseline, "baseline", "", "another ringbin `program`, for the systems baseline-1 and baseline-3")
-	f.Func("node-arg", "additional `flag` for the nodes of -ringbin, but not of -baseline", func(s string) error { o.nodeArgs = append(o.nodeArgs, s); return nil })
+	f.Func("node-arg", "additional `flag` for the nodes of -ringbin, but not of -baseline", func(s string) error {
+		o.nodeArgs = append(o.nodeArgs, s)
+		return nil
+	})
 	f.Func("systems", "comma-separated `names` from "+strings.Join(systemNames(), ", ")+" (default: all that are installed)", list(&o.systems))
 	f.Func("jobs", "comma-separated `names` from "+strings.Join(jobNames(), ", ")+"; a job includes the upload that it needs (default: all)", list(&o.jobs))
 	f.IntVar(&o.runs, "runs", 3, "number of runs, each with new servers")
 	f.IntVar(&o.sizes.SmallFiles, "files", 3000, "number of small files")
-	f.Func("large", "`size` of the large file (default 1GiB)", func(s string) (err error) { o.sizes.LargeBytes, err = quantity.ParseSize(s); return err })
+	f.Func("large", "`size` of the large file (default 1GiB)", func(s string) (err error) {
+		o.sizes.LargeBytes, err = quantity.ParseSize(s)
+		return err
+	})
 	f.DurationVar(&o.sizes.Duration, "duration", 2*time.Second, "duration of each kind of request")
 	f.DurationVar(&o.idle, "idle", 2*time.Second, "duration of the job idle")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` on the disk to measure")
@@ -67,23 +79,30 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	f.StringVar(&o.out, "out", "bin/compare.json", "`file` for the raw results")
 	f.StringVar(&o.from, "from", "", "`file` with raw results to use instead of measuring")
 	f.StringVar(&o.page, "page", "", "Markdown `file` whose tables and chart to rewrite")
+
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
-	if o.from != "" && len(args) > 4 && slices.Equal(args[:4], []string{"-runs", args[1], "-baseline", ""}) {
+	hasMakefileFlags := len(args) > 4 && slices.Equal(args[:4], []string{"-runs", args[1], "-baseline", ""})
+	if o.from != "" && hasMakefileFlags {
 		return parseFlags(args[4:], usage) // the Makefile always passes these two flags
 	}
+
+	allPositive := o.runs > 0 && o.sizes.SmallFiles > 0 && o.sizes.LargeBytes > 0 && o.sizes.Duration > 0 && o.idle > 0
+	namesOtherJobs := slices.ContainsFunc(o.jobs, func(name string) bool { return !isSimulated(name) })
 	switch {
 	case f.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
-	case o.runs < 1 || o.sizes.SmallFiles < 1 || o.sizes.LargeBytes < 1 || o.sizes.Duration <= 0 || o.idle <= 0:
+	case !allPositive:
 		return nil, errors.New("-runs, -files, -large, -duration and -idle must be greater than 0")
-	case o.page != "" && slices.ContainsFunc(o.jobs, func(name string) bool { return !isSimulated(name) }):
+	case o.page != "" && namesOtherJobs:
 		return nil, errors.New("-page needs all jobs, or only " + groupSlowDisk + " and " + groupSlowMember + "; remove the others from -jobs")
 	}
+
 	if err := errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames())); err != nil {
 		return nil, err
 	}
+
 	errs := []error{o.checkJobs()}
 	f.Visit(func(given *flag.Flag) { errs = append(errs, o.checkEffect(given.Name)) })
 	return o, errors.Join(errs...)
@@ -96,14 +115,17 @@ func (o *options) mayMeasure(is func(system) bool) bool {
 
 // checkEffect fails if the other flags leave the named one without an effect.
 func (o *options) checkEffect(name string) error {
+	isCurrentBuild := func(s system) bool { return s.isRingbin() && !s.isBaseline() }
+	isOnPage := func(s system) bool { return !s.isBaseline() }
+
 	switch {
 	case o.from != "" && name != "from" && name != "page":
 		return fmt.Errorf("-%s has no effect with -from, which measures nothing", name)
 	case name == "baseline" && o.baseline != "" && !o.mayMeasure(system.isBaseline):
 		return errors.New("-baseline has no effect; add baseline-1 or baseline-3 to -systems")
-	case (name == "ringbin" || name == "node-arg") && !o.mayMeasure(func(s system) bool { return s.isRingbin() && !s.isBaseline() }),
+	case (name == "ringbin" || name == "node-arg") && !o.mayMeasure(isCurrentBuild),
 		name == "profiles" && o.profiles != "" && !o.mayMeasure(system.isRingbin),
-		name == "page" && o.page != "" && !o.mayMeasure(func(s system) bool { return !s.isBaseline() }):
+		name == "page" && o.page != "" && !o.mayMeasure(isOnPage):
 		return fmt.Errorf("-%s has no effect; add ringbin-1 or ringbin-3 to -systems", name)
 	}
 	return nil
@@ -117,6 +139,7 @@ func (o *options) checkJobs() error {
 			return fmt.Errorf("-jobs: %s runs only on ringbin, and with simulated disks also on MinIO; add ringbin-3 to -systems", j.name)
 		}
 	}
+
 	for _, name := range o.systems {
 		if !slices.ContainsFunc(jobs, func(j job) bool { return j.runsOn(systemNamed(name)) }) {
 			return fmt.Errorf("-systems: none of the jobs runs on %s; remove it, or add an S3 job to -jobs", name)
@@ -144,6 +167,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 			return fmt.Errorf("-page: %w", err)
 		}
 	}
+
 	var r *results
 	if o.from != "" {
 		r, err = readResults(o.from)
@@ -153,10 +177,12 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	printResults(stdout, r)
 	if o.page == "" {
 		return nil
 	}
+
 	if err := writePage(o.page, r); err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 	if err != nil {
 		return nil, err
 	}
+
 	local := &files{}
 	if local.dir, err = os.MkdirTemp(o.dir, "ringbin-compare-"); err != nil {
 		return nil, err
@@ -51,6 +52,7 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 	if err := copyPrograms(systems, local.dir); err != nil {
 		return nil, err
 	}
+
 	for run := range o.runs {
 		for _, i := range order(len(systems), run) {
 			t := trial{o: o, system: systems[i], run: run + 1, files: local, progress: progress}
@@ -58,6 +60,7 @@ func measureAll(ctx context.Context, o *options, progress io.Writer) (_ *results
 			if err != nil {
 				return nil, fmt.Errorf("%s, run %d: %w", t.system.name, t.run, err)
 			}
+
 			r.Systems[i].Runs = append(r.Systems[i].Runs, measured)
 			if err := r.save(o.out); err != nil {
 				return nil, err
@@ -78,6 +81,7 @@ func checkOutputs(o *options) error {
 			return fmt.Errorf("-profiles: %w", err)
 		}
 	}
+
 	if err := checkWritable(o.out); err != nil {
 		return fmt.Errorf("-out: %w", err)
 	}
@@ -90,6 +94,7 @@ func checkWritable(file string) error {
 	if err == nil {
 		return errors.Join(f.Close(), os.Remove(file))
 	}
+
 	if errors.Is(err, fs.ErrExist) {
 		f, err = os.OpenFile(file, os.O_WRONLY, 0)
 	}
@@ -119,11 +124,13 @@ func describeSetup(ctx context.Context, o *options, systems []system, jobs []job
 	if r.Machine.Machine, err = bench.MeasureMachine(o.dir); err != nil {
 		return nil, err
 	}
+
 	if slices.ContainsFunc(jobs, func(j job) bool { return j.uploads != "" }) {
 		if r.Rclone, err = version(ctx, "rclone", "version"); err != nil {
 			return nil, fmt.Errorf("install rclone, or use make bench, which does not need it: %w", err)
 		}
 	}
+
 	for _, s := range systems {
 		v, err := version(ctx, s.program, s.versionArg)
 		if err != nil {
@@ -159,6 +166,7 @@ func (t *trial) measureOnAllHardware(ctx context.Context, jobs []job) (runResult
 		if len(own) == 0 {
 			continue
 		}
+
 		one := *t
 		one.hardware = hardware
 		measured, err := one.measure(ctx, own)
@@ -172,18 +180,24 @@ func (t *trial) measureOnAllHardware(ctx context.Context, jobs []job) (runResult
 
 func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 	measured := runResults{}
-	return measured, bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
+	err := bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
 		defer func() {
 			t.disks.speedUp()
 			err = errors.Join(err, s.Kill(), t.disks.close())
 		}()
-		t.servers, t.target = s, bench.DefaultOptions()
-		t.target.Program, t.target.Nodes, t.target.NodeArgs = t.system.program, t.system.replicas, t.system.nodeArgs
+
+		t.servers = s
+		t.target = bench.DefaultOptions()
+		t.target.Program = t.system.program
+		t.target.Nodes = t.system.replicas
+		t.target.NodeArgs = t.system.nodeArgs
 		t.generator = bench.NewGenerator(&t.target)
 		defer t.generator.Close()
+
 		if err := t.start(ctx); err != nil {
 			return err
 		}
+
 		for _, j := range jobs {
 			if !j.runsOn(t.system) {
 				continue
@@ -197,6 +211,7 @@ func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 		}
 		return nil
 	})
+	return measured, err
 }
 
 // start starts the servers and creates the bucket. A few uploads of a size that no job reads absorb the work that servers
@@ -211,17 +226,22 @@ func (t *trial) start(ctx context.Context) (err error) {
 	if err := t.servers.WaitFor(ctx, "a bucket", t.target.S3.CreateBucket); err != nil {
 		return err
 	}
+
 	t.target.Duration = quietWindow
 	err = t.servers.WaitFor(ctx, "uploads", func(ctx context.Context) error {
 		row, err := t.generator.Measure(ctx, bench.S3Upload, 4<<10, len(t.target.S3.URLs))
-		if err == nil && row.Failed > 0 {
-			err = errors.New(row.FirstError)
+		if err != nil {
+			return err
 		}
-		return err
+		if row.Failed > 0 {
+			return errors.New(row.FirstError)
+		}
+		return nil
 	})
 	if err != nil {
 		return err
 	}
+
 	t.target.Duration = t.o.sizes.Duration
 	err = t.settle(ctx)
 	t.disks.slowDown(t.hardware)
@@ -234,6 +254,7 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 			return m, err
 		}
 	}
+
 	stopProfiles := func() error { return nil }
 	if t.o.profiles != "" {
 		stem := filepath.Join(t.o.profiles, fmt.Sprintf("%s-%s-run%d", t.system.name, j.name, t.run))
@@ -241,21 +262,32 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 			return m, err
 		}
 	}
-	pids, before, deviceBefore := t.servers.PIDs(), t.last, t.device
-	began, cpuBefore := time.Now(), bench.CPUSeconds(pids)
+
+	pids := t.servers.PIDs()
+	before := t.last
+	deviceBefore := t.device
+
+	began := time.Now()
+	cpuBefore := bench.CPUSeconds(pids)
 	err = j.run(ctx, t, &m)
 	m.Seconds = time.Since(began).Seconds()
 	cpuAfter := bench.CPUSeconds(pids)
-	if err = errors.Join(err, stopProfiles()); err == nil && j.verify != nil {
+
+	err = errors.Join(err, stopProfiles())
+	if err == nil && j.verify != nil {
 		err = j.verify(ctx, t)
 	}
 	if err == nil {
 		err = t.settle(ctx)
 	}
-	m.CPUSeconds, m.CPUAfterSeconds = cpuAfter-cpuBefore, bench.CPUSeconds(pids)-cpuAfter
-	m.MemoryBytes, m.PeakMemoryBytes = t.last.Resident, t.last.Peak
+
+	m.CPUSeconds = cpuAfter - cpuBefore
+	m.CPUAfterSeconds = bench.CPUSeconds(pids) - cpuAfter
+	m.MemoryBytes = t.last.Resident
+	m.PeakMemoryBytes = t.last.Peak
 	m.DiskBytes = t.last.Disk - before.Disk
-	m.WrittenBytes, m.Flushes = float64(t.device.Written-deviceBefore.Written), float64(t.device.Flushes-deviceBefore.Flushes)
+	m.WrittenBytes = float64(t.device.Written - deviceBefore.Written)
+	m.Flushes = float64(t.device.Flushes - deviceBefore.Flushes)
 	return m, err
 }
 
@@ -271,11 +303,13 @@ func (t *trial) settle(ctx context.Context) error {
 			break
 		}
 	}
+
 	if t.hardware != "" {
 		var err error
 		t.device, err = t.countDeviceWork()
 		return err
 	}
+
 	err := bench.SyncDisk(t.servers.Dir)
 	t.last = bench.ReadUsage(pids, t.servers.Dir)
 	return err

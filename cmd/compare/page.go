@@ -22,6 +22,7 @@ func checkPage(file string) error {
 	if err != nil {
 		return err
 	}
+
 	page := string(text)
 	// In the order of the page, a part without an end swallows the next one, which is then missed.
 	for _, part := range []string{"setup", "jobs", "requests", "resources", groupSlowDisk, groupSlowMember} {
@@ -29,6 +30,7 @@ func checkPage(file string) error {
 			return fmt.Errorf("%s: %w", file, err)
 		}
 	}
+
 	return errors.Join(checkWritable(file), checkWritable(filepath.Join(filepath.Dir(file), chartFile)))
 }
 
@@ -36,7 +38,9 @@ func checkPage(file string) error {
 func (r *results) omittedSystems() []string {
 	var names []string
 	for _, s := range allSystems(&options{}) {
-		if !s.isBaseline() && s.name != minIO3 && !slices.ContainsFunc(r.Systems, func(have systemResults) bool { return have.Name == s.name }) {
+		isOnPage := !s.isBaseline() && s.name != minIO3
+		isMeasured := slices.ContainsFunc(r.Systems, func(have systemResults) bool { return have.Name == s.name })
+		if isOnPage && !isMeasured {
 			names = append(names, s.name)
 		}
 	}
@@ -52,6 +56,7 @@ func writePage(file string, all *results) error {
 	if err != nil {
 		return err
 	}
+
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -62,11 +67,16 @@ func writePage(file string, all *results) error {
 			return fmt.Errorf("%s: %w", file, err)
 		}
 	}
+
 	chart, err := drawChart(page)
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(file, []byte(page), 0o644), os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), []byte(chart), 0o644))
+
+	return errors.Join(
+		os.WriteFile(file, []byte(page), 0o644),
+		os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), []byte(chart), 0o644),
+	)
 }
 
 // pageParts returns the parts of the page for each kind of hardware that was measured. The others stay as they are.
@@ -77,6 +87,7 @@ func (r *results) pageParts() (map[string]string, error) {
 		if err := some.checkComplete(hardware); err != nil {
 			return nil, err
 		}
+
 		switch {
 		case len(some.Systems) == 0:
 		case hardware == "":
@@ -103,7 +114,8 @@ func formatTables(tables ...table) string {
 func (r *results) checkComplete(hardware string) error {
 	for _, s := range r.Systems {
 		for _, j := range allJobs(r.Sizes) {
-			if j.hardware() == hardware && j.runsOn(systemNamed(s.Name)) && s.values(j.name, timeOf) == nil {
+			isExpected := j.hardware() == hardware && j.runsOn(systemNamed(s.Name))
+			if isExpected && s.values(j.name, timeOf) == nil {
 				return fmt.Errorf("-page needs all jobs, but the results of %s lack %s", s.Name, j.name)
 			}
 		}

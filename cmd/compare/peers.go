@@ -40,9 +40,12 @@ func startMinIO(ctx context.Context, s *bench.Servers, o *bench.Options) error {
 	if err != nil {
 		return err
 	}
-	for i := 0; o.Nodes > 1 && i < len(addrs); i++ {
-		addrs[i] = strings.Replace(addrs[i], "127.0.0.1", isolatedHost, 1)
+	if o.Nodes > 1 {
+		for i := range addrs {
+			addrs[i] = strings.Replace(addrs[i], "127.0.0.1", isolatedHost, 1)
+		}
 	}
+
 	o.S3 = newS3(addrs...)
 	env := []string{
 		"MINIO_ROOT_USER=" + o.S3.AccessKey, "MINIO_ROOT_PASSWORD=" + o.S3.Secret,
@@ -56,6 +59,7 @@ func startMinIO(ctx context.Context, s *bench.Servers, o *bench.Options) error {
 			drives = append(drives, url+nodeDir(s, i))
 		}
 	}
+
 	for i, addr := range addrs {
 		args := append([]string{o.Program, "server", "--address", addr}, drives...)
 		if err := s.Start(ctx, "minio "+strconv.Itoa(i+1), env, args...); err != nil {
@@ -79,26 +83,33 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 		return err
 	}
 	server := func(i int) weedServer { return addrs[2*i : 2*i+2] }
-	master, filer, gateway := server(o.Nodes), server(o.Nodes+1), server(o.Nodes+2)
+	master := server(o.Nodes)
+	filer := server(o.Nodes + 1)
+	gateway := server(o.Nodes + 2)
 	o.S3 = newS3(gateway[0])
+
 	// start starts the server NAME or NAME-NUMBER. In flags, DIR stands for its directory.
 	start := func(name string, at weedServer, flags ...string) error {
 		dir := filepath.Join(s.Dir, name)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
 		}
+
 		role, _, _ := strings.Cut(name, "-")
 		args := []string{o.Program, role, "-ip.bind=127.0.0.1", "-port=" + port(at[0]), "-port.grpc=" + port(at[1])}
 		for _, f := range flags {
 			args = append(args, strings.Replace(f, "=DIR", "="+dir, 1))
 		}
-		return s.Start(ctx, name, []string{"AWS_ACCESS_KEY_ID=" + o.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + o.S3.Secret}, args...)
+		env := []string{"AWS_ACCESS_KEY_ID=" + o.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + o.S3.Secret}
+		return s.Start(ctx, name, env, args...)
 	}
+
 	const ip = "-ip=127.0.0.1"
 	// A single master elects itself after its election timeout.
 	if err := start("master", master, ip, "-mdir=DIR", "-telemetry=false", "-volumeSizeLimitMB=1024", "-electionTimeout=1s"); err != nil {
 		return err
 	}
+
 	for i := range o.Nodes {
 		if err := start("volume-"+strconv.Itoa(i+1), server(i), ip, "-dir=DIR", "-mserver="+master.String(), "-max=100", "-minFreeSpace=0"); err != nil {
 			return err
@@ -107,6 +118,7 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 	if err := s.WaitFor(ctx, "the volume servers", bench.Responds("http://"+master[0]+"/dir/assign?replication=002")); err != nil {
 		return err
 	}
+
 	err = start("filer", filer, ip, "-defaultStoreDir=DIR", "-localSocket=DIR/socket", "-master="+master.String(), "-defaultReplicaPlacement=002")
 	if err != nil {
 		return err
@@ -114,14 +126,18 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 	err = s.WaitFor(ctx, "the filer", func(ctx context.Context) error {
 		out, err := command(ctx, bench.Environment(s.Dir), "fs.configure -locationPrefix=/buckets/ -replication=002 -fsync -apply\n",
 			o.Program, "shell", "-master="+master.String(), "-filer="+filer.String())
-		if err == nil && !strings.Contains(out, `"fsync"`) {
-			err = fmt.Errorf("fs.configure did not turn on fsync: %s", out)
+		if err != nil {
+			return err
 		}
-		return err
+		if !strings.Contains(out, `"fsync"`) {
+			return fmt.Errorf("fs.configure did not turn on fsync: %s", out)
+		}
+		return nil
 	})
 	if err != nil {
 		return err
 	}
+
 	return start("s3", gateway, "-localSocket=DIR/socket", "-filer="+filer.String(), "-port.iceberg=0")
 }
 
@@ -145,6 +161,7 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 		return err
 	}
 	o.S3 = newS3(addrs[:o.Nodes]...)
+
 	secret := randomHex(32)
 	envs := make([][]string, o.Nodes)
 	for i := range envs {
@@ -154,19 +171,23 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 		if err := os.WriteFile(dir+".toml", []byte(config), 0o600); err != nil {
 			return err
 		}
+
 		envs[i] = []string{"GARAGE_CONFIG_FILE=" + dir + ".toml", "RUST_LOG=warn"}
 		if err := s.Start(ctx, name, envs[i], o.Program, "server"); err != nil {
 			return err
 		}
 	}
+
 	// call repeats a command on a node until it succeeds, because the nodes start and connect in the background.
 	call := func(node int, args ...string) (out string, err error) {
 		err = s.WaitFor(ctx, "garage "+args[0], func(ctx context.Context) (err error) {
-			out, err = command(ctx, append(bench.Environment(s.Dir), envs[node]...), "", append([]string{o.Program}, args...)...)
+			env := append(bench.Environment(s.Dir), envs[node]...)
+			out, err = command(ctx, env, "", append([]string{o.Program}, args...)...)
 			return err
 		})
 		return out, err
 	}
+
 	var steps [][]string
 	for i := range envs {
 		address, err := call(i, "node", "id", "--quiet")
@@ -179,8 +200,12 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 		id, _, _ := strings.Cut(address, "@")
 		steps = append(steps, []string{"layout", "assign", "--zone", "z" + strconv.Itoa(i), "--capacity", "100G", id})
 	}
-	steps = append(steps, []string{"layout", "apply", "--version", "1"},
-		[]string{"key", "import", "--yes", o.S3.AccessKey, o.S3.Secret}, []string{"key", "allow", "--create-bucket", o.S3.AccessKey})
+	steps = append(steps,
+		[]string{"layout", "apply", "--version", "1"},
+		[]string{"key", "import", "--yes", o.S3.AccessKey, o.S3.Secret},
+		[]string{"key", "allow", "--create-bucket", o.S3.AccessKey},
+	)
+
 	for _, step := range steps {
 		if _, err := call(0, step...); err != nil {
 			return err

@@ -25,6 +25,7 @@ func startProfiles(ctx context.Context, adminURLs []string, stem string) (stop f
 	if err := os.MkdirAll(filepath.Dir(stem), 0o700); err != nil {
 		return nil, err
 	}
+
 	var conns []*net.TCPConn
 	stop = func() error {
 		var errs []error
@@ -36,6 +37,7 @@ func startProfiles(ctx context.Context, adminURLs []string, stem string) (stop f
 		}
 		return errors.Join(errs...)
 	}
+
 	for _, u := range adminURLs {
 		host := strings.TrimPrefix(u, "http://")
 		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", host)
@@ -59,6 +61,7 @@ func saveProfile(from io.Reader, file string) error {
 	if err = errors.Join(err, resp.Body.Close()); err != nil {
 		return fmt.Errorf("read a profile: %w", err)
 	}
+
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("read a profile: %s: %s", resp.Status, body)
 	}

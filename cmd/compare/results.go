@@ -87,6 +87,7 @@ func readResults(file string) (*results, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var r results
 	if err := json.Unmarshal(text, &r); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)

@@ -88,7 +88,9 @@ func selectSystems(o *options, notes io.Writer) ([]system, error) {
 		if !named && (o.systems != nil || s.program == "") {
 			continue
 		}
-		switch _, err := exec.LookPath(s.program); {
+
+		_, err := exec.LookPath(s.program)
+		switch {
 		case s.program == "":
 			return nil, fmt.Errorf("-systems: %s requires -baseline", s.name)
 		case err != nil && (named || s.isRingbin()):
@@ -133,7 +135,12 @@ func copyProgram(name, to string) error {
 
 func hasOnlyLoopback() bool {
 	all, err := net.Interfaces()
-	return err == nil && !slices.ContainsFunc(all, func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp })
+	if err != nil {
+		return false
+	}
+
+	isOtherAndUp := func(i net.Interface) bool { return i.Flags&(net.FlagUp|net.FlagLoopback) == net.FlagUp }
+	return !slices.ContainsFunc(all, isOtherAndUp)
 }
 
 // versionPattern matches 1.2.0, MinIO's RELEASE.DATE, and Garage's git:COMMIT.
@@ -153,7 +160,10 @@ func version(ctx context.Context, program, arg string) (string, error) {
 func command(ctx context.Context, env []string, input string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env, cmd.Stdin, cmd.Stderr = env, strings.NewReader(input), &stderr
+	cmd.Env = env
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stderr = &stderr
+
 	out, err := cmd.Output()
 	if err != nil {
 		if text := strings.TrimSpace(stderr.String()); text != "" {

@@ -25,7 +25,8 @@ func (t *table) add(title string, cells []string) {
 
 // newTable returns a table with a column for each system.
 func (r *results) newTable(heading string) table {
-	return table{append([]string{heading}, r.cells(func(s systemResults) string { return systemNamed(s.Name).title() })...)}
+	titles := r.cells(func(s systemResults) string { return systemNamed(s.Name).title() })
+	return table{append([]string{heading}, titles...)}
 }
 
 func (r *results) cells(of func(systemResults) string) []string {
@@ -66,7 +67,8 @@ func (r *results) requestTables() []table {
 			if p50 == "" {
 				return ""
 			}
-			return p50 + "/" + formatMedian(s.values(job, func(m measurement) float64 { return m.Requests.P99Millis }))
+			p99 := formatMedian(s.values(job, func(m measurement) float64 { return m.Requests.P99Millis }))
+			return p50 + "/" + p99
 		}),
 		r.jobTable("Server CPU per request in ms", groupRequests, func(s systemResults, job string) string {
 			return formatMedian(s.values(job, func(m measurement) float64 { return 1000 * cpuOf(m) }))
@@ -79,6 +81,7 @@ func (r *results) resourceTable() table {
 	add := func(title, job string, of func(measurement) float64) {
 		t.add(title, r.cells(func(s systemResults) string { return formatMedian(s.values(job, of)) }))
 	}
+
 	add("Idle memory (MiB)", jobIdle, func(m measurement) float64 { return m.MemoryBytes / mib })
 	t.add("Peak memory (MiB)", r.cells(func(s systemResults) string {
 		peaks := make([]float64, len(s.Runs))
@@ -90,6 +93,7 @@ func (r *results) resourceTable() table {
 		return formatMedian(peaks)
 	}))
 	add("Idle CPU (ms per second)", jobIdle, func(m measurement) float64 { return 1000 * m.CPUSeconds / m.Seconds })
+
 	occupied := func(m measurement) float64 { return m.DiskBytes / m.UploadedBytes }
 	add("Bytes on disk per byte stored, small files", jobUploadSmall, occupied)
 	add("Bytes on disk per byte stored, large file", jobUploadLarge, occupied)
@@ -105,12 +109,22 @@ func (r *results) ratioTable(heading string, cost func(measurement) float64) tab
 		}
 		return systemResults{}
 	}
-	pairs := slices.DeleteFunc([][2]string{{ringbin1, minIO}, {ringbin3, minIO3}, {ringbin3, seaweedFS}, {ringbin1, baseline1}, {ringbin3, baseline3}},
-		func(p [2]string) bool { return named(p[0]).Runs == nil || named(p[1]).Runs == nil })
+
+	pairs := [][2]string{
+		{ringbin1, minIO},
+		{ringbin3, minIO3},
+		{ringbin3, seaweedFS},
+		{ringbin1, baseline1},
+		{ringbin3, baseline3},
+	}
+	lacksRuns := func(p [2]string) bool { return named(p[0]).Runs == nil || named(p[1]).Runs == nil }
+	pairs = slices.DeleteFunc(pairs, lacksRuns)
+
 	t := table{{heading}}
 	for _, p := range pairs {
 		t[0] = append(t[0], p[0]+" / "+p[1])
 	}
+
 	for _, j := range allJobs(r.Sizes) {
 		if j.name == jobIdle {
 			continue
@@ -127,17 +141,22 @@ func (r *results) ratioTable(heading string, cost func(measurement) float64) tab
 // printResults prints all tables that have rows.
 func printResults(w io.Writer, r *results) {
 	_, _ = fmt.Fprint(w, "\n", r.describe())
+
 	plain := r.onRealDisks()
-	for _, t := range slices.Concat(
+	tables := slices.Concat(
 		[]table{plain.secondsTable(), plain.jobTable("Server CPU seconds", groupRclone, withSpread(cpuOf))},
 		plain.requestTables(),
 		[]table{plain.resourceTable()},
-		r.simulatedTables(groupSlowDisk), r.simulatedTables(groupSlowMember),
+		r.simulatedTables(groupSlowDisk),
+		r.simulatedTables(groupSlowMember),
 		[]table{r.ratioTable("Ratio of times (range)", timeOf), r.ratioTable("Ratio of server CPU (range)", cpuOf)},
-	) {
+	)
+
+	for _, t := range tables {
 		if len(t) == 1 {
 			continue
 		}
+
 		tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 		for _, row := range t {
 			_, _ = fmt.Fprint(tw, "\n", strings.Join(row, "\t"))
@@ -153,14 +172,17 @@ func (r *results) describe() string {
 	runs := math.MaxInt
 	for _, s := range r.Systems {
 		runs = min(runs, len(s.Runs))
-		if v := systemNamed(s.Name).product + " " + s.Version; !slices.Contains(versions, v) {
+		v := systemNamed(s.Name).product + " " + s.Version
+		if !slices.Contains(versions, v) {
 			versions = append(versions, v)
 		}
 	}
 	if r.Rclone != "" {
 		versions = append(versions, "rclone "+r.Rclone)
 	}
-	return fmt.Sprintf("- Machine: %s\n- Versions: %s.\n- Runs: %d, with %s for each kind of request.\n", r.Machine.describe(), strings.Join(versions, ", "), runs, r.Sizes.Duration)
+
+	return fmt.Sprintf("- Machine: %s\n- Versions: %s.\n- Runs: %d, with %s for each kind of request.\n",
+		r.Machine.describe(), strings.Join(versions, ", "), runs, r.Sizes.Duration)
 }
 
 func (m machine) describe() string {
@@ -186,7 +208,9 @@ func formatSpread(values []float64) string {
 	if text == "" || len(values) == 1 {
 		return text
 	}
-	return fmt.Sprintf("%s ±%.0f%%", text, 100*(slices.Max(values)-slices.Min(values))/2/math.Abs(median(values)))
+
+	percent := 100 * (slices.Max(values) - slices.Min(values)) / 2 / math.Abs(median(values))
+	return fmt.Sprintf("%s ±%.0f%%", text, percent)
 }
 
 // formatRatios formats the median and the range of a[i]/b[i].
