@@ -32,7 +32,9 @@ type undoOptions struct {
 // UndoCommand returns the command "undo".
 func UndoCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "undo [WHAT...]", Short: "List recent deletions and overwrites, or undo them", Args: checkUndoOperands,
+		Use:   "undo [WHAT...]",
+		Short: "List recent deletions and overwrites, or undo them",
+		Args:  checkUndoOperands,
 		Long: `List what was recently deleted or overwritten. With --last or --since, restore it in place:
 the command shows its plan, and asks before it changes anything.
 
@@ -49,6 +51,7 @@ by default. For older changes to a bucket, the operator adds --from-backup, whic
 the objects that it had at --since. Existing objects count as newer work, except those
 that were overwritten up to --until.`,
 	}
+
 	o := &undoOptions{ClientOptions: cli.AddClientFlags(cmd), yes: cli.AddYesFlag(cmd)}
 	o.past = cli.AddFromBackupFlags(o.ClientOptions)
 	cli.MakeBackupOptional(cmd.Flags())
@@ -66,6 +69,7 @@ that were overwritten up to --until.`,
 	for _, name := range []string{"last", "since", "until", "replace-newer", "as", "forget", "dry-run"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return o.run(args) }
 	return cmd
 }
@@ -160,7 +164,12 @@ func (o *undoOptions) selectsChanges() bool { return o.last || o.Cmd.Flags().Cha
 
 // undoConflicts are the flags that exclude each other.
 var undoConflicts = [][2]string{
-	{"last", "since"}, {"forget", "replace-newer"}, {"forget", "as"}, {"last", "from-backup"}, {"as", "from-backup"}, {"forget", "from-backup"},
+	{"last", "since"},
+	{"forget", "replace-newer"},
+	{"forget", "as"},
+	{"last", "from-backup"},
+	{"as", "from-backup"},
+	{"forget", "from-backup"},
 }
 
 // checkFlags returns a selection that has only the period.

@@ -37,7 +37,12 @@ func (o *undoOptions) undoFromBackup(args []string, period undo.Selection) error
 		return err
 	}
 
-	in := transfer.UndoOptions{Options: transfer.Options{Client: c}, Bucket: bucket, Path: path, ReplaceNewer: o.replaceNewer}
+	in := transfer.UndoOptions{
+		Options:      transfer.Options{Client: c},
+		Bucket:       bucket,
+		Path:         path,
+		ReplaceNewer: o.replaceNewer,
+	}
 	return o.withMoments(bucket, period, func(ctx context.Context, before cli.PastNode, after *transfer.Source) (err error) {
 		in.Before, in.After = before.Source(), after
 		if in.Past, err = before.Bucket(ctx, bucket); err != nil {
@@ -55,14 +60,16 @@ func (o *undoOptions) withMoments(bucket string, period undo.Selection, use func
 	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
 	o.past.ExcludesNextWrite = true
 	first, second := *o.past, *o.past
-	first.At, first.Bucket = formatExactTime(period.Since.Add(-time.Millisecond)), bucket
+	first.At = formatExactTime(period.Since.Add(-time.Millisecond))
+	first.Bucket = bucket
 
 	err := first.WithNode(key, func(ctx context.Context, before cli.PastNode) error {
 		if period.Until.IsZero() {
 			return use(ctx, before, nil)
 		}
 
-		second.At, second.Account = formatExactTime(period.Until), before.Account
+		second.At = formatExactTime(period.Until)
+		second.Account = before.Account
 		err := second.WithNode(key, func(ctx context.Context, after cli.PastNode) error {
 			if after.Name == before.Name {
 				return exitcode.Attach(exitcode.NotFound, errors.New("the backup has no change between --since and --until: give a later --until, or leave it out"))
@@ -83,6 +90,7 @@ func explainOutOfReach(flag string, err error) error {
 	if times == nil {
 		return err
 	}
+
 	const form = `%s: the backup has no state at that time; the nearest is %s. A continuous backup needs up to a minute, and "ringbin backup list" shows its ranges`
 	return exitcode.Usagef(form, flag, strings.Join(times, " or "))
 }
@@ -91,7 +99,8 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	q := undo.Selection{Place: undo.Objects, Bucket: in.Bucket, Prefix: in.Path}
 	outcomeOf := func(step undo.Step, dryRun bool) undoOutcome {
 		u := newUndoOutcome(dryRun)
-		u.Places, u.fromBackup = []string{describeSelection(q)}, true
+		u.Places = []string{describeSelection(q)}
+		u.fromBackup = true
 		u.add(q, step)
 		return u
 	}
@@ -131,6 +140,7 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	if in.After == nil && o.dryRun && step.StayPrivate > 0 {
 		cli.PrintNotice(o.Cmd, "to let the backup show which objects were still public, add --until with a time after their deletion")
 	}
+
 	result := outcomeOf(step, o.dryRun)
 	return errors.Join(err, cli.PrintResult(o.Cmd, result, result.print), result.skippedError())
 }

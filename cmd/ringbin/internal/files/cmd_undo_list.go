@@ -21,13 +21,19 @@ import (
 func fetchChanges(ctx context.Context, c *client.Client, q undo.Selection) (list undo.Changes, err error) {
 	query := url.Values{}
 	values := map[string]string{
-		"place": string(q.Place), "bucket": q.Bucket, "prefix": q.Prefix, "name": q.Name, "since": formatExactTime(q.Since), "until": formatExactTime(q.Until),
+		"place":  string(q.Place),
+		"bucket": q.Bucket,
+		"prefix": q.Prefix,
+		"name":   q.Name,
+		"since":  formatExactTime(q.Since),
+		"until":  formatExactTime(q.Until),
 	}
 	for name, value := range values {
 		if value != "" {
 			query.Set(name, value)
 		}
 	}
+
 	err = c.Call(ctx, http.MethodGet, "/api/undo?"+query.Encode(), nil, &list)
 	return list, err
 }
@@ -97,7 +103,8 @@ func (f *foundChanges) addList(list undo.Changes) {
 func (f *foundChanges) addPlaces(q undo.Selection, list undo.Changes) {
 	for _, change := range list.Changes {
 		place := change.Selection
-		place.Since, place.Until, place.By = q.Since, q.Until, ""
+		place.Since, place.Until = q.Since, q.Until
+		place.By = ""
 		if !slices.Contains(f.places, place) {
 			f.places = append(f.places, place)
 		}
@@ -123,9 +130,13 @@ func (f *foundChanges) addOlderPlaces(ctx context.Context, c *client.Client, q u
 // keepLatest keeps the change that --last selects, if any. It is never an undo, so that repeating the command resumes it.
 func (f *foundChanges) keepLatest() {
 	all := f.Changes.Changes
-	f.Changes.Changes, f.places, f.More = nil, nil, false
+	f.Changes.Changes = nil
+	f.places = nil
+	f.More = false
+
 	if at := slices.IndexFunc(all, func(c undo.Change) bool { return !c.IsUndo() }); at >= 0 {
-		f.Changes.Changes, f.places = all[at:at+1], []undo.Selection{all[at].Selection}
+		f.Changes.Changes = all[at : at+1]
+		f.places = []undo.Selection{all[at].Selection}
 	}
 }
 
@@ -151,11 +162,15 @@ func (o *undoOptions) explainAbsence(c *client.Client, what undoOperand, f found
 	if shown, _ := cutDecryptionKey(what.text); shown != "" {
 		text = fmt.Sprintf(" for %q. ", shown)
 	}
+
 	if f.Off != "" {
 		return text + undo.ExplainOff(f.Off, f.offBucket)
 	}
-	if what.text != "" && o.printNearest(c, what.text) {
-		return text + `Repeat the command with a name from the list above; "ringbin undo" without WHAT lists all changes`
+	if what.text != "" {
+		hasChanges := o.printNearest(c, what.text)
+		if hasChanges {
+			return text + `Repeat the command with a name from the list above; "ringbin undo" without WHAT lists all changes`
+		}
 	}
 
 	return text + "Undo remembers changes for " + describeKept(f.KeptSeconds) + ". For a bucket, the operator can undo older ones with --from-backup"

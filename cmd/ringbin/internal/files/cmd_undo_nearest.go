@@ -57,17 +57,25 @@ func (o *undoOptions) printNearest(c *client.Client, what string) (hasChanges bo
 }
 
 func printNearMatches(w io.Writer, all []nearMatch) {
-	cli.PrintTable(w, "TIME\tCHANGE\tWHAT\tBY", all, func(m nearMatch) []any { return []any{cli.FormatMoment(m.Time), m.Summary(), m.where, m.Who} })
+	cli.PrintTable(w, "TIME\tCHANGE\tWHAT\tBY", all, func(m nearMatch) []any {
+		return []any{cli.FormatMoment(m.Time), m.Summary(), m.where, m.Who}
+	})
 }
 
 // soughtName returns the folded path in an operand, without the key of a paste and what only says where the server is.
 func soughtName(what string) string {
 	what, _ = cutDecryptionKey(what)
-	if link, err := url.Parse(what); err == nil && strings.HasPrefix(link.Scheme, "http") && link.Host != "" {
+
+	link, err := url.Parse(what)
+	isLink := err == nil && strings.HasPrefix(link.Scheme, "http") && link.Host != ""
+	_, address, hasRemote := strings.Cut(what, ":")
+	switch {
+	case isLink:
 		what = link.Path
-	} else if _, address, hasRemote := strings.Cut(what, ":"); hasRemote && cli.IsS3Address(what) {
+	case hasRemote && cli.IsS3Address(what):
 		what = address
 	}
+
 	return namesearch.Fold(strings.Trim(uploadName(what), "/"))
 }
 
@@ -82,6 +90,7 @@ func findNearest(ctx context.Context, c *client.Client, changes []undo.Change, s
 		case undo.Buckets:
 			m.where = "s3://" + name
 		}
+
 		m.score = max(closeness(sought, namesearch.Fold(name)), closeness(sought, namesearch.Fold(title)))
 		if m.score > 0 {
 			nearest = append(nearest, m)
@@ -99,15 +108,17 @@ func findNearest(ctx context.Context, c *client.Client, changes []undo.Change, s
 			continue
 		}
 
-		for next := (&undo.Request{Selection: change.Selection, DryRun: true}); next != nil && pages < nearestPages; pages++ {
+		next := &undo.Request{Selection: change.Selection, DryRun: true}
+		for next != nil && pages < nearestPages {
 			var step undo.Step
-			if c.Call(ctx, http.MethodPost, "/api/undo", next, &step) != nil {
+			if err := c.Call(ctx, http.MethodPost, "/api/undo", next, &step); err != nil {
 				break
 			}
 			for _, item := range step.Items {
 				add(change, next.ItemPlace(), item.Name, item.Title)
 			}
 			next = step.Next
+			pages++
 		}
 	}
 
@@ -131,6 +142,7 @@ func closeness(sought, name string) int {
 			return samePath
 		}
 	}
+
 	switch base := path.Base(sought); {
 	case isGlobOf(base, path.Base(name)):
 		return sameBase

@@ -69,7 +69,9 @@ func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.
 	}
 
 	if m := bucketPage.FindStringSubmatch(route); m != nil {
-		return bucketSelections(m[1]+"/"+cmp.Or(u.Query().Get("key"), u.Query().Get("file"), u.Query().Get("folder")), period), nil
+		query := u.Query()
+		name := cmp.Or(query.Get("key"), query.Get("file"), query.Get("folder"))
+		return bucketSelections(m[1]+"/"+name, period), nil
 	}
 
 	all := itemsAt(web.TrimPunctuation(route), u.Query(), isOnNode, period)
@@ -92,7 +94,8 @@ func routeOnNode(link *url.URL, nodes []string) (route string, isOnNode bool) {
 	for _, node := range nodes {
 		rest, isBelow := strings.CutPrefix(whole, strings.TrimRight(node, "/")+"/")
 		if isBelow && len(rest) < len(route) {
-			route, isOnNode = "/"+rest, true
+			route = "/" + rest
+			isOnNode = true
 		}
 	}
 	return route, isOnNode
@@ -165,7 +168,9 @@ func bucketSelections(address string, q undo.Selection) []undo.Selection {
 	if name == "" {
 		deleted = itemSelections(bucket, q, undo.Buckets)
 	}
-	q.Place, q.Bucket = undo.Objects, bucket
+
+	q.Place = undo.Objects
+	q.Bucket = bucket
 	return append(deleted, fileOrFolder(q, name)...)
 }
 
@@ -176,13 +181,16 @@ func fileOrFolder(q undo.Selection, name string) []undo.Selection {
 		folder.Prefix = name
 		return []undo.Selection{folder}
 	}
-	file.Name, folder.Prefix = name, name+"/"
+
+	file.Name = name
+	folder.Prefix = name + "/"
 	return []undo.Selection{file, folder}
 }
 
 // isFolderOfFile reports whether q selects the folder that has the name of a file. The user then means the file, if it has changes.
 func isFolderOfFile(q, file undo.Selection) bool {
-	return q.Place == file.Place && q.Bucket == file.Bucket && file.Name != "" && q.Prefix == file.Name+"/"
+	samePlace := q.Place == file.Place && q.Bucket == file.Bucket
+	return samePlace && file.Name != "" && q.Prefix == file.Name+"/"
 }
 
 // itemSelections returns none for an empty id, which would select all items.
@@ -191,7 +199,8 @@ func itemSelections(id string, q undo.Selection, places ...undo.Place) (all []un
 		return nil
 	}
 	for _, place := range places {
-		q.Place, q.Name = place, id
+		q.Place = place
+		q.Name = id
 		all = append(all, q)
 	}
 	return all

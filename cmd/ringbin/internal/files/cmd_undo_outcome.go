@@ -46,6 +46,7 @@ func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 	for _, name := range step.ReplacedNames {
 		u.ReplacedNames.Add(describePlace(q, name))
 	}
+
 	for _, item := range step.Items {
 		if item.Records > 1 && !item.IsUnchanged() {
 			u.changedRepeatedly++
@@ -55,6 +56,7 @@ func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 			u.Items = append(u.Items, item)
 		}
 	}
+
 	for _, s := range step.Skipped {
 		s.Name = describePlace(q, s.Name)
 		u.Skipped = append(u.Skipped, s)
@@ -137,6 +139,7 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 		size = " (" + cli.FormatBytes(u.Bytes) + ")"
 	}
 	fields = append(fields, [2]string{restored, humanize.Comma(u.Restored) + size})
+
 	if unknown := u.DeniesUnknown(); unknown > 0 {
 		add("deleted buckets", u.Buckets, "; a bucket returns private, and without members or rules")
 		add("Deny statements unknown", unknown, `; a bucket that was deleted below cluster level 8 returns without its policy. `+
@@ -147,6 +150,7 @@ func (u *undoOutcome) fields() (fields [][2]string) {
 	for _, restriction := range u.Restrictions {
 		fields = append(fields, [2]string{"bucket keeps", cli.SanitizeForTerminal(restriction)})
 	}
+
 	if u.fromBackup {
 		add(replaced, u.Replaced, "")
 	} else {
@@ -178,6 +182,7 @@ func (u *undoOutcome) skippedError() error {
 	if failed == 0 || u.DryRun {
 		return nil
 	}
+
 	text := english.Plural(failed, "name was", "names were") + " not restored"
 	if slices.ContainsFunc(u.Skipped, undo.Skipped.IsNewer) {
 		text += ". To replace what was written after the change, add --replace-newer"

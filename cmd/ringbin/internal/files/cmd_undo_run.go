@@ -22,6 +22,7 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 	if err != nil {
 		return err
 	}
+
 	hasWork := plan.Restored+plan.Buckets > 0
 	if o.dryRun || !hasWork {
 		plan.DryRun = o.dryRun
@@ -103,7 +104,8 @@ func (o *undoOptions) carryOut(c *client.Client, plan undoPlan, restoring *cli.P
 	result := newUndoOutcome(false)
 	result.Places = plan.Places
 	if plan.isExact {
-		result.Unchanged, result.Skipped = plan.Unchanged, plan.Skipped
+		result.Unchanged = plan.Unchanged
+		result.Skipped = plan.Skipped
 	}
 
 	for _, r := range plan.work {
@@ -136,6 +138,7 @@ func (o *undoOptions) forgetChanges(c *client.Client, found foundChanges, reques
 	if o.dryRun {
 		return cli.PrintResult(o.Cmd, found.Changes, func(w io.Writer) { printChangeTable(w, found.Changes.Changes) })
 	}
+
 	if !*o.yes {
 		printChangeTable(o.Cmd.ErrOrStderr(), found.Changes.Changes)
 	}
@@ -158,5 +161,6 @@ func (o *undoOptions) forgetChanges(c *client.Client, found foundChanges, reques
 		}
 		total.Forgotten += done.Forgotten
 	}
+
 	return cli.PrintResult(o.Cmd, total, func(w io.Writer) { _, _ = fmt.Fprintln(w, "forgotten:", humanize.Comma(total.Forgotten)) })
 }
