@@ -14,7 +14,9 @@ import (
 // CIDCommand returns the command "cid".
 func CIDCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "cid FILE...", Short: "Compute the CID of files or standard input", Args: cobra.MinimumNArgs(1),
+		Use:   "cid FILE...",
+		Short: "Compute the CID of files or standard input",
+		Args:  cobra.MinimumNArgs(1),
 		Long: `Compute the content identifier (CID) of each FILE and print it. Use - to read
 from standard input. The CID is computed locally, and nothing is uploaded.`,
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -23,6 +25,7 @@ from standard input. The CID is computed locally, and nothing is uploaded.`,
 				if err != nil {
 					return err
 				}
+
 				v := map[string]string{"file": f, "cid": cid.String()}
 				if err := cli.PrintResult(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintln(w, cid) }); err != nil {
 					return err

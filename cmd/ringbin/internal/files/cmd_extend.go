@@ -37,7 +37,9 @@ type extendOptions struct {
 // ExtendCommand returns the command "extend".
 func ExtendCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "extend WHAT...", Short: "Keep files and folders longer, or renew them automatically", Args: cobra.MinimumNArgs(1),
+		Use:   "extend WHAT...",
+		Short: "Keep files and folders longer, or renew them automatically",
+		Args:  cobra.MinimumNArgs(1),
 		Long: `Add days to the expiry of your uploads. The command shows the price and your balance, and
 asks before it charges. It charges nothing if an operand is wrong or the balance does not
 cover the total, and never charges more than it has shown.
@@ -52,7 +54,12 @@ that selects the remaining files. Use only the value that was printed last, and 
 With --renew on, the command extends nothing itself. Instead, the cluster extends each
 upload by --days from your balance, one day before every expiry and at that day's price.`,
 	}
-	o := &extendOptions{ClientOptions: cli.AddClientFlags(cmd), yes: cli.AddYesFlag(cmd), parallel: addParallelFlag(cmd)}
+
+	o := &extendOptions{
+		ClientOptions: cli.AddClientFlags(cmd),
+		yes:           cli.AddYesFlag(cmd),
+		parallel:      addParallelFlag(cmd),
+	}
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, true, completeContentNames)
 
 	f := cmd.Flags()
@@ -64,6 +71,7 @@ upload by --days from your balance, one day before every expiry and at that day'
 	for _, name := range []string{"days", "renew", "expires-before", "dry-run", "recursive"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error { return o.run(args) }
 	return cmd
 }
@@ -77,6 +85,7 @@ func (o *extendOptions) checkFlags() (before time.Time, err error) {
 	case o.renew == renewOff && given("days"):
 		return before, exitcode.Usagef("days: cannot be combined with --renew off, which extends nothing")
 	}
+
 	if given("expires-before") {
 		before, err = fields.ParseTime(o.before)
 		if err != nil || before.IsZero() {
@@ -114,7 +123,13 @@ func (o *extendOptions) run(args []string) error {
 		return err
 	}
 
-	job := &extensionRun{cmd: o.Cmd, client: c, plan: plan, parallel: *o.parallel, progress: o.Progress()}
+	job := &extensionRun{
+		cmd:      o.Cmd,
+		client:   c,
+		plan:     plan,
+		parallel: *o.parallel,
+		progress: o.Progress(),
+	}
 	err = job.run()
 	return errors.Join(err, cli.PrintResult(o.Cmd, plan, plan.printOutcome))
 }
@@ -124,6 +139,7 @@ func (o *extendOptions) confirmPlan(plan *extensionPlan) error {
 	if plan.Renew == renewOff {
 		return nil
 	}
+
 	silent := cli.IsFlagTrue(o.Cmd, "quiet") || cli.WantsJSON(o.Cmd)
 	mayResume := o.before != "" && plan.Renew == "" // the command cannot tell whether this is the second time
 	if !silent || !*o.yes || mayResume {
@@ -163,11 +179,17 @@ func (p *extensionPlan) printPrice(w io.Writer) {
 	if n := p.count(func(u *plannedUpload) bool { return u.Expired }); n > 0 {
 		uploads += fmt.Sprintf(" (%d expired)", n)
 	}
+
 	period := fmt.Sprintf(" for %d more days", p.Days)
 	if p.Renew == renewOn {
 		period = fmt.Sprintf(" every %d days, at today's price", p.Days)
 	}
-	cli.PrintFields(w, [][2]string{{"uploads", uploads}, {"price", cli.FormatDollars(p.PriceCents) + period}, {"balance", cli.FormatDollars(p.BalanceCents)}})
+
+	cli.PrintFields(w, [][2]string{
+		{"uploads", uploads},
+		{"price", cli.FormatDollars(p.PriceCents) + period},
+		{"balance", cli.FormatDollars(p.BalanceCents)},
+	})
 }
 
 func (p *extensionPlan) printOutcome(w io.Writer) {
@@ -176,6 +198,7 @@ func (p *extensionPlan) printOutcome(w io.Writer) {
 	if done < len(p.Uploads) {
 		uploads = fmt.Sprintf("%d of %s", done, uploads)
 	}
+
 	if p.Renew != "" {
 		_, _ = fmt.Fprintf(w, "turned renewal %s for %s\n", p.Renew, uploads)
 		return

@@ -70,6 +70,7 @@ func (o *extendOptions) selectUploads(c *client.Client, args []string, before ti
 		if err != nil {
 			return nil, err
 		}
+
 		for _, m := range files {
 			cid, err := storage.ParseCID(m.CID)
 			if err != nil {
@@ -79,9 +80,15 @@ func (o *extendOptions) selectUploads(c *client.Client, args []string, before ti
 			if seen[cid] || !selected {
 				continue
 			}
+
 			seen[cid] = true
 			uploads = append(uploads, &plannedUpload{
-				CID: cid, Filename: m.Filename, Expires: m.Expires, Expired: m.isExpired(), Outcome: outcomePending, renews: m.RenewalDays > 0,
+				CID:      cid,
+				Filename: m.Filename,
+				Expires:  m.Expires,
+				Expired:  m.isExpired(),
+				Outcome:  outcomePending,
+				renews:   m.RenewalDays > 0,
 			})
 		}
 	}
@@ -90,9 +97,11 @@ func (o *extendOptions) selectUploads(c *client.Client, args []string, before ti
 
 // findOwnUploads returns the account's uploads that one operand names.
 func (o *extendOptions) findOwnUploads(c *client.Client, arg string) ([]metadata, error) {
-	if arg != "" && arg != "." && path.Clean(arg) == "." { // such as "./$DIR" with an empty variable
+	selectsAllByAccident := arg != "" && arg != "." && path.Clean(arg) == "." // such as "./$DIR" with an empty variable
+	if selectsAllByAccident {
 		return nil, exitcode.Usagef("%q would select all your files. If you intend that, give a single dot", arg)
 	}
+
 	t, err := resolveOperandAmong(o.ClientOptions, arg, extendableFiles)
 	switch {
 	case err != nil:
@@ -125,6 +134,7 @@ func explainLocalPath(arg string, err error) error {
 	if missing != nil {
 		return err
 	}
+
 	if info.Mode().IsRegular() {
 		return exitcode.Attach(code, fmt.Errorf("%q is a local path, and no upload has this name. "+
 			"If you have uploaded the file, run: ringbin extend $(ringbin cid %s)", arg, cli.QuotePathForShell(arg)))
@@ -142,6 +152,7 @@ func (p *extensionPlan) fetchPrices(ctx context.Context, c *client.Client) error
 		return err
 	}
 	p.BalanceCents = balance.Cents
+
 	if p.Renew == renewOff {
 		p.Days = 0
 		return nil

@@ -38,6 +38,7 @@ type extensionRun struct {
 
 func (r *extensionRun) run() error {
 	r.task = r.progress.NewTask(formatFileCount(len(r.plan.Uploads)), r.plan.bytes())
+
 	var err error
 	if r.plan.Renew == "" {
 		err = r.extendAll()
@@ -52,6 +53,7 @@ func (r *extensionRun) run() error {
 		}
 		cli.Warn(r.cmd, "%v", overtaken)
 	}
+
 	if err != nil || len(r.skipped) == 0 {
 		return err
 	}
@@ -60,11 +62,13 @@ func (r *extensionRun) run() error {
 }
 
 func (r *extensionRun) extendAll() error {
-	for _, round := range expiry.Rounds(r.plan.Uploads, r.plan.Days, func(u *plannedUpload) time.Time { return u.Expires }) {
+	rounds := expiry.Rounds(r.plan.Uploads, r.plan.Days, func(u *plannedUpload) time.Time { return u.Expires })
+	for _, round := range rounds {
 		resume := "repeat the command once with --expires-before " + round.Cutoff.Format(time.RFC3339)
 		if len(r.plan.Uploads) >= longRunUploads {
 			cli.PrintNotice(r.cmd, "if this run is killed from here on, %s", resume)
 		}
+
 		if err := r.forEach(round.Uploads, r.extend); err != nil {
 			r.plan.Resume = round.Cutoff
 			cli.Warn(r.cmd, "stopped early. To finish without paying twice, %s", resume)
@@ -79,7 +83,8 @@ func (r *extensionRun) extend(ctx context.Context, c *client.Client, u *plannedU
 	if err != nil {
 		return err
 	}
-	u.Expires, u.Expired = result.Expires, false
+	u.Expires = result.Expires
+	u.Expired = false
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -104,6 +109,7 @@ func (r *extensionRun) switchAll() error {
 // upload alone. It then waits for the requests under way, because their charges must be reported.
 func (r *extensionRun) forEach(uploads []*plannedUpload, change func(context.Context, *client.Client, *plannedUpload) error) error {
 	defer r.progress.Hide()
+
 	queue := make(chan *plannedUpload, len(uploads))
 	for _, u := range uploads {
 		queue <- u

@@ -29,7 +29,9 @@ import (
 func GetCommand() *cobra.Command {
 	var to string
 	cmd := &cobra.Command{
-		Use: "get WHAT", Short: "Download and verify a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
+		Use:   "get WHAT",
+		Short: "Download and verify a file, folder or paste",
+		Args:  withS3Advice(cobra.ExactArgs(1)),
 		Long: "Download a file, folder or paste.\n\n" + operandHelp + `
 
 A URL is fetched from the host that it names. Files and Paste69 pastes are verified
@@ -47,24 +49,30 @@ A folder is written to the directory given with -o, which is created if necessar
 Files that differ are replaced and identical ones are skipped, so repeating the command
 resumes an interrupted download.`,
 	}
+
 	o := cli.AddClientFlags(cmd)
 	o.AddPasteKeyFlags()
-	parallel, password := addParallelFlag(cmd), addPastePasswordFlags(cmd)
+	parallel := addParallelFlag(cmd)
+	password := addPastePasswordFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, false, completeContentNames)
 	cmd.Flags().StringVarP(&to, "file", "o", "", "write to this file, or into this folder; default or -: standard output")
 	cmd.Flags().BoolP("recursive", "r", false, "has no effect, because folders are always downloaded recursively")
 	cli.IgnoreEnvironment(cmd.Flags(), "recursive")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cli.RejectS3Destination(to); err != nil {
 			return err
 		}
+
 		t, err := resolveOperand(o, args[0])
-		if err == nil {
-			t.note, err = openNote(o, t, password)
-		}
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		if t.note, err = openNote(o, t, password); err != nil {
+			return err
+		}
+
+		switch {
 		case t.folder && to == "":
 			return exitcode.Usagef("%q is a folder with %s: pass -o FOLDER to choose where to write them", args[0], formatFileCount(len(t.files)))
 		case t.folder:
@@ -73,6 +81,7 @@ resumes an interrupted download.`,
 			err = downloadToOutput(cmd, t)
 			return t.explainExpiredCID(cmd.Context(), err)
 		}
+
 		p := o.Progress()
 		defer p.Hide()
 		err = downloadToPath(cmd.Context(), t, to, p.NewTask(t.baseName(), t.cid.Size()))
@@ -110,11 +119,13 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 	if d.note != nil {
 		return d.note.download(ctx, d.key, w)
 	}
+
 	resp, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: d.path})
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
+
 	if !d.named {
 		if d.cid, err = cidInETag(resp.Header); err != nil {
 			if client.IsFromS3(resp.Header) {
@@ -123,15 +134,20 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 			return exitcode.Attach(exitcode.NotFound, errors.New("the link leads to a page, and not to content or to a paste of Paste69"))
 		}
 	}
+
 	body := bufio.NewReader(io.LimitReader(resp.Body, d.cid.Size()+1))
 	// The link decides whether the content must decrypt, because the node is not trusted.
-	if head, _ := body.Peek(len(encrypted.Prefix)); d.key != "" || !d.named && encrypted.IsEncrypted(head) { // later reads report an error
+	head, _ := body.Peek(len(encrypted.Prefix)) // later reads report an error
+	mustDecrypt := d.key != "" || !d.named && encrypted.IsEncrypted(head)
+	if mustDecrypt {
 		return d.decrypt(body, w)
 	}
+
 	h := storage.NewHasher()
 	if _, err := io.Copy(io.MultiWriter(w, h), body); err != nil {
 		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
 	}
+
 	got, err := h.CID()
 	if err != nil {
 		return err
@@ -152,6 +168,7 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 	case d.cid.Size() > encryptMax:
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("the encrypted paste is larger than %s", humanize.IBytes(encryptMax)))
 	}
+
 	text, err := io.ReadAll(body)
 	if err != nil {
 		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
@@ -162,6 +179,7 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 	if !encrypted.IsEncrypted(text) {
 		return exitcode.Attach(exitcode.Corrupt, errors.New("the link has a decryption key, but the node sent content that is not encrypted: it may have been replaced"))
 	}
+
 	_, content, err := encrypted.Open(text, d.key)
 	if err != nil {
 		return exitcode.Attach(exitcode.Denied, err)
@@ -173,12 +191,15 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 // downloadToPath downloads to the path that the user gave: a file, a device or a folder.
 func downloadToPath(ctx context.Context, t operand, name string, counted *cli.ProgressTask) error {
 	old, err := os.Stat(name)
+	exists := err == nil
+	endsInSeparator := name != "" && os.IsPathSeparator(name[len(name)-1])
 	switch {
-	case err == nil && old.IsDir(), name != "" && os.IsPathSeparator(name[len(name)-1]):
+	case exists && old.IsDir(), endsInSeparator:
 		return downloadIntoFolder(ctx, t, name, counted)
-	case err == nil && !old.Mode().IsRegular():
+	case exists && !old.Mode().IsRegular():
 		return downloadToDevice(ctx, t.client, t.download, name)
 	}
+
 	if name, err = cli.FollowSymlinks(name); err != nil {
 		return err
 	}
@@ -194,10 +215,13 @@ func downloadIntoFolder(ctx context.Context, t operand, dir string, counted *cli
 		}
 		created = append(created, at)
 	}
+
 	root, err := openOrCreateFolder(dir)
 	if err == nil {
-		err = errors.Join(downloadAtomically(ctx, t.client, t.download, root, t.baseName(), counted), root.Close())
+		err = downloadAtomically(ctx, t.client, t.download, root, t.baseName(), counted)
+		err = errors.Join(err, root.Close())
 	}
+
 	if err != nil {
 		for _, at := range created {
 			_ = os.Remove(at) // it stays if another program has put something into it
@@ -213,7 +237,8 @@ func downloadToDevice(ctx context.Context, c *client.Client, d download, name st
 	if err != nil {
 		return err
 	}
-	return errors.Join(downloadVerified(ctx, c, d, f), f.Close())
+	err = downloadVerified(ctx, c, d, f)
+	return errors.Join(err, f.Close())
 }
 
 // fileTree is where files are saved. File names from a server are used only with an [os.Root], so
@@ -245,6 +270,7 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	if err != nil {
 		return err
 	}
+
 	onlyCopy := false // of a burn-after-read paste
 	defer func() {
 		switch {
@@ -254,7 +280,9 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 			err = errors.Join(err, tree.Remove(hidden))
 		}
 	}()
-	switch old, statErr := tree.Lstat(name); {
+
+	old, statErr := tree.Lstat(name)
+	switch {
 	case statErr == nil && old.Mode().IsRegular():
 		err = tmp.Chmod(old.Mode().Perm())
 	case statErr == nil && old.IsDir():
@@ -265,16 +293,21 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	if err != nil {
 		return errors.Join(err, tmp.Close())
 	}
+
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
 		err = downloadOverwriting(ctx, c, d, tmp, written)
-		if _, responded := errors.AsType[*client.Error](err); err == nil || responded || ctx.Err() != nil || try == c.Nodes() {
+		_, responded := errors.AsType[*client.Error](err)
+		mayRetry := err != nil && !responded && ctx.Err() == nil
+		if !mayRetry || try == c.Nodes() {
 			break
 		}
 		c.Skip()
 	}
 	onlyCopy = err == nil && d.note != nil && d.note.Burn
-	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
+
+	err = errors.Join(err, tmp.Sync(), tmp.Close())
+	if err != nil {
 		return err
 	}
 	return tree.Rename(hidden, name)
@@ -289,6 +322,7 @@ func downloadOverwriting(ctx context.Context, c *client.Client, d download, f *o
 		return err
 	}
 	written.resetProgress()
+
 	if d.note != nil { // its error names the file that has the content
 		return d.note.download(ctx, d.key, f)
 	}

@@ -33,6 +33,7 @@ func downloadFolder(o *cli.ClientOptions, t operand, dir string, parallel int) e
 		return err
 	}
 	defer func() { _ = root.Close() }() // it only holds the folder open
+
 	a, b := findSpellingConflict(t.files, portable.Fold)
 	if a != "" { // only then is it worth writing a probe into the folder
 		a, b = findSpellingConflict(t.files, probeNameFolding(root))
@@ -41,22 +42,36 @@ func downloadFolder(o *cli.ClientOptions, t operand, dir string, parallel int) e
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("%q and %q would be one file in %s, which ignores case or Unicode normalization: "+
 			"get them one by one, or into another volume", a, b, dir))
 	}
-	p, size := o.Progress(), totalSize(t.files)
-	d := folderDownload{o: o, root: root, prefix: t.prefix, names: indexNames(t.files), counted: p.NewTask(formatFileCount(len(t.files)), size)}
+
+	p := o.Progress()
+	size := totalSize(t.files)
+	d := folderDownload{
+		o:       o,
+		root:    root,
+		prefix:  t.prefix,
+		names:   indexNames(t.files),
+		counted: p.NewTask(formatFileCount(len(t.files)), size),
+	}
+
 	skipped := 0
-	err = batch[metadata, bool]{
-		cmd: o.Cmd, progress: p, parallel: parallel, work: d.downloadIfChanged,
+	downloads := batch[metadata, bool]{
+		cmd:      o.Cmd,
+		progress: p,
+		parallel: parallel,
+		work:     d.downloadIfChanged,
 		done: func(_ metadata, equal bool) error {
 			if equal {
 				skipped++
 			}
 			return nil
 		},
-	}.run(t.client, t.files)
-	if err == nil {
-		cli.PrintNotice(o.Cmd, "%s, %s, in %s; %d were there already", formatFileCount(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
 	}
-	return err
+	if err := downloads.run(t.client, t.files); err != nil {
+		return err
+	}
+
+	cli.PrintNotice(o.Cmd, "%s, %s, in %s; %d were there already", formatFileCount(len(t.files)), humanize.IBytes(uint64(size)), dir, skipped)
+	return nil
 }
 
 // findSpellingConflict returns two file names that have different content and are equal after `fold`, or "" if there are none.
@@ -75,7 +90,8 @@ func findSpellingConflict(files []metadata, fold func(string) string) (a, b stri
 // probeNameFolding returns a function with the same result for all names that a folder treats as equal. Windows ignores
 // case, and macOS ignores Unicode normalization and usually case.
 func probeNameFolding(root *os.Root) func(string) string {
-	ignoresCase, ignoresForm := isSameName(root, ".ringbin-case", ".RINGBIN-CASE"), isSameName(root, ".ringbin-\u00e9", ".ringbin-e\u0301")
+	ignoresCase := isSameName(root, ".ringbin-case", ".RINGBIN-CASE")
+	ignoresForm := isSameName(root, ".ringbin-\u00e9", ".ringbin-e\u0301")
 	return func(name string) string {
 		if ignoresForm {
 			name = norm.NFC.String(name)
@@ -89,10 +105,11 @@ func probeNameFolding(root *os.Root) func(string) string {
 
 // isSameName creates a temporary file with the name `probe`, and reports whether it is also found under the other name.
 func isSameName(root *os.Root, probe, other string) bool {
-	if root.WriteFile(probe, nil, 0o600) != nil {
+	if err := root.WriteFile(probe, nil, 0o600); err != nil {
 		return false // the downloads will fail with the cause
 	}
 	defer func() { _ = root.Remove(probe) }() // an empty file does no harm
+
 	_, err := root.Lstat(other)
 	return err == nil
 }
@@ -112,6 +129,7 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 	if m.Filename == d.prefix { // the entry for the folder itself, uploaded when it was empty
 		return false, nil
 	}
+
 	rest, below := strings.CutPrefix(m.Filename, d.prefix)
 	rest, folder := strings.CutSuffix(rest, "/")
 	name, err := filepath.Localize(rest)
@@ -121,9 +139,11 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 	if err := d.names.checkStoredNameClash(m.Filename); err != nil {
 		return false, err
 	}
+
 	if folder {
 		return false, d.root.MkdirAll(name, 0o777)
 	}
+
 	cid, err := storage.ParseCID(m.CID)
 	if err != nil {
 		return false, fmt.Errorf("the server lists it as %q: %w", m.CID, err)
@@ -132,6 +152,7 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 		d.counted.Add(0, -m.Size)
 		return true, nil
 	}
+
 	if err := d.root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return false, err
 	}
@@ -140,14 +161,18 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 
 // hasIdenticalFile reports whether the folder has a file with this content.
 func (d folderDownload) hasIdenticalFile(name string, cid storage.CID) bool {
-	if info, err := d.root.Lstat(name); err != nil || !info.Mode().IsRegular() || info.Size() != cid.Size() {
+	info, err := d.root.Lstat(name)
+	mayBeIdentical := err == nil && info.Mode().IsRegular() && info.Size() == cid.Size()
+	if !mayBeIdentical {
 		return false
 	}
+
 	f, err := d.root.Open(name)
 	if err != nil {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
+
 	got, err := computeCID(d.o.Cmd.Context(), io.LimitReader(f, cid.Size()+1))
 	return err == nil && got == cid
 }

@@ -48,7 +48,9 @@ func totalSize(files []metadata) (bytes int64) {
 func LsCommand() *cobra.Command {
 	var pastes, names, byExpiry bool
 	cmd := &cobra.Command{
-		Use: "ls [NAME]", Short: "List your files, or your pastes", Args: withS3Advice(cobra.MaximumNArgs(1)),
+		Use:   "ls [NAME]",
+		Short: "List your files, or your pastes",
+		Args:  withS3Advice(cobra.MaximumNArgs(1)),
 		Long: `List your uploads, newest first. With NAME, list that file, or the files in that folder
 sorted by name. A dot lists all named files. Identical files share one CID, and each of
 their names has its own line.
@@ -59,6 +61,7 @@ automatically, and includes expired ones that "ringbin extend" can still bring b
 When the output is piped, "ringbin ls" prints one line per upload, ending with the CID.
 Add --names to include the names. To list objects in a bucket, use an S3 client.`,
 	}
+
 	o := cli.AddClientFlags(cmd)
 	o.AddPasteKeyFlags()
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, false, completeContentNames)
@@ -68,6 +71,7 @@ Add --names to include the names. To list objects in a bucket, use an S3 client.
 	cli.IgnoreEnvironment(cmd.Flags(), "names")
 	cmd.Flags().BoolVar(&byExpiry, "by-expiry", false, "sort by expiry, and show renewals and the expired uploads that can still be extended")
 	cli.IgnoreEnvironment(cmd.Flags(), "by-expiry")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if pastes && len(args) > 0 {
 			return exitcode.Usagef("pastes: this option takes no operand, so omit %q", args[0])
@@ -75,6 +79,7 @@ Add --names to include the names. To list objects in a bucket, use an S3 client.
 		if pastes {
 			return listPastes(o, byExpiry)
 		}
+
 		c, err := o.AccountClient()
 		if err != nil {
 			return explainS3Address(strings.Join(args, ""), err)
@@ -82,12 +87,14 @@ Add --names to include the names. To list objects in a bucket, use an S3 client.
 		if byExpiry {
 			return listByExpiry(cmd, c, args)
 		}
+
 		names = names || len(args) > 0 || cli.IsTerminal(cmd.OutOrStdout())
 		all, err := listUploads(cmd.Context(), c, args, names, liveFiles)
 		if err != nil {
 			return err
 		}
 		defer hintAtExpiredUploads(cmd, c)
+
 		const head = "UPLOADED\tEXPIRES\tSIZE\tCID"
 		row := func(m metadata) []any {
 			return []any{m.Uploaded.Format(time.DateOnly), m.Expires.Format(time.DateOnly), humanize.IBytes(uint64(m.Size)), m.CID}
@@ -107,14 +114,17 @@ func listUploads(ctx context.Context, c *client.Client, args []string, eachName 
 		t, err := resolveName(ctx, c, args[0], scope)
 		return t.files, err
 	}
+
 	route := "/api/content"
 	if scope == extendableFiles {
 		route = expiringPath
 	}
 	uploads, err := cli.FetchAllPages[metadata](ctx, c, route, "items")
-	if err != nil || !eachName || !slices.ContainsFunc(uploads, func(m metadata) bool { return m.More }) {
+	hasMoreNames := func(m metadata) bool { return m.More }
+	if err != nil || !eachName || !slices.ContainsFunc(uploads, hasMoreNames) {
 		return uploads, err
 	}
+
 	files, err := cli.FetchAllPages[metadata](ctx, c, filesPath("", scope), "items")
 	if err != nil {
 		return nil, err
@@ -123,6 +133,7 @@ func listUploads(ctx context.Context, c *client.Client, args []string, eachName 
 	for _, m := range files {
 		byCID[m.CID] = append(byCID[m.CID], m)
 	}
+
 	var all []metadata
 	for _, m := range uploads {
 		if names := byCID[m.CID]; names != nil {
@@ -170,6 +181,7 @@ func listPastes(o *cli.ClientOptions, byExpiry bool) error {
 	if err != nil {
 		return explainPasteError(err, c)
 	}
+
 	if byExpiry {
 		slices.SortStableFunc(all, func(a, b pasteInfo) int { return cmp.Compare(a.expirySortKey(), b.expirySortKey()) })
 	}
@@ -180,7 +192,8 @@ func listPastes(o *cli.ClientOptions, byExpiry bool) error {
 
 // fetchPastes returns the pastes of the account whose key c has.
 func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
-	all, seen := []pasteInfo{}, map[string]bool{}
+	all := []pasteInfo{}
+	seen := map[string]bool{}
 	for number, more := 1, true; more; number++ {
 		var page struct {
 			Items []pasteInfo `json:"items"`
@@ -190,9 +203,11 @@ func fetchPastes(ctx context.Context, c *client.Client) ([]pasteInfo, error) {
 		if err := c.Call(ctx, http.MethodGet, fmt.Sprintf("/p/list?limit=100&page=%d", number), nil, &page); err != nil {
 			return nil, err
 		}
+
 		for _, p := range page.Items {
 			if !seen[p.ID] { // a paste created during paging makes others appear twice
-				all, seen[p.ID] = append(all, p), true
+				all = append(all, p)
+				seen[p.ID] = true
 			}
 		}
 		more = len(page.Items) > 0 && number*page.Limit < page.Total

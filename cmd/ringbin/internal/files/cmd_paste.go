@@ -37,7 +37,7 @@ func parsePasteResponse(resp *http.Response) (pasted, error) {
 	if err != nil {
 		return pasted{}, err
 	}
-	return pasted{strings.TrimSpace(string(text)), resp.Header.Get("X-Url-Delete")}, nil
+	return pasted{URL: strings.TrimSpace(string(text)), Delete: resp.Header.Get("X-Url-Delete")}, nil
 }
 
 // print prints the link, and on a terminal also how to delete it.
@@ -88,7 +88,8 @@ type newPaste struct {
 // PasteCommand returns the command "paste".
 func PasteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "paste [FILE|-]", Short: "Create a paste from a file or standard input, and print its link",
+		Use:   "paste [FILE|-]",
+		Short: "Create a paste from a file or standard input, and print its link",
 		Long: `Create a paste from a file or standard input, and print its link. On a terminal, the
 command also prints the link that deletes it, except with a password or --burn.
 
@@ -103,10 +104,13 @@ or --password-file, or set RINGBIN_PASTE_PASSWORD. Both kinds of paste must be t
 With --encrypt, the paste can be read only with the key after the # in its link, which
 is never sent to a node. "ringbin get" and browsers can read all of these pastes.`,
 	}
+
 	p := &newPaste{ClientOptions: cli.AddClientFlags(cmd)}
 	cmd.Args = p.WithTypedFlags(withS3Advice(cobra.MaximumNArgs(1)))
 	p.AddPasteKeyFlags()
-	password, f := addPastePasswordFlags(cmd), cmd.Flags()
+	password := addPastePasswordFlags(cmd)
+
+	f := cmd.Flags()
 	f.StringVar(&p.name, "name", "", "name of the paste, whose extension selects the syntax highlighting; default: the file's name")
 	addExpiresFlag(f, &p.expires, "retention period, such as 1h, 7d or never; default: depends on the size")
 	f.BoolVar(&p.encrypt, "encrypt", false, "encrypt the name and content with a key that is only in the link")
@@ -115,6 +119,7 @@ is never sent to a node. "ringbin get" and browsers can read all of these pastes
 	f.BoolVar(&p.burn, "burn", false, "delete the paste when it is first read; requires a key")
 	f.BoolVar(&p.askPassword, "ask-password", false, "prompt for a password that readers must enter; requires a key")
 	cli.IgnoreEnvironment(f, "name")
+
 	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
 		if p.askPassword && password.file != "" {
 			return exitcode.Usagef("ask-password: cannot be combined with --password-file")
@@ -135,6 +140,7 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 	if err != nil {
 		return err
 	}
+
 	bars := p.Progress()
 	defer bars.Hide()
 	in, err := openAndHashInput(p.Cmd, file, bars)
@@ -142,6 +148,7 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 		return err
 	}
 	defer in.removeTempFile()
+
 	p.name = cmp.Or(p.name, in.baseName())
 	fragment := ""
 	if p.encrypt {
@@ -149,8 +156,10 @@ func (p *newPaste) create(file string, password *pastePassword) error {
 			return err
 		}
 		defer in.removeTempFile()
-		p.name, fragment = encrypted.Name, "#"+fragment
+		p.name = encrypted.Name
+		fragment = "#" + fragment
 	}
+
 	var link pasted
 	if p.isNote() {
 		link, err = p.sendNote(c, in, password)
@@ -201,6 +210,7 @@ func (p *newPaste) connectForNote() (*client.Client, error) {
 	if p.noteExpiry, err = parseNoteExpiry(p.expires); err != nil {
 		return nil, exitcode.Usagef("expires: %w", err)
 	}
+
 	c, err := p.AccountClient()
 	if err == nil && accounts.KindOfSecret(c.Key) != accounts.KindToken {
 		c.Scheme = web.AccountScheme
@@ -211,12 +221,15 @@ func (p *newPaste) connectForNote() (*client.Client, error) {
 // send creates a Paste69 paste.
 func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	r := client.Request{
-		Method: http.MethodPost, Path: "/p?" + pasteQuery(p.name, p.expires, p.private), Once: true,
+		Method: http.MethodPost,
+		Path:   "/p?" + pasteQuery(p.name, p.expires, p.private),
+		Once:   true,
 		Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
 	}
 	if in.cid.Size() >= expectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
+
 	sending := p.Progress().NewTask(inputLabel(in.name), in.cid.Size())
 	resp, err := sendWithBody(p.Cmd, c, in, r, sending)
 	if p.anonymous && cli.HasStatus(err, http.StatusUnauthorized) {
@@ -234,6 +247,7 @@ func parseNoteExpiry(text string) (string, error) {
 	if text == "" || cli.IsNever(text) {
 		return "never", nil
 	}
+
 	period, err := quantity.ParseDuration(text)
 	if err != nil {
 		return "", err
@@ -259,6 +273,7 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 	if !utf8.Valid(text) {
 		return pasted{}, exitcode.Usagef("%s is not UTF-8 text, which a password or --burn requires: add --encrypt to send any file", inputLabel(in.name))
 	}
+
 	if p.askPassword {
 		p.Progress().Hide()
 		if p.password, err = password.askTwice(); err != nil {
@@ -268,6 +283,7 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 	if !utf8.ValidString(p.password) { // JSON would silently replace the invalid bytes
 		return pasted{}, exitcode.Usagef("the password is not valid UTF-8")
 	}
+
 	body := struct {
 		Title    string `json:"title"`
 		Content  string `json:"content"`
@@ -275,10 +291,18 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 		Expiry   string `json:"expiry"`
 		Password string `json:"password,omitempty"`
 		Burn     bool   `json:"burn_after_read"`
-	}{p.name, string(text), "unlisted", p.noteExpiry, p.password, p.burn}
+	}{
+		Title:    p.name,
+		Content:  string(text),
+		Privacy:  "unlisted",
+		Expiry:   p.noteExpiry,
+		Password: p.password,
+		Burn:     p.burn,
+	}
 	if p.private {
 		body.Privacy = "private"
 	}
+
 	var link pasted
 	err = c.CallOnce(p.Cmd.Context(), http.MethodPost, "/api/v1/paste_create.php", body, &link)
 	if client.Unclear(err) {

@@ -58,7 +58,9 @@ func PutCommand() *cobra.Command {
 	var days int
 	var name string
 	cmd := &cobra.Command{
-		Use: "put FILE|FOLDER...", Short: "Upload files and folders, and print their CIDs; - is standard input", Args: cobra.MinimumNArgs(1),
+		Use:   "put FILE|FOLDER...",
+		Short: "Upload files and folders, and print their CIDs; - is standard input",
+		Args:  cobra.MinimumNArgs(1),
 		Long: `Upload files and folders, and print their CIDs. This command does not upload to buckets;
 for that, use an S3 client such as aws, mc or rclone.
 
@@ -72,6 +74,7 @@ cannot be read, or an upload fails, the command continues with the other files.
 Pipes and standard input (-) are first copied to $TMPDIR, so that the upload can be
 retried. On a terminal, the command also prints each file's URL, or a folder's total.`,
 	}
+
 	o := cli.AddClientFlags(cmd)
 	parallel := addParallelFlag(cmd)
 	option.DaysVar(cmd.Flags(), &days, "days", 0,
@@ -80,6 +83,7 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 	cli.IgnoreEnvironment(cmd.Flags(), "recursive")
 	cmd.Flags().StringVar(&name, "name", "", "name under which to store the file, the folder or standard input")
 	cli.IgnoreEnvironment(cmd.Flags(), "name")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		hasDays := cmd.Flags().Changed("days")
 		if err := checkRetentionDays(days); hasDays && err != nil {
@@ -91,10 +95,12 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 		case name != "" && !meta.ValidFilename(name):
 			return exitcode.Usagef("name: %w", errBadName)
 		}
+
 		c, err := o.AccountClient()
 		if err != nil {
 			return explainS3Address(args[len(args)-1], err)
 		}
+
 		found, err := findFiles(cmd, args, name)
 		if err != nil {
 			return err
@@ -102,15 +108,24 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 		if err := found.markClashingFilesFailed(cmd.Context(), c); err != nil {
 			return err
 		}
+
 		kept := uploadRetention{days: roundUpToMonths(cmd, days)}
 		if !hasDays {
 			if kept, err = fetchDefaultRetention(cmd.Context(), c); err != nil {
 				return err
 			}
 		}
+
 		u := &uploader{cmd: cmd, retention: kept, progress: o.Progress()}
 		u.sending = u.progress.NewTask(found.label(), found.bytes)
-		err = batch[localFile, stored]{cmd: cmd, progress: u.progress, parallel: *parallel, work: u.put, done: u.reportUploaded}.run(c, found.files)
+		uploads := batch[localFile, stored]{
+			cmd:      cmd,
+			progress: u.progress,
+			parallel: *parallel,
+			work:     u.put,
+			done:     u.reportUploaded,
+		}
+		err = uploads.run(c, found.files)
 		u.printSummary(found.folders)
 		return err
 	}
@@ -152,6 +167,7 @@ func roundUpToMonths(cmd *cobra.Command, days int) int {
 	if rounded != days {
 		cli.PrintNotice(cmd, "--days %d is rounded up to %d, because retention is a multiple of %d days", days, rounded, monthDays)
 	}
+
 	if typed := option.TypedSpan(cmd.Flags().Lookup("days")); typed.Years > 0 && typed.Seconds == 0 {
 		months := 12*typed.Years + typed.Months
 		cli.PrintNotice(cmd, "warning: this pays for %d months, because a year has 365 days (360 in ringbin 1.0.0); to pay for %d, pass --days %dmo",
@@ -183,19 +199,28 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if f.err != nil {
 		return stored{}, f.err
 	}
+
 	in, err := f.read(u.cmd, u.progress)
 	if err != nil {
 		return stored{}, err
 	}
 	defer in.removeTempFile()
 	u.sending.Add(0, in.cid.Size()-f.size)
+
 	r := client.Request{
-		Method: http.MethodPost, Path: u.requestPath(f.name), Write: true,
-		Header: map[string]string{"Content-Type": "application/octet-stream", "X-Content-Hash": in.cid.String(), "X-Retention-Days": strconv.Itoa(u.retention.days)},
+		Method: http.MethodPost,
+		Path:   u.requestPath(f.name),
+		Write:  true,
+		Header: map[string]string{
+			"Content-Type":     "application/octet-stream",
+			"X-Content-Hash":   in.cid.String(),
+			"X-Retention-Days": strconv.Itoa(u.retention.days),
+		},
 	}
 	if in.cid.Size() >= expectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
+
 	resp, err := sendWithBody(u.cmd, c, in, r, u.sending)
 	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.MaxCostExceeded {
 		return stored{}, fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
@@ -204,7 +229,10 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		return stored{}, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	s := stored{File: f.path, URL: c.URL() + "/" + in.cid.String() + linkExtension(u.cmd.Context(), c, f.name)}
+
+	nodeURL := c.URL() // before linkExtension, whose request may go to another node
+	extension := linkExtension(u.cmd.Context(), c, f.name)
+	s := stored{File: f.path, URL: nodeURL + "/" + in.cid.String() + extension}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, cli.ResponseMax)).Decode(&s); err != nil {
 		return stored{}, err
 	}
@@ -214,6 +242,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if s.Filename != f.name {
 		return stored{}, fmt.Errorf("it was stored as %s, but without its name. %s", s.CID, oldnodes.Advice(c.URL()))
 	}
+
 	if s.Former != "" {
 		s.renews, s.warning = checkRenewalMoved(u.cmd.Context(), c, s)
 	}
@@ -258,7 +287,9 @@ func checkRenewalMoved(ctx context.Context, c *client.Client, s stored) (renews 
 // reportUploaded adds an uploaded file to the totals and prints its CID. For a file in a folder it also prints the
 // name.
 func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
-	u.files, u.bytes, u.cents = u.files+1, u.bytes+s.Size, u.cents+s.CostCents
+	u.files++
+	u.bytes += s.Size
+	u.cents += s.CostCents
 	if s.renews {
 		u.renewing++
 	} else if u.expires.IsZero() || s.Expiration.Before(u.expires) {
@@ -267,6 +298,7 @@ func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 	if s.Former != "" {
 		u.renamed++
 	}
+
 	if s.warning != "" {
 		u.progress.PrintAbove(func() {
 			for line := range strings.SplitSeq("warning: "+f.name+": "+s.warning, "\n") {
@@ -274,6 +306,7 @@ func (u *uploader) reportUploaded(f localFile, s stored) (err error) {
 			}
 		})
 	}
+
 	terminal := cli.IsTerminal(u.cmd.OutOrStdout())
 	write := func() {
 		err = cli.PrintResult(u.cmd, s, func(w io.Writer) {
@@ -322,11 +355,17 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 			return nil, 0, err
 		}
 		sent.resetProgress()
-		return struct {
+
+		body := struct {
 			io.Reader
 			io.Closer
-		}{io.TeeReader(io.LimitReader(f, in.cid.Size()), sent), f}, in.cid.Size(), nil
+		}{
+			Reader: io.TeeReader(io.LimitReader(f, in.cid.Size()), sent),
+			Closer: f,
+		}
+		return body, in.cid.Size(), nil
 	}
+
 	resp, err := c.Do(cmd.Context(), r)
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
@@ -357,7 +396,8 @@ var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
 // both parts of ".tar.gz", unless the node is of a version that serves no such links.
 func linkExtension(ctx context.Context, c *client.Client, name string) string {
 	if both := naming.Extension(name); naming.IsCompressedTar(both) {
-		resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: "/" + storage.SumCID(nil).String() + "." + both, Once: true})
+		probe := "/" + storage.SumCID(nil).String() + "." + both
+		resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: probe, Once: true})
 		if err == nil {
 			_ = resp.Body.Close() // it is empty
 			return "." + both

@@ -50,7 +50,9 @@ func (removalJob) needsSerialTransfer() bool { return false }
 func RmCommand() *cobra.Command {
 	var recursive bool
 	cmd := &cobra.Command{
-		Use: "rm WHAT...", Short: "Remove your files, folders, pastes or short links", Args: cobra.MinimumNArgs(1),
+		Use:   "rm WHAT...",
+		Short: "Remove your files, folders, pastes or short links",
+		Args:  cobra.MinimumNArgs(1),
 		Long: "Delete files, pastes or short links.\n\n" + operandHelp + `
 
 Removing a name deletes the content only if it has no other name. Removing a CID deletes
@@ -61,17 +63,20 @@ does not exist or is not yours, nothing is removed.
 "ringbin undo" brings back your files and pastes for a day, unless the operator has changed
 that. Short links, and pastes that you remove by their delete URL, do not come back.`,
 	}
+
 	o := cli.AddClientFlags(cmd)
 	o.AddPasteKeyFlags()
 	parallel := addParallelFlag(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, true, completeContentNames)
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
 	cli.IgnoreEnvironment(cmd.Flags(), "recursive")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		jobs, err := planRemovals(o, args, recursive)
 		if err != nil {
 			return err
 		}
+
 		connect := o.Client
 		if slices.ContainsFunc(jobs, func(j removalJob) bool { return j.host == nil }) {
 			connect = o.AccountClient
@@ -80,20 +85,28 @@ that. Short links, and pastes that you remove by their delete URL, do not come b
 		if err != nil {
 			return err
 		}
+
 		if len(args) > 1 { // the node's response to a single removal is its check
 			if err := checkRemovals(cmd.Context(), c, jobs); err != nil {
 				return err
 			}
 		}
-		err = batch[removalJob, removal]{
-			cmd: cmd, progress: o.Progress(), parallel: *parallel,
-			work: func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
-			done: func(_ removalJob, r removal) error { return cli.PrintResult(cmd, r, r.print) },
-		}.run(c, jobs)
-		if err == nil && slices.ContainsFunc(jobs, removalJob.canBeUndone) {
+
+		removals := batch[removalJob, removal]{
+			cmd:      cmd,
+			progress: o.Progress(),
+			parallel: *parallel,
+			work:     func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
+			done:     func(_ removalJob, r removal) error { return cli.PrintResult(cmd, r, r.print) },
+		}
+		if err := removals.run(c, jobs); err != nil {
+			return err
+		}
+
+		if slices.ContainsFunc(jobs, removalJob.canBeUndone) {
 			mentionUndo(cmd, c)
 		}
-		return err
+		return nil
 	}
 	return cmd
 }
@@ -105,6 +118,7 @@ func mentionUndo(cmd *cobra.Command, c *client.Client) {
 	if !cli.IsTerminal(cmd.ErrOrStderr()) || !cli.IsFullAccessKey(c.Key) {
 		return
 	}
+
 	list, err := fetchChanges(cmd.Context(), c, undo.Selection{Since: time.Now().Add(-time.Minute)})
 	if err == nil && len(list.Changes) > 0 {
 		cli.PrintHint(cmd, `if that was a mistake, run "ringbin undo" within %s`, describeKept(list.KeptSeconds))
@@ -127,13 +141,16 @@ func planRemovals(o *cli.ClientOptions, args []string, recursive bool) (jobs []r
 			it.host = j.host.URL()
 		}
 		if !seen[it] {
-			jobs, seen[it] = append(jobs, j), true
+			jobs = append(jobs, j)
+			seen[it] = true
 		}
 	}
+
 	for _, arg := range args {
 		if err := checkRemovable(arg); err != nil {
 			return nil, err
 		}
+
 		t, err := resolveOperandAmong(o, arg, removableFiles)
 		switch {
 		case err != nil:
@@ -171,16 +188,20 @@ func newPasteRemoval(o *cli.ClientOptions, t operand) (removalJob, error) {
 	if n != nil {
 		return removalJob{removal: removal{Paste: n.id}, host: n.client, link: pasteLink{id: n.id, note: true}}, nil
 	}
+
 	var link pasteLink
 	if m := shortLinkPath.FindStringSubmatch(t.link.Path); m != nil {
 		link = pasteLink{id: url.PathEscape(m[1]), short: true}
 	} else {
 		link, err = t.parsePasteLink()
 	}
-	if link.deleteKey != "" && o.PasteKey+o.PasteKeyFile == "" {
+
+	hasPasteKey := o.PasteKey != "" || o.PasteKeyFile != ""
+	if link.deleteKey != "" && !hasPasteKey {
 		t.client.Key = "" // the link is enough, and an expired API key would get the request refused
 	}
-	if err == nil && link.deleteKey+t.client.Key == "" {
+	hasNoKey := link.deleteKey == "" && t.client.Key == ""
+	if err == nil && hasNoKey {
 		err = errNoDeleteKey
 	}
 	return removalJob{removal: removal{Paste: link.id}, host: t.client, link: link}, err
@@ -193,12 +214,16 @@ func findOwnNote(o *cli.ClientOptions, t operand) (*note, error) {
 	if err != nil || !t.known || !cli.IsFullAccessKey(key) {
 		return nil, err
 	}
+
 	n, err := noteAt(o.Cmd, t)
 	if n == nil {
 		return nil, err
 	}
-	n.client.Key, n.client.Scheme = key, web.AccountScheme
-	switch err := n.describe(); {
+
+	n.client.Key = key
+	n.client.Scheme = web.AccountScheme
+	err = n.describe()
+	switch {
 	case isNoNote(err), cli.HasStatus(err, http.StatusUnauthorized): // a Paste69 key may still delete a paste with this id
 		return nil, nil // Paste69 has paths of the same form
 	case cli.HasStatus(err, http.StatusForbidden), err == nil && !n.Own:
@@ -214,10 +239,11 @@ var errForeignPaste = exitcode.Attach(exitcode.Denied, errors.New("the paste doe
 // remove every file, and neither must "old/..".
 func checkRemovable(arg string) error {
 	shown, _ := cutDecryptionKey(arg) // the key of a paste must not be printed
+	selectsAllByAccident := arg != "" && arg != "." && path.Clean(arg) == "."
 	switch {
 	case slices.Contains(strings.Split(arg, "/"), ".."):
 		return exitcode.Usagef(`%q: refusing to remove a path that contains "..": give the name as "ringbin ls" shows it`, shown)
-	case arg != "" && arg != "." && path.Clean(arg) == ".":
+	case selectsAllByAccident:
 		return exitcode.Usagef(`%q: refusing to remove all files. If you intend that, run "ringbin rm -r ."`, arg)
 	}
 	return nil
@@ -236,9 +262,11 @@ func (j removalJob) send(cmd *cobra.Command, c *client.Client) (removal, error) 
 		err := c.Call(cmd.Context(), http.MethodDelete, route, nil, &r)
 		return r, err
 	}
+
 	if j.link.note {
 		return r, j.host.CallOnce(cmd.Context(), http.MethodPost, "/api/v1/paste_delete.php", map[string]string{"hash": j.link.id}, nil)
 	}
+
 	request := client.Request{Method: http.MethodDelete, Path: j.link.deletionPath(), Once: true}
 	if j.link.deleteKey != "" {
 		request.Header = map[string]string{"X-Delete-Key": j.link.deleteKey} // errors would print it if it were in the URL

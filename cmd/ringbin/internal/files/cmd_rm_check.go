@@ -81,9 +81,13 @@ func (r *removalCheck) ownsPaste(ctx context.Context, j removalJob) (err error) 
 	if slices.ContainsFunc(own, func(p pasteInfo) bool { return p.ID == j.Paste }) {
 		return nil
 	}
-	if j.link.deletes && j.host.Call(ctx, http.MethodGet, "/u/"+j.Paste+"/stats", nil, nil) == nil {
-		return nil // a short link of the account
+
+	if j.link.deletes {
+		if err := j.host.Call(ctx, http.MethodGet, "/u/"+j.Paste+"/stats", nil, nil); err == nil {
+			return nil // a short link of the account
+		}
 	}
+
 	if err := j.host.Call(ctx, http.MethodGet, "/p/"+j.Paste, nil, nil); err != nil {
 		return err
 	}
@@ -92,11 +96,15 @@ func (r *removalCheck) ownsPaste(ctx context.Context, j removalJob) (err error) 
 
 // checkDeleteKey opens a deletion link. A node never deletes on GET: for a valid link it responds with 405.
 func checkDeleteKey(ctx context.Context, j removalJob) error {
-	c, key := j.host.Clone(), url.PathEscape(j.link.deleteKey)
+	c := j.host.Clone()
 	c.Tried = nil // it would print the key
+
+	key := url.PathEscape(j.link.deleteKey)
 	err := c.Call(ctx, http.MethodGet, j.link.deletionPath()+"/"+key, nil, nil)
 	if err == nil || cli.HasStatus(err, http.StatusMethodNotAllowed) {
 		return nil
 	}
-	return exitcode.Attach(exitcode.ForError(err), errors.New(strings.ReplaceAll(err.Error(), "/"+key, "/...")))
+
+	redacted := strings.ReplaceAll(err.Error(), "/"+key, "/...")
+	return exitcode.Attach(exitcode.ForError(err), errors.New(redacted))
 }

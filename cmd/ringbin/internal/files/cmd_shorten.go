@@ -20,13 +20,16 @@ func ShortenCommand() *cobra.Command {
 		Expires string `json:"expires_in,omitempty"`
 	}
 	cmd := &cobra.Command{
-		Use: "shorten URL", Short: "Create a short link and print it",
+		Use:   "shorten URL",
+		Short: "Create a short link and print it",
 		Long: `Create a short link that redirects to URL, and print it. This requires a full-access
 key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes it.`,
 	}
+
 	o := cli.AddClientFlags(cmd)
 	o.AddPasteKeyFlags()
 	cmd.Args = o.WithTypedFlags(cobra.ExactArgs(1))
+
 	f := cmd.Flags()
 	f.StringVar(&in.ID, "id", "", "last part of the short link; default: random")
 	f.StringVar(&in.Title, "title", "", "title to show in the dashboard")
@@ -34,6 +37,7 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 	for _, option := range []string{"id", "title", "expires"} {
 		cli.IgnoreEnvironment(f, option)
 	}
+
 	o.SetRunWithClient(o.PasteClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		in.URL = args[0]
 		if in.ID != "" {
@@ -41,10 +45,13 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 				return err
 			}
 		}
+
 		var link pasted
-		if err := c.CallOnce(cmd.Context(), http.MethodPost, "/u", in, &link); client.Unclear(err) {
+		err := c.CallOnce(cmd.Context(), http.MethodPost, "/u", in, &link)
+		if client.Unclear(err) {
 			return fmt.Errorf("%w. The link may have been created: check the dashboard", err)
-		} else if err != nil {
+		}
+		if err != nil {
 			return explainPasteError(err, c)
 		}
 		return link.print(cmd)

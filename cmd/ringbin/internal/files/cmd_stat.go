@@ -15,20 +15,27 @@ import (
 // StatCommand returns the command "stat".
 func StatCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "stat WHAT", Short: "Show the size, type and expiry of a file, folder or paste", Args: withS3Advice(cobra.ExactArgs(1)),
-		Long: "Show the size, type and expiry of a file, folder or paste without downloading it.\n\n" + operandHelp,
+		Use:   "stat WHAT",
+		Short: "Show the size, type and expiry of a file, folder or paste",
+		Args:  withS3Advice(cobra.ExactArgs(1)),
+		Long:  "Show the size, type and expiry of a file, folder or paste without downloading it.\n\n" + operandHelp,
 	}
-	o, password := cli.AddClientFlags(cmd), addPastePasswordFlags(cmd)
+
+	o := cli.AddClientFlags(cmd)
+	password := addPastePasswordFlags(cmd)
 	o.AddPasteKeyFlags()
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, false, completeContentNames)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := resolveOperand(o, args[0])
-		if err == nil {
-			t.note, err = openNote(o, t, password)
-		}
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		if t.note, err = openNote(o, t, password); err != nil {
+			return err
+		}
+
+		switch {
 		case t.note != nil:
 			return cli.PrintResult(cmd, t.note.noteInfo, t.note.printInfo)
 		case t.folder:
@@ -61,7 +68,12 @@ func statFolder(cmd *cobra.Command, t operand) error {
 		Files   int       `json:"files"`
 		Size    int64     `json:"size"`
 		Expires time.Time `json:"expires"` // of the file that expires first
-	}{len(t.files), totalSize(t.files), first.Expires}
+	}{
+		Files:   len(t.files),
+		Size:    totalSize(t.files),
+		Expires: first.Expires,
+	}
+
 	return cli.PrintResult(cmd, v, func(w io.Writer) {
 		_, _ = fmt.Fprintf(w, "files     %d\nsize      %d\nexpires   %s (the first of them)\n", v.Files, v.Size, v.Expires.Format(time.RFC3339))
 	})
@@ -72,8 +84,10 @@ func statPaste(cmd *cobra.Command, t operand) error {
 	if err != nil {
 		return err
 	}
+
 	return cli.PrintResponse(cmd, t.client, http.MethodGet, "/p/"+link.id, nil, func(w io.Writer, p pasteInfo) {
 		_, _ = fmt.Fprintf(w, "link      %s\nsize      %d\ntype      %s\ncreated   %s\nexpires   %s\nprivate   %t\nviews     %d\nname      %s\n",
-			cli.SanitizeForTerminal(p.URL), p.Size, cli.SanitizeForTerminal(p.Type), p.Created.Format(time.RFC3339), p.formatExpiry(time.RFC3339), p.Private, p.Views, cli.SanitizeForTerminal(p.Filename))
+			cli.SanitizeForTerminal(p.URL), p.Size, cli.SanitizeForTerminal(p.Type), p.Created.Format(time.RFC3339),
+			p.formatExpiry(time.RFC3339), p.Private, p.Views, cli.SanitizeForTerminal(p.Filename))
 	})
 }
