@@ -63,6 +63,7 @@ func addParallelFlag(cmd *cobra.Command) *int {
 // the exit code of the first one. If there is only one file, it returns that file's error instead.
 func (b batch[F, R]) run(c *client.Client, files []F) error {
 	defer b.progress.Hide()
+
 	var stop atomic.Bool
 	var first, stopErr error
 	succeeded := 0
@@ -76,14 +77,17 @@ func (b batch[F, R]) run(c *client.Client, files []F) error {
 			}
 			continue
 		}
+
 		err := fmt.Errorf("%s: %w", cli.SanitizeForTerminal(o.file.label()), o.err)
 		if len(files) == 1 || isFatalForBatch(b.cmd.Context(), err) {
 			stopErr = cmp.Or(stopErr, err)
 			continue
 		}
+
 		first = cmp.Or(first, err)
 		b.progress.PrintAbove(func() { cli.Warn(b.cmd, "%s", cli.ErrorLineFor(b.cmd.ErrOrStderr(), err)) })
 	}
+
 	left := len(files) - succeeded
 	switch {
 	case len(files) == 1 && stopErr != nil, left == 0:
@@ -110,29 +114,38 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)
 	slots := semaphore.NewWeighted(int64(b.parallel))
+
 	clients := make(chan *client.Client, b.parallel) // each remembers which node has answered
 	for range b.parallel {
 		clients <- c.Clone()
 	}
+
 	go func() {
 		var workers sync.WaitGroup
 		defer close(outcomes)
 		defer workers.Wait()
+
 		for _, f := range files {
 			weight := int64(1)
 			if f.needsSerialTransfer() {
 				weight = int64(b.parallel)
 			}
-			if slots.Acquire(ctx, weight) != nil || stop.Load() {
+			if err := slots.Acquire(ctx, weight); err != nil {
 				return
 			}
+			if stop.Load() {
+				return
+			}
+
 			o := &outcome[F, R]{file: f, ready: make(chan struct{})}
 			outcomes <- o
 			workers.Go(func() {
 				own := <-clients
-				if o.result, o.err = b.work(own, f); o.err != nil && isFatalForBatch(ctx, o.err) {
+				o.result, o.err = b.work(own, f)
+				if o.err != nil && isFatalForBatch(ctx, o.err) {
 					stop.Store(true)
 				}
+
 				clients <- own
 				slots.Release(weight)
 				close(o.ready)
@@ -153,7 +166,11 @@ func isFatalForBatch(ctx context.Context, err error) bool {
 			return true
 		}
 	}
-	return ctx.Err() != nil || errors.Is(err, client.ErrTimeout) || cli.AddAdviceToError(err) != err //nolint:errorlint // whether it was replaced
+
+	if ctx.Err() != nil || errors.Is(err, client.ErrTimeout) {
+		return true
+	}
+	return cli.AddAdviceToError(err) != err //nolint:errorlint // whether it was replaced
 }
 
 // formatFileCount formats a count as "1 file" or "3 files".

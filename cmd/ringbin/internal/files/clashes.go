@@ -36,7 +36,7 @@ func parentFolders(name string) iter.Seq[string] {
 type nameIndex struct{ files, folders map[string]time.Time }
 
 func indexNames(all []metadata) nameIndex {
-	x := nameIndex{map[string]time.Time{}, map[string]time.Time{}}
+	x := nameIndex{files: map[string]time.Time{}, folders: map[string]time.Time{}}
 	for _, m := range all {
 		x.files[m.Filename] = m.Uploaded
 		for folder := range parentFolders(m.Filename) {
@@ -85,6 +85,7 @@ func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Clie
 	if errors.Is(err, client.ErrTimeout) {
 		return err
 	}
+
 	// Other errors must not prevent the upload: the key may be write-only, or the node too old to list names.
 	x := indexNames(related)
 	for _, f := range l.named {
@@ -92,6 +93,7 @@ func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Clie
 			return fmt.Errorf("%s: %w", cli.SanitizeForTerminal(f.path), err)
 		}
 	}
+
 	for i, f := range l.files {
 		if f.err == nil {
 			l.files[i].err = x.checkNewNameClash(f.name)
@@ -103,10 +105,12 @@ func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Clie
 // listPossibleClashes returns the stored files that may clash with l: those below its roots, and those that have the
 // name of a folder of l.
 func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) (all []metadata, err error) {
-	roots, folders := l.roots, map[string]bool{}
+	roots := l.roots
 	if len(roots) > rootsMax {
 		roots = []string{commonFolder(roots)}
 	}
+
+	folders := map[string]bool{}
 	for _, root := range roots {
 		prefix := strings.TrimPrefix(root+"/", "/")
 		below, err := cli.FetchAllPages[metadata](ctx, c, filesPath(prefix, liveFiles), "items")
@@ -118,6 +122,7 @@ func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) 
 			folders[folder] = true
 		}
 	}
+
 	for folder := range folders {
 		if _, isFile := l.paths[folder]; isFile {
 			continue
@@ -134,7 +139,8 @@ func (l *localFiles) listPossibleClashes(ctx context.Context, c *client.Client) 
 // commonFolder returns the innermost folder that contains all names, or "".
 func commonFolder(names []string) string {
 	for folder := range parentFolders(names[0]) {
-		if !slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, folder+"/") }) {
+		isOutside := func(name string) bool { return !strings.HasPrefix(name, folder+"/") }
+		if !slices.ContainsFunc(names, isOutside) {
 			return folder
 		}
 	}

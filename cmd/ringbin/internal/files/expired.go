@@ -25,6 +25,7 @@ func (t operand) explainExpiredCID(ctx context.Context, failure error) error {
 	if !cli.HasStatus(failure, http.StatusNotFound) || !t.named || t.client.Key == "" {
 		return failure
 	}
+
 	own, err := fetchOwnUpload(ctx, t.client, t.cid.String())
 	if err != nil || !own.isExpired() {
 		return failure

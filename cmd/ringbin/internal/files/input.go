@@ -35,7 +35,9 @@ func openAndHashInput(cmd *cobra.Command, name string, p *cli.Progress) (*input,
 		return nil, err
 	}
 	defer func() { _ = r.Close() }() // it was only read
-	in, h := &input{name: name, path: name}, storage.NewHasher()
+
+	in := &input{name: name, path: name}
+	h := storage.NewHasher()
 	if regular {
 		err = copyInput(cmd.Context(), io.MultiWriter(h, hashProgressWriter(name, p)), r)
 	} else {
@@ -82,8 +84,11 @@ func (in *input) encrypt(ctx context.Context, name string) (out *input, key stri
 		return nil, "", err
 	}
 	text, key := encrypted.Seal(name, content)
-	out, h := &input{name: in.name}, storage.NewHasher()
-	if err = out.spoolToTempFile(ctx, io.TeeReader(bytes.NewReader(text), h)); err == nil {
+
+	out = &input{name: in.name}
+	h := storage.NewHasher()
+	err = out.spoolToTempFile(ctx, io.TeeReader(bytes.NewReader(text), h))
+	if err == nil {
 		out.cid, err = h.CID()
 	}
 	if err != nil {
@@ -98,8 +103,11 @@ func (in *input) spoolToTempFile(ctx context.Context, r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	in.path, in.temp = tmp.Name(), true
-	return errors.Join(copyInput(ctx, tmp, r), tmp.Close())
+	in.path = tmp.Name()
+	in.temp = true
+
+	err = copyInput(ctx, tmp, r)
+	return errors.Join(err, tmp.Close())
 }
 
 // removeTempFile deletes the temporary copy, if there is one.
@@ -126,10 +134,12 @@ func openInput(cmd *cobra.Command, name string) (r io.ReadCloser, regular bool, 
 		}
 		return io.NopCloser(cmd.InOrStdin()), false, nil
 	}
+
 	fi, err := os.Stat(name)
 	if err != nil {
 		return nil, false, explainS3Address(name, err)
 	}
+
 	var f *os.File
 	err = cli.ReadInterruptibly(cmd.Context(), func() error { // opening a pipe waits for its writer
 		var err error

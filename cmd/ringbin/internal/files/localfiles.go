@@ -67,13 +67,17 @@ func findFiles(cmd *cobra.Command, args []string, name string) (*localFiles, err
 			l.add(localFile{path: arg, name: name, stream: true})
 			continue
 		}
-		switch info, err := statReadable(arg); {
+
+		info, err := statReadable(arg)
+		switch {
 		case err != nil:
 			return nil, explainS3Address(arg, fmt.Errorf("%s: %w", cli.SanitizeForTerminal(arg), err))
 		case info.IsDir():
-			l.folders, l.roots = true, append(l.roots, cmp.Or(name, remoteName(arg)))
-			l.named = append(l.named, localFile{path: arg, name: cmp.Or(name, remoteName(arg)) + "/"})
-			l.addFolder(arg, cmp.Or(name, remoteName(arg)))
+			root := cmp.Or(name, remoteName(arg))
+			l.folders = true
+			l.roots = append(l.roots, root)
+			l.named = append(l.named, localFile{path: arg, name: root + "/"})
+			l.addFolder(arg, root)
 		case !info.Mode().IsRegular():
 			l.add(localFile{path: arg, name: name, stream: true})
 		case name == "" && !meta.ValidFilename(remoteName(arg)):
@@ -93,6 +97,7 @@ func statReadable(name string) (fs.FileInfo, error) {
 	if err != nil || !info.IsDir() && !info.Mode().IsRegular() {
 		return info, err
 	}
+
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -116,9 +121,12 @@ func (l *localFiles) add(f localFile) {
 	if f.inFolder && f.err == nil && !meta.ValidFilename(f.name) {
 		f.err = errors.Join(errBadName, errors.New("rename it"))
 	}
+
 	// Detect duplicate names: of two files with the same name, only the one uploaded last would keep it.
-	switch first, taken := l.paths[f.name]; {
-	case f.name == "" || f.err != nil || strings.HasSuffix(f.name, "/"):
+	first, taken := l.paths[f.name]
+	claimsName := f.name != "" && f.err == nil && !strings.HasSuffix(f.name, "/")
+	switch {
+	case !claimsName:
 	case !taken:
 		l.paths[f.name] = f.path
 	case sameFile(first, f.path):
@@ -128,10 +136,13 @@ func (l *localFiles) add(f localFile) {
 		cli.Warn(l.cmd, "%s is stored without its name, because %s has the same one: choose another with --name", cli.SanitizeForTerminal(f.path), cli.SanitizeForTerminal(first))
 		f.name = ""
 	}
+
 	if f.name != "" && !f.inFolder {
-		l.roots, l.named = append(l.roots, f.name), append(l.named, f)
+		l.roots = append(l.roots, f.name)
+		l.named = append(l.named, f)
 	}
-	l.files, l.bytes = append(l.files, f), l.bytes+f.size
+	l.files = append(l.files, f)
+	l.bytes += f.size
 }
 
 // sameFile reports whether two paths lead to one file.
@@ -149,17 +160,20 @@ func (l *localFiles) addFolder(dir, name string) {
 	if err != nil {
 		l.add(localFile{path: dir, err: err})
 	}
+
 	for _, e := range entries {
 		f := localFile{path: filepath.Join(dir, e.Name()), name: path.Join(name, e.Name()), inFolder: true}
 		if f.path == cli.StdinName {
 			f.path = "./" + cli.StdinName
 		}
+
 		switch {
 		case e.IsDir():
 			l.addFolder(f.path, f.name)
 		case e.Type().IsRegular():
 			var info fs.FileInfo
-			if info, f.err = e.Info(); f.err == nil {
+			info, f.err = e.Info()
+			if f.err == nil {
 				f.size = info.Size()
 			}
 			l.add(f)
@@ -167,6 +181,7 @@ func (l *localFiles) addFolder(dir, name string) {
 			cli.Warn(l.cmd, "%s is left out: it is a symbolic link or a special file", cli.SanitizeForTerminal(f.path))
 		}
 	}
+
 	if len(l.files) == before && name != "" {
 		l.add(localFile{path: dir, name: name + "/", inFolder: true})
 	}

@@ -59,6 +59,7 @@ func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 	if t.link == nil || t.named {
 		return nil, nil // most operands are not notes
 	}
+
 	m := noteLink.FindStringSubmatch(t.link.Path)
 	if m != nil && m[2] == "s" {
 		resp, err := t.client.Probe(cmd.Context(), http.MethodHead, t.link.Path)
@@ -66,14 +67,17 @@ func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 			return nil, err
 		}
 		_ = resp.Body.Close() // it is empty
+
 		prefix := m[1]
-		if m = noteLink.FindStringSubmatch(resp.Request.URL.Path); m != nil {
+		m = noteLink.FindStringSubmatch(resp.Request.URL.Path)
+		if m != nil {
 			m[1] = prefix
 		}
 	}
 	if m == nil || m[2] != "p" {
 		return nil, nil // as above
 	}
+
 	c := t.client.Below(m[1])
 	c.Key = ""
 	return &note{cmd: cmd, client: c, id: m[3]}, nil
@@ -90,19 +94,25 @@ func openNote(o *cli.ClientOptions, t operand, password *pastePassword) (*note, 
 	if n.password, err = password.given(); err != nil {
 		return nil, err
 	}
+
 	err = n.describe()
 	if cli.HasStatus(err, http.StatusNotFound) && t.known {
 		if key, _ := o.APIKey(); cli.IsFullAccessKey(key) { // resolveOperand has reported an unreadable key file
-			n.client.Key, n.client.Scheme = key, web.AccountScheme
+			n.client.Key = key
+			n.client.Scheme = web.AccountScheme
 			err = n.describe()
 		}
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok && e.NeedsPassword() && n.password == "" {
+
+	e, responded := errors.AsType[*client.Error](err)
+	needsPassword := responded && e.NeedsPassword()
+	if needsPassword && n.password == "" {
 		if n.password, err = password.ask("Password of the paste: "); err != nil {
 			return nil, exitcode.Attach(exitcode.Denied, err)
 		}
 		err = n.describe()
 	}
+
 	if isNoNote(err) {
 		return nil, nil // Paste69 has paths of the same form
 	}
@@ -120,7 +130,10 @@ func isNoNote(err error) bool {
 func (n *note) post(ctx context.Context, reply, contentType string, once bool) ([]byte, error) {
 	form := url.Values{"reply": {reply}, "password": {n.password}}.Encode()
 	resp, err := n.client.Do(ctx, client.Request{
-		Method: http.MethodPost, Path: "/p/" + n.id, Once: once, Header: map[string]string{"Content-Type": "application/x-www-form-urlencoded"},
+		Method: http.MethodPost,
+		Path:   "/p/" + n.id,
+		Once:   once,
+		Header: map[string]string{"Content-Type": "application/x-www-form-urlencoded"},
 		Body: func() (io.ReadCloser, int64, error) {
 			return io.NopCloser(strings.NewReader(form)), int64(len(form)), nil
 		},
@@ -129,9 +142,11 @@ func (n *note) post(ctx context.Context, reply, contentType string, once bool) (
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
+
 	if !strings.HasPrefix(resp.Header.Get("Content-Type"), contentType) {
 		return nil, fmt.Errorf("the response is not the paste, so open the link in a browser. %s", oldnodes.Advice(n.client.URL()))
 	}
+
 	body, err := io.ReadAll(io.LimitReader(resp.Body, encryptMax+1))
 	if err == nil && len(body) > encryptMax {
 		err = errors.New("the response is larger than any paste")
@@ -154,6 +169,7 @@ func (n *note) download(ctx context.Context, key string, w io.Writer) error {
 	if n.Encrypted && key == "" {
 		return errLinkLacksKey
 	}
+
 	if n.Burn {
 		broken := make(chan os.Signal, 1)
 		signal.Notify(broken, syscall.SIGPIPE) // a closed pipe would otherwise kill the process, and the only copy with it
@@ -162,6 +178,7 @@ func (n *note) download(ctx context.Context, key string, w io.Writer) error {
 			return fmt.Errorf("%w. The paste was not read", err)
 		}
 	}
+
 	text, err := n.post(ctx, "text", "text/plain", n.Burn)
 	switch {
 	case err == nil && (key != "" || encrypted.IsEncrypted(text)):
@@ -169,6 +186,7 @@ func (n *note) download(ctx context.Context, key string, w io.Writer) error {
 	case err == nil:
 		_, err = w.Write(text)
 	}
+
 	switch {
 	case !n.Burn:
 	case err == nil:
@@ -200,5 +218,6 @@ func saveBurnedNote(text []byte, cause error) error {
 
 func (n *note) printInfo(w io.Writer) {
 	_, _ = fmt.Fprintf(w, "created   %s\nexpires   %s\nprivate   %t\npassword  %t\nburns     %t\nviews     %d\nname      %s\n",
-		cli.SanitizeForTerminal(n.Created), cli.SanitizeForTerminal(cli.StringOr(n.Expires, "never")), n.Private, n.Protected, n.Burn, n.Views, cli.SanitizeForTerminal(n.Title))
+		cli.SanitizeForTerminal(n.Created), cli.SanitizeForTerminal(cli.StringOr(n.Expires, "never")),
+		n.Private, n.Protected, n.Burn, n.Views, cli.SanitizeForTerminal(n.Title))
 }

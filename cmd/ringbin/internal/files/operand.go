@@ -77,17 +77,21 @@ func (s fileScope) omits(m metadata) bool {
 
 func resolveOperandAmong(o *cli.ClientOptions, arg string, scope fileScope) (operand, error) {
 	link, key := cutDecryptionKey(arg)
-	if link = strings.Trim(link, linkPunctuation); strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
+	link = strings.Trim(link, linkPunctuation)
+	if strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
 		return resolveURL(o, link, key)
 	}
+
 	c, err := o.Client()
 	if err != nil {
 		return operand{}, err
 	}
+
 	cid, err := storage.ParseCID(arg)
 	if err == nil {
 		return operand{download: newCIDDownload(cid), client: c}, nil
 	}
+
 	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
 	// which would send the decryption key after the # to the node.
 	if key != "" && !strings.HasPrefix(arg, "./") {
@@ -96,6 +100,7 @@ func resolveOperandAmong(o *cli.ClientOptions, arg string, scope fileScope) (ope
 	if c.Key == "" {
 		return operand{}, explainS3Address(arg, exitcode.Usagef("%q is neither a CID nor a link that begins with http, and %w", arg, errNameNeedsKey))
 	}
+
 	t, missing := resolveName(o.Cmd.Context(), c, arg, scope)
 	if exitcode.ForError(missing) == exitcode.NotFound && likeCID.MatchString(arg) { // scripts must not conclude that the content is gone
 		return t, exitcode.Usagef("%q is not a valid CID: %w", arg, err)
@@ -134,14 +139,20 @@ func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
 	if err != nil || u.Host == "" {
 		return operand{}, exitcode.Usagef("%q is not a valid URL", link)
 	}
+
 	origin := u.Scheme + "://" + u.Host
-	t, at := operand{download: download{path: u.EscapedPath(), key: key}, link: u}, origin
+	t := operand{download: download{path: u.EscapedPath(), key: key}, link: u}
+	at := origin
 	for _, node := range o.URLs {
 		node = strings.TrimRight(node, "/")
-		if rest, below := strings.CutPrefix(origin+u.EscapedPath(), node+"/"); below && len(node) >= len(at) {
-			t.path, t.known, at = "/"+rest, true, node
+		rest, below := strings.CutPrefix(origin+u.EscapedPath(), node+"/")
+		if below && len(node) >= len(at) {
+			t.path = "/" + rest
+			t.known = true
+			at = node
 		}
 	}
+
 	if u.Path, err = url.PathUnescape(t.path); err != nil {
 		return t, err
 	}
@@ -149,14 +160,18 @@ func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
 	}
+
 	name, _, _ := strings.Cut(path.Base(u.Path), ".")
 	if cid, err := storage.ParseCID(name); err == nil {
-		t.cid, t.named = cid, true
+		t.cid = cid
+		t.named = true
 	}
+
 	if t.client, err = o.ClientForURLs([]string{at}); err != nil {
 		return t, err
 	}
-	if t.client.Key = ""; t.known && !t.named { // send the key only to the configured nodes
+	t.client.Key = ""
+	if t.known && !t.named { // send the key only to the configured nodes
 		err = o.SetPasteCredentials(t.client)
 	}
 	return t, err
@@ -171,19 +186,25 @@ func (t operand) checkLinkNamesContent(ctx context.Context) error {
 	if t.link == nil {
 		return nil
 	}
+
 	folder := path.Dir(t.link.Path)
 	isRoute := folder == "/" || folder == "/api/content"
 	if isRoute && t.known {
 		return nil
 	}
+
 	c := t.client.Clone()
-	c.Timeout, c.Waiting = min(c.Timeout, cli.ConnectWithin), nil
+	c.Timeout = min(c.Timeout, cli.ConnectWithin)
+	c.Waiting = nil
 	resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: t.path})
 	if err == nil {
 		_ = resp.Body.Close() // it is empty
 	}
-	switch refused, responded := errors.AsType[*client.Error](err); {
-	case responded && refused.FromS3(), err == nil && client.IsFromS3(resp.Header):
+
+	refused, responded := errors.AsType[*client.Error](err)
+	isFromS3 := responded && refused.FromS3() || err == nil && client.IsFromS3(resp.Header)
+	switch {
+	case isFromS3:
 		return exitcode.Attach(exitcode.Usage, errLinkToObject)
 	case isRoute:
 		return nil
@@ -218,6 +239,7 @@ func (t operand) parsePasteLink() (pasteLink, error) {
 	if id == "" {
 		return pasteLink{}, exitcode.Usagef("the link contains no paste id")
 	}
+
 	link := pasteLink{id: url.PathEscape(id), deletes: m[2] == "delete"}
 	if form, _, _ := strings.Cut(m[4], "."); form != "raw" && form != "download" {
 		link.deleteKey = m[4]
@@ -232,12 +254,14 @@ func resolveName(ctx context.Context, c *client.Client, arg string, scope fileSc
 	if cli.S3URL.MatchString(arg) { // no stored name has two slashes in a row
 		return operand{}, exitcode.Attach(exitcode.NotFound, cli.S3AddressError(arg))
 	}
+
 	t, err := resolveExactName(ctx, c, arg, scope)
 	for _, other := range []string{norm.NFC.String(arg), norm.NFD.String(arg)} {
 		if other != arg && exitcode.ForError(err) == exitcode.NotFound {
 			t, err = resolveExactName(ctx, c, other, scope)
 		}
 	}
+
 	if scope == liveFiles && exitcode.ForError(err) == exitcode.NotFound {
 		err = explainExpiredName(ctx, c, arg, err)
 	}
@@ -245,11 +269,14 @@ func resolveName(ctx context.Context, c *client.Client, arg string, scope fileSc
 }
 
 func resolveExactName(ctx context.Context, c *client.Client, arg string, scope fileScope) (operand, error) {
-	t, name := operand{client: c}, path.Clean(arg)
-	if arg == "" || name != "." && !meta.ValidFilename(name) {
+	t := operand{client: c}
+	name := path.Clean(arg)
+	selectsAll := name == "."
+	if arg == "" || !selectsAll && !meta.ValidFilename(name) {
 		return t, exitcode.Usagef("%q: %w", arg, errBadName)
 	}
-	if name != "." && !strings.HasSuffix(arg, "/") {
+
+	if !selectsAll && !strings.HasSuffix(arg, "/") {
 		file, err := findFile(ctx, c, name, scope)
 		if err != nil {
 			return t, err
@@ -258,13 +285,16 @@ func resolveExactName(ctx context.Context, c *client.Client, arg string, scope f
 			return resolveFoundFile(ctx, c, file, scope)
 		}
 	}
-	if t.folder = true; name != "." {
+
+	t.folder = true
+	if !selectsAll {
 		t.prefix = name + "/"
 	}
 	var err error
 	if t.files, err = cli.FetchAllPages[metadata](ctx, c, filesPath(t.prefix, scope), "items"); err != nil {
 		return t, err
 	}
+
 	t.files = slices.DeleteFunc(t.files, scope.omits)
 	if len(t.files) == 0 {
 		return t, exitcode.Attach(exitcode.NotFound, fmt.Errorf("%q is neither a CID nor a file or folder of yours: \"ringbin ls\" lists them", arg))
@@ -291,8 +321,12 @@ func findFile(ctx context.Context, c *client.Client, name string, scope fileScop
 		Items []metadata `json:"items"`
 	}
 	err := c.Call(ctx, http.MethodGet, filesPath(name, scope)+"&limit=1", nil, &first)
-	if err != nil || len(first.Items) == 0 || first.Items[0].Filename != name || scope.omits(first.Items[0]) {
+	if err != nil || len(first.Items) == 0 {
 		return nil, err
+	}
+
+	if found := first.Items[0]; found.Filename != name || scope.omits(found) {
+		return nil, nil
 	}
 	return first.Items[:1], nil
 }

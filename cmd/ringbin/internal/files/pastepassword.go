@@ -17,7 +17,8 @@ type pastePassword struct {
 }
 
 func addPastePasswordFlags(cmd *cobra.Command) *pastePassword {
-	p, f := &pastePassword{cmd: cmd}, cmd.Flags()
+	p := &pastePassword{cmd: cmd}
+	f := cmd.Flags()
 	cli.AddSecretOption(f, &p.text, "paste-password", "password-file", "password of the paste")
 	f.StringVar(&p.file, "password-file", "", "file with the paste's password; RINGBIN_PASTE_PASSWORD can hold the password itself")
 	cli.IgnoreEnvironment(f, "password-file")
@@ -29,6 +30,7 @@ func (p *pastePassword) given() (string, error) {
 	if !p.cmd.Flags().Changed("password-file") {
 		return p.text, nil
 	}
+
 	text, err := optionfile.ReadLine(p.file)
 	if err != nil {
 		return "", exitcode.Usagef("password-file: %w", err)
@@ -53,6 +55,7 @@ func (p *pastePassword) ask(prompt string) (string, error) {
 	if terminal == nil {
 		return "", exitcode.Usagef("a password is required, and there is no terminal to ask for it: %s", passwordSources)
 	}
+
 	text, err := cli.PromptHidden(p.cmd.Context(), terminal, p.cmd.ErrOrStderr(), prompt)
 	if err == nil && text == "" {
 		err = exitcode.Usagef("the password is empty")
@@ -66,6 +69,7 @@ func (p *pastePassword) askTwice() (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	second, err := p.ask("Repeat the password: ")
 	if err == nil && first != second {
 		err = exitcode.Usagef("the passwords do not match, so no paste was created")

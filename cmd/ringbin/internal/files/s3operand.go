@@ -17,9 +17,12 @@ import (
 // this name or that the key for looking it up is missing. It keeps the exit code, and returns other errors unchanged.
 func explainS3Address(arg string, err error) error {
 	code := exitcode.ForError(err)
-	if !cli.IsS3Address(arg) || code != exitcode.NotFound && !errors.Is(err, cli.ErrNoKey) && !errors.Is(err, errNameNeedsKey) {
+	lacksKey := errors.Is(err, cli.ErrNoKey) || errors.Is(err, errNameNeedsKey)
+	mayBeExplained := code == exitcode.NotFound || lacksKey
+	if !cli.IsS3Address(arg) || !mayBeExplained {
 		return err
 	}
+
 	if code != exitcode.NotFound && !cli.S3URL.MatchString(arg) {
 		return fmt.Errorf("%w. If %q is an rclone remote, note that %s", err, arg, cli.S3Advice)
 	}
