@@ -30,7 +30,9 @@ func newClient(s bench.S3, objects int) (*client, error) {
 	c := &client{bucket: s.Bucket, objects: objects}
 	for _, url := range s.URLs {
 		node, err := minio.NewCore(strings.TrimPrefix(url, "http://"), &minio.Options{
-			Creds: credentials.NewStaticV4(s.AccessKey, s.Secret, ""), Region: s.Region, MaxRetries: 1,
+			Creds:      credentials.NewStaticV4(s.AccessKey, s.Secret, ""),
+			Region:     s.Region,
+			MaxRetries: 1,
 		})
 		if err != nil {
 			return nil, err
@@ -58,6 +60,7 @@ func (c *client) download(ctx context.Context, node int) error {
 		return err
 	}
 	defer func() { _ = body.Close() }() // it was only read
+
 	_, err = io.Copy(io.Discard, body)
 	return err
 }
@@ -82,8 +85,10 @@ func (c *client) repeat(ctx context.Context, count int, request func(context.Con
 func (c *client) whileWriting(ctx context.Context, node int, perSecond float64, work func(context.Context) error) (longest time.Duration, err error) {
 	g, running := errgroup.WithContext(ctx)
 	writing, stop := context.WithCancel(running)
+
 	g.Go(func() error {
-		for pace := rate.NewLimiter(rate.Limit(perSecond), 1); pace.Wait(writing) == nil; {
+		pace := rate.NewLimiter(rate.Limit(perSecond), 1)
+		for pace.Wait(writing) == nil {
 			began := time.Now()
 			if err := c.upload(running, node); err != nil {
 				return fmt.Errorf("an upload failed after %v: %w", time.Since(began), err)
@@ -96,6 +101,7 @@ func (c *client) whileWriting(ctx context.Context, node int, perSecond float64, 
 		defer stop()
 		return work(running)
 	})
+
 	err = g.Wait()
 	return longest, err
 }

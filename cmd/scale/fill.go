@@ -36,7 +36,8 @@ const (
 func keyOf(i int) string { return fmt.Sprintf("%06d/%09d", i/1000, i) }
 
 func contentOf(seed uint64) []byte {
-	random, content := rand.NewPCG(seed, 1), make([]byte, 0, objectBytes+8)
+	random := rand.NewPCG(seed, 1)
+	content := make([]byte, 0, objectBytes+8)
 	for len(content) < objectBytes {
 		content = binary.BigEndian.AppendUint64(content, random.Uint64())
 	}
@@ -54,7 +55,7 @@ func sortedFillers(count int) []filler {
 	all := make([]filler, count)
 	for i := range all {
 		content := contentOf(uint64(i))
-		all[i] = filler{storage.SumCID(content), md5.Sum(content), uint64(i)}
+		all[i] = filler{cid: storage.SumCID(content), md5: md5.Sum(content), seed: uint64(i)}
 	}
 	slices.SortFunc(all, func(a, b filler) int { return a.cid.Compare(b.cid) })
 	return all
@@ -66,13 +67,17 @@ func fill(ctx context.Context, dirs []string, bucket string, count int) (snapsho
 	if err != nil {
 		return 0, err
 	}
-	all, mark := sortedFillers(count), blob.Mark{Generation: f.AppliedIndex(), Time: f.Times().Running}
+
+	all := sortedFillers(count)
+	mark := blob.Mark{Generation: f.AppliedIndex(), Time: f.Times().Running}
 	var g errgroup.Group
 	g.Go(func() error { return fillStore(ctx, dirs[0], all, mark) })
 	g.Go(func() error { return fillMetadata(ctx, f, dirs[0], bucket, all) })
-	if err := errors.Join(g.Wait(), f.Close()); err != nil {
+	err = g.Wait()
+	if err := errors.Join(err, f.Close()); err != nil {
 		return 0, err
 	}
+
 	for _, dir := range dirs[1:] {
 		for _, name := range []string{datadir.Meta, datadir.Blobs, datadir.Raft} {
 			if err := replaceByClone(filepath.Join(dirs[0], name), filepath.Join(dir, name)); err != nil {
@@ -80,6 +85,7 @@ func fill(ctx context.Context, dirs []string, bucket string, count int) (snapsho
 			}
 		}
 	}
+
 	snapshots, _ := filepath.Glob(filepath.Join(dirs[0], datadir.Raft, "snapshots", "*", "state.bin"))
 	if len(snapshots) != 1 {
 		return 0, fmt.Errorf("expected one snapshot in %s, and found %d", dirs[0], len(snapshots))
@@ -92,11 +98,16 @@ func fill(ctx context.Context, dirs []string, bucket string, count int) (snapsho
 }
 
 func fillStore(ctx context.Context, dir string, all []filler, mark blob.Mark) (err error) {
-	s, err := blob.Open(filepath.Join(dir, datadir.Blobs), blob.Options{DataDir: dir, MemTableBytes: fillMemTableBytes, CacheBytes: 16 * fillMemTableBytes})
+	s, err := blob.Open(filepath.Join(dir, datadir.Blobs), blob.Options{
+		DataDir:       dir,
+		MemTableBytes: fillMemTableBytes,
+		CacheBytes:    16 * fillMemTableBytes,
+	})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
+
 	for some := range slices.Chunk(all, fillBundle) {
 		blobs := make([]storage.VerifiedBlob, len(some))
 		for i := range some {
@@ -104,6 +115,7 @@ func fillStore(ctx context.Context, dir string, all []filler, mark blob.Mark) (e
 				return err
 			}
 		}
+
 		for _, result := range s.PutAll(ctx, blobs, mark) {
 			if err := errors.Join(result.Err, ctx.Err()); err != nil {
 				return err
@@ -116,15 +128,21 @@ func fillStore(ctx context.Context, dir string, all []filler, mark blob.Mark) (e
 func fillMetadata(ctx context.Context, f *meta.FSM, dir, bucket string, all []filler) error {
 	err := f.Fill(bucket, modelKey, func(yield func(meta.FillObject) bool) {
 		for i := range all {
-			if ctx.Err() != nil || !yield(meta.FillObject{Key: keyOf(i), CID: all[i].cid, ETag: hex.EncodeToString(all[i].md5[:])}) {
+			if ctx.Err() != nil {
+				return
+			}
+			object := meta.FillObject{Key: keyOf(i), CID: all[i].cid, ETag: hex.EncodeToString(all[i].md5[:])}
+			if !yield(object) {
 				return
 			}
 		}
 	})
+
 	log := cluster.LogOptions{Dir: filepath.Join(dir, datadir.Raft), Logger: slog.New(slog.DiscardHandler)}
 	if err := errors.Join(err, ctx.Err(), os.RemoveAll(log.Dir)); err != nil {
 		return err
 	}
+
 	var voters []storage.NodeID
 	for _, n := range f.Nodes() {
 		voters = append(voters, n.ID)
@@ -141,6 +159,7 @@ func replaceByClone(from, to string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err
 	}
+
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
 		source, target := filepath.Join(from, name), filepath.Join(to, name)
 		switch {

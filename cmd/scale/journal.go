@@ -33,18 +33,24 @@ func (j *journal) whileWriting(ctx context.Context, perSecond float64, work func
 	ctx, stop := context.WithCancel(ctx)
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		node, last := 0, time.Now()
-		for pace := rate.NewLimiter(rate.Limit(perSecond), 1); pace.Wait(ctx) == nil; {
+		node := 0
+		last := time.Now()
+		pace := rate.NewLimiter(rate.Limit(perSecond), 1)
+		for pace.Wait(ctx) == nil {
 			key, content := journalEntry(j.acknowledged.Load())
-			_, err := j.client.nodes[node].PutObject(ctx, j.client.bucket, key, bytes.NewReader(content), journalBytes, "", "", minio.PutObjectOptions{DisableContentSha256: true})
+			opts := minio.PutObjectOptions{DisableContentSha256: true}
+			_, err := j.client.nodes[node].PutObject(ctx, j.client.bucket, key, bytes.NewReader(content), journalBytes, "", "", opts)
 			if err != nil {
 				node = (node + 1) % len(j.client.nodes)
 				continue
 			}
-			longest, last = max(longest, time.Since(last)), time.Now()
+
+			longest = max(longest, time.Since(last))
+			last = time.Now()
 			j.acknowledged.Add(1)
 		}
 	})
+
 	err = work()
 	stop()
 	writer.Wait()
@@ -62,14 +68,17 @@ func (j *journal) check(ctx context.Context, node int) (lost int64, err error) {
 		if listed.Key != key || n > j.acknowledged.Load() {
 			return 0, fmt.Errorf("not a prefix of the journal: %s is at position %d", listed.Key, n)
 		}
+
 		body, _, _, err := j.client.nodes[node].GetObject(ctx, j.client.bucket, key, minio.GetObjectOptions{})
 		if err != nil {
 			return 0, err
 		}
 		got, err := io.ReadAll(body)
-		if err = errors.Join(err, body.Close()); err != nil {
+		err = errors.Join(err, body.Close())
+		if err != nil {
 			return 0, err
 		}
+
 		if !bytes.Equal(got, want) {
 			return 0, fmt.Errorf("%s has other bytes", key)
 		}

@@ -28,6 +28,7 @@ func (l *distantLink) relay(ctx context.Context, to string) (string, error) {
 		return "", err
 	}
 	context.AfterFunc(ctx, func() { _ = listener.Close() })
+
 	l.wg.Go(func() {
 		for {
 			near, err := listener.Accept()
@@ -39,7 +40,11 @@ func (l *distantLink) relay(ctx context.Context, to string) (string, error) {
 				_ = near.Close()
 				continue
 			}
-			context.AfterFunc(ctx, func() { _, _ = near.Close(), far.Close() })
+			context.AfterFunc(ctx, func() {
+				_ = near.Close()
+				_ = far.Close()
+			})
+
 			l.forward(near, far, new(atomic.Int64))
 			l.forward(far, near, &l.received)
 		}
@@ -53,17 +58,20 @@ func (l *distantLink) forward(from, to net.Conn, count *atomic.Int64) {
 		due  time.Time
 	}
 	queue := make(chan packet, packetsQueued)
+
 	l.wg.Go(func() {
 		defer close(queue)
-		for buffer := make([]byte, packetBytes); ; {
+		buffer := make([]byte, packetBytes)
+		for {
 			n, err := from.Read(buffer)
 			if err != nil {
 				return
 			}
 			count.Add(int64(n))
-			queue <- packet{slices.Clone(buffer[:n]), time.Now().Add(oneWayDelay)}
+			queue <- packet{data: slices.Clone(buffer[:n]), due: time.Now().Add(oneWayDelay)}
 		}
 	})
+
 	l.wg.Go(func() {
 		for p := range queue {
 			time.Sleep(time.Until(p.due))

@@ -65,17 +65,21 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
+
 	for text := range strings.FieldsSeq(*sizes) {
 		n, err := strconv.ParseFloat(text, 64)
-		if err != nil || n != float64(int(n)) || n < objectsMin || n > objectsMax {
+		isValid := err == nil && n == float64(int(n)) && n >= objectsMin && n <= objectsMax
+		if !isValid {
 			return nil, fmt.Errorf("-objects: expected whole numbers from %d to %d, such as \"1e5 250000\", but got %q", objectsMin, objectsMax, text)
 		}
 		o.sizes = append(o.sizes, int(n))
 	}
+
+	hasNonPositive := len(o.sizes) == 0 || o.requests < 1 || o.writeRate <= 0 || o.idle <= 0 || o.backup <= 0
 	switch {
 	case f.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
-	case len(o.sizes) == 0 || o.requests < 1 || o.writeRate <= 0 || o.idle <= 0 || o.backup <= 0:
+	case hasNonPositive:
 		return nil, errors.New("-objects, -requests, -write-rate, -idle and -backup must be greater than 0")
 	case runtime.GOOS != "linux":
 		return nil, errors.New("only Linux reports the usage of processes")
@@ -88,14 +92,20 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	results := newTable(stderr)
-	for i := 0; err == nil && i < len(o.sizes); i++ {
-		results.add("Objects", humanize.Comma(int64(o.sizes[i])))
+	for _, size := range o.sizes {
+		results.add("Objects", humanize.Comma(int64(size)))
 		err = bench.WithServers(o.dir, func(s *bench.Servers) error {
-			t := &trial{o: o, objects: o.sizes[i], servers: s, results: results}
-			return errors.Join(t.measure(ctx), s.Kill())
+			t := &trial{o: o, objects: size, servers: s, results: results}
+			err := t.measure(ctx)
+			return errors.Join(err, s.Kill())
 		})
+		if err != nil {
+			break
+		}
 	}
+
 	_, printErr := io.WriteString(stdout, results.markdown())
 	return errors.Join(err, printErr)
 }

@@ -35,7 +35,9 @@ func (t *trial) measureStandby(ctx context.Context) error {
 	defer s.link.wg.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	for _, step := range []func(context.Context) error{t.startFilled, s.connect, s.measureLag, s.measureDisasters, s.measureSwitches} {
+
+	steps := []func(context.Context) error{t.startFilled, s.connect, s.measureLag, s.measureDisasters, s.measureSwitches}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -47,15 +49,18 @@ func (s *standbyTrial) connect(ctx context.Context) (err error) {
 	if s.addrs, err = bench.FreeAddresses(ctx, 4); err != nil {
 		return err
 	}
+
 	both := s.target.S3
 	s.target.URLs = slices.Concat(s.target.URLs, []string{"http://" + s.addrs[0]})
 	both.URLs = s.target.URLs
+
 	for _, url := range both.URLs {
 		if url, err = s.link.relay(ctx, strings.TrimPrefix(url, "http://")); err != nil {
 			return err
 		}
 		s.urls = append(s.urls, url)
 	}
+
 	s.journal.client, err = newClient(both, s.objects)
 	return err
 }
@@ -86,19 +91,22 @@ func (s *standbyTrial) follow(ctx context.Context, node int, urls []string, more
 	if err := s.servers.Start(ctx, "standby", nil, append(args, more...)...); err != nil {
 		return err
 	}
+
 	return s.await(ctx, pollEvery/5, func() bool {
 		lag, known := s.readLag(ctx)
-		return known && lag < 1 && bench.Responds("http://"+s.addrs[3]+"/healthz")(ctx) == nil
+		hasCaughtUp := known && lag < 1
+		return hasCaughtUp && bench.Responds("http://"+s.addrs[3]+"/healthz")(ctx) == nil
 	})
 }
 
 // promote promotes a directory, and serves it at the second site's address as the last of the processes.
 func (s *standbyTrial) promote(ctx context.Context, dir string, more ...string) error {
-	err := s.run(ctx, append([]string{"standby", "promote", "--data-dir", dir}, more...)...)
-	if err == nil {
-		err = s.servers.Start(ctx, "promoted", nil, s.commandLine("serve", "--data-dir", dir, "--http", s.addrs[0], "--rpc", s.addrs[1], "--gossip", s.addrs[2], "--admin=")...)
+	if err := s.run(ctx, append([]string{"standby", "promote", "--data-dir", dir}, more...)...); err != nil {
+		return err
 	}
-	if err != nil {
+
+	serve := s.commandLine("serve", "--data-dir", dir, "--http", s.addrs[0], "--rpc", s.addrs[1], "--gossip", s.addrs[2], "--admin=")
+	if err := s.servers.Start(ctx, "promoted", nil, serve...); err != nil {
 		return err
 	}
 	return s.awaitReady(ctx, nodes)
@@ -110,6 +118,7 @@ func (s *standbyTrial) measureLag(ctx context.Context) error {
 		return err
 	}
 	s.results.add("First copy", formatSeconds(time.Since(began).Seconds()))
+
 	return s.compareWithoutFollower(ctx, s.o.standby, func(*trial) (float64, bool) { return s.readLag(ctx) })
 }
 
@@ -125,20 +134,25 @@ func (s *standbyTrial) measureDisasters(ctx context.Context) error {
 	var most int64
 	for range s.o.disasters {
 		took, lost, err := s.surviveDisaster(ctx)
-		for node := 0; err == nil && node < nodes; node++ {
-			err = s.servers.Restart(ctx, node)
-		}
-		if err == nil {
-			err = s.awaitReady(ctx, 0)
-		}
-		if err == nil {
-			err = s.follow(ctx, nodes, s.urls[:nodes])
-		}
 		if err != nil {
 			return err
 		}
-		slowest, most = max(slowest, took), max(most, lost)
+		slowest = max(slowest, took)
+		most = max(most, lost)
+
+		for node := range nodes {
+			if err := s.servers.Restart(ctx, node); err != nil {
+				return err
+			}
+		}
+		if err := s.awaitReady(ctx, 0); err != nil {
+			return err
+		}
+		if err := s.follow(ctx, nodes, s.urls[:nodes]); err != nil {
+			return err
+		}
 	}
+
 	s.results.add("Disasters; slowest promotion until ready; most writes lost", fmt.Sprintf("%d; %s; %d", s.o.disasters, formatSeconds(slowest.Seconds()), most))
 	return nil
 }
@@ -160,11 +174,13 @@ func (s *standbyTrial) surviveDisaster(ctx context.Context) (took time.Duration,
 	if err := replaceByClone(s.dataDir(nodes), dir); err != nil {
 		return 0, 0, err
 	}
+
 	began := time.Now()
 	if err := s.promote(ctx, dir, "--force"); err != nil {
 		return 0, 0, err
 	}
 	took = time.Since(began)
+
 	lost, err = s.journal.check(ctx, nodes)
 	if err != nil {
 		return 0, 0, err
@@ -181,6 +197,7 @@ func (s *standbyTrial) switchSites(ctx context.Context, from, to int, promote fu
 		enough := s.journal.acknowledged.Load() + int64(10*s.o.writeRate)
 		return s.await(ctx, pollEvery/10, func() bool { return s.journal.acknowledged.Load() > enough })
 	}
+
 	pause, err := s.journal.whileWriting(ctx, s.o.writeRate, func() error {
 		if err := awaitWrites(); err != nil {
 			return err
@@ -199,6 +216,7 @@ func (s *standbyTrial) switchSites(ctx context.Context, from, to int, promote fu
 	if err != nil {
 		return 0, err
 	}
+
 	lost, err := s.journal.check(ctx, to)
 	if lost > 0 {
 		err = fmt.Errorf("the switch has lost %d acknowledged writes", lost)
@@ -215,18 +233,23 @@ func (s *standbyTrial) measureSwitches(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	snapshot, err := s.measureSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	before, missing := s.link.received.Load(), (s.journal.acknowledged.Load()-shared)*journalBytes
+	before := s.link.received.Load()
+	missing := (s.journal.acknowledged.Load() - shared) * journalBytes
+
 	if err := s.killPrimary(); err != nil {
 		return err
 	}
 	if err := s.follow(ctx, 0, s.urls[nodes:], "--reuse"); err != nil {
 		return err
 	}
-	s.results.add("Way back: transfer besides one snapshot, relative to the missing content", fmt.Sprintf("%.3f", float64(s.link.received.Load()-before-snapshot)/float64(missing)))
+	transferred := s.link.received.Load() - before - snapshot
+	s.results.add("Way back: transfer besides one snapshot, relative to the missing content", fmt.Sprintf("%.3f", float64(transferred)/float64(missing)))
+
 	back, err := s.switchSites(ctx, nodes, 0, func() error {
 		if err := s.run(ctx, "standby", "promote", "--data-dir", s.dataDir(0)); err != nil {
 			return err
@@ -243,10 +266,13 @@ func (s *standbyTrial) measureSnapshot(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	source, err := api.NewSource(func() (*api.Client, error) { return api.New(s.target.URLs[nodes:], trust.BackupToken(), time.Minute) })
+	source, err := api.NewSource(func() (*api.Client, error) {
+		return api.New(s.target.URLs[nodes:], trust.BackupToken(), time.Minute)
+	})
 	if err != nil {
 		return 0, err
 	}
+
 	body, _, err := source.Snapshot(ctx)
 	if err != nil {
 		return 0, err

@@ -43,6 +43,7 @@ func (t *trial) measure(ctx context.Context) error {
 	if t.o.follow > 0 {
 		return t.measureFollowing(ctx)
 	}
+
 	steps := []func(context.Context) error{t.startFilled, t.measureRequests, t.measureIdle}
 	if t.o.events {
 		steps = append(steps, t.measureRestart, t.measureReplacement, t.measureBackup)
@@ -67,28 +68,34 @@ func (t *trial) startFilled(ctx context.Context) (err error) {
 	if err := t.servers.WaitFor(ctx, "a bucket", t.target.S3.CreateBucket); err != nil {
 		return err
 	}
+
 	if t.client, err = newClient(t.target.S3, t.objects); err != nil {
 		return err
 	}
-	if err := errors.Join(t.client.put(ctx, 0, modelKey), t.awaitBlobs(ctx, 0, 1)); err != nil {
+	putErr := t.client.put(ctx, 0, modelKey)
+	awaitErr := t.awaitBlobs(ctx, 0, 1)
+	if err := errors.Join(putErr, awaitErr); err != nil {
 		return err
 	}
+
 	var dirs []string
 	for node := range nodes {
-		if dirs = append(dirs, t.dataDir(node)); err == nil {
-			err = t.servers.Stop(node, syscall.SIGTERM)
+		dirs = append(dirs, t.dataDir(node))
+		if err := t.servers.Stop(node, syscall.SIGTERM); err != nil {
+			return err
 		}
 	}
-	if err != nil {
-		return err
-	}
+
 	snapshotBytes, err := fill(ctx, dirs, t.target.S3.Bucket, t.objects)
 	debug.FreeOSMemory()
-	for node := 0; err == nil && node < nodes; node++ {
-		err = t.servers.Restart(ctx, node, t.nodeArgs...)
-	}
 	if err != nil {
 		return err
+	}
+
+	for node := range nodes {
+		if err := t.servers.Restart(ctx, node, t.nodeArgs...); err != nil {
+			return err
+		}
 	}
 	t.results.add("Snapshot", formatBytes(float64(snapshotBytes)))
 	return t.awaitQuiet(ctx)
@@ -110,10 +117,12 @@ func (t *trial) await(ctx context.Context, every time.Duration, holds func() boo
 }
 
 func (t *trial) awaitQuiet(ctx context.Context) error {
-	quiet, before := 0, 0.0
+	quiet := 0
+	before := 0.0
 	return t.await(ctx, pollEvery, func() bool {
 		now := bench.CPUSeconds(t.servers.PIDs())
-		if quiet++; now-before >= quietCPUs*pollEvery.Seconds() {
+		quiet++
+		if now-before >= quietCPUs*pollEvery.Seconds() {
 			quiet = 0
 		}
 		before = now
@@ -171,19 +180,25 @@ func (t *trial) report(row string, c cost, pids []int) {
 // measureIdle scales a short time up to an hour. The routine passes are too rare to fall into it, so it adds their share.
 // It takes the quieter of two samples, because a node verifies its snapshot once, ten minutes after its start.
 func (t *trial) measureIdle(ctx context.Context) error {
-	pids, hour := t.servers.PIDs(), cost{cpu: math.Inf(1)}
+	pids := t.servers.PIDs()
+	hour := cost{cpu: math.Inf(1)}
 	for range 2 {
 		if err := t.awaitQuiet(ctx); err != nil {
 			return err
 		}
-		before, began := costOf(pids), time.Now()
+
+		before := costOf(pids)
+		began := time.Now()
 		if err := t.await(ctx, pollEvery, func() bool { return time.Since(began) >= t.o.idle }); err != nil {
 			return err
 		}
-		if sample := costOf(pids).since(before).times(1 / time.Since(began).Hours()); sample.cpu < hour.cpu {
+
+		sample := costOf(pids).since(before).times(1 / time.Since(began).Hours())
+		if sample.cpu < hour.cpu {
 			hour = sample
 		}
 	}
+
 	for node := range nodes {
 		hour.cpu += t.metrics(ctx, node)["ringbin_replica_routine_load_ratio"] * time.Hour.Seconds()
 	}
@@ -197,6 +212,7 @@ func (t *trial) measureRestart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var ready time.Duration
 	longest, err := t.client.whileWriting(ctx, (node+1)%nodes, t.o.writeRate, func(ctx context.Context) error {
 		if err := t.servers.Stop(node, os.Kill); err != nil {
@@ -205,6 +221,7 @@ func (t *trial) measureRestart(ctx context.Context) error {
 		if _, err := t.leader(ctx); err != nil {
 			return err
 		}
+
 		began := time.Now()
 		defer func() { ready = time.Since(began) }()
 		if err := t.servers.Restart(ctx, node); err != nil {
@@ -212,12 +229,13 @@ func (t *trial) measureRestart(ctx context.Context) error {
 		}
 		return t.awaitReady(ctx, node)
 	})
-	if err == nil {
-		err = t.awaitQuiet(ctx)
-	}
 	if err != nil {
 		return err
 	}
+	if err := t.awaitQuiet(ctx); err != nil {
+		return err
+	}
+
 	pid := t.servers.PIDs()[node : node+1]
 	t.report("Restart of the killed leader", costOf(pid), pid)
 	t.results.add("Restart: until ready", formatSeconds(ready.Seconds()))
@@ -231,11 +249,17 @@ func (t *trial) measureReplacement(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	node := (leader + 1) % nodes
-	if err := errors.Join(t.servers.Stop(node, os.Kill), os.RemoveAll(t.dataDir(node)), bench.SyncDisk(t.servers.Dir)); err != nil {
+	stopErr := t.servers.Stop(node, os.Kill)
+	removeErr := os.RemoveAll(t.dataDir(node))
+	syncErr := bench.SyncDisk(t.servers.Dir)
+	if err := errors.Join(stopErr, removeErr, syncErr); err != nil {
 		return err
 	}
-	before, began := costOf(t.servers.PIDs()), time.Now()
+
+	before := costOf(t.servers.PIDs())
+	began := time.Now()
 	var ready time.Duration
 	longest, err := t.client.whileWriting(ctx, (leader+2)%nodes, t.o.writeRate, func(ctx context.Context) error {
 		if err := t.servers.Restart(ctx, node, "--replace", nodeName(node), "--bootstrap-expect", "0"); err != nil {
@@ -248,12 +272,13 @@ func (t *trial) measureReplacement(ctx context.Context) error {
 		return t.awaitBlobs(ctx, node, t.objects+t.o.requests)
 	})
 	took := time.Since(began)
-	if err == nil {
-		err = t.awaitQuiet(ctx)
-	}
 	if err != nil {
 		return err
 	}
+	if err := t.awaitQuiet(ctx); err != nil {
+		return err
+	}
+
 	m := t.metrics(ctx, node)
 	t.report("Replacement of a node", costOf(t.servers.PIDs()).since(before), t.servers.PIDs())
 	t.results.add("Replacement: until ready; until it has all replicas", formatSeconds(ready.Seconds())+"; "+formatSeconds(took.Seconds()))
@@ -270,21 +295,31 @@ func (t *trial) measureBackup(ctx context.Context) error {
 		files, _ := filepath.Glob(filepath.Join(target, "blobs", "*", "*")) // the pattern is valid
 		return len(files)
 	}
+
 	before := costOf(t.servers.PIDs())
-	err := t.servers.Start(ctx, "backup", nil, t.o.ringbin, "backup", "create", target, "--url", t.target.URLs[0], "--cluster-secret-file", filepath.Join(t.servers.Dir, "secret"))
-	if err == nil {
-		err = t.await(ctx, pollEvery/20, func() bool { return countFiles() > 0 })
-	}
+	secretFile := filepath.Join(t.servers.Dir, "secret")
+	err := t.servers.Start(ctx, "backup", nil, t.o.ringbin, "backup", "create", target, "--url", t.target.URLs[0], "--cluster-secret-file", secretFile)
 	if err != nil {
 		return err
 	}
-	pids := t.servers.PIDs()
-	copying, first, began := costOf(pids), countFiles(), time.Now()
-	t.report("Backup: fetching the metadata", copying.since(before), pids[nodes:])
-	every := min(pollEvery, time.Duration(t.objects)*10*time.Microsecond) // so that a small backup does not end unnoticed
-	if err := t.await(ctx, every, func() bool { return time.Since(began) >= t.o.backup || countFiles() > t.objects/2 }); err != nil {
+	if err := t.await(ctx, pollEvery/20, func() bool { return countFiles() > 0 }); err != nil {
 		return err
 	}
-	t.report("Backup: each new object", costOf(pids).since(copying).times(1/float64(max(countFiles()-first, 1))), pids[nodes:])
+
+	pids := t.servers.PIDs()
+	copying := costOf(pids)
+	first := countFiles()
+	began := time.Now()
+	t.report("Backup: fetching the metadata", copying.since(before), pids[nodes:])
+
+	every := min(pollEvery, time.Duration(t.objects)*10*time.Microsecond) // so that a small backup does not end unnoticed
+	hasCopiedEnough := func() bool { return time.Since(began) >= t.o.backup || countFiles() > t.objects/2 }
+	if err := t.await(ctx, every, hasCopiedEnough); err != nil {
+		return err
+	}
+
+	spent := costOf(pids).since(copying)
+	copied := max(countFiles()-first, 1)
+	t.report("Backup: each new object", spent.times(1/float64(copied)), pids[nodes:])
 	return t.servers.Stop(nodes, os.Kill)
 }
