@@ -28,6 +28,7 @@ func WithDefaultBackupTarget(cmd *cobra.Command) *cobra.Command {
 
 On a node, DIR defaults to backup-to in ` + PackagedConfig + ` or in the
 file of --config. For that target, the command also uses the node's secrets.`
+
 	check := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 {
@@ -86,7 +87,9 @@ func (b *optionalBackup) Set(text string) error {
 
 // complete gives the flag its value, and returns the remaining operands.
 func (b *optionalBackup) complete(cmd *cobra.Command, args []string) ([]string, error) {
-	if at := b.next; len(args) > 1 && at < len(args) {
+	at := b.next
+	isDirAnOperand := len(args) > 1 && at < len(args)
+	if isDirAnOperand {
 		if err := b.Value.Set(args[at]); err != nil {
 			return nil, err
 		}
@@ -101,6 +104,7 @@ func (b *optionalBackup) complete(cmd *cobra.Command, args []string) ([]string, 
 	case target == "":
 		return nil, exitcode.Usagef("from-backup: needs DIR, for example --from-backup /backup/ringbin. On a node, it defaults to backup-to in %s", config.Path)
 	}
+
 	if err := b.Value.Set(target); err != nil {
 		return nil, err
 	}
@@ -128,10 +132,12 @@ func defaultFromBackup(cmd *cobra.Command) error {
 	if f.Changed("from-backup") {
 		return useOptionsForNamedTarget(cmd, config, FlagText(cmd, "from-backup"))
 	}
+
 	target := config.Text("backup-to")
 	if target == "" || !f.Changed("at") || f.Changed("from") {
 		return nil
 	}
+
 	if err := f.Set("from-backup", target); err != nil {
 		return err
 	}
@@ -170,6 +176,7 @@ func useOptionsForNamedTarget(cmd *cobra.Command, config NodeConfig, target stri
 		backdatesImport := strings.HasPrefix(option, "cluster-secret") && acceptsAPIKey(cmd)
 		return option == "backup-key-file" || overridesEnvironment || backdatesImport || config.namesUnreadableFile(cmd, option)
 	})
+
 	if err := config.apply(cmd, options); err != nil {
 		return err
 	}
@@ -191,6 +198,7 @@ func holdsPlainBackup(cmd *cobra.Command, target string) bool {
 	if info, err := os.Stat(access.CredentialsFile); err == nil && !info.Mode().IsRegular() {
 		return false // a pipe can be read only once
 	}
+
 	ctx, cancel := context.WithTimeout(cmd.Context(), plainProbeWait)
 	defer cancel()
 	backups, err := backup.List(ctx, target, access)

@@ -93,6 +93,7 @@ func MergeOptions(cmd *cobra.Command) error {
 	if err := rejectSecretFlags(cmd); err != nil {
 		return err
 	}
+
 	path, err := cmd.Flags().GetString("config")
 	if err != nil {
 		return err
@@ -105,9 +106,11 @@ func MergeOptions(cmd *cobra.Command) error {
 		}
 		cmd.SetContext(context.WithValue(cmd.Context(), givenConfigKey{}, NodeConfig{Path: path, Options: file}))
 	}
+
 	if err := ApplyEnvAndConfig(cmd, file, os.LookupEnv); err != nil {
 		return err
 	}
+
 	// Whichever of applyStoredLogin and SetDefaultURLFromNodeConfig runs first chooses the URL. User commands prefer the
 	// stored login, because a node's configuration file has no user keys. Operator commands prefer the node that the file
 	// configures, because the file's secret must be sent only to that node.
@@ -123,6 +126,7 @@ func ReadConfigFile(path string) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	file := map[string]any{}
 	_, err = toml.Decode(text, &file)
 	if err != nil && strings.Contains(err.Error(), `\u00a0`) {
@@ -137,22 +141,29 @@ func RejectUnknownKeys(root *cobra.Command, file map[string]any) error {
 	for _, option := range NotInFile {
 		delete(known, option)
 	}
+
 	var faults []error
 	for _, key := range slices.Sorted(maps.Keys(file)) {
 		if known[key] {
 			continue
 		}
-		hint := ""
-		if setting := settingForKey(key, file[key]); setting != "" {
-			hint = ": " + settingHint(setting)
-		} else if _, section := file[key].(map[string]any); section {
-			hint = fmt.Sprintf(": the file has no sections, so delete the line [%s]", SanitizeForTerminal(key))
-		} else if option := suggestOption(key, known); option != "" {
-			hint = fmt.Sprintf(" (did you mean %s?)", option)
-		}
-		faults = append(faults, fmt.Errorf("unknown key %q%s", key, hint))
+		faults = append(faults, fmt.Errorf("unknown key %q%s", key, unknownKeyHint(key, file[key], known)))
 	}
 	return errors.Join(faults...)
+}
+
+// unknownKeyHint returns the end of the error about an unknown key, or "".
+func unknownKeyHint(key string, value any, known map[string]bool) string {
+	if setting := settingForKey(key, value); setting != "" {
+		return ": " + settingHint(setting)
+	}
+	if _, section := value.(map[string]any); section {
+		return fmt.Sprintf(": the file has no sections, so delete the line [%s]", SanitizeForTerminal(key))
+	}
+	if option := suggestOption(key, known); option != "" {
+		return fmt.Sprintf(" (did you mean %s?)", option)
+	}
+	return ""
 }
 
 var describedSettings = sync.OnceValue(meta.DescribeSettings)
@@ -162,12 +173,14 @@ var describedSettings = sync.OnceValue(meta.DescribeSettings)
 func settingForKey(key string, value any) string {
 	if section, ok := value.(map[string]any); ok {
 		for _, inner := range slices.Sorted(maps.Keys(section)) {
-			if name := cmp.Or(settingForKey(key+"."+inner, section[inner]), settingForKey(inner, section[inner])); name != "" {
+			name := cmp.Or(settingForKey(key+"."+inner, section[inner]), settingForKey(inner, section[inner]))
+			if name != "" {
 				return name
 			}
 		}
 		return ""
 	}
+
 	plain := strings.NewReplacer("-", "_", ".", "_")
 	for _, s := range describedSettings() {
 		if strings.EqualFold(plain.Replace(s.Name), plain.Replace(key)) {
@@ -192,21 +205,27 @@ func SetDefaultURLFromNodeConfig(cmd *cobra.Command, file map[string]any) error 
 	if file["data-dir"] == nil {
 		return nil
 	}
+
 	address := func(option, byDefault string) string {
 		if s, ok := file[option].(string); ok {
 			return s
 		}
 		return byDefault
 	}
-	scheme, public, admin := "http://", address("http", DefaultHTTP), address("admin", DefaultAdmin)
+
+	scheme := "http://"
 	if address("tls-cert", "") != "" {
 		scheme = "https://"
 	}
-	url := scheme + DialableAddress(public)
-	byKey := acceptsAPIKey(cmd) && (actsAsUser(cmd) || cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file"))
+	url := scheme + DialableAddress(address("http", DefaultHTTP))
+
+	admin := address("admin", DefaultAdmin)
+	hasKeyFlag := cmd.Flags().Changed("key") || cmd.Flags().Changed("key-file")
+	byKey := acceptsAPIKey(cmd) && (actsAsUser(cmd) || hasKeyFlag)
 	if admin != "" && !byKey {
 		url = "http://" + DialableAddress(admin)
 	}
+
 	return ApplyOptionSource(cmd, map[string]any{"url": url, "admin-url": url}, func(option string) string { return "config: " + option })
 }
 
@@ -217,7 +236,10 @@ func DialableAddress(listen string) string {
 	if err != nil {
 		return listen // malformed: the node and the request both report that
 	}
-	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+
+	ip, err := netip.ParseAddr(host)
+	isWildcard := host == "" || err == nil && ip.IsUnspecified()
+	if isWildcard {
 		host = "127.0.0.1"
 	}
 	return net.JoinHostPort(host, port)
@@ -234,6 +256,7 @@ func ApplyEnvAndConfig(cmd *cobra.Command, file map[string]any, env func(string)
 	if err := RejectUnknownKeys(cmd.Root(), file); err != nil {
 		return fmt.Errorf("config: %w", err)
 	}
+
 	variables := map[string]any{}
 	for option := range OwnOptionNames(cmd) {
 		value, given := env(EnvName(option))
@@ -245,6 +268,7 @@ func ApplyEnvAndConfig(cmd *cobra.Command, file map[string]any, env func(string)
 	if err := ApplyOptionSource(cmd, variables, EnvName); err != nil {
 		return err
 	}
+
 	return ApplyOptionSource(cmd, file, func(option string) string { return "config: " + option })
 }
 
@@ -262,6 +286,7 @@ func ApplyOptionSource(cmd *cobra.Command, values map[string]any, named func(opt
 			}
 		}
 	})
+
 	for _, option := range slices.Sorted(maps.Keys(values)) {
 		f := cmd.Flags().Lookup(option)
 		if f == nil || f.Annotations[AnnotationGiven] != nil {

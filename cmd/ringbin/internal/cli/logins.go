@@ -63,8 +63,11 @@ func actsAsUser(cmd *cobra.Command) bool {
 	if f.Lookup("admin-token") == nil {
 		return true
 	}
+
 	own, err := strconv.Atoi(cmd.Annotations[AnnotationOwnOperands])
-	return err == nil && f.NArg() <= own && !slices.ContainsFunc(strings.Fields(cmd.Annotations[AnnotationOperatorFlags]), f.Changed) && hasSavedKey()
+	hasOwnOperands := err == nil && f.NArg() <= own
+	hasOperatorFlag := slices.ContainsFunc(strings.Fields(cmd.Annotations[AnnotationOperatorFlags]), f.Changed)
+	return hasOwnOperands && !hasOperatorFlag && hasSavedKey()
 }
 
 // applyStoredLogin sets options from the file of "ringbin login", if the command uses it. The keys of a
@@ -73,6 +76,7 @@ func applyStoredLogin(cmd *cobra.Command) error {
 	if cmd.Annotations[AnnotationLogin] == "" {
 		return nil
 	}
+
 	path, err := LoginFilePath()
 	if err != nil {
 		return nil //nolint:nilerr // without a configuration directory nobody has logged in
@@ -81,17 +85,20 @@ func applyStoredLogin(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w; correct the file, or delete it with \"ringbin logout\"", err)
 	}
+
 	var urls []string // if empty, the latest login is used
 	if cmd.Flags().Changed("url") {
 		if urls, err = cmd.Flags().GetStringSlice("url"); err != nil {
 			return err
 		}
 	}
+
 	if actsAsUser(cmd) {
 		stored = append(stored.publicPortFirst(), stored...) // --url may name either port of a login
 	}
 	for _, l := range stored {
-		if !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) }) {
+		hasAllURLs := !slices.ContainsFunc(urls, func(u string) bool { return !l.hasURL(u) })
+		if hasAllURLs {
 			return ApplyOptionSource(cmd, l, func(option string) string { return path + ": " + option })
 		}
 	}
@@ -116,8 +123,10 @@ func ReadLogins(path string) (Logins, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+
 	former, _ := latest[formerLogins].([]map[string]any)
 	delete(latest, formerLogins)
+
 	all := Logins{latest}
 	for _, l := range former {
 		all = append(all, l)
@@ -166,15 +175,18 @@ func (all Logins) Write(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
+
 	file := maps.Clone(all[0])
 	if len(all) > 1 {
 		file[formerLogins] = all[1:]
 	}
+
 	b := strings.Builder{}
 	b.WriteString("# Written by \"ringbin login\". It contains secret keys, so keep it private.\n")
 	if err := toml.NewEncoder(&b).Encode(file); err != nil {
 		return err
 	}
+
 	return writeSecretFile(datadir.Owner{}, path, strings.TrimRight(b.String(), "\n"), true)
 }
 
@@ -195,7 +207,8 @@ func (all Logins) FindByURL(urls []string) (same StoredLogin, others Logins) {
 func (all Logins) publicPortFirst() Logins {
 	var public, admin, other Logins
 	for _, l := range all {
-		switch at, isAdmin := l[publicURL].(string); {
+		at, isAdmin := l[publicURL].(string)
+		switch {
 		case isAdmin:
 			l = maps.Clone(l)
 			l["url"] = []any{at}
@@ -227,20 +240,23 @@ func (l StoredLogin) hasURL(url string) bool {
 func (l StoredLogin) MergedWith(given GivenLogin) (merged StoredLogin, kept, replaced []string) {
 	merged = StoredLogin{}
 	maps.Copy(merged, l)
-	if merged["url"] = given.URL; given.CAFile != "" {
+	merged["url"] = given.URL
+	if given.CAFile != "" {
 		merged["ca-file"] = given.CAFile
 	}
 	if given.PublicURL != "" {
 		merged[publicURL] = given.PublicURL
 	}
-	for _, kind := range []struct {
+
+	kinds := []struct {
 		name    string
 		options map[string]string
 	}{
 		{"the API key", map[string]string{"key": given.Key}},
 		{"the key for pastes", map[string]string{"paste-key": given.PasteKey}},
 		{"the operator's secret", map[string]string{"admin-token": given.AdminToken, "cluster-secret-file": given.SecretFile}},
-	} {
+	}
+	for _, kind := range kinds {
 		before := map[string]string{}
 		for option := range kind.options {
 			if value, ok := l[option].(string); ok {
@@ -248,6 +264,7 @@ func (l StoredLogin) MergedWith(given GivenLogin) (merged StoredLogin, kept, rep
 			}
 		}
 		maps.DeleteFunc(kind.options, func(_, value string) bool { return value == "" })
+
 		switch {
 		case len(before) > 0 && len(kind.options) == 0:
 			kept = append(kept, kind.name)
@@ -255,6 +272,7 @@ func (l StoredLogin) MergedWith(given GivenLogin) (merged StoredLogin, kept, rep
 		case len(before) > 0 && !maps.Equal(before, kind.options):
 			replaced = append(replaced, kind.name)
 		}
+
 		for option, old := range before {
 			delete(merged, option)
 			if option != "cluster-secret-file" && old != kind.options[option] {
@@ -281,6 +299,7 @@ func SetAsideLogins(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	aside := path + ".damaged-" + rand.Text()[:8]
 	return aside, os.Rename(path, aside)
 }

@@ -57,6 +57,7 @@ func readNodeConfig(cmd *cobra.Command) (NodeConfig, error) {
 	if given, ok := GivenConfig(cmd); ok {
 		return given, nil
 	}
+
 	path := packagedConfigFor(cmd)
 	options, err := ReadConfigFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -22,11 +22,13 @@ func suggestOption(typed string, known map[string]bool) string {
 	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
 	// distance for short names, which would otherwise all match each other.
 	typed = plainOptionName(typed)
-	names, options := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}, map[string]string{}
+	names := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}
+	options := map[string]string{}
 	for _, option := range slices.Sorted(maps.Keys(known)) {
 		options[plainOptionName(option)] = option
 		names.AddCommand(&cobra.Command{Use: plainOptionName(option), Run: func(*cobra.Command, []string) {}})
 	}
+
 	if option, ok := options[typed]; ok || typed == "" {
 		return option
 	}
@@ -47,6 +49,7 @@ func CheckEnvNames(cmd, output *cobra.Command) error {
 		if !isOurs || value == "" {
 			continue
 		}
+
 		option := suggestOption(typed, known)
 		if EnvName(option) == name {
 			continue

@@ -34,12 +34,14 @@ func NormalizeFlagValues(cmd *cobra.Command) {
 			option.MarkAsOutputFile(f)
 		}
 	})
+
 	takesDir := strings.HasSuffix(cmd.Use, " DIR") || takesTarget(cmd)
 	if checkCount := cmd.Args; checkCount != nil && takesDir {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := checkCount(cmd, args); err != nil || len(args) == 0 {
 				return err
 			}
+
 			dir := args[len(args)-1]
 			if dir == StdinName {
 				return errors.New(`"-": DIR is a directory, and can't be standard input or output`)
@@ -73,12 +75,15 @@ func setOption(flags *pflag.FlagSet, f *pflag.Flag, value any) error {
 }
 
 func setListOption(flags *pflag.FlagSet, f *pflag.Flag, items []any) error {
-	if kind := f.Value.Type(); len(items) > 1 && kind != "stringSlice" && kind != "stringArray" {
+	kind := f.Value.Type()
+	isList := kind == "stringSlice" || kind == "stringArray"
+	if len(items) > 1 && !isList {
 		return fmt.Errorf("expected a single value, not a list of %d", len(items))
 	}
 	if len(items) == 0 {
 		return flags.Set(f.Name, "")
 	}
+
 	for _, item := range items {
 		text, ok := item.(string)
 		if !ok {
