@@ -38,12 +38,14 @@ func (o *ClientOptions) RemoteCompletion(connect func() (*client.Client, error),
 		if err := MergeOptions(cmd); err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
+
 		o.Timeout = min(o.Timeout, completeWithin)
 		c, err := connect()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveError
 		}
 		c.Waiting = nil // the shell shows no messages
+
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(commandContext(cmd)), completeWithin)
 		defer cancel()
 		found, err := n(ctx, c)

@@ -39,6 +39,7 @@ func ErrorLine(err error) string {
 			text = fmt.Sprintf("%s: %v", e.Field, e.Details[e.Field])
 		}
 	}
+
 	line := ""
 	for part := range strings.Lines(text) {
 		part = strings.Join(strings.Fields(part), " ")
@@ -83,12 +84,17 @@ func explainSecretMismatch(cmd *cobra.Command, err error) error {
 		s, _ := cmd.Flags().GetString(flag) // "" for a command without the option
 		return s
 	}
+
 	source := value("cluster-secret-file")
 	if value("cluster-secret") != "" {
 		source = EnvName("cluster-secret")
 	}
+	hasToken := value("admin-token")+value("admin-token-file") != ""
+	usedSecret := source != "" && !hasToken
+
 	e, responded := errors.AsType[*client.Error](err)
-	if !responded || e.Status != http.StatusUnauthorized || !strings.HasPrefix(e.Path, "/api/admin/") || source == "" || value("admin-token")+value("admin-token-file") != "" {
+	isRejected := responded && e.Status == http.StatusUnauthorized && strings.HasPrefix(e.Path, "/api/admin/")
+	if !isRejected || !usedSecret {
 		return err
 	}
 	return exitcode.Attach(exitcode.Denied, fmt.Errorf("the secret in %s is not that of the cluster at %s (401): "+
@@ -107,6 +113,7 @@ func AddAdviceToError(err error) error {
 			at = u.Scheme + "://" + u.Host
 		}
 	}
+
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
 	case responded && e.Code() == errcode.HTTPSOnly:
@@ -124,6 +131,7 @@ func AddAdviceToError(err error) error {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return exitcode.Usagef("%s serves plain HTTP, but the URL is HTTPS: give --url %s", at, strings.Replace(at, "https:", "http:", 1))
 	}
+
 	if distrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		next := ""
 		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {

@@ -16,7 +16,8 @@ var internalFaultLabel = regexp.MustCompile(`(\w+\.[\w.]+: )?` + storage.KindInt
 
 // explainFileError keeps a refusal of the file system from being called an internal fault. The exit code stays.
 func explainFileError(err error) error {
-	line, step := ErrorLine(err), nextStepForFile(err)
+	line := ErrorLine(err)
+	step := nextStepForFile(err)
 	if step == "" || !internalFaultLabel.MatchString(line) {
 		return err
 	}

@@ -11,6 +11,7 @@ func ManualLocationHint() string {
 	if err == nil {
 		program, err = filepath.EvalSymlinks(program)
 	}
+
 	if dir := findManualDir(program); err == nil && dir != "" {
 		return "The manual is in " + dir
 	}

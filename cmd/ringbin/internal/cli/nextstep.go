@@ -41,13 +41,16 @@ func ErrorLineFor(w io.Writer, err error) string {
 	if !responded || e.Status == 0 || !IsTerminal(w) {
 		return line
 	}
+
 	before, advice, quoted := strings.Cut(line, ErrorLine(e))
 	if !quoted {
 		return line
 	}
+
 	plain := ErrorLine(errors.New(e.Plain()))
 	reason, _ := e.Detail("reason").(string)
-	if step := cmp.Or(nextSteps[reason], nextSteps[e.Code()], nextSteps[plain]); step != "" && advice == "" {
+	step := cmp.Or(nextSteps[reason], nextSteps[e.Code()], nextSteps[plain])
+	if step != "" && advice == "" {
 		advice = ". " + step
 	}
 	return before + plain + advice

@@ -28,8 +28,11 @@ const AnnotationOnlySubcommands = "ringbin_only_subcommands"
 // help. An unknown subcommand is an error, as it is for the root command.
 func ParentCommand(use, short string, subs ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: use, Short: short, Args: RejectUnknownCommand, Annotations: map[string]string{AnnotationOnlySubcommands: "true"},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:         use,
+		Short:       short,
+		Args:        RejectUnknownCommand,
+		Annotations: map[string]string{AnnotationOnlySubcommands: "true"},
+		RunE:        func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(subs...)
 	return cmd
@@ -40,6 +43,7 @@ func RejectUnknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+
 	text := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
 	cmd.SuggestionsMinimumDistance = 2 // as for the root command
 	if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
@@ -76,8 +80,10 @@ func PrintResult(cmd *cobra.Command, v any, words func(w io.Writer)) error {
 		}
 		return nil
 	}
+
 	out := &ResultWriter{Writer: cmd.OutOrStdout()}
-	if words(out); out.Err != nil {
+	words(out)
+	if out.Err != nil {
 		return fmt.Errorf("print: %w", out.Err)
 	}
 	return nil
@@ -125,6 +131,7 @@ func PrintTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 		_, _ = fmt.Fprintln(tw, strings.Join(cells, "\t"))
 	}
 	_ = tw.Flush() // a strings.Builder never fails
+
 	for line := range strings.Lines(aligned.String()) {
 		_, _ = fmt.Fprintln(w, strings.TrimRight(line, " \n")) // show reports an error of w
 	}
@@ -136,6 +143,7 @@ func PrintFields(w io.Writer, fields [][2]string) {
 	for _, f := range fields {
 		width = max(width, len(f[0]))
 	}
+
 	for _, f := range fields {
 		if f[1] != "" {
 			_, _ = fmt.Fprintf(w, "%-*s  %s\n", width, f[0], SanitizeForTerminal(f[1]))

@@ -17,22 +17,26 @@ import (
 // FetchAllPages fetches all pages of a list. member is the JSON member of
 // a response that contains the list.
 func FetchAllPages[T any](ctx context.Context, c *client.Client, path, member string) ([]T, error) {
-	all := []T{}
 	if strings.Contains(path, "?") {
 		path += "&limit=100"
 	} else {
 		path += "?limit=100"
 	}
-	for query := ""; ; {
+
+	all := []T{}
+	query := ""
+	for {
 		var page map[string]json.RawMessage
 		if err := c.Call(ctx, http.MethodGet, path+query, nil, &page); err != nil {
 			return nil, err
 		}
+
 		var items []T
 		if err := json.Unmarshal(page[member], &items); err != nil {
 			return nil, fmt.Errorf("%s of %s: %w", member, path, err)
 		}
 		all = append(all, items...)
+
 		var next *string
 		if err := json.Unmarshal(page["next_cursor"], &next); err != nil {
 			return nil, fmt.Errorf("next_cursor of %s: %w", path, err)

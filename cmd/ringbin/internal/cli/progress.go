@@ -33,7 +33,9 @@ type Progress struct {
 
 // NewProgress returns the progress of a command. The caller must call Hide at the end.
 func NewProgress(cmd *cobra.Command) *Progress {
-	if w := cmd.ErrOrStderr(); IsTerminal(w) && !IsFlagTrue(cmd, "quiet") && !IsFlagTrue(cmd, "verbose") {
+	w := cmd.ErrOrStderr()
+	showsBar := IsTerminal(w) && !IsFlagTrue(cmd, "quiet") && !IsFlagTrue(cmd, "verbose")
+	if showsBar {
 		return &Progress{Terminal: FileOf(w)} // the bar moves the cursor, and NewTask escapes its label
 	}
 	return &Progress{}
@@ -61,20 +63,28 @@ func (t *ProgressTask) Add(done, total int64) {
 	if p.Terminal == nil {
 		return
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	t.done, t.total = t.done+done, t.total+total
+
+	t.done += done
+	t.total += total
+
 	if p.shown != t {
 		if time.Now().Before(p.paused) {
 			return
 		}
+
 		p.removeBar()
-		p.shown, p.bars = t, mpb.New(mpb.WithOutput(p.Terminal))
+		p.shown = t
+		p.bars = mpb.New(mpb.WithOutput(p.Terminal))
+		speed := func(s decor.Statistics) string { return t.speed.speedAndETA(time.Now(), s.Current, s.Total) }
 		p.bar = p.bars.AddBar(0, // a bar created with total 0 never completes, so a retry can reuse it
 			mpb.PrependDecorators(decor.Name(t.label+" "), decor.CountersKibiByte("% .1f / % .1f")),
-			mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return t.speed.speedAndETA(time.Now(), s.Current, s.Total) })),
+			mpb.AppendDecorators(decor.Any(speed)),
 		)
 	}
+
 	p.bar.SetTotal(t.total, false)
 	p.bar.SetCurrent(t.done)
 }
@@ -94,6 +104,7 @@ func (p *Progress) Hide() { p.PrintAbove(func() {}) }
 func (p *Progress) PrintAbove(write func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.removeBar()
 	write()
 	p.paused = time.Now().Add(barPause)
@@ -113,23 +124,29 @@ type sample struct {
 
 // speedAndETA returns the speed and the remaining time, or "" while they are not known.
 func (s *speedometer) speedAndETA(now time.Time, done, total int64) string {
-	if s.began.IsZero() || len(s.samples) > 0 && done < s.samples[len(s.samples)-1].bytes { // a retry
-		s.began, s.samples = now, nil
+	isRetry := len(s.samples) > 0 && done < s.samples[len(s.samples)-1].bytes
+	if s.began.IsZero() || isRetry {
+		s.began = now
+		s.samples = nil
 	}
 	if now.Sub(s.began) < speedSettles {
 		return ""
 	}
+
 	s.samples = append(s.samples, sample{now, done})
 	for now.Sub(s.samples[0].at) > speedWindow {
 		s.samples = s.samples[1:]
 	}
+
 	passed := now.Sub(s.samples[0].at)
 	if passed < speedSettles {
 		return ""
 	}
+
 	rate := float64(done-s.samples[0].bytes) / passed.Seconds()
 	if rate < 1 {
 		return "0 B/s"
 	}
-	return fmt.Sprintf("%s/s %s", humanize.IBytes(uint64(rate)), time.Duration(float64(max(0, total-done))/rate)*time.Second)
+	remaining := time.Duration(float64(max(0, total-done))/rate) * time.Second
+	return fmt.Sprintf("%s/s %s", humanize.IBytes(uint64(rate)), remaining)
 }

@@ -26,8 +26,10 @@ func PromptHidden(ctx context.Context, terminal *os.File, w io.Writer, prompt st
 		return "", err
 	}
 	defer func() { _ = term.Restore(fd, before) }() // an interrupt would leave echo off
+
 	_, _ = fmt.Fprint(w, prompt)
 	defer func() { _, _ = fmt.Fprintln(w) }()
+
 	var line []byte
 	err = ReadInterruptibly(ctx, func() (err error) {
 		line, err = term.ReadPassword(fd)
@@ -55,6 +57,7 @@ func Confirm(cmd *cobra.Command, yes bool, question, declined string) error {
 	case !IsTerminal(cmd.InOrStdin()):
 		return exitcode.Usagef("%s: add --yes to confirm", declined)
 	}
+
 	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
 	return ReadInterruptibly(cmd.Context(), func() error {
 		if !readConfirmation(cmd.InOrStdin()) {
@@ -83,6 +86,7 @@ func readConfirmation(in io.Reader) bool {
 func ReadInterruptibly(ctx context.Context, read func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- read() }()
+
 	select {
 	case err := <-done:
 		return err

@@ -69,6 +69,7 @@ func (w *CharacterWriter) Write(p []byte) (int, error) {
 	if _, err := w.Terminal.Write(w.held[:complete]); err != nil {
 		return 0, err
 	}
+
 	w.held = append(w.held[:0], w.held[complete:]...)
 	return len(p), nil
 }
