@@ -33,6 +33,7 @@ func workplaceOf(cmd *cobra.Command, args []string) workplace {
 	case "ringbin backup refill":
 		return sourceAsWorkplace(args[0])
 	}
+
 	if source := FlagText(cmd, "from-backup"); source != "" {
 		return sourceAsWorkplace(source)
 	}
@@ -56,6 +57,7 @@ func runForService(cmd *cobra.Command, args []string, run func(*cobra.Command, [
 	if cmd.CommandPath() == "ringbin backup create" {
 		defer giveFreshTarget(cmd, args[0])()
 	}
+
 	place := workplaceOf(cmd, args)
 	owner := ServiceOwner(cmd, place.dataDir)
 	if owner.IsRoot() {
@@ -68,6 +70,7 @@ func runForService(cmd *cobra.Command, args []string, run func(*cobra.Command, [
 		defer undoIfUnused()
 		warnIfNotGiven(cmd, owner, place.dataDir, err)
 	}
+
 	dirs := []string{place.dataDir}
 	for _, path := range listOption(cmd, "drive") {
 		warnIfNotGiven(cmd, owner, path, owner.GiveUnclaimedDrive(path))
@@ -75,6 +78,7 @@ func runForService(cmd *cobra.Command, args []string, run func(*cobra.Command, [
 			dirs = append(dirs, path)
 		}
 	}
+
 	for _, dir := range dirs {
 		if err := owner.CheckLinks(dir); err != nil {
 			return err
@@ -105,6 +109,7 @@ func giveFreshTarget(cmd *cobra.Command, target string) (undoIfUnused func()) {
 	if owner.IsRoot() || !backup.IsDirectory(target) || !isSameLocation(target, config.Text("backup-to")) {
 		return func() {}
 	}
+
 	undoIfUnused, err := owner.GiveFresh(target)
 	warnIfNotGiven(cmd, owner, target, err)
 	return undoIfUnused

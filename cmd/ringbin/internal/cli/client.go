@@ -60,6 +60,7 @@ func addConnectionFlags(cmd *cobra.Command) *ClientOptions {
 	f.StringVar(&o.CAFile, "ca-file", "", CAFileUsage)
 	option.DurationVar(f, &o.Timeout, "timeout", time.Minute, "how long to keep retrying")
 	SetFlagGroup(f, GroupConnection, "url", "ca-file", "timeout")
+
 	cmd.Annotations = map[string]string{AnnotationLogin: "yes"}
 	return o
 }
@@ -154,6 +155,7 @@ func (o *ClientOptions) ClientWithKey(urls []string, key string) (*client.Client
 	if err != nil {
 		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
+
 	if o.CAFile != "" {
 		roots, err := optionfile.ReadRoots(o.CAFile)
 		if err == nil {
@@ -163,11 +165,15 @@ func (o *ClientOptions) ClientWithKey(urls []string, key string) (*client.Client
 			return nil, exitcode.Usagef("ca-file %w", err)
 		}
 	}
+
 	c = c.Through(func(own http.RoundTripper) http.RoundTripper { return transportFor(o.Cmd.Context(), own) })
+
 	p := o.Progress()
 	if !IsFlagTrue(o.Cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
-			o.once.Do(func() { p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, last, left) }) })
+			o.once.Do(func() {
+				p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, last, left) })
+			})
 		}
 	}
 	if IsFlagTrue(o.Cmd, "verbose") {
@@ -233,7 +239,8 @@ func (o *ClientOptions) AccountClient() (*client.Client, error) {
 
 // APIKey returns the API key, or "". It reads the file only once, because that may be a pipe.
 func (o *ClientOptions) APIKey() (key string, err error) {
-	if key, err = SecretOrFile(o.key, "key-file", o.keyFile); key != o.key {
+	key, err = SecretOrFile(o.key, "key-file", o.keyFile)
+	if key != o.key {
 		o.key = key
 	}
 	return key, err
@@ -241,7 +248,8 @@ func (o *ClientOptions) APIKey() (key string, err error) {
 
 // PasteAPIKey returns the key of Paste69's API, or "".
 func (o *ClientOptions) PasteAPIKey() (key string, err error) {
-	if key, err = SecretOrFile(o.PasteKey, "paste-key-file", o.PasteKeyFile); key != o.PasteKey {
+	key, err = SecretOrFile(o.PasteKey, "paste-key-file", o.PasteKeyFile)
+	if key != o.PasteKey {
 		o.PasteKey = key
 	}
 	return key, err
@@ -257,7 +265,9 @@ func (o *ClientOptions) SetPasteCredentials(c *client.Client) (err error) {
 	if typed && o.OnCommandLine["paste-key-file"] {
 		return exitcode.Usagef("paste-key-file: cannot be combined with --key or --key-file, because the request uses only one key")
 	}
-	if c.Key, err = o.PasteAPIKey(); err == nil && (c.Key == "" || typed) {
+
+	c.Key, err = o.PasteAPIKey()
+	if err == nil && (c.Key == "" || typed) {
 		c.Key, err = o.APIKey()
 	}
 	if IsFullAccessKey(c.Key) {
@@ -281,14 +291,18 @@ func (o *ClientOptions) PasteClient() (*client.Client, error) {
 // SecretOrFile returns the argument `secret` if it is not empty, otherwise the content of the file, both
 // trimmed. The argument `flag` is the flag that named the file, for error messages.
 func SecretOrFile(secret, flag, file string) (string, error) {
-	if secret = strings.TrimSpace(secret); secret != "" || file == "" {
+	secret = strings.TrimSpace(secret)
+	if secret != "" || file == "" {
 		return secret, nil
 	}
+
 	text, err := optionfile.ReadLine(file)
 	if err != nil {
 		return "", exitcode.Usagef("%s: %w", flag, err)
 	}
-	if secret = strings.TrimSpace(text); secret == "" {
+
+	secret = strings.TrimSpace(text)
+	if secret == "" {
 		return "", exitcode.Usagef("%s: %s is empty", flag, file)
 	}
 	return secret, nil
@@ -309,6 +323,7 @@ func (o *ClientOptions) OperatorClient() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c, err := o.Client()
 	if err != nil {
 		return nil, err
@@ -320,12 +335,17 @@ func (o *ClientOptions) OperatorClient() (*client.Client, error) {
 // packagedOperatorToken returns the token of the packaged node on this machine. It returns ErrNoSecret if the options
 // describe another node, which must not get that token.
 func (o *ClientOptions) packagedOperatorToken(packaged string) (string, error) {
-	if config := o.Cmd.Flag("config"); config != nil && config.Changed || slices.ContainsFunc(o.URLs, func(u string) bool { return !IsLoopbackURL(u) }) {
+	config := o.Cmd.Flag("config")
+	hasOwnConfig := config != nil && config.Changed
+	leavesMachine := slices.ContainsFunc(o.URLs, func(u string) bool { return !IsLoopbackURL(u) })
+	if hasOwnConfig || leavesMachine {
 		return "", ErrNoSecret
 	}
+
 	if err := o.UsePackagedNode(packaged); err != nil {
 		return "", fmt.Errorf("%w. The packaged node's is unavailable: %s", ErrNoSecret, ErrorLine(err))
 	}
+
 	if _, err := optionfile.Read(o.SecretFile); errors.Is(err, fs.ErrPermission) {
 		return "", fmt.Errorf("%w. For the packaged node on this machine, run the command with sudo", ErrNoSecret)
 	}
@@ -346,6 +366,7 @@ func (o *ClientOptions) OperatorToken() (string, error) {
 	case o.Secret+o.SecretFile == "":
 		return "", ErrNoSecret
 	}
+
 	t, err := o.LoadTrust()
 	if err != nil {
 		return "", err

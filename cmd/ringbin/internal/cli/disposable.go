@@ -25,6 +25,7 @@ func warnIfDisposable(cmd *cobra.Command, args []string) {
 	case "ringbin backup restore":
 		location = FlagText(cmd, "data-dir")
 	}
+
 	if err := CheckOutlivesContainer(location); err != nil {
 		Warn(cmd, "warning: %v", err)
 	}

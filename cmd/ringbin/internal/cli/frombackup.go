@@ -39,7 +39,8 @@ func AddPastFlags(o *ClientOptions) *PastSource {
 
 // AddFromBackupFlags adds --from-backup and the options for accessing that backup.
 func AddFromBackupFlags(o *ClientOptions) *PastSource {
-	s, f := &PastSource{Connection: o}, o.Cmd.Flags()
+	s := &PastSource{Connection: o}
+	f := o.Cmd.Flags()
 	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
 	IgnoreEnvironment(f, "from-backup")
 	AddBackupAccessFlags(f, &s.Access)
@@ -86,19 +87,28 @@ func (n PastNode) Source() transfer.Source {
 // WithNode serves the chosen moment during the call of `use`.
 func (s *PastSource) WithNode(key accounts.NewKey, use func(context.Context, PastNode) error) error {
 	cmd := s.Connection.Cmd
-	s.At, s.Secret, s.SecretFile, s.Logger = cmp.Or(s.At, backup.Latest), []byte(s.Connection.Secret), s.Connection.SecretFile, OfflineLogger(cmd)
+	s.At = cmp.Or(s.At, backup.Latest)
+	s.Secret = []byte(s.Connection.Secret)
+	s.SecretFile = s.Connection.SecretFile
+	s.Logger = OfflineLogger(cmd)
+
 	cfg := node.Config{Secret: s.Secret, SecretFile: s.SecretFile}
 	if s.Connection.Secret+s.Connection.SecretFile == "" {
 		cfg.Secret = []byte(cluster.NewSecret())
 	}
+
 	withPast := backup.WithPast
 	if datadir.PeekIdentity(s.Dir).Format == datadir.FormatStandby {
 		withPast = standby.WithFormer
 	}
+
 	return withPast(ExitIfFull(cmd.Context()), s.PastOptions, func(ctx context.Context, past *backup.Past) (err error) {
 		s.announce(past)
+
 		pass := privatePass(rand.Text())
-		n, err := node.OpenPast(ctx, cfg, past, func(s *node.Service) node.Handlers { return node.Handlers{Public: pass.guard(api.New(s).Public)} })
+		n, err := node.OpenPast(ctx, cfg, past, func(s *node.Service) node.Handlers {
+			return node.Handlers{Public: pass.guard(api.New(s).Public)}
+		})
 		if err != nil {
 			return err
 		}
@@ -110,23 +120,37 @@ func (s *PastSource) WithNode(key accounts.NewKey, use func(context.Context, Pas
 		if err := n.WaitReady(ctx); err != nil {
 			return err
 		}
+
 		key.Name = "Reading a backup"
 		made, secret, err := n.Service().Accounts.CreateKey(ctx, accounts.Caller{Operator: true}, past.Account, key)
 		if err != nil {
 			return err
 		}
+
 		c, err := client.New([]string{"http://" + n.Addresses().HTTP}, "", s.Connection.Timeout)
 		if err != nil {
 			return err
 		}
-		c = c.Through(func(next http.RoundTripper) http.RoundTripper { return pastTransport{next, pass, s.AllowLostSecret} })
-		return use(ctx, PastNode{past.Point, n.Service(), c, past.Account, made.ID, secret, past.PaymentReferences})
+		c = c.Through(func(next http.RoundTripper) http.RoundTripper {
+			return pastTransport{next: next, pass: pass, lostSecret: s.AllowLostSecret}
+		})
+
+		return use(ctx, PastNode{
+			Point:      past.Point,
+			Service:    n.Service(),
+			Client:     c,
+			Account:    past.Account,
+			keyID:      made.ID,
+			Secret:     secret,
+			References: past.PaymentReferences,
+		})
 	})
 }
 
 // announce tells the user which state the command reads.
 func (s *PastSource) announce(past *backup.Past) {
-	cmd, when := s.Connection.Cmd, past.Time.Format(time.RFC3339)
+	cmd := s.Connection.Cmd
+	when := past.Time.Format(time.RFC3339)
 	if cmd.Flags().Lookup("at") == nil {
 		PrintNotice(cmd, "reading the backup's state of %s", when)
 	} else {
@@ -175,6 +199,7 @@ type pastTransport struct {
 func (t pastTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set(passHeader, string(t.pass))
+
 	resp, err := t.next.RoundTrip(r)
 	if err == nil && t.lostSecret && resp.StatusCode == http.StatusServiceUnavailable { // this node will never get the secret
 		resp.StatusCode = http.StatusBadRequest

@@ -29,11 +29,11 @@ func (s *PastSource) KeepTakedowns(ctx context.Context, n PastNode, live *client
 	if err != nil {
 		return err
 	}
+
 	operator := live.Clone()
 	operator.Key = token
-
 	blocked, err := transfer.ListTakedowns(ctx, operator)
-	if e, ok := errors.AsType[*client.Error](err); ok && (e.Status == http.StatusUnauthorized || e.Status == http.StatusNotFound) {
+	if HasStatus(err, http.StatusUnauthorized) || HasStatus(err, http.StatusNotFound) {
 		Warn(s.Connection.Cmd, "%s does not list its takedowns for this admin token, so an encrypted object that was taken down after %s can return",
 			live.URL(), n.ProtectedUntil.Format(time.RFC3339))
 		return nil

@@ -88,7 +88,8 @@ func checkBackupVolume(cmd *cobra.Command, args []string) error {
 // even the user's id can mean something else, so the command that it names runs in a container, too.
 func adviseForContainer(cmd *cobra.Command, err error) error {
 	dir := FlagText(cmd, "data-dir")
-	if !InImage() || dir == "" || storage.CodeOf(err) != errcode.DataDirAccess || !errors.Is(err, fs.ErrPermission) {
+	isClosedDataDir := storage.CodeOf(err) == errcode.DataDirAccess && errors.Is(err, fs.ErrPermission)
+	if !InImage() || dir == "" || !isClosedDataDir {
 		return err
 	}
 

@@ -70,7 +70,8 @@ func FindNodeProcess(proc fs.FS, parse ServeParser) *ContainerNode {
 // readNodeProcess returns nil unless a process is a node of this container whose options can be read.
 func readNodeProcess(proc fs.FS, pid string, parse ServeParser) *ContainerNode {
 	args := readProcessList(proc, pid+"/cmdline")
-	if len(args) == 0 || filepath.Base(args[0]) != "ringbin" || firstMount(proc, pid) != firstMount(proc, "self") {
+	isRingbin := len(args) > 0 && filepath.Base(args[0]) == "ringbin"
+	if !isRingbin || firstMount(proc, pid) != firstMount(proc, "self") {
 		return nil
 	}
 
@@ -87,7 +88,7 @@ func readNodeProcess(proc fs.FS, pid string, parse ServeParser) *ContainerNode {
 	}
 
 	n := &ContainerNode{Serve: serve, workDir: workDir}
-	if n.mergeOptions(environment) != nil {
+	if err := n.mergeOptions(environment); err != nil {
 		return nil
 	}
 	return n
@@ -121,7 +122,8 @@ func (n *ContainerNode) mergeOptions(environment []string) (err error) {
 
 	var file map[string]any
 	inEnvironment, _ := lookup(EnvName("config"))
-	if path := n.absolute(cmp.Or(n.option("config"), inEnvironment)); path != "" {
+	path := n.absolute(cmp.Or(n.option("config"), inEnvironment))
+	if path != "" {
 		if !IsRegularFile(path) {
 			return fmt.Errorf("%s cannot be read again", path)
 		}
@@ -219,7 +221,8 @@ func setDefaultURLFromContainer(cmd *cobra.Command) error {
 
 // UseContainerSecret gives a command without a credential the secret of the container's node, if it may have it.
 func (o *ClientOptions) UseContainerSecret() error {
-	if !InImage() || o.AdminToken+o.AdminTokenFile+o.Secret+o.SecretFile != "" {
+	hasCredential := o.AdminToken+o.AdminTokenFile+o.Secret+o.SecretFile != ""
+	if !InImage() || hasCredential {
 		return nil
 	}
 
@@ -249,7 +252,10 @@ func (n *ContainerNode) CheckHealth(ctx context.Context) error {
 	}
 
 	anyCertificate := &tls.Config{InsecureSkipVerify: true} //nolint:gosec // it names the public host, and the request has no secret
-	probe := http.Client{Timeout: healthCheckWithin, Transport: &http.Transport{TLSClientConfig: anyCertificate, DisableKeepAlives: true}}
+	probe := http.Client{
+		Timeout:   healthCheckWithin,
+		Transport: &http.Transport{TLSClientConfig: anyCertificate, DisableKeepAlives: true},
+	}
 	response, err := probe.Do(request)
 	if err != nil {
 		return fmt.Errorf("the node does not respond: %w", err)

@@ -7,6 +7,7 @@ func AdaptToLocalNode(cmd *cobra.Command) {
 	for _, sub := range cmd.Commands() {
 		AdaptToLocalNode(sub)
 	}
+
 	run := cmd.RunE
 	if run == nil {
 		return
@@ -16,12 +17,14 @@ func AdaptToLocalNode(cmd *cobra.Command) {
 		if err != nil {
 			return err
 		}
+
 		if err := checkBackupVolume(cmd, args); err != nil {
 			return err
 		}
 		if err := checkMounted(cmd, args); err != nil {
 			return err
 		}
+
 		warnIfDisposable(cmd, args)
 		return runForService(cmd, args, run)
 	}

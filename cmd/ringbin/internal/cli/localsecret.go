@@ -30,9 +30,10 @@ func (o *ClientOptions) UsePackagedNode(packaged string) error {
 	file, err := ReadConfigFile(packaged)
 	if err == nil {
 		taken := maps.Clone(file)
-		maps.DeleteFunc(taken, func(key string, _ any) bool {
-			return !slices.Contains([]string{"cluster-secret", "cluster-secret-file", "admin-token", "admin-token-file", "url", "ca-file"}, key) && o.Cmd.Name() != "init"
-		})
+		if o.Cmd.Name() != "init" {
+			forConnection := []string{"cluster-secret", "cluster-secret-file", "admin-token", "admin-token-file", "url", "ca-file"}
+			maps.DeleteFunc(taken, func(key string, _ any) bool { return !slices.Contains(forConnection, key) })
+		}
 		err = ApplyEnvAndConfig(o.Cmd, taken, os.LookupEnv)
 	}
 	if err == nil {
@@ -56,13 +57,17 @@ func (o *ClientOptions) AwaitGeneratedSecret() error {
 		return errors.Is(err, fs.ErrNotExist)
 	}
 	generated := filepath.Base(o.SecretFile) == datadir.SecretFile && o.SecretFile != node.PackagedSecretFile
-	if !generated || o.AdminToken+o.AdminTokenFile+o.Secret != "" || !isMissing() {
+	hasCredential := o.AdminToken+o.AdminTokenFile+o.Secret != ""
+	if !generated || hasCredential || !isMissing() {
 		return nil
 	}
+
 	limit := min(o.Timeout, secretWaitMax)
 	PrintNotice(o.Cmd, `waiting up to %s for a node to write %s. Start one, or give the --data-dir of a running one`,
 		quantity.FormatDuration(limit), o.SecretFile)
-	for deadline := time.Now().Add(limit); isMissing() && time.Now().Before(deadline); {
+
+	deadline := time.Now().Add(limit)
+	for isMissing() && time.Now().Before(deadline) {
 		select {
 		case <-o.Cmd.Context().Done():
 			return o.Cmd.Context().Err()

@@ -27,7 +27,9 @@ func ServiceOwner(cmd *cobra.Command, dataDir string) datadir.Owner {
 	if dataDir == "" {
 		return datadir.Owner{}
 	}
-	if owner := FirstOtherOwner(filepath.Join(dataDir, datadir.IdentityFile), dataDir); !owner.IsRoot() || !datadir.IsFresh(dataDir) {
+
+	owner := FirstOtherOwner(filepath.Join(dataDir, datadir.IdentityFile), dataDir)
+	if !owner.IsRoot() || !datadir.IsFresh(dataDir) {
 		return owner
 	}
 
@@ -35,6 +37,7 @@ func ServiceOwner(cmd *cobra.Command, dataDir string) datadir.Owner {
 	if owner := packagedOwner(); !owner.IsRoot() && isPackagedDataDir(cmd, dataDir) {
 		return owner
 	}
+
 	var evidence []string
 	config, _ := readNodeConfig(cmd) // an unreadable file shows nothing
 	for _, option := range serviceSecrets {
@@ -130,6 +133,7 @@ func writeSecretFile(owner datadir.Owner, path, secret string, force bool) (err 
 		}
 		name = filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text())
 	}
+
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists and may contain a cluster secret: choose another file. If no cluster or backup needs that secret, overwrite it with --force", path)
@@ -137,11 +141,13 @@ func writeSecretFile(owner datadir.Owner, path, secret string, force bool) (err 
 	if err != nil {
 		return err
 	}
+
 	_, err = io.WriteString(f, secret+"\n")
 	if err == nil {
 		err = owner.GiveOpenFile(f)
 	}
 	err = errors.Join(err, f.Sync(), f.Close())
+
 	if err == nil && force {
 		err = os.Rename(name, path)
 	}

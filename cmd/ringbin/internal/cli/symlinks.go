@@ -21,9 +21,11 @@ func FollowSymlinks(name string) (string, error) {
 			return "", err
 		}
 		name = filepath.Join(dir, file)
+
 		if info, err := os.Lstat(name); err != nil || info.Mode()&fs.ModeSymlink == 0 {
 			return name, nil //nolint:nilerr // the caller creates the file, or reports why it can't
 		}
+
 		if name, err = os.Readlink(name); err != nil {
 			return "", err
 		}
