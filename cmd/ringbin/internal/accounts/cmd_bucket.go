@@ -72,6 +72,7 @@ func (b bucket) state() string {
 	if len(states) == 0 {
 		states = append(states, "private")
 	}
+
 	if b.ObjectLock {
 		states = append(states, "locked")
 	}
@@ -84,8 +85,18 @@ func (b bucket) state() string {
 // BucketCommand returns the command "bucket".
 func BucketCommand() *cobra.Command {
 	cmd := cli.ParentCommand("bucket", "Create, import, share and remove S3 buckets",
-		bucketCreateCommand(), bucketImportCommand(), bucketListCommand(), bucketShowCommand(), bucketQuotaCommand(), bucketVersioningCommand(), bucketPolicyCommand(),
-		bucketShareCommand(), bucketLeaveCommand(), bucketTransferCommand(), bucketRemoveCommand())
+		bucketCreateCommand(),
+		bucketImportCommand(),
+		bucketListCommand(),
+		bucketShowCommand(),
+		bucketQuotaCommand(),
+		bucketVersioningCommand(),
+		bucketPolicyCommand(),
+		bucketShareCommand(),
+		bucketLeaveCommand(),
+		bucketTransferCommand(),
+		bucketRemoveCommand(),
+	)
 	cmd.Long = "Create, import, share and remove S3 buckets. To upload, download or list objects, use an S3 client such as aws, mc or rclone, " +
 		"or the dashboard. \"ringbin key create --api s3\" creates an access key for such a client."
 	return cmd
@@ -102,16 +113,20 @@ func bucketName(arg string) (string, error) {
 
 func bucketCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create BUCKET", Short: "Create a bucket", Args: cobra.ExactArgs(1),
+		Use:   "create BUCKET",
+		Short: "Create a bucket",
+		Args:  cobra.ExactArgs(1),
 		Long: "Create a private bucket in your account. The name must be unique in the cluster, and consists of 3 to 63 lowercase letters, " +
 			"digits, dots and hyphens. To store objects in it, use an S3 client such as aws, mc or rclone.",
 	}
 	o := cli.AddClientFlags(cmd)
+
 	o.SetRunWithClient(o.AccountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		name, err := bucketName(args[0])
 		if err != nil {
 			return err
 		}
+
 		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/buckets", map[string]string{"name": name}, func(w io.Writer, b bucket) {
 			_, _ = fmt.Fprintln(w, "created", b.Name)
 		})
@@ -124,27 +139,37 @@ func bucketCreateCommand() *cobra.Command {
 func addLongFlag(cmd *cobra.Command, columns string) func() bool {
 	long := cmd.Flags().BoolP("long", "l", false, "also show "+columns+"; the default on a terminal")
 	cli.IgnoreEnvironment(cmd.Flags(), "long")
-	return func() bool { return *long || !cmd.Flags().Changed("long") && cli.IsTerminal(cmd.OutOrStdout()) }
+
+	return func() bool {
+		byDefault := !cmd.Flags().Changed("long") && cli.IsTerminal(cmd.OutOrStdout())
+		return *long || byDefault
+	}
 }
 
 func bucketListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List buckets and their sizes", Args: cobra.NoArgs,
+		Use:   "list",
+		Short: "List buckets and their sizes",
+		Args:  cobra.NoArgs,
 		Long: "List your buckets, and those of which you are a member, with their sizes. The STATE column shows whether a bucket is public or shared, has object lock " +
 			"enabled, or has a lifecycle rule that expires objects. With the admin token, --all and --account list the buckets of other accounts.",
 	}
-	o, f := addOwnOrOperatorFlags(cmd, 0, "all", "account"), cmd.Flags()
+
+	o := addOwnOrOperatorFlags(cmd, 0, "all", "account")
+	f := cmd.Flags()
 	all := f.Bool("all", false, "list the buckets of all accounts; requires the admin token")
 	owner := f.String("account", "", "list the buckets of the account with this id or email address; requires the admin token")
 	cli.IgnoreEnvironment(f, "all")
 	cli.IgnoreEnvironment(f, "account")
 	cmd.MarkFlagsMutuallyExclusive("all", "account")
 	isLong := addLongFlag(cmd, "each bucket's quota and state")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, operator, err := ownerOrOperatorClient(o, *all || *owner != "")
 		if err != nil {
 			return err
 		}
+
 		var list struct {
 			Buckets []bucket `json:"buckets"`
 		}
@@ -157,18 +182,24 @@ func bucketListCommand() *cobra.Command {
 			return err
 		}
 		warnOfDeletedOwners(cmd, list.Buckets...)
-		head, columns := []string{"NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "VERSIONING", "QUOTA", "STATE", "OWNER"}, 5
-		if operator || isLong() && slices.ContainsFunc(list.Buckets, func(b bucket) bool { return b.Role != "" }) {
+
+		head := []string{"NAME", "OBJECTS", "SIZE", "OLD VERSIONS", "VERSIONING", "QUOTA", "STATE", "OWNER"}
+		hasOtherOwners := slices.ContainsFunc(list.Buckets, func(b bucket) bool { return b.Role != "" })
+		columns := 5
+		switch {
+		case operator, isLong() && hasOtherOwners:
 			columns = 8
-		} else if isLong() {
+		case isLong():
 			columns = 7
 		}
+
 		return cli.PrintList(cmd, list.Buckets, strings.Join(head[:columns], "\t"), func(b bucket) []any {
 			owner := cmp.Or(b.AccountEmail, b.OwnerEmail, b.AccountID)
 			if !operator && b.Role == "" {
 				owner = "you"
 			}
-			return []any{b.Name, b.Objects, cli.FormatBytes(b.Bytes), cli.FormatBytes(b.OldBytes), b.Versioning, b.quota(), b.state(), owner}[:columns]
+			row := []any{b.Name, b.Objects, cli.FormatBytes(b.Bytes), cli.FormatBytes(b.OldBytes), b.Versioning, b.quota(), b.state(), owner}
+			return row[:columns]
 		})
 	}
 	return cmd
@@ -178,10 +209,12 @@ func bucketListCommand() *cobra.Command {
 // if there is only that.
 func ownerOrOperatorClient(o *cli.ClientOptions, asOperator bool) (c *client.Client, operator bool, err error) {
 	if !asOperator {
-		if c, err = o.AccountClient(); !errors.Is(err, cli.ErrNoKey) {
+		c, err = o.AccountClient()
+		if !errors.Is(err, cli.ErrNoKey) {
 			return c, false, err
 		}
 	}
+
 	c, operatorErr := o.OperatorClient()
 	if !asOperator && errors.Is(operatorErr, cli.ErrNoSecret) {
 		return nil, false, err
@@ -195,11 +228,13 @@ func setRunOnBucket(cmd *cobra.Command, action func(c *client.Client, path strin
 	asOperator := cmd.Flags().Bool("as-operator", false, "use the admin token, which works for any account's bucket; the default if there is no API key")
 	cli.IgnoreEnvironment(cmd.Flags(), "as-operator")
 	cmd.Args = cobra.ExactArgs(1)
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		name, err := bucketName(args[0])
 		if err != nil {
 			return err
 		}
+
 		c, operator, err := ownerOrOperatorClient(o, *asOperator)
 		switch {
 		case err != nil:
@@ -207,8 +242,11 @@ func setRunOnBucket(cmd *cobra.Command, action func(c *client.Client, path strin
 		case operator:
 			return action(c, "/api/admin/buckets/"+url.PathEscape(name))
 		}
+
 		err = action(c, "/api/buckets/"+url.PathEscape(name))
-		if token, _ := o.OperatorToken(); err != nil && token != "" && exitcode.ForError(err) != exitcode.Unavailable {
+		token, _ := o.OperatorToken()
+		tokenMayHelp := err != nil && token != "" && exitcode.ForError(err) != exitcode.Unavailable
+		if tokenMayHelp {
 			return fmt.Errorf("%w. The request used your API key; --as-operator uses the admin token", err)
 		}
 		return err
@@ -220,6 +258,7 @@ func bucketShowCommand() *cobra.Command {
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		return cli.PrintResponse(cmd, c, http.MethodGet, path, nil, func(w io.Writer, b bucket) {
 			warnOfDeletedOwners(cmd, b)
+
 			fields := [][2]string{
 				{"name", b.Name},
 				{"owner", strings.TrimSpace(b.AccountID + " " + cmp.Or(b.AccountEmail, b.OwnerEmail))},
@@ -243,6 +282,7 @@ func bucketShowCommand() *cobra.Command {
 			for _, r := range b.Rules {
 				fields = append(fields, [2]string{"lifecycle rule", r.describe()})
 			}
+
 			cli.PrintFields(w, fields)
 		})
 	})
@@ -263,12 +303,15 @@ func (b bucket) describeQuota() string {
 func bucketQuotaCommand() *cobra.Command {
 	var size int64
 	cmd := &cobra.Command{
-		Use: "quota BUCKET", Short: "Show or set a bucket's quota",
+		Use:   "quota BUCKET",
+		Short: "Show or set a bucket's quota",
 		Long: "Show a bucket's quota, or change it with --set. The quota counts objects, old versions and incomplete uploads, and applies in " +
 			"addition to the account's quota. Lowering it deletes nothing. The owner cannot change a quota that the operator has set.",
 	}
+
 	option.SizeVar(cmd.Flags(), &size, "set", 0, "new quota, such as 200GiB; 0 removes it")
 	cli.IgnoreEnvironment(cmd.Flags(), "set")
+
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		show := func(w io.Writer, b bucket) { _, _ = fmt.Fprintf(w, "%s quota: %s\n", b.Name, b.describeQuota()) }
 		if cmd.Flags().Changed("set") {
@@ -289,16 +332,20 @@ func warnOfTinyQuota(cmd *cobra.Command, bytes int64) {
 
 func bucketRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove BUCKET", Short: "Remove an empty bucket",
+		Use:   "remove BUCKET",
+		Short: "Remove an empty bucket",
 		Long: "Remove a bucket that has no objects, old versions or delete markers, and abort its incomplete uploads. " +
 			"To empty a bucket first, use an S3 client or the dashboard.",
 	}
+
 	setRunOnBucket(cmd, func(c *client.Client, path string) error {
 		type removal struct {
 			Name    string `json:"name"`
 			Deleted bool   `json:"deleted"`
 		}
-		return cli.PrintResponse(cmd, c, http.MethodDelete, path, nil, func(w io.Writer, r removal) { _, _ = fmt.Fprintln(w, "removed", r.Name) })
+		return cli.PrintResponse(cmd, c, http.MethodDelete, path, nil, func(w io.Writer, r removal) {
+			_, _ = fmt.Fprintln(w, "removed", r.Name)
+		})
 	})
 	return cmd
 }

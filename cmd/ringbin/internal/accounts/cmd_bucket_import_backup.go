@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"slices"
 
-	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/cmd/ringbin/internal/transfer"
@@ -31,27 +30,41 @@ func importBucketFromBackup(s *cli.PastSource, in transfer.ServerOptions) error 
 	case s.As != "" && !meta.IsBucketName(s.As):
 		return exitcode.Usagef("as: expected 3 to 63 lowercase letters, digits, dots and hyphens, but got %q", s.As)
 	}
+
 	if _, err := transfer.ReadLimits(s.Connection.Cmd.Context(), in.Client); err != nil { // a wrong key must not cost the time to load a backup
 		return err
 	}
+
 	s.Bucket = in.Buckets[0]
-	return s.WithNode(accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}, func(ctx context.Context, n cli.PastNode) error {
+	key := accounts.NewKey{API: meta.APIS3, Scopes: []string{meta.S3Read}}
+	return s.WithNode(key, func(ctx context.Context, n cli.PastNode) error {
 		in.From = n.Source()
-		in.Backup = &transfer.BackupSource{Point: n.Name, StateHash: n.StateHash, As: cmp.Or(s.As, s.Bucket), Prefix: s.Prefix}
+		in.Backup = &transfer.BackupSource{
+			Point:     n.Name,
+			StateHash: n.StateHash,
+			As:        cmp.Or(s.As, s.Bucket),
+			Prefix:    s.Prefix,
+		}
+
 		var err error
 		if in.Backup.Omitted, err = describeOmitted(ctx, n, s.Bucket); err != nil {
 			return err
 		}
-		in.Backup.IsRestricted = slices.ContainsFunc(n.Corrections, func(c meta.Correction) bool { return c.Kind == "bucket" && c.Bucket == s.Bucket })
+		in.Backup.IsRestricted = slices.ContainsFunc(n.Corrections, func(c meta.Correction) bool {
+			return c.Kind == "bucket" && c.Bucket == s.Bucket
+		})
 		if in.Backup.PastBucket, err = n.Bucket(ctx, s.Bucket); err != nil {
 			return err
 		}
+
 		if err := s.KeepTakedowns(ctx, n, in.Client); err != nil {
 			return err
 		}
 
 		report, err := transfer.ImportFromServer(ctx, in)
-		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusUnauthorized && len(report.Plan) == 0 && s.Connection.AdminToken+s.Connection.AdminTokenFile == "" {
+		isRejectedAtStart := cli.HasStatus(err, http.StatusUnauthorized) && len(report.Plan) == 0
+		hasToken := s.Connection.AdminToken+s.Connection.AdminTokenFile != ""
+		if isRejectedAtStart && !hasToken {
 			return exitcode.Attach(exitcode.Denied, errors.New("the cluster does not accept this cluster secret. If it was rotated since the backup, also give today's token with --admin-token-file"))
 		}
 		return printImportResult(s.Connection.Cmd, in, report, err)
@@ -70,11 +83,13 @@ func describeOmitted(ctx context.Context, n cli.PastNode, bucket string) (lines 
 			lines = append(lines, fmt.Sprintf("the member %s (%s)", p.Who(), p.Role))
 		}
 	}
+
 	_, policy, err := n.Service.Objects.PolicyOf(ctx, operator, bucket)
 	var compact bytes.Buffer
-	if json.Compact(&compact, policy) == nil {
+	if err := json.Compact(&compact, policy); err == nil {
 		lines = append(lines, "the policy "+compact.String())
 	}
+
 	for _, c := range n.Corrections {
 		if c.DisablesRule && c.ID == bucket {
 			const form = "the lifecycle rule %q enabled; it is shown as Disabled below, because it could expire the recovered objects"

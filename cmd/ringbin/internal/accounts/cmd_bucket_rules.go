@@ -35,7 +35,10 @@ func (r lifecycleRule) describe() string {
 	if !r.Enabled {
 		id += " (disabled)"
 	}
-	return fmt.Sprintf("%s: %s: %s", id, cmp.Or(strings.Join(r.conditions(), ", "), "all objects"), cmp.Or(strings.Join(r.actions(), "; "), "no action"))
+
+	conditions := cmp.Or(strings.Join(r.conditions(), ", "), "all objects")
+	actions := cmp.Or(strings.Join(r.actions(), "; "), "no action")
+	return fmt.Sprintf("%s: %s: %s", id, conditions, actions)
 }
 
 func (r lifecycleRule) conditions() (all []string) {

@@ -49,10 +49,12 @@ func warnOfDeletedOwners(cmd *cobra.Command, buckets ...bucket) {
 
 func bucketShareCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "share BUCKET", Short: "Show or change who has access to a bucket",
+		Use:   "share BUCKET",
+		Short: "Show or change who has access to a bucket",
 		Long: "Add members to a bucket, change their access or remove them, and list the accounts with access. Name a member by email address, or as group:NAME. " +
 			"Members use their own logins and keys. A writer can upload and delete, but cannot erase old versions or change settings.",
 	}
+
 	f := cmd.Flags()
 	flags := map[string]*[]string{
 		"read":   f.StringArray("read", nil, "let these `members` list and read"),
@@ -62,6 +64,7 @@ func bucketShareCommand() *cobra.Command {
 	for name := range flags {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	setRunOnBucket(cmd, func(c *client.Client, path string) (err error) {
 		changes := map[string][]string{}
 		for name, members := range flags {
@@ -73,6 +76,7 @@ func bucketShareCommand() *cobra.Command {
 				return exitcode.Usagef("%s: expected an email address or group:NAME", name)
 			}
 		}
+
 		var out struct{ People []person }
 		if len(changes) == 0 {
 			err = c.Call(cmd.Context(), http.MethodGet, path+"/members", nil, &out)
@@ -82,8 +86,11 @@ func bucketShareCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		warnOfBucketSettings(cmd, c, path)
-		return cli.PrintList(cmd, out.People, "WHO\tACCESS\tDETAILS", func(p person) []any { return []any{p.Who, p.Role, p.details()} })
+		return cli.PrintList(cmd, out.People, "WHO\tACCESS\tDETAILS", func(p person) []any {
+			return []any{p.Who, p.Role, p.details()}
+		})
 	})
 	return cmd
 }
@@ -95,6 +102,7 @@ func warnOfBucketSettings(cmd *cobra.Command, c *client.Client, path string) {
 		cli.PrintNotice(cmd, "cannot tell whether the bucket is public: %s", cli.ErrorLine(err))
 		return
 	}
+
 	if b.Public {
 		cli.PrintNotice(cmd, `%s is public: anonymous clients also have access, through its ACL or the policy that "ringbin bucket policy %[1]s" shows`, b.Name)
 	}
@@ -105,20 +113,25 @@ func warnOfBucketSettings(cmd *cobra.Command, c *client.Client, path string) {
 
 func bucketLeaveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "leave BUCKET", Short: "Give up your membership of another account's bucket", Args: cobra.ExactArgs(1),
-		Long: "Remove your account from the members of a bucket. The files that you have uploaded stay.",
+		Use:   "leave BUCKET",
+		Short: "Give up your membership of another account's bucket",
+		Args:  cobra.ExactArgs(1),
+		Long:  "Remove your account from the members of a bucket. The files that you have uploaded stay.",
 	}
 	o := cli.AddClientFlags(cmd)
+
 	o.SetRunWithClient(o.AccountClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		name, err := bucketName(args[0])
 		if err != nil {
 			return err
 		}
+
 		type departure struct {
 			Remaining []string `json:"remaining_access"`
 		}
 		return cli.PrintResponse(cmd, c, http.MethodDelete, "/api/buckets/"+url.PathEscape(name)+"/membership", nil, func(w io.Writer, d departure) {
-			if _, _ = fmt.Fprintln(w, "left", name); len(d.Remaining) > 0 {
+			_, _ = fmt.Fprintln(w, "left", name)
+			if len(d.Remaining) > 0 {
 				cli.Warn(cmd, "you still have access through %s", strings.Join(d.Remaining, ", "))
 			}
 		})

@@ -26,10 +26,12 @@ func (b bucket) describeVersioning() string {
 
 func bucketVersioningCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "versioning BUCKET", Short: "Show, enable or suspend a bucket's versioning",
+		Use:   "versioning BUCKET",
+		Short: "Show, enable or suspend a bucket's versioning",
 		Long: "Show whether a bucket keeps the previous versions of overwritten and deleted objects, or change that with --set. " +
 			"Old versions count toward the quotas. Turning versioning off suspends it, and keeps the existing versions.",
 	}
+
 	state := cmd.Flags().String("set", "", "turn versioning on or off")
 	cli.IgnoreEnvironment(cmd.Flags(), "set")
 

@@ -40,6 +40,7 @@ func readPolicyFile(flag string, paths []string) (string, error) {
 	if len(paths) > 1 {
 		return "", exitcode.Usagef("%s: takes one file, so put all statements into it", flag)
 	}
+
 	path := strings.Join(paths, "")
 	if path == "" || strings.HasPrefix(strings.TrimSpace(path), "{") {
 		return "", exitcode.Usagef("%s: expected the name of a file with the policy", flag)
@@ -47,6 +48,7 @@ func readPolicyFile(flag string, paths []string) (string, error) {
 	if path == "-" {
 		path = "/dev/stdin"
 	}
+
 	text, err := optionfile.Read(strings.TrimPrefix(path, "file://"))
 	switch {
 	case err != nil:
@@ -62,21 +64,29 @@ func readPolicyFile(flag string, paths []string) (string, error) {
 // addPolicyFlags adds --set and --remove, and returns the function that carries them out on the key or bucket at `path`.
 func addPolicyFlags(cmd *cobra.Command) func(c *client.Client, path string) error {
 	f := cmd.Flags()
-	file, remove := f.StringArray("set", nil, "replace the policy with the JSON in this `file`"), f.Bool("remove", false, "remove the policy")
+	file := f.StringArray("set", nil, "replace the policy with the JSON in this `file`")
+	remove := f.Bool("remove", false, "remove the policy")
 	cli.IgnoreEnvironment(f, "set")
 	cli.IgnoreEnvironment(f, "remove")
+
 	return func(c *client.Client, path string) (err error) {
+		path += "/policy"
+
 		var p storedPolicy
 		var text string
-		switch path += "/policy"; {
+		switch {
 		case f.Changed("set") && *remove:
-			err = exitcode.Usagef("set: cannot be combined with --remove")
+			return exitcode.Usagef("set: cannot be combined with --remove")
 		case f.Changed("set"):
-			if text, err = readPolicyFile("set", *file); err == nil {
-				text, err = "policy set", c.Call(cmd.Context(), http.MethodPut, path, storedPolicy{Policy: new(text)}, &p)
+			var policy string
+			if policy, err = readPolicyFile("set", *file); err != nil {
+				return err
 			}
+			err = c.Call(cmd.Context(), http.MethodPut, path, storedPolicy{Policy: &policy}, &p)
+			text = "policy set"
 		case *remove:
-			text, err = "policy removed", c.Call(cmd.Context(), http.MethodDelete, path, nil, &p)
+			err = c.Call(cmd.Context(), http.MethodDelete, path, nil, &p)
+			text = "policy removed"
 		default:
 			err = c.Call(cmd.Context(), http.MethodGet, path, nil, &p)
 			text = strings.TrimSpace(cli.StringOr(p.Policy, "no policy"))
@@ -84,7 +94,9 @@ func addPolicyFlags(cmd *cobra.Command) func(c *client.Client, path string) erro
 		if err != nil {
 			return err
 		}
-		if p.printWarnings(cmd); len(p.Scopes) > 0 {
+
+		p.printWarnings(cmd)
+		if len(p.Scopes) > 0 {
 			cli.PrintHint(cmd, "the key is also limited to the scopes %s", strings.Join(p.Scopes, ","))
 		}
 		if p.Inherited != "" {
@@ -96,8 +108,9 @@ func addPolicyFlags(cmd *cobra.Command) func(c *client.Client, path string) erro
 
 func bucketPolicyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "policy BUCKET", Short: "Show, set or remove a bucket's policy",
-		Long: "Show a bucket's policy, or change it with --set or --remove. This works even if the policy denies everything.",
+		Use:   "policy BUCKET",
+		Short: "Show, set or remove a bucket's policy",
+		Long:  "Show a bucket's policy, or change it with --set or --remove. This works even if the policy denies everything.",
 	}
 	setRunOnBucket(cmd, addPolicyFlags(cmd))
 	return cmd
@@ -116,6 +129,7 @@ func setRunAsOwnerOrOperator(cmd *cobra.Command, action func(c *client.Client, b
 	o := addOwnOrOperatorFlags(cmd, 2, "as-operator")
 	asOperator := cmd.Flags().Bool("as-operator", false, "use the admin token, which works for any account; the default if there is no API key")
 	cli.IgnoreEnvironment(cmd.Flags(), "as-operator")
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		c, operator, err := ownerOrOperatorClient(o, *asOperator)
 		if err != nil {
@@ -127,10 +141,13 @@ func setRunAsOwnerOrOperator(cmd *cobra.Command, action func(c *client.Client, b
 
 func keyPolicyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "policy [ACCOUNT] ID", Short: "Show, set or remove an S3 key's policy", Args: withOperatorForAccount,
-		Long: "Show the policy of the S3 key with this access key ID, or change it with --set or --remove. The key keeps its secret and its scopes.",
+		Use:   "policy [ACCOUNT] ID",
+		Short: "Show, set or remove an S3 key's policy",
+		Args:  withOperatorForAccount,
+		Long:  "Show the policy of the S3 key with this access key ID, or change it with --set or --remove. The key keeps its secret and its scopes.",
 	}
 	run := addPolicyFlags(cmd)
+
 	setRunAsOwnerOrOperator(cmd, func(c *client.Client, base string, args []string) error {
 		if err := checkKeyOwner(cmd, c, args); err != nil {
 			return err

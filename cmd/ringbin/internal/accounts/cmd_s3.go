@@ -32,7 +32,12 @@ type webhook struct {
 
 // S3Command returns the command "s3".
 func S3Command() *cobra.Command {
-	webhooks := cli.ParentCommand("target", "Manage webhooks for S3 event notifications (operator)", webhookAddCommand(), webhookListCommand(), webhookRemoveCommand(), webhookResumeCommand())
+	webhooks := cli.ParentCommand("target", "Manage webhooks for S3 event notifications (operator)",
+		webhookAddCommand(),
+		webhookListCommand(),
+		webhookRemoveCommand(),
+		webhookResumeCommand(),
+	)
 	return cli.ParentCommand("s3", "Administer the S3 API (operator)", webhooks)
 }
 
@@ -41,7 +46,9 @@ func webhookAddCommand() *cobra.Command {
 	var owners []string
 	var all, overtaking bool
 	cmd := &cobra.Command{
-		Use: "add NAME URL", Short: "Add or update a webhook target for S3 events", Args: cobra.ExactArgs(2),
+		Use:   "add NAME URL",
+		Short: "Add or update a webhook target for S3 events",
+		Args:  cobra.ExactArgs(2),
 		Long: `Register a webhook as a target for S3 event notifications, or update an existing
 target. Users refer to it as arn:minio:sqs::NAME:webhook in their bucket
 configuration, and cannot specify URLs of their own. Updating a target keeps its
@@ -55,23 +62,27 @@ delays all later ones. With --overtaking, it only delays events from the same
 bucket, but the receiver must then deduplicate events per bucket. To turn this
 off again, pass --overtaking=false.`,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Flags().StringVar(&tokenFile, "token-file", "", "file with a bearer token to send in the Authorization header")
 	cmd.Flags().StringArrayVar(&owners, "account", nil, "allow the account with this ID or email address to use the target (can be repeated); replaces the current list")
 	cmd.Flags().BoolVar(&all, "all-accounts", false, "allow all accounts to use the target")
 	cmd.Flags().BoolVar(&overtaking, "overtaking", false, "keep delivering other buckets' events when one event fails repeatedly")
 	cmd.MarkFlagsMutuallyExclusive("account", "all-accounts")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		token, err := cli.SecretOrFile("", "token-file", tokenFile)
 		if err != nil {
 			return err
 		}
+
 		if err := oldnodes.CheckCluster(cmd.Context(), c); err != nil {
 			return err
 		}
 		if err := replaceEmailsByIDs(cmd.Context(), c, owners); err != nil {
 			return err
 		}
+
 		in := struct {
 			URL        string   `json:"url"`
 			Token      string   `json:"token"`
@@ -84,11 +95,12 @@ off again, pass --overtaking=false.`,
 		if all {
 			in.Accounts = []string{}
 		}
-		return cli.PrintResponse(cmd, c, http.MethodPut, webhooksPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t struct {
+
+		type target = struct {
 			Name string `json:"name"`
 			URL  string `json:"url"`
-		},
-		) {
+		}
+		return cli.PrintResponse(cmd, c, http.MethodPut, webhooksPath+"/"+url.PathEscape(args[0]), in, func(w io.Writer, t target) {
 			_, _ = fmt.Fprintf(w, "arn:minio:sqs::%s:webhook\n", t.Name)
 		})
 	})
@@ -111,13 +123,16 @@ func replaceEmailsByIDs(ctx context.Context, c *client.Client, names []string) e
 
 func webhookListCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the targets and their queued events", Args: cobra.NoArgs,
+		Use:   "list",
+		Short: "List the targets and their queued events",
+		Args:  cobra.NoArgs,
 		Long: `List the webhook targets for S3 event notifications.
 
 For each target, the output shows how many events are queued (WAITING) or were
 dropped (LOST), whether delivery is paused, and which accounts may use it.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		var all struct {
 			Targets []webhook `json:"targets"`
@@ -125,6 +140,7 @@ dropped (LOST), whether delivery is paused, and which accounts may use it.`,
 		if err := c.Call(cmd.Context(), http.MethodGet, webhooksPath, nil, &all); err != nil {
 			return err
 		}
+
 		return cli.PrintList(cmd, all.Targets, "NAME\tURL\tTOKEN\tWAITING\tLOST\tPAUSED\tACCOUNTS", func(t webhook) []any {
 			return []any{t.Name, t.URL, t.Token, t.Waiting, t.Lost, t.Paused, cmp.Or(strings.Join(t.Accounts, ","), "all")}
 		})
@@ -134,19 +150,22 @@ dropped (LOST), whether delivery is paused, and which accounts may use it.`,
 
 func webhookRemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a target and its queued events", Args: cobra.ExactArgs(1),
+		Use:   "remove NAME",
+		Short: "Remove a target and its queued events",
+		Args:  cobra.ExactArgs(1),
 		Long: `Remove a target and discard its queued events.
 
 Buckets that refer to the target keep their notification configuration, but it
 has no effect until you add a target with the same name.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
-		return cli.PrintResponse(cmd, c, http.MethodDelete, webhooksPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t struct {
+		type removal = struct {
 			Name    string `json:"name"`
 			Removed bool   `json:"removed"`
-		},
-		) {
+		}
+		return cli.PrintResponse(cmd, c, http.MethodDelete, webhooksPath+"/"+url.PathEscape(args[0]), nil, func(w io.Writer, t removal) {
 			_, _ = fmt.Fprintln(w, "removed:", t.Name)
 		})
 	})
@@ -155,7 +174,9 @@ has no effect until you add a target with the same name.`,
 
 func webhookResumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resume", Short: "Resume events and the expiry digest after a restore", Args: cobra.NoArgs,
+		Use:   "resume",
+		Short: "Resume events and the expiry digest after a restore",
+		Args:  cobra.NoArgs,
 		Long: `Resume the delivery of S3 events and expiry digests after a restore.
 
 A restored cluster queues events without sending them, and mails no digests,
@@ -163,12 +184,13 @@ because the original cluster might still be running. Run this command only if
 the restored cluster replaces the original.`,
 	}
 	o := cli.AddOperatorFlags(cmd)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t struct {
+		type resumption = struct {
 			Resumed []string `json:"resumed"`
 			Digest  bool     `json:"digest_resumed"`
-		},
-		) {
+		}
+		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/s3/resume-events", nil, func(w io.Writer, t resumption) {
 			if t.Digest {
 				_, _ = fmt.Fprintln(w, "resumed the expiry digest")
 			}
