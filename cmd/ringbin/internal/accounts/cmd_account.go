@@ -53,8 +53,22 @@ func accountPath(name string) string { return "/api/admin/accounts/" + url.PathE
 
 // AccountCommand returns the command "account".
 func AccountCommand() *cobra.Command {
-	cmd := cli.ParentCommand("account", "Manage, export and import accounts", accountCreateCommand(), accountInviteCommand(), accountListCommand(), accountShowCommand(), accountAccessCommand(), accountDepositCommand(),
-		accountReverseCommand(), accountDisableCommand(), accountDeleteCommand(), accountRoleCommand(), accountQuotaCommand(), accountExportCommand(), accountFetchCommand(), accountImportCommand())
+	cmd := cli.ParentCommand("account", "Manage, export and import accounts",
+		accountCreateCommand(),
+		accountInviteCommand(),
+		accountListCommand(),
+		accountShowCommand(),
+		accountAccessCommand(),
+		accountDepositCommand(),
+		accountReverseCommand(),
+		accountDisableCommand(),
+		accountDeleteCommand(),
+		accountRoleCommand(),
+		accountQuotaCommand(),
+		accountExportCommand(),
+		accountFetchCommand(),
+		accountImportCommand(),
+	)
 	cmd.Long = "Manage, export and import accounts. Wherever a command takes an ACCOUNT, give its id or its email address."
 	return cmd
 }
@@ -67,11 +81,13 @@ func accountCreateCommand() *cobra.Command {
 	}
 	cmd := &cobra.Command{Use: "create", Short: "Create an account", Args: cobra.NoArgs}
 	cmd.Long = "Create an account and print its id. The account has no keys yet; create one with \"ringbin key create --account EMAIL --name NAME\"."
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Flags().StringVar(&in.Email, "email", "", "email address that identifies the account (required); with email_login, its mailbox can log in, so use NAME@localhost if there is none")
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name; default: the part of the email address before the @")
 	cli.IgnoreEnvironment(cmd.Flags(), "name")
 	cmd.Flags().Int64Var(&in.BalanceCents, "balance-cents", 0, "opening balance")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if in.Email == "" {
 			return exitcode.Usagef("email: required. It identifies the account. For one without a mailbox, use an address such as --email backup@localhost")
@@ -79,7 +95,10 @@ func accountCreateCommand() *cobra.Command {
 		if in.Name == "" {
 			in.Name, _, _ = strings.Cut(mailbox.Address(in.Email), "@")
 		}
-		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) { _, _ = fmt.Fprintln(w, a.ID) })
+
+		return cli.PrintResponse(cmd, c, http.MethodPost, "/api/admin/accounts", in, func(w io.Writer, a account) {
+			_, _ = fmt.Fprintln(w, a.ID)
+		})
 	})
 	return cmd
 }
@@ -88,12 +107,15 @@ func accountListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List accounts", Args: cobra.NoArgs}
 	o := cli.AddOperatorFlags(cmd)
 	isLong := addLongFlag(cmd, "each account's stored data and quotas")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		all, err := cli.FetchAllPages[account](cmd.Context(), c, "/api/admin/accounts", "accounts")
 		if err != nil {
 			return err
 		}
-		head, long := "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE", isLong()
+
+		head := "ID\tEMAIL\tNAME\tBALANCE\tROLE\tSTATE"
+		long := isLong()
 		if long {
 			head += "\tUSED\tQUOTA"
 		}
@@ -115,10 +137,12 @@ func accountDepositCommand() *cobra.Command {
 	}
 	cmd := &cobra.Command{Use: "deposit ACCOUNT", Short: "Add credit to an account, once per payment reference", Args: cobra.ExactArgs(1)}
 	cmd.Long = "Add credit to an account's balance. Each payment reference is credited only once, so the command is safe to repeat. A payment token works in place of the admin token."
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	cmd.Flags().Int64Var(&in.AmountCents, "amount-cents", 0, "cents to credit (required)")
 	cmd.Flags().StringVar(&in.Reference, "reference", "", "unique id of the payment; each can be used only once (required)")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		type deposit struct {
 			ID           string    `json:"id"`
@@ -128,6 +152,7 @@ func accountDepositCommand() *cobra.Command {
 			Reference    string    `json:"reference"`
 			CreatedAt    time.Time `json:"created_at"`
 		}
+
 		err := cli.PrintResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/deposit", in, func(w io.Writer, d deposit) {
 			credited := "credited"
 			if c.Replayed() {
@@ -159,9 +184,11 @@ func accountDisableCommand() *cobra.Command {
 	var enable bool
 	cmd := &cobra.Command{Use: "disable ACCOUNT", Short: "Disable an account, so that its keys stop working", Args: cobra.ExactArgs(1)}
 	cmd.Long = "Disable an account, so that its keys and sessions stop working immediately. Its data is kept, and its public items are still served."
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&enable, "undo", false, "enable the account again")
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]bool{"disabled": !enable}
@@ -175,8 +202,11 @@ func accountDisableCommand() *cobra.Command {
 
 func accountRoleCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "role ACCOUNT admin|user", Short: "Set whether an account can administer PasteWizard's pages and tokens", Args: cobra.ExactArgs(2),
+		Use:   "role ACCOUNT admin|user",
+		Short: "Set whether an account can administer PasteWizard's pages and tokens",
+		Args:  cobra.ExactArgs(2),
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	ids := o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -185,6 +215,7 @@ func accountRoleCommand() *cobra.Command {
 		}
 		return ids(cmd, args, typed)
 	}
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		var a account
 		in := map[string]string{"role": args[1]}

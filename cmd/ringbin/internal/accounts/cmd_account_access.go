@@ -36,17 +36,22 @@ func fetchAccess(ctx context.Context, c *client.Client, account string) (a accou
 
 func accountAccessCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "access ACCOUNT", Short: "Show which buckets an account can reach, and why", Args: cobra.ExactArgs(1),
+		Use:   "access ACCOUNT",
+		Short: "Show which buckets an account can reach, and why",
+		Args:  cobra.ExactArgs(1),
 		Long: "List the buckets that an account owns, those that it reaches as a member, through a group or by a bucket policy, and its groups. " +
 			"Public buckets are not listed. A Deny or a restricted key can allow less; \"ringbin explain\" decides a single request.",
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		a, err := fetchAccess(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
+
 		if a.Disabled {
 			cli.Warn(cmd, "the account is disabled, so it has this access only if you enable it again")
 		}

@@ -59,14 +59,18 @@ func (d deletion) String() string {
 
 func accountDeleteCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete ACCOUNT", Short: "Delete an account and all of its data", Args: cobra.ExactArgs(1),
+		Use:   "delete ACCOUNT",
+		Short: "Delete an account and all of its data",
+		Args:  cobra.ExactArgs(1),
 		Long: `Delete an account with its buckets, files, pastes, links, bins and keys. The command shows what will be deleted and asks for confirmation.
 
 The account is disabled immediately, but its data is removed only after the grace period (the setting deletion_grace_seconds). Until then, --undo restores the account completely.
 
 Locked object versions and their buckets are kept until the locks expire. To access them, cancel the rest of the deletion with --undo --keep-remaining. The balance is not refunded; it stays in the ledger under the account's id.`,
 	}
-	o, f := cli.AddOperatorFlags(cmd), cmd.Flags()
+
+	o := cli.AddOperatorFlags(cmd)
+	f := cmd.Flags()
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	yes := f.Bool("yes", false, "do not ask for confirmation")
 	undo := f.Bool("undo", false, "cancel the deletion and restore the account")
@@ -74,15 +78,18 @@ Locked object versions and their buckets are kept until the locks expire. To acc
 	for _, name := range []string{"yes", "undo", "keep-remaining"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		switch {
 		case *undo:
-			return cli.PrintResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/restore", map[string]bool{"keep_remaining": *keep}, func(w io.Writer, a account) {
+			in := map[string]bool{"keep_remaining": *keep}
+			return cli.PrintResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/restore", in, func(w io.Writer, a account) {
 				_, _ = fmt.Fprintf(w, "%s is no longer being deleted, and is %s\n", a.ID, a.state())
 			})
 		case *keep:
 			return exitcode.Usagef("keep-remaining: requires --undo")
 		}
+
 		var a accountDetails
 		if err := c.Call(cmd.Context(), http.MethodGet, accountPath(args[0]), nil, &a); err != nil {
 			return err
@@ -92,6 +99,7 @@ Locked object versions and their buckets are kept until the locks expire. To acc
 				return err
 			}
 		}
+
 		// By id, because the email address may pass to another account while the operator reads.
 		return cli.PrintResponse(cmd, c, http.MethodDelete, accountPath(a.ID), nil, func(w io.Writer, a account) {
 			_, _ = fmt.Fprintf(w, "%s is %s\n", a.ID, a.Deletion)
@@ -105,10 +113,13 @@ Locked object versions and their buckets are kept until the locks expire. To acc
 
 // confirmDeletion shows what deleting an account removes, and returns an error unless the operator agrees.
 func confirmDeletion(cmd *cobra.Command, a accountDetails, yes bool) error {
-	w, name := cmd.ErrOrStderr(), cli.SanitizeForTerminal(cmp.Or(a.Email, a.Name))
-	_, _ = fmt.Fprintf(w, "This disables %s (%s) now, and after %s permanently deletes:\n\n", name, a.ID, quantity.FormatDuration(time.Duration(a.GraceSeconds)*time.Second))
+	w := cmd.ErrOrStderr()
+	name := cli.SanitizeForTerminal(cmp.Or(a.Email, a.Name))
+	grace := quantity.FormatDuration(time.Duration(a.GraceSeconds) * time.Second)
+	_, _ = fmt.Fprintf(w, "This disables %s (%s) now, and after %s permanently deletes:\n\n", name, a.ID, grace)
 	cli.PrintFields(w, a.contentFields())
 	_, _ = fmt.Fprintln(w)
+
 	if l := a.Contents.Locked; l.Versions > 0 {
 		_, _ = fmt.Fprintf(w, "Locked versions: %s. They are kept, with their buckets, for as long as they are locked.\n", l)
 	}
@@ -118,5 +129,6 @@ func confirmDeletion(cmd *cobra.Command, a accountDetails, yes bool) error {
 	if shared := a.Contents.Shared; len(shared) > 0 {
 		_, _ = fmt.Fprintf(w, "Other accounts use these shared buckets, and lose the files in them: %s.\nTo keep one, run: ringbin bucket transfer %s ACCOUNT\n", strings.Join(shared, ", "), shared[0])
 	}
+
 	return cli.Confirm(cmd, yes, "Delete "+name+"?", "nothing was deleted")
 }

@@ -30,6 +30,7 @@ func accountInviteCommand() *cobra.Command {
 	cmd.Long = "Print or mail a link that opens the dashboard with full access, for a new user or one who has lost their key. " +
 		"If no account has the email address, the command creates one. " +
 		"The link works once, expires after 3 days, and replaces the account's previous invitation."
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.Flags().StringVar(&in.Name, "name", "", "display name of a new account; default: the part of the email address before the @")
 	cmd.Flags().BoolVar(&in.Mail, "mail", false, "mail the link to the account's address instead of printing it")

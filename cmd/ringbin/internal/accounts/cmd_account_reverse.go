@@ -32,13 +32,16 @@ func accountReverseCommand() *cobra.Command {
 		UpToBalance bool   `json:"up_to_balance"`
 	}
 	cmd := &cobra.Command{
-		Use: "reverse ACCOUNT", Short: "Take a deposit back, once per payment reference", Args: cobra.ExactArgs(1),
+		Use:   "reverse ACCOUNT",
+		Short: "Take a deposit back, once per payment reference",
+		Args:  cobra.ExactArgs(1),
 		Long: `Take back a deposit or a part of it, after a mistake, a refund or a chargeback. If the
 balance is too low, the command fails and changes nothing, unless you pass --up-to-balance.
 
 Each deposit can be reversed only once, so the command is safe to repeat. A payment token
 works in place of the admin token.`,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	f := cmd.Flags()
@@ -52,6 +55,7 @@ works in place of the admin token.`,
 		if f.Changed("amount-cents") {
 			in.AmountCents = cents
 		}
+
 		err := cli.PrintResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/reversal", in, func(w io.Writer, r reversal) {
 			verb := "reversed"
 			if c.Replayed() {

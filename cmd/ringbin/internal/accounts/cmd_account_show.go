@@ -38,8 +38,8 @@ type accountDetails struct {
 
 // contentFields returns the account's size, and the number of each kind of item that it has.
 func (a accountDetails) contentFields() [][2]string {
-	n, fields := a.Contents, [][2]string{{"stored data", cli.FormatBytes(a.UsedBytes)}}
-	for _, kind := range []struct {
+	n := a.Contents
+	kinds := []struct {
 		name  string
 		count int64
 	}{
@@ -53,7 +53,10 @@ func (a accountDetails) contentFields() [][2]string {
 		{"collections", n.Collections},
 		{"schemas", n.Schemas},
 		{"keys", n.Keys},
-	} {
+	}
+
+	fields := [][2]string{{"stored data", cli.FormatBytes(a.UsedBytes)}}
+	for _, kind := range kinds {
 		if kind.count > 0 {
 			fields = append(fields, [2]string{kind.name, humanize.Comma(kind.count)})
 		}
@@ -66,6 +69,7 @@ func (a account) describeQuotas() string {
 	if len(a.Quotas) == 0 {
 		return "none"
 	}
+
 	texts := make([]string, len(a.Quotas))
 	for i, q := range a.Quotas {
 		texts[i] = fmt.Sprintf("%s (%s)", cli.FormatBytes(q.Bytes), q.Name())
@@ -75,18 +79,23 @@ func (a account) describeQuotas() string {
 
 func accountShowCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show ACCOUNT", Short: "Show an account's usage, quotas and contents", Args: cobra.ExactArgs(1),
+		Use:   "show ACCOUNT",
+		Short: "Show an account's usage, quotas and contents",
+		Args:  cobra.ExactArgs(1),
 		Long: "Show an account with its balance, the quotas in effect, and the number of buckets, objects and other items. " +
 			"\"ringbin bucket list --account ACCOUNT\" lists its buckets, and \"ringbin key list ACCOUNT\" lists its keys.",
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
+
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		return cli.PrintResponse(cmd, c, http.MethodGet, accountPath(args[0]), nil, func(w io.Writer, a accountDetails) {
 			state := a.state()
 			if a.Deletion != nil {
 				state = a.Deletion.String()
 			}
+
 			fields := append([][2]string{
 				{"id", a.ID},
 				{"email", a.Email},
@@ -106,6 +115,7 @@ func accountShowCommand() *cobra.Command {
 			if shared := a.Contents.Shared; len(shared) > 0 {
 				fields = append(fields, [2]string{"shared buckets", strings.Join(shared, ", ")})
 			}
+
 			cli.PrintFields(w, fields)
 		})
 	})

@@ -44,9 +44,14 @@ const leftOutShown = 20
 func addTransferFlags(cmd *cobra.Command, perMinute uint32) func(dir string, c *client.Client) transfer.Options {
 	cmd.Flags().Uint32Var(&perMinute, "per-minute", perMinute, "maximum requests per minute, including retries; 0: unlimited")
 	return func(dir string, c *client.Client) transfer.Options {
-		return transfer.Options{Dir: dir, Client: c, PerMinute: int(perMinute), Progress: func(items int) {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%d items so far\n", items)
-		}}
+		return transfer.Options{
+			Dir:       dir,
+			Client:    c,
+			PerMinute: int(perMinute),
+			Progress: func(items int) {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%d items so far\n", items)
+			},
+		}
 	}
 }
 
@@ -67,6 +72,7 @@ func printTransferResult(cmd *cobra.Command, r transfer.Report, err error) error
 	if err != nil && len(r.Kinds)+len(r.Remarks) == 0 {
 		return err
 	}
+
 	printed := printTransferReport(cmd, r)
 	switch {
 	case err != nil && len(r.Kinds) > 0:
@@ -80,13 +86,16 @@ func printTransferResult(cmd *cobra.Command, r transfer.Report, err error) error
 func printTransferReport(cmd *cobra.Command, r transfer.Report) error {
 	return cli.PrintResult(cmd, r, func(w io.Writer) {
 		if len(r.Kinds) > 0 {
-			cli.PrintTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any { return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut} })
+			cli.PrintTable(w, "KIND\tCOPIED\tUNCHANGED\tLEFT OUT", r.Kinds, func(c transfer.Count) []any {
+				return []any{c.Kind, c.Copied, c.Unchanged, c.LeftOut}
+			})
 		}
 		for _, c := range r.Kinds {
 			if c.Deleted > 0 {
 				_, _ = fmt.Fprintf(w, "deleted %s that the source no longer has\n", english.Plural(c.Deleted, "version", ""))
 			}
 		}
+
 		printTransferDetails(w, r, "left out")
 		if r.CostCents > 0 {
 			_, _ = fmt.Fprintln(w, "the files cost", cli.FormatDollars(r.CostCents))
@@ -114,21 +123,29 @@ func printLeftOut(w io.Writer, all []transfer.LeftOut, label string) {
 
 func accountExportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export DIR", Short: "Export your account to a directory", Args: cobra.ExactArgs(1),
+		Use:   "export DIR",
+		Short: "Export your account to a directory",
+		Args:  cobra.ExactArgs(1),
 		Long: "Write the account's files, pastes, short links, notes, bins, buckets and ledger into DIR, as ordinary files and JSON. " +
 			"A second run downloads only what is new. The exit status is 1 if any item was skipped.\n\n" +
 			"With --from-backup, write an account as it was at a past moment, without its buckets. That needs neither a key nor a running cluster. " +
 			"The account \"anonymous\" stands for the pastes that have no account.",
 	}
-	o, options := cli.AddClientFlags(cmd), addTransferFlags(cmd, 0)
+
+	o := cli.AddClientFlags(cmd)
+	options := addTransferFlags(cmd, 0)
 	past := cli.AddPastFlags(o)
 	past.AddFlag(&past.Account, "account", `id or email address of the account, or "anonymous" for the pastes without one (required)`)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if fromBackup, err := past.IsChosen(); err != nil {
+		fromBackup, err := past.IsChosen()
+		if err != nil {
 			return err
-		} else if fromBackup {
+		}
+		if fromBackup {
 			return exportAccountFromBackup(past, options(args[0], nil))
 		}
+
 		c, err := o.AccountClient()
 		if err != nil {
 			return err
@@ -143,9 +160,12 @@ func exportAccountFromBackup(s *cli.PastSource, o transfer.Options) error {
 	if s.Account == "" {
 		return exitcode.Usagef("account: required with --from-backup: the id or email address of the account, or %q", meta.AnonymousOwner)
 	}
+
 	return s.WithNode(accounts.NewKey{API: accounts.APIHashBin}, func(ctx context.Context, n cli.PastNode) error {
-		o.Client, n.Client.Key = n.Client, n.Secret
+		n.Client.Key = n.Secret
+		o.Client = n.Client
 		report, err := transfer.ExportFromBackup(ctx, o, n.Name, n.References)
+
 		for _, c := range n.Corrections {
 			switch {
 			case c.Account == n.Account:
@@ -163,24 +183,32 @@ func exportAccountFromBackup(s *cli.PastSource, o transfer.Options) error {
 func accountImportCommand() *cobra.Command {
 	var in transfer.ImportOptions
 	cmd := &cobra.Command{
-		Use: "import DIR", Short: "Import an exported or fetched directory into your account", Args: cobra.ExactArgs(1),
+		Use:   "import DIR",
+		Short: "Import an exported or fetched directory into your account",
+		Args:  cobra.ExactArgs(1),
 		Long: "Import the items in DIR that are not in your account yet. Pastes, short links, notes and bins keep their original ids; " +
 			"importing them requires the admin token as well as your key. Files are charged to your balance. Nothing is imported " +
 			"if the quota or balance is insufficient. The exit status is 1 if any item was skipped.",
 	}
-	o, options := addKeyAndTokenFlags(cmd), addTransferFlags(cmd, 0)
+
+	o := addKeyAndTokenFlags(cmd)
+	options := addTransferFlags(cmd, 0)
 	cmd.Flags().BoolVar(&in.DryRun, "dry-run", false, "only check the files, the quota and the balance, and print what the import would add and cost")
 	cmd.Flags().BoolVar(&in.AcceptEdits, "accept-edits", false, "import files that were edited after the export, instead of leaving them out as damaged")
 	cli.IgnoreEnvironment(cmd.Flags(), "dry-run")
 	cli.IgnoreEnvironment(cmd.Flags(), "accept-edits")
 	addLossFlags(cmd, &in.Accepted)
+
 	o.SetRunWithClient(o.AccountClient, func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if err := in.Accepted.Check(); err != nil {
 			return err
 		}
-		if in.OperatorToken, err = o.OperatorToken(); err != nil && !errors.Is(err, cli.ErrNoSecret) {
+
+		in.OperatorToken, err = o.OperatorToken()
+		if err != nil && !errors.Is(err, cli.ErrNoSecret) {
 			return err
 		}
+
 		in.Options = options(args[0], c)
 		report, err := transfer.Import(cmd.Context(), in)
 		if in.DryRun && len(report.LeftOut) > 0 {
@@ -200,13 +228,18 @@ func accountImportCommand() *cobra.Command {
 func accountFetchCommand() *cobra.Command {
 	var from, key, keyFile, idsFile string
 	cmd := &cobra.Command{
-		Use: "fetch jsonbin|paste69|pastewizard DIR", Short: "Download an account from a hosted service to a directory", Args: cobra.ExactArgs(2),
+		Use:   "fetch jsonbin|paste69|pastewizard DIR",
+		Short: "Download an account from a hosted service to a directory",
+		Args:  cobra.ExactArgs(2),
 		Long: `Download your data from a hosted service into DIR, which you can then pass to "ringbin account import". ` +
 			"An interrupted run resumes where it stopped. The exit status is 1 if any item was skipped.",
 	}
+
 	// Do not call cli.AddClientFlags here. It would load the URLs and keys of the user's own cluster, and those
 	// keys must not be sent to a third-party service.
-	o, options, f := &cli.ClientOptions{Cmd: cmd}, addTransferFlags(cmd, fetchPerMinute), cmd.Flags()
+	o := &cli.ClientOptions{Cmd: cmd}
+	options := addTransferFlags(cmd, fetchPerMinute)
+	f := cmd.Flags()
 	f.StringVar(&from, "from", "", "URL of the service (required)")
 	cli.AddSecretOption(f, &key, "from-key", "from-key-file", "the account's key at the service")
 	f.StringVar(&keyFile, "from-key-file", "", "file with the account's key at the service, for jsonbin the master key; RINGBIN_FROM_KEY can hold the key itself")
@@ -216,6 +249,7 @@ func accountFetchCommand() *cobra.Command {
 	cli.SetFlagGroup(f, cli.GroupConnection, "ca-file", "timeout")
 	cli.IgnoreEnvironment(f, "from")
 	cli.IgnoreEnvironment(f, "ids")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		base, err := parseServiceURL(from)
 		if err != nil {
@@ -225,11 +259,13 @@ func accountFetchCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		o.URLs = []string{base}
 		c, err := o.Client()
-		if err == nil {
-			c.Key, err = cli.SecretOrFile(key, "from-key-file", keyFile)
+		if err != nil {
+			return err
 		}
+		c.Key, err = cli.SecretOrFile(key, "from-key-file", keyFile)
 		if err != nil {
 			return err
 		}
@@ -237,6 +273,7 @@ func accountFetchCommand() *cobra.Command {
 			return exitcode.Usagef("from-key-file: required, or RINGBIN_FROM_KEY: the account's key at the service")
 		}
 		c.Waiting = o.WaitingNotice(base)
+
 		report, err := transfer.Fetch(cmd.Context(), options(args[1], c), args[0], ids)
 		return printTransferResult(cmd, report, err)
 	}
@@ -246,10 +283,19 @@ func accountFetchCommand() *cobra.Command {
 // parseServiceURL returns the base URL of a service. It strips the API path (/v3, /api/v1), which users often include.
 func parseServiceURL(text string) (string, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.RawQuery+u.Fragment != "" {
+	if err != nil || !isPlainWebURL(u) {
 		return "", exitcode.Usagef("from: required: the URL of the service, such as https://paste.example, without a key in it")
 	}
-	return strings.TrimSuffix(strings.TrimSuffix(strings.TrimRight(text, "/"), "/v3"), "/api/v1"), nil
+
+	base := strings.TrimRight(text, "/")
+	base = strings.TrimSuffix(base, "/v3")
+	return strings.TrimSuffix(base, "/api/v1"), nil
+}
+
+// isPlainWebURL reports whether an HTTP or HTTPS URL has a host, and no user, query or fragment.
+func isPlainWebURL(u *url.URL) bool {
+	isWeb := u.Scheme == "http" || u.Scheme == "https"
+	return isWeb && u.Host != "" && u.User == nil && u.RawQuery+u.Fragment == ""
 }
 
 // readIDFile parses the file that the --ids flag names. It returns nil if file is "".
@@ -257,6 +303,7 @@ func readIDFile(file string) (ids []string, err error) {
 	if file == "" {
 		return nil, nil
 	}
+
 	text, err := optionfile.ReadBytes(file, idFileMax)
 	if err == nil {
 		ids, err = transfer.ParseIDs(text)
@@ -271,11 +318,15 @@ func accountQuotaCommand() *cobra.Command {
 	var more transfer.Load
 	var own int64
 	cmd := &cobra.Command{
-		Use: "quota [ACCOUNT]", Short: "Show or set an account's quotas, or check whether a migration fits", Args: cobra.MaximumNArgs(1),
+		Use:   "quota [ACCOUNT]",
+		Short: "Show or set an account's quotas, or check whether a migration fits",
+		Args:  cobra.MaximumNArgs(1),
 		Long: "Show your account's quotas and how much of them is used. With --bytes or --items, exit with status 5 if that much more data " +
 			"would not fit. With the admin token, name an ACCOUNT to see its quotas, or add --set to override the default quotas for it.",
 	}
-	o, f := addOwnOrOperatorFlags(cmd, 0), cmd.Flags()
+
+	o := addOwnOrOperatorFlags(cmd, 0)
+	f := cmd.Flags()
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	option.SizeVar(f, &more.Bytes, "bytes", 0, "size of a migration, to check whether it fits")
 	f.Int64Var(&more.Items, "items", 0, "number of objects, pastes and bins in a migration, to check whether they fit")
@@ -283,14 +334,16 @@ func accountQuotaCommand() *cobra.Command {
 	for _, name := range []string{"bytes", "items", "set"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		switch set := f.Changed("set"); {
-		case set && len(args) == 0:
-			return exitcode.Usagef("set: requires an ACCOUNT, and the admin token")
-		case set:
+		if f.Changed("set") {
+			if len(args) == 0 {
+				return exitcode.Usagef("set: requires an ACCOUNT, and the admin token")
+			}
 			warnOfTinyQuota(cmd, own)
 			return setQuota(cmd, o, args[0], own)
 		}
+
 		limits, err := readLimits(cmd, o, args)
 		if err != nil {
 			return err
@@ -312,15 +365,18 @@ func readLimits(cmd *cobra.Command, o *cli.ClientOptions, args []string) (limits
 		}
 		return transfer.ReadLimits(cmd.Context(), c)
 	}
+
 	c, err := o.OperatorClient()
 	if err != nil {
 		return limits, err
 	}
+
 	var a account
 	var settings struct {
 		Price int64 `json:"price_cents_per_gib_month"`
 	}
-	if err = c.Call(cmd.Context(), http.MethodGet, accountPath(args[0]), nil, &a); err == nil {
+	err = c.Call(cmd.Context(), http.MethodGet, accountPath(args[0]), nil, &a)
+	if err == nil {
 		err = c.Call(cmd.Context(), http.MethodGet, "/api/admin/settings", nil, &settings)
 	}
 	return transfer.Limits{Account: a.ID, Quotas: a.Quotas, Price: settings.Price}, err
@@ -341,7 +397,9 @@ func setQuota(cmd *cobra.Command, o *cli.ClientOptions, id string, size int64) e
 	if err != nil {
 		return err
 	}
-	return cli.PrintResponse(cmd, c, http.MethodPatch, accountPath(id), map[string]int64{"quota_bytes": size}, func(w io.Writer, a account) {
+
+	in := map[string]int64{"quota_bytes": size}
+	return cli.PrintResponse(cmd, c, http.MethodPatch, accountPath(id), in, func(w io.Writer, a account) {
 		quota := "as in the settings"
 		if size != 0 {
 			quota = quantity.FormatSize(size)

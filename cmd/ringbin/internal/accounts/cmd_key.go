@@ -78,6 +78,7 @@ func checkKeyOwner(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) < 2 {
 		return nil
 	}
+
 	owner, id := args[0], args[1]
 	keys, err := cli.FetchAllPages[credential](cmd.Context(), c, accountPath(owner)+"/credentials", "credentials")
 	if err != nil {
@@ -92,26 +93,33 @@ func checkKeyOwner(cmd *cobra.Command, c *client.Client, args []string) error {
 func keyListCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
-		Use: "list [ACCOUNT]", Short: "List the account's keys", Args: cobra.MaximumNArgs(1),
+		Use:   "list [ACCOUNT]",
+		Short: "List the account's keys",
+		Args:  cobra.MaximumNArgs(1),
 		Long: `List your keys for all APIs with their kinds. The ID of an S3 key is its access key ID.
 --all also lists browser sessions. When the output is piped or JSON, the command lists
 only full-access (HashBin) keys unless you pass --all.
 
 The operator passes an ACCOUNT, by ID or email address, to list its keys and sessions.`,
 	}
+
 	o := addOwnOrOperatorFlags(cmd, 0)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	cmd.Flags().BoolVar(&all, "all", false, "list the keys and tokens of all APIs, and open sessions")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, path, err := credentialsEndpoint(o, strings.Join(args, ""))
 		if err != nil {
 			return err
 		}
+
 		keysOnly := !all && len(args) == 0
-		if keysOnly && (cli.WantsJSON(cmd) || !cli.IsTerminal(cmd.OutOrStdout())) { // scripts parse this list
+		isForScript := cli.WantsJSON(cmd) || !cli.IsTerminal(cmd.OutOrStdout())
+		if keysOnly && isForScript { // scripts parse this list
 			cli.PrintHint(cmd, "listing only full-access keys; --all includes S3 access key IDs and all other kinds")
 			return listHashBinKeys(cmd, c)
 		}
+
 		found, err := cli.FetchAllPages[credential](cmd.Context(), c, path, "credentials")
 		if err != nil {
 			return err
@@ -119,6 +127,7 @@ The operator passes an ACCOUNT, by ID or email address, to list its keys and ses
 		if keysOnly {
 			found = slices.DeleteFunc(found, func(f credential) bool { return f.Kind == string(accounts.KindLogin) })
 		}
+
 		return cli.PrintList(cmd, found, "ID\tKIND\tNAME\tEXPIRES\tLAST USED\tCREATED WITH", func(f credential) []any {
 			return []any{f.ID, f.Kind, cli.EscapeCell(f.Name), dateOrNever(f.Expires), cli.StringOr(f.LastUsed, "never"), cli.StringOr(f.CreatedWith, "-")}
 		})
@@ -133,6 +142,7 @@ func listHashBinKeys(cmd *cobra.Command, c *client.Client) error {
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/auth/apikeys", nil, &r); err != nil {
 		return err
 	}
+
 	return cli.PrintList(cmd, r.Keys, "ID\tNAME\tEXPIRES\tLAST USED", func(k apiKey) []any {
 		used := "never"
 		if k.LastUsed != nil {
@@ -152,22 +162,29 @@ func dateOrNever(t *time.Time) string {
 func keyGrantCommand() *cobra.Command {
 	var scopes []string
 	cmd := &cobra.Command{
-		Use: "grant [ACCOUNT] ID", Short: "Allow an S3 key to lock or publish objects", Args: cobra.RangeArgs(1, 2),
+		Use:   "grant [ACCOUNT] ID",
+		Short: "Allow an S3 key to lock or publish objects",
+		Args:  cobra.RangeArgs(1, 2),
 		Long: "Add the lock or publish scope to an S3 key that has scopes. The secret does not change, so clients do not need to be reconfigured. " +
 			"To remove a scope, revoke the key. With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
+
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().StringSliceVar(&scopes, "scopes", nil, "scopes to add: lock, publish or both")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(scopes) == 0 {
 			return exitcode.Usagef("scopes: required; pass lock, publish or both")
 		}
+
 		c, path, err := credentialsEndpoint(o, strings.Join(args[:len(args)-1], ""))
 		if err != nil {
 			return err
 		}
 		path += "/" + url.PathEscape(args[len(args)-1]) + "/scopes"
-		return cli.PrintResponse(cmd, c, http.MethodPost, path, map[string][]string{"scopes": scopes}, func(w io.Writer, k credential) {
+
+		in := map[string][]string{"scopes": scopes}
+		return cli.PrintResponse(cmd, c, http.MethodPost, path, in, func(w io.Writer, k credential) {
 			_, _ = fmt.Fprintln(w, k.ID, "has the scopes", strings.Join(k.Scopes, ","))
 		})
 	}
@@ -216,21 +233,28 @@ func (r revocation) adviseReview(cmd *cobra.Command) {
 func keyRevokeCommand() *cobra.Command {
 	var withCreated bool
 	cmd := &cobra.Command{
-		Use: "revoke [ACCOUNT] ID", Short: "Revoke a key of the account", Args: cobra.RangeArgs(1, 2),
+		Use:   "revoke [ACCOUNT] ID",
+		Short: "Revoke a key of the account",
+		Args:  cobra.RangeArgs(1, 2),
 		Long: "Revoke a key, token or session. The command lists the keys that were created with it, which stay valid unless " +
 			"you pass --with-created. The service accounts of an imported MinIO user are always revoked with it; \"ringbin key rotate\" replaces only a leaked secret. " +
 			"With the admin token, also specify the ACCOUNT by ID or email address.",
 	}
+
 	o := addOwnOrOperatorFlags(cmd, 1)
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		account, id := strings.Join(args[:len(args)-1], ""), args[len(args)-1]
+		account := strings.Join(args[:len(args)-1], "")
+		id := args[len(args)-1]
 		c, path, err := credentialsEndpoint(o, account)
 		if err != nil && account == "" {
 			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
+
 		query := ""
 		if withCreated {
 			query = "?with_created=true"
@@ -240,6 +264,7 @@ func keyRevokeCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		err = cli.PrintResult(cmd, r, r.print)
 		if len(r.ServiceAccounts) > 0 {
 			cli.PrintNotice(cmd, "also revoked the service accounts of %s: %s", r.ID, strings.Join(r.ServiceAccounts, ", "))
@@ -252,14 +277,17 @@ func keyRevokeCommand() *cobra.Command {
 
 func (r revocation) print(w io.Writer) {
 	_, _ = fmt.Fprintln(w, "revoked", r.ID)
+
 	left := r.More
 	for _, k := range r.Created {
 		state := "revoked, too"
 		if !k.Revoked {
-			state, left = "still works", true
+			state = "still works"
+			left = true
 		}
 		_, _ = fmt.Fprintf(w, "%s (%s %q of %s), created with it: %s\n", k.ID, k.Kind, k.Name, k.AccountID, state)
 	}
+
 	if left {
 		_, _ = fmt.Fprintln(w, "--with-created revokes what was created with it, too")
 	}

@@ -34,7 +34,15 @@ type apiKey struct {
 
 // KeyCommand returns the command "key".
 func KeyCommand() *cobra.Command {
-	return cli.ParentCommand("key", "Create, list and revoke API keys", keyCreateCommand(), keyImportCommand(), keyListCommand(), keyGrantCommand(), keyPolicyCommand(), keyRevokeCommand(), keyRotateCommand())
+	return cli.ParentCommand("key", "Create, list and revoke API keys",
+		keyCreateCommand(),
+		keyImportCommand(),
+		keyListCommand(),
+		keyGrantCommand(),
+		keyPolicyCommand(),
+		keyRevokeCommand(),
+		keyRotateCommand(),
+	)
 }
 
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
@@ -70,7 +78,9 @@ func keyCreateCommand() *cobra.Command {
 	var days int
 	var rate int64
 	cmd := &cobra.Command{
-		Use: "create", Short: "Create a key and print it once; for S3, print its id and secret", Args: cobra.NoArgs,
+		Use:   "create",
+		Short: "Create a key and print it once; for S3, print its id and secret",
+		Args:  cobra.NoArgs,
 		Long: `Create a key for your account and print it. It cannot be shown again. For S3, the
 output is the access key ID and the secret key, separated by a space.
 
@@ -87,6 +97,7 @@ With --account and the admin token, the operator creates any kind except jsonbin
 for any account. Only the operator can set --rate-limit or grant the PasteWizard scope
 admin.`,
 	}
+
 	o := addOwnOrOperatorFlags(cmd, 0, "account")
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "ID or email address of the account; requires the admin token")
@@ -105,6 +116,7 @@ admin.`,
 	cli.IgnoreEnvironment(f, "policy")
 	cli.IgnoreEnvironment(f, "name")
 	cli.IgnoreEnvironment(f, "replace")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if in.Secret, err = cli.SecretOrFile("", "secret-file", secretFile); err != nil {
 			return err
@@ -120,6 +132,7 @@ admin.`,
 		if cmd.Flags().Changed("rate-limit") {
 			in.Rate = &rate
 		}
+
 		return createKey(o, account, in)
 	}
 	return cmd
@@ -127,12 +140,15 @@ admin.`,
 
 // createKey creates a key and prints it. If an account is named, it uses the admin token even if there is an API key.
 func createKey(o *cli.ClientOptions, account string, in keyRequest) error {
-	connect, check, path := o.AccountClient, oldnodes.Check, "/api/auth/credentials"
+	connect := o.AccountClient
+	check := oldnodes.Check
+	path := "/api/auth/credentials"
 	if account != "" {
 		connect = func() (*client.Client, error) { return operatorClientOrKey(o) }
 		check = oldnodes.CheckCluster
 		path = "/api/admin/accounts/" + url.PathEscape(account) + "/apikeys"
 	}
+
 	c, err := connect()
 	switch {
 	case errors.Is(err, cli.ErrNoKey):
@@ -145,26 +161,34 @@ func createKey(o *cli.ClientOptions, account string, in keyRequest) error {
 		// The operator's route would ignore them, and create an unrestricted key.
 		return exitcode.Usagef("scopes: only keys for s3, pastewizard and jsonbin-access have scopes")
 	}
+
 	if err := check(o.Cmd.Context(), c); err != nil {
 		return err
 	}
+
 	if n := utf8.RuneCountInString(in.Secret); n > 0 && n < secretGood {
 		cli.Warn(o.Cmd, "the secret has %d characters. Anyone who sees a presigned URL can guess a short secret offline: use %d random characters or more", n, secretGood)
 	}
+
 	replaces := account != "" && in.API == accounts.APIJSONBin && hasMasterKey(o, c, account)
 	var k apiKey
-	switch err := c.CallOnce(o.Cmd.Context(), http.MethodPost, path, in, &k); {
+	err = c.CallOnce(o.Cmd.Context(), http.MethodPost, path, in, &k)
+	switch {
 	case client.Unclear(err):
 		return fmt.Errorf("%w. The key may have been created: see \"ringbin key list --all\"", err)
 	case err != nil:
 		return err
 	}
+
 	if replaces {
 		cli.PrintNotice(o.Cmd, "the account's previous JSONBin master key was replaced, and no longer works")
 	}
-	var p storedPolicy
-	if in.Policy != "" && c.Call(o.Cmd.Context(), http.MethodGet, keysPath(account != "")+"/s3keys/"+url.PathEscape(k.ID)+"/policy", nil, &p) == nil {
-		p.printWarnings(o.Cmd)
+	if in.Policy != "" {
+		var p storedPolicy
+		policyPath := keysPath(account != "") + "/s3keys/" + url.PathEscape(k.ID) + "/policy"
+		if err := c.Call(o.Cmd.Context(), http.MethodGet, policyPath, nil, &p); err == nil {
+			p.printWarnings(o.Cmd)
+		}
 	}
 	return printNewKey(o.Cmd, in.API, k)
 }
@@ -176,6 +200,7 @@ func operatorClientOrKey(o *cli.ClientOptions) (*client.Client, error) {
 	if !errors.Is(err, cli.ErrNoSecret) {
 		return c, err
 	}
+
 	if key, keyErr := o.APIKey(); keyErr == nil && accounts.KindOfSecret(key) == accounts.KindAdminToken {
 		return o.AccountClient()
 	}
@@ -190,13 +215,16 @@ func hasMasterKey(o *cli.ClientOptions, c *client.Client, account string) bool {
 
 // printNewKey prints a key. Scripts parse standard output, so the explanations go to standard error.
 func printNewKey(cmd *cobra.Command, api string, k apiKey) error {
-	line, what := k.Key, "the key"
+	line := k.Key
+	what := "the key"
 	if api == meta.APIS3 || api == accounts.APIS3Policy {
-		line, what = k.ID+" "+k.Key, "the access key ID is "+k.ID+", followed by the secret key, which"
+		line = k.ID + " " + k.Key
+		what = "the access key ID is " + k.ID + ", followed by the secret key, which"
 	}
 	if err := cli.PrintResult(cmd, k, func(w io.Writer) { _, _ = fmt.Fprintln(w, line) }); err != nil {
 		return err
 	}
+
 	expiry := "does not expire"
 	if k.Expires != nil {
 		expiry = "expires on " + k.Expires.Format(time.DateOnly) + " (see --days)"

@@ -54,12 +54,15 @@ const (
 
 func keyImportCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import FILE", Short: "Import MinIO's users and service accounts as S3 keys", Args: cobra.ExactArgs(1),
+		Use:   "import FILE",
+		Short: "Import MinIO's users and service accounts as S3 keys",
+		Args:  cobra.ExactArgs(1),
 		Long: `Import the ZIP file that "mc admin cluster iam export" writes, or its unpacked directory. Each user and service account becomes an S3 key of one account, ` +
 			"with its secret and its policies, including those of its groups. This requires the admin token.\n\n" +
 			"No key can do more than it did at MinIO, and the report begins with the credentials that lose something. Another run updates the keys, " +
 			"and suspends those that are disabled at the source. The exit status is 1 if a credential was left out.",
 	}
+
 	var run keyImport
 	f := cmd.Flags()
 	f.StringVar(&run.account, "account", "", "ID or email address of the account that owns the imported buckets (required)")
@@ -69,6 +72,7 @@ func keyImportCommand() *cobra.Command {
 	for _, name := range []string{"root-user", "dry-run", "yes"} {
 		cli.IgnoreEnvironment(f, name)
 	}
+
 	setRunAsOperator(cmd, func(cmd *cobra.Command, c *client.Client, args []string) error { return run.run(cmd, c, args[0]) })
 	return cmd
 }
@@ -77,10 +81,12 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	if r.account == "" {
 		return exitcode.Usagef("account: required. Name the account that owns the imported buckets")
 	}
+
 	export, err := minioiam.Read(file)
 	if err != nil {
 		return exitcode.Usagef(`cannot read the export: %v. Create it with "mc admin cluster iam export ALIAS"`, err)
 	}
+
 	if err := oldnodes.CheckCluster(cmd.Context(), c); err != nil {
 		return err
 	}
@@ -88,10 +94,12 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 	if err := r.confirmOtherBuckets(cmd, c, keys); err != nil {
 		return err
 	}
+
 	report := keyImportReport{DryRun: r.dryRun, Keys: []importedKey{}, External: export.ExternalNames()}
 	if report.Absent, err = findImportedKeys(cmd.Context(), c, r.account, keys); err != nil {
 		return err
 	}
+
 	for _, k := range keys {
 		done, err := r.importKey(cmd.Context(), c, k)
 		if err != nil {
@@ -99,6 +107,7 @@ func (r *keyImport) run(cmd *cobra.Command, c *client.Client, file string) error
 		}
 		report.Keys = append(report.Keys, done)
 	}
+
 	if err := cli.PrintResult(cmd, report, report.print); err != nil {
 		return err
 	}
@@ -121,6 +130,7 @@ func (r *keyImport) confirmOtherBuckets(cmd *cobra.Command, c *client.Client, ke
 	if err != nil || len(others) == 0 {
 		return err
 	}
+
 	cli.Warn(cmd, `the policies also cover these buckets, which "ringbin bucket import" has not copied into this account: %s`, strings.Join(others, ", "))
 	return cli.Confirm(cmd, r.yes || r.dryRun, "Give the imported keys access to them?", "nothing was imported")
 }
@@ -142,21 +152,34 @@ func isRevokedSecret(err error) bool {
 
 // importKey imports one credential. If it cannot, it suspends the key of an earlier run, whose rights may be outdated.
 func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.Key) (done importedKey, err error) {
-	done = importedKey{AccessKey: k.AccessKey, Name: k.Name, Parent: k.User, Reason: cmp.Or(k.Inactive, k.LeftOut), Losses: k.Losses}
+	done = importedKey{
+		AccessKey: k.AccessKey,
+		Name:      k.Name,
+		Parent:    k.User,
+		Reason:    cmp.Or(k.Inactive, k.LeftOut),
+		Losses:    k.Losses,
+	}
+
 	if done.Reason == "" {
-		if done.Outcome, err = r.send(ctx, c, k, false); !cli.HasStatus(err, http.StatusBadRequest) && !cli.HasStatus(err, http.StatusConflict) {
+		done.Outcome, err = r.send(ctx, c, k, false)
+		isRefused := cli.HasStatus(err, http.StatusBadRequest) || cli.HasStatus(err, http.StatusConflict)
+		if !isRefused {
 			return done, err
 		}
-		done.Reason, done.Losses = cli.ErrorLine(err), nil
+
+		done.Reason = cli.ErrorLine(err)
+		done.Losses = nil
 		if isRevokedSecret(err) { // any key with this ID has another secret, from a later export
 			done.Outcome = keyLeftOut
 			return done, nil
 		}
 	}
+
 	outcome, err := r.send(ctx, c, minioiam.Key{AccessKey: k.AccessKey}, true)
 	if outcome == string(accounts.KeySuspended) {
 		done.Reason += "; its key from an earlier import is now suspended"
 	}
+
 	done.Outcome = keyLeftOut
 	if k.Inactive != "" {
 		done.Outcome = keySkipped
@@ -165,13 +188,15 @@ func (r *keyImport) importKey(ctx context.Context, c *client.Client, k minioiam.
 }
 
 func (r *keyImport) send(ctx context.Context, c *client.Client, k minioiam.Key, suspend bool) (outcome string, err error) {
-	var out struct{ Outcome string }
-	err = c.Call(ctx, http.MethodPost, accountPath(r.account)+"/imported-keys", struct {
+	in := struct {
 		minioiam.Key
 
 		Suspend bool `json:"suspend"`
 		DryRun  bool `json:"dry_run"`
-	}{k, suspend, r.dryRun}, &out)
+	}{k, suspend, r.dryRun}
+
+	var out struct{ Outcome string }
+	err = c.Call(ctx, http.MethodPost, accountPath(r.account)+"/imported-keys", in, &out)
 	return out.Outcome, err
 }
 
@@ -179,6 +204,7 @@ func (r keyImportReport) print(w io.Writer) {
 	if r.DryRun {
 		_, _ = fmt.Fprint(w, "This is a dry run, which changes nothing. A real run would report:\n\n")
 	}
+
 	r.printLosses(w)
 	cli.PrintTable(w, "ACCESS KEY\tOF USER\tRESULT", r.Keys, func(k importedKey) []any {
 		return []any{k.AccessKey, k.Parent, strings.TrimSuffix(k.Outcome+": "+k.Reason, ": ")}

@@ -30,7 +30,8 @@ import (
 // LoginCommand returns the command "login".
 func LoginCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "login [URL...]", Short: "Save the URL and keys for other commands",
+		Use:   "login [URL...]",
+		Short: "Save the URL and keys for other commands",
 		Long: `Check a key and store it with the cluster's URLs, so that you do not have to pass
 them to other commands. They are saved in ` + cli.LoginFile + ` in your configuration
 directory ($XDG_CONFIG_HOME or ~/.config on Linux), and only you can read that file.
@@ -44,11 +45,13 @@ to "replaced-keys" in the file. Logins for other URLs are kept too: select one w
 --url, or log in to it without a key to make it the default. After a login at an admin
 port, user commands use the latest login at a public port, or that node's public port.`,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	o.AddKeyFlags()
 	o.AddPasteKeyFlags()
 	cmd.Args = o.WithTypedFlags(cobra.ArbitraryArgs)
 	cmd.Annotations = nil // do not take options from the stored login
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if len(args) > 0 {
 			operands := strings.Split(strings.Join(args, ","), ",")
@@ -57,6 +60,7 @@ port, user commands use the latest login at a public port, or that node's public
 			}
 			o.URLs = operands
 		}
+
 		if _, err := o.Client(); err != nil { // a login without a new key sends no request, which would check the URLs
 			return err
 		}
@@ -71,11 +75,13 @@ func verifyAndSaveLogin(o *cli.ClientOptions) error {
 	if err != nil {
 		return err
 	}
+
 	stored, damaged := cli.ReadLogins(path)
 	same, others := stored.FindByURL(o.URLs)
 	if ca, ok := same["ca-file"].(string); ok && o.CAFile == "" {
 		o.CAFile = ca
 	}
+
 	l, err := collectLoginCredentials(o, same != nil)
 	if err != nil {
 		return err
@@ -84,6 +90,7 @@ func verifyAndSaveLogin(o *cli.ClientOptions) error {
 	if err != nil {
 		return err
 	}
+
 	if damaged != nil {
 		aside, err := cli.SetAsideLogins(path)
 		if err != nil {
@@ -91,13 +98,16 @@ func verifyAndSaveLogin(o *cli.ClientOptions) error {
 		}
 		cli.Warn(o.Cmd, "%v; the file was renamed to %s", cli.ErrorLine(damaged), aside)
 	}
+
 	merged, kept, replaced := same.MergedWith(l)
-	if err := append(cli.Logins{merged}, others...).Write(path); err != nil {
+	all := append(cli.Logins{merged}, others...)
+	if err := all.Write(path); err != nil {
 		return err
 	}
 	if len(replaced) > 0 && merged[cli.ReplacedKeys] != nil {
 		cli.PrintNotice(o.Cmd, "replaced keys stay valid, and are listed under %q in that file", cli.ReplacedKeys)
 	}
+
 	v := struct {
 		File     string   `json:"file"`
 		URL      []string `json:"url"`
@@ -128,18 +138,23 @@ func collectLoginCredentials(o *cli.ClientOptions, again bool) (cli.GivenLogin, 
 			return l, exitcode.Usagef("%s: cannot be combined with --%[1]s-file, because a login stores only one", option)
 		}
 	}
+
 	for _, u := range o.URLs {
 		l.URL = append(l.URL, strings.TrimRight(u, "/"))
 	}
+
 	var err error
-	for _, f := range []struct{ to, from *string }{{&l.CAFile, &o.CAFile}, {&l.SecretFile, &o.SecretFile}} {
-		if *f.from == "" {
-			continue
-		}
-		if *f.to, err = filepath.Abs(*f.from); err != nil {
+	if o.CAFile != "" {
+		if l.CAFile, err = filepath.Abs(o.CAFile); err != nil {
 			return l, err
 		}
 	}
+	if o.SecretFile != "" {
+		if l.SecretFile, err = filepath.Abs(o.SecretFile); err != nil {
+			return l, err
+		}
+	}
+
 	if l.Key, err = o.APIKey(); err != nil {
 		return l, err
 	}
@@ -151,6 +166,7 @@ func collectLoginCredentials(o *cli.ClientOptions, again bool) (cli.GivenLogin, 
 			return l, err
 		}
 	}
+
 	if err := addKeysFromInput(o, &l, again); err != nil {
 		return l, err
 	}
@@ -164,11 +180,16 @@ func collectLoginCredentials(o *cli.ClientOptions, again bool) (cli.GivenLogin, 
 // configuration file. A script that supplies a credential must neither meet a prompt nor lose its own standard input.
 func addKeysFromInput(o *cli.ClientOptions, l *cli.GivenLogin, again bool) error {
 	flags := []string{"key", "key-file", "paste-key-file", "admin-token", "admin-token-file", "cluster-secret-file"}
+	isOnCommandLine := slices.ContainsFunc(flags, func(name string) bool { return o.OnCommandLine[name] })
+	isInEnvironment := slices.ContainsFunc(append(flags, "paste-key", "cluster-secret"), func(name string) bool {
+		return os.Getenv(cli.EnvName(name)) != ""
+	})
 	terminal := cli.TerminalOf(o.Cmd.InOrStdin())
+
 	var text string
 	var err error
 	switch {
-	case slices.ContainsFunc(flags, func(name string) bool { return o.OnCommandLine[name] }):
+	case isOnCommandLine:
 		if l.Key == "" && isRedirected(o.Cmd.InOrStdin()) {
 			cli.PrintNotice(o.Cmd, "standard input is not read if a flag supplies a credential. To store an API key too, add --key-file FILE or --key-file /dev/stdin")
 		}
@@ -179,7 +200,7 @@ func addKeysFromInput(o *cli.ClientOptions, l *cli.GivenLogin, again bool) error
 	case terminal == nil:
 		text, err = readPipedKeys(o.Cmd, l.HasCredentials())
 	case l.Key != "":
-	case slices.ContainsFunc(append(flags, "paste-key", "cluster-secret"), func(name string) bool { return os.Getenv(cli.EnvName(name)) != "" }):
+	case isInEnvironment:
 		cli.PrintNotice(o.Cmd, "the environment supplies a credential, so there is no prompt. To store an API key too, pipe it in or add --key-file FILE")
 	default:
 		prompt := "API key: "
@@ -200,6 +221,7 @@ func mayHoldKey(stream io.Reader) bool {
 	if !ok {
 		return true
 	}
+
 	next, ok := peekInput(f, pipedKeyWithin)
 	text, _ := optionfile.Decode(next) // binary input holds no key
 	first, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
@@ -231,6 +253,7 @@ func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
 		ctx, cancel = context.WithTimeout(ctx, pipedKeyWithin)
 		defer cancel()
 	}
+
 	var text []byte
 	err := cli.ReadInterruptibly(ctx, func() (err error) {
 		r := bufio.NewReaderSize(io.LimitReader(cmd.InOrStdin(), secretMax), secretMax)
@@ -248,6 +271,7 @@ func readPipedKeys(cmd *cobra.Command, optional bool) (string, error) {
 	case err != nil && !errors.Is(err, io.EOF):
 		return "", err
 	}
+
 	keys, err := optionfile.Decode(text)
 	if err != nil {
 		return "", exitcode.Usagef("standard input: %w", err)
@@ -263,7 +287,10 @@ func addKeys(l *cli.GivenLogin, text string) error {
 		key := strings.TrimSpace(line)
 		kind := accounts.KindOfSecret(key)
 		field := map[accounts.KeyKind]*string{
-			accounts.KindHashBinKey: &l.Key, accounts.KindPaste69Key: &l.PasteKey, accounts.KindAdminToken: &l.AdminToken, accounts.KindBackupToken: &l.AdminToken,
+			accounts.KindHashBinKey:  &l.Key,
+			accounts.KindPaste69Key:  &l.PasteKey,
+			accounts.KindAdminToken:  &l.AdminToken,
+			accounts.KindBackupToken: &l.AdminToken,
 		}[kind]
 		switch {
 		case kind == "" && len(filled) > 0:
@@ -273,10 +300,12 @@ func addKeys(l *cli.GivenLogin, text string) error {
 		case field == nil:
 			return exitcode.Attach(exitcode.Denied, errors.New("nothing was stored: "+accounts.WrongKindAdvice(accounts.KindHashBinKey, key)))
 		}
+
 		if filled[field] && *field != key {
 			return exitcode.Usagef("nothing was stored: standard input has two keys of the same kind, and a login holds only one")
 		}
-		*field, filled[field] = key, true
+		*field = key
+		filled[field] = true
 	}
 	return nil
 }
@@ -287,6 +316,7 @@ func checkLogin(o *cli.ClientOptions, l *cli.GivenLogin) (who []string, err erro
 	if err != nil {
 		return nil, err
 	}
+
 	urls := o.URLs
 	if l.PublicURL != "" { // an admin port does not accept API keys
 		urls = []string{l.PublicURL}
@@ -298,6 +328,7 @@ func checkLogin(o *cli.ClientOptions, l *cli.GivenLogin) (who []string, err erro
 		}
 		return c.Call(o.Cmd.Context(), http.MethodGet, path, nil, answer)
 	}
+
 	if l.Key != "" {
 		var s struct {
 			User struct {
@@ -326,11 +357,13 @@ func checkOperatorLogin(o *cli.ClientOptions, l *cli.GivenLogin) (who string, er
 	if l.AdminToken+l.SecretFile == "" {
 		return "", nil
 	}
+
 	o.AdminToken = l.AdminToken
 	c, err := o.OperatorClient()
 	if err != nil {
 		return "", err
 	}
+
 	var status operations.ClusterStatus
 	err = c.Call(o.Cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &status)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code() == errcode.BackupsOnly {
@@ -339,6 +372,7 @@ func checkOperatorLogin(o *cli.ClientOptions, l *cli.GivenLogin) (who string, er
 	if err != nil {
 		return "", err
 	}
+
 	l.PublicURL = findPublicURL(o.Cmd.Context(), c, status)
 	return "the operator", nil
 }
@@ -348,11 +382,17 @@ func checkOperatorLogin(o *cli.ClientOptions, l *cli.GivenLogin) (who string, er
 func findPublicURL(ctx context.Context, c *client.Client, status operations.ClusterStatus) string {
 	anonymous := c.Clone()
 	anonymous.Key = ""
-	refused, ok := errors.AsType[*client.Error](anonymous.Call(ctx, http.MethodGet, "/openapi/hashbin.yaml", nil, nil))
-	at := slices.IndexFunc(status.Nodes, func(m operations.MemberStatus) bool { return m.ID == status.Node || m.Name == status.Node })
-	if !ok || !refused.NoRoute() || at < 0 {
+	err := anonymous.Call(ctx, http.MethodGet, "/openapi/hashbin.yaml", nil, nil)
+	refused, ok := errors.AsType[*client.Error](err)
+	isAdminPort := ok && refused.NoRoute()
+
+	at := slices.IndexFunc(status.Nodes, func(m operations.MemberStatus) bool {
+		return m.ID == status.Node || m.Name == status.Node
+	})
+	if !isAdminPort || at < 0 {
 		return ""
 	}
+
 	address := status.Nodes[at].HTTP
 	public, err := client.New([]string{"http://" + address}, "", cli.ConnectWithin)
 	if err == nil {

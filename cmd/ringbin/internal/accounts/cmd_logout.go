@@ -16,15 +16,19 @@ import (
 // LogoutCommand returns the command "logout".
 func LogoutCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Delete the saved URL and keys", Args: cobra.NoArgs,
-		Long: "Delete the file that \"ringbin login\" wrote, with the credentials for all URLs. The keys stay valid; use \"ringbin key revoke ID\" to revoke one.",
+		Use:   "logout",
+		Short: "Delete the saved URL and keys",
+		Args:  cobra.NoArgs,
+		Long:  "Delete the file that \"ringbin login\" wrote, with the credentials for all URLs. The keys stay valid; use \"ringbin key revoke ID\" to revoke one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			path, err := cli.LoginFilePath()
 			if err != nil {
 				return err
 			}
+
 			// If the file is a symbolic link, the keys are in its target.
-			if path, err = cli.ResolveSymlinkTarget(path); err == nil {
+			path, err = cli.ResolveSymlinkTarget(path)
+			if err == nil {
 				err = os.Remove(path)
 			}
 			if errors.Is(err, fs.ErrNotExist) {
@@ -33,7 +37,10 @@ func LogoutCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return cli.PrintResult(cmd, map[string]string{"removed": path}, func(w io.Writer) { _, _ = fmt.Fprintln(w, "removed", path) })
+
+			return cli.PrintResult(cmd, map[string]string{"removed": path}, func(w io.Writer) {
+				_, _ = fmt.Fprintln(w, "removed", path)
+			})
 		},
 	}
 }
