@@ -61,7 +61,7 @@ func TestSecretFile(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"abc": "abc", "abc\r\n": "abc", "\ufeffabc\n": "abc", "\xff\xfea\x00b\x00c\x00\r\x00\n\x00": "abc", "\xfe\xff\x00a\x00b\x00c": "abc",
-		"": "", "\n": "", "id\nabc\n": "", "a\x00b\x00c\x00": "abc", "ab\x00c": "", strings.Repeat("a", secretMax+1): "",
+		"": "", "\n": "", "id\nabc\n": "", "a\x00b\x00c\x00": "", "ab\x00c": "", strings.Repeat("a", secretMax+1): "",
 	} {
 		if got, err := (Config{ClientSecretFile: fileWith(t, content)}).readSecret(); got != want || (err == nil) != (want != "") {
 			t.Errorf("%.20q: %q, %v", content, got, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // sizeMax is the largest file size that Read accepts, in bytes. A bundle of all public certificate authorities fits.
@@ -72,46 +73,45 @@ func ReadBytes(path string, limit int64) ([]byte, error) {
 }
 
 var (
-	errNotText = errors.New("the file contains NUL bytes, so it is binary, in UTF-32, or joined from parts in UTF-8 and UTF-16: save it as UTF-8 text")
-	errMixed   = errors.New("the file begins in UTF-16, but is cut off or continues in another encoding: save all its parts as UTF-8 text")
+	errNotText = errors.New("the file contains NUL bytes, so it is binary, in UTF-32, in UTF-16 without a byte order mark, " +
+		"or joined from parts in UTF-8 and UTF-16: save it as UTF-8 text")
+	errMixed = errors.New("the file begins in UTF-16, but is cut off or continues in another encoding: save all its parts as UTF-8 text")
 
 	lineEnding = regexp.MustCompile(`\r+\n|\r`)
 	// narrowSecret matches a key or a line of a certificate in UTF-8. In UTF-16, every other byte of it would be NUL.
 	narrowSecret = regexp.MustCompile(`[\w+/-]{40}`)
 )
 
-// Decode converts text as editors and shells save it to UTF-8 with \n as the line ending. It accepts UTF-16, CRLF and
-// CR, and removes all byte order marks, because concatenated files have one for each part.
+// Decode converts text as editors and shells save it to UTF-8 with \n as the line ending. It accepts UTF-16 with a byte
+// order mark, CRLF and CR, and removes all byte order marks, because concatenated files have one for each part.
 func Decode(raw []byte) (string, error) {
-	if order, ok := detectUTF16(raw); ok {
-		if order == unicode.LittleEndian {
-			raw = bytes.TrimRight(raw, "\r\n") // appended by a program that does not know UTF-16
-		}
-		if len(raw)%2 != 0 || narrowSecret.Match(raw) {
-			return "", errMixed
-		}
-		var err error
-		if raw, err = unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(raw); err != nil {
-			return "", err
-		}
-		if bytes.ContainsRune(raw, '\ufffe') { // the mark of a part with the other byte order
-			return "", errMixed
-		}
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(raw))
+	if err != nil {
+		return "", err
 	}
-	text := strings.TrimRight(string(raw), "\x00\x1a") // C programs and "copy a+b" on Windows append these
+	if isMixedUTF16(raw, text) {
+		return "", errMixed
+	}
+
+	text = strings.TrimRight(text, "\x00\x1a") // C programs and "copy a+b" on Windows append these
 	if strings.Contains(text, "\x00") {
 		return "", errNotText
 	}
-	return lineEnding.ReplaceAllString(strings.ReplaceAll(text, "\ufeff", ""), "\n"), nil
+
+	text = strings.ReplaceAll(text, "\ufeff", "")
+	return lineEnding.ReplaceAllString(text, "\n"), nil
 }
 
-// detectUTF16 recognizes UTF-16 by its byte order mark, or by two ASCII characters at its start.
-func detectUTF16(raw []byte) (order unicode.Endianness, ok bool) {
-	hasZerosAt := func(i int) bool {
-		return len(raw) >= 4 && raw[i] == 0 && raw[i+2] == 0 && raw[1-i] != 0 && raw[3-i] != 0
+// isMixedUTF16 reports whether a file begins in UTF-16, but does not stay in it. The decoder turns any bytes into
+// characters, so `text` would be another secret than the one that was meant.
+func isMixedUTF16(raw []byte, text string) bool {
+	isLittleEndian := bytes.HasPrefix(raw, []byte("\xff\xfe"))
+	if !isLittleEndian && !bytes.HasPrefix(raw, []byte("\xfe\xff")) {
+		return false
 	}
-	if bytes.HasPrefix(raw, []byte("\xff\xfe")) || hasZerosAt(1) {
-		return unicode.LittleEndian, true
-	}
-	return unicode.BigEndian, bytes.HasPrefix(raw, []byte("\xfe\xff")) || hasZerosAt(0)
+
+	isCutOff := len(raw)%2 != 0
+	endsInNarrowNewline := isLittleEndian && bytes.ContainsAny(raw[len(raw)-1:], "\r\n")
+	changesByteOrder := strings.Contains(text, "\ufffe")
+	return isCutOff || endsInNarrowNewline || changesByteOrder || narrowSecret.Match(raw)
 }

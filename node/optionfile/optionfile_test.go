@@ -33,19 +33,16 @@ func savedForms(parts ...string) map[string]string {
 	plain, marked := strings.Join(parts, ""), "\ufeff"+strings.Join(parts, "\ufeff")
 	crlf := strings.ReplaceAll(marked, "\n", "\r\n")
 	return map[string]string{
-		"plain":                    plain,
-		"byte order marks":         marked,
-		"CRLF":                     crlf,
-		"CRLF converted twice":     strings.ReplaceAll(plain, "\n", "\r\r\n"),
-		"CR":                       strings.ReplaceAll(plain, "\n", "\r"),
-		"blank lines":              "\n" + plain + " \n\t\n\n",
-		"no final newline":         strings.TrimSuffix(plain, "\n"),
-		"copy a+b":                 crlf + "\x1a",
-		"PowerShell":               inUTF16(binary.LittleEndian, crlf),
-		"PowerShell, then echo":    inUTF16(binary.LittleEndian, crlf) + "\n",
-		"UTF-16, big-endian":       inUTF16(binary.BigEndian, crlf),
-		"UTF-16 without a mark":    inUTF16(binary.LittleEndian, plain),
-		"UTF-16BE without a mark ": inUTF16(binary.BigEndian, plain),
+		"plain":                plain,
+		"byte order marks":     marked,
+		"CRLF":                 crlf,
+		"CRLF converted twice": strings.ReplaceAll(plain, "\n", "\r\r\n"),
+		"CR":                   strings.ReplaceAll(plain, "\n", "\r"),
+		"blank lines":          "\n" + plain + " \n\t\n\n",
+		"no final newline":     strings.TrimSuffix(plain, "\n"),
+		"copy a+b":             crlf + "\x1a",
+		"PowerShell":           inUTF16(binary.LittleEndian, crlf),
+		"UTF-16, big-endian":   inUTF16(binary.BigEndian, crlf),
 	}
 }
 
@@ -65,6 +62,11 @@ func TestRead(t *testing.T) {
 		"UTF-16, then UTF-8":   {file: wide + "1" + secret, fault: "continues in another encoding"}, // of even length
 		"UTF-8, then UTF-16":   {file: secret + wide, fault: "joined from parts"},
 		"both byte orders":     {file: wide + inUTF16(binary.BigEndian, "\ufeff"+secret), fault: "continues in another encoding"},
+		"a mark, then Latin-1": {file: "\ufeffp\xe4", text: "p\xe4"},
+		"UTF-16, then LF":      {file: wide + "\n", fault: "continues in another encoding"},
+		"UTF-16, then CRLF":    {file: inUTF16(binary.LittleEndian, "\ufeffpassword") + "\r\n", fault: "continues in another encoding"},
+		"UTF-16LE, no mark":    {file: inUTF16(binary.LittleEndian, "pw"), fault: "UTF-16 without a byte order mark"},
+		"UTF-16BE, no mark":    {file: inUTF16(binary.BigEndian, secret), fault: "UTF-16 without a byte order mark"},
 		"UTF-16 that is cut":   {file: wide[:9], fault: "cut off"},
 		"UTF-32":               {file: "\xff\xfe\x00\x00p\x00\x00\x00", fault: "UTF-32"},
 		"too large":            {file: strings.Repeat("x", sizeMax+1), fault: "larger than 1 MiB"},
