@@ -25,15 +25,18 @@ func TestAddressesAsMailProgramsCopyThem(t *testing.T) {
 	bob := d.operator("/api/admin/accounts", `{"email":"\"Ray, Bob\" <bob@example.com>","name":"Bob"}`)["id"]
 	admin(http.MethodGet, "/accounts/bob@example.com", "", http.StatusOK, bob)
 	admin(http.MethodPost, "/accounts", `{"email":"mailto:bob@example.com","name":"Bob"}`, http.StatusConflict, "email_taken")
+	for _, unreadable := range []string{"Lee, Ann <lee@example.com>", "<lee@example.com>;", "[lee@example.com]"} {
+		admin(http.MethodPost, "/accounts", `{"email":"`+unreadable+`","name":"Ann"}`, http.StatusBadRequest, "with quotes around a name")
+	}
 	admin(http.MethodPatch, "/accounts/"+bob, `{"email":"Bob <ray@example.com>"}`, http.StatusOK, `"email":"ray@example.com"`)
 	admin(http.MethodGet, "/accounts/"+url.PathEscape("Bob Ray <ray@example.com>"), "", http.StatusOK, bob)
 	admin(http.MethodGet, "/accounts?email="+url.QueryEscape(" mailto:ray@example.com"), "", http.StatusOK, bob)
 	admin(http.MethodGet, "/accounts/"+url.PathEscape("ann@example.com <ray@example.com>"), "", http.StatusNotFound, "")
 
 	d.post("/dashboard/buckets", "do=create&name=team", ann)
-	admin(http.MethodPatch, "/buckets/team/members", `{"read":["Ray, Bob <ray@example.com>"]}`, http.StatusOK, bob)
+	admin(http.MethodPatch, "/buckets/team/members", `{"read":["\"Ray, Bob\" <ray@example.com>"]}`, http.StatusOK, bob)
 	admin(http.MethodPatch, "/buckets/team/members", `{"remove":["ray@example.com (Bob)"]}`, http.StatusOK, "")
-	form := url.Values{"do": {"add"}, "role": {"read"}, "who": {"Ray, Bob <mailto:ray@example.com>;"}}
+	form := url.Values{"do": {"add"}, "role": {"read"}, "who": {`"Ray, Bob" <ray@example.com>;`}}
 	d.post("/dashboard/buckets/team/settings", form.Encode(), ann)
 	admin(http.MethodGet, "/buckets/team/members", "", http.StatusOK, bob)
 

@@ -1,34 +1,51 @@
 // Package mailbox reads email addresses in the forms in which people copy them from mail programs and web pages.
-//
-// It only finds the address. Whether that is valid, or imitates another one, is for the caller to decide.
 package mailbox
 
 import (
+	"errors"
+	"net/mail"
 	"net/url"
 	"regexp"
 	"strings"
 	"unicode"
 )
 
-// decoratedForms match one address together with the text around it.
-var decoratedForms = []*regexp.Regexp{
-	regexp.MustCompile(`^(?P<name>"(?:[^"\\]|\\.)*"\s*|[^<>]*)<(?P<address>[^<>]+)>[,;]?$`), // Ann <ann@example.org>
-	regexp.MustCompile(`^(?P<name>[^<>]*\s)?\[(?P<address>[^\[\]]+@[^\[\]]+)\][,;]?$`),      // Ann [mailto:ann@example.org]
-	regexp.MustCompile(`^(?P<name>[^<>]*\s)?\((?P<address>[^()]+@[^()]+)\)[,;]?$`),          // Ann (ann@example.org)
-	regexp.MustCompile(`^(?P<address>\S+)\s+\((?P<name>[^()]*)\)[,;]?$`),                    // ann@example.org (Ann)
-	regexp.MustCompile(`^(?P<name>)"(?P<address>[^"]+)"$`),                                  // "ann@example.org"
+// The errors of Parse complete the words "the address must be".
+var (
+	errMalformed = errors.New(`one address such as ann@example.org or "Lee, Ann" <ann@example.org>, with quotes around a name that has punctuation`)
+	errMisleads  = errors.New("an address without a display name that shows another address")
+)
+
+// addressLike matches an address within a text, but not a name such as "Ann @ Work".
+var addressLike = regexp.MustCompile(`[^\s<>()"]+@[^\s<>()"]+`)
+
+// Parse returns the bare address in a text such as "Ann <ann@example.org>" or "mailto:ann@example.org".
+func Parse(text string) (string, error) {
+	text = cutMailto(trim(text))
+	parsed, err := mail.ParseAddress(text)
+	if err != nil {
+		return "", errMalformed
+	}
+
+	// Without its quotes, an address such as "a,b"@example.org would be another one.
+	if parsed.Address != strings.Trim((&mail.Address{Address: parsed.Address}).String(), "<>") {
+		return "", errMalformed
+	}
+
+	// The reader of a name or a comment may have meant the address that it shows.
+	for _, shown := range addressLike.FindAllString(text+" "+parsed.Name, -1) {
+		if !strings.EqualFold(strings.Trim(shown, "'"), strings.Trim(parsed.Address, "'")) {
+			return "", errMisleads
+		}
+	}
+	return parsed.Address, nil
 }
 
-// Address returns the bare address in a text such as "Ann <ann@example.org>" or "mailto:ann@example.org". If the text
-// does not name exactly one address, it is returned without its surrounding space.
+// Address is like [Parse], but returns a text that it cannot read without its surrounding space.
 func Address(text string) string {
-	text = trim(text)
-	name, address := cutName(text)
-	address = withoutMailto(trim(address))
-
-	isOneAddress := strings.Count(address, "@") == 1 && !strings.ContainsFunc(address, unicode.IsSpace)
-	if !isOneAddress || !isNameFor(name, address) {
-		return text
+	address, err := Parse(text)
+	if err != nil {
+		return trim(text)
 	}
 	return address
 }
@@ -38,59 +55,25 @@ func trim(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Bidi_Control, r) })
 }
 
-func cutName(text string) (name, address string) {
-	for _, form := range decoratedForms {
-		if match := form.FindStringSubmatch(text); match != nil {
-			return match[form.SubexpIndex("name")], match[form.SubexpIndex("address")]
-		}
-	}
-	return "", text
-}
-
-func withoutMailto(address string) string {
-	scheme, link, _ := strings.Cut(address, ":")
-	if !strings.EqualFold(scheme, "mailto") {
-		return address
+// cutMailto returns the recipient of a mailto link, and any other text unchanged.
+func cutMailto(text string) string {
+	link, err := url.Parse(text)
+	if err != nil || link.Scheme != "mailto" {
+		return text
 	}
 
-	recipient, _, _ := strings.Cut(link, "?")
-	unescaped, err := url.PathUnescape(recipient)
+	recipient, err := url.PathUnescape(link.Opaque)
 	if err != nil {
-		return address
+		return text
 	}
-	return trim(unescaped)
+	return trim(recipient)
 }
 
-// isNameFor reports whether a display name can be dropped. One that shows another address cannot, because its reader
-// may have meant that one.
-func isNameFor(name, address string) bool {
-	name = trim(name)
-	if strings.ContainsFunc(name, unicode.IsControl) {
-		return false
-	}
-	return !addressLike.MatchString(name) || strings.EqualFold(strings.Trim(name, `"'`), address)
-}
-
-// addressLike matches a part of an address, but not a name such as "Ann @ Work".
-var addressLike = regexp.MustCompile(`\S@\S`)
-
-// The parts of an entry of a list.
-const (
-	accountID  = `user_\w+`
-	quotedName = `"(?:[^"\\]|\\.)*"`
-	// A comma belongs to an unquoted name only after a word that cannot be the name of an account or a group.
-	surname   = `(?:[\p{Lu}\p{Lo}][^,;<>"@:\n]*,[ \t]*)?`
-	plainName = surname + `[^\s,;<>"@:][^,;<>"@:\n]*?`
-	word      = `[^\s,;]+`
-	enclosed  = `(?:<[^<>]*>|\[[^\[\]]*@[^\[\]]*\]|\([^()]*@[^()]*\))`
-	comment   = `\([^()@]*\)`
-)
-
-var listEntry = regexp.MustCompile(strings.Join([]string{
-	accountID + `(?:[\s,;]|$)`,
-	`(?:` + quotedName + `|` + plainName + `|[^\s,;<>]+@[^\s,;<>]+)?[ \t]*` + enclosed,
-	word + `(?:[ \t]+` + comment + `)?`,
-}, "|"))
+// listEntry matches an account's ID, an address with its display name, or a word with its comment. net/mail cannot
+// split such a list, because IDs and group:NAME are no addresses.
+var listEntry = regexp.MustCompile(`user_\w+(?:[\s,;]|$)` +
+	`|(?:"(?:[^"\\]|\\.)*"|[^\s,;<>"@:][^,;<>"@:\n]*?|[^\s,;<>]+@[^\s,;<>]+)?[ \t]*<[^<>]*>` +
+	`|[^\s,;]+(?:[ \t]+\([^()]*\))?`)
 
 // Split returns the entries of a list that is separated by commas, semicolons or white space. A display name stays with
 // its address. All other words are entries too, so that none is lost.

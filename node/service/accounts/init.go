@@ -66,6 +66,9 @@ func (a FirstAccount) Validate() error {
 	if err := checkEmail(op, a.Normalized().Email); err != nil {
 		return err
 	}
+	if _, err := parseEmail(op, a.Normalized().Email); err != nil {
+		return err
+	}
 	return a.s3Key().checkS3Fields(op)
 }
 

@@ -81,7 +81,19 @@ func (s *Service) readEmail(typed string) (string, error) {
 	if found {
 		return literal, nil
 	}
-	return mailbox.Address(typed), err
+	if err != nil || !strings.Contains(typed, "@") {
+		return mailbox.Address(typed), err // it may be the ID of an account
+	}
+	return parseEmail("accounts.readEmail", typed)
+}
+
+// parseEmail returns the bare address in a typed text, and refuses a text that would be stored as another address.
+func parseEmail(op, typed string) (string, error) {
+	email, err := mailbox.Parse(typed)
+	if err != nil {
+		return "", storage.Invalid(op, "invalid_parameter", "email", err.Error())
+	}
+	return email, nil
 }
 
 func checkEmail(op, email string) error {
