@@ -135,6 +135,8 @@ var shapes = []shape{
 	{"many parts", budgetParts, "", partStart + "\"#\"\r\n\r\n1\r\n", "--b--\r\n", ""},
 	{"long file", budgetParts, partStart + "file; filename=a\r\n\r\n", "a", "\r\n--b--\r\n", ""},
 	{"deep XML", budgetXML, "<CORSConfiguration>", "<a>", "", ""},
+	{"long XML", budgetXML, "<r><content>", "&#x41;", "</content></r>", "/p"},
+	{"XML with attributes", budgetXML, "<r><content>a</content><ext", ` a=""`, "/></r>", "/p"},
 	{"wide XML", budgetXML, "<CORSConfiguration>", "<CORSRule/>", "</CORSConfiguration>", "?cors"},
 	{"wide XML", budgetXML, "<LifecycleConfiguration>", "<Rule/>", "</LifecycleConfiguration>", "?lifecycle"},
 	{"wide XML", budgetXML, "<Tagging><TagSet>", "<Tag/>", "</TagSet></Tagging>", "?tagging"},

@@ -137,7 +137,8 @@ func TestPagesDecodeText(t *testing.T) {
 	d.post("/dashboard/buckets", "do=create&name=texts", cookie)
 	for _, tt := range []struct{ sent, contentType, shown, served string }{
 		{"\xf0\xd2\xc9", "text/plain; charset=koi8-r", "При", "text/plain; charset=koi8-r"},
-		{"\xbc\xc3\x9fe aus Köln \xff K\xc3", "text/plain", "Köln", "text/plain; charset=utf-8"},
+		{"aus Köln K\xc3", "text/plain", "Köln", "text/plain; charset=utf-8"},
+		{"aus K\xf6ln", "text/plain", "Köln", "text/plain"},
 	} {
 		link := request(t, http.MethodPut, d.base+"/a.txt", tt.sent, "Content-Type", tt.contentType).body
 		path := strings.TrimPrefix(strings.TrimSpace(link), d.base)
@@ -150,6 +151,30 @@ func TestPagesDecodeText(t *testing.T) {
 				t.Errorf("%s (%d) does not show %s", page, a.status, tt.shown)
 			}
 		}
+	}
+}
+
+func TestUnreadableCharsetsAreExplained(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	const text, contentType = "\x93\xfa\x96\x7b", "text/plain; charset=cp932"
+	link := request(t, http.MethodPost, d.base+"/p", text, "Content-Type", contentType, "Accept", "text/plain").body
+	path := strings.TrimPrefix(strings.TrimSpace(link), d.base)
+	if raw := d.get("/raw"+path, ""); raw.body != text || raw.header.Get("Content-Type") != contentType {
+		t.Errorf("the text is served as %q in %s", raw.body, raw.header.Get("Content-Type"))
+	}
+	if page := d.get(path, ""); !strings.Contains(page.body, "the charset cp932 is unknown") {
+		t.Errorf("the page (%d) does not name the charset", page.status)
+	}
+
+	undeclared := request(t, http.MethodPut, d.base+"/a.txt", "Köln \xff.").body
+	if page := d.get(strings.TrimPrefix(strings.TrimSpace(undeclared), d.base), ""); !strings.Contains(page.body, "declares no charset") {
+		t.Errorf("the page (%d) does not say that it has guessed", page.status)
+	}
+
+	upload := request(t, http.MethodPost, d.base+"/api/content?retention_months=1", text, "X-Api-Key", d.keys["hashbin"], "Content-Type", "text/csv; header; charset=gbk")
+	if upload.status != http.StatusBadRequest || !strings.Contains(upload.body, "charset=NAME") {
+		t.Errorf("an upload whose charset cannot be read: %d %s", upload.status, upload.body)
 	}
 }
 
@@ -180,10 +205,11 @@ func TestFormErrorsNameTheHeader(t *testing.T) {
 		{"/api/v1/paste_create.php", "content", "Authorization", "Bearer " + d.keys["writer"]},
 	} {
 		for headers, faulty := range map[string]string{
-			"my ü.json\r\nContent-Transfer-Encoding: base64": "", "a\r\nContent-Transfer-Encoding: x-uuencode": "Content-Transfer-Encoding", `"a`: "Content-Disposition",
+			"\"my ü.json\"\r\nContent-Transfer-Encoding: base64": "", "a\r\nContent-Transfer-Encoding: x-uuencode": "Content-Transfer-Encoding", `"a`: "Content-Disposition",
+			"my ü.json": "Content-Disposition", "a\r\nContent-Type: text/plain; x; charset=gbk": "Content-Type",
 		} {
 			body := "--=1=\r\nContent-Disposition: form-data; name=" + tt.field + "; filename=" + headers + "\r\n\r\nWzFd\r\n--=1=--\r\n"
-			a := request(t, http.MethodPost, d.base+tt.path, body, tt.header, tt.key, "Content-Type", "multipart/form-data; boundary==1=")
+			a := request(t, http.MethodPost, d.base+tt.path, body, tt.header, tt.key, "Content-Type", `multipart/form-data; boundary="=1="`)
 			if (a.status == http.StatusBadRequest) != (faulty != "") || a.status > http.StatusBadRequest || !strings.Contains(a.body, faulty) {
 				t.Errorf("%s with %q: %d %s", tt.path, headers, a.status, a.body)
 			}
@@ -198,6 +224,8 @@ func TestUnclearBodiesAreNotStoredAsFiles(t *testing.T) {
 	for _, tt := range []struct{ body, contentType, advice string }{
 		{form, strings.Replace(formType, ";", ",", 1), "Content-Type"},
 		{form, strings.Replace(formType, ";", " ", 1), "Content-Type"},
+		{form, "multipart/form-data; boundary==1=", "with the quotes"},
+		{"<r><content>caf\xe9</content><private>true</private></r>", "text/xml", "Send it in UTF-8"},
 		{`{"content": "text", "private": true,}`, "application/json", "application/octet-stream"},
 		{"{}\n{}\n", "application/json", "application/octet-stream"},
 		{"{\"a\": \"caf\xe9\"}", "application/json", "charset=windows-1252"},

@@ -44,7 +44,7 @@ func contentTypeForExtension(ext, stored string) string {
 	if !strings.HasPrefix(mediaType, "text/") {
 		return mediaType
 	}
-	return mediaType + "; charset=" + cmp.Or(fields.DeclaredCharset(stored), "utf-8")
+	return mediaType + "; charset=" + cmp.Or(fields.Charset(stored), "utf-8")
 }
 
 // isExtension reports whether s has the form of an extension: 1 to 16 letters and

@@ -237,6 +237,9 @@ func (d *dialect) uploadLegacyFormat(w http.ResponseWriter, r *http.Request, c a
 			return err
 		}
 	}
+	if err := fields.CheckContentType(r.Header.Get("Content-Type")); err != nil {
+		return malformedFormError(err)
+	}
 	var got meta.UploadResult
 	var again bool
 	var err error

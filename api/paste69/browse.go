@@ -10,6 +10,7 @@ import (
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
 	"ringbin/api/web/encrypted"
+	"ringbin/api/web/fields"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
@@ -194,6 +195,10 @@ func (c *call) servePastePage(p meta.Paste) error {
 	}
 	page.Mine = page.Owned && p.Account == c.caller.Account && c.apiKey() == ""
 	page.Unasked = !isBrowser(c.r)
+	if fields.IsUnknownCharset(p.Charset) {
+		page.UnknownCharset = p.Charset
+	}
+	page.IsCharsetGuessed = text != nil && !p.UTF8 && p.Charset == ""
 	if c.r.Method == http.MethodGet {
 		page.DeleteKey = c.deleteKeyFromCookie(p)
 	}

@@ -2,6 +2,7 @@ package paste69
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"strings"
 
@@ -20,13 +21,15 @@ func isBucketField(name string) bool {
 func bucketFormError() error { return badRequestError("form_for_bucket", textBucket, nil) }
 
 // newBucketFormRejecter returns a reader of the unchanged body, which fails before its end if the body is an S3 form
-// upload.
+// upload, or a form whose headers can't be read.
 func newBucketFormRejecter(body io.ReadCloser, contentType string) io.ReadCloser {
 	if mediaType, _ := web.MediaType(contentType); mediaType != "multipart/form-data" {
 		return body
 	}
 	s := &formScanner{Closer: body, body: stickyReader{r: body}}
-	s.parts, _ = fields.NewMultipartReader(io.TeeReader(&s.body, &s.scanned), contentType) // without a boundary, there are no fields
+	if strings.Contains(strings.ToLower(contentType), "boundary") { // without one, there are no fields
+		s.parts, s.refusal = fields.NewMultipartReader(io.TeeReader(&s.body, &s.scanned), contentType)
+	}
 	return s
 }
 
@@ -69,7 +72,11 @@ func (s *formScanner) advance() {
 		}
 		return
 	}
-	switch f, err := s.parts.Next(); {
+	f, err := s.parts.Next()
+	_, isUnreadable := errors.AsType[*fields.HeaderError](err)
+	switch {
+	case isUnreadable:
+		s.parts, s.refusal = nil, err
 	case err != nil:
 		s.parts = nil
 	case isBucketField(f.Name):

@@ -15,3 +15,16 @@ func TestFormScannerKeepsReadError(t *testing.T) {
 		t.Errorf("got %v, want the error of the body", err)
 	}
 }
+
+func TestFormScannerRefusesUnreadableHeaders(t *testing.T) {
+	t.Parallel()
+	const signature = "Content-Disposition: form-data; name=x-amz-signature\r\n\r\n1\r\n"
+	for contentType, form := range map[string]string{
+		"multipart/form-data; boundary==b=": "--=b=\r\n" + signature + "--=b=--\r\n",
+		"multipart/form-data; boundary=b":   "--b\r\nContent-Disposition: form-data; name=a b\r\n\r\n1\r\n--b\r\n" + signature + "--b--\r\n",
+	} {
+		if read, err := io.ReadAll(newBucketFormRejecter(io.NopCloser(strings.NewReader(form)), contentType)); err == nil {
+			t.Errorf("%s: %q passes", contentType, read)
+		}
+	}
+}

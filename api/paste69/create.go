@@ -2,6 +2,8 @@ package paste69
 
 import (
 	"bufio"
+	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -176,7 +178,7 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 		raw, _, err := c.rejectUndeclaredJSON(body)
 		return nil, raw, err
 	case mediaType == "application/xml", mediaType == "text/xml":
-		return c.detectFormOrRaw(body, createXMLTest, func(r io.Reader) fields.Reader { return fields.NewXMLReader(r) })
+		return c.detectXML(r.Context(), body)
 	case strings.TrimSpace(contentType) == "" && !specifiesFilename(r):
 		return c.detectFormOrRaw(body, createJSONTest, func(r io.Reader) fields.Reader {
 			return fields.NewJSONReader(web.LimitReader(r, jsonTestMax, errNoForm), contentType)
@@ -196,6 +198,43 @@ func (c *upload) detectURLEncoded(body io.Reader) (src fields.Reader, raw io.Rea
 		raw, err = rejectProtectedForm(raw)
 	}
 	return src, raw, err
+}
+
+// detectXML is detectFormat for XML. Only a body that begins like a form is read into memory, so a file has no limit
+// of its own.
+func (c *upload) detectXML(ctx context.Context, body io.Reader) (src fields.Reader, raw io.Reader, err error) {
+	buffered := bufio.NewReaderSize(body, smallMax)
+	text, err := buffered.Peek(smallMax)
+	isWhole := err == io.EOF
+	if err != nil && !isWhole {
+		return nil, nil, fields.ClientError(err)
+	}
+
+	raw = buffered
+	if !isWhole && createXMLTest.BeginsLikeXMLForm(text) {
+		if text, err = c.readXML(ctx, buffered); err != nil {
+			return nil, nil, err
+		}
+		raw = bytes.NewReader(text)
+	}
+
+	src, err = createXMLTest.ParseXML(text)
+	if src != nil || err != nil {
+		return src, nil, err
+	}
+	return nil, raw, nil
+}
+
+const textXMLTooLarge = "An XML body with the fields of an upload can have at most 1 MiB. " +
+	"Send larger content as JSON or as a multipart form, or send a file as application/octet-stream"
+
+// readXML reads an XML body to its end. Its memory stays reserved until the request ends.
+func (c *upload) readXML(ctx context.Context, body io.Reader) ([]byte, error) {
+	text, err := web.ReadReserved(ctx, body, min(c.length, fields.XMLMax), fields.XMLMax, fields.XMLCost)
+	if storage.CodeOf(err) == errcode.PayloadTooLarge {
+		return nil, &storage.Error{Op: "paste69.readXML", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textXMLTooLarge}
+	}
+	return text, err
 }
 
 var (
@@ -539,8 +578,12 @@ func (c *upload) validateOptions(head []byte) (p pastes.NewPaste, err error) {
 	if err != nil {
 		return p, err
 	}
+	partName, err := fields.DecodeName(c.partName, c.options.charset)
+	if err != nil {
+		return p, err
+	}
 	encoding := naming.DetectEncoding(&c.utf8, head, c.declaredCharset())
-	described := naming.DeriveNameAndType(append(names, fields.DecodeCharset(c.partName, c.options.charset)), extensions, head, encoding)
+	described := naming.DeriveNameAndType(append(names, partName), extensions, head, encoding)
 	p.Filename, p.Extension, p.MediaType = described.Name, described.Extension, described.MediaType
 	p.UTF8, p.Charset = encoding.UTF8, encoding.Charset
 	return p, nil

@@ -154,7 +154,8 @@ func text(content string) parsedPaste {
 	return parsedPaste{Content: content, Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true}
 }
 
-const otherCharset = "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252"
+const otherCharset = "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252. " +
+	"Name any other charset as browsers do, such as shift_jis"
 
 func fault(message string) parsedPaste { return parsedPaste{Fault: message} }
 
@@ -322,6 +323,8 @@ var createTests = []struct {
 	{"charset, field of a form", sent{contentType: urlencoded, body: "content=%F0%D2%C9&_charset_=KOI8-R"}, koi8("paste.txt")},
 	{"charset, field of parts", sent{contentType: partsType, body: parts("filename: \xf0.txt", "content: \xf0\xd2\xc9", "_charset_: koi8-r")}, koi8("П.txt")},
 	{"charset, part", sent{contentType: partsType + "; charset=utf-8", body: parts("file; filename=a.txt\r\nContent-Type:text/plain;charset=koi8-r: \xf0\xd2\xc9")}, koi8("a.txt")},
+	{"charset, unknown for a name", sent{contentType: urlencoded + "; charset=cp932", body: "content=x&filename=%82%A0"}, fault(textUnknownCharset)},
+	{"charset, unknown for a part's name", sent{contentType: partsType, body: parts("file; filename=\"\x82\xa0\": x", "_charset_: cp932")}, fault(textUnknownCharset)},
 
 	// JSON without a type.
 	{"bare json", sent{body: " \n{\"content\":\"x\",\"expires\":\"1h\"}"}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
@@ -398,15 +401,26 @@ var createTests = []struct {
 	{"xml, nested", sent{contentType: "text/xml", body: `<r><content>x<b/></content></r>`}, text(`<r><content>x<b/></content></r>`)},
 	{"xml, text beside", sent{contentType: "text/xml", body: `<r>t<content>x</content></r>`}, text(`<r>t<content>x</content></r>`)},
 	{"xml, broken", sent{contentType: "text/xml", body: `<r><content>x</content>`}, text(`<r><content>x</content>`)},
-	{"xml, other encoding", sent{contentType: "text/xml", body: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`}, parsedPaste{Content: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`, Name: "paste.xml", Extension: "xml", Type: "text/xml", UTF8: true}},
+	{"xml, other encoding", sent{contentType: "text/xml", body: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`}, text("x")},
 	{"xml, byte order mark", sent{contentType: "text/xml", body: "\ufeff<r><content>x</content></r>"}, text("x")},
 	{"xml, UTF-16", sent{contentType: "text/xml", body: inUTF16("\ufeff<?xml version='1.0' encoding='utf-16'?><r><content>é</content></r>")}, text("é")},
 	{"xml, UTF-16, a document", sent{contentType: "text/xml", body: inUTF16("\ufeff<note/>")}, parsedPaste{Content: inUTF16("\ufeff<note/>"), Name: "paste.txt", Extension: "txt", Type: "text/plain"}},
 	{"xml, empty content", sent{contentType: "text/xml", body: `<r><content/></r>`}, fault("No file provided")},
 	{"xml, private", sent{contentType: "text/xml", body: `<r><content>x</content><private>perhaps</private></r>`}, fault("Invalid value for private")},
 	{"xml, empty", sent{contentType: "text/xml"}, fault("Empty file")},
-	{"xml, large", sent{contentType: "text/xml", body: "<r><content>" + strings.Repeat("x", 1<<20) + "</content></r>"}, text(strings.Repeat("x", 1<<20))},
+	{"xml, at the limit", sent{contentType: "text/xml", body: "<r><content>" + strings.Repeat("x", fields.XMLMax-26) + "</content></r>"}, text(strings.Repeat("x", fields.XMLMax-26))},
+	{"xml, above it", sent{contentType: "text/xml", body: "<r><content>" + strings.Repeat("x", fields.XMLMax-25) + "</content></r>"}, fault(textXMLTooLarge)},
+	{"xml, a large document", sent{contentType: "text/xml", body: largeXML}, text(largeXML)},
+	{"xml, a document that begins like a form", sent{contentType: "text/xml", body: lateXML}, text(lateXML)},
 }
+
+var (
+	largeXML = "<urlset>" + strings.Repeat("<url><loc>x</loc></url>", fields.XMLMax/20) + "</urlset>"
+	lateXML  = "<r><content>" + strings.Repeat("x", 2*smallMax) + "</content><other/></r>"
+)
+
+const textUnknownCharset = "Invalid request body: the header Content-Type must be one with a charset that browsers know, such as utf-8 or shift_jis, " +
+	"and so must a field _charset_"
 
 func inUTF16(text string) string {
 	var b []byte

@@ -62,7 +62,7 @@ func (w *options) addField(f *fields.Field) error {
 		return err
 	}
 	if f.Name == fields.CharsetField {
-		w.charset = cmp.Or(fields.KnownCharset(text), w.charset)
+		w.charset = cmp.Or(fields.CharsetLabel(text), w.charset)
 		return nil
 	}
 	setOptionOnce(w.body, f.Name, option{text, f.Kind, fields.Charset(f.ContentType)})
@@ -106,7 +106,11 @@ func (w *options) textValues(names ...string) ([]string, error) {
 		if v.kind != fields.Text {
 			return nil, fields.MalformedBodyError(errors.New(names[0] + " is not a string"))
 		}
-		texts = append(texts, fields.DecodeCharset(v.text, cmp.Or(v.charset, w.charset)))
+		text, err := fields.DecodeName(v.text, cmp.Or(v.charset, w.charset))
+		if err != nil {
+			return nil, err
+		}
+		texts = append(texts, text)
 	}
 	return texts, nil
 }

@@ -97,7 +97,11 @@ func (c *call) createHastebinDocument() error {
 
 // treatBodyAsRaw replaces the request's media type, so that its body is stored unparsed even if it looks like a form.
 func (c *call) treatBodyAsRaw() {
-	c.r.Header.Set("Content-Type", "application/octet-stream; charset="+fields.Charset(c.r.Header.Get("Content-Type")))
+	contentType := "application/octet-stream"
+	if charset := fields.Charset(c.r.Header.Get("Content-Type")); charset != "" {
+		contentType += "; charset=" + charset
+	}
+	c.r.Header.Set("Content-Type", contentType)
 }
 
 // createFromUpload reads an upload and creates a paste. A browser that posts a form gets a page. For all other clients,
@@ -235,7 +239,7 @@ func (c *call) countView(p meta.Paste) {
 
 // readPasteText returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is
 // true, as for display on a page, readPasteText instead truncates long content and converts other text encodings to
-// UTF-8.
+// UTF-8, if it knows them.
 func (c *call) readPasteText(p meta.Paste, limit int64, part bool) ([]byte, error) {
 	if !p.UTF8 && (!part || !isLegacyEncodedText(p)) || p.CID.Size() > limit && !part {
 		return nil, nil

@@ -232,7 +232,7 @@ func smallBodyReader(body []byte, contentType string, names []string) (fields.Re
 	case "application/json":
 		return fields.NewJSONReader(bytes.NewReader(body), contentType), nil
 	case "application/xml", "text/xml":
-		return fields.NewXMLReader(bytes.NewReader(body)), checkXMLForm(body, names)
+		return parseXMLForm(body, names)
 	case "", "application/x-www-form-urlencoded", "text/plain":
 	default:
 		return nil, fields.MalformedBodyError(errForeignBody)
@@ -255,12 +255,13 @@ func isURL(body string) bool {
 	return err == nil || storage.CodeOf(err) == errcode.URLTooLong
 }
 
-func checkXMLForm(body []byte, names []string) error {
+func parseXMLForm(body []byte, names []string) (fields.Reader, error) {
 	test := fields.Test{Names: names, Once: true, Enough: func(_, _ fields.Set) bool { return true }}
-	if !test.IsForm(fields.NewXMLReader(bytes.NewReader(body))) {
-		return fields.MalformedBodyError(errForeignBody)
+	src, err := test.ParseXML(body)
+	if src == nil && err == nil {
+		return nil, fields.MalformedBodyError(errForeignBody)
 	}
-	return nil
+	return src, err
 }
 
 const apiKeyField = "api_key"

@@ -45,7 +45,7 @@ func TestReadShorten(t *testing.T) {
 		"json, no type":         {sent: sent{body: ` {"url":"` + target + `","title":"T","expires_in":"1h"}`}, want: form},
 		"json, form type":       {sent: sent{contentType: urlencoded, body: `{"url":"` + target + `","title":"T","expires_in":"1h"}`}, want: form},
 		"xml":                   {sent: sent{contentType: "text/xml", body: `<u><url>` + target + `</url><title>T</title><expires_in>1h</expires_in></u>`}, want: form},
-		"xml, UTF-16":           {sent: sent{contentType: "text/xml", body: inUTF16(`<u><url>` + target + `</url><title>T</title><expires_in>1h</expires_in></u>`)}, want: form},
+		"xml, UTF-16":           {sent: sent{contentType: "text/xml", body: inUTF16("\ufeff" + `<u><url>` + target + `</url><title>T</title><expires_in>1h</expires_in></u>`)}, want: form},
 		"parts":                 {sent: sent{contentType: partsType, body: parts("url: "+target, "title: T", "expires_in: 1h", "other: x")}, want: form},
 		"query":                 {sent: sent{query: "url=https%3A%2F%2Fe.example%2Fa%3Fb%3Dc&title=T&expires=1h"}, want: form},
 		"query, any type":       {sent: sent{contentType: "image/png", query: "url=https%3A%2F%2Fe.example%2Fa%3Fb%3Dc&title=T&expires=1h"}, want: form},

@@ -84,7 +84,7 @@ func TestParseBody(t *testing.T) {
 		{name: "another boundary", contentType: "multipart/form-data; boundary=y", body: parts, fault: unsupportedType + ": the header Content-Type must be multipart/form-data with the boundary that precedes each part of the body"},
 		{name: "the charset of a form", contentType: typeForm, body: "title=%F0&_charset_=koi8-r", want: map[fieldName]string{"title": "П"}},
 		{
-			name: "the charset of parts", contentType: "multipart/form-data; boundary==x=", want: map[fieldName]string{"title": "П"},
+			name: "the charset of parts", contentType: "multipart/form-data; boundary=\"=x=\"", want: map[fieldName]string{"title": "П"},
 			body: "--=x=\r\nContent-Disposition: form-data; name=title\r\n\r\n\xf0\r\n--=x=\r\nContent-Disposition: form-data; name=_charset_\r\n\r\nkoi8-r\r\n--=x=--",
 		},
 		{name: "parts without an end", contentType: "multipart/form-data; boundary=x", body: strings.TrimSuffix(parts, "--x--\r\n"), fault: unsupportedType},

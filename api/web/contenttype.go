@@ -9,7 +9,7 @@ func UploadType(contentType string) string {
 	if !ok {
 		return ""
 	}
-	if charset := fields.DeclaredCharset(contentType); charset != "" {
+	if charset := fields.Charset(contentType); charset != "" {
 		return mediaType + "; charset=" + charset
 	}
 	return mediaType

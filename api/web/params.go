@@ -11,6 +11,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"ringbin/api/internal/syntax"
 	"ringbin/node/service/limits"
 	"ringbin/storage/errcode"
@@ -188,9 +190,6 @@ func HeaderToUTF8(value string) string {
 	if utf8.ValidString(value) {
 		return value
 	}
-	text := make([]rune, len(value))
-	for i := range len(value) {
-		text[i] = rune(value[i])
-	}
-	return string(text)
+	text, _ := charmap.ISO8859_1.NewDecoder().String(value) // every byte is a character
+	return text
 }

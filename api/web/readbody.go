@@ -71,7 +71,7 @@ func readBody(r *http.Request, limit int64, parse ParseCost, decode func(io.Read
 	if compressed {
 		declared = -1
 	}
-	body, err = readReserved(r.Context(), decode(from), declared, limit, parse)
+	body, err = ReadReserved(r.Context(), decode(from), declared, limit, parse)
 	if err != nil {
 		body = nil
 		release() // before the rest is drained, which takes as long as the client likes
@@ -82,10 +82,11 @@ func readBody(r *http.Request, limit int64, parse ParseCost, decode func(io.Read
 	return body, release, err
 }
 
-// readReserved reads up to limit bytes, and reserves memory for them and for parsing them. The argument `declared` is
-// their probable number, or -1. It can be wrong, because conversion to UTF-8 changes the size.
-func readReserved(ctx context.Context, from io.Reader, declared, limit int64, parse ParseCost) ([]byte, error) {
-	const op = "web.readReserved"
+// ReadReserved reads up to limit bytes, and reserves memory for them and for parsing them. The argument `declared` is
+// their probable number, or -1. It can be wrong, because conversion to UTF-8 changes the size. It has the errors of
+// [ReadBody].
+func ReadReserved(ctx context.Context, from io.Reader, declared, limit int64, parse ParseCost) ([]byte, error) {
+	const op = "web.ReadReserved"
 	var body []byte
 	for {
 		if size := int64(len(body)); len(body) == cap(body) {

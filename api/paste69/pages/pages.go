@@ -139,6 +139,10 @@ type Paste struct {
 	// Text is the paste's content, truncated to TextMax bytes, if that content is text. If Text is
 	// nil, the page shows no text.
 	Text []byte
+	// UnknownCharset is the declared charset of a text that can't be shown, or "".
+	UnknownCharset string
+	// IsCharsetGuessed is true if Text was converted from a charset that its sender did not declare.
+	IsCharsetGuessed bool
 	// Rendered is true if the URL has ?view=rendered. Markdown is then shown as HTML; other text is
 	// still shown as source.
 	Rendered bool

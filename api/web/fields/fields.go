@@ -1,6 +1,6 @@
 // Package fields reads the fields of a request: of a body in any of its four forms
 // (JSON, XML, urlencoded and multipart), and of a query. It hides their syntax. A
-// caller reads one field after the other, and no body is ever in memory as a whole.
+// caller reads one field after the other, and only XML is ever in memory as a whole.
 package fields
 
 import (

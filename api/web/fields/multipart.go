@@ -1,9 +1,12 @@
 package fields
 
 import (
+	"encoding/base64"
 	"errors"
 	"io"
+	"mime"
 	"mime/multipart"
+	"mime/quotedprintable"
 	"slices"
 	"strings"
 )
@@ -29,13 +32,17 @@ type Parts struct {
 
 // NewMultipartReader reads the parts of a multipart form. contentType holds the boundary.
 func NewMultipartReader(r io.Reader, contentType string) (*Parts, error) {
-	params, _ := headerParams(contentType)
+	_, params, err := mime.ParseMediaType(contentType)
+	if err != nil {
+		return nil, invalidHeaderError("Content-Type", `of the form: multipart/form-data; boundary="BOUNDARY", with the quotes`)
+	}
 	boundary := params["boundary"]
 	if boundary == "" {
 		return nil, invalidHeaderError("Content-Type", "multipart/form-data with one boundary")
 	}
+
 	body := &meteredReader{r: r, tailMax: len(boundary) + boundaryLineMax}
-	return &Parts{parts: multipart.NewReader(body, boundary), body: body, delimiter: "--" + boundary, charset: params["charset"]}, nil
+	return &Parts{parts: multipart.NewReader(body, boundary), body: body, delimiter: "--" + boundary, charset: Charset(contentType)}, nil
 }
 
 // Next returns the next part.
@@ -65,20 +72,69 @@ func (f *Parts) Next() (*Field, error) {
 		return nil, malformedError("multipart", "above 1000 parts")
 	}
 	f.part = part
-	disposition := part.Header.Get("Content-Disposition")
-	params, ok := headerParams(disposition)
-	if !ok {
-		return nil, invalidHeaderError("Content-Disposition", `of the form: form-data; name="NAME"; filename="FILE"`)
-	}
-	filename, isFile := DispositionFilename(disposition)
-	field := &Field{
-		Name: fieldName(disposition, params), Value: decodeTransfer(part, part.Header.Get(transferEncoding)), ContentType: part.Header.Get("Content-Type"),
-		IsFile: isFile, Filename: DecodeCharset(unescapeName.Replace(filename), f.charset),
+
+	field, err := f.readHeaders(part)
+	if err != nil {
+		return nil, err
 	}
 	if free := slices.Index(f.files[:], nil); free >= 0 && field.HoldsFile() {
 		f.files[free] = field
 	}
 	return field, nil
+}
+
+// readHeaders returns the field that the headers of a part describe.
+func (f *Parts) readHeaders(part *multipart.Part) (*Field, error) {
+	disposition, err := ParseDisposition(part.Header.Get("Content-Disposition"))
+	if err != nil {
+		return nil, err
+	}
+	filename, err := DecodeName(unescapeName.Replace(disposition.Filename), f.charset)
+	if err != nil {
+		return nil, err
+	}
+
+	contentType := part.Header.Get("Content-Type")
+	if err := CheckContentType(contentType); err != nil {
+		return nil, err
+	}
+
+	value, err := decodeTransfer(part)
+	if err != nil {
+		return nil, err
+	}
+	return &Field{Name: disposition.Name, Value: value, IsFile: disposition.IsFile, Filename: filename, ContentType: contentType}, nil
+}
+
+const transferEncoding = "Content-Transfer-Encoding"
+
+// decodeTransfer returns a reader of a part's value without its Content-Transfer-Encoding.
+func decodeTransfer(part *multipart.Part) (io.Reader, error) {
+	switch strings.ToLower(part.Header.Get(transferEncoding)) {
+	case "", "binary", "8bit", "7bit":
+		return part, nil
+	case "base64":
+		return decodedPart{part: part, decoder: base64.NewDecoder(base64.StdEncoding, part)}, nil
+	case "quoted-printable":
+		return decodedPart{part: part, decoder: quotedprintable.NewReader(part)}, nil
+	}
+	return nil, invalidHeaderError(transferEncoding, "binary, 8bit, 7bit, base64 or quoted-printable")
+}
+
+// decodedPart reports a value that can't be decoded as a fault of the header.
+type decodedPart struct{ part, decoder io.Reader }
+
+// Read implements io.Reader.
+func (d decodedPart) Read(p []byte) (int, error) {
+	n, err := d.decoder.Read(p)
+	if err == nil || err == io.EOF {
+		return n, err
+	}
+
+	if err := discardValue(d.part); err != nil {
+		return n, err // the decoder has failed because the body has
+	}
+	return n, invalidHeaderError(transferEncoding, "the encoding that its part really has")
 }
 
 // hasOtherBoundary reports whether the body ends like a form, although the search for its first boundary failed with

@@ -39,30 +39,45 @@ func readParts(body io.Reader, skipValues bool) (all []readPart, err error) {
 	return all, err
 }
 
-func TestHandWrittenForms(t *testing.T) {
+func TestPartHeaders(t *testing.T) {
 	t.Parallel()
-	const file = "Content-Disposition: form-data; name=file; filename="
+	const (
+		disposition, encoding = "Content-Disposition", "Content-Transfer-Encoding"
+		file                  = disposition + ": form-data; name=file; filename="
+	)
 	for _, tt := range []struct{ headers, sent, filename, value, faultyHeader string }{
-		{headers: file + "my report; final.txt", filename: "my report; final.txt"},
-		{headers: file + "Grüße.txt; size=0", filename: "Grüße.txt"},
-		{headers: file + "\xf0.txt", filename: "П.txt"},
-		{headers: file + `"my "best" file.txt"`, filename: `my "best" file.txt`},
+		{headers: file + `"my report; final.txt"`, filename: "my report; final.txt"},
+		{headers: file + `"Grüße.txt"; size=0`, filename: "Grüße.txt"},
+		{headers: file + "\"\xf0.txt\"", filename: "П.txt"},
+		{headers: file + `"my \"best%22 file.txt"`, filename: `my "best" file.txt`},
 		{headers: file + `"C:\dir\a.txt";`, filename: `C:\dir\a.txt`},
 		{headers: file + `"=?UTF-8?B?w6kudHh0?="`, filename: "é.txt"},
-		{headers: file + `e.txt; filename*=ISO-8859-1''%E9.txt`, filename: "é.txt"},
-		{headers: `Content-Disposition: post-data;NAME="file" filename="a.txt"`, filename: "a.txt"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: BASE64", sent: "aGVs\r\nbG8=\r\n", filename: "a", value: "hello"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: quoted-printable", sent: "=C3=A9=\r\n!", filename: "a", value: "é!"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: binary", sent: "=C3", filename: "a", value: "=C3"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: identity", sent: "=C3", filename: "a", value: "=C3"},
-		{headers: "Content-Disposition: form-data; name*=utf-8''fil%65; filename=a", filename: "a"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: base64", sent: "aGVsb", faultyHeader: "Content-Transfer-Encoding"},
-		{headers: file + "a\r\nContent-Transfer-Encoding: x-uuencode", faultyHeader: "Content-Transfer-Encoding"},
-		{headers: file + `"a.txt`, faultyHeader: "Content-Disposition"},
-		{headers: file + "a; name=other", faultyHeader: "Content-Disposition"},
+		{headers: file + `"=?utf-8?B?w6kudHh0?="; filename*=utf-8''%C3%A9.txt`, filename: "é.txt"},
+		{headers: disposition + `: form-data; name=file; filename*0*=utf-8''%C3%A9; filename*1*=.txt`, filename: "é.txt"},
+		{headers: disposition + `: post-data;NAME="file";filename="a.txt"`, filename: "a.txt"},
+		{headers: disposition + ": form-data; name*=utf-8''fil%65; filename=a", filename: "a"},
+		{headers: file + "a\r\n" + encoding + ": BASE64", sent: "aGVs\r\nbG8=\r\n", filename: "a", value: "hello"},
+		{headers: file + "a\r\n" + encoding + ": quoted-printable", sent: "=C3=A9=\r\n!", filename: "a", value: "é!"},
+		{headers: file + "a\r\n" + encoding + ": binary", sent: "=C3", filename: "a", value: "=C3"},
+
+		{headers: file + "a\r\n" + encoding + ": base64", sent: "aGVsb", faultyHeader: encoding},
+		{headers: file + "a\r\n" + encoding + ": quoted-printable", sent: "\x01", faultyHeader: encoding},
+		{headers: file + "a\r\n" + encoding + ": x-uuencode", faultyHeader: encoding},
+		{headers: file + "a\r\n" + encoding + ": identity", faultyHeader: encoding},
+		{headers: file + "a\r\nContent-Type: text/plain; name=a b; charset=gbk", faultyHeader: "Content-Type"},
+		{headers: "Content-Type: text/plain", faultyHeader: disposition},
+		{headers: file + `"a.txt`, faultyHeader: disposition},
+		{headers: file + "a; name=other", faultyHeader: disposition},
+		{headers: file + "my report.txt", faultyHeader: disposition},
+		{headers: file + `"my "best" file.txt"`, faultyHeader: disposition},
+		{headers: file + `"=?cp850?Q?=82?="`, faultyHeader: disposition},
+		{headers: file + `e.txt; filename*=ISO-8859-1''%E9.txt`, faultyHeader: disposition},
+		{headers: disposition + `: form-data; name=file; filename*=utf-8''100%.txt`, faultyHeader: disposition},
+		{headers: disposition + `: form-data; name=file; filename*0*=latin1''%E9; filename*1*=.txt`, faultyHeader: disposition},
+		{headers: disposition + `: form-data; name="file" filename="a.txt"`, faultyHeader: disposition},
 	} {
 		body := "--===1===\r\n" + tt.headers + "\r\n\r\n" + tt.sent + "\r\n--===1===--\r\n"
-		parts, err := NewMultipartReader(strings.NewReader(body), "multipart/form-data; boundary====1===; charset=koi8-r")
+		parts, err := NewMultipartReader(strings.NewReader(body), `multipart/form-data; boundary="===1==="; charset=koi8-r`)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,6 +90,14 @@ func TestHandWrittenForms(t *testing.T) {
 		if tt.faultyHeader == "" && (err != nil || got != want) || tt.faultyHeader != "" && !strings.Contains(WithHeaderAdvice("", err), tt.faultyHeader) {
 			t.Errorf("%q: %q, %v", tt.headers, got, err)
 		}
+	}
+}
+
+func TestCutBase64PartIsNoFaultOfItsHeader(t *testing.T) {
+	t.Parallel()
+	form := strings.NewReader("--b\r\nContent-Disposition: form-data; name=a\r\nContent-Transfer-Encoding: base64\r\n\r\naGVsb")
+	if _, err := readParts(io.MultiReader(form, iotest.ErrReader(iotest.ErrTimeout)), false); !errors.Is(err, iotest.ErrTimeout) {
+		t.Error(err)
 	}
 }
 
@@ -94,7 +117,7 @@ func FuzzMultipart(f *testing.F) {
 		}
 		f.Add(strings.Join(slices.Insert(lines, random.IntN(len(lines)), line), ""))
 	}
-	f.Add(strings.Repeat("--b\r\n\r\n\r\n", PartsMax+1) + "--b--\r\n")
+	f.Add(strings.Repeat("--b\r\nContent-Disposition: form-data\r\n\r\n\r\n", PartsMax+1) + "--b--\r\n")
 	f.Add("--b\r\nA: " + strings.Repeat("a", 2*partHeaderMax) + "\r\n\r\n\r\n--b--\r\n")
 	f.Fuzz(func(t *testing.T, form string) {
 		all, err := readParts(strings.NewReader(form), false)

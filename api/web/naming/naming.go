@@ -52,8 +52,8 @@ func DeriveNameAndType(names, extensions []string, head []byte, e Encoding) Desc
 	return d
 }
 
-// cleanFilename turns text from a client into a file name. Text that is not UTF-8 is taken for
-// Windows-1252. cleanFilename returns "" if no usable character is left.
+// cleanFilename turns text from a client into a file name. Text that is not UTF-8 is converted by
+// [ToUTF8]. cleanFilename returns "" if no usable character is left.
 func cleanFilename(name string) string {
 	name = string(ToUTF8([]byte(name), ""))
 	if i := strings.LastIndexAny(name, `/\`); i >= 0 {
@@ -138,8 +138,8 @@ func cleanExtension(extension string) string {
 // CleanTitle removes control characters from the title of a short link, and truncates it to titleMax bytes.
 func CleanTitle(title string) string { return Truncate(CleanText(title), titleMax) }
 
-// CleanText drops control characters, for titles and people's names. Text that is not UTF-8 is taken
-// for Windows-1252.
+// CleanText drops control characters, for titles and people's names. Text that is not UTF-8 is converted
+// by [ToUTF8].
 func CleanText(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

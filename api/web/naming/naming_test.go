@@ -53,24 +53,30 @@ func TestNamesKeepTheirJoiners(t *testing.T) {
 func TestEncodings(t *testing.T) {
 	t.Parallel()
 	valid, damaged := Encoding{UTF8: true}, Encoding{Charset: "utf-8"}
+	start := "Köln" + strings.Repeat(" ", 1024) // decides if nothing is declared
 	for _, tt := range []struct {
 		content, declared string
 		want              Encoding
 		shown             string
 	}{
-		{"Köln \xff.", "", damaged, "Köln \ufffd."},
-		{"\x98\x80 ö \xf0\x9f\x98", "", damaged, "\ufffd\ufffd ö "},
-		{"\x1b]0;\x07\x01 Grüße \xff.", "", damaged, "\x1b]0;\x07\x01 Grüße \ufffd."},
-		{"Grüße \xff.", "iso-8859-1", damaged, "Grüße \ufffd."},
+		{start + "\xff.", "", damaged, start + "\ufffd."},
+		{"Köln \xf0\x9f\x98", "", damaged, "Köln "},
+		{"\x1b]0;\x07\x01 " + start + "\xff.", "", damaged, "\x1b]0;\x07\x01 " + start + "\ufffd."},
+		{"\ufeffKöln \xff.", "iso-8859-1", damaged, "Köln \ufffd."},
+		{"ö \xff.", "iso-8859-1", Encoding{Charset: "iso-8859-1"}, "Ã¶ ÿ."},
+		{"ö \xff.", "", Encoding{}, "Ã¶ ÿ."},
+		{"\xff\xfeh\x00i\x00", "", Encoding{}, "hi"},
+		{"h\x00i\x00", "utf-16le", Encoding{Charset: "utf-16le"}, "hi"},
+		{"h\x00i\x00", "", Encoding{}, ""},
 		{"a \xff.", "UTF8", damaged, "a \ufffd."},
 		{"caf\xe9", "", Encoding{}, "café"},
-		{"caf\xe9", "no-such-charset", Encoding{}, "café"},
+		{"caf\xe9", "no-such-charset", Encoding{Charset: "no-such-charset"}, ""},
 		{"Grüße", "iso-8859-1", valid, "Grüße"},
 		{"plain", "utf-16", valid, "plain"},
 		{"\xcf\xf0\xe8", "Windows-1251", Encoding{Charset: "windows-1251"}, "При"},
 		{"\xc4\xe3\xba\xc3", "GBK", Encoding{Charset: "gbk"}, "你好"},
 		{"\x1b$BF|K\\\x1b(B", "iso-2022-jp", Encoding{Charset: "iso-2022-jp"}, "日本"},
-		{"\x1f\x04\x40\x04", "utf-16le", Encoding{Charset: "utf-16le"}, "Пр"},
+		{"\x1f\x04\x40\x04\n\x00", "utf-16le", Encoding{Charset: "utf-16le"}, "Пр\n"},
 		{"\xfe\xff\x00h\x00i", "utf-16", Encoding{Charset: "utf-16be"}, "hi"},
 		{"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", "utf-8", Encoding{}, ""},
 		{"\x89PNG\r\n\x1a\n\x00\x00\x00\rIHDR", "utf-16", Encoding{}, ""},

@@ -112,11 +112,16 @@ func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (File, er
 	}, nil
 }
 
-// declaredName returns the file name in Content-Disposition, or "". Like browsers, it decodes percent escapes in a
-// plain filename parameter.
+// declaredName returns the file name in Content-Disposition, or "" if that is missing or malformed. Like browsers, it
+// decodes percent escapes in a plain filename parameter.
 func declaredName(h http.Header) string {
 	disposition := h.Get("Content-Disposition")
-	name, _ := fields.DispositionFilename(";" + disposition) // some servers omit the word "attachment"
+	declared, err := fields.ParseDisposition(disposition)
+	if err != nil {
+		return ""
+	}
+
+	name := declared.Filename
 	if plain, err := url.PathUnescape(name); err == nil && utf8.ValidString(plain) && !strings.Contains(disposition, "*=") {
 		name = plain
 	}

@@ -452,13 +452,13 @@ func TestFetchedNameAndCharset(t *testing.T) {
 	})
 	for query, want := range map[string]string{
 		"as=attachment%3B+filename=%22report.pdf%22":                     "report.pdf",
-		"as=inline%3Bfilename=my+report.pdf":                             "my report.pdf",
-		"as=filename=caf%25C3%25A9.pdf":                                  "café.pdf",
+		"as=inline%3Bfilename=my+report.pdf":                             "dl.php",
+		"as=inline%3Bfilename=caf%25C3%25A9.pdf":                         "café.pdf",
 		"as=attachment%3B+filename=x%3B+filename*=UTF-8''%25C3%25A9.pdf": "é.pdf",
 		"as=attachment%3B+filename=%22..%22":                             "dl.php",
 		"to=/files/report.pdf":                                           "report.pdf",
-		"to=/blob%3Fas=filename=a.txt":                                   "a.txt",
-		"to=/":                                                           "dl.php",
+		"to=/blob%3Fas=inline%253Bfilename=a.txt":                        "a.txt",
+		"to=/": "dl.php",
 	} {
 		file, err := f.Get(t.Context(), "http://e.example/dl.php?"+query, 100)
 		if err != nil {

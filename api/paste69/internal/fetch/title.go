@@ -1,7 +1,7 @@
 package fetch
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -44,10 +44,16 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 	}
 	// Tags can be found without decoding the page, unless it is in UTF-16.
 	declared, decoder := fields.Charset(contentType), transform.Transformer(transform.Nop)
+	if fields.IsUnknownCharset(declared) {
+		declared = "" // as in browsers, the page's meta element then counts
+	}
 	if named, name := charset.Lookup(declared); strings.HasPrefix(name, "utf-16") {
 		declared, decoder = "utf-8", named.NewDecoder()
 	}
 	raw, declared := findTitle(transform.NewReader(io.LimitReader(resp.Body, titleBodyMax), unicode.BOMOverride(decoder)), declared)
+	if !needsCharset(raw) {
+		declared = "" // valid UTF-8 overrules the declaration
+	}
 	title := html.UnescapeString(string(naming.ToUTF8([]byte(raw), declared)))
 	return naming.CleanTitle(strings.Join(strings.Fields(title), " "))
 }
@@ -66,8 +72,8 @@ func findTitle(page io.Reader, declared string) (title, label string) {
 			continue
 		}
 		switch name, _ := tokens.TagName(); {
-		case string(name) == "meta":
-			declared = cmp.Or(declared, metaCharset(tokens))
+		case string(name) == "meta" && declared == "":
+			declared = metaCharset(tokens.Raw())
 		case string(name) == "title" && kind == html.StartTagToken && !found:
 			title, found = readTitleText(tokens), true
 		}
@@ -92,26 +98,12 @@ func needsCharset(title string) bool {
 	return !utf8.ValidString(title) || strings.Contains(title, "\x1b")
 }
 
-// metaCharset returns the charset that the current meta element declares, or "".
-func metaCharset(tokens *html.Tokenizer) string {
-	var label, content string
-	isContentType := false
-	for more := true; more; {
-		var name, value []byte
-		switch name, value, more = tokens.TagAttr(); string(name) {
-		case "charset":
-			label = fields.KnownCharset(string(value))
-		case "content":
-			content = string(value)
-		case "http-equiv":
-			isContentType = strings.EqualFold(string(value), "content-type")
-		}
-	}
-	if label == "" && isContentType {
-		label = fields.Charset(";" + content) // the media type is often missing
-	}
-	if strings.HasPrefix(label, "utf-16") { // the element was readable, so it is wrong
+// metaCharset returns the charset that a meta element declares, or "". The library alone would search only the first
+// 1,024 bytes of a page.
+func metaCharset(element []byte) string {
+	if !bytes.Contains(bytes.ToLower(element), []byte("charset")) {
 		return ""
 	}
-	return label
+	_, name, _ := charset.DetermineEncoding(element, "")
+	return name
 }

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"mime"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -43,7 +44,7 @@ func hasBOM(text []byte) bool {
 // is not valid in that encoding, Read returns KindInvalid (invalid_json) with a message for the client.
 func JSONToUTF8(text io.Reader, contentType string) io.Reader {
 	decoder := encoding.UTF8Validator
-	if named := encodingByLabel(Charset(contentType)); named != nil {
+	if named := legacyEncoding(Charset(contentType)); named != nil {
 		decoder = &sender{named: named.NewDecoder()}
 	}
 	return jsonText{transform.NewReader(text, unicode.BOMOverride(decoder))}
@@ -57,7 +58,9 @@ func (t jsonText) Read(p []byte) (int, error) {
 	if errors.Is(err, encoding.ErrInvalidUTF8) {
 		err = &storage.Error{
 			Op: "fields.JSONToUTF8", Kind: storage.KindInvalid, Code: errcode.InvalidJSON,
-			Text: "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252", Err: err,
+			Text: "The JSON is not in UTF-8. If it is in Windows-1252 (Latin-1), send Content-Type: application/json; charset=windows-1252. " +
+				"Name any other charset as browsers do, such as shift_jis",
+			Err: err,
 		}
 	}
 	return n, err
@@ -66,60 +69,68 @@ func (t jsonText) Read(p []byte) (int, error) {
 // DecodeCharset converts text from the charset `label` to UTF-8. It returns text unchanged if it is
 // valid UTF-8 already, or can't be converted.
 func DecodeCharset(text, label string) string {
-	if utf8.ValidString(text) {
+	named := legacyEncoding(label)
+	if named == nil || utf8.ValidString(text) {
 		return text
 	}
-	if named := encodingByLabel(KnownCharset(label)); named != nil {
-		if decoded, err := named.NewDecoder().String(text); err == nil {
-			return decoded
-		}
+	decoded, _ := named.NewDecoder().String(text) // the decoders replace what is invalid
+	return decoded
+}
+
+// DecodeName is like [DecodeCharset], but returns a [HeaderError] if the text needs a charset that is unknown.
+func DecodeName(text, label string) (string, error) {
+	if IsUnknownCharset(label) && !utf8.ValidString(text) {
+		return "", invalidHeaderError("Content-Type", "one with a charset that browsers know, such as utf-8 or shift_jis, and so must a field "+CharsetField)
 	}
-	return text
+	return DecodeCharset(text, label), nil
 }
 
 // CharsetField is the field in which a browser names the charset of a form's other fields.
 const CharsetField = "_charset_"
 
-// charsetName matches the name of a charset that needs no quotes in a header. RFC 2978 limits its length.
-var charsetName = regexp.MustCompile(`^[a-z0-9._+-]{1,40}$`)
+// unreadableCharset stands for a charset that was declared in a form that can't be read (RFC 1428).
+const unreadableCharset = "unknown-8bit"
 
-// DeclaredCharset returns the charset parameter of a Content-Type in lower case, or "" if it is missing or malformed.
-// It is for passing a charset on, because a client may know one that browsers don't.
-func DeclaredCharset(contentType string) string {
-	params, _ := headerParams(contentType)
-	if label := strings.ToLower(strings.Trim(params["charset"], "' \t")); charsetName.MatchString(label) {
-		return label
+var (
+	// safeLabel matches the name of a charset that needs no quotes in a header. RFC 2978 limits its length.
+	safeLabel    = regexp.MustCompile(`^[a-z0-9._+-]{1,40}$`)
+	namesCharset = regexp.MustCompile(`(?i)charset\s*=\s*[^\s;]`)
+)
+
+// Charset returns the charset that a Content-Type declares, as [CharsetLabel] does.
+func Charset(contentType string) string {
+	_, params, err := mime.ParseMediaType(contentType)
+	if err != nil && namesCharset.MatchString(contentType) {
+		return unreadableCharset
 	}
-	return KnownCharset(params["charset"])
+	return CharsetLabel(params["charset"])
 }
 
-// Charset returns the charset that a Content-Type declares, as [KnownCharset] does. It is for decoding text.
-func Charset(contentType string) string { return KnownCharset(DeclaredCharset(contentType)) }
-
-// charsetAliases translates the names that Windows, Python and Java have for charsets into those of browsers.
-var charsetAliases = map[string]string{
-	"cp874": "windows-874", "ms874": "windows-874", "cp932": "shift_jis", "cp936": "gbk", "ms936": "gbk",
-	"cp949": "euc-kr", "ms949": "euc-kr", "x-windows-949": "euc-kr", "cp950": "big5", "ms950": "big5", "x-windows-950": "big5",
-	"euc_jp": "euc-jp", "euc_kr": "euc-kr", "koi8_u": "koi8-u", "latin-1": "latin1", "utf-16-le": "utf-16le", "utf-16-be": "utf-16be",
-}
-
-// KnownCharset returns the name of a charset in a form that is safe in a header, or "" if browsers can't decode it.
-func KnownCharset(label string) string {
-	label = strings.ToLower(strings.Trim(label, "' \t\r\n"))
-	label = cmp.Or(charsetAliases[label], label)
-	switch _, name := charset.Lookup(label); {
-	case name == "", name == "replacement", name == "x-user-defined":
+// CharsetLabel returns the name of a charset in a form that is safe in a header, or "" if there is none. It keeps an
+// unknown name, because a client may know a charset that browsers don't.
+func CharsetLabel(declared string) string {
+	label := strings.ToLower(strings.Trim(declared, "' \t\r\n"))
+	if label == "" {
 		return ""
-	case name == "utf-8", strings.ContainsFunc(label, func(r rune) bool { return r == ':' || r <= ' ' || r > '~' }):
-		return name
+	}
+
+	_, name := charset.Lookup(label)
+	if name == "utf-8" || !safeLabel.MatchString(label) {
+		return cmp.Or(name, unreadableCharset)
 	}
 	return label
 }
 
-// encodingByLabel returns nil if the charset is unknown or UTF-8.
-func encodingByLabel(label string) encoding.Encoding {
+// IsUnknownCharset reports whether a label names a charset that browsers can't decode.
+func IsUnknownCharset(label string) bool {
+	_, name := charset.Lookup(label)
+	return label != "" && (name == "" || name == "replacement" || name == "x-user-defined")
+}
+
+// legacyEncoding returns the encoding that a label names, or nil if that is unknown or UTF-8.
+func legacyEncoding(label string) encoding.Encoding {
 	named, name := charset.Lookup(label)
-	if name == "utf-8" {
+	if name == "utf-8" || IsUnknownCharset(label) {
 		return nil
 	}
 	return named
@@ -127,7 +138,7 @@ func encodingByLabel(label string) encoding.Encoding {
 
 // sender converts text from the charset that the client declared to UTF-8. Some clients declare a legacy charset
 // but actually send UTF-8. So if the first non-ASCII character is valid UTF-8, which hardly ever happens by
-// chance, sender treats the whole text as UTF-8.
+// chance, sender treats the whole text as UTF-8. It takes the place of utf8.Valid, because JSON is read as a stream.
 type sender struct {
 	transform.NopResetter
 

@@ -75,13 +75,26 @@ func TestDecode(t *testing.T) {
 		{"\xe9", "text/plain; charset=latin1", "é"},
 		{"\xe9", "text/plain", "\xe9"},
 		{"\xe9", `text/plain; charset="ISO_8859-1:1987"`, "é"},
-		{"\x82\xa0", "text/plain; charset=cp932", "あ"},
-		{"\xbe\xc8", "text/plain; charset=MS949", "안"},
+		{"\x82\xa0", "text/plain; charset='Shift_JIS'", "あ"},
+		{"\x82\xa0", "text/plain; charset=cp932", "\x82\xa0"},
 		{"\xe9", "text/plain; charset=cp850", "\xe9"},
 		{"\xe9", "text/plain; charset=utf-8", "\xe9"},
 	} {
 		if got := DecodeCharset(c.sent, Charset(c.contentType)); got != c.want {
 			t.Errorf("%q as %s is %q", c.sent, c.contentType, got)
+		}
+	}
+}
+
+func TestCharset(t *testing.T) {
+	t.Parallel()
+	for contentType, want := range map[string]string{
+		"": "", "text/plain": "", "text/plain; charset=": "", "text/plain; name=a b": "",
+		"text/plain;charset=UTF8": "utf-8", `text/plain; Charset = "Latin1" ;`: "latin1", "text/plain; charset=cp932": "cp932",
+		"text/plain; name=a b; charset=gbk": unreadableCharset, `text/plain; charset="a b"`: unreadableCharset,
+	} {
+		if got := Charset(contentType); got != want {
+			t.Errorf("%q declares %q, want %q", contentType, got, want)
 		}
 	}
 }
