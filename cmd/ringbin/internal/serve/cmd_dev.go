@@ -79,8 +79,11 @@ type devState struct {
 // [devCluster.awaitReadyAndCreateAccount] fills the empty ones.
 func (s *devState) keysByAPI() map[string]*string {
 	return map[string]*string{
-		accounts.APIHashBin: &s.Key, accounts.APIPaste69: &s.PasteKey, accounts.APIJSONBin: &s.BinKey, accounts.APIPasteWizard: &s.WizardKey,
-		meta.APIS3: &s.S3Secret,
+		accounts.APIHashBin:     &s.Key,
+		accounts.APIPaste69:     &s.PasteKey,
+		accounts.APIJSONBin:     &s.BinKey,
+		accounts.APIPasteWizard: &s.WizardKey,
+		meta.APIS3:              &s.S3Secret,
 	}
 }
 
@@ -95,9 +98,11 @@ type devOptions struct {
 
 // check rejects addresses that a node would only refuse after the cluster's directory was created.
 func (o devOptions) check() error {
-	if last := math.MaxUint16 - adminOffset - portsPerNode*(min(o.nodes, devNodesMax)-1); o.httpPort < 0 || o.httpPort > last {
+	last := math.MaxUint16 - adminOffset - portsPerNode*(min(o.nodes, devNodesMax)-1)
+	if o.httpPort < 0 || o.httpPort > last {
 		return exitcode.Usagef("http-base-port: %d is not 1 to %d", o.httpPort, last)
 	}
+
 	if o.s3 == "" {
 		return nil
 	}
@@ -122,6 +127,7 @@ previous ones are in use. If you remove a node or delete its directory, the next
 replaces it with a new one.`,
 	}
 	cmd.AddCommand(devStopCommand(), devStartCommand(), devGrowCommand(), devServeCommand())
+
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
 	f.StringVar(&o.dir, "data-dir", "./dev", "directory for the data of all nodes")
@@ -129,6 +135,7 @@ replaces it with a new one.`,
 	f.StringVar(&o.s3, "s3", "", "loopback address at which the first node serves only S3, such as 127.0.0.1:9000")
 	cli.IgnoreEnvironment(f, "s3") // RINGBIN_S3 may be set for a node of another cluster
 	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.version = cmd.Root().Version
 		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -143,6 +150,7 @@ func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
 	if err := o.check(); err != nil {
 		return err
 	}
+
 	d := &devCluster{o: o, errOut: errOut, changed: make(chan struct{}, 1)}
 	if err := d.loadState(); err != nil {
 		return err
@@ -151,15 +159,19 @@ func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
 	if err != nil {
 		return exitcode.Attach(exitcode.Refused, fmt.Errorf("data directory %s is used by another process: %w", o.dir, err))
 	}
+
 	orders := make(chan devOrder)
 	stop, err := d.listenForControlRequests(ctx, orders)
 	if err != nil {
 		return errors.Join(err, lock.Close())
 	}
-	if err = d.startAll(ctx); err == nil {
+
+	err = d.startAll(ctx)
+	if err == nil {
 		d.printUsageHints(out, cli.IsTerminal(out))
 		d.serveControlRequests(ctx, orders)
 	}
+
 	stop()
 	return errors.Join(err, d.close(), lock.Close())
 }
@@ -181,9 +193,11 @@ func (d *devCluster) startAll(ctx context.Context) error {
 		return fmt.Errorf("%s: %w", d.stateFile(), err)
 	}
 	d.token = trust.AdminToken()
+
 	if err := d.choosePorts(ctx); err != nil {
 		return err
 	}
+
 	d.nodes = make([]*devProcess, d.state.Nodes)
 	members, err := d.initialMembers()
 	if err != nil {
@@ -194,6 +208,7 @@ func (d *devCluster) startAll(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return d.awaitReadyAndCreateAccount(ctx)
 }
 
@@ -216,10 +231,12 @@ func (d *devCluster) initialMembers() ([]int, error) {
 		if err != nil {
 			return nil, err
 		}
-		if all = append(all, i); member {
+		all = append(all, i)
+		if member {
 			members = append(members, i)
 		}
 	}
+
 	if d.state.Account == "" { // no earlier run got as far as a ready cluster
 		return all, nil
 	}
@@ -235,8 +252,14 @@ func (d *devCluster) initialMembers() ([]int, error) {
 // cluster together. If it is 0, the node joins the existing cluster.
 func (d *devCluster) startNode(ctx context.Context, i, found int) (err error) {
 	c := devNode{
-		Dir: d.nodeDir(i), Name: nodeName(i), Secret: d.state.Secret, LogLevel: d.o.level,
-		HTTP: d.addr(i, 0), RPC: d.addr(i, 1), Gossip: d.addr(i, gossipOffset), Admin: d.addr(i, adminOffset),
+		Dir:      d.nodeDir(i),
+		Name:     nodeName(i),
+		Secret:   d.state.Secret,
+		LogLevel: d.o.level,
+		HTTP:     d.addr(i, 0),
+		RPC:      d.addr(i, 1),
+		Gossip:   d.addr(i, gossipOffset),
+		Admin:    d.addr(i, adminOffset),
 	}
 	if i == 0 {
 		c.S3 = d.o.s3
@@ -247,6 +270,7 @@ func (d *devCluster) startNode(ctx context.Context, i, found int) (err error) {
 			c.Join = append(c.Join, d.addr(j, 1))
 		}
 	}
+
 	d.nodes[i], err = startDevProcess(ctx, c, d.errOut, d.changed)
 	return err
 }
@@ -260,7 +284,8 @@ func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) e
 			switch p := d.nodes[i]; {
 			case p == nil:
 			case p.hasExited():
-				if gone, err := d.cleanUpExited(i); !gone || err != nil {
+				gone, err := d.cleanUpExited(i)
+				if !gone || err != nil {
 					return fmt.Errorf("%s: %w", nodeName(i), err)
 				}
 			case p.stage.Load() < stage:
@@ -270,6 +295,7 @@ func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) e
 		if len(late) == 0 {
 			return nil
 		}
+
 		select {
 		case <-d.changed:
 		case <-ctx.Done():
@@ -284,12 +310,14 @@ func (d *devCluster) awaitStage(ctx context.Context, stage int64, nodes []int) e
 func (d *devCluster) cleanUpExited(i int) (gone bool, err error) {
 	p := d.nodes[i]
 	d.nodes[i] = nil
+
 	if p.err == nil {
 		return false, errors.New("terminated by a signal")
 	}
 	if exitcode.ForError(p.err) != exitcode.Removed {
 		return false, p.err
 	}
+
 	_, _, err = offline.ResetMembership(d.nodeDir(i))
 	return true, err
 }
@@ -300,6 +328,7 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 	if len(d.runningNodes()) == 0 {
 		return fmt.Errorf("%s has no data and cannot join, because no other node is running: start the others first, or restart \"ringbin dev\"", nodeName(i))
 	}
+
 	c, err := d.operatorClient()
 	if err != nil {
 		return err
@@ -308,6 +337,7 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 	if err := c.Call(ctx, http.MethodGet, "/api/admin/cluster", nil, &status); err != nil {
 		return err
 	}
+
 	why := "was removed"
 	for _, m := range status.Nodes {
 		if m.Name != nodeName(i) {
@@ -318,14 +348,19 @@ func (d *devCluster) rejoinAsNewNode(ctx context.Context, i int) error {
 			return fmt.Errorf("%s %s, and removing the old member failed: %w", nodeName(i), why, err)
 		}
 	}
+
 	if err := d.startNode(ctx, i, 0); err != nil {
 		return err
 	}
 	d.logf("%s %s: it joins as a new node", nodeName(i), why)
-	if err := d.awaitStage(ctx, stageReady, []int{i}); err != nil || d.nodes[i] != nil {
+
+	if err := d.awaitStage(ctx, stageReady, []int{i}); err != nil {
 		return err
 	}
-	return fmt.Errorf("%s was removed while it was joining", nodeName(i))
+	if d.nodes[i] == nil {
+		return fmt.Errorf("%s was removed while it was joining", nodeName(i))
+	}
+	return nil
 }
 
 // operatorClient returns a client of the running nodes with the operator's token. It uses their admin ports, which
@@ -371,6 +406,7 @@ func (d *devCluster) loadState() error {
 	if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+
 	if d.o.nodes < 1 || d.o.nodes > devNodesMax {
 		return exitcode.Usagef("nodes: %d is not 1 to %d", d.o.nodes, devNodesMax)
 	}
@@ -389,6 +425,7 @@ func (d *devCluster) saveJSON(name string, v any) error {
 	if err != nil {
 		return err
 	}
+
 	path := filepath.Join(d.o.dir, name)
 	if err := os.WriteFile(path+".tmp", b, 0o600); err != nil {
 		return err
@@ -401,9 +438,11 @@ func (d *devCluster) saveJSON(name string, v any) error {
 // if the user chose `last` explicitly.
 func candidateBasePorts(last int) []int {
 	choices := []int{devHTTPPort, last}
-	if last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0 { // the user chose it
+	isUsersChoice := last < devHTTPPort || last > devPortsEnd || (last-devHTTPPort)%devPortsStep != 0
+	if isUsersChoice {
 		slices.Reverse(choices)
 	}
+
 	for port := devHTTPPort + devPortsStep; port <= devPortsEnd; port += devPortsStep {
 		choices = append(choices, port)
 	}
@@ -415,8 +454,10 @@ func (d *devCluster) choosePorts(ctx context.Context) error {
 	if d.o.httpPort != 0 { // chosen by the user; if a port is taken, its node reports that
 		return nil
 	}
-	for _, d.o.httpPort = range candidateBasePorts(d.state.HTTPPort) {
-		if d.o.httpPort != 0 && d.portsFree(ctx, 0, d.state.Nodes) {
+
+	for _, port := range candidateBasePorts(d.state.HTTPPort) {
+		d.o.httpPort = port
+		if port != 0 && d.portsFree(ctx, 0, d.state.Nodes) {
 			return nil
 		}
 	}
@@ -434,6 +475,7 @@ func (d *devCluster) portsFree(ctx context.Context, first, end int) bool {
 			}
 			_ = l.Close() // nobody connected to it
 		}
+
 		p, err := lc.ListenPacket(ctx, "udp", d.addr(i, gossipOffset))
 		if err != nil {
 			return false
@@ -450,15 +492,23 @@ func (d *devCluster) addr(i, offset int) string {
 // waitAllReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.
 func (d *devCluster) waitAllReady(ctx context.Context) error {
 	err := d.awaitStage(ctx, stageReady, d.runningNodes())
-	if blank := len(d.nodes) - len(d.runningNodes()); errors.Is(err, context.DeadlineExceeded) && blank > 0 {
+	blank := len(d.nodes) - len(d.runningNodes())
+	if errors.Is(err, context.DeadlineExceeded) && blank > 0 {
 		return fmt.Errorf("%w. The data of %d nodes is gone, and the others may not form a quorum: delete %s to start over", err, blank, d.o.dir)
 	}
+	if err != nil {
+		return err
+	}
+
 	for i, p := range d.nodes {
-		if err == nil && p == nil {
-			err = d.rejoinAsNewNode(ctx, i)
+		if p != nil {
+			continue
+		}
+		if err := d.rejoinAsNewNode(ctx, i); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // awaitReadyAndCreateAccount waits until all nodes are ready, and creates the account and its keys if they are missing.
@@ -470,6 +520,7 @@ func (d *devCluster) awaitReadyAndCreateAccount(ctx context.Context) error {
 	if err := d.waitAllReady(ctx); err != nil {
 		return err
 	}
+
 	missing := d.state.keysByAPI()
 	maps.DeleteFunc(missing, func(_ string, key *string) bool { return *key != "" })
 	moved := d.state.HTTPPort != d.o.httpPort
@@ -480,6 +531,7 @@ func (d *devCluster) awaitReadyAndCreateAccount(ctx context.Context) error {
 		}
 		return nil
 	}
+
 	c, err := d.operatorClient()
 	if err != nil {
 		return err
@@ -490,6 +542,7 @@ func (d *devCluster) awaitReadyAndCreateAccount(ctx context.Context) error {
 		}
 		d.state.OpenKeys = true
 	}
+
 	if d.state.Account, err = ensureDevAccount(ctx, c); err != nil {
 		return err
 	}
@@ -508,6 +561,7 @@ func ensureDevAccount(ctx context.Context, c *client.Client) (string, error) {
 	type account struct {
 		ID string `json:"id"`
 	}
+
 	var found struct {
 		Accounts []account `json:"accounts"`
 	}
@@ -517,8 +571,10 @@ func ensureDevAccount(ctx context.Context, c *client.Client) (string, error) {
 	if len(found.Accounts) > 0 {
 		return found.Accounts[0].ID, nil
 	}
+
 	var a account
-	err := c.Call(ctx, http.MethodPost, path, map[string]any{"email": email, "name": "Developer", "balance_cents": devBalance}, &a)
+	in := map[string]any{"email": email, "name": "Developer", "balance_cents": devBalance}
+	err := c.Call(ctx, http.MethodPost, path, in, &a)
 	return a.ID, err
 }
 
@@ -530,6 +586,7 @@ func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect st
 		// a PasteWizard token only a small fraction of its limit.
 		in["rate_limit_per_minute"] = 0
 	}
+
 	var made struct {
 		ID  string `json:"id"`
 		Key string `json:"key"`
@@ -537,7 +594,9 @@ func (d *devCluster) createKey(ctx context.Context, c *client.Client, dialect st
 	if err := c.Call(ctx, http.MethodPost, "/api/admin/accounts/"+d.state.Account+"/apikeys", in, &made); err != nil {
 		return err
 	}
-	if *secret = made.Key; dialect == meta.APIS3 {
+
+	*secret = made.Key
+	if dialect == meta.APIS3 {
 		d.state.S3ID = made.ID
 	}
 	return nil
@@ -564,8 +623,10 @@ func (d *devCluster) reportExitedNodes() {
 		if p == nil || !p.hasExited() {
 			continue
 		}
+
 		name := nodeName(i)
-		if gone, err := d.cleanUpExited(i); err != nil {
+		gone, err := d.cleanUpExited(i)
+		if err != nil {
 			d.logf("%s exited: %s. Restart it with \"ringbin dev start %s\"", name, cli.ErrorLine(err), name)
 		} else if gone {
 			d.logf("%s was removed from the cluster and has exited. \"ringbin dev start %s\" adds it as a new node", name, name)

@@ -58,7 +58,8 @@ type devResult struct {
 }
 
 func (r devResult) printRunning(w io.Writer) {
-	_, _ = fmt.Fprintln(w, strings.TrimSuffix(fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", ")), ": "))
+	line := fmt.Sprintf("%d of %d nodes run: %s", len(r.Running), r.Nodes, strings.Join(r.Running, ", "))
+	_, _ = fmt.Fprintln(w, strings.TrimSuffix(line, ": "))
 	if len(r.Running) <= r.Nodes/2 {
 		_, _ = fmt.Fprintln(w, "Without a quorum, the cluster accepts no writes.")
 	}
@@ -85,6 +86,7 @@ func addDevDirFlags(cmd *cobra.Command) func() string {
 	// This second flag exists for its environment variable, RINGBIN_DEV_DIR, which "ringbin dev" tells the user
 	// to export. Exporting RINGBIN_DATA_DIR instead would also affect "ringbin serve".
 	cmd.Flags().StringVar(&exported, "dev-dir", "", "default for --data-dir, set by the export lines of \"ringbin dev\"")
+
 	return func() string {
 		if exported != "" && !cmd.Flags().Changed("data-dir") {
 			return exported
@@ -101,6 +103,7 @@ func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
 		}
 		return nil
 	}
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r, err := sendControlRequest(cmd.Context(), dir(), devOrder{Start: start, Nodes: args})
 		if err != nil {
@@ -116,26 +119,36 @@ func devControlCommand(start bool, cmd *cobra.Command) *cobra.Command {
 func sendControlRequest(ctx context.Context, dir string, o devOrder) (r devResult, err error) {
 	notRunning := exitcode.Attach(exitcode.Unavailable,
 		fmt.Errorf("\"ringbin dev\" is not running in %s: start it and paste its export lines, or set --data-dir", dir))
+
 	var c devControl
 	text, err := os.ReadFile(filepath.Join(dir, devControlFile))
 	if errors.Is(err, os.ErrPermission) {
 		return r, err
 	}
-	if err != nil || json.Unmarshal(text, &c) != nil {
+	if err != nil {
 		return r, notRunning
 	}
+	if err := json.Unmarshal(text, &c); err != nil {
+		return r, notRunning
+	}
+
 	dialer := net.Dialer{Timeout: orderWithin}
 	conn, err := dialer.DialContext(ctx, "tcp", c.Address)
 	if err != nil {
 		return r, notRunning
 	}
 	defer func() { _ = conn.Close() }() // the result has arrived, or the error is known
+
 	// The request may have to wait twice: for the cluster to start, and then for the requested nodes to start.
 	ctx, cancel := context.WithTimeout(ctx, 2*devReady+devRebalanceWait+orderWithin)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = conn.Close() }) // ends the read below
+
 	o.Token = c.Token
-	if json.NewEncoder(conn).Encode(o) != nil || json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&r) != nil {
+	if err := json.NewEncoder(conn).Encode(o); err != nil {
+		return r, notRunning
+	}
+	if err := json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&r); err != nil {
 		return r, notRunning
 	}
 	if r.Error != "" {
@@ -152,17 +165,24 @@ func (d *devCluster) listenForControlRequests(ctx context.Context, orders chan<-
 	if err != nil {
 		return nil, err
 	}
+
 	c := devControl{Address: l.Addr().String(), Token: rand.Text()}
 	if err := d.saveJSON(devControlFile, c); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
-		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+		for {
+			conn, err := l.Accept()
+			if err != nil {
+				return
+			}
 			handleControlConn(ctx, conn, c.Token, orders)
 		}
 	})
+
 	return func() {
 		_ = os.Remove(filepath.Join(d.o.dir, devControlFile)) // a leftover file only points to a closed port
 		cancel()
@@ -176,13 +196,19 @@ func (d *devCluster) listenForControlRequests(ctx context.Context, orders chan<-
 func handleControlConn(ctx context.Context, conn net.Conn, token string, orders chan<- devOrder) {
 	defer func() { _ = conn.Close() }()
 	_ = conn.SetReadDeadline(time.Now().Add(orderWithin))
+
 	o := devOrder{done: make(chan devResult, 1)}
-	if json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&o) != nil || subtle.ConstantTimeCompare([]byte(o.Token), []byte(token)) != 1 {
+	if err := json.NewDecoder(io.LimitReader(conn, orderMax)).Decode(&o); err != nil {
 		return
 	}
+	if subtle.ConstantTimeCompare([]byte(o.Token), []byte(token)) != 1 {
+		return
+	}
+
 	select {
 	case orders <- o:
-		_ = json.NewEncoder(conn).Encode(<-o.done)
+		result := <-o.done
+		_ = json.NewEncoder(conn).Encode(result)
 	case <-ctx.Done():
 	}
 }
@@ -212,19 +238,23 @@ func (d *devCluster) startOrStopNodes(ctx context.Context, o devOrder) error {
 	for i := range names {
 		names[i] = nodeName(i)
 	}
+
 	var changing []int
 	for _, name := range o.Nodes {
 		i := slices.Index(names, name)
 		if i < 0 {
 			return exitcode.Attach(exitcode.NotFound, fmt.Errorf("there is no node %.40q: the nodes are %s", name, strings.Join(names, ", ")))
 		}
-		if runs := d.nodes[i] != nil; runs != o.Start && !slices.Contains(changing, i) {
+		runs := d.nodes[i] != nil
+		if runs != o.Start && !slices.Contains(changing, i) {
 			changing = append(changing, i)
 		}
 	}
+
 	if o.Start {
 		return d.restart(ctx, changing)
 	}
+
 	for _, i := range changing {
 		d.nodes[i].kill()
 		d.nodes[i] = nil
@@ -238,6 +268,7 @@ func (d *devCluster) startOrStopNodes(ctx context.Context, o devOrder) error {
 func (d *devCluster) restart(ctx context.Context, nodes []int) error {
 	ctx, cancel := context.WithTimeout(ctx, devReady)
 	defer cancel()
+
 	for _, i := range nodes {
 		member, err := d.isMember(i)
 		if err == nil && member {
@@ -247,13 +278,18 @@ func (d *devCluster) restart(ctx context.Context, nodes []int) error {
 			return err
 		}
 	}
-	stage, awaited := int64(stageOpen), nodes
-	if len(d.runningNodes()) > len(d.nodes)/2 {
-		stage, awaited = stageReady, d.runningNodes()
+
+	stage := int64(stageOpen)
+	awaited := nodes
+	hasQuorum := len(d.runningNodes()) > len(d.nodes)/2
+	if hasQuorum {
+		stage = stageReady
+		awaited = d.runningNodes()
 	}
 	if err := d.awaitStage(ctx, stage, awaited); err != nil {
 		return err
 	}
+
 	for _, i := range nodes {
 		if d.nodes[i] == nil {
 			if err := d.rejoinAsNewNode(ctx, i); err != nil {

@@ -31,12 +31,14 @@ func devGrowCommand() *cobra.Command {
 The command waits up to 30 seconds for the new nodes to fetch their share of the
 content. Later runs of "ringbin dev" start the new nodes too.`,
 	}
+
 	dir := addDevDirFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		count, err := strconv.Atoi(args[0])
 		if err != nil || count < 1 || count > devNodesMax {
 			return exitcode.Usagef("%.40q is not a number of nodes from 1 to %d, as in \"ringbin dev grow 5\"", args[0], devNodesMax)
 		}
+
 		r, err := sendControlRequest(cmd.Context(), dir(), devOrder{Grow: count})
 		if err != nil {
 			return err
@@ -70,6 +72,7 @@ func (d *devCluster) grow(ctx context.Context, count int) (rebalancing bool, err
 		return false, err
 	}
 	d.state = grown
+
 	first := len(d.nodes)
 	d.nodes = append(d.nodes, make([]*devProcess, count-first)...)
 
@@ -115,7 +118,8 @@ func (d *devCluster) awaitRebalance(ctx context.Context) (unfinished bool, err e
 			return false, err
 		}
 		anyEmpty := slices.ContainsFunc(s.Nodes, func(m operations.MemberStatus) bool { return m.Partitions == 0 })
-		if len(s.Nodes) >= len(d.nodes) && !anyEmpty && s.NextRing == 0 {
+		isBalanced := len(s.Nodes) >= len(d.nodes) && !anyEmpty && s.NextRing == 0
+		if isBalanced {
 			return false, nil
 		}
 

@@ -25,6 +25,7 @@ func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 	if err != nil {
 		dir = d.o.dir
 	}
+
 	return []devExport{
 		{name: "RINGBIN_URL", value: strings.Join(urls, ",")},
 		{name: "RINGBIN_DEV_DIR", value: dir},
@@ -47,10 +48,13 @@ func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 // printUsageHints prints the nodes' addresses and the export lines, in at most 24 lines for three nodes. For a terminal
 // it prints each key once. Scripts parse the lines, so otherwise each variable has its own line and a literal value.
 func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
-	urls, pids := make([]string, len(d.nodes)), make([]string, len(d.nodes))
+	urls := make([]string, len(d.nodes))
+	pids := make([]string, len(d.nodes))
 	for i, p := range d.nodes {
-		urls[i], pids[i] = "http://"+d.addr(i, 0), strconv.Itoa(p.cmd.Process.Pid)
+		urls[i] = "http://" + d.addr(i, 0)
+		pids[i] = strconv.Itoa(p.cmd.Process.Pid)
 	}
+
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "ringbin %s: %d nodes on loopback, data in %s, processes %s\n", d.o.version, len(d.nodes), d.o.dir, strings.Join(pids, " "))
 	for i, u := range urls {
@@ -62,6 +66,7 @@ func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 		fmt.Fprintf(&b, "  S3  %s   on n1\n", endpoint)
 	}
 	fmt.Fprintf(&b, "Log in at %s/login (RINGBIN_KEY) or /admin (admin token).\n", urls[0])
+
 	b.WriteString("Paste these lines into another shell. KEY is the full-access (HashBin) key, P69\n" +
 		"the Paste69 key, MASTER the JSONBin master key and T the PasteWizard token.")
 	if _, err := exec.LookPath("ringbin"); err != nil {
@@ -79,6 +84,7 @@ func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 			fmt.Fprintf(&b, " %s='%s'", v.name, strings.ReplaceAll(v.value, "'", `'\''`))
 		}
 	}
+
 	b.WriteString("\nCtrl-C stops it; the next run reuses the data.\n")
 	_, _ = out.Write(b.Bytes()) // an error of standard output can't be reported anywhere
 }

@@ -52,16 +52,25 @@ func devServeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			in := bufio.NewReader(cmd.InOrStdin())
 			var c devNode
-			if line, err := in.ReadBytes('\n'); err != nil || json.Unmarshal(line, &c) != nil {
+			line, err := in.ReadBytes('\n')
+			if err == nil {
+				err = json.Unmarshal(line, &c)
+			}
+			if err != nil {
 				return exitcode.Usagef("only \"ringbin dev\" runs this command: use \"ringbin dev start\"")
 			}
+
 			ctx, stop := context.WithCancel(cmd.Context())
 			defer stop()
+
 			// The process exits as soon as either of these two goroutines ends.
 			ended := make(chan error, 2)
 			go func() { ended <- c.serve(ctx, cmd.Root().Version, cmd.OutOrStdout(), cmd.ErrOrStderr()) }()
 			go func() {
-				for _, err := in.ReadByte(); err == nil; _, err = in.ReadByte() {
+				for {
+					if _, err := in.ReadByte(); err != nil {
+						break
+					}
 					stop()
 				}
 				ended <- errors.New("\"ringbin dev\" has ended")
@@ -78,26 +87,42 @@ func (c devNode) serve(ctx context.Context, version string, stages, errOut io.Wr
 	if err != nil {
 		return err
 	}
+
 	for {
 		n, err := openWatchedNode(ctx, node.Config{
-			DataDir: c.Dir, Name: c.Name, HTTP: c.HTTP, S3: c.S3, RPC: c.RPC, Gossip: c.Gossip, Admin: c.Admin, Join: c.Join, BootstrapExpect: c.Found,
-			Secret: []byte(c.Secret), FreeFloorBytes: -1, Logger: log.With("at", c.Name), Version: version,
+			DataDir:         c.Dir,
+			Name:            c.Name,
+			HTTP:            c.HTTP,
+			S3:              c.S3,
+			RPC:             c.RPC,
+			Gossip:          c.Gossip,
+			Admin:           c.Admin,
+			Join:            c.Join,
+			BootstrapExpect: c.Found,
+			Secret:          []byte(c.Secret),
+			FreeFloorBytes:  -1,
+			Logger:          log.With("at", c.Name),
+			Version:         version,
 		})
 		if err != nil {
 			return err
 		}
+
 		_, _ = fmt.Fprintln(stages) // it fails only if the parent has ended
 		if n.WaitReady(ctx) == nil {
 			_, _ = fmt.Fprintln(stages) // as above
 		}
+
 		select {
 		case <-ctx.Done():
 			return closeNode(n, cli.CloseWithin-cli.CloseRest)
 		case err = <-n.Failed():
 		}
+
 		disarm := watchdog.Arm(ctx, faultDrain+cli.CloseRest, err)
 		closeErr := closeNode(n, faultDrain)
 		disarm()
+
 		if errors.Is(err, node.ErrRemoved) || errors.Is(err, node.ErrLeft) {
 			return exitcode.Attach(exitcode.Removed, err)
 		}
@@ -123,10 +148,12 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	if err != nil {
 		return nil, err
 	}
+
 	p := &devProcess{changed: changed, exited: make(chan struct{})}
 	// Detach the child from ctx: only p.close and p.kill may end it.
 	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), program, "dev", "serve", c.Name) //nolint:gosec // this program itself
-	p.cmd.Stdout, p.cmd.SysProcAttr = p, childProcAttr()
+	p.cmd.Stdout = p
+	p.cmd.SysProcAttr = childProcAttr()
 	if p.input, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -134,14 +161,18 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	if err != nil {
 		return nil, err
 	}
+
 	started := make(chan error)
 	go func() {
 		runtime.LockOSThread() // Linux kills the child when the thread that started it ends
 		defer runtime.UnlockOSThread()
+
 		err := p.cmd.Start()
-		if started <- err; err != nil {
+		started <- err
+		if err != nil {
 			return
 		}
+
 		p.err = p.relayLog(log, errOut)
 		close(p.exited)
 		p.signalChange()
@@ -149,6 +180,7 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 	if err := <-started; err != nil {
 		return nil, err
 	}
+
 	_ = json.NewEncoder(p.input).Encode(c) //nolint:gosec // a pipe to the child. It fails if the child has ended, which wait reports
 	return p, nil
 }
@@ -157,7 +189,8 @@ func startDevProcess(ctx context.Context, c devNode, errOut io.Writer, changed c
 // mix. It returns once the process has ended.
 func (p *devProcess) relayLog(log io.Reader, errOut io.Writer) error {
 	var message string
-	for lines := bufio.NewReader(log); ; {
+	lines := bufio.NewReader(log)
+	for {
 		line, err := lines.ReadSlice('\n')
 		if text, last := strings.CutPrefix(string(line), "ringbin: "); last {
 			message = strings.TrimSpace(text)
@@ -168,6 +201,7 @@ func (p *devProcess) relayLog(log io.Reader, errOut io.Writer) error {
 			break
 		}
 	}
+
 	err := p.cmd.Wait()
 	if err != nil && message != "" {
 		return exitcode.Attach(max(p.cmd.ProcessState.ExitCode(), exitcode.Failed), errors.New(message))
@@ -209,6 +243,7 @@ func (p *devProcess) close() error {
 	if p.hasExited() {
 		return nil
 	}
+
 	_, _ = fmt.Fprintln(p.input) // it may have ended just now
 	select {
 	case <-p.exited:
