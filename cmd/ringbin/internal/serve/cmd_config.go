@@ -31,7 +31,9 @@ FILE defaults to the value of --config, or to ` + cli.PackagedConfig + `. If roo
 checks that file under systemd, the command tests every path as the service sees it.`,
 		// Do not load this command's own options from the file that it checks.
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return exitcode.Attach(exitcode.Usage, errors.Join(cli.ApplyEnvAndConfig(cmd, nil, os.LookupEnv), cli.CheckOutputFormat(cmd)))
+			optionsErr := cli.ApplyEnvAndConfig(cmd, nil, os.LookupEnv)
+			formatErr := cli.CheckOutputFormat(cmd)
+			return exitcode.Attach(exitcode.Usage, errors.Join(optionsErr, formatErr))
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path := cmp.Or(append(args, cmd.Flag("config").Value.String(), cli.PackagedConfig)...)
@@ -42,11 +44,20 @@ checks that file under systemd, the command tests every path as the service sees
 			if len(file) == 0 {
 				return exitcode.Usagef("%s sets no option: a node requires at least data-dir", path)
 			}
-			c := configCheck{cmd: cmd, newRoot: newRoot, path: path, file: file, asService: cli.IsFlagTrue(cmd, asServiceFlag), startOnly: cli.IsFlagTrue(cmd, startOnlyFlag)}
+
+			c := configCheck{
+				cmd:       cmd,
+				newRoot:   newRoot,
+				path:      path,
+				file:      file,
+				asService: cli.IsFlagTrue(cmd, asServiceFlag),
+				startOnly: cli.IsFlagTrue(cmd, startOnlyFlag),
+			}
 			ofNode, err := c.run()
 			if err != nil {
 				return exitcode.Usagef("%s: %s", path, cli.ErrorLine(err))
 			}
+
 			return cli.PrintResult(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
 				if ofNode {
 					_, _ = fmt.Fprintf(w, "%s is valid\n", path)
@@ -56,11 +67,13 @@ checks that file under systemd, the command tests every path as the service sees
 			})
 		},
 	}
+
 	check.Flags().Bool(asServiceFlag, false, "this process has the user and the view of the service")
 	check.Flags().Bool(startOnlyFlag, false, "ignore the faults with which a node still starts")
 	for _, name := range []string{asServiceFlag, startOnlyFlag} {
 		check.Flags().Lookup(name).Hidden = true
 		cli.IgnoreEnvironment(check.Flags(), name)
 	}
+
 	return cli.ParentCommand("config", "Work with configuration files", check)
 }

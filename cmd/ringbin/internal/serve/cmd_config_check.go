@@ -49,12 +49,16 @@ type configCheck struct {
 
 // run checks the file, as the service if it can. The result ofNode is false for a file that only clients can use.
 func (c configCheck) run() (ofNode bool, err error) {
-	if checked, err := c.runAsService(); checked {
+	checked, err := c.runAsService()
+	if checked {
 		return true, err
 	}
-	if ofNode, err = c.checkValues(); err != nil || !ofNode {
+
+	ofNode, err = c.checkValues()
+	if err != nil || !ofNode {
 		return ofNode, err
 	}
+
 	if c.isOfStandby() {
 		return true, c.checkStandby()
 	}
@@ -73,12 +77,15 @@ func (c configCheck) isOfStandby() bool {
 	if filepath.Base(c.path) == filepath.Base(packagedStandbyConfig) {
 		return c.file["other-site"] == nil
 	}
-	ofFollow, ofServe := cli.OwnOptionNames(standbyFollowCommand()), cli.OwnOptionNames(Command())
+
+	ofFollow := cli.OwnOptionNames(standbyFollowCommand())
+	ofServe := cli.OwnOptionNames(Command())
 	for key := range c.file {
 		if ofServe[key] && !ofFollow[key] {
 			return false
 		}
 	}
+
 	hasToken := c.file["admin-token-file"] != nil || c.file["admin-token"] != nil
 	return hasToken && c.file["url"] != nil
 }
@@ -88,6 +95,7 @@ func (c configCheck) runAsService() (checked bool, err error) {
 	if c.asService {
 		return false, nil
 	}
+
 	path, err := filepath.Abs(c.path)
 	if err != nil {
 		return false, err
@@ -103,6 +111,7 @@ func (c configCheck) runAsService() (checked bool, err error) {
 		if inner == nil && err == nil {
 			continue
 		}
+
 		var out strings.Builder
 		if err == nil {
 			inner.Stderr = &out
@@ -112,9 +121,11 @@ func (c configCheck) runAsService() (checked bool, err error) {
 			_, _ = io.WriteString(c.cmd.ErrOrStderr(), out.String()) // its warnings
 			return true, nil
 		}
+
 		if exited, ok := errors.AsType[*exec.ExitError](err); ok && exited.ExitCode() == exitcode.Usage {
 			return true, errors.New(strings.ReplaceAll(out.String(), "ringbin: "+path+": ", ""))
 		}
+
 		cause := fmt.Sprintf("%v %s", err, strings.TrimSpace(out.String()))
 		if isExecDenied(inner, err) {
 			cause = fmt.Sprintf(`the service's user cannot execute %s. Copy it with "install -m 755" to a directory such as /opt, and run that copy`, program)
@@ -149,6 +160,7 @@ func (c configCheck) commandAsOwner(path string, line []string) (*exec.Cmd, erro
 	if owner == nil || !isStandby {
 		return nil, nil
 	}
+
 	inner := exec.CommandContext(c.cmd.Context(), line[0], line[1:]...) //nolint:gosec // this program, with fewer rights
 	inner.SysProcAttr = owner
 
@@ -178,10 +190,14 @@ func (c configCheck) checkValues() (ofNode bool, err error) {
 		if len(users) == 0 {
 			continue
 		}
-		ofNode = ofNode || key == "data-dir" || len(users) == 1 && users[0].Name() == "serve"
+
+		isOnlyOfServe := len(users) == 1 && users[0].Name() == "serve"
+		ofNode = ofNode || key == "data-dir" || isOnlyOfServe
+
 		var fault error
 		for _, user := range users { // commands may use one option name with different types
-			if fault = cli.ApplyOptionSource(user, map[string]any{key: c.file[key]}, func(option string) string { return option }); fault == nil {
+			fault = cli.ApplyOptionSource(user, map[string]any{key: c.file[key]}, func(option string) string { return option })
+			if fault == nil {
 				break
 			}
 		}
@@ -195,6 +211,7 @@ func (c configCheck) checkNode(cfg node.Config) error {
 		cfg.Backup = node.BackupSchedule{}
 		return cfg.Check()
 	}
+
 	if warning := cfg.SMTP.Warning(); warning != "" {
 		cli.Warn(c.cmd, "%s", warning)
 	}
@@ -229,6 +246,7 @@ func (c configCheck) runWithFile(server *cobra.Command, args ...string) error {
 	c.scratchRoot().AddCommand(server)
 	cli.NormalizeFlagValues(server)
 	server.SetContext(c.cmd.Context())
+
 	if err := server.ParseFlags(append(args, "--config", c.path)); err != nil {
 		return err
 	}
@@ -241,7 +259,8 @@ func (c configCheck) runWithFile(server *cobra.Command, args ...string) error {
 
 	err := server.RunE(server, nil)
 	if c.testsPaths() { // this test explains an unusable file better
-		return cmp.Or(testRequiredPaths(server.Flags()), err)
+		problem := testRequiredPaths(server.Flags())
+		return cmp.Or(problem, err)
 	}
 	return err
 }

@@ -16,11 +16,14 @@ func processOfOwner(dir string) *syscall.SysProcAttr {
 	if err != nil || os.Geteuid() != 0 {
 		return nil
 	}
+
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	if !ok || owner.Uid == 0 {
 		return nil
 	}
-	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid, Groups: groupsOfUser(owner.Uid)}}
+
+	credential := &syscall.Credential{Uid: owner.Uid, Gid: owner.Gid, Groups: groupsOfUser(owner.Uid)}
+	return &syscall.SysProcAttr{Credential: credential}
 }
 
 // groupsOfUser returns nil for a user without an account, as in a container.
@@ -29,6 +32,7 @@ func groupsOfUser(uid uint32) (groups []uint32) {
 	if err != nil {
 		return nil
 	}
+
 	ids, _ := account.GroupIds() // without them, the check is only stricter
 	for _, id := range ids {
 		if gid, err := strconv.ParseUint(id, 10, 32); err == nil {

@@ -31,7 +31,8 @@ import (
 // StandbyCommand returns the command "standby". The function newRoot constructs a silent tree of all commands,
 // against which a configuration file is checked.
 func StandbyCommand(newRoot func() *cobra.Command) *cobra.Command {
-	return cli.ParentCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)", standbyFollowCommand(), standbyPromoteCommand(newRoot), standbyReclaimCommand())
+	return cli.ParentCommand("standby", "Keep a copy of the cluster at a second site, and switch to it (operator)",
+		standbyFollowCommand(), standbyPromoteCommand(newRoot), standbyReclaimCommand())
 }
 
 func addStandbyDirFlag(cmd *cobra.Command, o *standby.Options) {
@@ -53,12 +54,16 @@ file, --reuse and --resync only prepare the data directory, and exit.
 
 A standby repeats deletions, so it does not replace a backup.`,
 	}
-	c, f := cli.AddOperatorFlags(cmd), cmd.Flags()
+
+	c := cli.AddOperatorFlags(cmd)
+	f := cmd.Flags()
 	f.Lookup("admin-token-file").Usage = "file with the token from \"ringbin backup token\""
 	cmd.Args = c.WithTypedFlags(cobra.NoArgs)
+
 	var other otherSite
 	other.addFlags(f)
 	f.Lookup("other-site").Usage = "as for \"ringbin serve\"; it replaces a url that is not on the command line"
+
 	var o standby.FollowOptions
 	addStandbyDirFlag(cmd, &o.Options)
 	f.StringVar(&o.Name, "name", "", "name under which the primary lists this standby; default: the host name")
@@ -66,15 +71,19 @@ A standby repeats deletions, so it does not replace a backup.`,
 	option.SizeVar(f, &o.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which the standby waits; 0: 5 % or 2 GiB, -1: no minimum")
 	option.DurationVar(f, &o.ScrubEvery, "scrub-every", 0, "interval within which every blob is read and hashed; 0: 14 days (14d), -1s: never")
 	admin := f.String("admin", cli.DefaultAdmin, "address of /healthz and /metrics; empty: off")
-	format, level := f.String("log-format", "text", "text or json"), f.String("log-level", "info", "debug, info, warn or error")
+	format := f.String("log-format", "text", "text or json")
+	level := f.String("log-level", "info", "debug, info, warn or error")
 	cli.AddDecisionFlag(cmd, &o.Reuse, "reuse", "convert a stopped node of the old primary, and keep its blobs and its last writes; needed only once")
 	cli.AddDecisionFlag(cmd, &o.Resync, "resync", "continue after a stop: copy the primary's state, and keep the standby's own; needed only once")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Logger, err = newLogger(cmd.ErrOrStderr(), *format, logLevel(cmd, *level)); err != nil {
 			return err
 		}
+
 		if other.isSet() && !c.OnCommandLine["url"] {
-			c.URLs, c.CAFile = other.urls, other.caFile
+			c.URLs = other.urls
+			c.CAFile = other.caFile
 		}
 		if err := completeFollowOptions(&o, c, *admin); err != nil {
 			return asConfigError(err)
@@ -86,9 +95,11 @@ A standby repeats deletions, so it does not replace a backup.`,
 
 // completeFollowOptions adds the primary and the default name, and runs the checks that need neither it nor the data directory.
 func completeFollowOptions(o *standby.FollowOptions, c *cli.ClientOptions, admin string) (err error) {
-	if o.Source, err = client.NewSource(func() (*client.Client, error) { return logRetries(o.Logger)(c.OperatorClient()) }); err != nil {
+	connect := func() (*client.Client, error) { return logRetries(o.Logger)(c.OperatorClient()) }
+	if o.Source, err = client.NewSource(connect); err != nil {
 		return err
 	}
+
 	o.URLs = c.URLs
 	if c.CAFile != "" {
 		if o.CAFile, err = filepath.Abs(c.CAFile); err != nil {
@@ -108,7 +119,13 @@ func completeFollowOptions(o *standby.FollowOptions, c *cli.ClientOptions, admin
 func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string) error {
 	isForService := cmd.Flags().Changed("other-site") && (o.Reuse || o.Resync)
 	if !isForService {
-		return followWithStatusPort(cmd.Context(), o, node.Config{DataDir: o.DataDir, Drives: o.Drives, Admin: admin, Logger: o.Logger, Version: cmd.Root().Version})
+		return followWithStatusPort(cmd.Context(), o, node.Config{
+			DataDir: o.DataDir,
+			Drives:  o.Drives,
+			Admin:   admin,
+			Logger:  o.Logger,
+			Version: cmd.Root().Version,
+		})
 	}
 
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -120,6 +137,7 @@ func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string)
 	if err := cmd.Context().Err(); err != nil {
 		return err
 	}
+
 	return cli.PrintResult(cmd, map[string]bool{"prepared": true}, func(w io.Writer) {
 		_, _ = fmt.Fprintln(w, "prepared  start the service, which then follows the other site")
 	})
@@ -150,10 +168,12 @@ func followWithStatusPort(ctx context.Context, o standby.FollowOptions, cfg node
 	if address == "" {
 		return standby.Follow(ctx, o)
 	}
+
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return fmt.Errorf("admin: %w. Stop the node or standby that uses this address, or choose another one", err)
 	}
+
 	var status atomic.Pointer[func() standby.Status]
 	status.Store(new(func() standby.Status {
 		return standby.Status{Health: health.Health{Status: "unavailable"}, Name: o.Name}
@@ -162,11 +182,14 @@ func followWithStatusPort(ctx context.Context, o standby.FollowOptions, cfg node
 		status.Store(&current)
 		onStart()
 	}
+
 	server := httpserver.NewServer(ctx, standby.Handler(func() standby.Status { return (*status.Load())() }), o.Logger)
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	serving.Go(func() { _ = server.Serve(listener) }) // it ends with Close
-	return errors.Join(standby.Follow(ctx, o), server.Close())
+
+	err = standby.Follow(ctx, o)
+	return errors.Join(err, server.Close())
 }
 
 func standbyReclaimCommand() *cobra.Command {
@@ -179,11 +202,13 @@ up if you confirm. Stop the standby first.
 To retrieve them, pass the data directory as --from-backup to "ringbin bucket
 import" or "ringbin account export". The list ends with these commands.`,
 	}
+
 	var o standby.Options
 	var yes, swap bool
 	addStandbyDirFlag(cmd, &o)
 	cli.AddDecisionFlag(cmd, &yes, "yes", "do not ask for confirmation")
 	cli.AddDecisionFlag(cmd, &swap, "swap", "give up nothing, but exchange the two states, so that the former one can be promoted")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = cli.OfflineLogger(cmd)
 		if swap {
@@ -194,6 +219,7 @@ import" or "ringbin account export". The list ends with these commands.`,
 				_, _ = fmt.Fprintln(w, "swapped   run the command without --swap to give up the other state, and promote with --force once the primary is off")
 			})
 		}
+
 		err := standby.Reclaim(cmd.Context(), o, func(f standby.Former) error {
 			if err := cli.PrintResult(cmd, f, func(w io.Writer) { printFormer(w, f, o.DataDir) }); err != nil {
 				return err
@@ -212,6 +238,7 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 	line := func(format string, args ...any) {
 		_, _ = fmt.Fprintln(w, cli.SanitizeForTerminal(fmt.Sprintf(format, args...)))
 	}
+
 	line("former    cluster %s at %s", f.Cluster, f.Reaches.Format(time.RFC3339))
 	for _, item := range f.Listed {
 		line("%-9s %s", item.Kind, cli.ItemName(item))
@@ -223,12 +250,14 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 			line("reversal  %d cents from %s, with reference %q", -p.Cents, p.Account, p.Reference)
 		}
 	}
+
 	if f.Problem != "" {
 		line("warning   the states cannot be compared: %s", f.Problem)
 	}
 	if f.Members > 1 {
 		line("warning   that cluster had %d nodes, and the others may have later writes", f.Members)
 	}
+
 	line("only here %d items or parts (%d bytes) that the primary has not got or has deleted since", f.Items, f.Bytes)
 	line("unlisted  content of up to 64 bytes, copies, links, charges, keys and settings may differ too")
 	for _, command := range retrievalCommands(f.Listed, dataDir) {
@@ -247,6 +276,7 @@ func retrievalCommands(items []meta.ContentUser, dataDir string) []string {
 		}
 		commands = append(commands, command)
 	}
+
 	slices.Sort(commands)
 	return slices.Compact(commands)
 }

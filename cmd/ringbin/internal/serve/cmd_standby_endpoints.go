@@ -27,6 +27,7 @@ func connectToEach(c *cli.ClientOptions, token string) ([]standby.Endpoint, erro
 			return nil, err
 		}
 		one.Waiting = nil // a site that is off is no news
+
 		source, err := client.NewSource(func() (*client.Client, error) { return one.Clone(), nil })
 		if err != nil {
 			return nil, err
@@ -74,6 +75,7 @@ func isRejection(err error) bool {
 		statuses := []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}
 		return slices.Contains(statuses, e.Status) || e.Code() == errcode.HTTPSOnly
 	}
+
 	_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return distrusted || errors.Is(err, http.ErrSchemeMismatch)
 }

@@ -28,23 +28,28 @@ Give the node's file as --config, and the command first checks that the node
 can start with it. A fault fails the dry run and a planned promotion. With
 --force, it is a warning.`,
 	}
+
 	c := cli.AddOperatorFlags(cmd)
 	cmd.Args = c.WithTypedFlags(cobra.NoArgs)
 	delete(cmd.Annotations, cli.AnnotationLogin)
 	url := cmd.Flags().Lookup("url")
-	url.Usage, url.DefValue = "the primary's URLs; default: those that the standby has followed", "[]"
+	url.Usage = "the primary's URLs; default: those that the standby has followed"
+	url.DefValue = "[]"
 	cmd.Flags().Lookup("cluster-secret-file").Usage = "file with the primary's cluster secret; RINGBIN_CLUSTER_SECRET can hold the secret itself"
+
 	var o standby.PromoteOptions
 	addStandbyDirFlag(cmd, &o.Options)
 	cli.AddDecisionFlag(cmd, &o.Force, "force", "promote without a handover, because the primary is lost; writes that the standby lacks are left behind")
 	cli.AddDecisionFlag(cmd, &o.AllowLost, "allow-lost", "continue even if some content is missing or damaged")
 	cli.AddDecisionFlag(cmd, &o.AllowLostSecret, "allow-lost-secret", "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that a promotion would work; also while the standby runs")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = cli.OfflineLogger(cmd)
 		if err := connectToPrimary(c, &o); err != nil {
 			return err
 		}
+
 		config := servingConfig(cmd, newRoot)
 		hasOtherSite := config.file["other-site"] != nil
 		warnings, err := checkServingConfig(config, o)
@@ -71,23 +76,33 @@ func connectToPrimary(c *cli.ClientOptions, o *standby.PromoteOptions) error {
 	if !c.OnCommandLine["ca-file"] {
 		c.CAFile = link.CAFile
 	}
+
 	token, err := cli.SecretOrFile(c.AdminToken, "admin-token-file", c.AdminTokenFile)
-	if err == nil && c.Secret+c.SecretFile == "" { // a token hides the configured secret, but does not replace it here
-		c.Secret, c.SecretFile, err = configuredSecret(c.Cmd)
+	if err != nil {
+		return err
 	}
-	if err == nil && c.Secret+c.SecretFile != "" {
-		if o.Trust, err = c.LoadTrust(); err == nil && token == "" {
+
+	if c.Secret+c.SecretFile == "" { // a token hides the configured secret, but does not replace it here
+		if c.Secret, c.SecretFile, err = configuredSecret(c.Cmd); err != nil {
+			return err
+		}
+	}
+	if c.Secret+c.SecretFile != "" {
+		if o.Trust, err = c.LoadTrust(); err != nil {
+			return err
+		}
+		if token == "" {
 			token = o.Trust.BackupToken()
 		}
 	}
-	if err == nil {
-		o.Primary, err = connectToEach(c, token) // even without a token, a running node shows itself
-	}
+
+	o.Primary, err = connectToEach(c, token) // even without a token, a running node shows itself
 	return err
 }
 
 func printPromotion(w io.Writer, p standby.Promotion, hasOtherSite bool) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+
 	line("from      cluster %s at index %d", p.From, p.Index)
 	if p.Planned {
 		line("has       every write that the primary has acknowledged")
@@ -105,10 +120,12 @@ func printPromotion(w io.Writer, p standby.Promotion, hasOtherSite bool) {
 	for _, text := range p.Warnings {
 		line("warning   %s", cli.SanitizeForTerminal(text))
 	}
+
 	if !p.Done {
 		line("dry run   a promotion would succeed once the primary is handed over or off")
 		return
 	}
+
 	if len(p.Drives) > 0 {
 		line("drives    start the node with --drive %s", strings.Join(p.Drives, ","))
 	}
@@ -118,6 +135,7 @@ func printPromotion(w io.Writer, p standby.Promotion, hasOtherSite bool) {
 	if len(p.PausedWebhooks) > 0 {
 		line(`events    are paused for %s until you run "ringbin s3 target resume"`, strings.Join(p.PausedWebhooks, ", "))
 	}
+
 	if p.Planned && hasOtherSite {
 		line("promoted  node %s is the first of cluster %s: start it, and send the clients here", p.Node, p.Cluster)
 		return

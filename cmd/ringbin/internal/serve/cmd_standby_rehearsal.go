@@ -38,9 +38,11 @@ func checkServingConfig(check configCheck, o standby.PromoteOptions) (warnings [
 	}
 
 	mustServe := o.DryRun || !o.Force
-	if _, fault := check.run(); fault != nil {
+	_, fault := check.run()
+	if fault != nil {
 		check.startOnly = true
-		if _, fatal := check.run(); fatal != nil && mustServe {
+		_, fatal := check.run()
+		if fatal != nil && mustServe {
 			return nil, servingConfigError("would not start", check.path, cli.ErrorLine(fatal))
 		}
 		warnings = append(warnings, fmt.Sprintf("correct %s before you start the node: %s", check.path, cli.ErrorLine(fault)))
@@ -82,6 +84,7 @@ func describeMismatches(cfg node.Config, o standby.PromoteOptions) (faults []str
 	if cfg.NoContent {
 		faults = append(faults, "no-content: remove it, because the node will be the only one of its cluster")
 	}
+
 	secretFile := cmp.Or(cfg.SecretFile, filepath.Join(cfg.DataDir, datadir.SecretFile))
 	if o.Trust != nil && !slices.Equal(fingerprints(string(cfg.Secret), secretFile), o.Trust.Fingerprints()) {
 		faults = append(faults, "cluster-secret-file: the configuration does not name the secret that was checked here: set it to that file")
@@ -94,10 +97,18 @@ func describeUnusableAddresses(ctx context.Context, cfg node.Config) (warnings [
 	if host, _, err := net.SplitHostPort(cfg.Admin); err == nil {
 		cfg.Admin = net.JoinHostPort(host, "0") // a running standby has the port itself
 	}
-	for _, a := range []struct{ option, address string }{{"http", cfg.HTTP}, {"s3", cfg.S3}, {"rpc", cfg.RPC}, {"gossip", cfg.Gossip}, {"admin", cfg.Admin}} {
+
+	for _, a := range []struct{ option, address string }{
+		{"http", cfg.HTTP},
+		{"s3", cfg.S3},
+		{"rpc", cfg.RPC},
+		{"gossip", cfg.Gossip},
+		{"admin", cfg.Admin},
+	} {
 		if a.address == "" {
 			continue
 		}
+
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", a.address)
 		if err == nil {
 			err = listener.Close()
