@@ -62,6 +62,7 @@ Without options, it connects to the node on this machine. It finds the cluster s
 through ` + cli.PackagedConfig + `, which requires sudo, and falls back to
 ./` + trialDataDir + `/cluster.secret. For containers, see --auto-init of "ringbin serve".`,
 	}
+
 	o := cli.AddOperatorFlags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&first.Public, "public", false, "set up a public service (billing, anonymous pastes, the free quota and Paste69 keys by mail), and list what it still lacks")
@@ -70,11 +71,13 @@ through ` + cli.PackagedConfig + `, which requires sudo, and falls back to
 	f.StringVar(&dataDir, "data-dir", "", "data directory of a node that generated its own cluster secret")
 	cli.IgnoreEnvironment(f, "public")
 	cli.IgnoreEnvironment(f, "bucket")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		first = first.WithRandomKeys()
 		if err := first.Validate(); err != nil {
 			return exitcode.Attach(exitcode.Usage, err)
 		}
+
 		if err := findLocalSecret(o, cli.PackagedConfig, &dataDir); err != nil {
 			return err
 		}
@@ -99,6 +102,7 @@ func findLocalSecret(o *cli.ClientOptions, packaged string, dataDir *string) err
 			return err
 		}
 	}
+
 	guessed := !hasCredential()
 	if guessed {
 		o.SecretFile = filepath.Join(cmp.Or(*dataDir, trialDataDir), datadir.SecretFile)
@@ -106,6 +110,7 @@ func findLocalSecret(o *cli.ClientOptions, packaged string, dataDir *string) err
 	if err := o.AwaitGeneratedSecret(); err != nil {
 		return err
 	}
+
 	info, err := os.Stat(o.SecretFile)
 	if guessed && errors.Is(err, fs.ErrNotExist) {
 		return exitcode.Attach(exitcode.Denied, fmt.Errorf("found no cluster secret in %s. Start a node first, and run the \"ringbin init\" "+
@@ -132,6 +137,7 @@ func runInit(cmd *cobra.Command, o *cli.ClientOptions, first accounts.FirstAccou
 			report(last, left)
 		}
 	}
+
 	in := struct {
 		Email     string   `json:"email"`
 		Key       string   `json:"key"`
@@ -143,6 +149,7 @@ func runInit(cmd *cobra.Command, o *cli.ClientOptions, first accounts.FirstAccou
 	r := initResult{Public: first.Public, Key: first.Key, AccessKey: first.AccessKey, Secret: first.Secret}
 	newKey := operatorCommandLine(o, "key create --account "+health.ShellQuote(first.Normalized().Email)+" --name new", true)
 	err = c.Call(cmd.Context(), http.MethodPost, "/api/admin/init", in, &r)
+
 	refused, responded := errors.AsType[*client.Error](err)
 	switch {
 	case responded && refused.Code() == errcode.AlreadyInitialized:
@@ -158,10 +165,12 @@ func runInit(cmd *cobra.Command, o *cli.ClientOptions, first accounts.FirstAccou
 	case err != nil:
 		return err
 	}
+
 	for _, warning := range r.Warnings {
 		cli.Warn(cmd, "%s", warning)
 	}
-	if err := cli.PrintResult(cmd, r, func(w io.Writer) { r.print(w, operatorCommandLine(o, "admin token", false)) }); err != nil {
+	printText := func(w io.Writer) { r.print(w, operatorCommandLine(o, "admin token", false)) }
+	if err := cli.PrintResult(cmd, r, printText); err != nil {
 		return fmt.Errorf("%w. The cluster is initialized, and \"%s\" creates another key", err, newKey)
 	}
 	if len(r.Missing) > 0 {
@@ -208,12 +217,14 @@ func (r initResult) print(w io.Writer, tokenCommand string) {
 	} else {
 		line("Initialized a private server: no billing, no anonymous uploads, no quota.\n")
 	}
+
 	line("  Account      %s", r.Email)
 	line("  Dashboard    %s/login (log in with the RINGBIN_KEY below)", r.URL)
 	line("  Admin pages  %s/admin (log in with the admin token)", r.URL)
 	line("  Admin token  %s", tokenCommand)
 	line("  S3 endpoint  %s", r.S3Endpoint)
 	line("  Buckets      %s", cmp.Or(strings.Join(r.Buckets, ", "), "none"))
+
 	line("\nSave these lines and paste them into your shell. The keys are shown only once.\n")
 	for _, v := range [][2]string{
 		{"RINGBIN_URL", r.URL},
@@ -225,6 +236,7 @@ func (r initResult) print(w io.Writer, tokenCommand string) {
 		line("  export %s=%s", v[0], health.ShellQuote(v[1]))
 	}
 	line("  export AWS_REGION=%s AWS_DEFAULT_REGION=%[1]s", s3Region)
+
 	if len(r.Buckets) == 0 {
 		line("\nThen create a bucket with \"ringbin bucket create NAME\".")
 		return

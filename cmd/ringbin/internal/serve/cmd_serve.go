@@ -58,6 +58,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		Use: "serve", Short: "Run a node", Args: cobra.NoArgs,
 		Long: serveHelp,
 	}
+
 	f := cmd.Flags()
 	f.SortFlags = false
 	addFlagGroup(f, "This node", func(f *pflag.FlagSet) { addNodeFlags(f, &cfg) })
@@ -81,6 +82,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		f.StringVar(&auditPath, "audit-log", "", "file that receives every request as JSON lines, with the client address and the objects; -: standard output; default: off")
 		f.BoolVar(&waits, "profile-waits", false, "record mutex and block profiles for pprof on the admin port, at a small cost")
 	})
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cfg.DataDir == "" {
 			return exitcode.Usagef("data-dir: required. It is the directory for the node's data, for example: ringbin serve --data-dir data")
@@ -91,6 +93,7 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if err := checkAutoInit(cmd, cfg.Init); err != nil {
 			return err
 		}
+
 		cfg.Secret = []byte(secret)
 		deriveOptions(cmd, &cfg)
 		var err error
@@ -103,13 +106,16 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if err := loadCredentialFiles(&cfg); err != nil {
 			return asConfigError(err)
 		}
+
 		lines := loglines.New(cmd.ErrOrStderr())
 		defer lines.Flush()
 		if cfg.Logger, err = newBufferedLogger(lines, format, logLevel(cmd, level)); err != nil {
 			return err
 		}
+
 		cfg.AuditLog = audit.New(auditPath, cmd.OutOrStdout(), cfg.Logger)
 		defer cfg.AuditLog.Close()
+
 		warnOfQuotedSecrets(&cfg)
 		if cfg.RaftLog, err = cluster.ParseLogKind(raftLog); err != nil {
 			return exitcode.Usagef("raft-log: %q is neither bolt nor pebble", raftLog)
@@ -123,10 +129,13 @@ func commandWithNodeFlags(use func(ctx context.Context, w io.Writer, cfg node.Co
 		if err := other.connect(cmd, cfg); err != nil {
 			return err
 		}
+
 		if waits {
 			enableContentionProfiles()
 		}
-		defer memory.startGCPacer(cmd.Context())()
+		stopPacer := memory.startGCPacer(cmd.Context())
+		defer stopPacer()
+
 		return use(cmd.Context(), noticeWriter(lines.FlushingWriter(), format), cfg, &other)
 	}
 	return cmd
@@ -143,11 +152,13 @@ func deriveOptions(cmd *cobra.Command, cfg *node.Config) {
 
 // loadCredentialFiles reads the SMTP password and the first account's keys from the files that the options name.
 func loadCredentialFiles(cfg *node.Config) (err error) {
-	if cfg.SMTP.Password = strings.TrimRight(cfg.SMTP.Password, "\r\n"); cfg.SMTP.Password == "" && cfg.SMTP.PasswordFile != "" {
+	cfg.SMTP.Password = strings.TrimRight(cfg.SMTP.Password, "\r\n")
+	if cfg.SMTP.Password == "" && cfg.SMTP.PasswordFile != "" {
 		if cfg.SMTP.Password, err = optionfile.ReadLine(cfg.SMTP.PasswordFile); err != nil {
 			return fmt.Errorf("smtp-password-file: %w", err)
 		}
 	}
+
 	return loadInitOptions(&cfg.Init)
 }
 
@@ -166,8 +177,10 @@ func warnOfQuotedSecrets(c *node.Config) {
 	if info, err := os.Stat(c.OIDC.ClientSecretFile); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 		secrets["oidc-client-secret-file"], _ = optionfile.ReadLine(c.OIDC.ClientSecretFile) // the node reports the error
 	}
+
 	for name, secret := range secrets {
-		if len(secret) > 1 && strings.ContainsAny(secret[:1], `"'`) && strings.HasSuffix(secret, secret[:1]) {
+		isQuoted := len(secret) > 1 && strings.ContainsAny(secret[:1], `"'`) && strings.HasSuffix(secret, secret[:1])
+		if isQuoted {
 			c.Logger.Warn("a secret begins and ends with a quote, and both count as a part of it: remove them unless they are meant", "option", name)
 		}
 	}
@@ -245,10 +258,12 @@ const (
 // A node that has already run with peers on other machines listens on all interfaces even without
 // these options. Earlier versions always did so, and its peers must still reach it after an upgrade.
 func setDefaultPeerPorts(c *node.Config) {
+	hasClusterOption := c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0
 	host := "127.0.0.1"
-	if c.RPC != "" || len(c.Join) > 0 || c.SecretFile != "" || len(c.Secret) > 0 || datadir.WasInMultiHostCluster(c.DataDir) {
+	if hasClusterOption || datadir.WasInMultiHostCluster(c.DataDir) {
 		host = "0.0.0.0"
 	}
+
 	c.RPC = cmp.Or(c.RPC, net.JoinHostPort(host, rpcPort))
 	c.Gossip = cmp.Or(c.Gossip, net.JoinHostPort(host, gossipPort))
 }
@@ -276,8 +291,11 @@ func isTrialRun(cmd *cobra.Command, dataDir string) bool {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		trial = trial && slices.Contains([]string{"data-dir", "config", "quiet", "verbose"}, f.Name)
 	})
+
 	ballast, err := os.Stat(filepath.Join(dataDir, datadir.Ballast))
-	return trial && (errors.Is(err, fs.ErrNotExist) || err == nil && ballast.Size() <= trialBallastBytes)
+	hasNoBallast := errors.Is(err, fs.ErrNotExist)
+	hasSmallBallast := err == nil && ballast.Size() <= trialBallastBytes
+	return trial && (hasNoBallast || hasSmallBallast)
 }
 
 // addMailFlags adds the options of the mail server.
@@ -298,6 +316,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 	hup := make(chan os.Signal, 1)
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
+
 	if err := cfg.AuditLog.Open(); err != nil {
 		return asConfigError(err)
 	}
@@ -305,9 +324,11 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 	if err != nil {
 		return markInvalidConfig(cfg, err)
 	}
+
 	printBanner(w, n, cfg)
 	reportStarted(ctx, cfg)
 	debug.FreeOSMemory() // returns memory used during the start, which an idle node would otherwise keep for minutes
+
 	nextStep := make(chan string, 1)
 	waiting, stopWaiting := context.WithCancel(ctx)
 	var waiter sync.WaitGroup
@@ -322,6 +343,7 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 		stopWaiting()
 		waiter.Wait()
 	}
+
 	for {
 		select {
 		case text := <-nextStep:
@@ -341,7 +363,8 @@ func serve(ctx context.Context, w io.Writer, cfg node.Config, other *otherSite) 
 			return closeReplacedNode(ctx, n)
 		case err := <-n.Failed():
 			endWaiter()
-			if reopen, err := closeStoppedNode(ctx, n, cfg.Logger, err); !reopen {
+			reopen, err := closeStoppedNode(ctx, n, cfg.Logger, err)
+			if !reopen {
 				return err
 			}
 			return serve(ctx, w, cfg, other)
@@ -380,20 +403,25 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 	case cfg.PlainHTTP:
 		public = "plain HTTP, unencrypted: keep it on a trusted network"
 	}
+
 	admin := "metrics, pprof; no authentication: keep it on loopback or a private network"
 	if a.Admin == "" {
-		a.Admin, admin = "off", ""
+		a.Admin = "off"
+		admin = ""
 	} else if host, _, err := net.SplitHostPort(a.Admin); err == nil && isLoopback(host) {
 		admin = "metrics, pprof; on loopback only"
 	}
+
 	rpc := "mutual TLS; certificates are derived from the cluster secret"
 	if host, _, err := net.SplitHostPort(a.RPC); err == nil && isLoopback(host) {
 		rpc = "mutual TLS; on loopback only, so other machines cannot join"
 	}
+
 	pages := "dashboard at /login, admin pages at /admin"
 	if cli.InImage() && cfg.PasteBaseURL == "" {
 		pages = "inside the container; " + pages
 	}
+
 	_, _ = fmt.Fprintf(w, "ringbin %s, node %s\n", cfg.Version, n.ID())
 	for _, row := range [][3]string{
 		{"web", n.Service().SiteURL(), pages},
@@ -408,6 +436,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 			_, _ = fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-11s %-24s %s", row[0], row[1], row[2]), " "))
 		}
 	}
+
 	for _, d := range n.Drives() {
 		_, _ = fmt.Fprintf(w, "  %-11s %-24s %s\n", "drive", d.Path, d.StateText())
 	}

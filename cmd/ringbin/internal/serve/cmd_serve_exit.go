@@ -21,7 +21,8 @@ const faultDrain = 5 * time.Second
 func openWatchedNode(ctx context.Context, cfg node.Config) (*node.Node, error) {
 	var first sync.Once
 	cfg.OnFatal = func(err error) {
-		if !errors.Is(err, node.ErrReopen) && !errors.Is(err, node.ErrLeft) { // such a node still works until it is closed
+		stillWorks := errors.Is(err, node.ErrReopen) || errors.Is(err, node.ErrLeft) // such a node still works until it is closed
+		if !stillWorks {
 			first.Do(func() { watchdog.Arm(ctx, faultDrain+cli.CloseRest, withExitCode(err)) })
 		}
 	}
@@ -39,7 +40,9 @@ func withExitCode(err error) error {
 // closeStoppedNode closes a node that has stopped for the reason `why`. Unless the caller should open it
 // again, it returns the error with which the process exits.
 func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why error) (reopen bool, err error) {
-	defer watchdog.Arm(ctx, cli.ExitWithin, watchdog.ErrTimeout)()
+	disarm := watchdog.Arm(ctx, cli.ExitWithin, watchdog.ErrTimeout)
+	defer disarm()
+
 	switch {
 	case errors.Is(why, node.ErrReopen):
 		err = closeNode(n, cli.CloseWithin-cli.CloseRest)
@@ -48,6 +51,7 @@ func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why e
 		log.Info("left the cluster: this node's data directory can be wiped")
 		return false, closeNode(n, cli.CloseWithin-cli.CloseRest)
 	}
+
 	if err := closeNode(n, faultDrain); err != nil {
 		log.Warn("not closed cleanly after the fault", "err", err)
 	}
@@ -56,7 +60,9 @@ func closeStoppedNode(ctx context.Context, n *node.Node, log *slog.Logger, why e
 
 // closeReplacedNode returns errReplaced once the data directory is free for a standby.
 func closeReplacedNode(ctx context.Context, n *node.Node) error {
-	defer watchdog.Arm(ctx, cli.ExitWithin, watchdog.ErrTimeout)()
+	disarm := watchdog.Arm(ctx, cli.ExitWithin, watchdog.ErrTimeout)
+	defer disarm()
+
 	err := closeNode(n, faultDrain)
 	if err != nil && !errors.Is(err, node.ErrBackupBehind) { // the backups now belong to the other site
 		return err

@@ -36,6 +36,7 @@ func loadInitOptions(c *node.InitConfig) (err error) {
 		c.Buckets[i] = strings.TrimSpace(name)
 	}
 	c.Buckets = slices.DeleteFunc(c.Buckets, func(name string) bool { return name == "" })
+
 	if c.Secret, err = cli.SecretOrFile(c.Secret, "init-secret-file", c.SecretFile); err != nil {
 		return err
 	}
@@ -137,10 +138,12 @@ func initCommandLine(cfg node.Config, site, admin string) string {
 	if cli.InImage() {
 		return "ringbin init"
 	}
+
 	// The packaged service reads a private copy of the secret, and init finds the original.
 	if dir := os.Getenv("CREDENTIALS_DIRECTORY"); dir != "" && filepath.Dir(cfg.SecretFile) == dir {
 		return "sudo ringbin init"
 	}
+
 	line := "RINGBIN_CLUSTER_SECRET=SECRET ringbin init"
 	if len(cfg.Secret) == 0 {
 		file := cmp.Or(cfg.SecretFile, filepath.Join(cfg.DataDir, datadir.SecretFile))
@@ -149,6 +152,7 @@ func initCommandLine(cfg node.Config, site, admin string) string {
 		}
 		line = "ringbin init --cluster-secret-file " + health.ShellQuote(file)
 	}
+
 	switch {
 	case site == "http://"+cli.DefaultHTTP:
 		return line

@@ -57,8 +57,13 @@ func testOtherPaths(cfg node.Config) error {
 	if to := cfg.Backup.To; to != "" && backup.IsDirectory(to) {
 		problems = append(problems, inOption("backup-to", checkLastingAndWritable(to)))
 	}
+
 	a := cfg.Backup.Access
-	for _, file := range [][2]string{{"backup-key-file", a.KeyFile}, {"backup-credentials-file", a.CredentialsFile}, {"backup-ca-file", a.CAFile}} {
+	for _, file := range [][2]string{
+		{"backup-key-file", a.KeyFile},
+		{"backup-credentials-file", a.CredentialsFile},
+		{"backup-ca-file", a.CAFile},
+	} {
 		if file[1] != "" && cfg.Backup.To != "" {
 			problems = append(problems, inOption(file[0], pathcheck.Readable(file[1])))
 		}
@@ -83,8 +88,11 @@ func reportStarted(ctx context.Context, cfg node.Config) {
 	if !systemd.IsStarting() {
 		return
 	}
-	status, tested := "", make(chan error, 1)
+
+	tested := make(chan error, 1)
 	go func() { tested <- testOtherPaths(cfg) }()
+
+	status := ""
 	select {
 	case err := <-tested:
 		if err != nil {
@@ -93,6 +101,7 @@ func reportStarted(ctx context.Context, cfg node.Config) {
 		}
 	case <-time.After(pathTestWait):
 	}
+
 	if err := systemd.Ready(ctx, status); err != nil {
 		cfg.Logger.Error("failed to tell systemd that the node has started", "err", err)
 	}
@@ -108,9 +117,12 @@ func ExplainFailedStart(ctx context.Context, service *cobra.Command, err error) 
 	if !systemd.IsStarting() {
 		return err
 	}
-	if problem := testRequiredPaths(service.Flags()); problem != nil || exitcode.ForError(err) == exitcode.Usage {
+
+	problem := testRequiredPaths(service.Flags())
+	if problem != nil || exitcode.ForError(err) == exitcode.Usage {
 		err = exitcode.Attach(exitcode.Config, cmp.Or(problem, err))
 	}
+
 	_ = systemd.Failed(ctx, cli.ErrorLine(err)) // the journal gets the message, too
 	return err
 }
@@ -125,7 +137,8 @@ func asConfigError(err error) error {
 
 // markInvalidConfig marks the error of a start if the options explain it. Those of backups never prevent a start.
 func markInvalidConfig(cfg node.Config, err error) error {
-	if cfg.Backup = (node.BackupSchedule{}); systemd.IsStarting() && cfg.Check() != nil {
+	cfg.Backup = node.BackupSchedule{}
+	if systemd.IsStarting() && cfg.Check() != nil {
 		return asConfigError(err)
 	}
 	return err
@@ -140,6 +153,7 @@ func logDisposablePaths(cfg node.Config) {
 	for _, path := range cfg.Drives {
 		problems = append(problems, inOption("drive", cli.CheckOutlivesContainer(path)))
 	}
+
 	if err := errors.Join(problems...); err != nil {
 		cfg.Logger.Warn("data can be lost when this container is replaced", "err", cli.ErrorLine(err))
 	}

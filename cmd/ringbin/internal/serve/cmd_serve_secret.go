@@ -31,28 +31,36 @@ func chooseServiceSecret(cmd *cobra.Command, cfg *node.Config) error {
 	if cfg.SecretFile == "" || cfg.SecretFile != serviceCredential() {
 		return nil
 	}
+
 	secret, file, err := configuredSecret(cmd)
 	if err != nil {
 		return err
 	}
+
 	packaged := fingerprints("", cfg.SecretFile)
 	if secret == "" {
-		if file = cmp.Or(file, node.PackagedSecretFile); filepath.Clean(file) == node.PackagedSecretFile && packaged != nil {
+		file = cmp.Or(file, node.PackagedSecretFile)
+		if filepath.Clean(file) == node.PackagedSecretFile && packaged != nil {
 			return nil
 		}
 	}
+
 	if needsPackagedSecret(datadir.PeekIdentity(cfg.DataDir), packaged, fingerprints(secret, file)) {
 		cfg.IgnoredSecret = cmp.Or(file, "cluster-secret")
 	} else {
-		cfg.Secret, cfg.SecretFile = []byte(secret), file
+		cfg.Secret = []byte(secret)
+		cfg.SecretFile = file
 	}
 	return nil
 }
 
 // configuredSecret returns the secret and its file as the environment and the configuration file set them.
 func configuredSecret(cmd *cobra.Command) (secret, file string, err error) {
-	secret, file = os.Getenv(cli.EnvName("cluster-secret")), os.Getenv(cli.EnvName("cluster-secret-file"))
-	if path := cmd.Flag("config").Value.String(); secret+file == "" && path != "" {
+	secret = os.Getenv(cli.EnvName("cluster-secret"))
+	file = os.Getenv(cli.EnvName("cluster-secret-file"))
+
+	path := cmd.Flag("config").Value.String()
+	if secret+file == "" && path != "" {
 		options, err := cli.ReadConfigFile(path)
 		if err != nil {
 			return "", "", err
@@ -82,6 +90,7 @@ func needsPackagedSecret(id datadir.Identity, packaged, configured []string) boo
 	if len(id.SecretMarks) == 0 {
 		return id.Cluster != "" && len(id.Peers) > 0 // it has run, under a version that kept no fingerprints
 	}
+
 	for _, used := range id.SecretMarks {
 		if inPackaged := slices.Contains(packaged, used); inPackaged != slices.Contains(configured, used) {
 			return inPackaged

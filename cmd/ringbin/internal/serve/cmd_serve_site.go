@@ -62,6 +62,7 @@ func (s *otherSite) connect(cmd *cobra.Command, cfg node.Config) error {
 	if !s.isSet() {
 		return nil
 	}
+
 	if len(cfg.Secret) == 0 && cfg.SecretFile == "" {
 		return exitcode.Usagef("cluster-secret-file: required with other-site, because both sites use the same secret")
 	}
@@ -78,7 +79,8 @@ func (s *otherSite) connect(cmd *cobra.Command, cfg node.Config) error {
 	s.follow = standby.FollowOptions{
 		Options:        standby.Options{DataDir: cfg.DataDir, Logger: cfg.Logger},
 		Link:           datadir.Link{Name: cfg.Name, Drives: cfg.Drives},
-		FreeFloorBytes: cfg.FreeFloorBytes, ScrubEvery: cfg.ScrubEvery,
+		FreeFloorBytes: cfg.FreeFloorBytes,
+		ScrubEvery:     cfg.ScrubEvery,
 	}
 	return completeFollowOptions(&s.follow, c, cfg.Admin)
 }
@@ -99,6 +101,7 @@ func serveOrFollow(ctx context.Context, w io.Writer, cfg node.Config, other *oth
 		}
 		return serve(ctx, w, cfg, other)
 	}
+
 	hup := make(chan os.Signal, 1) // a standby has nothing to reload, but must survive the signal
 	signal.Notify(hup, syscall.SIGHUP)
 	defer signal.Stop(hup)
@@ -143,10 +146,13 @@ func (s *otherSite) serveUntilReplaced(ctx context.Context, w io.Writer, cfg nod
 	if mayFoundCluster {
 		patience = askBeforeFoundingWithin
 	}
+
 	asking, cancel := context.WithTimeout(ctx, patience)
 	found := standby.SurveySite(asking, s.endpoints, id.Cluster)
 	cancel()
-	if mayFoundCluster && (found.Cluster != "" || found.Rejected) {
+
+	otherSiteRuns := found.Cluster != "" || found.Rejected
+	if mayFoundCluster && otherSiteRuns {
 		return exitcode.Usagef("bootstrap-expect: this node would form an empty cluster while the other site is running (%s). "+
 			"To make it that site's standby, remove bootstrap-expect and join", found.Details)
 	}
@@ -192,9 +198,13 @@ func (s *otherSite) awaitSuccessor(ctx context.Context, n *node.Node) bool {
 			return !isHandedOver || sleepUnlessDone(ctx, lingerAfterHandover)
 		}
 
-		if time.Since(logged) >= logOtherSiteEvery && s.logSurvey(found, isHandedOver) {
-			logged = time.Now()
+		if time.Since(logged) >= logOtherSiteEvery {
+			didLog := s.logSurvey(found, isHandedOver)
+			if didLog {
+				logged = time.Now()
+			}
 		}
+
 		if !sleepUnlessDone(ctx, askOtherSiteEvery) {
 			return false
 		}

@@ -31,6 +31,7 @@ func newLogger(w io.Writer, format, level string) (*slog.Logger, error) {
 	if err := l.UnmarshalText([]byte(level)); err != nil {
 		return nil, exitcode.Usagef("log-level: %q is not one of debug, info, warn, error", level)
 	}
+
 	o := &slog.HandlerOptions{Level: l}
 	switch format {
 	case "text":

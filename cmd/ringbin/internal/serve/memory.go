@@ -52,15 +52,20 @@ func (o *memoryOptions) apply(cfg *node.Config) error {
 	case o.gcPercent == -1 && o.limitMemory == 0 && !fromEnvironment:
 		return exitcode.Usagef("gc-percent: -1 needs memory-limit-bytes, or nothing would be collected")
 	}
+
 	if o.gcPercent != 0 {
 		debug.SetGCPercent(o.gcPercent)
 	}
+
 	available, source := detectMemory(memlimit.FromCgroup, memlimit.FromSystem, o.limitMemory == 0, cfg.Logger)
 	if o.limitMemory != 0 {
 		source = "--memory-limit-bytes"
 	}
-	cfg.MemoryBytes, cfg.MemorySource = o.chooseLimit(available, cfg.Logger), source
-	if o.limitMemory != 0 || cfg.MemoryBytes != 0 && !fromEnvironment {
+	cfg.MemoryBytes = o.chooseLimit(available, cfg.Logger)
+	cfg.MemorySource = source
+
+	usesDetectedLimit := cfg.MemoryBytes != 0 && !fromEnvironment
+	if o.limitMemory != 0 || usesDetectedLimit {
 		debug.SetMemoryLimit(max(node.HeapLimit(cfg.MemoryBytes), memoryMin))
 	}
 	return nil
@@ -73,6 +78,7 @@ func (o *memoryOptions) chooseLimit(available int64, logger *slog.Logger) int64 
 		logger.Warn("--memory-limit-bytes exceeds the memory of the cgroup or machine, so the kernel may kill this node: lower the option, or omit it to detect the limit",
 			"limit_bytes", o.limitMemory, "available_bytes", available)
 	}
+
 	limit := cmp.Or(o.limitMemory, available)
 	if limit > 0 && limit < memoryAdvised {
 		logger.Warn("the memory limit is below 256MiB, so large pastes and records may be rejected. Since 1.1.0, --memory-limit-bytes covers the whole node "+
@@ -86,13 +92,17 @@ func (o *memoryOptions) chooseLimit(available int64, logger *slog.Logger) int64 
 // returns 0 if neither is known. If the node depends on the result, it warns of a cgroup that can't be read.
 func detectMemory(cgroup, machine memlimit.Provider, needed bool, logger *slog.Logger) (available int64, source string) {
 	if n, err := machine(); err == nil && n > 0 && n <= math.MaxInt64 {
-		available, source = int64(n), "machine"
+		available = int64(n)
+		source = "machine"
 	}
-	switch n, err := cgroup(); {
+
+	n, err := cgroup()
+	hasLimit := err == nil && n > 0 && n <= math.MaxInt64
+	switch {
 	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported):
 	case err != nil && needed:
 		logger.Warn("could not read the memory limit of the cgroup, so the node assumes the machine's memory: set --memory-limit-bytes if less is available", "err", err)
-	case err == nil && n > 0 && n <= math.MaxInt64 && (available == 0 || int64(n) < available):
+	case hasLimit && (available == 0 || int64(n) < available):
 		return int64(n), "cgroup"
 	}
 	return available, source
@@ -127,18 +137,22 @@ func (o *memoryOptions) runGCPacer(ctx context.Context) {
 		return
 	}
 	defer debug.SetGCPercent(100) // Go's default
+
 	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var pace collectorPace
 	was := 0
 	ticks := time.Tick(loadEvery)
 	for {
 		metrics.Read(samples)
-		if percent := pace.nextGCPercent(samples[0].Value.Uint64(), samples[1].Value.Uint64()); percent != was {
+		percent := pace.nextGCPercent(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+		if percent != was {
 			debug.SetGCPercent(percent)
-			if was = percent; percent == idlePercent {
+			was = percent
+			if percent == idlePercent {
 				debug.FreeOSMemory()
 			}
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -159,7 +173,9 @@ func (p *collectorPace) nextGCPercent(allocated, live uint64) int {
 	if p.allocated > 0 && allocated-p.allocated > busyBytes {
 		p.busyFor = idleAfterRounds
 	}
-	if p.allocated = allocated; p.busyFor == 0 {
+	p.allocated = allocated
+
+	if p.busyFor == 0 {
 		return idlePercent
 	}
 	return min(max(int(100*busyHeadroom/max(live, 1)), busyPercentMin), busyPercentMax)

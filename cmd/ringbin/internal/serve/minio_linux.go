@@ -29,7 +29,9 @@ import (
 // RunIfCalledAsMinIO is the entry point of the image target "minio", which links MinIO's names to this program. It
 // replaces the process with "ringbin serve", so that other commands in the container find the node's options.
 func RunIfCalledAsMinIO(stdout, stderr io.Writer, argv []string, version string) (code int, called bool) {
-	if name := filepath.Base(argv[0]); !cli.InImage() || name != "minio" && name != "docker-entrypoint.sh" {
+	name := filepath.Base(argv[0])
+	hasMinIOName := name == "minio" || name == "docker-entrypoint.sh"
+	if !cli.InImage() || !hasMinIOName {
 		return 0, false
 	}
 
@@ -63,6 +65,7 @@ func startAsMinIO(stderr io.Writer, args []string) error {
 	if err := checkMinIONames(plan); err != nil {
 		return err
 	}
+
 	dataDir, err := dataDirInVolume(plan.Volume, container.MountPoints())
 	if err != nil {
 		return err
@@ -85,6 +88,7 @@ func startAsMinIO(stderr io.Writer, args []string) error {
 			log.Warn(`mc has no key for the alias "local"`, "err", err)
 		}
 	}
+
 	if err := dropRoot(log, plan.Volume, dataDir); err != nil {
 		return err
 	}
@@ -112,7 +116,11 @@ func checkMinIONames(plan minioentry.Plan) error {
 // writeLocalAlias gives mc the root key, because health checks for Bitnami's image list buckets with it.
 func writeLocalAlias(plan minioentry.Plan) error {
 	alias := map[string]string{
-		"url": "http://" + cli.DialableAddress(plan.S3), "accessKey": plan.User.Text, "secretKey": plan.Password.Text, "api": "S3v4", "path": "auto",
+		"url":       "http://" + cli.DialableAddress(plan.S3),
+		"accessKey": plan.User.Text,
+		"secretKey": plan.Password.Text,
+		"api":       "S3v4",
+		"path":      "auto",
 	}
 	text, err := json.Marshal(map[string]any{"version": "10", "aliases": map[string]any{"local": alias}})
 	if err != nil {
@@ -146,7 +154,9 @@ func execNode(plan minioentry.Plan, flags []string) error {
 	}
 
 	variables := map[string]string{
-		declarationVariable: string(declared), cli.EnvName("init-access-key"): plan.User.Text, cli.EnvName("init-secret"): plan.Password.Text,
+		declarationVariable:            string(declared),
+		cli.EnvName("init-access-key"): plan.User.Text,
+		cli.EnvName("init-secret"):     plan.Password.Text,
 	}
 	for name, value := range variables {
 		if err := os.Setenv(name, value); err != nil {
@@ -165,6 +175,7 @@ func minioServeFlags(plan minioentry.Plan, dataDir string) (flags []string, err 
 	if err != nil {
 		return nil, err
 	}
+
 	isGiven := func(option string) bool { return own.Text(option) != "" || own.Options[option] != nil }
 	byDefault := func(option, value string) {
 		if !isGiven(option) {
@@ -206,7 +217,8 @@ func minioServeFlags(plan minioentry.Plan, dataDir string) (flags []string, err 
 
 // readOwnOptions reads ringbin's configuration file, and refuses the options that the plan would override.
 func readOwnOptions(plan minioentry.Plan) (own cli.NodeConfig, err error) {
-	if own.Path = os.Getenv(cli.EnvName("config")); own.Path != "" {
+	own.Path = os.Getenv(cli.EnvName("config"))
+	if own.Path != "" {
 		if own.Options, err = cli.ReadConfigFile(own.Path); err != nil {
 			return own, exitcode.Usagef("config %s: %w", own.Path, err)
 		}
@@ -217,7 +229,10 @@ func readOwnOptions(plan minioentry.Plan) (own cli.NodeConfig, err error) {
 			return own, exitcode.Usagef("config %s: %s is not available in MinIO's place. Use %s", own.Path, option, instead)
 		}
 	}
-	if domain := own.Text("s3-domain"); domain != "" && plan.Domain != "" && domain != plan.Domain {
+
+	domain := own.Text("s3-domain")
+	domainsDiffer := domain != "" && plan.Domain != "" && domain != plan.Domain
+	if domainsDiffer {
 		return own, exitcode.Usagef("s3-domain and MINIO_DOMAIN differ: remove one of them")
 	}
 	return own, nil
@@ -231,7 +246,8 @@ func freeAddressFrom(address string, planned ...string) string {
 
 	for i := range tries {
 		port := strconv.Itoa(first + i)
-		if slices.ContainsFunc(planned, func(other string) bool { return strings.HasSuffix(other, ":"+port) }) {
+		isPlanned := slices.ContainsFunc(planned, func(other string) bool { return strings.HasSuffix(other, ":"+port) })
+		if isPlanned {
 			continue
 		}
 

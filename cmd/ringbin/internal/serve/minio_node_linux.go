@@ -60,7 +60,9 @@ func loadMinIODeclaration(c *node.InitConfig) error {
 		c.CORSOrigins = []string{"*"}
 	}
 	c.Maintain = func(ctx context.Context, s *node.Service, account string, ready func()) error {
-		m.s, m.account, m.seen = s, account, nil
+		m.s = s
+		m.account = account
+		m.seen = nil
 		return m.run(ctx, ready)
 	}
 	return nil
@@ -109,6 +111,7 @@ func (m *minioNode) applyKey(ctx context.Context) error {
 	if storage.CodeOf(err) == errcode.NoLeader { // other errors mean that the key is missing or cannot be decrypted
 		return err
 	}
+
 	key := rootKeyState{isDefault: m.IsDefaultKey, works: err == nil && secret == m.password}
 	if err != nil { // a key that only lacks its cluster secret must not be revoked, because that would bar its password
 		if key.works, err = m.s.Accounts.ResealKey(ctx, m.operator, m.account, m.user, m.password); err != nil {
@@ -128,7 +131,9 @@ func (m *minioNode) applyKey(ctx context.Context) error {
 		}
 		m.s.Logger().Warn("replacing the root key, because the stored one does not match the variables", "scopes", "read,write,bypass")
 	}
-	return explainRootKeyError(m.replaceRootKey(ctx, key.needsCreation()))
+
+	err = m.replaceRootKey(ctx, key.needsCreation())
+	return explainRootKeyError(err)
 }
 
 func explainRootKeyError(err error) error {
@@ -170,11 +175,15 @@ func (m *minioNode) replaceRootKey(ctx context.Context, create bool) error {
 	}
 	if create {
 		_, _, err = m.s.Accounts.CreateKey(ctx, m.operator, m.account, accounts.NewKey{
-			API: meta.APIS3, Name: rootKeyName, AccessKey: m.user, Secret: m.password, Scopes: []string{meta.S3Read, meta.S3Write, meta.S3Bypass},
+			API:       meta.APIS3,
+			Name:      rootKeyName,
+			AccessKey: m.user,
+			Secret:    m.password,
+			Scopes:    []string{meta.S3Read, meta.S3Write, meta.S3Bypass},
 		})
-	}
-	if err != nil {
-		return err
+		if err != nil {
+			return err
+		}
 	}
 	return m.revoke(ctx, after)
 }
@@ -199,7 +208,8 @@ func (m *minioNode) provideBucket(ctx context.Context, b minioentry.Bucket) {
 	}
 
 	_, text, err := m.s.Objects.PolicyOf(ctx, m.operator, b.Name)
-	if hasPolicy := len(text) > 0; err == nil && hasPolicy != b.Download {
+	hasPolicy := len(text) > 0
+	if err == nil && hasPolicy != b.Download {
 		m.s.Logger().Warn(`MINIO_DEFAULT_BUCKETS does not change the policy of an existing bucket: use "mc anonymous set"`, "bucket", b.Name)
 	}
 }
@@ -248,7 +258,8 @@ func (m *minioNode) provideFolders(ctx context.Context) {
 
 func (m *minioNode) provideFolder(ctx context.Context, name string) {
 	log := m.s.Logger().With("folder", filepath.Join(m.Volume, name))
-	switch file, err := minioentry.FirstFile(os.DirFS(m.Volume), name); {
+	file, err := minioentry.FirstFile(os.DirFS(m.Volume), name)
+	switch {
 	case err != nil:
 		log.Warn("a folder that the node cannot read does not become a bucket", "err", err)
 	case file != "":

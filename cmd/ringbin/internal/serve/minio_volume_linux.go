@@ -29,7 +29,8 @@ func dataDirInVolume(volume string, mountPoints []string) (string, error) {
 	}
 
 	existing := findNodeDir(nested, volume) // the main image and a restore use the volume itself
-	switch err := datadir.CheckNotMinIO(vfs.Default, volume); {
+	err := datadir.CheckNotMinIO(vfs.Default, volume)
+	switch {
 	case err != nil && existing != "":
 		return "", exitcode.Attach(exitcode.Refused, fmt.Errorf("%s. The volume also has a ringbin node, which the main image starts with --data-dir %s", cli.ErrorLine(err), existing))
 	case err != nil || existing != "":
@@ -61,6 +62,7 @@ func dropRoot(log *slog.Logger, volume, dataDir string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
+
 	owner, err := prepareForUser(volume, dataDir)
 	if err != nil {
 		return remainRoot(log, dataDir, err)
@@ -70,7 +72,8 @@ func dropRoot(log *slog.Logger, volume, dataDir string) error {
 	if err != nil {
 		return err
 	}
-	if err := syscall.Setgroups(slices.DeleteFunc(groups, func(id int) bool { return id == 0 })); err != nil {
+	groups = slices.DeleteFunc(groups, func(id int) bool { return id == 0 })
+	if err := syscall.Setgroups(groups); err != nil {
 		return fmt.Errorf("leave root's group: %w", err)
 	}
 	if err := syscall.Setgid(owner.GID); err != nil {
@@ -109,9 +112,11 @@ func prepareForUser(volume, dataDir string) (datadir.Owner, error) {
 		return owner, fmt.Errorf("%s belongs to root", dataDir)
 	}
 
-	if owner = datadir.OwnerOf(volume); owner.IsRoot() {
+	owner = datadir.OwnerOf(volume)
+	if owner.IsRoot() {
 		owner = imageUser
 	}
+
 	for dir := volume; dir != "/"; dir = filepath.Dir(dir) {
 		const othersMayList = 0o005
 		info, err := os.Stat(dir)

@@ -21,6 +21,7 @@ func scaleDownForSoak(cfg *node.Config) error {
 	if err != nil {
 		return fmt.Errorf("this program was built for the soak test and needs RINGBIN_SOAK_CALENDAR: %w", err)
 	}
+
 	skipped := func() time.Duration {
 		info, err := calendar.Stat()
 		if err != nil {
@@ -34,7 +35,14 @@ func scaleDownForSoak(cfg *node.Config) error {
 		d := skipped()
 		return time.Now().Add(d + d/9999)
 	}
-	cfg.Raft = cluster.Tuning{SnapshotThreshold: 64, SnapshotInterval: time.Second, TrailingLogs: 64, RetainedBytes: 256 << 10}
-	cfg.CollectEvery, cfg.MaintenanceEvery = 5*time.Second, 10*time.Second
+
+	cfg.Raft = cluster.Tuning{
+		SnapshotThreshold: 64,
+		SnapshotInterval:  time.Second,
+		TrailingLogs:      64,
+		RetainedBytes:     256 << 10,
+	}
+	cfg.CollectEvery = 5 * time.Second
+	cfg.MaintenanceEvery = 10 * time.Second
 	return nil
 }
