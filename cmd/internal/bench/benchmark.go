@@ -88,8 +88,14 @@ type Options struct {
 // starts.
 func DefaultOptions() Options {
 	return Options{
-		Nodes: goalNodes, Workloads: []string{workPut, workGet, workS3, workBalance, workMemory}, Sizes: []string{"1KiB", "64KiB", "1MiB", "16MiB"},
-		Duration: 5 * time.Second, Reads: 90, Keys: keysUniform, IdempotencyKeys: true, Dir: os.TempDir(),
+		Nodes:           goalNodes,
+		Workloads:       []string{workPut, workGet, workS3, workBalance, workMemory},
+		Sizes:           []string{"1KiB", "64KiB", "1MiB", "16MiB"},
+		Duration:        5 * time.Second,
+		Reads:           90,
+		Keys:            keysUniform,
+		IdempotencyKeys: true,
+		Dir:             os.TempDir(),
 	}
 }
 
@@ -103,20 +109,24 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil {
 		return nil, exitcode.Attach(exitcode.Usage, err)
 	}
+
 	if o.Profile != "" {
 		if err := os.MkdirAll(o.Profile, 0o700); err != nil {
 			return nil, err
 		}
 	}
+
 	b := NewGenerator(&o)
 	b.sizes = sizes
 	defer b.Close()
+
 	if b.report.Machine, err = MeasureMachine(o.Dir); err != nil {
 		return nil, err
 	}
 	if b.report.Floors, err = b.measureBaseline(ctx); err != nil {
 		return nil, err
 	}
+
 	switch {
 	case o.Self:
 		err = WithServers(o.Dir, func(s *Servers) error { return b.measureOwnCluster(ctx, s) })
@@ -129,7 +139,10 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err != nil && len(b.report.Rows) == 0 {
 		return nil, err
 	}
-	if b.report.Nodes = len(o.URLs); o.Nodes == goalNodes && (o.Self || len(o.S3.URLs) == 0) {
+
+	b.report.Nodes = len(o.URLs)
+	isRingbin := o.Self || len(o.S3.URLs) == 0
+	if o.Nodes == goalNodes && isRingbin {
 		b.report.Goals = evaluateGoals(&b.report)
 	}
 	return &b.report, err
@@ -152,7 +165,9 @@ func (o *Options) check() error {
 			return fmt.Errorf("workloads: %q is not one of %s", w, strings.Join(WorkloadNames(), ", "))
 		}
 	}
+
 	puts := slices.Contains(o.Workloads, workPut)
+	downloads := slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)
 	switch {
 	case o.Keys != keysUniform && o.Keys != keysZipf:
 		return fmt.Errorf("keys: %q is neither uniform nor zipf", o.Keys)
@@ -168,7 +183,7 @@ func (o *Options) check() error {
 		return errors.New("nodes: requires --self")
 	case o.Duration <= 0:
 		return errors.New("duration: must be greater than 0")
-	case !puts && (slices.Contains(o.Workloads, workGet) || slices.Contains(o.Workloads, workMixed)):
+	case !puts && downloads:
 		return errors.New("workloads: get and mixed download what put uploads, so add put")
 	}
 	return o.checkTarget()
@@ -216,9 +231,14 @@ func NewGenerator(o *Options) *Generator {
 		o.Progress = io.Discard
 	}
 	o.S3.roots = o.Roots
+
 	return &Generator{
-		o: o, client: newLoadClient(o.Roots), nodes: &nodes{}, prefix: randomName() + "/",
-		blobs: map[int64]*content{}, objects: map[int64]*content{},
+		o:       o,
+		client:  newLoadClient(o.Roots),
+		nodes:   &nodes{},
+		prefix:  randomName() + "/",
+		blobs:   map[int64]*content{},
+		objects: map[int64]*content{},
 	}
 }
 
@@ -229,17 +249,20 @@ func (b *Generator) Close() { b.client.CloseIdleConnections() }
 func (b *Generator) runClusterWorkloads(ctx context.Context) error {
 	b.nodes = &nodes{urls: b.o.AdminURLs}
 	wanted := func(w string) bool { return slices.Contains(b.o.Workloads, w) }
+
 	if wanted(workMemory) && b.nodes.hasMetrics() {
 		var err error
 		if b.report.IdleBytes, b.report.IdleCPUs, err = b.nodes.measureIdle(ctx); err != nil {
 			return err
 		}
 	}
+
 	for _, size := range b.sizes {
 		if err := b.measureSize(ctx, size, wanted); err != nil {
 			return err
 		}
 	}
+
 	if wanted(workBalance) {
 		if err := b.measureStrongReads(ctx); err != nil {
 			return err
@@ -255,11 +278,14 @@ func (b *Generator) runClusterWorkloads(ctx context.Context) error {
 func (b *Generator) measureSize(ctx context.Context, size int64, wanted func(string) bool) error {
 	defer clear(b.blobs) // each has a template of this size
 	defer clear(b.objects)
+
 	for _, kind := range []string{workPut, workGet, workMixed, workReread, S3Upload, S3Download} {
 		workload, _, _ := strings.Cut(kind, " ")
-		if !wanted(workload) || workload == workS3 && len(b.o.S3.URLs) == 0 {
+		lacksS3 := workload == workS3 && len(b.o.S3.URLs) == 0
+		if !wanted(workload) || lacksS3 {
 			continue
 		}
+
 		row, err := b.Measure(ctx, kind, size, b.concurrency(size))
 		if err != nil {
 			return err
@@ -276,14 +302,22 @@ func (b *Generator) Measure(ctx context.Context, kind string, size int64, client
 		b.blobs[size] = &content{size: size, o: b.o, client: b.client, template: t}
 		b.objects[size] = &content{size: size, o: b.o, client: b.client, template: t, prefix: b.prefix}
 	}
-	blobs, objects := b.blobs[size], b.objects[size]
+
+	blobs := b.blobs[size]
+	objects := b.objects[size]
 	blobs.freezeReadSet(b.o.Keys)
 	objects.freezeReadSet(b.o.Keys)
+
 	prepare := map[string]func(*loadWorker) (send, error){
-		workPut: blobs.uploadRequest, workGet: blobs.downloadRequest, workMixed: blobs.mixedRequest, workReread: blobs.uploadThenReadRequest,
-		S3Upload: objects.putObjectRequest, S3Download: objects.getObjectRequest,
+		workPut:    blobs.uploadRequest,
+		workGet:    blobs.downloadRequest,
+		workMixed:  blobs.mixedRequest,
+		workReread: blobs.uploadThenReadRequest,
+		S3Upload:   objects.putObjectRequest,
+		S3Download: objects.getObjectRequest,
 	}[kind]
-	return b.measureWorkload(ctx, kind, size, load{concurrency: clients, duration: b.o.Duration, rate: b.o.Rate, prepare: prepare})
+	l := load{concurrency: clients, duration: b.o.Duration, rate: b.o.Rate, prepare: prepare}
+	return b.measureWorkload(ctx, kind, size, l)
 }
 
 func (b *Generator) concurrency(size int64) int {
@@ -303,7 +337,9 @@ func (b *Generator) concurrency(size int64) int {
 // measureWorkload runs one workload and reads the metrics of the nodes before and after.
 func (b *Generator) measureWorkload(ctx context.Context, kind string, size int64, l load) (Row, error) {
 	_, _ = fmt.Fprintf(b.o.Progress, "%s %s, %d at once\n", kind, formatSize(size), l.concurrency)
-	stop := b.captureProfiles(ctx, strings.ReplaceAll(kind, " ", "-")+"-"+strings.ReplaceAll(formatSize(size), " ", ""))
+	workload := strings.ReplaceAll(kind, " ", "-") + "-" + strings.ReplaceAll(formatSize(size), " ", "")
+	stop := b.captureProfiles(ctx, workload)
+
 	before, err := b.nodes.sampleMetrics(ctx)
 	if err != nil {
 		return Row{}, errors.Join(err, stop())
@@ -313,17 +349,21 @@ func (b *Generator) measureWorkload(ctx context.Context, kind string, size int64
 		return Row{}, errors.Join(err, stop())
 	}
 	after, err := b.nodes.sampleMetrics(ctx)
-	if err = errors.Join(err, stop()); err != nil {
+	err = errors.Join(err, stop())
+	if err != nil {
 		return Row{}, err
 	}
+
 	switch {
 	case result.ops == 0 && result.firstErr == nil:
 		return Row{}, fmt.Errorf("duration: %s elapsed before the first %s of %s started; use a longer duration", l.duration, kind, formatSize(size))
 	case result.ops == 0:
 		return Row{}, fmt.Errorf("every %s of %s failed: %w", kind, formatSize(size), result.firstErr)
 	}
+
 	row := newRow(kind, size, l, result)
 	row.setCPUUsage(before, after)
+
 	settled, err := b.nodes.waitUntilQuiet(ctx)
 	if err != nil {
 		return Row{}, err
@@ -339,11 +379,14 @@ func (b *Generator) measureStrongReads(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	op := b.client.balanceRequest(b.o.URLs[nonLeader], b.o.Key)
-	row, err := b.measureWorkload(ctx, workBalance, 0, load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op})
+	l := load{concurrency: strongReaders, duration: b.o.Duration, rate: b.o.Rate, prepare: op}
+	row, err := b.measureWorkload(ctx, workBalance, 0, l)
 	if err != nil {
 		return err
 	}
+
 	b.report.Rows = append(b.report.Rows, row)
 	return nil
 }
@@ -351,12 +394,15 @@ func (b *Generator) measureStrongReads(ctx context.Context) error {
 // measureLargeUploads measures the memory of the nodes while they receive large uploads.
 func (b *Generator) measureLargeUploads(ctx context.Context) error {
 	c := &content{size: largeUpload, o: b.o, client: b.client, template: newTemplate(largeUpload)}
+	l := load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.uploadRequest}
+
 	watch := b.nodes.watchMemory(ctx)
-	row, err := b.measureWorkload(ctx, workMemory, largeUpload, load{concurrency: largeUploads, duration: largeWithin, opsMax: largeUploads, prepare: c.uploadRequest})
+	row, err := b.measureWorkload(ctx, workMemory, largeUpload, l)
 	maximum, watchErr := watch()
 	if err = errors.Join(err, watchErr); err != nil {
 		return err
 	}
+
 	b.report.Rows = append(b.report.Rows, row)
 	b.report.BusyBytes = maximum
 	return nil

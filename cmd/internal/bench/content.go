@@ -62,6 +62,7 @@ const tailBytes = 32
 func newTemplate(size int64) *template {
 	t := &template{size: size, head: make([]byte, size-tailBytes)}
 	_, _ = crand.Read(t.head) // never fails
+
 	h, ok := sha512.New().(hash.Cloner)
 	if !ok {
 		panic("SHA-512 of the standard library can't be cloned")
@@ -76,11 +77,13 @@ func newTemplate(size int64) *template {
 func (t *template) nextContent() (storage.CID, []byte, error) {
 	tail := make([]byte, tailBytes)
 	_, _ = crand.Read(tail) // never fails
+
 	h, err := t.state.Clone()
 	if err != nil {
 		return storage.CID{}, nil, err
 	}
 	_, _ = h.Write(tail) // never fails
+
 	name := binary.BigEndian.AppendUint64(nil, uint64(t.size))[2:]
 	cid, err := storage.CIDFromBinary(h.Sum(name))
 	return cid, tail, err
@@ -98,15 +101,19 @@ func (c *content) uploadRequest(w *loadWorker) (send, error) {
 // uploadRequestWithTail returns a function that uploads the template with the given last bytes.
 func (c *content) uploadRequestWithTail(w *loadWorker, cid storage.CID, tail []byte) send {
 	header := http.Header{
-		"Authorization": {"Bearer " + c.o.Key}, "Content-Type": {"application/octet-stream"},
-		"X-Content-Hash": {cid.String()}, "X-Retention-Days": {"30"},
+		"Authorization":    {"Bearer " + c.o.Key},
+		"Content-Type":     {"application/octet-stream"},
+		"X-Content-Hash":   {cid.String()},
+		"X-Retention-Days": {"30"},
 	}
 	if c.o.IdempotencyKeys {
 		header.Set("Idempotency-Key", crand.Text())
 	}
+
 	url := c.nextNodeURL(w) + "/api/content"
 	return func(ctx context.Context) error {
-		return c.recordStored(cid, c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail))
+		err := c.client.upload(ctx, http.MethodPost, url, header, c.template.head, tail)
+		return c.recordStored(cid, err)
 	}
 }
 
@@ -119,13 +126,20 @@ func (c *content) uploadThenReadRequest(w *loadWorker) (send, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	put := c.uploadRequestWithTail(w, cid, tail)
 	return func(ctx context.Context) error {
-		err := put(ctx)
-		for i := 0; i < rereads && err == nil; i++ {
-			err = c.client.get(ctx, c.o.URLs[(w.turn+i)%len(c.o.URLs)]+"/api/content/"+cid.String(), nil, cid.Size())
+		if err := put(ctx); err != nil {
+			return err
 		}
-		return err
+
+		for i := range rereads {
+			url := c.o.URLs[(w.turn+i)%len(c.o.URLs)] + "/api/content/" + cid.String()
+			if err := c.client.get(ctx, url, nil, cid.Size()); err != nil {
+				return err
+			}
+		}
+		return nil
 	}, nil
 }
 
@@ -192,10 +206,14 @@ const (
 )
 
 func newLoadClient(roots *x509.CertPool) *loadClient {
-	return &loadClient{http.Client{Timeout: loadTimeout, Transport: &http.Transport{
-		MaxIdleConnsPerHost: concurrencyMax, IdleConnTimeout: time.Minute, DisableCompression: true,
-		TLSClientConfig: trusting(roots), ForceAttemptHTTP2: true, // as without a TLS configuration
-	}}}
+	transport := &http.Transport{
+		MaxIdleConnsPerHost: concurrencyMax,
+		IdleConnTimeout:     time.Minute,
+		DisableCompression:  true,
+		TLSClientConfig:     trusting(roots),
+		ForceAttemptHTTP2:   true, // as without a TLS configuration
+	}
+	return &loadClient{http.Client{Timeout: loadTimeout, Transport: transport}}
 }
 
 // trusting returns a TLS configuration that trusts roots, or the system's certificates if roots is nil.
@@ -210,6 +228,7 @@ func (c *loadClient) upload(ctx context.Context, method, url string, header http
 	if size <= joinedMax {
 		body = bytes.NewReader(slices.Concat(head, tail))
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, url, body)
 	if err != nil {
 		return err
@@ -218,6 +237,7 @@ func (c *loadClient) upload(ctx context.Context, method, url string, header http
 	if header != nil {
 		req.Header = header
 	}
+
 	_, err = c.send(req, io.Discard)
 	return err
 }
@@ -232,6 +252,7 @@ func (c *loadClient) get(ctx context.Context, url string, header http.Header, si
 	if header != nil {
 		req.Header = header
 	}
+
 	n, err := c.send(req, io.Discard)
 	if err == nil && size >= 0 && n != size {
 		err = fmt.Errorf("%d bytes were received, not %d", n, size)
@@ -245,10 +266,12 @@ func (c *loadClient) getAndVerify(ctx context.Context, url string, header http.H
 		return err
 	}
 	req.Header = header
+
 	h := storage.NewHasher()
 	if _, err := c.send(req, h); err != nil {
 		return err
 	}
+
 	got, err := h.CID()
 	if err == nil && got != cid {
 		err = fmt.Errorf("the bytes received are %s, not %s", got, cid)
@@ -264,6 +287,7 @@ func (c *loadClient) send(req *http.Request, body io.Writer) (int64, error) {
 	if resp.StatusCode >= 300 {
 		return 0, errors.Join(client.ReadError(resp), resp.Body.Close())
 	}
+
 	n, err := io.Copy(body, resp.Body)
 	return n, errors.Join(err, resp.Body.Close())
 }

@@ -31,13 +31,16 @@ func (b *Generator) measureEndpoint(ctx context.Context) error {
 			return addAdvice(ctx, s.URLs[0], err, "check the credentials and AWS_REGION, or name an existing bucket with --s3-bucket")
 		}
 	}
+
 	return s.withClient(s.URLs[0], func(c *minio.Client) error {
 		own := &ownObjects{client: c, bucket: s.Bucket, prefix: b.prefix}
 		cleanup := context.WithoutCancel(ctx)
 		err := own.probe(cleanup, s)
 		if err == nil {
-			err = errors.Join(b.runClusterWorkloads(ctx), own.remove(cleanup))
+			workloadErr := b.runClusterWorkloads(ctx)
+			err = errors.Join(workloadErr, own.remove(cleanup))
 		}
+
 		if temporary {
 			if left := c.RemoveBucket(cleanup, s.Bucket); left != nil {
 				err = errors.Join(err, fmt.Errorf("delete the temporary bucket %s: %w", s.Bucket, left))
@@ -53,6 +56,7 @@ func addAdvice(ctx context.Context, address string, err error, refused string) e
 	rest, plain := strings.CutPrefix(address, "http://")
 	distrusted, isDistrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, silent := errors.AsType[*url.Error](err)
+
 	// The errors about TLS do not wrap err, because the program would replace them with advice about --url.
 	switch {
 	case errors.Is(err, http.ErrSchemeMismatch):
@@ -73,6 +77,7 @@ func speaksTLS(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, handshakeWithin)
 	defer cancel()
 	conn, err := (&tls.Dialer{}).DialContext(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")))
@@ -95,11 +100,13 @@ type ownObjects struct {
 // between, it looks for the object at the other URLs.
 func (o *ownObjects) probe(ctx context.Context, s *S3) error {
 	const text = "probe"
-	info, err := o.client.PutObject(ctx, o.bucket, o.prefix+text, strings.NewReader(text), int64(len(text)), minio.PutObjectOptions{DisableContentSha256: true})
+	options := minio.PutObjectOptions{DisableContentSha256: true}
+	info, err := o.client.PutObject(ctx, o.bucket, o.prefix+text, strings.NewReader(text), int64(len(text)), options)
 	if err != nil {
 		return addAdvice(ctx, s.URLs[0], fmt.Errorf("upload to bucket %s: %w", o.bucket, err), "check the bucket, the credentials and AWS_REGION")
 	}
 	o.versioned = info.VersionID != "" && info.VersionID != "null"
+
 	for _, address := range s.URLs[1:] {
 		err := s.withClient(address, func(c *minio.Client) error {
 			_, err := c.StatObject(ctx, o.bucket, o.prefix+text, minio.StatObjectOptions{})
@@ -110,6 +117,7 @@ func (o *ownObjects) probe(ctx context.Context, s *S3) error {
 			return errors.Join(addAdvice(ctx, address, err, "all URLs of --s3-url must serve the same bucket"), o.remove(ctx))
 		}
 	}
+
 	return o.remove(ctx)
 }
 
@@ -117,9 +125,11 @@ func (o *ownObjects) probe(ctx context.Context, s *S3) error {
 func (o *ownObjects) remove(ctx context.Context) error {
 	objects, err := o.list(ctx, true)
 	// The key may lack the permission to list versions. Garage cannot list them, although it returns version ids.
-	if err != nil && (!o.versioned || minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented) {
+	canSkipVersions := err != nil && (!o.versioned || minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented)
+	if canSkipVersions {
 		objects, err = o.list(ctx, false)
 	}
+
 	if err == nil {
 		err = o.delete(ctx, objects)
 	}
@@ -131,7 +141,8 @@ func (o *ownObjects) remove(ctx context.Context) error {
 
 func (o *ownObjects) list(ctx context.Context, versions bool) ([]minio.ObjectInfo, error) {
 	var objects []minio.ObjectInfo
-	for x := range o.client.ListObjectsIter(ctx, o.bucket, minio.ListObjectsOptions{Prefix: o.prefix, Recursive: true, WithVersions: versions}) {
+	options := minio.ListObjectsOptions{Prefix: o.prefix, Recursive: true, WithVersions: versions}
+	for x := range o.client.ListObjectsIter(ctx, o.bucket, options) {
 		if x.Err != nil {
 			return nil, x.Err
 		}
@@ -147,6 +158,7 @@ func (o *ownObjects) delete(ctx context.Context, objects []minio.ObjectInfo) err
 	if err != nil {
 		return err
 	}
+
 	for r := range results {
 		if err == nil {
 			err = r.Err

@@ -52,6 +52,7 @@ func fsyncRate(dir string) (float64, error) {
 		return 0, err
 	}
 	defer func() { _ = errors.Join(f.Close(), os.Remove(f.Name())) }() // the measurement is done
+
 	block := make([]byte, 4096)
 	start := time.Now()
 	for range fsyncsMeasured {
@@ -84,13 +85,19 @@ func (b *Generator) measureBaseline(ctx context.Context) ([]Row, error) {
 		return nil, err
 	}
 	b.nodes = &nodes{urls: []string{url}, floor: true}
+
 	var rows []Row
 	for _, size := range []int64{kib, mib} {
-		for _, w := range []struct {
+		workloads := []struct {
 			kind string
 			op   func(*loadWorker) (send, error)
-		}{{workGet, b.client.baselineDownloadRequest(url, size)}, {workPut, b.client.baselineUploadRequest(url, size)}} {
-			row, err := b.measureWorkload(ctx, "floor "+w.kind, size, load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op})
+		}{
+			{workGet, b.client.baselineDownloadRequest(url, size)},
+			{workPut, b.client.baselineUploadRequest(url, size)},
+		}
+		for _, w := range workloads {
+			l := load{concurrency: b.concurrency(size), duration: b.o.Duration, rate: b.o.Rate, prepare: w.op}
+			row, err := b.measureWorkload(ctx, "floor "+w.kind, size, l)
 			if err != nil {
 				return nil, errors.Join(err, stop())
 			}
@@ -109,6 +116,7 @@ func startBaselineServer(ctx context.Context, program string) (url string, stop 
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = floorStopWithin
 	cmd.Stderr = os.Stderr
+
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -117,6 +125,7 @@ func startBaselineServer(ctx context.Context, program string) (url string, stop 
 		cancel()
 		return "", nil, err
 	}
+
 	stop = func() error {
 		cancel()
 		if err := cmd.Wait(); err != nil && !errors.Is(err, context.Canceled) {
@@ -124,6 +133,7 @@ func startBaselineServer(ctx context.Context, program string) (url string, stop 
 		}
 		return nil
 	}
+
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil {
 		return "", nil, errors.Join(err, stop())
@@ -141,9 +151,11 @@ func ServeBaseline(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	s := &http.Server{Handler: baselineHandler(), ReadHeaderTimeout: floorHeader}
 	done := context.AfterFunc(ctx, func() { _ = s.Close() }) // no request is open by then
 	defer done()
+
 	if _, err := fmt.Fprintln(out, ln.Addr()); err != nil {
 		return err
 	}
@@ -156,9 +168,11 @@ func ServeBaseline(ctx context.Context, out io.Writer) error {
 func baselineHandler() http.Handler {
 	block := make([]byte, mib)
 	_, _ = rand.Read(block) // never fails
+
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			if _, err := io.Copy(io.Discard, r.Body); err == nil {
@@ -166,11 +180,13 @@ func baselineHandler() http.Handler {
 			}
 			return
 		}
+
 		size, err := strconv.Atoi(filepath.Base(r.URL.Path))
 		if err != nil || size < 0 || size > len(block) {
 			metrics.ServeHTTP(w, r)
 			return
 		}
+
 		w.Header().Set("Content-Type", "application/octet-stream")
 		w.Header().Set("Content-Length", strconv.Itoa(size))
 		_, _ = w.Write(block[:size])

@@ -36,12 +36,14 @@ func evaluateGoals(r *Report) []Goal {
 		if g.Figure < 0 {
 			return // not measured
 		}
+
 		g.Ratio = -1
 		if g.Floor > 0 {
 			g.Ratio = g.Figure / g.Floor
 		} else {
 			g.Floor = -1
 		}
+
 		if g.Times > 0 {
 			g.Limit = g.Times * g.Floor
 		}
@@ -49,14 +51,21 @@ func evaluateGoals(r *Report) []Goal {
 		if g.Least {
 			g.Met = g.Figure >= g.Limit
 		}
+
 		goals = append(goals, g)
 	}
-	getKiB, putKiB := cpuPerRequest(r.Floors, "floor "+workGet, kib), cpuPerRequest(r.Floors, "floor "+workPut, kib)
-	getMiB, putMiB := cpuPerRequest(r.Floors, "floor "+workGet, mib), cpuPerRequest(r.Floors, "floor "+workPut, mib)
+
+	getKiB := cpuPerRequest(r.Floors, "floor "+workGet, kib)
+	putKiB := cpuPerRequest(r.Floors, "floor "+workPut, kib)
+	getMiB := cpuPerRequest(r.Floors, "floor "+workGet, mib)
+	putMiB := cpuPerRequest(r.Floors, "floor "+workPut, mib)
 	cpu := func(kind string, size int64, g Goal) {
-		g.Name, g.Unit, g.Figure = fmt.Sprintf("CPU of %s %s", kind, formatSize(size)), unitMicros, cpuPerRequest(r.Rows, kind, size)
+		g.Name = fmt.Sprintf("CPU of %s %s", kind, formatSize(size))
+		g.Unit = unitMicros
+		g.Figure = cpuPerRequest(r.Rows, kind, size)
 		add(g)
 	}
+
 	// Goal.Times is the CPU limit as a multiple of what a bare HTTP server needs. Its first factor is the
 	// multiple measured for SeaweedFS, a comparable store, with three replicas and fsync.
 	// Its second factor is ringbin's target relative to SeaweedFS: 0.8 means 20 % less CPU.
@@ -68,6 +77,7 @@ func evaluateGoals(r *Report) []Goal {
 	cpu(workGet, mib, Goal{Floor: getMiB, Times: 1.0 * 1.1})
 	cpu(workPut, 16*mib, Goal{Floor: 16 * putMiB, Times: 46 * 0.25})
 	cpu(workGet, 16*mib, Goal{Floor: 16 * getMiB, Times: 0.9 * 1.1})
+
 	for _, x := range r.Rows {
 		limit := 3.0
 		if x.SizeBytes >= mib {
@@ -80,6 +90,7 @@ func evaluateGoals(r *Report) []Goal {
 			add(Goal{Name: "commands in a log append", Unit: unitCount, Figure: x.CommandsPerRound, Limit: 24, Least: true})
 		}
 	}
+
 	if r.IdleBytes > 0 {
 		add(Goal{Name: "memory, idle", Unit: unitMiB, Figure: r.IdleBytes / mib, Limit: 60})
 		add(Goal{Name: "CPU of an idle node", Unit: unitIdle, Figure: 1000 * r.IdleCPUs / goalNodes, Limit: 5})

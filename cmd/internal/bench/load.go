@@ -63,14 +63,21 @@ func newHistogram() *hdrhistogram.Histogram {
 func (l load) run(ctx context.Context) (loadResult, error) {
 	schedule := &schedule{rate: l.rate, opsMax: l.opsMax, start: time.Now()}
 	schedule.end = schedule.start.Add(l.duration)
+
 	workers := make([]*loadWorker, l.concurrency)
 	var wg sync.WaitGroup
 	for i := range workers {
-		w := &loadWorker{number: i, turn: i, rng: rand.New(rand.NewPCG(rand.Uint64(), uint64(i))), hist: newHistogram()}
+		w := &loadWorker{
+			number: i,
+			turn:   i,
+			rng:    rand.New(rand.NewPCG(rand.Uint64(), uint64(i))),
+			hist:   newHistogram(),
+		}
 		workers[i] = w
 		wg.Go(func() { l.runWorker(ctx, w, schedule) })
 	}
 	wg.Wait()
+
 	r := loadResult{elapsed: time.Since(schedule.start), hist: newHistogram()}
 	for _, w := range workers {
 		r.hist.Merge(w.hist)
@@ -87,13 +94,16 @@ func (l load) runWorker(ctx context.Context, w *loadWorker, s *schedule) {
 	for ctx.Err() == nil {
 		once, err := l.prepare(w)
 		if err != nil {
-			w.failed, w.err = w.failed+1, errors.Join(w.err, err)
+			w.failed++
+			w.err = errors.Join(w.err, err)
 			return
 		}
+
 		at, ok := s.waitForNext(ctx)
 		if !ok {
 			return
 		}
+
 		err = once(ctx)
 		w.turn++
 		if err == nil {
@@ -101,6 +111,7 @@ func (l load) runWorker(ctx context.Context, w *loadWorker, s *schedule) {
 			_ = w.hist.RecordValue(min(time.Since(at), latencyMax).Microseconds()) // in range
 			continue
 		}
+
 		w.failed++
 		if w.err == nil {
 			w.err = err
@@ -124,10 +135,12 @@ func (s *schedule) waitForNext(ctx context.Context) (time.Time, bool) {
 	if s.opsMax > 0 && i >= s.opsMax {
 		return time.Time{}, false
 	}
+
 	if s.rate == 0 {
 		now := time.Now()
 		return now, now.Before(s.end)
 	}
+
 	at := s.start.Add(time.Duration(float64(i) / s.rate * float64(time.Second)))
 	if !at.Before(s.end) {
 		return at, false

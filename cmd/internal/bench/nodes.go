@@ -105,11 +105,13 @@ func (s sample) maxMetric(name string) float64 {
 func (n *nodes) waitUntilQuiet(ctx context.Context) (sample, error) {
 	var last sample
 	same := 0
-	for deadline := time.Now().Add(settleWithin); ; {
+	deadline := time.Now().Add(settleWithin)
+	for {
 		now, err := n.sampleMetrics(ctx)
 		if err != nil || n.floor || !n.hasMetrics() {
 			return now, err
 		}
+
 		if last != nil && now.isIdleSince(last) {
 			same++
 		} else {
@@ -118,6 +120,7 @@ func (n *nodes) waitUntilQuiet(ctx context.Context) (sample, error) {
 		if same >= settledSamples || time.Now().After(deadline) {
 			return now, nil
 		}
+
 		last = now
 		if !sleep(ctx, settleEvery) {
 			return nil, ctx.Err()
@@ -128,7 +131,8 @@ func (n *nodes) waitUntilQuiet(ctx context.Context) (sample, error) {
 // isIdleSince reports whether the metrics in s show no activity of the blob stores since the earlier sample `last`.
 func (s sample) isIdleSince(last sample) bool {
 	for i, m := range s {
-		if m[metricRunning] != 0 || m[metricUnsettled] != 0 || m[metricStored] != last[i][metricStored] {
+		isBusy := m[metricRunning] != 0 || m[metricUnsettled] != 0 || m[metricStored] != last[i][metricStored]
+		if isBusy {
 			return false
 		}
 		for name, v := range m {
@@ -151,15 +155,19 @@ func (n *nodes) measureIdle(ctx context.Context) (resident, cpus float64, err er
 	if !sleep(ctx, idleWatched) {
 		return 0, 0, ctx.Err()
 	}
+
 	after, err := n.sampleMetrics(ctx)
-	return after.maxMetric(metricResident), metricIncrease(before, after, metricCPU) / idleWatched.Seconds(), err
+	resident = after.maxMetric(metricResident)
+	cpus = metricIncrease(before, after, metricCPU) / idleWatched.Seconds()
+	return resident, cpus, err
 }
 
 // watchMemory samples the nodes' memory until the returned function is called.
 // That function returns the largest memory use of a node in bytes.
 func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	maximum, failed := -1.0, error(nil)
+	maximum := -1.0
+	var failed error
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -172,6 +180,7 @@ func (n *nodes) watchMemory(ctx context.Context) func() (float64, error) {
 			maximum = max(maximum, s.maxMetric(metricResident))
 		}
 	}()
+
 	return func() (float64, error) {
 		cancel()
 		<-done
@@ -189,10 +198,12 @@ func (n *nodes) nonLeaderIndex(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return max(0, slices.IndexFunc(s, func(m map[string]float64) bool {
+
+	follower := slices.IndexFunc(s, func(m map[string]float64) bool {
 		leads, known := m[metricLeads]
 		return known && leads == 0
-	})), nil
+	})
+	return max(0, follower), nil
 }
 
 // httpGet sends a GET request and returns the response body, which the caller must close.
@@ -201,6 +212,7 @@ func httpGet(ctx context.Context, url string) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := (&http.Client{}).Do(req)
 	if err != nil {
 		return nil, err
@@ -215,11 +227,13 @@ func httpGet(ctx context.Context, url string) (io.ReadCloser, error) {
 func ScrapeMetrics(ctx context.Context, url string) (map[string]float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 	defer cancel()
+
 	page, err := httpGet(ctx, url)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = page.Close() }() // it was only read
+
 	m, err := parseMetrics(io.LimitReader(page, metricsMax))
 	if err == nil && m[metricCPU] == 0 {
 		err = errors.New("no " + metricCPU)
@@ -239,6 +253,7 @@ func parseMetrics(r io.Reader) (map[string]float64, error) {
 		if i < 0 || line[0] == '#' {
 			continue
 		}
+
 		v, err := strconv.ParseFloat(line[i+1:], 64)
 		if err != nil {
 			return nil, err
@@ -259,6 +274,7 @@ func bytesWrittenByReason(before, after sample) map[string]float64 {
 			}
 		}
 	}
+
 	writes := map[string]float64{}
 	for by := range reasons {
 		writes[by] = metricIncrease(before, after, metricStoreBy+by+`"}`)

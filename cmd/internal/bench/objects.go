@@ -36,17 +36,22 @@ type S3 struct {
 // ReadEnvironment sets the region and the credentials from the environment variables of AWS's tools.
 func (s *S3) ReadEnvironment() {
 	s.Region = cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), s3.Region)
-	s.AccessKey, s.Secret, s.SessionToken = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")
+	s.AccessKey = os.Getenv("AWS_ACCESS_KEY_ID")
+	s.Secret = os.Getenv("AWS_SECRET_ACCESS_KEY")
+	s.SessionToken = os.Getenv("AWS_SESSION_TOKEN")
 }
 
 // check checks the options. Its errors do not repeat a URL, which may contain a secret.
 func (s *S3) check() error {
 	for _, address := range s.URLs {
 		u, err := url.Parse(address)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
+		isHTTP := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+		isBareURL := isHTTP && strings.TrimSuffix(address, "/") == u.Scheme+"://"+u.Host
+		if !isBareURL {
 			return errors.New("s3-url: expected a URL such as http://127.0.0.1:9000, without a bucket or credentials")
 		}
 	}
+
 	if s.AccessKey == "" || s.Secret == "" {
 		return errors.New("s3-url: requires the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 	}
@@ -65,11 +70,16 @@ func (s *S3) withClient(address string, use func(*minio.Client) error) error {
 	if err != nil {
 		return err
 	}
+
 	transport := &http.Transport{ResponseHeaderTimeout: loadTimeout, TLSClientConfig: trusting(s.roots)}
 	defer transport.CloseIdleConnections()
 	c, err := minio.New(u.Host, &minio.Options{
-		Creds: credentials.NewStaticV4(s.AccessKey, s.Secret, s.SessionToken), Secure: u.Scheme == "https", Region: s.Region,
-		BucketLookup: minio.BucketLookupPath, Transport: transport, MaxRetries: s3TriesMax,
+		Creds:        credentials.NewStaticV4(s.AccessKey, s.Secret, s.SessionToken),
+		Secure:       u.Scheme == "https",
+		Region:       s.Region,
+		BucketLookup: minio.BucketLookupPath,
+		Transport:    transport,
+		MaxRetries:   s3TriesMax,
 	})
 	if err != nil {
 		return err
@@ -97,8 +107,10 @@ func (c *content) sign(w *loadWorker, method string, cid storage.CID) (string, h
 	if err != nil {
 		return "", nil, err
 	}
+
 	req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD")
-	return address, signer.SignV4(*req, s.AccessKey, s.Secret, s.SessionToken, s.Region).Header, nil
+	signed := signer.SignV4(*req, s.AccessKey, s.Secret, s.SessionToken, s.Region)
+	return address, signed.Header, nil
 }
 
 // putObjectRequest returns a function that uploads one new object, which is named after its CID.
@@ -107,10 +119,12 @@ func (c *content) putObjectRequest(w *loadWorker) (send, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	address, header, err := c.sign(w, http.MethodPut, cid)
 	return func(ctx context.Context) error {
 		// The server could store an abandoned upload after the cleanup.
-		return c.recordStored(cid, c.client.upload(context.WithoutCancel(ctx), http.MethodPut, address, header, c.template.head, tail))
+		err := c.client.upload(context.WithoutCancel(ctx), http.MethodPut, address, header, c.template.head, tail)
+		return c.recordStored(cid, err)
 	}, err
 }
 

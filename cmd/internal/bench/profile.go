@@ -27,12 +27,14 @@ func (b *Generator) captureProfiles(ctx context.Context, workload string) (wait 
 	if b.o.Profile == "" || b.nodes.floor {
 		return func() error { return nil }
 	}
+
 	seconds := max(1, int(b.o.Duration/time.Second))
 	var g errgroup.Group
 	for i, u := range b.nodes.urls {
 		for _, kind := range profileKinds {
 			url := fmt.Sprintf("%s/debug/pprof/%s?seconds=%d", strings.TrimRight(u, "/"), kind, seconds)
-			path := filepath.Join(b.o.Profile, fmt.Sprintf("%s-n%d-%s.pb.gz", workload, i+1, strings.Replace(kind, "profile", "cpu", 1)))
+			name := fmt.Sprintf("%s-n%d-%s.pb.gz", workload, i+1, strings.Replace(kind, "profile", "cpu", 1))
+			path := filepath.Join(b.o.Profile, name)
 			g.Go(func() error { return fetchProfile(ctx, url, path) })
 		}
 	}
@@ -42,11 +44,13 @@ func (b *Generator) captureProfiles(ctx context.Context, workload string) (wait 
 func fetchProfile(ctx context.Context, url, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
+
 	profile, err := httpGet(ctx, url)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = profile.Close() }() // it was only read
+
 	f, err := os.Create(path)
 	if err != nil {
 		return err

@@ -56,19 +56,30 @@ type Row struct {
 // RequestName returns a name such as "S3 upload" if the row measures a single kind of upload or download, and otherwise "".
 func (r *Row) RequestName() string {
 	return map[string]string{
-		S3Upload: "S3 upload", S3Download: "S3 download", HashBinUpload: "HashBin upload", HashBinDownload: "HashBin download",
+		S3Upload:        "S3 upload",
+		S3Download:      "S3 download",
+		HashBinUpload:   "HashBin upload",
+		HashBinDownload: "HashBin download",
 	}[r.Kind]
 }
 
 func newRow(kind string, size int64, l load, r loadResult) Row {
 	row := Row{
-		Kind: kind, SizeBytes: size, Concurrency: l.concurrency, Rate: l.rate, Ops: r.ops, Failed: r.failed,
-		OpsPerSec:       float64(r.ops) / r.elapsed.Seconds(),
-		P50Millis:       microsToMillis(r.hist.ValueAtQuantile(50)),
-		P99Millis:       microsToMillis(r.hist.ValueAtQuantile(99)),
-		P999Millis:      microsToMillis(r.hist.ValueAtQuantile(99.9)),
-		MaxMillis:       microsToMillis(r.hist.Max()),
-		ServerCPUMicros: -1, AfterCPUMicros: -1, WrittenPerByte: -1, CommandsPerRound: -1,
+		Kind:             kind,
+		SizeBytes:        size,
+		Concurrency:      l.concurrency,
+		Rate:             l.rate,
+		Ops:              r.ops,
+		Failed:           r.failed,
+		OpsPerSec:        float64(r.ops) / r.elapsed.Seconds(),
+		P50Millis:        microsToMillis(r.hist.ValueAtQuantile(50)),
+		P99Millis:        microsToMillis(r.hist.ValueAtQuantile(99)),
+		P999Millis:       microsToMillis(r.hist.ValueAtQuantile(99.9)),
+		MaxMillis:        microsToMillis(r.hist.Max()),
+		ServerCPUMicros:  -1,
+		AfterCPUMicros:   -1,
+		WrittenPerByte:   -1,
+		CommandsPerRound: -1,
 	}
 	row.MiBPerSec = row.OpsPerSec * float64(size) / mib
 	if r.firstErr != nil {
@@ -102,11 +113,13 @@ func (r *Row) setBackgroundCost(before, after, settled sample) {
 		return
 	}
 	r.AfterCPUMicros = microsPerOp(metricIncrease(after, settled, metricCPU), r.Ops)
+
 	stored := metricIncrease(before, settled, metricStored)
 	written := metricIncrease(before, settled, metricWritten)
 	if stored <= 0 || written < 0 {
 		return
 	}
+
 	from, _ := before.sumMetric(metricUnflushed)
 	to, _ := settled.sumMetric(metricUnflushed)
 	r.WrittenPerByte = (written + to - from) / stored
@@ -121,18 +134,23 @@ func (r *Report) WriteText(w io.Writer) {
 	_, _ = fmt.Fprintf(w, "nodes: %d; this machine: %d CPUs, %.0f fsyncs/s (4 KiB appends), SHA-512 %.0f MiB/s on one core\n\n",
 		r.Nodes, r.Machine.CPUs, r.Machine.FsyncsPerSecond, r.Machine.SHA512MiBPerSec)
 	r.writeSummary(w)
+
 	writeTable(w, "KIND\tSIZE\tCLIENTS\tOPS\tFAILED\tOPS/S\tMIB/S\tP50 MS\tP99 MS\tP99.9 MS\tSERVER CPU US/OP\tAFTER\tWRITTEN/BYTE\tCOMMANDS/APPEND", func(line func(string, ...any)) {
 		for _, x := range slices.Concat(r.Floors, r.Rows) {
-			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s", x.Kind, formatSize(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
+			line("%s\t%s\t%d\t%d\t%d\t%.0f\t%.1f\t%.2f\t%.2f\t%.2f\t%s\t%s\t%s\t%s",
+				x.Kind, formatSize(x.SizeBytes), x.Concurrency, x.Ops, x.Failed,
 				x.OpsPerSec, x.MiBPerSec, x.P50Millis, x.P99Millis, x.P999Millis,
-				formatIfKnown("%.0f", x.ServerCPUMicros), formatIfKnown("%.0f", x.AfterCPUMicros), formatIfKnown("%.2f", x.WrittenPerByte), formatIfKnown("%.1f", x.CommandsPerRound))
+				formatIfKnown("%.0f", x.ServerCPUMicros), formatIfKnown("%.0f", x.AfterCPUMicros),
+				formatIfKnown("%.2f", x.WrittenPerByte), formatIfKnown("%.1f", x.CommandsPerRound))
 		}
 	})
+
 	for _, x := range slices.Concat(r.Floors, r.Rows) {
 		if x.Failed > 0 {
 			_, _ = fmt.Fprintf(w, "%s %s: %d failed, first error: %s\n", x.Kind, formatSize(x.SizeBytes), x.Failed, x.FirstError)
 		}
 	}
+
 	if r.IdleBytes > 0 {
 		_, _ = fmt.Fprintf(w, "when idle, the largest node uses %.0f MiB, and all nodes together use %.3f CPUs\n", r.IdleBytes/mib, r.IdleCPUs)
 	}
@@ -143,6 +161,7 @@ func (r *Report) WriteGoals(w io.Writer) {
 	if len(r.Goals) == 0 {
 		return
 	}
+
 	_, _ = fmt.Fprintln(w)
 	writeTable(w, "GOAL\tFIGURE\tFLOOR\tRATIO\tGOAL\tRESULT", func(line func(string, ...any)) {
 		for _, g := range r.Goals {
@@ -157,6 +176,7 @@ func (r *Report) writeSummary(w io.Writer) {
 	if len(rows) == 0 {
 		return
 	}
+
 	writeTable(w, "REQUEST\tSIZE\tCLIENTS\tREQUESTS/S\tMIB/S\tP50 MS\tP99 MS\tFAILED", func(line func(string, ...any)) {
 		for _, x := range rows {
 			line("%s\t%s\t%d\t%.1f\t%.1f\t%.1f\t%.1f\t%d",

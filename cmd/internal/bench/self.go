@@ -42,6 +42,7 @@ func StartCluster(ctx context.Context, s *Servers, o *Options) error {
 	if err := os.WriteFile(secretFile, []byte(secret+"\n"), 0o600); err != nil {
 		return err
 	}
+
 	if err := startNodes(ctx, s, o, secretFile); err != nil {
 		return err
 	}
@@ -50,6 +51,7 @@ func StartCluster(ctx context.Context, s *Servers, o *Options) error {
 			return err
 		}
 	}
+
 	op, err := client.New(o.URLs, trust.AdminToken(), selfTimeout)
 	if err != nil {
 		return err
@@ -65,6 +67,7 @@ func StartCluster(ctx context.Context, s *Servers, o *Options) error {
 	if err != nil {
 		return err
 	}
+
 	return createAccount(ctx, op, o)
 }
 
@@ -74,11 +77,14 @@ func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) 
 		return err
 	}
 	nodes := slices.Collect(slices.Chunk(addrs, portsOfNode))
+
 	var founders []string // RPC addresses of the voters, which the others join
 	for _, a := range nodes[:layout.VoterTarget(len(nodes))] {
 		founders = append(founders, a[1])
 	}
-	o.URLs, o.AdminURLs = nil, nil
+
+	o.URLs = nil
+	o.AdminURLs = nil
 	for i, a := range nodes {
 		number := strconv.Itoa(i + 1)
 		args := []string{
@@ -95,7 +101,9 @@ func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) 
 		if o.Profile != "" {
 			args = append(args, "--profile-waits")
 		}
-		o.URLs, o.AdminURLs = append(o.URLs, "http://"+a[0]), append(o.AdminURLs, "http://"+a[3])
+
+		o.URLs = append(o.URLs, "http://"+a[0])
+		o.AdminURLs = append(o.AdminURLs, "http://"+a[3])
 		if err := s.Start(ctx, "node "+number, nil, append(args, o.NodeArgs...)...); err != nil {
 			return err
 		}
@@ -115,15 +123,23 @@ func hasFinalLayout(s *operations.ClusterStatus, nodes int) bool {
 			voters++
 		}
 	}
-	return len(s.Nodes) == nodes && voters == layout.VoterTarget(nodes) && s.RingVersion > 0 && s.NextRing == 0 && s.R == min(selfCopies, nodes)
+
+	hasAllMembers := len(s.Nodes) == nodes && voters == layout.VoterTarget(nodes)
+	isRingStable := s.RingVersion > 0 && s.NextRing == 0
+	return hasAllMembers && isRingStable && s.R == min(selfCopies, nodes)
 }
 
 // createAccount raises the rate limits, creates an account, and stores its keys in o.
 func createAccount(ctx context.Context, op *client.Client, o *Options) error {
-	settings := map[string]int64{"rate_limit_ip_per_minute": selfRate, "rate_limit_key_per_minute": selfRate, "free_quota_bytes": 0}
+	settings := map[string]int64{
+		"rate_limit_ip_per_minute":  selfRate,
+		"rate_limit_key_per_minute": selfRate,
+		"free_quota_bytes":          0,
+	}
 	if err := op.Call(ctx, http.MethodPatch, "/api/admin/settings", settings, nil); err != nil {
 		return err
 	}
+
 	var a struct {
 		ID string `json:"id"`
 	}
@@ -131,6 +147,7 @@ func createAccount(ctx context.Context, op *client.Client, o *Options) error {
 	if err := op.Call(ctx, http.MethodPost, "/api/admin/accounts", in, &a); err != nil {
 		return err
 	}
+
 	var hashBinKey, s3Key struct {
 		ID  string `json:"id"`
 		Key string `json:"key"`
@@ -142,7 +159,9 @@ func createAccount(ctx context.Context, op *client.Client, o *Options) error {
 	if err := op.Call(ctx, http.MethodPost, keys, map[string]string{"name": "bench", "api": "s3"}, &s3Key); err != nil {
 		return err
 	}
-	o.Key, o.S3 = hashBinKey.Key, S3{URLs: o.URLs, Region: s3.Region, AccessKey: s3Key.ID, Secret: s3Key.Key}
+
+	o.Key = hashBinKey.Key
+	o.S3 = S3{URLs: o.URLs, Region: s3.Region, AccessKey: s3Key.ID, Secret: s3Key.Key}
 	return nil
 }
 
@@ -151,6 +170,7 @@ func Responds(url string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, scrapeWithin)
 		defer cancel()
+
 		page, err := httpGet(ctx, url)
 		if err != nil {
 			return err

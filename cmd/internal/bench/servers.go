@@ -51,6 +51,7 @@ func WithServers(parent string, use func(*Servers) error) error {
 	if s.Dir, err = os.MkdirTemp(parent, "ringbin-bench-"); err != nil {
 		return err
 	}
+
 	if err = use(s); err != nil {
 		err = errors.Join(err, s.logTails())
 	}
@@ -59,18 +60,26 @@ func WithServers(parent string, use func(*Servers) error) error {
 
 // Start starts a server, whose command line is args. It adds env to the server's [Environment].
 func (s *Servers) Start(ctx context.Context, name string, env []string, args ...string) error {
-	p := &process{name: name, log: filepath.Join(s.Dir, strings.ReplaceAll(name, " ", "-")+".log"), exited: make(chan struct{})}
+	p := &process{
+		name:   name,
+		log:    filepath.Join(s.Dir, strings.ReplaceAll(name, " ", "-")+".log"),
+		exited: make(chan struct{}),
+	}
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }() // the process has its own descriptor
+
 	// A cancelled context would kill the process immediately, whereas stop allows a graceful shutdown.
 	p.cmd = exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...)
-	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env = log, log, append(Environment(s.Dir), env...)
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
+	p.cmd.Env = append(Environment(s.Dir), env...)
 	if err := p.cmd.Start(); err != nil {
 		return err
 	}
+
 	go func() {
 		p.err = p.cmd.Wait()
 		close(p.exited)
@@ -85,8 +94,10 @@ func (s *Servers) Stop(i int, signal os.Signal) error {
 	if err := p.cmd.Process.Signal(signal); err != nil {
 		return fmt.Errorf("%s: %w", p.name, err)
 	}
+
 	<-p.exited
-	p.err, p.missed = nil, true
+	p.err = nil
+	p.missed = true
 	return nil
 }
 
@@ -95,6 +106,7 @@ func (s *Servers) Restart(ctx context.Context, i int, more ...string) error {
 	if err := s.Start(ctx, s.procs[i].name, nil, append(s.procs[i].cmd.Args, more...)...); err != nil {
 		return err
 	}
+
 	last := len(s.procs) - 1
 	s.procs[i] = s.procs[last]
 	s.procs = s.procs[:last]
@@ -132,6 +144,7 @@ func (s *Servers) PIDs() []int {
 func (s *Servers) WaitFor(ctx context.Context, what string, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, serverReady)
 	defer cancel()
+
 	for {
 		err := check(ctx)
 		if err == nil {
@@ -187,11 +200,13 @@ func (s *Servers) Kill() error {
 // stop stops the servers gracefully and waits for them.
 func (s *Servers) stop() error {
 	var errs []error
+
 	for _, p := range s.procs {
 		if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			errs = append(errs, err)
 		}
 	}
+
 	for _, p := range s.procs {
 		select {
 		case <-p.exited:

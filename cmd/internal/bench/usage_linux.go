@@ -19,7 +19,8 @@ func CPUSeconds(pids []int) float64 {
 	var total time.Duration
 	for _, pid := range pids {
 		var t unix.Timespec
-		if unix.ClockGettime(int32(^pid<<3|2), &t) == nil { // the id that clock_getcpuclockid(3) returns
+		clock := int32(^pid<<3 | 2) // the id that clock_getcpuclockid(3) returns
+		if err := unix.ClockGettime(clock, &t); err == nil {
 			total += time.Duration(t.Nano())
 		}
 	}
@@ -35,11 +36,18 @@ func ReadUsage(pids []int, dir string) Usage {
 		u.Peak += 1024 * procNumber(proc+"status", "VmHWM")
 		u.Written += procNumber(proc+"io", "write_bytes") - procNumber(proc+"io", "cancelled_write_bytes")
 	}
+
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error { // files may vanish during the walk
+		if filepath.Dir(path) == dir {
+			return nil
+		}
+
 		var info unix.Stat_t
-		if filepath.Dir(path) != dir && unix.Lstat(path, &info) == nil {
+		if err := unix.Lstat(path, &info); err == nil {
 			// Space that is preallocated beyond the end of a file does not depend on what is stored.
-			u.Disk += min(512*float64(info.Blocks), math.Ceil(float64(info.Size)/float64(info.Blksize))*float64(info.Blksize))
+			allocated := 512 * float64(info.Blocks)
+			needed := math.Ceil(float64(info.Size)/float64(info.Blksize)) * float64(info.Blksize)
+			u.Disk += min(allocated, needed)
 		}
 		return nil
 	})
@@ -50,7 +58,8 @@ func ReadUsage(pids []int, dir string) Usage {
 func procField(file, name string) string {
 	text, _ := os.ReadFile(file) // a process that has exited is reported when the servers stop
 	for line := range strings.Lines(string(text)) {
-		if key, value, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == name {
+		key, value, _ := strings.Cut(line, ":")
+		if strings.TrimSpace(key) == name {
 			return strings.TrimSpace(value)
 		}
 	}

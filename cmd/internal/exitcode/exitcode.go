@@ -82,24 +82,28 @@ func ForError(err error) int {
 	if e, ok := errors.AsType[codedError](err); ok {
 		return e.code
 	}
+
 	switch {
 	case errors.Is(err, client.ErrTimeout):
 		return Unavailable
 	case errors.Is(err, context.Canceled):
 		return Interrupted
 	}
+
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status != 0 {
 		if e.Code() == errcode.InsufficientStorage { // the paste APIs report a full quota as 403
 			return Refused
 		}
 		return forHTTPStatus(e.Status)
 	}
+
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind != storage.KindInternal {
 		if e.Kind == storage.KindCorrupt {
 			return Corrupt
 		}
 		return forHTTPStatus(web.StatusForKind(e.Kind))
 	}
+
 	if errors.Is(err, fs.ErrNotExist) {
 		return NotFound
 	}

@@ -29,6 +29,7 @@ func Check() error {
 		}
 		_ = f.Close() // it was not used
 	}
+
 	_, err := exec.LookPath("mkfs.ext4")
 	return err
 }
@@ -68,10 +69,11 @@ func createImage(ctx context.Context, path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = image.Truncate(diskBytes); err == nil {
-		err = run(ctx, "mkfs.ext4", "-q", "-m0", "-E", "lazy_journal_init=1", path)
+
+	if err := image.Truncate(diskBytes); err != nil {
+		return nil, errors.Join(err, image.Close())
 	}
-	if err != nil {
+	if err := run(ctx, "mkfs.ext4", "-q", "-m0", "-E", "lazy_journal_init=1", path); err != nil {
 		return nil, errors.Join(err, image.Close())
 	}
 	return image, nil
@@ -91,7 +93,8 @@ func serve(dir string, dev *device) (*fuse.Server, error) {
 		// The server would log its own unmounting as an error.
 		MountOptions: fuse.MountOptions{DirectMountStrict: true, MaxWrite: 1 << 20, Logger: log.New(io.Discard, "", 0)},
 		OnAdd: func(ctx context.Context) {
-			root.AddChild(deviceName, root.NewPersistentInode(ctx, dev, fs.StableAttr{Mode: syscall.S_IFREG}), false)
+			file := root.NewPersistentInode(ctx, dev, fs.StableAttr{Mode: syscall.S_IFREG})
+			root.AddChild(deviceName, file, false)
 		},
 	})
 }
@@ -106,7 +109,8 @@ type device struct {
 
 // Getattr implements fs.NodeGetattrer.
 func (*device) Getattr(_ context.Context, _ fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	out.Mode, out.Size = 0o600, diskBytes
+	out.Mode = 0o600
+	out.Size = diskBytes
 	return fs.OK
 }
 

@@ -66,7 +66,8 @@ func (d *Disk) transfer(bytes int, isWrite bool) {
 // flush takes no time if the write cache is empty.
 func (d *Disk) flush() {
 	d.mu.Lock()
-	wasDirty, delay := d.dirty, d.speed.Flush
+	wasDirty := d.dirty
+	delay := d.speed.Flush
 	if wasDirty {
 		d.counts.Flushes++
 		d.dirty = false
