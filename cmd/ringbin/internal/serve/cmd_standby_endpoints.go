@@ -50,9 +50,9 @@ func (s endpointSource) Log(ctx context.Context, after feed.Position) (feed.Batc
 	case err == nil, isFromProxyWithoutNodes(err):
 		return batch, err
 	case isRejection(err):
-		return batch, &storage.Error{Op: "main.Log", Kind: storage.KindUnauthenticated, Text: cli.ErrorLine(err)}
+		return batch, &storage.Error{Op: "serve.Log", Kind: storage.KindUnauthenticated, Text: cli.ErrorLine(err)}
 	case responded.Load(), isTLSAlert(err):
-		return batch, &storage.Error{Op: "main.Log", Kind: storage.KindInvalid, Text: cli.ErrorLine(err)}
+		return batch, &storage.Error{Op: "serve.Log", Kind: storage.KindInvalid, Text: cli.ErrorLine(err)}
 	}
 	return batch, err
 }
