@@ -122,8 +122,8 @@ func (m Messages) MessageFor(e *storage.Error) string {
 	return cmp.Or(e.Text, m.Codes[e.Code], m.Kinds[e.Kind])
 }
 
-// CodeInvalidEncoding is the error code for a body whose Content-Encoding cannot be decoded.
-const CodeInvalidEncoding = "invalid_encoding"
+// codeInvalidEncoding is the error code for a body whose Content-Encoding cannot be decoded.
+const codeInvalidEncoding = "invalid_encoding"
 
 // Fault describes one invalid input field: Field is its name, and Want describes a valid value.
 type Fault struct {

@@ -112,7 +112,7 @@ func ReadReserved(ctx context.Context, from io.Reader, declared, limit int64, pa
 			return body, nil
 		case errors.Is(err, io.EOF):
 			return body, fairshare.Require(ctx, op, parse(int64(len(body))), 0)
-		case storage.CodeOf(err) == CodeInvalidEncoding, storage.CodeOf(err) == errcode.InvalidJSON:
+		case storage.CodeOf(err) == codeInvalidEncoding, storage.CodeOf(err) == errcode.InvalidJSON:
 			return nil, err
 		case err != nil:
 			return nil, &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: err}
@@ -200,7 +200,7 @@ const gzipMagic = "\x1f\x8b"
 const notGzip = "The body is not gzip, as its Content-Encoding says"
 
 func badEncodingError(text string) error {
-	return &storage.Error{Op: "web.badEncodingError", Kind: storage.KindInvalid, Code: CodeInvalidEncoding, Field: "Content-Encoding", Text: text}
+	return &storage.Error{Op: "web.badEncodingError", Kind: storage.KindInvalid, Code: codeInvalidEncoding, Field: "Content-Encoding", Text: text}
 }
 
 // drainBody discards the rest of a refused body. Otherwise the connection would close while the client

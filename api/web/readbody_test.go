@@ -98,12 +98,12 @@ func TestUnreadableBodies(t *testing.T) {
 		r    *http.Request
 		code string
 	}{
-		"another encoding":   {post(t, strings.NewReader("x"), "br"), CodeInvalidEncoding},
-		"packed twice":       {post(t, strings.NewReader("x"), "gzip, gzip"), CodeInvalidEncoding},
-		"not packed":         {post(t, strings.NewReader("{}, but no gzip"), "gzip"), CodeInvalidEncoding},
-		"not packed, short":  {post(t, strings.NewReader("{}"), "gzip"), CodeInvalidEncoding},
-		"wrong checksum":     {post(t, bytes.NewReader(append(zip(t, []byte("x"))[:len(zip(t, []byte("x")))-8], make([]byte, 8)...)), "gzip"), CodeInvalidEncoding},
-		"a wrong bit":        {post(t, bytes.NewReader(append(zip(t, nil)[:10], 0xff, 0xff, 0xff, 0xff)), "gzip"), CodeInvalidEncoding},
+		"another encoding":   {post(t, strings.NewReader("x"), "br"), codeInvalidEncoding},
+		"packed twice":       {post(t, strings.NewReader("x"), "gzip, gzip"), codeInvalidEncoding},
+		"not packed":         {post(t, strings.NewReader("{}, but no gzip"), "gzip"), codeInvalidEncoding},
+		"not packed, short":  {post(t, strings.NewReader("{}"), "gzip"), codeInvalidEncoding},
+		"wrong checksum":     {post(t, bytes.NewReader(append(zip(t, []byte("x"))[:len(zip(t, []byte("x")))-8], make([]byte, 8)...)), "gzip"), codeInvalidEncoding},
+		"a wrong bit":        {post(t, bytes.NewReader(append(zip(t, nil)[:10], 0xff, 0xff, 0xff, 0xff)), "gzip"), codeInvalidEncoding},
 		"half a packed body": {post(t, bytes.NewReader(zip(t, []byte("hello"))[:15]), "gzip"), errcode.IncompleteBody},
 		"nothing for ever":   {post(t, io.MultiReader(endless(nothing)), "gzip"), errcode.IncompleteBody},
 		"broken off":         {post(t, iotest.ErrReader(errors.New("gone")), ""), errcode.IncompleteBody},

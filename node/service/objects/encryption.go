@@ -22,8 +22,8 @@ type cipher struct {
 	sealers secrets.Source // unseal the master keys
 }
 
-// CodeKeyUnreadable is the error code for a master key that this node cannot decrypt.
-const CodeKeyUnreadable = "master_key_unreadable"
+// codeKeyUnreadable is the error code for a master key that this node cannot decrypt.
+const codeKeyUnreadable = "master_key_unreadable"
 
 // ClientKey is a key that a client sends with its requests (SSE-C). It is never stored.
 type ClientKey struct{ key encryption.WrappingKey }
@@ -276,7 +276,7 @@ func (c *cipher) masterKey(number int64) (*encryption.WrappingKey, error) {
 	key, _, err := encryption.OpenMasterKey(sealer, all[number-1])
 	if err != nil {
 		return nil, &storage.Error{
-			Op: op, Kind: storage.KindUnavailable, Code: CodeKeyUnreadable, Err: err,
+			Op: op, Kind: storage.KindUnavailable, Code: codeKeyUnreadable, Err: err,
 			Text: "The node's cluster secret does not unlock the key for encrypted objects: " +
 				"the operator must restore the previous secret",
 		}

@@ -114,7 +114,7 @@ func TestWrongSecretMakesObjectsUnavailable(t *testing.T) {
 	_, _, readErr := s.Open(t.Context(), c, Name{Bucket: "one", Key: "k"})
 	_, writeErr := putText(t.Context(), s, c, Protection{Cluster: true}, "other", nil)
 	for _, err := range []error{readErr, writeErr} {
-		if storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != CodeKeyUnreadable {
+		if storage.KindOf(err) != storage.KindUnavailable || storage.CodeOf(err) != codeKeyUnreadable {
 			t.Error(err)
 		}
 	}
