@@ -38,6 +38,7 @@ func isForbiddenAddr(a netip.Addr, deny []netip.Prefix, own []netip.Addr) bool {
 	if !a.IsValid() || a.Zone() != "" {
 		return true
 	}
+
 	for _, form := range append(embeddedIPv4(a), a.Unmap()) {
 		within := func(p netip.Prefix) bool { return p.Contains(form) }
 		if slices.ContainsFunc(refusedPrefixes, within) || slices.ContainsFunc(deny, within) || slices.Contains(own, form) {
@@ -52,6 +53,7 @@ func embeddedIPv4(a netip.Addr) []netip.Addr {
 	if !a.Is6() || a.Is4In6() {
 		return nil
 	}
+
 	b := a.As16()
 	last := netip.AddrFrom4([4]byte(b[12:16]))
 	switch {
@@ -62,6 +64,7 @@ func embeddedIPv4(a netip.Addr) []netip.Addr {
 	case !nat64Local.Contains(a):
 		return nil
 	}
+
 	// In the local NAT64 range, the position of the IPv4 address depends on the network's prefix length (RFC
 	// 6052), which we don't know. With /96 it is the last four bytes. With /64 it is bytes 9 to 12, followed
 	// by zeros. With /48 and /56 the last four bytes are zero, so we return 0.0.0.0, which is always refused.

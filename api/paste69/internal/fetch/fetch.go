@@ -101,6 +101,7 @@ func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (File, er
 	if err != nil {
 		return File{}, fetchFailedError(err)
 	}
+
 	resp, err := f.requestFinalResponse(ctx, u, totalMax) //nolint:bodyclose // the caller closes it
 	if err != nil {
 		return File{}, fetchFailedError(err)
@@ -122,10 +123,14 @@ func declaredName(h http.Header) string {
 	}
 
 	name := declared.Filename
-	if plain, err := url.PathUnescape(name); err == nil && utf8.ValidString(plain) && !strings.Contains(disposition, "*=") {
+	isExtended := strings.Contains(disposition, "*=")
+	plain, err := url.PathUnescape(name)
+	if err == nil && utf8.ValidString(plain) && !isExtended {
 		name = plain
 	}
-	if strings.Trim(name[strings.LastIndexAny(name, `/\`)+1:], ". ") == "" {
+
+	base := name[strings.LastIndexAny(name, `/\`)+1:]
+	if strings.Trim(base, ". ") == "" {
 		return ""
 	}
 	return name
@@ -138,7 +143,9 @@ var scriptExtensions = []string{".php", ".asp", ".aspx", ".ashx", ".jsp", ".cgi"
 // in their storage, so a requested name with an extension wins over one without.
 func nameInURLs(requested, final *url.URL) string {
 	first, last := lastSegment(requested), lastSegment(final)
-	if extension := strings.ToLower(path.Ext(first)); extension != "" && path.Ext(last) == "" && !slices.Contains(scriptExtensions, extension) {
+	extension := strings.ToLower(path.Ext(first))
+	requestNamesFile := extension != "" && !slices.Contains(scriptExtensions, extension)
+	if requestNamesFile && path.Ext(last) == "" {
 		return first
 	}
 	return cmp.Or(last, first)
@@ -161,7 +168,8 @@ type fetchedBody struct {
 
 func (b *fetchedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	if b.left -= int64(n); b.left < 0 {
+	b.left -= int64(n)
+	if b.left < 0 {
 		return 0, fetchFailedError(errors.New("too large"))
 	}
 	if err != nil && err != io.EOF { //nolint:errorlint // not wrapped at the regular end
@@ -179,13 +187,18 @@ func (f *Fetcher) requestFinalResponse(ctx context.Context, u *url.URL, total ti
 		cancel()
 		return nil, err
 	}
-	done := func() { cancel(); release() }
+	done := func() {
+		cancel()
+		release()
+	}
+
 	rules := f.o.Rules()
 	own, err := f.ownAddresses(ctx, rules.Nodes)
 	if err != nil {
 		done()
 		return nil, err
 	}
+
 	resp, err := f.followRedirects(ctx, u, &hop{f: f, rules: rules, own: own})
 	if err != nil {
 		done()
@@ -230,11 +243,13 @@ func (f *Fetcher) ownAddresses(ctx context.Context, nodes []string) ([]netip.Add
 			own = append(own, p.Addr().Unmap().WithZone(""))
 		}
 	}
+
 	for _, node := range nodes {
 		host := node
 		if h, _, err := net.SplitHostPort(node); err == nil {
 			host = h
 		}
+
 		addresses, err := f.resolveHost(ctx, strings.Trim(host, "[]"))
 		if notFound, ok := errors.AsType[*net.DNSError](err); ok && notFound.IsNotFound {
 			continue
@@ -242,6 +257,7 @@ func (f *Fetcher) ownAddresses(ctx context.Context, nodes []string) ([]netip.Add
 		if err != nil {
 			return nil, err
 		}
+
 		for _, a := range addresses {
 			own = append(own, a.Unmap().WithZone(""))
 		}
@@ -262,6 +278,7 @@ func (f *Fetcher) followRedirects(ctx context.Context, u *url.URL, h *hop) (*htt
 		if err := h.checkURL(u); err != nil {
 			return nil, err
 		}
+
 		resp, err := h.get(ctx, u)
 		if err != nil {
 			return nil, err
@@ -269,6 +286,7 @@ func (f *Fetcher) followRedirects(ctx context.Context, u *url.URL, h *hop) (*htt
 		if resp.StatusCode == http.StatusOK && isUncompressed(resp.Header) {
 			return resp, nil
 		}
+
 		_ = resp.Body.Close() // a redirect has no useful body
 		next := redirectLocation(resp)
 		if next == "" {
@@ -277,7 +295,8 @@ func (f *Fetcher) followRedirects(ctx context.Context, u *url.URL, h *hop) (*htt
 		if redirects == redirectsMax {
 			return nil, errors.New("too many redirects")
 		}
-		if u, err = u.Parse(next); err != nil {
+		u, err = u.Parse(next)
+		if err != nil {
 			return nil, weburl.ErrInvalid // err would quote the URL
 		}
 	}
@@ -317,8 +336,11 @@ func (h *hop) checkURL(u *url.URL) error {
 	if len(ports) == 0 {
 		ports = []int64{80, 443}
 	}
+
 	port, ok := weburl.Port(u)
-	if !ok || !slices.Contains(ports, port) || u.User != nil || u.Hostname() == "" || len(u.String()) > weburl.Max {
+	hasAllowedPort := ok && slices.Contains(ports, port)
+	hasOnlyHost := u.User == nil && u.Hostname() != ""
+	if !hasAllowedPort || !hasOnlyHost || len(u.String()) > weburl.Max {
 		return errRefused
 	}
 	return nil
@@ -331,6 +353,7 @@ func (h *hop) get(ctx context.Context, u *url.URL) (*http.Response, error) {
 		return nil, err
 	}
 	req.Header.Set("User-Agent", userAgent)
+
 	t := &http.Transport{ // without proxy and cookies; closed after the request
 		DialContext:            h.dial,
 		TLSClientConfig:        h.f.o.TLS.Clone(),
@@ -345,6 +368,7 @@ func (h *hop) get(ctx context.Context, u *url.URL) (*http.Response, error) {
 func (h *hop) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectMax)
 	defer cancel()
+
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -353,13 +377,16 @@ func (h *hop) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	err = errRefused
 	tried := 0
 	for _, a := range addresses {
 		to, badPort := netip.ParseAddrPort(net.JoinHostPort(a.String(), port))
-		if badPort != nil || isForbiddenAddr(to.Addr(), h.rules.Deny, h.own) || tried == addressesMax {
+		isAllowed := badPort == nil && !isForbiddenAddr(to.Addr(), h.rules.Deny, h.own)
+		if !isAllowed || tried == addressesMax {
 			continue
 		}
+
 		tried++
 		conn, refusal := h.f.o.Dial(ctx, to)
 		if refusal == nil {

@@ -38,19 +38,27 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 		return ""
 	}
 	defer func() { _ = resp.Body.Close() }() // a close after reading can't lose data
+
 	contentType := resp.Header.Get("Content-Type")
-	if mediaType, _ := syntax.MediaType(contentType); mediaType != "text/html" && mediaType != "application/xhtml+xml" {
+	mediaType, _ := syntax.MediaType(contentType)
+	if mediaType != "text/html" && mediaType != "application/xhtml+xml" {
 		return ""
 	}
-	// Tags can be found without decoding the page, unless it is in UTF-16.
-	declared, decoder := fields.Charset(contentType), transform.Transformer(transform.Nop)
+
+	declared := fields.Charset(contentType)
 	if fields.IsUnknownCharset(declared) {
 		declared = "" // as in browsers, the page's meta element then counts
 	}
+
+	// Tags can be found without decoding the page, unless it is in UTF-16.
+	var decoder transform.Transformer = transform.Nop
 	if named, name := charset.Lookup(declared); strings.HasPrefix(name, "utf-16") {
-		declared, decoder = "utf-8", named.NewDecoder()
+		declared = "utf-8"
+		decoder = named.NewDecoder()
 	}
-	raw, declared := findTitle(transform.NewReader(io.LimitReader(resp.Body, titleBodyMax), unicode.BOMOverride(decoder)), declared)
+	page := transform.NewReader(io.LimitReader(resp.Body, titleBodyMax), unicode.BOMOverride(decoder))
+
+	raw, declared := findTitle(page, declared)
 	if !needsCharset(raw) {
 		declared = "" // valid UTF-8 overrules the declaration
 	}
@@ -63,7 +71,10 @@ func (f *Fetcher) FetchTitle(ctx context.Context, rawURL string) string {
 func findTitle(page io.Reader, declared string) (title, label string) {
 	tokens := html.NewTokenizer(page)
 	tokens.SetMaxBuf(titleBodyMax)
-	for found := false; !found || declared == "" && needsCharset(title); {
+
+	found := false
+	lacksCharset := func() bool { return declared == "" && needsCharset(title) }
+	for !found || lacksCharset() {
 		kind := tokens.Next()
 		if kind == html.ErrorToken {
 			break
@@ -71,11 +82,14 @@ func findTitle(page io.Reader, declared string) (title, label string) {
 		if kind != html.StartTagToken && kind != html.SelfClosingTagToken {
 			continue
 		}
-		switch name, _ := tokens.TagName(); {
+
+		name, _ := tokens.TagName()
+		switch {
 		case string(name) == "meta" && declared == "":
 			declared = metaCharset(tokens.Raw())
 		case string(name) == "title" && kind == html.StartTagToken && !found:
-			title, found = readTitleText(tokens), true
+			title = readTitleText(tokens)
+			found = true
 		}
 	}
 	return title, declared
@@ -83,11 +97,14 @@ func findTitle(page io.Reader, declared string) (title, label string) {
 
 // readTitleText returns the text after the start tag of a title, or "" if the transfer fails in the middle of it.
 func readTitleText(tokens *html.Tokenizer) string {
-	if tokens.Next() != html.TextToken {
+	if kind := tokens.Next(); kind != html.TextToken {
 		return ""
 	}
 	text := string(tokens.Raw())
-	if tokens.Next() == html.ErrorToken && !errors.Is(tokens.Err(), io.EOF) && !errors.Is(tokens.Err(), html.ErrBufferExceeded) {
+
+	next := tokens.Next()
+	reachedEnd := errors.Is(tokens.Err(), io.EOF) || errors.Is(tokens.Err(), html.ErrBufferExceeded)
+	if next == html.ErrorToken && !reachedEnd {
 		return ""
 	}
 	return text
