@@ -91,7 +91,7 @@ func (s *Service) readEmail(typed string) (string, error) {
 func parseEmail(op, typed string) (string, error) {
 	email, err := mailbox.Parse(typed)
 	if err != nil {
-		return "", storage.Invalid(op, "invalid_parameter", "email", err.Error())
+		return "", storage.Invalid(op, errcode.InvalidParameter, "email", err.Error())
 	}
 	return email, nil
 }
