@@ -122,6 +122,9 @@ func decodeXML(text []byte) (xmlFields, error) {
 	}
 }
 
+// attributesMax limits the attributes of a tag, which take ten times their size in memory.
+const attributesMax = 64
+
 // xmlDocument collects the fields of a document.
 type xmlDocument struct {
 	children xmlFields
@@ -136,7 +139,8 @@ func (d *xmlDocument) add(token xml.Token) bool {
 
 	switch token := token.(type) {
 	case xml.StartElement:
-		if inField || d.ended || token.Name.Space != "" || len(d.children) == PartsMax {
+		isTooCostly := len(d.children) == PartsMax || len(token.Attr) > attributesMax
+		if inField || d.ended || token.Name.Space != "" || isTooCostly {
 			return false
 		}
 		if inRoot {

@@ -85,7 +85,7 @@ func TestXMLFiles(t *testing.T) {
 		"", "x", "<r>", "<r><a></r>", "<r><a></b></r>", "<r/><r/>", "<r/>x", "x<r/>", "</r>", "<r><a>]]></a></r>", "<r><a>&x;</a></r>",
 		"<r><a>&#-1;</a></r>", "<r><a>&</a></r>", "<r><a b></a></r>", "<r><a b=c></a></r>", "<r><p:a/></r>", "<r><a>\x01</a></r>",
 		"<r>x<a/></r>", "<!DOCTYPE r><r/>", "<r><!-- -- --></r>", "<r><![CDATA[x]]></r>", "<r><a><b/></a></r>", "<r><other>\xe9</other></r>",
-		"<r>" + strings.Repeat("<a/>", PartsMax+1) + "</r>",
+		"<r>" + strings.Repeat("<a/>", PartsMax+1) + "</r>", "<r" + strings.Repeat(" a=''", attributesMax+1) + "/>",
 	} {
 		if got, isForm, refusal := readXML(t, body); isForm || refusal != "" {
 			t.Errorf("%.60q is %q, %q", body, got, refusal)
