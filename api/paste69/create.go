@@ -205,7 +205,7 @@ func (c *upload) detectURLEncoded(body io.Reader) (src fields.Reader, raw io.Rea
 func (c *upload) detectXML(ctx context.Context, body io.Reader) (src fields.Reader, raw io.Reader, err error) {
 	buffered := bufio.NewReaderSize(body, smallMax)
 	text, err := buffered.Peek(smallMax)
-	isWhole := err == io.EOF
+	isWhole := err == io.EOF //nolint:errorlint // a wrapped one is a failure
 	if err != nil && !isWhole {
 		return nil, nil, fields.ClientError(err)
 	}

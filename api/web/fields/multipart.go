@@ -57,7 +57,7 @@ func (f *Parts) Next() (*Field, error) {
 	part, err := f.parts.NextRawPart()
 	f.body.metered = false
 	switch {
-	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter():
+	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter(): //nolint:errorlint // a wrapped one is a failure
 		return nil, io.EOF
 	case f.hasOtherBoundary(err):
 		return nil, invalidHeaderError("Content-Type", "multipart/form-data with the boundary that precedes each part of the body")
