@@ -46,7 +46,7 @@ func packagedConfigFor(cmd *cobra.Command) string {
 	return cmp.Or(path, PackagedConfig)
 }
 
-// GivenConfig returns the file of --config, as [mergeOptions] has read it.
+// GivenConfig returns the file of --config, as [MergeOptions] has read it.
 func GivenConfig(cmd *cobra.Command) (given NodeConfig, ok bool) {
 	given, ok = cmd.Context().Value(givenConfigKey{}).(NodeConfig)
 	return given, ok

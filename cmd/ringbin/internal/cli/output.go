@@ -133,7 +133,7 @@ func PrintTable[T any](w io.Writer, head string, all []T, row func(T) []any) {
 	_ = tw.Flush() // a strings.Builder never fails
 
 	for line := range strings.Lines(aligned.String()) {
-		_, _ = fmt.Fprintln(w, strings.TrimRight(line, " \n")) // show reports an error of w
+		_, _ = fmt.Fprintln(w, strings.TrimRight(line, " \n")) // PrintResult reports an error of w
 	}
 }
 

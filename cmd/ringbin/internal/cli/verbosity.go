@@ -11,7 +11,7 @@ func Warn(cmd *cobra.Command, format string, args ...any) {
 	_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "ringbin: "+format+"\n", args...) // an error here can't be reported anywhere
 }
 
-// PrintNotice prints a line like warn does, but prints nothing with -q or --output json.
+// PrintNotice prints a line like Warn does, but prints nothing with -q or --output json.
 func PrintNotice(cmd *cobra.Command, format string, args ...any) {
 	if !IsFlagTrue(cmd, "quiet") && !WantsJSON(cmd) {
 		Warn(cmd, format, args...)
