@@ -13,7 +13,7 @@ import (
 // A row or a file of the right size does not prove that a copy is still readable. So the store reads a copy before a
 // new reference may rely on it, and replaces a damaged one while the body is at hand. New content costs no read.
 
-// openStored opens a whole copy. Unlike Open, it reads neither the upload cache nor a spare file.
+// openStored opens a whole copy. Unlike Open, it never reads a spare file.
 func (s *Store) openStored(ctx context.Context, cid storage.CID) (*Reader, error) {
 	r, err := s.newReader(ctx, cid, 0, -1)
 	if err != nil {

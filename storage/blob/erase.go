@@ -44,7 +44,6 @@ func (s *Store) EraseIf(ctx context.Context, cid storage.CID, may func(held stor
 	if small {
 		err = s.eraseSmall(held, indexed)
 	} else {
-		s.uploadCache.evictByCID(cid)
 		err = s.eraseLarge(ctx, held, indexed)
 	}
 	if err != nil {

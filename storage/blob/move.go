@@ -191,7 +191,7 @@ func (s *Store) copyToStagedTable(ctx context.Context, t *stagedTable, m Mark) e
 		return err
 	}
 	defer func() { _ = r.Close() }()
-	err = s.writeChunks(ctx, t, newVerifier(t.cid, r), m, nil)
+	err = s.writeChunks(ctx, t, newVerifier(t.cid, r), m)
 	if storage.CodeOf(err) == errcode.HashMismatch {
 		return s.quarantineCorrupt(t.cid, err)
 	}

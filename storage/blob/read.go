@@ -45,9 +45,6 @@ func (s *Store) openCopy(ctx context.Context, cid storage.CID, offset, length in
 	if err != nil {
 		return nil, err
 	}
-	if s.lay.sizeClass(cid.Size()) == classLarge {
-		r.cached = s.uploadCache.acquireEntry(cid)
-	}
 	direct := r.offset < r.end && (s.lay.chunkCount(cid.Size()) == 1 || s.files.isTableOpen(cid))
 	if direct {
 		c, err := s.readMark(cid)
@@ -146,11 +143,10 @@ type Reader struct {
 	end     int64
 	buf     []byte // memory for chunks; nil for inline and tiny blobs
 	pool    *bufferPool
-	cached  *cachedUpload // the content, if it is still in memory from its upload; otherwise nil
-	from    *drive.Drive  // the drive to read from, whatever the index says; usually nil
-	scrub   bool          // read through Pebble, which also checks the blocks around the chunks
-	suspect bool          // read from `from`, or else the database, and record no damage; see [Store.OpenRemnant]
-	done    func()        // called by Close; may be nil
+	from    *drive.Drive // the drive to read from, whatever the index says; usually nil
+	scrub   bool         // read through Pebble, which also checks the blocks around the chunks
+	suspect bool         // read from `from`, or else the database, and record no damage; see [Store.OpenRemnant]
+	done    func()       // called by Close; may be nil
 }
 
 // Close releases the reader's memory.
@@ -159,8 +155,6 @@ func (r *Reader) Close() error {
 		r.pool.put(r.buf)
 		r.dropBuffer()
 	}
-	r.s.uploadCache.release(r.cached)
-	r.cached = nil
 	if r.done != nil {
 		r.done()
 		r.done = nil
@@ -187,10 +181,6 @@ func (r *Reader) readPiece() ([]byte, error) {
 	}
 	if err := r.ctx.Err(); err != nil {
 		return nil, fmt.Errorf("blob.Read: %w", context.Cause(r.ctx))
-	}
-	if piece := r.s.uploadCache.cachedRange(r.cached, r.offset, r.end); piece != nil {
-		r.offset += int64(len(piece))
-		return piece, nil
 	}
 	if r.buf == nil { // an earlier read was abandoned
 		r.takeBuffer()
@@ -369,7 +359,6 @@ func (s *Store) quarantineCorrupt(cid storage.CID, cause error) error {
 
 // quarantineLocked quarantines a copy whose CID the caller has locked. It returns only its own errors.
 func (s *Store) quarantineLocked(cid storage.CID, cause error) error {
-	s.uploadCache.evictByCID(cid)
 	c, ok, err := s.readCopyState(cid)
 	if d := s.drives.activeDrive(c.place); d != nil {
 		d.RecordBadFile(cid, cause, 0)

@@ -44,7 +44,6 @@ func TestQuarantinedFileServesItsIntactChunks(t *testing.T) {
 		b := blobs[0]
 		cid, file := storage.SumCID(b), fileOf(s, b)
 		mustHaveRemnants(t, s, cid, storage.Remnant{Name: cid})
-		s.uploadCache.evictByCID(cid)
 		damaged := readFile(t, m.mem, file)
 		damaged[bytes.Index(damaged, b[testLayout.chunk:][:20])]++
 		writeFile(t, m.mem, file, damaged)
