@@ -19,6 +19,19 @@ import (
 	"ringbin/node/service/accounts"
 )
 
+// KeyCommand returns the command "key".
+func KeyCommand() *cobra.Command {
+	return cli.ParentCommand("key", "Create, list and revoke API keys",
+		keyCreateCommand(),
+		keyImportCommand(),
+		keyListCommand(),
+		keyGrantCommand(),
+		keyPolicyCommand(),
+		keyRevokeCommand(),
+		keyRotateCommand(),
+	)
+}
+
 // credential is a key, token or login as the API returns it.
 type credential struct {
 	ID          string     `json:"id"`

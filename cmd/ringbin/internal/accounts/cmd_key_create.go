@@ -32,19 +32,6 @@ type apiKey struct {
 	LastUsed *time.Time `json:"lastUsed,omitempty"`
 }
 
-// KeyCommand returns the command "key".
-func KeyCommand() *cobra.Command {
-	return cli.ParentCommand("key", "Create, list and revoke API keys",
-		keyCreateCommand(),
-		keyImportCommand(),
-		keyListCommand(),
-		keyGrantCommand(),
-		keyPolicyCommand(),
-		keyRevokeCommand(),
-		keyRotateCommand(),
-	)
-}
-
 // secretGood is the recommended minimum length of an S3 secret, in characters. keyCreateCommand warns of shorter ones.
 const secretGood = 20
 
