@@ -1,6 +1,7 @@
 package testcluster_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"slices"
@@ -130,6 +131,31 @@ func TestSimNoNodeServesDeletedItems(t *testing.T) {
 				tc.withdraw(here, path)
 				if status := p.status(there, path); status != http.StatusNotFound {
 					t.Errorf("%s through node %d: node %d responds with %d", tc.name, here, there, status)
+				}
+				p.Sim().SlowDisk(there, 0)
+			}
+		}
+	})
+}
+
+func TestSimNoNodeServesACorrectedContentType(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		t.Helper()
+		p := newPublisher(t, 4)
+		for here := range p.Len() {
+			there := (here + 1) % p.Len()
+			body := content(uint64(here), 2000)
+			for _, declared := range []string{"text/plain", "text/css"} {
+				p.Sim().SlowDisk(there, 50*time.Millisecond)
+				header := map[string]string{"Content-Type": declared}
+				a, err := p.Client(here, p.uploadKey).Do(http.MethodPost, "/api/content?retention_months=1", header, bytes.NewReader(body))
+				if err != nil || a.Status/100 != 2 {
+					t.Fatalf("upload as %s: %v %d %s", declared, err, a.Status, a.Body)
+				}
+
+				served := p.must(there, "", http.MethodGet, fmt.Sprint("/", storage.SumCID(body)), "").Header.Get("Content-Type")
+				if !strings.HasPrefix(served, declared) {
+					t.Errorf("uploaded as %s through node %d: node %d serves %s", declared, here, there, served)
 				}
 				p.Sim().SlowDisk(there, 0)
 			}

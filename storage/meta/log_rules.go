@@ -43,7 +43,21 @@ func rulesOf(c Command) rules {
 
 // Withdraws reports whether the other members must learn of a command before it is acknowledged, because they could
 // otherwise serve an item that it has deleted or changed.
-func Withdraws(c Command) bool { return rulesOf(c).withdraws == yes }
+func Withdraws(c Command, r Result) bool {
+	if rulesOf(c).withdraws != yes {
+		return false
+	}
+	a, mostlyAdds := c.(adding)
+	return !mostlyAdds || a.mayHaveReplaced(r)
+}
+
+// adding is a command that usually adds an item, which needs no announcement, but can also change an existing one.
+type adding interface{ mayHaveReplaced(r Result) bool }
+
+// mayHaveReplaced reports whether the upload has set the content type of an existing one.
+func (c CommitUpload) mayHaveReplaced(r Result) bool {
+	return c.TypeDeclared && valueOrZero[UploadResult](r).Existing
+}
 
 // MayPrecedeFloor reports whether a node may propose a command before it has applied [LevelFloor].
 func MayPrecedeFloor(c Command) bool { return rulesOf(c).beforeFloor }

@@ -40,7 +40,7 @@ var specs = indexSpecsByType(
 		rules{withdraws: no, duringHandover: yes, anonymous: no, housekeeping: true},
 		notAudited),
 	defineCommand(8, "CommitUpload", (*tx).commitUpload, LevelReleased,
-		rules{withdraws: no, duringHandover: no, anonymous: no},
+		rules{withdraws: yes, duringHandover: no, anonymous: no},
 		func(c CommitUpload, _ Result) targets {
 			return itemTarget(audited.Create, audited.Content, c.CID.String())
 		}),

@@ -62,8 +62,13 @@ func TestWhichCommandsWithdraw(t *testing.T) {
 		"BlockContent", "BlockTarget", "AddReport", "DismissReports",
 	}
 	for command, s := range byCommand {
-		equal(t, string(s.name), Withdraws(reflect.Zero(command).Interface()), slices.Contains(withdrawing, s.name))
+		equal(t, string(s.name), Withdraws(reflect.Zero(command).Interface(), Result{}), slices.Contains(withdrawing, s.name))
 	}
+
+	first, repeated := Result{Value: UploadResult{}}, Result{Value: UploadResult{Existing: true}}
+	equal(t, "a first upload", Withdraws(CommitUpload{TypeDeclared: true}, first), false)
+	equal(t, "a repeated upload without a type", Withdraws(CommitUpload{}, repeated), false)
+	equal(t, "a repeated upload with a type", Withdraws(CommitUpload{TypeDeclared: true}, repeated), true)
 }
 
 // TestLoggedEditsHaveSubjects keeps the rule logsEdits in step with readSubjects. Otherwise the event log would miss

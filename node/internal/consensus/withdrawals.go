@@ -55,7 +55,7 @@ func NewWithdrawals(
 // Propose implements state.Log.
 func (w *Withdrawals) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
 	result, err := w.Log.Propose(ctx, h, c)
-	if err == nil && result.Err == nil && meta.Withdraws(c) {
+	if err == nil && result.Err == nil && meta.Withdraws(c, result) {
 		w.announce(w.reads.view.FSM.AppliedIndex())
 	}
 	return result, err
