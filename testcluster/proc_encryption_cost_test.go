@@ -57,9 +57,6 @@ func BenchmarkEncryptionCost(b *testing.B) {
 			for _, m := range modes {
 				stored[m.name], _ = c.measureUploads(m)
 			}
-			c.p.Kill(0) // empties the cache of recent uploads, which has room for the objects of only one mode
-			c.p.Start(0)
-			c.p.WaitReady()
 			for _, m := range modes {
 				c.measureDownloads(m, stored[m.name]) // fills the page cache
 			}
