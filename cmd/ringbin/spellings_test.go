@@ -110,7 +110,7 @@ func TestSpellingsAreComplete(t *testing.T) {
 		}
 		for word := range strings.FieldsSeq(cmd.Use) {
 			if flag := operands[strings.Trim(word, "[].")]; flag != "" && !slices.Contains(s.operands, flag) {
-				t.Errorf("%s takes %s, but not --%s", cmd.CommandPath(), word, flag)
+				t.Errorf("%s takes %s, but not --%s; list the command in spellings.go", cmd.CommandPath(), word, flag)
 			}
 		}
 		account := cmd.Flags().Lookup("account")

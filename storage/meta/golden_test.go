@@ -37,6 +37,9 @@ func golden(t *testing.T, name string, got []byte) []byte {
 		text = []byte(inLines(hex.EncodeToString(got)))
 		err = os.WriteFile(path, text, 0o600)
 	}
+	if errors.Is(err, os.ErrNotExist) {
+		t.Fatalf("%s is missing; go test ./storage/meta -run Golden -update writes it", path)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -511,7 +514,7 @@ func mustBeFilled(t *testing.T, path string, v reflect.Value) {
 		mustBeFilled(t, path+"[0]", v.Index(0))
 	default:
 		if !later && v.IsZero() {
-			t.Errorf("%s is not set", path)
+			t.Errorf("%s is not set; if the type is released, list the field in laterFields or laterInValues instead of setting it", path)
 		}
 	}
 }

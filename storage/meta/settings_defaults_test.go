@@ -48,7 +48,7 @@ func TestSettingsPatchIsWhole(t *testing.T) {
 	released.PlainLinks = true // a setting that was added later is not in the patch
 	equal(t, "released", w.f.Settings().Paste69, released)
 	if needs := RequiredLevel(SetSettings{Patch: NewClusterSettings(1 << 40).Patch()}); needs > LevelFloor {
-		t.Errorf("the settings of a new cluster need level %d", needs)
+		t.Errorf("the settings of a new cluster need level %d, but it starts at LevelFloor: let the raise to that level store the default", needs)
 	}
 }
 

@@ -60,7 +60,7 @@ func (d *Dialect) CheckOpenAPI(t *testing.T, optional ...string) {
 		}
 		for member := range s.Properties {
 			if !slices.Contains(s.Required, member) && !slices.Contains(optional, name+"."+member) {
-				t.Errorf("%s.%s is not required", name, member)
+				t.Errorf("%s.%s is not required; require it in the contract, or list it as optional in the API's contract_test.go", name, member)
 			}
 		}
 	}
