@@ -234,7 +234,7 @@ func isHealthPath(path string) bool {
 
 // healthRoutes returns the routes by which supervisors, load balancers and people check a node.
 func healthRoutes(s *node.Service, render func(health.Health) any) map[string]plainHandler {
-	health := func(ready bool, w http.ResponseWriter, v any) error {
+	respond := func(ready bool, w http.ResponseWriter, v any) error {
 		w.Header().Set("Cache-Control", "no-store")
 		if ready {
 			return web.WriteJSON(w, http.StatusOK, v)
@@ -244,15 +244,15 @@ func healthRoutes(s *node.Service, render func(health.Health) any) map[string]pl
 	return map[string]plainHandler{
 		// A process that answers is alive. No other condition may make a supervisor restart it.
 		"/livez": func(w http.ResponseWriter, _ *http.Request) error {
-			return health(true, w, map[string]bool{"live": true})
+			return respond(true, w, map[string]bool{"live": true})
 		},
 		"/readyz": func(w http.ResponseWriter, _ *http.Request) error {
 			ready := s.Ready()
-			return health(ready, w, map[string]bool{"ready": ready})
+			return respond(ready, w, map[string]bool{"ready": ready})
 		},
 		"/healthz": func(w http.ResponseWriter, _ *http.Request) error {
 			h := s.Health()
-			return health(h.Ready, w, render(h))
+			return respond(h.Ready, w, render(h))
 		},
 	}
 }

@@ -33,11 +33,11 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 	if rec.Err != nil && sent.Status() >= http.StatusInternalServerError && sent.Status() != http.StatusNotImplemented { // 501 is the client's mistake
 		level = slog.LevelWarn
 	}
-	audited := f.audit != nil
+	isAudited := f.audit != nil
 	if rec.Idle && rec.Err == nil {
-		level, audited = slog.LevelDebug, false
+		level, isAudited = slog.LevelDebug, false
 	}
-	if !audited && !f.logger.Enabled(r.Context(), level) {
+	if !isAudited && !f.logger.Enabled(r.Context(), level) {
 		return
 	}
 	who := trail.Identity()
@@ -58,7 +58,7 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 		}
 	}
 	f.logger.LogAttrs(r.Context(), level, RequestLine, attrs...)
-	if audited {
+	if isAudited {
 		f.audit.write(r, attrs, trail, access.DecisionOf(rec.Err))
 	}
 }

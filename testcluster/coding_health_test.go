@@ -13,7 +13,6 @@ import (
 
 	"ringbin/node"
 	"ringbin/node/health"
-	nodehealth "ringbin/node/health"
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/testcluster"
@@ -23,7 +22,7 @@ import (
 func (c *codedRig) waitMargin(want int) {
 	c.t.Helper()
 	untilHealth(c.t, c.Cluster, 0, "the margin", func(codes []string, _ health.Health) bool {
-		return slices.Contains(codes, nodehealth.CodeNoMargin) == (want <= 0)
+		return slices.Contains(codes, health.CodeNoMargin) == (want <= 0)
 	})
 	c.WaitFor("the margin in the status", func() bool { return *c.Status(0).Coding.Margin == want })
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"ringbin/node/health"
-	nodehealth "ringbin/node/health"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -70,7 +69,7 @@ func TestHealthNamesWhatIsLost(t *testing.T) {
 				t.Errorf("%s since %s, and a look later since %s", r.Code, r.Since, l.Since)
 			}
 		}
-		if !slices.Contains(nodehealth.ReasonCodes(), r.Code) {
+		if !slices.Contains(health.ReasonCodes(), r.Code) {
 			t.Errorf("no advice for %s", r.Code)
 		}
 	}

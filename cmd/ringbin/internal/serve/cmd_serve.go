@@ -448,7 +448,7 @@ func printBanner(w io.Writer, n *node.Node, cfg node.Config) {
 // describeAccess says who can use the data directory. A node cannot close one that another user owns, such as a volume.
 func describeAccess(dir string) string {
 	const openToOthers = 0o007
-	if info, err := os.Stat(dir); err == nil && info.Mode()&openToOthers != 0 { //nolint:gosec // the operator has chosen the directory
+	if info, err := os.Stat(dir); err == nil && info.Mode()&openToOthers != 0 {
 		return "the directory is open to other users"
 	}
 	return "files are readable by this user only"
