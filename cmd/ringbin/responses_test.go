@@ -3,6 +3,7 @@ package main
 import (
 	"time"
 
+	"ringbin/cmd/ringbin/internal/files"
 	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/storage"
@@ -55,8 +56,8 @@ type (
 
 // Thresholds of the commands for files, which tests cross.
 const (
-	daysPerMonth        = 30       // the unit of an upload's retention
-	serialTransferBytes = 1 << 20  // a file of this size is not transferred in parallel
-	continueBytes       = 64 << 10 // an upload of this size waits for "100 Continue"
-	namesInPlan         = 20       // the question of undo shows this many names for each verb
+	daysPerMonth        = 30                // the unit of an upload's retention
+	serialTransferBytes = files.LargeFile   // a file of this size is not transferred in parallel
+	continueBytes       = files.ExpectFrom  // an upload of this size waits for "100 Continue"
+	namesInPlan         = files.ItemsInPlan // the question of undo shows this many names for each verb
 )

@@ -172,6 +172,14 @@ func dateOrNever(t *time.Time) string {
 	return t.Format(time.DateOnly)
 }
 
+// splitKeyOperands reads the operands "[ACCOUNT] ID".
+func splitKeyOperands(args []string) (account, id string) {
+	if len(args) == 1 {
+		return "", args[0]
+	}
+	return args[0], args[1]
+}
+
 func keyGrantCommand() *cobra.Command {
 	var scopes []string
 	cmd := &cobra.Command{
@@ -190,11 +198,12 @@ func keyGrantCommand() *cobra.Command {
 			return exitcode.Usagef("scopes: required; pass lock, publish or both")
 		}
 
-		c, path, err := credentialsEndpoint(o, strings.Join(args[:len(args)-1], ""))
+		account, id := splitKeyOperands(args)
+		c, path, err := credentialsEndpoint(o, account)
 		if err != nil {
 			return err
 		}
-		path += "/" + url.PathEscape(args[len(args)-1]) + "/scopes"
+		path += "/" + url.PathEscape(id) + "/scopes"
 
 		in := map[string][]string{"scopes": scopes}
 		return cli.PrintResponse(cmd, c, http.MethodPost, path, in, func(w io.Writer, k credential) {
@@ -258,8 +267,7 @@ func keyRevokeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		account := strings.Join(args[:len(args)-1], "")
-		id := args[len(args)-1]
+		account, id := splitKeyOperands(args)
 		c, path, err := credentialsEndpoint(o, account)
 		if err != nil && account == "" {
 			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)

@@ -219,10 +219,14 @@ func setDefaultURLFromContainer(cmd *cobra.Command) error {
 	return SetDefaultURLFromNodeConfig(cmd, n.ConfigFor(cmd).Options)
 }
 
+// HasOperatorCredential reports whether an option gives the admin token or the cluster secret.
+func (o *ClientOptions) HasOperatorCredential() bool {
+	return cmp.Or(o.AdminToken, o.AdminTokenFile, o.Secret, o.SecretFile) != ""
+}
+
 // UseContainerSecret gives a command without a credential the secret of the container's node, if it may have it.
 func (o *ClientOptions) UseContainerSecret() error {
-	hasCredential := o.AdminToken+o.AdminTokenFile+o.Secret+o.SecretFile != ""
-	if !InImage() || hasCredential {
+	if !InImage() || o.HasOperatorCredential() {
 		return nil
 	}
 

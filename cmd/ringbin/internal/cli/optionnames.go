@@ -19,10 +19,12 @@ func plainOptionName(name string) string { return optionSeparators.Replace(strin
 // suggestOption returns the option that a mistyped name probably means, or "". Case, hyphens and
 // underscores do not count.
 func suggestOption(typed string, known map[string]bool) string {
-	// Cobra suggests only command names, so wrap each option in a dummy command. Allow a smaller edit
-	// distance for short names, which would otherwise all match each other.
+	// Allow a smaller edit distance for short names, which would otherwise all match each other.
 	typed = plainOptionName(typed)
-	names := &cobra.Command{SuggestionsMinimumDistance: min(2, len(typed)/5+len(typed)/7)}
+	typosMax := min(2, len(typed)/5+len(typed)/7)
+
+	// Cobra suggests only command names, so wrap each option in a dummy command.
+	names := &cobra.Command{SuggestionsMinimumDistance: typosMax}
 	options := map[string]string{}
 	for _, option := range slices.Sorted(maps.Keys(known)) {
 		options[plainOptionName(option)] = option

@@ -21,9 +21,9 @@ import (
 const (
 	parallelDefault = 8
 	parallelMax     = 64
-	// largeFile is a size in bytes. Files of at least this size are never transferred in parallel with others.
+	// LargeFile is a size in bytes. Files of at least this size are never transferred in parallel with others.
 	// If several such files shared a slow link, they would wait in buffers until their requests time out.
-	largeFile = 1 << 20
+	LargeFile = 1 << 20
 	// resultsAhead limits how many results can wait for an earlier file to finish. Results are reported in file order.
 	resultsAhead = 1024
 )

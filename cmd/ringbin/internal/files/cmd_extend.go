@@ -117,7 +117,8 @@ func (o *extendOptions) run(args []string) error {
 	}
 
 	if o.dryRun || len(plan.Uploads) == 0 {
-		return errors.Join(cli.PrintResult(o.Cmd, plan, plan.printUploads), plan.check())
+		printErr := cli.PrintResult(o.Cmd, plan, plan.printUploads)
+		return errors.Join(printErr, plan.check())
 	}
 	if err := o.confirmPlan(plan); err != nil {
 		return err

@@ -35,7 +35,7 @@ type metadata struct {
 }
 
 func (m metadata) label() string             { return m.Filename }
-func (m metadata) needsSerialTransfer() bool { return m.Size >= largeFile }
+func (m metadata) needsSerialTransfer() bool { return m.Size >= LargeFile }
 
 func totalSize(files []metadata) (bytes int64) {
 	for _, m := range files {

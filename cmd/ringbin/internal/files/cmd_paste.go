@@ -226,7 +226,7 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 		Once:   true,
 		Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
 	}
-	if in.cid.Size() >= expectFrom {
+	if in.cid.Size() >= ExpectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
 

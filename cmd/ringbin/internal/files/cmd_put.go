@@ -189,9 +189,9 @@ type uploader struct {
 	expires        time.Time // the earliest expiry of the others; zero: there are none
 }
 
-// expectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
+// ExpectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
 // body. For smaller uploads the wait takes longer than sending the body.
-const expectFrom = 64 << 10
+const ExpectFrom = 64 << 10
 
 // put uploads a file. It sends the CID in the headers, so that the node can forward the bytes at
 // once to the nodes that store them.
@@ -217,7 +217,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 			"X-Retention-Days": strconv.Itoa(u.retention.days),
 		},
 	}
-	if in.cid.Size() >= expectFrom {
+	if in.cid.Size() >= ExpectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
 

@@ -142,5 +142,6 @@ func (o *undoOptions) restoreFromMoments(ctx context.Context, in transfer.UndoOp
 	}
 
 	result := outcomeOf(step, o.dryRun)
-	return errors.Join(err, cli.PrintResult(o.Cmd, result, result.print), result.skippedError())
+	printErr := cli.PrintResult(o.Cmd, result, result.print)
+	return errors.Join(err, printErr, result.skippedError())
 }

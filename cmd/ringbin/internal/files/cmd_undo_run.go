@@ -26,7 +26,8 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 	hasWork := plan.Restored+plan.Buckets > 0
 	if o.dryRun || !hasWork {
 		plan.DryRun = o.dryRun
-		return errors.Join(cli.PrintResult(o.Cmd, plan.undoOutcome, plan.print), plan.skippedError())
+		printErr := cli.PrintResult(o.Cmd, plan.undoOutcome, plan.print)
+		return errors.Join(printErr, plan.skippedError())
 	}
 
 	if err := o.confirmPlan(plan.undoOutcome); err != nil {
@@ -40,7 +41,8 @@ func (o *undoOptions) undoChanges(c *client.Client, requests []undo.Request) err
 	if err != nil {
 		err = fmt.Errorf("the undo stopped, and may have restored more than it lists; to resume it, %s: %w", o.resumeAdvice(requests[0]), err)
 	}
-	return errors.Join(err, cli.PrintResult(o.Cmd, result, result.print), result.skippedError())
+	printErr := cli.PrintResult(o.Cmd, result, result.print)
+	return errors.Join(err, printErr, result.skippedError())
 }
 
 func (o *undoOptions) confirmPlan(plan undoOutcome) error {

@@ -56,7 +56,7 @@ func openAndHashInput(cmd *cobra.Command, name string, p *cli.Progress) (*input,
 // hashProgressWriter returns a writer that shows the progress of hashing a large file.
 func hashProgressWriter(name string, p *cli.Progress) io.Writer {
 	info, err := os.Stat(name)
-	if err != nil || info.Size() < largeFile {
+	if err != nil || info.Size() < LargeFile {
 		return io.Discard
 	}
 	return &attempt{task: p.NewTask("hashing "+inputLabel(name), info.Size())}

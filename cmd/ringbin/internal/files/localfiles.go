@@ -32,7 +32,7 @@ type localFile struct {
 }
 
 func (f localFile) label() string             { return f.path }
-func (f localFile) needsSerialTransfer() bool { return f.stream || f.size >= largeFile }
+func (f localFile) needsSerialTransfer() bool { return f.stream || f.size >= LargeFile }
 
 // read returns the content of the file.
 func (f localFile) read(cmd *cobra.Command, p *cli.Progress) (*input, error) {

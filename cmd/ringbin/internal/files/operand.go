@@ -202,9 +202,10 @@ func (t operand) checkLinkNamesContent(ctx context.Context) error {
 	}
 
 	refused, responded := errors.AsType[*client.Error](err)
-	isFromS3 := responded && refused.FromS3() || err == nil && client.IsFromS3(resp.Header)
+	refusedByS3 := responded && refused.FromS3()
+	servedByS3 := err == nil && client.IsFromS3(resp.Header)
 	switch {
-	case isFromS3:
+	case refusedByS3, servedByS3:
 		return exitcode.Attach(exitcode.Usage, errLinkToObject)
 	case isRoute:
 		return nil

@@ -82,7 +82,8 @@ func confirmRemoval(cmd *cobra.Command, m operations.MemberStatus, yes bool) err
 	}
 
 	isRoutine := !m.Alive && m.RemovalCost == "" && m.UploadOutage == ""
-	if yes || isRoutine && isInteractive(cmd) {
+	needsNoQuestion := isRoutine && isInteractive(cmd)
+	if yes || needsNoQuestion {
 		return nil
 	}
 

@@ -137,7 +137,8 @@ func (c configCheck) runAsService() (checked bool, err error) {
 
 // isExecDenied reports whether the process `inner`, which may be nil, has failed to execute its program.
 func isExecDenied(inner *exec.Cmd, err error) bool {
-	return inner != nil && errors.Is(err, os.ErrPermission) || systemd.IsExecFailure(err)
+	failedToStart := inner != nil && errors.Is(err, os.ErrPermission)
+	return failedToStart || systemd.IsExecFailure(err)
 }
 
 // commandInUnit returns a process in a transient unit that is like the service's, or nil if no unit reads the file.

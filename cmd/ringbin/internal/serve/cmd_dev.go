@@ -98,7 +98,9 @@ type devOptions struct {
 
 // check rejects addresses that a node would only refuse after the cluster's directory was created.
 func (o devOptions) check() error {
-	last := math.MaxUint16 - adminOffset - portsPerNode*(min(o.nodes, devNodesMax)-1)
+	lastNode := min(o.nodes, devNodesMax) - 1
+	highestOffset := portsPerNode*lastNode + adminOffset
+	last := math.MaxUint16 - highestOffset
 	if o.httpPort < 0 || o.httpPort > last {
 		return exitcode.Usagef("http-base-port: %d is not 1 to %d", o.httpPort, last)
 	}

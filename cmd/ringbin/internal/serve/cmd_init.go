@@ -89,8 +89,7 @@ through ` + cli.PackagedConfig + `, which requires sudo, and falls back to
 // findLocalSecret makes the command use the secret of the node on this machine, unless it already has a credential. It
 // loads the configuration file `packaged` if no option describes the node, which may set *dataDir.
 func findLocalSecret(o *cli.ClientOptions, packaged string, dataDir *string) error {
-	hasCredential := func() bool { return o.AdminToken+o.AdminTokenFile+o.Secret+o.SecretFile != "" }
-	if !hasCredential() && *dataDir == "" {
+	if !o.HasOperatorCredential() && *dataDir == "" {
 		// A URL may come from a login to another cluster, which must not get this machine's secret.
 		if i := slices.IndexFunc(o.URLs, func(u string) bool { return !cli.IsLoopbackURL(u) }); i >= 0 {
 			return exitcode.Attach(exitcode.Denied, fmt.Errorf("cluster-secret-file: required to initialize %s. Give the file that its nodes use", o.URLs[i]))
@@ -103,7 +102,7 @@ func findLocalSecret(o *cli.ClientOptions, packaged string, dataDir *string) err
 		}
 	}
 
-	guessed := !hasCredential()
+	guessed := !o.HasOperatorCredential()
 	if guessed {
 		o.SecretFile = filepath.Join(cmp.Or(*dataDir, trialDataDir), datadir.SecretFile)
 	}

@@ -95,7 +95,7 @@ A standby repeats deletions, so it does not replace a backup.`,
 
 // completeFollowOptions adds the primary and the default name, and runs the checks that need neither it nor the data directory.
 func completeFollowOptions(o *standby.FollowOptions, c *cli.ClientOptions, admin string) (err error) {
-	connect := func() (*client.Client, error) { return logRetries(o.Logger)(c.OperatorClient()) }
+	connect := func() (*client.Client, error) { return clientOfPrimary(c, o.Logger) }
 	if o.Source, err = client.NewSource(connect); err != nil {
 		return err
 	}
@@ -143,14 +143,14 @@ func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string)
 	})
 }
 
-// logRetries makes a new client log why it waits, instead of advising the user to start a node.
-func logRetries(logger *slog.Logger) func(*client.Client, error) (*client.Client, error) {
-	return func(c *client.Client, err error) (*client.Client, error) {
-		if err == nil {
-			c.Waiting = func(last error, _ time.Duration) { logger.Warn("waiting for the primary", "err", cli.ErrorLine(last)) }
-		}
-		return c, err
+// clientOfPrimary returns a client that logs why it waits, instead of advising the user to start a node.
+func clientOfPrimary(o *cli.ClientOptions, logger *slog.Logger) (*client.Client, error) {
+	c, err := o.OperatorClient()
+	if err != nil {
+		return nil, err
 	}
+	c.Waiting = func(last error, _ time.Duration) { logger.Warn("waiting for the primary", "err", cli.ErrorLine(last)) }
+	return c, nil
 }
 
 // firstResponseWait is how long "systemctl start" waits for the primary to accept or reject a new standby.
