@@ -2,8 +2,6 @@ package paste69
 
 import (
 	"bufio"
-	"bytes"
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -73,10 +71,10 @@ type createOptions struct {
 type upload struct {
 	o       createOptions
 	options *options
-	length  int64            // of the body in bytes; -1: unknown
-	query   string           // content sent in the URL's query; used if the body has none
-	src     fields.Reader    // fields of the body; nil for a raw body, and after the last field
-	kept    *spool.TwiceRead // copy of a body that is read twice; otherwise nil
+	length  int64              // of the body in bytes; -1: unknown
+	query   string             // content sent in the URL's query; used if the body has none
+	src     fields.Reader      // fields of the body; nil for a raw body, and after the last field
+	kept    []*spool.TwiceRead // copies of the body, one for each test that has read it
 
 	source    string // name of the field with the content; "" for a raw body
 	value     io.Reader
@@ -87,6 +85,7 @@ type upload struct {
 	charset   string    // that the content's own Content-Type declares
 
 	hasOtherFile bool // the form has a file in a field that is not the content
+	isBrokenJSON bool // the raw body begins like a JSON object, but is none
 
 	read int64
 	utf8 naming.UTF8
@@ -180,9 +179,7 @@ func (c *upload) detectFormat(r *http.Request, body io.Reader) (fields.Reader, i
 	case mediaType == "application/xml", mediaType == "text/xml":
 		return c.detectXML(r.Context(), body)
 	case strings.TrimSpace(contentType) == "" && !specifiesFilename(r):
-		return c.detectFormOrRaw(body, createJSONTest, func(r io.Reader) fields.Reader {
-			return fields.NewJSONReader(web.LimitReader(r, jsonTestMax, errNoForm), contentType)
-		})
+		return c.detectUntyped(r.Method, body)
 	}
 	return nil, body, nil
 }
@@ -200,53 +197,22 @@ func (c *upload) detectURLEncoded(body io.Reader) (src fields.Reader, raw io.Rea
 	return src, raw, err
 }
 
-// detectXML is detectFormat for XML. Only a body that begins like a form is read into memory, so a file has no limit
-// of its own.
-func (c *upload) detectXML(ctx context.Context, body io.Reader) (src fields.Reader, raw io.Reader, err error) {
-	buffered := bufio.NewReaderSize(body, smallMax)
-	text, err := buffered.Peek(smallMax)
-	isWhole := err == io.EOF //nolint:errorlint // a wrapped one is a failure
-	if err != nil && !isWhole {
-		return nil, nil, fields.ClientError(err)
+// detectUntyped is detectFormat for a body with neither a type nor a name. A PUT is a file unless it is plainly fields.
+func (c *upload) detectUntyped(method string, body io.Reader) (src fields.Reader, raw io.Reader, err error) {
+	src, raw, err = c.detectFormOrRaw(body, createJSONTest, func(r io.Reader) fields.Reader {
+		return fields.NewJSONReader(web.LimitReader(r, jsonTestMax, errNoForm), "")
+	})
+	if raw != nil && method == http.MethodPost {
+		c.tail = new(tail)
+		raw, _, err = c.rejectUndeclaredJSON(raw)
 	}
-
-	raw = buffered
-	if !isWhole && createXMLTest.BeginsLikeXMLForm(text) {
-		if text, err = c.readXML(ctx, buffered); err != nil {
-			return nil, nil, err
-		}
-		raw = bytes.NewReader(text)
-	}
-
-	src, err = createXMLTest.ParseXML(text)
-	if src != nil || err != nil {
-		return src, nil, err
-	}
-	return nil, raw, nil
+	return src, raw, err
 }
 
-const textXMLTooLarge = "An XML body with the fields of an upload can have at most 1 MiB. " +
-	"Send larger content as JSON or as a multipart form, or send a file as application/octet-stream"
-
-// readXML reads an XML body to its end. Its memory stays reserved until the request ends.
-func (c *upload) readXML(ctx context.Context, body io.Reader) ([]byte, error) {
-	text, err := web.ReadReserved(ctx, body, min(c.length, fields.XMLMax), fields.XMLMax, fields.XMLCost)
-	if storage.CodeOf(err) == errcode.PayloadTooLarge {
-		return nil, &storage.Error{Op: "paste69.readXML", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textXMLTooLarge}
-	}
-	return text, err
+var createJSONTest = fields.Test{
+	Names:  createFields,
+	Enough: func(_, filled fields.Set) bool { return filled[contentField] || filled[urlField] },
 }
-
-var (
-	createXMLTest = fields.Test{
-		Names: createFields, Once: true,
-		Enough: func(seen, _ fields.Set) bool { return seen[contentField] || seen[urlField] },
-	}
-	createJSONTest = fields.Test{
-		Names:  createFields,
-		Enough: func(_, filled fields.Set) bool { return filled[contentField] || filled[urlField] },
-	}
-)
 
 // rejectProtectedForm checks a URL-encoded body that is about to be stored as a file, because it has an unknown or
 // repeated field. If it has content and a protection or a key, it is a form all the same, and storing it would publish both.
@@ -294,15 +260,16 @@ func (c *upload) detectFormOrRaw(body io.Reader, test fields.Test, open func(io.
 
 // splitFormFromRaw is detectFormOrRaw with a test that may also refuse the body.
 func (c *upload) splitFormFromRaw(body io.Reader, test func(io.Reader) (bool, error), open func(io.Reader) fields.Reader) (fields.Reader, io.Reader, error) {
-	c.kept = c.o.Keep(body)
-	isForm, refusal := test(c.kept)
-	if err := c.kept.Err(); err != nil {
+	kept := c.o.Keep(body)
+	c.kept = append(c.kept, kept)
+	isForm, refusal := test(kept)
+	if err := kept.Err(); err != nil {
 		return nil, nil, fields.ClientError(err)
 	}
 	if refusal != nil {
 		return nil, nil, refusal
 	}
-	again, err := c.kept.Again()
+	again, err := kept.Again()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -553,6 +520,9 @@ func (c *upload) readTrailingFields(head []byte) (pastes.NewPaste, error) {
 	if c.read == 0 {
 		return pastes.NewPaste{}, badRequestError("empty_file", textEmptyFile, nil)
 	}
+	if c.isBrokenJSON && isProtectedJSON(head, *c.tail) {
+		return pastes.NewPaste{}, badRequestError(errcode.InvalidBody, textBrokenJSON, nil)
+	}
 	if c.tail != nil && c.source == "" {
 		if err := rejectStrayOptions(head, *c.tail); err != nil {
 			return pastes.NewPaste{}, err
@@ -598,10 +568,10 @@ func (c *upload) declaredCharset() string {
 	return c.options.charset
 }
 
-// close closes the fetched content and frees the copy of the body.
+// close closes the fetched content and frees the copies of the body.
 func (c *upload) close() {
-	if c.kept != nil {
-		c.kept.Close()
+	for _, kept := range c.kept {
+		kept.Close()
 	}
 	if c.fetch != nil {
 		_ = c.fetch.Close() // only read

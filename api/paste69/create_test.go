@@ -329,7 +329,7 @@ var createTests = []struct {
 	// JSON without a type.
 	{"bare json", sent{body: " \n{\"content\":\"x\",\"expires\":\"1h\"}"}, parsedPaste{Content: "x", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
 	{"bare json, unknown member", sent{body: `{"content":"x","a":1}`}, rawJSON(`{"content":"x","a":1}`)},
-	{"bare json, api_key", sent{body: `{"content":"x","api_key":"k"}`}, rawJSON(`{"content":"x","api_key":"k"}`)},
+	{"bare json, api_key", sent{body: `{"content":"x","api_key":"k"}`}, fault(textUndeclaredJSON)},
 	{"bare json, no content", sent{body: `{"private":true}`}, rawJSON(`{"private":true}`)},
 	{"bare json, empty content", sent{body: `{"content":""}`}, rawJSON(`{"content":""}`)},
 	{"bare json, content as number", sent{body: `{"content":1}`}, rawJSON(`{"content":1}`)},
@@ -394,13 +394,10 @@ var createTests = []struct {
 	// XML.
 	{"xml", sent{contentType: "application/xml", body: `<?xml version="1.0" encoding="UTF-8"?><paste><content>a &lt;b&gt; &#x41;<![CDATA[<&>]]></content><expires_in>1h</expires_in></paste>`}, parsedPaste{Content: "a <b> A<&>", Name: "paste.txt", Extension: "txt", Type: "text/plain", UTF8: true, Expiry: hourly}},
 	{"xml, text/xml", sent{contentType: "text/xml; charset=utf-8", body: "<r b='c'>\n <filename>x.c</filename> <!-- no --> <content>x</content>\r\n</r >\n"}, parsedPaste{Content: "x", Name: "x.c", Extension: "c", Type: "text/plain", UTF8: true}},
-	{"xml, DTD", sent{contentType: "text/xml", body: `<!DOCTYPE r [<!ENTITY b "c">]><r><content>&b;</content></r>`}, text(`<!DOCTYPE r [<!ENTITY b "c">]><r><content>&b;</content></r>`)},
 	{"xml, a document", sent{contentType: "text/xml", body: `<note><to>x</to></note>`}, text(`<note><to>x</to></note>`)},
 	{"xml, no content", sent{contentType: "text/xml", body: `<r><filename>x</filename></r>`}, text(`<r><filename>x</filename></r>`)},
 	{"xml, twice", sent{contentType: "text/xml", body: `<r><content>x</content><content>y</content></r>`}, text(`<r><content>x</content><content>y</content></r>`)},
 	{"xml, nested", sent{contentType: "text/xml", body: `<r><content>x<b/></content></r>`}, text(`<r><content>x<b/></content></r>`)},
-	{"xml, text beside", sent{contentType: "text/xml", body: `<r>t<content>x</content></r>`}, text(`<r>t<content>x</content></r>`)},
-	{"xml, broken", sent{contentType: "text/xml", body: `<r><content>x</content>`}, text(`<r><content>x</content>`)},
 	{"xml, other encoding", sent{contentType: "text/xml", body: `<?xml version="1.0" encoding="other"?><r><content>x</content></r>`}, text("x")},
 	{"xml, byte order mark", sent{contentType: "text/xml", body: "\ufeff<r><content>x</content></r>"}, text("x")},
 	{"xml, UTF-16", sent{contentType: "text/xml", body: inUTF16("\ufeff<?xml version='1.0' encoding='utf-16'?><r><content>é</content></r>")}, text("é")},

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,11 +33,11 @@ func (c *upload) rejectUndeclaredJSON(body io.Reader) (raw io.Reader, beginsLike
 	if err != nil && !errors.Is(err, io.EOF) {
 		return failingReader{err}, false, nil // it fails where any other broken body does
 	}
-	if !bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff \t\r\n"), []byte("{")) {
+	if !bytes.HasPrefix(bytes.TrimLeft(head, beforeText), []byte("{")) {
 		return buffered, false, nil
 	}
 
-	_, raw, err = c.splitFormFromRaw(buffered, func(r io.Reader) (bool, error) { return false, rejectProtectedContent(r) }, nil)
+	_, raw, err = c.splitFormFromRaw(buffered, func(r io.Reader) (bool, error) { return false, c.rejectProtectedContent(r) }, nil)
 	return raw, true, err
 }
 
@@ -46,16 +47,44 @@ type failingReader struct{ err error }
 func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
 
 // jsonHeadBytes is how far into a body its opening brace may be.
-const jsonHeadBytes = 16
+const jsonHeadBytes = 1 << 10
+
+// beforeText has what may precede the first character of a body. U+FFFD matches the bytes of a byte order mark in UTF-16.
+const beforeText = "\ufeff\ufffd\x00 \t\r\n"
+
+const textBrokenJSON = "The body looks like the JSON fields of an upload, but is malformed, and would be stored as a file, without its privacy or expiry. " +
+	"Escape its quotes and line breaks and send it in UTF-8 with Content-Type: application/json, or send a file as application/octet-stream"
+
+var (
+	firstMember  = regexp.MustCompile(`^\{\s*"(` + strings.Join(createFields, "|") + `)"\s*:`)
+	simpleMember = regexp.MustCompile(`[{,]\s*"(\w+)"\s*:\s*"?([^",}]*)`)
+)
+
+// isProtectedJSON reports whether malformed JSON begins with a field of an upload, and has content and a protection or a
+// key, judged by its two ends.
+func isProtectedJSON(head, end []byte) bool {
+	if !firstMember.Match(bytes.TrimLeft(head, beforeText)) {
+		return false
+	}
+
+	hasContent, isProtected := false, false
+	for _, member := range simpleMember.FindAllStringSubmatch(string(head)+string(end), -1) {
+		name, value := member[1], member[2]
+		hasContent = hasContent || name == contentField
+		isProtected = isProtected || name == apiKeyField || fields.RequestsProtection(name, value)
+	}
+	return hasContent && isProtected
+}
 
 // rejectProtectedContent returns an error if a JSON object has content, and a key or a protection.
-func rejectProtectedContent(body io.Reader) error {
+func (c *upload) rejectProtectedContent(body io.Reader) error {
 	members := fields.NewJSONReader(body, "")
 	hasContent, isProtected := false, false
 	for !hasContent || !isProtected {
 		f, err := members.Next()
 		if err != nil {
-			return nil //nolint:nilerr // the end of the object, or a file that only begins like one
+			c.isBrokenJSON = err != io.EOF //nolint:errorlint // never wrapped
+			return nil                     //nolint:nilerr // the end of the object, or a file that only begins like one
 		}
 		isContent := f.Name == contentField || slices.Contains(contentAliases, f.Name)
 		hasContent = hasContent || isContent && f.Kind == fields.Text

@@ -1588,7 +1588,8 @@ components:
     Create:
       description: >-
         The fields, or with any other type the content itself; then the options come from the query and from X-Filename, X-Extension, X-Expires-In, X-Expires-At and X-Private. Like every body it may have Content-Encoding gzip.
-        An XML body with fields can have at most 1 MiB, and gets 413 above that. Other XML documents are content, with the usual limit.
+        An XML body with fields can have at most 1 MiB, and gets 413 above that, or 400 if it is malformed.
+        XML whose root has neither content nor url, or also has other children and asks for no protection, is content, with the usual limit.
       content:
         application/json: {schema: {$ref: '#/components/schemas/CreateWish'}}
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/CreateWish'}}

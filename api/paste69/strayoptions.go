@@ -36,7 +36,7 @@ func rejectStrayOptions(head, end []byte) error {
 		return err
 	}
 
-	if isMislabeledForm(head, end) {
+	if isMislabeledForm(head, end) || isProtectedXML(head, end) {
 		return badRequestError(errcode.InvalidBody, textMislabeled, nil)
 	}
 
@@ -61,7 +61,7 @@ func endsWithProtection(end []byte) bool {
 	return beginsWithProtection(parts, protections)
 }
 
-const textMislabeled = "The body looks like a multipart form or misquoted JSON, but would be stored as a file, without its privacy or expiry. " +
+const textMislabeled = "The body looks like a multipart form, XML fields or misquoted JSON, but would be stored as a file, without its privacy or expiry. " +
 	"Correct its Content-Type or quotes, or send a file as application/octet-stream"
 
 var (

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/html/charset"
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 
 	"ringbin/storage"
@@ -22,7 +23,7 @@ import (
 // StripBOM strips the byte order mark from text. If the mark indicates UTF-16, it converts the text to
 // UTF-8, which takes up to 1.5 times the memory. Text without a mark is returned unchanged.
 func StripBOM(text []byte) []byte {
-	if !hasBOM(text) {
+	if !HasBOM(text) {
 		return text
 	}
 	if rest, ok := bytes.CutPrefix(text, []byte("\ufeff")); ok {
@@ -35,8 +36,16 @@ func StripBOM(text []byte) []byte {
 	return plain
 }
 
-func hasBOM(text []byte) bool {
+// HasBOM reports whether text begins with the byte order mark of UTF-8 or UTF-16.
+func HasBOM(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("\ufeff")) || bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
+}
+
+// ASCIICompatible returns a reader in which the ASCII characters of a text are single bytes, also if it is in UTF-16
+// or UTF-32. Other characters may be damaged.
+func ASCIICompatible(text io.Reader) io.Reader {
+	withoutNUL := runes.Remove(runes.Predicate(func(r rune) bool { return r == 0 || r == utf8.RuneError }))
+	return transform.NewReader(text, transform.Chain(unicode.BOMOverride(transform.Nop), withoutNUL))
 }
 
 // JSONToUTF8 returns a reader that converts JSON to UTF-8 and strips any byte order mark. It takes the source

@@ -130,7 +130,7 @@ func (t Test) IsForm(body Reader) bool {
 		if err == io.EOF { //nolint:errorlint // never wrapped
 			return t.Enough(seen, nonEmpty)
 		}
-		if err != nil || !slices.Contains(t.Names, f.Name) && !fieldMeaning(f.Name).isProtection() || t.Once && seen[f.Name] {
+		if err != nil || !slices.Contains(t.Names, f.Name) && !IsProtection(f.Name) || t.Once && seen[f.Name] {
 			return false
 		}
 		seen[f.Name] = true

@@ -23,6 +23,9 @@ func UnsupportedProtectionError(name string) error {
 	}
 }
 
+// IsProtection reports whether a field or query parameter requests a protection with some value.
+func IsProtection(name string) bool { return fieldMeaning(name).isProtection() }
+
 // RequestsProtection reports whether a field or query parameter with the given value requests a protection.
 func RequestsProtection(name, value string) bool { return fieldMeaning(name).requestsProtection(value) }
 

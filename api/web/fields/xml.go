@@ -7,6 +7,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -22,46 +23,43 @@ const XMLMax = 1 << 20
 // XMLCost returns the memory that [Test.ParseXML] needs for a body. A tag with many attributes takes the most.
 func XMLCost(size int64) int64 { return 25 * size }
 
-// ParseXML returns the children of a document's root as fields, or nil if the document is a file by the rules in t.
-// It returns KindInvalid (invalid_body) for fields that it can't decode, because storing them as a file would
-// drop their options.
+// ParseXML returns the children of a document's root as fields, or nil if their names are not those of a form by the
+// rules in t. It returns KindInvalid (invalid_body) with the cause if it can't decode them.
 func (t Test) ParseXML(body []byte) (Reader, error) {
-	if bytes.HasPrefix(body, []byte("<\x00")) || bytes.HasPrefix(body, []byte("\x00<")) {
-		return nil, undecodableXMLError("it is in UTF-16 without a byte order mark")
-	}
-
 	text := StripBOM(body)
-	outline, err := decodeXML(maskInvalidUTF8(text))
-	if err != nil || !t.IsForm(&outline) {
-		return nil, nil //nolint:nilerr // what is not a form is a file
+	children, err := decodeXML(text)
+	syntax, isSyntax := errors.AsType[*xml.SyntaxError](err)
+	switch {
+	case bytes.Contains(text[:min(len(text), 2)], []byte{0}):
+		return nil, undecodableXMLError("it is in UTF-32, or in UTF-16 without a byte order mark. " + sendUTF8)
+	case errors.Is(err, errUnknownEncoding), isSyntax && syntax.Msg == "invalid UTF-8":
+		return nil, undecodableXMLError("it is not in UTF-8, and does not declare an encoding that browsers know. " + sendUTF8)
+	case isSyntax:
+		return nil, undecodableXMLError("it is malformed in line " + strconv.Itoa(syntax.Line) + ". " + escapeXML)
+	case err != nil:
+		return nil, undecodableXMLError("it is not XML 1.0 without a DOCTYPE, with one root whose children have no prefix and hold only text. " + escapeXML)
+	case children.haveReplacement() && !spellsReplacement(text):
+		return nil, undecodableXMLError("it has an invalid character, such as a reference to half a surrogate pair. " + sendUTF8)
 	}
 
-	children, err := decodeXML(text)
-	if err != nil {
-		return nil, undecodableXMLError("it is not in UTF-8, and does not declare an encoding that browsers know")
-	}
-	if children.haveReplacement() && !spellsReplacement(text) {
-		return nil, undecodableXMLError("it has an invalid character, such as a reference to half a surrogate pair")
+	if outline := children; !t.IsForm(&outline) {
+		return nil, nil
 	}
 	return &children, nil
 }
 
-// BeginsLikeXMLForm reports whether the start of a document has fields, and nothing that makes the document a file.
-func (t Test) BeginsLikeXMLForm(start []byte) bool {
-	children, err := decodeXML(maskInvalidUTF8(StripBOM(start)))
-	t.Enough = func(seen, _ Set) bool { return len(seen) > 0 }
-	return !errors.Is(err, errNotFields) && t.IsForm(&children)
-}
+// The remedies for XML that can't be decoded.
+const (
+	sendUTF8  = "Send it in UTF-8"
+	escapeXML = "Close every element, write & as &amp; and < as &lt;, and use JSON for control characters"
+)
 
-func undecodableXMLError(cause string) error {
+func undecodableXMLError(causeAndRemedy string) error {
 	return &storage.Error{
 		Op: "fields.undecodableXMLError", Kind: storage.KindInvalid, Code: errcode.InvalidBody,
-		Text: "The XML cannot be read, because " + cause + ". Send it in UTF-8, or send a file as application/octet-stream",
+		Text: "The XML cannot be read, because " + causeAndRemedy + ", or send a file as application/octet-stream",
 	}
 }
-
-// maskInvalidUTF8 makes the markup of a document readable, whatever the encoding of its values.
-func maskInvalidUTF8(text []byte) []byte { return bytes.ToValidUTF8(text, []byte("_")) }
 
 var replacementReference = regexp.MustCompile(`(?i)&#(x0*fffd|0*65533);`)
 
@@ -92,7 +90,10 @@ func (x *xmlFields) haveReplacement() bool {
 	return slices.ContainsFunc(*x, func(f xmlField) bool { return bytes.Contains(f.text, []byte("\ufffd")) })
 }
 
-var errNotFields = malformedError("XML", "not one root whose children hold only text")
+var (
+	errNotFields       = errors.New("not one root whose children hold only text")
+	errUnknownEncoding = errors.New("unknown encoding")
+)
 
 // decodeXML returns the children of a document's root, or those before an error. The decoder's errors quote the
 // document, which may hold a secret.
@@ -103,6 +104,9 @@ func decodeXML(text []byte) (xmlFields, error) {
 	decoder.CharsetReader = func(label string, input io.Reader) (io.Reader, error) {
 		if isUTF8 {
 			return input, nil
+		}
+		if IsUnknownCharset(label) {
+			return nil, errUnknownEncoding
 		}
 		return charset.NewReaderLabel(label, input)
 	}
@@ -122,9 +126,6 @@ func decodeXML(text []byte) (xmlFields, error) {
 	}
 }
 
-// attributesMax limits the attributes of a tag, which take ten times their size in memory.
-const attributesMax = 64
-
 // xmlDocument collects the fields of a document.
 type xmlDocument struct {
 	children xmlFields
@@ -139,8 +140,7 @@ func (d *xmlDocument) add(token xml.Token) bool {
 
 	switch token := token.(type) {
 	case xml.StartElement:
-		isTooCostly := len(d.children) == PartsMax || len(token.Attr) > attributesMax
-		if inField || d.ended || token.Name.Space != "" || isTooCostly {
+		if inField || d.ended || token.Name.Space != "" || len(d.children) == PartsMax {
 			return false
 		}
 		if inRoot {

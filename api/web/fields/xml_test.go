@@ -79,15 +79,15 @@ func TestXMLFields(t *testing.T) {
 	}
 }
 
-func TestXMLFiles(t *testing.T) {
+func TestMalformedXMLIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{
 		"", "x", "<r>", "<r><a></r>", "<r><a></b></r>", "<r/><r/>", "<r/>x", "x<r/>", "</r>", "<r><a>]]></a></r>", "<r><a>&x;</a></r>",
 		"<r><a>&#-1;</a></r>", "<r><a>&</a></r>", "<r><a b></a></r>", "<r><a b=c></a></r>", "<r><p:a/></r>", "<r><a>\x01</a></r>",
-		"<r>x<a/></r>", "<!DOCTYPE r><r/>", "<r><!-- -- --></r>", "<r><![CDATA[x]]></r>", "<r><a><b/></a></r>", "<r><other>\xe9</other></r>",
-		"<r>" + strings.Repeat("<a/>", PartsMax+1) + "</r>", "<r" + strings.Repeat(" a=''", attributesMax+1) + "/>",
+		"<r>x<a/></r>", "<!DOCTYPE r><r/>", "<r><!-- -- --></r>", "<r><![CDATA[x]]></r>", "<r><a><b/></a></r>",
+		"<r>" + strings.Repeat("<a/>", PartsMax+1) + "</r>",
 	} {
-		if got, isForm, refusal := readXML(t, body); isForm || refusal != "" {
+		if got, isForm, refusal := readXML(t, body); isForm || !strings.Contains(refusal, "Close every element") {
 			t.Errorf("%.60q is %q, %q", body, got, refusal)
 		}
 	}
@@ -106,18 +106,6 @@ func TestUndecodableXMLIsRefused(t *testing.T) {
 	} {
 		if got, _, refusal := readXML(t, body); !strings.Contains(refusal, cause) {
 			t.Errorf("%q is %q, %q; want a refusal with %q", body, got, refusal, cause)
-		}
-	}
-}
-
-func TestBeginsLikeXMLForm(t *testing.T) {
-	t.Parallel()
-	for start, want := range map[string]bool{
-		"<r><a>text": true, "<r><a>caf\xc3": true, "<r><a>&am": true, "<r><b/><a><![CDATA[<x>": true, "<r><a/></r> ": true,
-		"<r>": false, "<r>text": false, "<r><![CDATA[x": false, "<r><a><b>": false, "<r><a/><other>": false, "<!DOCTYPE r><r><a>": false,
-	} {
-		if got := anyForm.BeginsLikeXMLForm([]byte(start)); got != want {
-			t.Errorf("%q: %v", start, got)
 		}
 	}
 }
