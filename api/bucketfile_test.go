@@ -4,6 +4,7 @@ import (
 	"html"
 	"net/http"
 	"net/url"
+	"path"
 	"regexp"
 	"strings"
 	"testing"
@@ -89,5 +90,30 @@ func TestPreviewsOfFiles(t *testing.T) {
 	}
 	if a := b.get(b.page+"/file?key=missing", b.cookie); a.status != http.StatusNotFound {
 		t.Errorf("a missing file: %d", a.status)
+	}
+}
+
+func TestPagesSayWhenTheyGuessACharset(t *testing.T) {
+	t.Parallel()
+	b := newBucketDesk(t)
+	for _, tt := range []struct {
+		text, contentType string
+		isGuessed         bool
+	}{
+		{strings.Repeat("a", 1300) + "café €\xff", "text/plain", true},
+		{"caf\xe9 au lait", "text/plain; charset=windows-1252", false},
+		{"\xff\xfeh\x00i\x00", "text/plain", false},
+		{"café", "text/plain", false},
+	} {
+		b.putObject(b.cookie, objects.Write{Bucket: "photos", Key: "a.txt", Header: meta.ObjectHeader{ContentType: tt.contentType}}, tt.text)
+		link := request(t, http.MethodPost, b.base+"/p", tt.text, "X-Api-Key", b.keys["paste69"], "Content-Type", tt.contentType, "Accept", "text/plain").body
+		id := strings.TrimSuffix(path.Base(strings.TrimSpace(link)), ".txt")
+
+		for _, page := range []string{b.page + "/file?key=a.txt", "/p/" + id, "/?from=" + id} {
+			a := b.get(page, b.cookie)
+			if a.status != http.StatusOK || strings.Contains(a.body, "may be shown wrongly") != tt.isGuessed {
+				t.Errorf("%s with %.20q: status %d, want the warning: %t", page, tt.text, a.status, tt.isGuessed)
+			}
+		}
 	}
 }

@@ -168,7 +168,7 @@ func TestUnreadableCharsetsAreExplained(t *testing.T) {
 	}
 
 	undeclared := request(t, http.MethodPut, d.base+"/a.txt", "Köln \xff.").body
-	if page := d.get(strings.TrimPrefix(strings.TrimSpace(undeclared), d.base), ""); !strings.Contains(page.body, "declares no charset") {
+	if page := d.get(strings.TrimPrefix(strings.TrimSpace(undeclared), d.base), ""); !strings.Contains(page.body, "declares no other charset") {
 		t.Errorf("the page (%d) does not say that it has guessed", page.status)
 	}
 

@@ -74,14 +74,14 @@ func (c *call) serveDuplicateForm(page pages.Front, user accounts.Caller, id str
 		return err
 	}
 	defer release()
-	text, err := c.readPasteText(p, site.DraftMax, true)
+	text, isGuessed, err := c.readPasteText(p, site.DraftMax, true)
 	if err != nil {
 		return err
 	}
 	if text == nil || encrypted.IsEncrypted(text) {
 		return refused
 	}
-	page.Draft = &pages.Draft{Filename: p.Filename, Text: highlight.NormalizeText(text), Private: p.Private}
+	page.Draft = &pages.Draft{Filename: p.Filename, Text: highlight.NormalizeText(text), Private: p.Private, IsCharsetGuessed: isGuessed}
 	return c.d.pages.Show(c.w, c.r, page)
 }
 
@@ -178,13 +178,14 @@ func (c *call) deleteKeyFromCookie(p meta.Paste) string {
 // that has the links to share and to delete it.
 func (c *call) servePastePage(p meta.Paste) error {
 	var text []byte
+	var isGuessed bool
 	if _, media := site.MediaKind(p.MediaType); !media {
 		release, err := c.reserveMemory(p, pages.TextMax)
 		if err != nil {
 			return err
 		}
 		defer release()
-		if text, err = c.readPasteText(p, pages.TextMax, true); err != nil {
+		if text, isGuessed, err = c.readPasteText(p, pages.TextMax, true); err != nil {
 			return err
 		}
 	}
@@ -198,7 +199,7 @@ func (c *call) servePastePage(p meta.Paste) error {
 	if fields.IsUnknownCharset(p.Charset) {
 		page.UnknownCharset = p.Charset
 	}
-	page.IsCharsetGuessed = text != nil && !p.UTF8 && p.Charset == ""
+	page.IsCharsetGuessed = isGuessed
 	if c.r.Method == http.MethodGet {
 		page.DeleteKey = c.deleteKeyFromCookie(p)
 	}

@@ -213,7 +213,7 @@ func (c *call) readPaste() error {
 			return err
 		}
 		defer release()
-		text, err := c.readPasteText(p, contentMax, false)
+		text, _, err := c.readPasteText(p, contentMax, false)
 		if err != nil {
 			return err
 		}
@@ -239,23 +239,23 @@ func (c *call) countView(p meta.Paste) {
 
 // readPasteText returns the content of a paste, or nil if it is longer than limit bytes or not UTF-8. If `part` is
 // true, as for display on a page, readPasteText instead truncates long content and converts other text encodings to
-// UTF-8, if it knows them.
-func (c *call) readPasteText(p meta.Paste, limit int64, part bool) ([]byte, error) {
+// UTF-8, if it knows them. isGuessed is the result of [naming.IsGuessed].
+func (c *call) readPasteText(p meta.Paste, limit int64, part bool) (text []byte, isGuessed bool, err error) {
 	if !p.UTF8 && (!part || !isLegacyEncodedText(p)) || p.CID.Size() > limit && !part {
-		return nil, nil
+		return nil, false, nil
 	}
 	content, err := c.service().Pastes.Content(c.r.Context(), p)
 	if err != nil {
-		return nil, c.withNotFoundMessage(err, noPaste)
+		return nil, false, c.withNotFoundMessage(err, noPaste)
 	}
-	text, err := io.ReadAll(io.LimitReader(content, limit))
+	text, err = io.ReadAll(io.LimitReader(content, limit))
 	if err := errors.Join(err, content.Close()); err != nil {
-		return nil, storage.E("paste69.readPasteText", storage.KindUnavailable, err)
+		return nil, false, storage.E("paste69.readPasteText", storage.KindUnavailable, err)
 	}
-	if !p.UTF8 {
-		text = naming.ToUTF8(text, p.Charset)
+	if p.UTF8 {
+		return text, false, nil
 	}
-	return text, nil
+	return naming.ToUTF8(text, p.Charset), naming.IsGuessed(text, p.Charset, false), nil
 }
 
 // isLegacyEncodedText reports whether a paste is text in UTF-16, in a legacy encoding such as Latin-1, or in UTF-8 with

@@ -65,6 +65,7 @@ type Paid struct {
 type Draft struct {
 	Filename, Text, Extension, ExpiresIn string
 	Private, Burn                        bool
+	IsCharsetGuessed                     bool   // as in [Paste]
 	HasPassword                          bool   // the visitor must type it again
 	Wrong                                string // why the form was refused, or ""
 }

@@ -43,6 +43,8 @@ type filePreview struct {
 	IsOwn     bool
 	IsVersion bool // the page shows a version by its id, and has no forms
 
+	IsCharsetGuessed bool
+
 	EarlierPath string // of the old versions under an earlier name; "": there are none, or the visitor may not list them
 	EarlierName string
 	DeleteForm  *site.DeleteForm
@@ -76,15 +78,17 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 		Bytes: v.Path(own + "/object?" + url.Values{"key": {o.Key}}.Encode()), Shown: v.Path(own + "/object?" + url.Values{"key": {o.Key}, "show": {"1"}}.Encode()),
 	}
 	if page.Kind == "none" && content != nil {
-		text, err := io.ReadAll(io.LimitReader(content, previewMax))
+		start, err := io.ReadAll(io.LimitReader(content, previewMax))
 		if err != nil {
 			return storage.E("dashboard.showFilePreview", storage.KindUnavailable, err)
 		}
-		if text = naming.Preview(text, fields.Charset(o.Header.ContentType), o.Size > previewMax); text != nil {
+		declared, truncated := fields.Charset(o.Header.ContentType), o.Size > previewMax
+		if text := naming.Preview(start, declared, truncated); text != nil {
 			if _, err := highlight.Reserve(ctx, int64(len(text))); err != nil {
 				return err
 			}
-			page.Kind, page.Truncated = "text", o.Size > previewMax
+			page.Kind, page.Truncated = "text", truncated
+			page.IsCharsetGuessed = naming.IsGuessed(start, declared, truncated)
 			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
 		}
 	}

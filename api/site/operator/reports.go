@@ -32,6 +32,8 @@ type report struct {
 	IsCut     bool
 	NoPreview string      // why a reported item has none
 	Takedown  takedownRow // the one in effect, if the item is blocked
+
+	IsCharsetGuessed bool // of Preview
 }
 
 func (p *Pages) newReport(v *forms.Visit, w meta.Waiting) report {
@@ -138,6 +140,7 @@ func (p *Pages) reviewItem(v *forms.Visit, link string) (report, error) {
 	head, err := p.readReported(v, r)
 	r.IsCut = len(head) == previewMax
 	r.Preview = string(naming.Preview(head, "", r.IsCut))
+	r.IsCharsetGuessed = naming.IsGuessed(head, "", r.IsCut)
 	if err != nil {
 		_, r.NoPreview = forms.ExplainError(err)
 	} else if r.Preview == "" {

@@ -43,9 +43,13 @@ func DetectEncoding(read *UTF8, head []byte, declared string) Encoding {
 	return Encoding{}
 }
 
+// guessMax is how many bytes the library looks at.
+const guessMax = 1024
+
 // chooseCharset returns the charset of text that is not valid UTF-8, as a browser chooses it: by the byte order mark,
 // by the declaration, or else by the first 1,024 bytes. It never guesses in place of an unknown declared charset.
 func chooseCharset(head []byte, declared string) string {
+	head = bytes.ReplaceAll(head[:min(len(head), guessMax)], []byte("<"), []byte(" ")) // or the library would obey a meta element
 	_, name, certain := charset.DetermineEncoding(head, "text/plain; charset="+declared)
 	if name == standardName(declared) || declared != "" && !certain {
 		return declared
@@ -103,14 +107,24 @@ func PreviewCharset(start []byte, declared string, truncated bool) string {
 	return label
 }
 
-func preview(start []byte, declared string, truncated bool) (text []byte, label string) {
+// IsGuessed reports whether a page must warn that it may show a text wrongly: the text is not valid UTF-8, and neither a
+// byte order mark nor `declared` names another charset. The arguments are those of [Preview].
+func IsGuessed(start []byte, declared string, truncated bool) bool {
+	isNamed := fields.HasBOM(start) || declared != "" && declared != charsetUTF8
+	return !isNamed && !checkStart(start, truncated).Valid()
+}
+
+func checkStart(start []byte, truncated bool) *UTF8 {
 	var read UTF8
 	read.Write(start)
 	if truncated {
 		read.cut = nil // the last character continues in the rest of the file
 	}
+	return &read
+}
 
-	switch e := DetectEncoding(&read, start, declared); {
+func preview(start []byte, declared string, truncated bool) (text []byte, label string) {
+	switch e := DetectEncoding(checkStart(start, truncated), start, declared); {
 	case e.UTF8:
 		label = charsetUTF8
 	case e.Charset != "", sniffMediaType(start, false).text:

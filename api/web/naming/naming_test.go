@@ -69,6 +69,7 @@ func TestEncodings(t *testing.T) {
 		{"h\x00i\x00", "utf-16le", Encoding{Charset: "utf-16le"}, "hi"},
 		{"h\x00i\x00", "", Encoding{}, ""},
 		{"a \xff.", "UTF8", damaged, "a \ufffd."},
+		{"<meta charset=koi8-r> caf\xe9.", "", Encoding{}, "<meta charset=koi8-r> café."},
 		{"caf\xe9", "", Encoding{}, "café"},
 		{"caf\xe9", "no-such-charset", Encoding{Charset: "no-such-charset"}, ""},
 		{"Grüße", "iso-8859-1", valid, "Grüße"},
