@@ -84,7 +84,7 @@ func parseBody(contentType string, body []byte) (fields, error) {
 				charset = value()
 			}
 		}
-		return all.decode(charset), nil
+		err = all.decode(charset)
 	case typeParts:
 		all, err = parseMultipart(contentType, body)
 	default:
@@ -129,7 +129,7 @@ func parseMultipart(contentType string, body []byte) (fields, error) {
 	for {
 		part, err := parts.Next()
 		if err == io.EOF { //nolint:errorlint // never wrapped
-			return all.decode(charset), nil
+			return all, all.decode(charset)
 		}
 		if err != nil {
 			return nil, err
@@ -141,7 +141,13 @@ func parseMultipart(contentType string, body []byte) (fields, error) {
 		if part.Name == formfields.CharsetField {
 			charset = string(content)
 		}
-		all.add(part.Name, func() string { return formfields.DecodeCharset(string(content), formfields.Charset(part.ContentType)) })
+		all.add(part.Name, func() (text string) {
+			text, err = formfields.DecodeName(string(content), formfields.Charset(part.ContentType))
+			return text
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 }
 
@@ -169,14 +175,19 @@ func reportIgnoredFiles(h http.Header, contentType string, body []byte) {
 	parts.ReportIgnoredFiles(h, used...)
 }
 
-// decode converts the values that are not UTF-8 from the form's charset, and returns f.
-func (f fields) decode(charset string) fields {
+// decode converts the values that are not UTF-8 from the form's charset. It fails if they need one that is unknown.
+func (f fields) decode(charset string) error {
 	for name, v := range f {
-		if v.bad {
-			f[name] = textValue(formfields.DecodeCharset(v.text, charset))
+		if !v.bad {
+			continue
 		}
+		text, err := formfields.DecodeName(v.text, charset)
+		if err != nil {
+			return err
+		}
+		f[name] = textValue(text)
 	}
-	return f
+	return nil
 }
 
 // rejectBodyProtections returns an error if a body requests a protection that is not listed in `applied`. It reads the

@@ -3,6 +3,7 @@ package pastewizard
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -290,6 +291,17 @@ func TestFormsOfABodyAreAlike(t *testing.T) {
 		got, err := parseBody(contentType, []byte(body))
 		if d := cmp.Diff(want, got, cmp.AllowUnexported(value{})); err != nil || d != "" {
 			t.Errorf("%s: %v %s", contentType, err, d)
+		}
+	}
+}
+
+func TestUnknownCharsetsAreNamed(t *testing.T) {
+	t.Parallel()
+	const part = "--b\r\nContent-Disposition: form-data; name=content\r\nContent-Type: text/plain; charset=cp932\r\n\r\n\x95\x5c\r\n--b--\r\n"
+	for contentType, body := range map[string]string{typeParts + "; boundary=b": part, typeForm: "_charset_=latin-1&title=caf%E9"} {
+		_, err := parseBody(contentType, []byte(body))
+		if e, ok := errors.AsType[*storage.Error](err); !ok || !strings.Contains(e.Text, "a charset that browsers know") {
+			t.Errorf("%s: %v", contentType, err)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (r userRig) fails(code int, says string, args ...string) {
 
 func TestOneKeyIsEnough(t *testing.T) {
 	c := testcluster.Start(t, 1, testcluster.Options{})
-	t.Chdir(fileSet{"password": "\ufeff open sesame \r\n", "wrong": "open sesame", "binary": "\xff\xfe\x00", "taken/": ""}.write(t))
+	t.Chdir(fileSet{"password": "\ufeff open sesame \r\n", "wrong": "open sesame", "latin": "# gr\xfcn", "binary": "\xff\xfe\x00", "taken/": ""}.write(t))
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("TMPDIR", t.TempDir())
 	key, _ := customer(t, c, 1)
@@ -120,6 +120,8 @@ func useNotes(r userRig) {
 	const stranger = "--url=http://elsewhere.example" // no key is sent to the link's host
 	r.fails(exitcode.Denied, "--password-file", "get", link)
 	r.fails(exitcode.Denied, "Invalid password", "get", link, "--password-file=wrong")
+	r.fails(exitcode.Usage, "save it as UTF-8", "get", link, "--password-file=latin")
+	r.fails(exitcode.Usage, "save it as UTF-8", "get", link, "--config=latin")
 	r.fails(exitcode.NotFound, "no such file", "get", link, "--password-file=password", "-o", "missing/file")
 	r.fails(exitcode.Failed, "too long", "get", link, "--password-file=password", "-o", strings.Repeat("x", 300))
 	contains(t, r.ok("", "stat", link, "--password-file=password"), "burns     true")

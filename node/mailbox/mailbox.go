@@ -3,26 +3,32 @@ package mailbox
 
 import (
 	"errors"
+	"mime"
 	"net/mail"
 	"net/url"
 	"regexp"
 	"strings"
 	"unicode"
+
+	"golang.org/x/net/html/charset"
 )
 
 // The errors of Parse complete the words "the address must be".
 var (
-	errMalformed = errors.New(`one address such as ann@example.org or "Lee, Ann" <ann@example.org>, with quotes around a name that has punctuation`)
-	errMisleads  = errors.New("an address without a display name that shows another address")
+	errMalformed = errors.New(`a bare address such as ann@example.org, or one such as "Lee, Ann" <ann@example.org>, with quotes around a name that has punctuation`)
+	errMisleads  = errors.New("a bare address, without a display name that shows another address")
 )
 
 // addressLike matches an address within a text, but not a name such as "Ann @ Work".
 var addressLike = regexp.MustCompile(`[^\s<>()"]+@[^\s<>()"]+`)
 
+// parser reads display names in all charsets that browsers know.
+var parser = mail.AddressParser{WordDecoder: &mime.WordDecoder{CharsetReader: charset.NewReaderLabel}}
+
 // Parse returns the bare address in a text such as "Ann <ann@example.org>" or "mailto:ann@example.org".
 func Parse(text string) (string, error) {
 	text = cutMailto(trim(text))
-	parsed, err := mail.ParseAddress(text)
+	parsed, err := parser.Parse(text)
 	if err != nil {
 		return "", errMalformed
 	}

@@ -2,6 +2,7 @@ package mailbox
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -13,6 +14,7 @@ func TestParse(t *testing.T) {
 		"Ann Lee <ann@example.org>", "Ann<ann@example.org>", `"Lee, Ann" <ann@example.org>`, "ann@example.org (Ann Lee)",
 		`"Ann \"<A>\" Lee" <ann@example.org>`, "Ann J. Lee (Sales) <ann@example.org>", `"Ann @ Work" <ann@example.org>`, "Änne 李 <ann@example.org>",
 		"=?utf-8?q?=C3=84nne?= <ann@example.org>", `"'Ann@example.org'" <ann@example.org>`,
+		"=?windows-1252?Q?J=FCrgen?= <ann@example.org>",
 		"mailto:ann@example.org", "MAILTO:ann%40example.org?subject=Hi&cc=bob@example.org", "mailto: ann@example.org",
 	} {
 		if got, err := Parse(text); got != ann {
@@ -32,9 +34,10 @@ func TestParse(t *testing.T) {
 		"boss@example.org <ann@example.org>", `"boss@example.org" <ann@example.org>`, "boss@example.org (ann@example.org)",
 		"Ann <ann@example.org> (boss@example.org)", "=?utf-8?q?boss=40example.org?= <ann@example.org>",
 		"Ann <ann@example.org>, Bob <bob@example.org>", "bob@example.org, Ann <ann@example.org>", "<ann@example.org> bob@example.org",
+		"Ann <ann@example.org>;", "ann@example.org <ann@example.org>", "=?windows-1252?q?boss=40example.org?= <ann@example.org>",
 		"mailto:ann@example.org,bob@example.org", "Ann\r\nBcc: x <ann@example.org>", "mailto:ann@example.org%0D%0ABcc",
 	} {
-		if got, err := Parse(refused); err == nil || Address(refused) != refused {
+		if got, err := Parse(refused); err == nil || !strings.Contains(err.Error(), "a bare address") || Address(refused) != refused {
 			t.Errorf("%q gives %q", refused, got)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/dustin/go-humanize"
 	"golang.org/x/text/encoding/unicode"
@@ -30,6 +31,14 @@ func Read(path string) (string, error) {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil
+}
+
+// CheckUTF8 returns an error if the text of a file is not UTF-8. [Read] does not, because a secret may be any bytes.
+func CheckUTF8(path, text string) error {
+	if !utf8.ValidString(text) {
+		return fmt.Errorf("%s is in another encoding than UTF-8, such as Windows-1252: save it as UTF-8 text", path)
+	}
+	return nil
 }
 
 // ReadLine returns the only line of a file that is not blank, or "" if there is none. It keeps the line's spaces,

@@ -48,8 +48,12 @@ type Disposition struct {
 	IsFile         bool // it has a file name, which may be empty
 }
 
-// extendedParam captures the name and the charset of a parameter such as filename* (RFC 8187).
-var extendedParam = regexp.MustCompile(`;\s*((?:file)?name)\*(?:0\*)?\s*=\s*"?([^';]*)`)
+// extendedParam captures the name and the value of a parameter such as filename* (RFC 8187). It also matches quoted
+// strings, without captures, so that nothing in them counts as a parameter.
+var extendedParam = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|;\s*((?:file)?name)\*(?:0\*)?\s*=\s*("[^"]*"|[^;]*)`)
+
+// lacksEscapes matches an unquoted value that is not a token (RFC 2045). encodeURIComponent leaves parentheses in it.
+var lacksEscapes = regexp.MustCompile(`^[^"]*([^!-~]|[()<>@,:\\/\[\]?=])`)
 
 // ParseDisposition parses a Content-Disposition. It returns a [HeaderError] unless it can read both names.
 func ParseDisposition(header string) (Disposition, error) {
@@ -58,17 +62,24 @@ func ParseDisposition(header string) (Disposition, error) {
 	}
 
 	_, params, err := mime.ParseMediaType(header)
-	if err != nil {
-		return malformed(`of the form: form-data; name="NAME"; filename="FILE", with %22 for a quote in a name`)
-	}
 
-	// The library reports no error if it drops an extended parameter.
+	// The library names no cause, and reports no error if it drops an extended parameter.
 	for _, match := range extendedParam.FindAllStringSubmatch(strings.ToLower(header), -1) {
-		_, wasRead := params[match[1]]
-		isUTF8 := match[2] == "utf-8" || match[2] == "us-ascii"
-		if !wasRead || !isUTF8 {
-			return malformed(`in UTF-8 with percent escapes where it has the parameter filename* or name*, as in filename*=UTF-8''caf%C3%A9.txt`)
+		name, value := match[1], strings.TrimSpace(match[2])
+		if name == "" {
+			continue
 		}
+
+		label, _, _ := strings.Cut(strings.TrimPrefix(value, `"`), "'")
+		_, wasRead := params[name]
+		isDropped := err == nil && (!wasRead || label != "utf-8" && label != "us-ascii")
+		if isDropped || err != nil && lacksEscapes.MatchString(value) {
+			return malformed(`in UTF-8 with percent escapes where it has the parameter filename* or name*, also for spaces and parentheses, ` +
+				`as in filename*=UTF-8''caf%C3%A9%20%281%29.txt`)
+		}
+	}
+	if err != nil {
+		return malformed(`of the form: form-data; name="NAME"; filename="FILE", with each parameter once, and %22 for a quote in a name`)
 	}
 
 	d := Disposition{Name: params["name"]}

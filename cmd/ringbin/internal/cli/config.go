@@ -126,6 +126,9 @@ func ReadConfigFile(path string) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := optionfile.CheckUTF8(path, text); err != nil {
+		return nil, err
+	}
 
 	file := map[string]any{}
 	_, err = toml.Decode(text, &file)

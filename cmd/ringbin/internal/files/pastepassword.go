@@ -32,6 +32,9 @@ func (p *pastePassword) given() (string, error) {
 	}
 
 	text, err := optionfile.ReadLine(p.file)
+	if err == nil {
+		err = optionfile.CheckUTF8(p.file, text)
+	}
 	if err != nil {
 		return "", exitcode.Usagef("password-file: %w", err)
 	}
