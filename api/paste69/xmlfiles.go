@@ -1,12 +1,13 @@
 package paste69
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"io"
 	"slices"
 	"strings"
+
+	"golang.org/x/net/html"
 
 	"ringbin/api/web"
 	"ringbin/api/web/fields"
@@ -25,49 +26,40 @@ var createXMLTest = fields.Test{
 	Enough: func(seen, _ fields.Set) bool { return seen[contentField] || seen[urlField] },
 }
 
-// detectXML is detectFormat for XML. The names of the root's children alone decide whether a body is a file, so fields
-// that can't be decoded are refused and never published. Only fields are read into memory.
+// detectXML is detectFormat for XML. A body that is meant as fields, but can't be read as such, is refused, because
+// storing it as a file would publish it. Its first [fields.XMLMax] bytes decide.
 func (c *upload) detectXML(ctx context.Context, body io.Reader) (fields.Reader, io.Reader, error) {
-	var outline xmlOutline
-	_, body, err := c.splitFormFromRaw(body, func(r io.Reader) (bool, error) {
-		outline = outlineXML(r)
-		return false, nil
+	const headMax = fields.XMLMax + 1 // one more byte shows that the body is too large for fields
+	var head []byte
+	_, raw, err := c.splitFormFromRaw(body, func(r io.Reader) (_ bool, err error) {
+		head, err = web.ReadReserved(ctx, io.LimitReader(r, headMax), min(c.length, headMax), headMax, fields.XMLCost)
+		return false, err
 	}, nil)
-	if err != nil || !outline.isFields() {
-		return nil, body, err
-	}
-
-	text, err := web.ReadReserved(ctx, body, min(c.length, fields.XMLMax), fields.XMLMax, fields.XMLCost)
-	if storage.CodeOf(err) == errcode.PayloadTooLarge {
-		err = &storage.Error{Op: "paste69.detectXML", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textXMLTooLarge}
-	}
 	if err != nil {
 		return nil, nil, err
 	}
 
-	src, err := createXMLTest.ParseXML(text)
-	if src == nil && err == nil {
-		err = badRequestError(errcode.InvalidBody, textUnknownElement, nil)
+	form, err := parseXMLFields(head)
+	if form != nil {
+		return form, nil, nil
 	}
-	return src, nil, err
+	if outlineXML(head).isFields() {
+		return nil, nil, err
+	}
+	return nil, raw, nil
 }
 
-// xmlOutline describes the children of a document's root.
-type xmlOutline struct {
-	hasContent, hasURL bool
-	hasForeign         bool // a child is unknown or repeated, or has children
-	hasProtection      bool // a child requests any protection, or is a key
-	hasOwnProtection   bool // the same, with the name of a field of this API
-	endsInContent      bool // the document is cut off, maybe before its protections
-}
-
-// isFields reports whether a document is meant as the fields of an upload. Configuration files have a URL and a
-// password too, so beside a URL only the protections of this API count.
-func (o xmlOutline) isFields() bool {
-	if o.hasContent {
-		return !o.hasForeign || o.hasProtection || o.endsInContent
+// parseXMLFields returns the fields of an upload, or else why the body has none.
+func parseXMLFields(body []byte) (fields.Reader, error) {
+	if len(body) > fields.XMLMax {
+		return nil, &storage.Error{Op: "paste69.parseXMLFields", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textXMLTooLarge}
 	}
-	return o.hasURL && (!o.hasForeign || o.hasOwnProtection)
+
+	form, err := createXMLTest.ParseXML(body)
+	if form == nil && err == nil {
+		return nil, badRequestError(errcode.InvalidBody, textUnknownElement, nil)
+	}
+	return form, err
 }
 
 // isProtectedXML reports whether a body is XML with content and a protection, judged by its two ends.
@@ -75,144 +67,97 @@ func isProtectedXML(head, end []byte) bool {
 	if !bytes.HasPrefix(bytes.TrimLeft(head, beforeText), []byte("<")) {
 		return false
 	}
-	o := outlineXML(bytes.NewReader(slices.Concat(head, end)))
-	return o.hasContent && o.hasProtection
+	o := outlineXML(slices.Concat(head, end))
+	return o.seen[contentField] && o.hasProtection
 }
 
-// outlineXML reads the outline of a document, which may be malformed and of any size. encoding/xml can't, because it
-// stops at the first mistake and keeps each text in memory.
-func outlineXML(body io.Reader) xmlOutline {
-	tags := tagScanner{r: bufio.NewReader(fields.ASCIICompatible(body))}
-	tags.next() // the root
-	isRootless := string(tags.name) == contentField
+// xmlOutline describes the children of a document's root.
+type xmlOutline struct {
+	seen             fields.Set // those that are named like fields
+	hasForeign       bool       // a child is unknown or repeated, or has children
+	hasProtection    bool       // a child requests any protection, or is a key
+	hasOwnProtection bool       // the same, with the name of a field of this API
+	isCutOff         bool       // the document ends within a child, maybe before its protections
+}
 
-	var o xmlOutline
-	seen := fields.Set{}
-	for n := 0; n < 2*fields.PartsMax && tags.next(); n++ {
-		if tags.isEnd {
-			continue
-		}
-
-		name := string(tags.name)
-		local := strings.ToLower(name[strings.LastIndexByte(name, ':')+1:])
-		value, isText := tags.peekText()
-		isOwn := slices.Contains(createXMLTest.Names, local)
-		isKnown := isOwn && name == local || fields.IsProtection(name)
-		protects := fields.RequestsProtection(local, value) || local == apiKeyField
-
-		o.hasContent = o.hasContent || local == contentField || isRootless && protects
-		o.hasURL = o.hasURL || local == urlField
-		o.hasForeign = o.hasForeign || !isKnown || seen[name]
-		o.hasProtection = o.hasProtection || protects
-		o.hasOwnProtection = o.hasOwnProtection || protects && isOwn
-		seen[name] = true
-
-		// Other text is not skipped, so that a wrong end tag does not hide the fields after it.
-		if !tags.isEmpty && (name == contentField || !isText) {
-			hasChildren, ended := tags.skipElement(name)
-			o.hasForeign = o.hasForeign || hasChildren
-			o.endsInContent = !ended && name == contentField
-		}
+// isFields reports whether a document is meant as the fields of an upload. Configuration files have a URL and a
+// password too, so beside a URL only the protections of this API count.
+func (o xmlOutline) isFields() bool {
+	if o.seen[contentField] {
+		return !o.hasForeign || o.hasProtection || o.isCutOff
 	}
-	return o
+	return o.seen[urlField] && (!o.hasForeign || o.hasOwnProtection)
 }
 
-// tagScanner finds the tags of XML, and skips everything else.
-type tagScanner struct {
-	r              *bufio.Reader
-	name           []byte // of the current tag, up to tagPeekMax bytes
-	isEnd, isEmpty bool   // it is like </a>, or like <a/>
-}
+// outlineXML reads the outline of a document, which may be malformed. It uses the tokenizer for HTML, because
+// encoding/xml stops at the first mistake.
+func outlineXML(text []byte) xmlOutline {
+	tokens := html.NewTokenizer(fields.ASCIICompatible(bytes.NewReader(text)))
+	tokens.AllowCDATA(true)
 
-// tagPeekMax is how many bytes of a name or a value the outline looks at.
-const tagPeekMax = 128
-
-// next advances to the next tag. It returns false at the end of the document.
-func (s *tagScanner) next() bool {
-	for s.skipPast("<") {
-		ahead, _ := s.r.Peek(tagPeekMax)
-		switch {
-		case bytes.HasPrefix(ahead, []byte("!--")):
-			s.skipPast("-->")
-		case bytes.HasPrefix(ahead, []byte("![CDATA[")):
-			s.skipPast("]]>")
-		default:
-			ahead, s.isEnd = bytes.CutPrefix(ahead, []byte("/"))
-			if end := bytes.IndexAny(ahead, " \t\r\n<>/!?"); end >= 0 {
-				ahead = ahead[:end]
-			}
-			s.name = append(s.name[:0], ahead...)
-			if len(s.name) > 0 && s.finishTag() {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// finishTag reads the rest of a tag. It returns false if another tag begins first, so that this one was only text.
-func (s *tagScanner) finishTag() bool {
-	var quote, previous byte
+	o := xmlOutline{seen: fields.Set{}}
+	inRoot := false
 	for {
-		b, err := s.r.ReadByte()
+		kind, name := nextXMLToken(tokens)
 		switch {
-		case err != nil:
-			return false
-		case b == '<':
-			_ = s.r.UnreadByte() // never fails after ReadByte
-			return false
-		case b == quote:
-			quote = 0
-		case quote == 0 && (b == '"' || b == '\''):
-			quote = b
-		case quote == 0 && b == '>':
-			s.isEmpty = previous == '/'
-			return true
+		case kind == html.ErrorToken:
+			return o
+		case kind == html.SelfClosingTagToken:
+			o.add(name, "")
+		case kind != html.StartTagToken:
+		case inRoot || name == contentField: // fields may lack their root
+			o.add(name, o.readChild(tokens, name))
+			inRoot = true
+		default:
+			inRoot = true
 		}
-		previous = b
 	}
 }
 
-// skipPast reads up to the end of a mark of at most three bytes, and reports whether it found one.
-func (s *tagScanner) skipPast(mark string) bool {
-	var last [3]byte
-	for string(last[len(last)-len(mark):]) != mark {
-		b, err := s.r.ReadByte()
-		if err != nil {
-			return false
-		}
-		last = [3]byte{last[1], last[2], b}
-	}
-	return true
+// nextXMLToken returns the kind of the next token, and its name in lower case if it is a tag.
+func nextXMLToken(tokens *html.Tokenizer) (html.TokenType, string) {
+	kind := tokens.Next()
+	tokens.NextIsNotRawText() // in XML, elements such as title and script are ordinary ones
+	name, _ := tokens.TagName()
+	return kind, string(name)
 }
 
-// peekText returns the start of what the current element holds, and whether that begins with text and not with markup.
-func (s *tagScanner) peekText() (value string, isText bool) {
-	if s.isEmpty {
-		return "", true
-	}
-	ahead, _ := s.r.Peek(tagPeekMax)
-	ahead, _, isWhole := bytes.Cut(ahead, []byte("</"))
-	value = strings.TrimSpace(string(ahead))
-	if value == "" && !isWhole {
-		return "<", false // unknown, so it must not count as empty
-	}
-	return value, !strings.HasPrefix(value, "<") || strings.HasPrefix(value, "<![CDATA[")
-}
-
-// skipElement reads up to the end tag of the current element, and reports whether it found one.
-func (s *tagScanner) skipElement(name string) (hasChildren, ended bool) {
-	depth := 1
-	for s.next() {
-		if string(s.name) == name && s.isEnd {
+// readChild reads up to the end of the root's child `name`, and returns the first text in it.
+func (o *xmlOutline) readChild(tokens *html.Tokenizer, name string) (text string) {
+	depth, holdsTags := 1, false
+	for depth > 0 {
+		kind, tag := nextXMLToken(tokens)
+		switch {
+		case kind == html.ErrorToken:
+			o.isCutOff = true
+			return text
+		case kind == html.TextToken && text == "":
+			text = string(bytes.TrimSpace(tokens.Text()))
+		case kind == html.StartTagToken:
+			holdsTags = true
+			if tag == name {
+				depth++
+			}
+		case kind == html.EndTagToken && (tag == name || !holdsTags): // a wrong end tag must not hide the next fields
 			depth--
-		} else if string(s.name) == name && !s.isEmpty {
-			depth++
+		case kind == html.EndTagToken, kind == html.SelfClosingTagToken:
+			o.hasForeign = true
 		}
-		if depth == 0 {
-			return hasChildren, true
-		}
-		hasChildren = hasChildren || s.isEnd || s.isEmpty
 	}
-	return hasChildren, false
+	return text
+}
+
+// add records a child of the root.
+func (o *xmlOutline) add(name, text string) {
+	local := name[strings.LastIndexByte(name, ':')+1:]
+	isOwn := slices.Contains(createXMLTest.Names, local)
+	isKnown := (isOwn && name == local) || fields.IsProtection(name)
+	protects := fields.RequestsProtection(local, text) || local == apiKeyField
+
+	o.hasForeign = o.hasForeign || !isKnown || o.seen[local]
+	o.hasProtection = o.hasProtection || protects
+	o.hasOwnProtection = o.hasOwnProtection || (protects && isOwn)
+	if isOwn {
+		o.seen[local] = true
+	}
 }

@@ -30,6 +30,8 @@ func TestFaultyFieldsAreNotPublished(t *testing.T) {
 		{xmlType, withContent("#include <stdio.h>"), "&lt;"},
 		{xmlType, withContent("a <!-- b"), "&lt;"},
 		{xmlType, withContent(long + "&"), "&amp;"},
+		{xmlType, withContent(strings.Repeat("x", fields.XMLMax)), "1 MiB"},
+		{xmlType, "<r><title>t</title><content>" + strings.Repeat("x", fields.XMLMax) + "</content><private>true</private></r>", "1 MiB"},
 		{xmlType, `<?xml version="1.1"?>` + privateXML, "XML 1.0"},
 		{xmlType, "<!DOCTYPE paste>" + privateXML, "DOCTYPE"},
 		{xmlType, `<!DOCTYPE r [<!ENTITY b "c">]><r><content>&b;</content></r>`, "DOCTYPE"},
@@ -67,6 +69,7 @@ func TestUnusualXMLFieldsAreRead(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{
 		"<!--" + strings.Repeat("<a>", 30_000) + "-->" + privateXML,
+		strings.ReplaceAll(privateXML, "paste", "запись"),
 		"<r" + strings.Repeat(` a="/>"`, 70) + "><content>x</content><private><![CDATA[true]]></private></r>",
 	} {
 		if got := take(t, sent{contentType: xmlType, body: body}, whole); got.Content != "x" || !got.Private {
@@ -78,7 +81,8 @@ func TestUnusualXMLFieldsAreRead(t *testing.T) {
 func TestOrdinaryDocumentsAreFiles(t *testing.T) {
 	t.Parallel()
 	for _, body := range []string{
-		"<entry><content>" + strings.Repeat("x", fields.XMLMax) + "</content><id>1</id></entry>",
+		"<entry><content>" + strings.Repeat("x", fields.XMLMax/2) + "</content><id>1</id></entry>",
+		"<feed><title>t</title>" + strings.Repeat("<entry><content>x</content></entry>", fields.XMLMax/30) + "</feed>",
 		"<feed><entry><content>x</content><private>true</private></entry></feed>",
 		"<urlset><url><loc>x</loc></url></urlset>",
 		"<datasource><url>jdbc:x</url><user>u</user><password>p</password></datasource>",
