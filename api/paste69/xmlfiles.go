@@ -82,7 +82,7 @@ type xmlOutline struct {
 
 // isFields reports whether a document is meant as the fields of an upload. Configuration files have a URL and a
 // password too, so beside a URL only the protections of this API count.
-func (o xmlOutline) isFields() bool {
+func (o *xmlOutline) isFields() bool {
 	if o.seen[contentField] {
 		return !o.hasForeign || o.hasProtection || o.isCutOff
 	}
@@ -91,11 +91,11 @@ func (o xmlOutline) isFields() bool {
 
 // outlineXML reads the outline of a document, which may be malformed. It uses the tokenizer for HTML, because
 // encoding/xml stops at the first mistake.
-func outlineXML(text []byte) xmlOutline {
+func outlineXML(text []byte) *xmlOutline {
 	tokens := html.NewTokenizer(fields.ASCIICompatible(bytes.NewReader(text)))
 	tokens.AllowCDATA(true)
 
-	o := xmlOutline{seen: fields.Set{}}
+	o := &xmlOutline{seen: fields.Set{}}
 	inRoot := false
 	for {
 		kind, name := nextXMLToken(tokens)
