@@ -77,7 +77,7 @@ type xmlOutline struct {
 	hasForeign       bool       // a child is unknown or repeated, or has children
 	hasProtection    bool       // a child requests any protection, or is a key
 	hasOwnProtection bool       // the same, with the name of a field of this API
-	isCutOff         bool       // the document ends within a child, maybe before its protections
+	isCutOff         bool       // the document ends within its root, maybe before its protections
 }
 
 // isFields reports whether a document is meant as the fields of an upload. Configuration files have a URL and a
@@ -104,12 +104,15 @@ func outlineXML(text []byte) *xmlOutline {
 			return o
 		case kind == html.SelfClosingTagToken:
 			o.add(name, "")
+		case kind == html.EndTagToken:
+			o.isCutOff = false
 		case kind != html.StartTagToken:
 		case inRoot || name == contentField: // fields may lack their root
 			o.add(name, o.readChild(tokens, name))
 			inRoot = true
 		default:
 			inRoot = true
+			o.isCutOff = true // until the root's end tag
 		}
 	}
 }
