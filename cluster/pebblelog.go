@@ -62,7 +62,7 @@ func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
 	defer cache.Unref()
 	log := pebbledb.Log{Logger: l.Logger, Fatal: l.OnFatal}
 	o := &pebble.Options{
-		FS: pebbledb.OrderedFS(fs), Cache: cache, FormatMajorVersion: pebbleLogFormat, Logger: log,
+		FS: pebbledb.ZeroAheadFS(pebbledb.OrderedFS(fs)), Cache: cache, FormatMajorVersion: pebbleLogFormat, Logger: log,
 		MemTableSize: cmp.Or(l.MemTableBytes, pebbleLogMemTable),
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,

@@ -96,7 +96,7 @@ func (l *Log) open(o Options) error {
 	defer cache.Unref()
 	log := pebbledb.Log{Logger: l.logger, Slow: o.OnDiskSlow}
 	po := &pebble.Options{
-		FS: pebbledb.OrderedFS(l.fs), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, MemTableStopWritesThreshold: memTablesMax,
+		FS: pebbledb.ZeroAheadFS(pebbledb.OrderedFS(l.fs)), Cache: cache, FormatMajorVersion: format, MemTableSize: memTable, MemTableStopWritesThreshold: memTablesMax,
 		Logger: logger{log, l},
 		EventListener: &pebble.EventListener{
 			BackgroundError: log.BackgroundError,
