@@ -167,7 +167,7 @@ func (b *bundle) commit() error {
 			return err
 		}
 	}
-	if err := batch.Commit(b.s.sync); err != nil {
+	if err := b.s.commitWithOthers(batch); err != nil {
 		return fmt.Errorf("commit %d blobs: %w", len(b.writes), err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/gather"
 	"ringbin/storage/progress"
 )
 
@@ -37,18 +38,23 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 		return nil, err
 	}
 	sendCtx, stop := r.detachedContext(ctx)
-	for _, s := range p.sends {
-		r.bundles.enqueue(parcel{ctx: sendCtx, blob: blob, send: s}) // a bundle serves many requests, each with its own context
+	parcels := make([]parcel, len(p.sends))
+	for i, s := range p.sends {
+		parcels[i] = parcel{ctx: sendCtx, blob: blob, send: s} // a bundle serves many requests, each with its own context
 	}
+
+	group, done := r.bundles.gate.Join(parcels)
+	defer done()
+	r.bundles.enqueue(group...)
 	return r.awaitPutResult(ctx, sendCtx, stop, p, nil)
 }
 
-// bundles batches small blobs by the node that will store them, which may be this node. If no bundle
-// is being sent to that node, a blob is sent at once. Otherwise it waits and goes into the next
-// bundle.
+// bundles batches small blobs by the node that will store them, which may be this node. Concurrent uploads
+// pass the gate together. If a bundle is being sent to a node, their blobs for that node go into the next one.
 type bundles struct {
 	ctx     context.Context // the lifetime of the Replicator, because a bundle serves several requests
 	wg      *sync.WaitGroup
+	gate    *gather.Gate[[]parcel] // of each upload
 	deliver func(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error)
 
 	mu     sync.Mutex // protects queues and their contents; never held while waiting
@@ -84,17 +90,29 @@ func (p *parcel) isAwaited() bool {
 	return false
 }
 
-// enqueue queues a blob for sending to one node. If that node's queue is full, the transfer fails with
-// KindUnavailable. enqueue does not block.
-func (b *bundles) enqueue(p parcel) {
+// enqueue queues the parcels of several uploads in one step, so that they share their bundles. It does not block.
+func (b *bundles) enqueue(uploads ...[]parcel) {
+	if len(uploads) == 0 {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	for _, parcels := range uploads {
+		for _, p := range parcels {
+			b.add(p)
+		}
+	}
+}
+
+// add queues a blob for sending to one node. If that node's queue is full, the transfer fails with
+// KindUnavailable. The caller holds b.mu.
+func (b *bundles) add(p parcel) {
 	l := b.queues[p.send.to]
 	if l == nil {
 		l = &ownerQueue{to: p.send.to}
 		b.queues[l.to] = l
 	}
-	p.send.progress = &l.progress
+	p.send.progress.Store(&l.progress)
 	if len(l.waiting) >= bundleWaitingMax {
 		l.dropAbandoned()
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -68,6 +69,35 @@ func TestSmallPutsShareTheirWay(t *testing.T) {
 		if len(c.r.bundles.queues) > 0 {
 			t.Errorf("%d lanes are left", len(c.r.bundles.queues))
 		}
+	})
+}
+
+// TestConcurrentPutsShareTheFirstBundle: once puts have overlapped, the first of them waits for the others. A put whose
+// body has stalled is not one of those.
+func TestConcurrentPutsShareTheFirstBundle(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		for _, id := range []storage.NodeID{"n2", "n3"} {
+			c.set(id, fault{delay: 8 * time.Millisecond})
+		}
+		body, client := io.Pipe()
+		stalled := c.start(t.Context(), storage.SumCID(content(999, 100)), body)
+
+		for round := range 5 {
+			c.takeBundles("n2")
+			began := time.Now()
+			_, outcomes := c.startSmall(10*round, 4)
+			mustPut(t, outcomes...)
+			if round < 3 {
+				continue
+			}
+			if got := c.takeBundles("n2"); !slices.Equal(got, []int{4}) || time.Since(began) != 8*time.Millisecond {
+				t.Errorf("bundles of %v took %v of virtual time", got, time.Since(began))
+			}
+		}
+		_ = client.Close()
+		<-stalled
 	})
 }
 
@@ -216,7 +246,7 @@ func TestWaitingBlobsAreBounded(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		add := func(ctx context.Context) {
-			c.r.bundles.enqueue(parcel{ctx: ctx, blob: blob, send: &send{to: "n2", done: done}})
+			c.r.bundles.enqueue([]parcel{{ctx: ctx, blob: blob, send: &send{to: "n2", done: done}}})
 		}
 		add(ctx)
 		synctest.Wait() // it is on its way

@@ -41,6 +41,7 @@ type fault struct {
 	gate    chan struct{} // nil: no waiting
 	receipt chan struct{} // a put is stored, but its receipt waits for this; nil: no waiting
 	trickle time.Duration // a put takes so long, and reports progress meanwhile
+	delay   time.Duration // a bundle takes so long
 
 	stallOpen bool          // a read is never answered
 	openAfter time.Duration // a read is answered after this time
@@ -486,6 +487,7 @@ func (c *testCluster) PutBlobs(ctx context.Context, to storage.NodeID, blobs []s
 	if err := trickle(ctx, f.trickle); err != nil {
 		return nil, err
 	}
+	time.Sleep(f.delay)
 	verdicts := n.owner.ReceiveAll(ctx, blobs)
 	if f.receipt != nil {
 		if err := waitFor(ctx, f.receipt); err != nil {

@@ -75,7 +75,7 @@ func (r *Replicator) put(ctx context.Context, check *storage.Check, body io.Read
 	p.setUpStreaming()
 	sendCtx, stop := r.detachedContext(ctx)
 	for _, s := range p.sends {
-		observed := progress.WithIdleObserver(progress.WithObserver(sendCtx, s.progress.Record), s.pace.addIdle)
+		observed := progress.WithIdleObserver(progress.WithObserver(sendCtx, s.progress.Load().Record), s.pace.addIdle)
 		r.wg.Go(func() { s.finish(r.sendToOwner(observed, s, cid)) })
 	}
 	return r.awaitPutResult(ctx, sendCtx, stop, p, p.streamBody(ctx, body))
@@ -165,7 +165,8 @@ func newPut(cid storage.CID, rings []*storage.Ring) *put {
 func (p *put) setUpStreaming() {
 	p.framer, p.paceSince = storage.NewFramer(p.cid, 0), time.Now()
 	for _, s := range p.sends {
-		s.pieces, s.progress = make(chan *storage.Piece, piecesQueued), new(progress.Clock)
+		s.pieces = make(chan *storage.Piece, piecesQueued)
+		s.progress.Store(new(progress.Clock))
 	}
 }
 
@@ -281,7 +282,7 @@ func (p *put) dropIfTooSlow(s *send, waiting time.Duration, began time.Time) {
 		patience = beginTimeout
 	}
 
-	hangs := waiting >= patience && p.isQuorumPossibleWithout(s.to) || s.progress.Idle(began) >= decideTimeout
+	hangs := waiting >= patience && p.isQuorumPossibleWithout(s.to) || s.idleTime(began) >= decideTimeout
 	if !hangs && !p.isOutpaced(s, waiting) {
 		return
 	}
@@ -388,7 +389,7 @@ func (p *put) idleTime(start time.Time) time.Duration {
 	idle := time.Since(start)
 	for _, s := range p.sends {
 		if _, confirmed := p.got[s.to]; !confirmed && p.failed[s.to] == nil {
-			idle = min(idle, s.progress.Idle(start))
+			idle = min(idle, s.idleTime(start))
 		}
 	}
 	return idle
@@ -465,9 +466,18 @@ type send struct {
 	err     error
 
 	// progress is what the owner reports. Accepted pieces prove none, because queues and socket buffers can hold
-	// minutes of a slow link. Small blobs share the clock of their owner's queue.
-	progress *progress.Clock
+	// minutes of a slow link. Small blobs share the clock of their owner's queue, and have none before they are queued.
+	progress atomic.Pointer[progress.Clock]
 	pace     pace
+}
+
+// idleTime returns for how long, since start, the owner has made no progress.
+func (s *send) idleTime(start time.Time) time.Duration {
+	clock := s.progress.Load()
+	if clock == nil {
+		return 0
+	}
+	return clock.Idle(start)
 }
 
 // nextPiece waits for the next piece, which the caller must release. It returns io.EOF only after the whole

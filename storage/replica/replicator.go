@@ -9,6 +9,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/gather"
 )
 
 // Options configure a Replicator.
@@ -98,7 +99,9 @@ func New(o Options) *Replicator {
 	}
 	r.rebalancer = &rebalancer{r: r, changed: make(chan struct{}, 1), memoryMax: backlogMemoryMax}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	r.bundles = bundles{ctx: r.ctx, wg: &r.wg, deliver: r.deliverBundle, queues: map[storage.NodeID]*ownerQueue{}}
+	r.bundles = bundles{
+		ctx: r.ctx, wg: &r.wg, gate: gather.New[[]parcel](gather.Content), deliver: r.deliverBundle, queues: map[storage.NodeID]*ownerQueue{},
+	}
 	return r
 }
 

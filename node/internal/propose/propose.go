@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/clock"
 	"ringbin/storage/errcode"
+	"ringbin/storage/gather"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -27,7 +29,7 @@ import (
 const (
 	batchCommandsMax = 1024 // commands in a batch
 	waitingMax       = 8192 // commands that wait for a batch on one node
-	batchesMax       = 256  // batches that wait on the leader
+	batchesMax       = 256  // groups of batches that wait on the leader
 
 	// Largest size of a batch and of a log entry. A follower on a slow link must receive
 	// each entry within a timeout.
@@ -88,10 +90,12 @@ type Proposer struct {
 	seq     uint64
 	abandon context.CancelFunc // cancels the request with the current batch of commands; nil: there is none
 
-	callers callerCount // calls of propose in progress
+	// A log entry costs a sync on each node and some RPCs, whether it has one command or a hundred.
+	commandGate *gather.Gate[*proposal]
+	batchGate   *gather.Gate[*queuedBatch] // on the leader
 
-	gather chan struct{}     // signals that a proposal waits
-	queue  chan *queuedBatch // batches of commands that wait on this node as the leader
+	wake  chan struct{}       // signals that a proposal waits
+	queue chan []*queuedBatch // batches of commands that wait on this node as the leader
 
 	appliedBefore uint64 // the FSM has applied all entries from before this term; only runCommitLoop uses it
 
@@ -103,6 +107,10 @@ type Proposer struct {
 type proposal struct {
 	command []byte
 	tried   chan error
+}
+
+func newProposal(command []byte) *proposal {
+	return &proposal{command: command, tried: make(chan error, 1)}
 }
 
 // queuedBatch is a batch of commands that one node has sent to the leader, and that waits there to be committed.
@@ -131,7 +139,10 @@ func New(o Options) *Proposer {
 	if o.Running == nil {
 		o.Running = func() int64 { return time.Now().UnixMilli() }
 	}
-	return &Proposer{Options: o, gather: make(chan struct{}, 1), queue: make(chan *queuedBatch, batchesMax)}
+	return &Proposer{
+		Options: o, commandGate: gather.New[*proposal](gather.Log), batchGate: gather.New[*queuedBatch](gather.Log),
+		wake: make(chan struct{}, 1), queue: make(chan []*queuedBatch, batchesMax),
+	}
 }
 
 // SetFrozen makes this node refuse all commands if frozen is true, and accept them again if it is false.
@@ -196,19 +207,19 @@ func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (
 	}
 	pending := p.FSM.ExpectResult(h.ID)
 	defer pending.Cancel()
-	p.callers.add(1)
-	defer p.callers.add(-1)
+
+	if err := p.checkRoom(); err != nil {
+		return meta.Result{}, err
+	}
+	pr := newProposal(command)
+	group, done := p.commandGate.Join(pr)
+	defer done()
+	p.enqueue(group...)
 
 	// All attempts have the same request id, and the FSM carries out an id only once (invariant
 	// I8). So an attempt with an unknown outcome can simply be repeated.
 	unknown := false
 	for {
-		pr := &proposal{command: command, tried: make(chan error, 1)}
-		if err := p.enqueue(pr); err != nil && unknown {
-			return meta.Result{}, p.finalError(unknown, err)
-		} else if err != nil {
-			return meta.Result{}, err
-		}
 		select {
 		case r := <-pending.Done():
 			return r, nil
@@ -230,6 +241,14 @@ func (p *Proposer) propose(ctx context.Context, h meta.Header, c meta.Command) (
 			return meta.Result{}, p.finalError(unknown, ctx.Err())
 		case <-time.After(RetryPause):
 		}
+
+		if err := p.checkRoom(); err != nil && unknown {
+			return meta.Result{}, p.finalError(unknown, err)
+		} else if err != nil {
+			return meta.Result{}, err
+		}
+		pr = newProposal(command)
+		p.enqueue(pr)
 	}
 }
 
@@ -267,29 +286,33 @@ func (p *Proposer) finalError(unknown bool, err error) error {
 	return state.NoLeaderError(op, err)
 }
 
-func (p *Proposer) enqueue(pr *proposal) error {
+// checkRoom returns KindUnavailable (overloaded) if too many commands wait for a batch.
+func (p *Proposer) checkRoom() error {
 	p.mu.Lock()
-	full := len(p.waiting) >= waitingMax
-	if !full {
-		p.waiting = append(p.waiting, pr)
+	defer p.mu.Unlock()
+	if len(p.waiting) >= waitingMax {
+		return &storage.Error{Op: "propose.checkRoom", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
 	}
-	p.mu.Unlock()
-	if full {
-		return &storage.Error{Op: "propose.propose", Kind: storage.KindUnavailable, Code: errcode.Overloaded}
-	}
-	p.wakeBatcher()
 	return nil
 }
 
-func (p *Proposer) wakeBatcher() {
+// enqueue queues proposals in one step, so that they go into the same batch.
+func (p *Proposer) enqueue(group ...*proposal) {
+	if len(group) == 0 {
+		return
+	}
+	p.mu.Lock()
+	p.waiting = append(p.waiting, group...)
+	p.mu.Unlock()
+
 	select {
-	case p.gather <- struct{}{}:
+	case p.wake <- struct{}{}:
 	default:
 	}
 }
 
-// withdraw removes a proposal from the queue. It returns true if the proposal was
-// already sent.
+// withdraw removes a proposal from the queue. It returns true if the proposal was already sent, or if it is
+// still at the gate, from where it will be sent.
 func (p *Proposer) withdraw(pr *proposal) (sent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -304,39 +327,26 @@ func (p *Proposer) withdraw(pr *proposal) (sent bool) {
 
 // runBatcher sends batches of commands to the leader, one at a time, until ctx ends.
 func (p *Proposer) runBatcher(ctx context.Context) {
-	next := gatherer{arrived: p.gather, queued: p.queueLength}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-p.gather:
+		case <-p.wake:
 		}
 		for {
 			batch := p.takeBatch()
 			if len(batch) == 0 {
 				break
 			}
-			p.callers.resetPeak()
-			began := time.Now()
 			err := p.sendBatch(ctx, batch)
-			clients := p.callers.peakSinceReset()
 			for _, pr := range batch {
 				pr.tried <- err
-			}
-			if err == nil { // the duration of a failed batch says nothing about the next one
-				next.wait(ctx, clients, time.Since(began))
 			}
 			if ctx.Err() != nil {
 				return
 			}
 		}
 	}
-}
-
-func (p *Proposer) queueLength() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.waiting)
 }
 
 // takeBatch removes the commands for the next batch from the waiting ones, and returns them.
@@ -427,11 +437,9 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 		}
 	}
 	r := &queuedBatch{origin: batch.Origin, term: batch.Term, commands: batch.Commands, done: make(chan batchResult, 1)}
-	select {
-	case p.queue <- r:
-	default:
-		return 0, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Overloaded}
-	}
+	group, done := p.batchGate.Join(r)
+	defer done()
+	p.queueBatches(group)
 	select {
 	case res := <-r.done:
 		return res.index, res.err
@@ -440,59 +448,52 @@ func (p *Proposer) AcceptBatch(ctx context.Context, batch peer.ProposalBatch) (u
 	}
 }
 
+// queueBatches queues batches in one step, so that they go into the same entry.
+func (p *Proposer) queueBatches(group []*queuedBatch) {
+	if len(group) == 0 {
+		return
+	}
+	select {
+	case p.queue <- group:
+	default:
+		deliverResult(group, batchResult{err: &storage.Error{Op: "propose.queueBatches", Kind: storage.KindUnavailable, Code: errcode.Overloaded}})
+	}
+}
+
 // runCommitLoop commits the batches of commands that wait on this node as the leader, until ctx
 // ends. It commits one entry at a time. So the uncommitted entries are always far fewer than the
 // entries that Raft keeps after a snapshot (invariant I19).
 func (p *Proposer) runCommitLoop(ctx context.Context) {
-	var expect expectedBatches
-	var next *queuedBatch // did not fit into the last entry
+	var batches []*queuedBatch // taken from the queue, and not yet in an entry
 	for {
-		if next == nil {
+		if len(batches) == 0 {
 			select {
 			case <-ctx.Done():
 				p.failQueuedBatches()
 				return
-			case next = <-p.queue:
+			case batches = <-p.queue:
 			}
 		}
-		var batches []*queuedBatch
-		batches, next = p.mergeBatches(ctx, next, expect.expectedSenders())
-		expect.recordMerged(batches)
-		p.commit(ctx, batches)
+		for len(p.queue) > 0 && countFitting(batches) == len(batches) {
+			batches = append(batches, <-p.queue...)
+		}
+
+		n := countFitting(batches)
+		p.commit(ctx, batches[:n])
+		batches = slices.Delete(batches, 0, n)
 	}
 }
 
-// mergeBatches collects waiting batches of commands from different nodes for one log entry. It
-// waits up to joinMax for the expected number of batches. The result `over` is a batch that did not
-// fit into the entry, or nil.
-func (p *Proposer) mergeBatches(ctx context.Context, first *queuedBatch, expected int) (batches []*queuedBatch, over *queuedBatch) {
-	batches = []*queuedBatch{first}
-	bytes := first.size()
-	var late <-chan time.Time
-	for {
-		var r *queuedBatch
-		select {
-		case r = <-p.queue:
-		default:
-			if len(batches) >= expected {
-				return batches, nil
-			}
-			if late == nil {
-				late = time.After(joinMax)
-			}
-			select {
-			case r = <-p.queue:
-			case <-late:
-				return batches, nil
-			case <-ctx.Done():
-				return batches, nil
-			}
+// countFitting returns how many of the first batches fit into one log entry. The first always does.
+func countFitting(batches []*queuedBatch) int {
+	bytes := 0
+	for i, r := range batches {
+		bytes += r.size()
+		if i > 0 && bytes > entryBytesMax {
+			return i
 		}
-		if bytes += r.size(); bytes > entryBytesMax {
-			return batches, r
-		}
-		batches = append(batches, r)
 	}
+	return len(batches)
 }
 
 func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
@@ -541,8 +542,8 @@ func (p *Proposer) commit(ctx context.Context, batches []*queuedBatch) {
 func (p *Proposer) failQueuedBatches() {
 	for {
 		select {
-		case r := <-p.queue:
-			deliverResult([]*queuedBatch{r}, batchResult{err: state.NoLeaderError("propose.failQueuedBatches", errors.New("closing"))})
+		case group := <-p.queue:
+			deliverResult(group, batchResult{err: state.NoLeaderError("propose.failQueuedBatches", errors.New("closing"))})
 		default:
 			return
 		}

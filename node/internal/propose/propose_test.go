@@ -161,10 +161,19 @@ func TestProposalsShareEntries(t *testing.T) {
 	p, l := openProposer(t)
 	mustPropose(t, p, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
 	const callers = 200
+	queued := func() int {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return len(p.waiting)
+	}
+	slowEntry := make(chan struct{}) // has the first caller's command, and lasts until the others have arrived
 	l.mu.Lock()
 	l.before = func(entry int) error {
-		for entry == 2 && p.callers.peakSinceReset() < callers { // a slow entry, during which all callers arrive
-			runtime.Gosched()
+		if entry == 2 {
+			close(slowEntry)
+			for queued() < callers-1 {
+				runtime.Gosched()
+			}
 		}
 		return nil
 	}
@@ -172,6 +181,9 @@ func TestProposalsShareEntries(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
+			if i > 0 {
+				<-slowEntry
+			}
 			res, err := p.Propose(t.Context(), meta.Header{}, deposit(fmt.Sprint("ref ", i)))
 			if err != nil || res.Err != nil {
 				t.Errorf("%v %v", err, res.Err)
@@ -216,7 +228,7 @@ func TestEntriesAreSmall(t *testing.T) {
 		all = append(all, r)
 	}
 	for _, r := range all { // the others wait while the first one is applied
-		p.queue <- r
+		p.queue <- []*queuedBatch{r}
 	}
 	for _, r := range all {
 		if res := <-r.done; res.err != nil {
