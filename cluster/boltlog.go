@@ -24,16 +24,15 @@ const (
 
 // boltLog keeps Raft's log and its stable state in a bbolt file, which it can replace while Raft runs.
 type boltLog struct {
-	path    string
-	onFatal func(error) // may be nil
-	reserve Reserve     // may be nil
+	path  string
+	guard *writeGuard
 
 	mu    sync.RWMutex // held for writing while store is replaced
 	store *raftboltdb.BoltStore
 }
 
-func openBoltLog(path string, onFatal func(error)) (*boltLog, error) {
-	b := &boltLog{path: path, onFatal: onFatal}
+func openBoltLog(path string, guard *writeGuard) (*boltLog, error) {
+	b := &boltLog{path: path, guard: guard}
 	if err := b.removeCopy(); err != nil {
 		return nil, err
 	}
@@ -59,10 +58,10 @@ func (b *boltLog) open() error {
 
 // reopen opens the file while Raft runs. bbolt writes when it opens, and a node without its log must exit.
 func (b *boltLog) reopen() error {
-	if b.reserve == nil {
+	if b.guard.reserve == nil {
 		return b.open()
 	}
-	return b.reserve.RetryWhileFull(b.open)
+	return b.guard.reserve.RetryWhileFull(b.open)
 }
 
 func (b *boltLog) removeCopy() error {
@@ -90,8 +89,8 @@ func (b *boltLog) dropDeleted(context.Context) error {
 	if fatal == nil {
 		fatal = b.reopen()
 	}
-	if fatal != nil && b.onFatal != nil {
-		b.onFatal(fatal)
+	if fatal != nil && b.guard.report != nil {
+		b.guard.report(fatal)
 	}
 	return errors.Join(copyErr, fatal)
 }

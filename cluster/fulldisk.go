@@ -18,45 +18,8 @@ type Reserve interface {
 	RetryAppendWhileFull(write func() error) error
 }
 
-// RetryWhenDiskFull makes a bbolt log retry writes that find the disk full. Call it before [OpenRaft]. It has no
-// effect on a Pebble log, which writes through LogOptions.FS.
-func (l *Log) RetryWhenDiskFull(r Reserve) {
-	if bolt, ok := l.disk.raftDisk.(boltFault); ok {
-		l.disk.raftDisk = reserveBolt{bolt, r}
-	}
-	if file, ok := l.dropper.(*boltLog); ok {
-		file.reserve = r
-	}
-}
-
-// reserveBolt repeats writes. That is safe, because bbolt rolls a failed transaction back.
-type reserveBolt struct {
-	boltFault
-	reserve Reserve
-}
-
-// StoreLog implements raft.LogStore.
-func (b reserveBolt) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l}) }
-
-// StoreLogs implements raft.LogStore.
-func (b reserveBolt) StoreLogs(logs []*raft.Log) error {
-	return b.reserve.RetryAppendWhileFull(func() error { return b.boltFault.StoreLogs(logs) })
-}
-
-// DeleteRange implements raft.LogStore.
-func (b reserveBolt) DeleteRange(first, last uint64) error {
-	return b.reserve.RetryAppendWhileFull(func() error { return b.boltFault.DeleteRange(first, last) })
-}
-
-// Set implements raft.StableStore.
-func (b reserveBolt) Set(key, value []byte) error {
-	return b.reserve.RetryWhileFull(func() error { return b.boltFault.Set(key, value) })
-}
-
-// SetUint64 implements raft.StableStore.
-func (b reserveBolt) SetUint64(key []byte, value uint64) error {
-	return b.reserve.RetryWhileFull(func() error { return b.boltFault.SetUint64(key, value) })
-}
+// RetryWhenDiskFull makes the log retry writes that find the disk full. Call it before [OpenRaft].
+func (l *Log) RetryWhenDiskFull(r Reserve) { l.guard.reserve = r }
 
 // IsSoleVoter reports whether this node is the only voter in its latest configuration.
 func (r *Raft) IsSoleVoter() bool { return slices.Equal(r.Voters(), []storage.NodeID{r.opts.ID}) }

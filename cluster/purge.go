@@ -10,20 +10,6 @@ import (
 	"ringbin/storage/durable"
 )
 
-// deletedDropper is a log that can remove the bytes of its deleted entries from its files.
-type deletedDropper interface {
-	dropDeleted(ctx context.Context) error
-}
-
-// dropperOf returns the log inside a result of [openLogBackend].
-func dropperOf(disk raftDisk) deletedDropper {
-	if bolt, ok := disk.(boltFault); ok {
-		disk = bolt.raftDisk
-	}
-	dropper, _ := disk.(deletedDropper) // both kinds of log are one
-	return dropper
-}
-
 // dropDeleted compacts the entries. Pebble reuses its write-ahead logs, so their old bytes can last until it is opened again.
 func (p *pebbleLog) dropDeleted(ctx context.Context) error {
 	return p.db.Compact(ctx, []byte{tagEntry}, []byte{tagEntry + 1}, false)
@@ -59,6 +45,6 @@ func (r *Raft) Purge(ctx context.Context, through uint64) error {
 		if err := r.log.deleteThrough(through); err != nil {
 			return err
 		}
-		return r.log.dropper.dropDeleted(ctx)
+		return r.log.db.dropDeleted(ctx)
 	})
 }

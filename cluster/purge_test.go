@@ -62,7 +62,7 @@ func TestBoltLogDropsDeletedEntries(t *testing.T) {
 		must(err)
 		return bytes.Contains(file, []byte("deleted deleted"))
 	}
-	b, err := openBoltLog(path, o.OnFatal)
+	b, err := openBoltLog(path, &writeGuard{report: o.OnFatal})
 	must(err)
 	intact := func(last uint64) {
 		t.Helper()
@@ -87,7 +87,7 @@ func TestBoltLogDropsDeletedEntries(t *testing.T) {
 
 	must(b.Close())
 	must(os.WriteFile(path+boltCopySuffix, []byte("half of a copy"), 0o600))
-	b, err = openBoltLog(path, o.OnFatal)
+	b, err = openBoltLog(path, &writeGuard{report: o.OnFatal})
 	must(err)
 	if _, err := os.Stat(path + boltCopySuffix); err == nil {
 		t.Error("the unfinished copy stays")
@@ -99,7 +99,7 @@ func TestBoltLogDropsDeletedEntries(t *testing.T) {
 	}
 	must(b.StoreLog(&raft.Log{Index: 3}))
 	must(b.Close())
-	b, err = openBoltLog(path, o.OnFatal)
+	b, err = openBoltLog(path, &writeGuard{report: o.OnFatal})
 	must(err)
 	intact(3)
 	must(b.Close())

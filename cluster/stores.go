@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -69,6 +70,13 @@ type raftDisk interface {
 	io.Closer
 }
 
+// logDatabase is one of the kinds of log.
+type logDatabase interface {
+	raftDisk
+	// dropDeleted removes the bytes of deleted entries from the database's files.
+	dropDeleted(ctx context.Context) error
+}
+
 // LogOptions configure OpenLog: the location of the Raft log, and callbacks for checks and writes.
 type LogOptions struct {
 	FS     vfs.FS  // default: the operating system's
@@ -89,7 +97,8 @@ type Log struct {
 	disk      *measuredDisk
 	stable    raft.StableStore // wraps the field disk and adds checksums
 	entries   raft.LogStore    // wraps the field disk, and adds the archive and a cache
-	dropper   deletedDropper   // the log inside the field disk
+	db        logDatabase      // inside the field disk
+	guard     *writeGuard      // of all writes to the field disk
 	archive   *archive
 	snapshots *snapshotStore
 	hasState  bool // whether the log had content when it was opened
@@ -143,13 +152,14 @@ func (l *Log) Close() error {
 
 // openStores opens the log, the stable store and the snapshots. It does not check them for damage.
 func openStores(o LogOptions) (*Log, error) {
-	opened, snaps, err := openLogBackend(o)
+	guard := &writeGuard{report: o.OnFatal}
+	db, snaps, err := openLogBackend(o, guard)
 	if err != nil {
 		return nil, err
 	}
-	disk := &measuredDisk{raftDisk: opened, onWrite: o.OnWrite}
+	disk := &measuredDisk{raftDisk: guardedDisk{db, guard}, onWrite: o.OnWrite}
 	l := &Log{
-		disk: disk, stable: checkedStable{disk}, dropper: dropperOf(opened), checkCommand: o.CheckCommand,
+		disk: disk, stable: checkedStable{disk}, db: db, guard: guard, checkCommand: o.CheckCommand,
 		snapshots: &snapshotStore{SnapshotStore: snaps, fs: o.FS, dir: o.FS.PathJoin(o.Dir, snapshotsDir)},
 	}
 	if l.archive, err = openArchive(o.FS, o.Dir, l.stable); err == nil {
@@ -164,10 +174,10 @@ func openStores(o LogOptions) (*Log, error) {
 	return l, nil
 }
 
-func openLogBackend(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
+func openLogBackend(o LogOptions, guard *writeGuard) (logDatabase, raft.SnapshotStore, error) {
 	switch o.Kind {
 	case LogBolt:
-		return openBolt(o)
+		return openBolt(o, guard)
 	case LogPebble:
 		disk, err := openPebbleLog(o, false)
 		if err != nil {
@@ -201,10 +211,10 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 }
 
 // openBolt opens the log and the stable store in one bbolt file, and the snapshots beside it.
-func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
+func openBolt(o LogOptions, guard *writeGuard) (logDatabase, raft.SnapshotStore, error) {
 	path := filepath.Join(o.Dir, raftFile)
 	warmPageCache(path)
-	bolt, err := openBoltLog(path, o.OnFatal)
+	bolt, err := openBoltLog(path, guard)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -217,7 +227,7 @@ func openBolt(o LogOptions) (raftDisk, raft.SnapshotStore, error) {
 	if err := durable.SyncDir(o.FS, o.Dir); err != nil {
 		return nil, nil, errors.Join(err, bolt.Close())
 	}
-	return boltFault{bolt, o.OnFatal}, snaps, nil
+	return bolt, snaps, nil
 }
 
 // warmPageCache reads a bbolt file from start to end, so that its pages are in the page cache when the whole log is

@@ -26,7 +26,7 @@ func (d failingDisk) SetUint64([]byte, uint64) error   { return d.err }
 func TestBoltCannotGrow(t *testing.T) {
 	t.Parallel()
 	disk := failingDisk{err: errors.New("file resize error: truncate raft.db: " + syscall.EDQUOT.Error())}
-	b := boltFault{disk, func(err error) { t.Errorf("a full quota is fatal: %v", err) }}
+	b := guardedDisk{disk, &writeGuard{report: func(err error) { t.Errorf("a full quota is fatal: %v", err) }}}
 	if err := b.StoreLogs(nil); !errors.Is(err, syscall.EDQUOT) || err.Error() != disk.err.Error() {
 		t.Errorf("StoreLogs returns %v", err)
 	}
@@ -48,7 +48,7 @@ func TestBoltFaultsAreReported(t *testing.T) {
 		{bolterrors.ErrDatabaseNotOpen, false},
 	} {
 		var told []error
-		b := boltFault{failingDisk{err: tt.err}, func(err error) { told = append(told, err) }}
+		b := guardedDisk{failingDisk{err: tt.err}, &writeGuard{report: func(err error) { told = append(told, err) }}}
 		writes := []error{b.StoreLog(nil), b.StoreLogs(nil), b.DeleteRange(1, 2), b.Set(nil, nil), b.SetUint64(nil, 1)}
 		for i, err := range writes {
 			if !errors.Is(err, tt.err) {
