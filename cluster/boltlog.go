@@ -20,6 +20,10 @@ import (
 const (
 	boltCopySuffix  = ".new"   // of the copy that replaces the file; it means nothing until it is renamed
 	boltCopyTxBytes = 16 << 20 // of one transaction that fills the copy
+
+	// boltPageBytes is the page size of a new file. bbolt would use the kernel's, which is up to 64 KiB on Arm, and
+	// each commit writes several whole pages. An existing file keeps its size.
+	boltPageBytes = 4 << 10
 )
 
 // boltLog keeps Raft's log and its stable state in a bbolt file, which it can replace while Raft runs.
@@ -42,7 +46,13 @@ func openBoltLog(path string, guard *writeGuard) (*boltLog, error) {
 // boltOptions keep the list of free pages in memory only. Writing it at each commit would cost more than the entries,
 // and bbolt can rebuild it when it opens the file.
 func boltOptions(readOnly bool) *bbolt.Options {
-	return &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, Timeout: time.Second, ReadOnly: readOnly}
+	return &bbolt.Options{
+		NoFreelistSync: true,
+		FreelistType:   bbolt.FreelistMapType,
+		PageSize:       boltPageBytes,
+		Timeout:        time.Second,
+		ReadOnly:       readOnly,
+	}
 }
 
 func (b *boltLog) open() error {
