@@ -33,7 +33,7 @@ type LogSummary struct {
 // logProblemsMax is the maximum number of bad entries that CheckLog reports.
 const logProblemsMax = 100
 
-// CheckLog reads a Raft directory without changing it. It checks the pages of the database, each
+// CheckLog reads a Raft directory without changing it. It checks the pages of the database, the journal, each
 // entry, and the checksum of each snapshot. It also checks that no entry is missing between the
 // newest snapshot and the end of the log. It passes the data of each command to the callback
 // `check`, and a description of each problem to the callback `problem`.
@@ -146,7 +146,12 @@ func (c *logCheck) checkPages(path string) error {
 	return errors.Join(err, db.Close())
 }
 
-func (c *logCheck) checkEntries(disk raftDisk) (err error) {
+func (c *logCheck) checkEntries(db raftDisk) error {
+	disk, err := readJournal(vfs.Default, c.dir, db, nil)
+	if err != nil {
+		return err
+	}
+
 	stable := checkedStable{disk}
 	for _, fault := range checkStoredVote(stable) {
 		c.reportProblem("%v", fault)

@@ -254,7 +254,7 @@ func (tt *tailTest) start(node *tailNode) {
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity,
 		Listener: node.mux.RaftListener(), Dial: from{tt.net, string(node.id)}, Logger: logger, Multiplier: node.multiplier,
 		Resolve:   func(id storage.NodeID) (string, bool) { return string(id), true },
-		Tuning:    Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20)},
+		Tuning:    Tuning{TrailingLogs: cmp.Or(tt.trailing, tailTrailing), SnapshotThreshold: cmp.Or(tt.threshold, 1<<20), JournalBytes: 8 * blockBytes},
 		Retention: tt.retentionOf(node),
 		OnStuck: func(err error) {
 			select {
@@ -266,6 +266,7 @@ func (tt *tailTest) start(node *tailNode) {
 	if err != nil {
 		tt.t.Fatal(err)
 	}
+	node.raft.StartJournal()
 }
 
 func (tt *tailTest) stop(node *tailNode) {

@@ -53,7 +53,7 @@ func OpenOfflineLogIn(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, 
 	}
 	log, err := openStores(LogOptions{FS: fs, Dir: dir, Kind: kind, Logger: logger})
 	if err != nil {
-		return nil, storage.E(op, storage.KindInternal, err)
+		return nil, storage.E(op, storage.KindOf(err), err)
 	}
 	return &OfflineLog{log}, nil
 }

@@ -45,6 +45,9 @@ func (r *Raft) Purge(ctx context.Context, through uint64) error {
 		if err := r.log.deleteThrough(through); err != nil {
 			return err
 		}
+		if err := r.log.journal.stop(); err != nil { // obsolete records keep their bytes
+			return err
+		}
 		return r.log.db.dropDeleted(ctx)
 	})
 }

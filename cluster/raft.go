@@ -68,12 +68,13 @@ type Options struct {
 	OnStuck   func(error) // called when Raft can make no progress until the node restarts; may be nil
 }
 
-// Tuning lets tests take snapshots early. Zero values mean the defaults.
+// Tuning lets tests take snapshots and checkpoints early. Zero values mean the defaults.
 type Tuning struct {
 	SnapshotThreshold uint64        // new entries that trigger a snapshot, if the last snapshot was small
 	SnapshotInterval  time.Duration // between checks of the threshold
 	TrailingLogs      uint64        // entries from before a snapshot that are kept
 	RetainedBytes     int64         // of older entries that are kept for readers; negative: none
+	JournalBytes      int           // size of the journal's file
 }
 
 // Dialer opens connections. Simulations use their own.
@@ -327,6 +328,7 @@ func (r *Raft) Close() error {
 		r.logInUse.Lock()
 		r.logClosed = true
 		r.logInUse.Unlock()
+		err = errors.Join(err, r.log.journal.stopUnlessDiskFull())
 		if err = errors.Join(err, r.log.Close()); err != nil {
 			r.closeErr = storage.E("cluster.Raft.Close", storage.KindInternal, err)
 		}

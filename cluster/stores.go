@@ -97,7 +97,8 @@ type Log struct {
 	disk      *measuredDisk
 	stable    raft.StableStore // wraps the field disk and adds checksums
 	entries   raft.LogStore    // wraps the field disk, and adds the archive and a cache
-	db        logDatabase      // inside the field disk
+	journal   *journaledLog    // inside the field disk
+	db        logDatabase      // inside the field journal
 	guard     *writeGuard      // of all writes to the field disk
 	archive   *archive
 	snapshots *snapshotStore
@@ -125,7 +126,7 @@ func OpenLog(o LogOptions) (*Log, error) {
 	}
 	l, err := openStores(o)
 	if err != nil {
-		return nil, storage.E(op, storage.KindInternal, err)
+		return nil, storage.E(op, storage.KindOf(err), err)
 	}
 	snapshot, err := l.newestSnapshot()
 	if err != nil {
@@ -134,6 +135,10 @@ func OpenLog(o LogOptions) (*Log, error) {
 	stored, err := verifyStores(l.disk, l.stable, snapshot, o.CheckCommand)
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
+	}
+	// After a failed sync, the journal's last record may be in the page cache only, and no later sync would write it.
+	if err := l.journal.stopUnlessDiskFull(); err != nil {
+		return nil, storage.E(op, storage.KindInternal, errors.Join(err, l.Close()))
 	}
 	if err := errors.Join(l.deleteObsolete(), removeUnfinished(o.FS, l.snapshots.dir), removeUnfinished(o.FS, l.archive.dir)); err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, l.Close()))
@@ -157,9 +162,14 @@ func openStores(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	disk := &measuredDisk{raftDisk: guardedDisk{db, guard}, onWrite: o.OnWrite}
+	journal, err := openJournal(o.FS, o.Dir, guardedDisk{db, guard}, guard)
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+
+	disk := &measuredDisk{raftDisk: journal, onWrite: o.OnWrite}
 	l := &Log{
-		disk: disk, stable: checkedStable{disk}, db: db, guard: guard, checkCommand: o.CheckCommand,
+		disk: disk, stable: checkedStable{disk}, journal: journal, db: db, guard: guard, checkCommand: o.CheckCommand,
 		snapshots: &snapshotStore{SnapshotStore: snaps, fs: o.FS, dir: o.FS.PathJoin(o.Dir, snapshotsDir)},
 	}
 	if l.archive, err = openArchive(o.FS, o.Dir, l.stable); err == nil {

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -242,9 +243,16 @@ func (c *Cluster) prepareMachine(i int) node.Config {
 			cfg.FS = sim.machine(i).wrap(cfg.FS)
 		}
 	}
+	if cfg.FS != nil {
+		cfg.Raft.JournalBytes = cmp.Or(cfg.Raft.JournalBytes, memoryJournalBytes)
+	}
 	cfg.FS = c.fsWithDrives(i, cfg.FS)
 	return cfg
 }
+
+// memoryJournalBytes is the size of the Raft log's journal on a disk in memory, which copies the whole file at each sync.
+// It also makes checkpoints frequent.
+const memoryJournalBytes = 64 << 10
 
 // newHandlers returns production's handlers, through which the journal sees the requests of the test's own clients.
 func (c *Cluster) newHandlers(s *node.Service) node.Handlers {

@@ -54,6 +54,7 @@ const (
 	FormatLeveled   = 2 // the cluster's feature level was raised
 	FormatStandby   = 3 // no node may start: it would delete the metadata, and then the content
 	FormatRestoring = 4 // only a restore may use the directory, which is incomplete
+	FormatJournal   = 5 // the Raft log may have a journal, whose entries versions up to 1.4.0 would ignore
 )
 
 // FormatForLevel returns the format of node.json for a node whose cluster is at the given feature
@@ -495,8 +496,8 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
 		}
 	}
-	if id.Format < FormatReleased || id.Format > FormatRestoring {
-		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatRestoring))
+	if id.Format < FormatReleased || id.Format > FormatJournal {
+		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatJournal))
 	}
 	return id, nil
 }

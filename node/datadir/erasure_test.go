@@ -36,7 +36,7 @@ func TestWhenANodeErasesItsMetadata(t *testing.T) {
 		"no member yet":            {FormatLeveled, "", "", true, false},
 		"standby":                  {FormatStandby, "c", "", false, false},
 		"unfinished restore":       {FormatRestoring, "c", "", false, false},
-		"newer format":             {FormatRestoring + 1, "c", "", false, false},
+		"newer format":             {FormatJournal + 1, "c", "", false, false},
 		"node without identity":    {0, "", "", true, false},
 		"standby without identity": {0, "", "standby/a", false, false},
 	} {

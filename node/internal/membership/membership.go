@@ -299,6 +299,9 @@ func (ms *Member) RunTasksOnce(ctx context.Context) {
 	}
 
 	ms.saveLevel()
+	if ms.view.Dir.Identity().Format == datadir.FormatJournal {
+		raft.StartJournal()
+	}
 	ms.refreshLeavingFlag()
 	ms.detectRemoval(ctx)
 	ms.notifyRingChange()
@@ -419,16 +422,20 @@ func (ms *Member) resendReplaceRequest(ctx context.Context, leader storage.NodeI
 }
 
 // saveLevel records the cluster's level in node.json, for the next start, which reads it before the metadata. The format
-// makes ringbin's first release refuse to open the directory, whose data it could not understand.
+// makes older releases refuse to open the directory. It allows the journal only once no member can go back to 1.4.0.
 func (ms *Member) saveLevel() {
 	level := ms.view.FSM.Level()
-	if level <= ms.view.Dir.Identity().Level {
+	format := datadir.FormatForLevel(level)
+	if level >= meta.Level8 {
+		format = datadir.FormatJournal
+	}
+	if saved := ms.view.Dir.Identity(); level <= saved.Level && format <= saved.Format {
 		return
 	}
 
 	err := ms.view.Dir.UpdateIdentity(func(id *datadir.Identity) {
-		id.Format = datadir.FormatForLevel(level)
-		id.Level = level
+		id.Format = max(id.Format, format)
+		id.Level = max(id.Level, level)
 	})
 	if err != nil {
 		ms.view.Logger.Error("failed to save the cluster's level in the data directory", "err", err)

@@ -301,7 +301,7 @@ func (s *Site) promoteAndVerify() (lost int64, err error) {
 	switch r := id.Standby; {
 	case err != nil:
 		return 0, err
-	case id.Format == datadir.FormatLeveled: // it is promoted already, or not converted yet
+	case id.Format == datadir.FormatLeveled, id.Format == datadir.FormatJournal: // it is promoted already, or not converted yet
 		return 0, verifyContent(o.FS, 0)
 	case !r.State.Exists() && s.reported.Load() == 0:
 		return 0, nil

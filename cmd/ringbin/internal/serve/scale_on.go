@@ -41,6 +41,7 @@ func scaleDownForSoak(cfg *node.Config) error {
 		SnapshotInterval:  time.Second,
 		TrailingLogs:      64,
 		RetainedBytes:     256 << 10,
+		JournalBytes:      128 << 10,
 	}
 	cfg.CollectEvery = 5 * time.Second
 	cfg.MaintenanceEvery = 10 * time.Second

@@ -1,0 +1,365 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	iofs "io/fs"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"ringbin/storage"
+	"ringbin/storage/durable"
+)
+
+// bbolt flushes the disk twice for each commit. The journal is a small file that takes new entries with one flush. When
+// it is full, a checkpoint moves them to the database, and a new salt makes its records obsolete. Terms and votes go
+// straight to the database.
+//
+//   - The database stores the salt. If it has one, the file must be intact; if it records none, the file means nothing.
+//   - The salt changes only after the database has the journal's entries.
+//   - Entries that the file may contain change in the database only after the salt has, so no replay revives one.
+//   - A node that stops cleanly leaves no journal.
+
+const (
+	journalBytes = 4 << 20 // unless Tuning.JournalBytes is set
+	// journalRetryPause follows a failure to create the file, which could otherwise keep filling a nearly full disk.
+	journalRetryPause = time.Minute
+
+	keyJournal = "Journal"
+)
+
+// journalState is the value of keyJournal in the database's stable store. The zero value means that the journal is not in use.
+type journalState struct {
+	salt   uint64
+	blocks int
+}
+
+// journaledLog is a log's database together with its journal.
+type journaledLog struct {
+	raftDisk // the database
+
+	fs    vfs.FS
+	path  string
+	guard *writeGuard
+
+	// writeLock protects the fields below, and is held while entries change. It is a channel, because the virtual clock
+	// of tests stands still while a goroutine waits for a mutex.
+	writeLock       chan struct{}
+	file            vfs.File // nil: the journal is not in use
+	state           journalState
+	end             int // the block at which the next record begins; state.blocks if a checkpoint must come first
+	payload, record []byte
+	retryAt         time.Time
+
+	// These change only under writeLock.
+	inUse atomic.Bool
+	tail  atomic.Pointer[[]*raft.Log] // the entries in the journal, by ascending index
+}
+
+// readJournal returns a log with the entries of the database and of its journal, if it has one. It changes no file. The
+// error is KindCorrupt if the journal may have lost an entry.
+func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journaledLog, error) {
+	j := &journaledLog{raftDisk: db, fs: fs, path: fs.PathJoin(dir, journalFile), guard: guard, writeLock: make(chan struct{}, 1)}
+	j.tail.Store(new([]*raft.Log))
+	if err := j.readState(); err != nil {
+		return nil, err
+	}
+	if j.state.salt == 0 {
+		return j, nil
+	}
+
+	image, err := j.readImage()
+	if err != nil {
+		return nil, err
+	}
+	tail, end, err := image.readEntries(j.state.salt)
+	if err != nil {
+		return nil, j.damageError(err)
+	}
+	j.tail.Store(&tail)
+	j.end = end
+	return j, nil
+}
+
+// openJournal is like readJournal, and returns a log that accepts writes.
+func openJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journaledLog, error) {
+	j, err := readJournal(fs, dir, db, guard)
+	if err != nil || j.state.salt == 0 {
+		return j, err
+	}
+
+	if j.file, err = fs.OpenReadWrite(j.path, vfs.WriteCategoryUnspecified); err != nil {
+		return nil, err
+	}
+	// A process that was killed may not have synced its last record, and Raft acknowledges whatever it finds in the log.
+	if err := j.file.SyncData(); err != nil {
+		return nil, errors.Join(err, j.file.Close())
+	}
+	j.inUse.Store(true)
+	return j, nil
+}
+
+func (j *journaledLog) damageError(cause error) error {
+	return &storage.Error{
+		Op: "cluster.damageError", Kind: storage.KindCorrupt, Err: cause,
+		Text: j.path + " is missing or damaged, and had the newest entries of the Raft log: " +
+			`run "ringbin cluster rejoin" on this node, or restore a single node from its backup (docs/operate/troubleshooting.md#damaged-journal)`,
+	}
+}
+
+func (j *journaledLog) readState() error {
+	b, err := checkedStable{j.raftDisk}.Get([]byte(keyJournal))
+	switch {
+	case err != nil && err.Error() == errNotFound.Error():
+		return j.requireNoFile()
+	case err != nil:
+		return err
+	case len(b) != 8+4:
+		return j.damageError(fmt.Errorf("its record in the database has %d bytes", len(b)))
+	}
+
+	j.state = journalState{salt: binary.BigEndian.Uint64(b), blocks: int(binary.BigEndian.Uint32(b[8:]))}
+	return nil
+}
+
+// requireNoFile checks a database without keyJournal. The key is stored before the file is created, and is never deleted.
+func (j *journaledLog) requireNoFile() error {
+	_, err := j.fs.Stat(j.path)
+	switch {
+	case errors.Is(err, iofs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return j.damageError(errors.New("the database beside it has no record of it"))
+}
+
+func (j *journaledLog) readImage() (journalImage, error) {
+	f, err := j.fs.Open(j.path)
+	if errors.Is(err, iofs.ErrNotExist) {
+		return nil, j.damageError(errors.New("there is no such file"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // an error does not matter after reading
+
+	image := make(journalImage, j.state.blocks*blockBytes)
+	if _, err := io.ReadFull(f, image); err != nil {
+		return nil, j.damageError(err)
+	}
+	return image, nil
+}
+
+// storeState durably replaces the value of keyJournal.
+func (j *journaledLog) storeState(s journalState) error {
+	b := binary.BigEndian.AppendUint64(nil, s.salt)
+	b = binary.BigEndian.AppendUint32(b, uint32(s.blocks))
+	return checkedStable{j.raftDisk}.Set([]byte(keyJournal), b)
+}
+
+func (j *journaledLog) lock() (unlock func()) {
+	j.writeLock <- struct{}{}
+	return func() { <-j.writeLock }
+}
+
+// start creates the journal, unless it is in use.
+func (j *journaledLog) start(bytes int) error {
+	defer j.lock()()
+	if j.file != nil || time.Now().Before(j.retryAt) {
+		return nil
+	}
+	if err := j.storeState(journalState{}); err != nil {
+		return err
+	}
+
+	blocks := max(1, bytes/blockBytes)
+	file, err := createJournalFile(j.fs, j.path, blocks)
+	if err != nil {
+		j.retryAt = time.Now().Add(journalRetryPause)
+		return errors.Join(err, j.removeFile())
+	}
+	j.file = file
+	j.state = journalState{blocks: blocks}
+	j.end = blocks // the first checkpoint stores a salt
+	j.inUse.Store(true)
+	return nil
+}
+
+// stop moves the journal's entries to the database, and removes its file. After an error, the log is intact and usable.
+func (j *journaledLog) stop() error {
+	defer j.lock()()
+	if j.file == nil {
+		return j.removeFile() // a crash may have left one
+	}
+	if err := j.checkpoint(journalState{}); err != nil {
+		return err
+	}
+
+	err := j.file.Close()
+	j.file = nil
+	j.inUse.Store(false)
+	return errors.Join(err, j.removeFile())
+}
+
+// stopUnlessDiskFull leaves the journal in use if the database has no space for its entries.
+func (j *journaledLog) stopUnlessDiskFull() error {
+	if err := j.stop(); !isDiskFull(err) {
+		return err
+	}
+	return nil
+}
+
+// removeFile may be called only while the database records that the journal is not in use.
+func (j *journaledLog) removeFile() error {
+	if _, err := j.fs.Stat(j.path); errors.Is(err, iofs.ErrNotExist) {
+		return nil
+	}
+	if err := j.fs.Remove(j.path); err != nil {
+		return err
+	}
+	return durable.SyncDir(j.fs, j.fs.PathDir(j.path))
+}
+
+// checkpoint moves the journal's entries to the database, and then stores the next state. The caller holds writeLock.
+func (j *journaledLog) checkpoint(next journalState) error {
+	if tail := *j.tail.Load(); len(tail) > 0 {
+		if err := j.raftDisk.StoreLogs(tail); err != nil {
+			return err
+		}
+	}
+
+	j.end = j.state.blocks // after a failure, the salt on disk is unknown
+	if err := j.storeState(next); err != nil {
+		return err
+	}
+	j.state = next
+	j.end = 0
+	j.tail.Store(new([]*raft.Log))
+	return nil
+}
+
+// empty makes all records obsolete, including one whose append has failed. The caller holds writeLock.
+func (j *journaledLog) empty() error {
+	return j.checkpoint(journalState{salt: randomNonZero(), blocks: j.state.blocks})
+}
+
+// StoreLog implements raft.LogStore.
+func (j *journaledLog) StoreLog(l *raft.Log) error { return j.StoreLogs([]*raft.Log{l}) }
+
+// StoreLogs implements raft.LogStore.
+func (j *journaledLog) StoreLogs(logs []*raft.Log) error {
+	defer j.lock()()
+	if j.file == nil || len(logs) == 0 {
+		return j.raftDisk.StoreLogs(logs)
+	}
+
+	j.payload = encodePayload(j.payload[:0], logs)
+	blocks := blocksFor(len(j.payload))
+	tail := *j.tail.Load()
+	replacesEntries := len(tail) > 0 && logs[0].Index <= tail[len(tail)-1].Index
+	if replacesEntries || j.end+blocks > j.state.blocks {
+		if err := j.empty(); err != nil {
+			return err
+		}
+	}
+	if blocks > j.state.blocks {
+		return j.raftDisk.StoreLogs(logs)
+	}
+
+	if err := j.guard.runAppend(j.writeRecord); err != nil {
+		return err
+	}
+	j.end += blocks
+	longer := append(*j.tail.Load(), logs...) // readers never look beyond the length that they have loaded
+	j.tail.Store(&longer)
+	return nil
+}
+
+func (j *journaledLog) writeRecord() error {
+	j.record = appendRecord(j.record[:0], j.state.salt, j.end, j.payload)
+	if _, err := j.file.WriteAt(j.record, int64(j.end)*blockBytes); err != nil {
+		return err
+	}
+	return j.file.SyncData()
+}
+
+// DeleteRange implements raft.LogStore. Deleting entries from before the journal needs no checkpoint, and so no space.
+func (j *journaledLog) DeleteRange(first, last uint64) error {
+	defer j.lock()()
+	tail := *j.tail.Load()
+	precedesJournal := len(tail) > 0 && last < tail[0].Index
+	if j.file != nil && !precedesJournal {
+		if err := j.empty(); err != nil {
+			return err
+		}
+	}
+	return j.raftDisk.DeleteRange(first, last)
+}
+
+// GetLog implements raft.LogStore. Like the two methods below, it looks in the order in which entries move, so it misses none.
+func (j *journaledLog) GetLog(index uint64, l *raft.Log) error {
+	tail := *j.tail.Load()
+	i, found := slices.BinarySearchFunc(tail, index, func(e *raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
+	if !found {
+		return j.raftDisk.GetLog(index, l)
+	}
+	*l = *tail[i]
+	return nil
+}
+
+// FirstIndex implements raft.LogStore.
+func (j *journaledLog) FirstIndex() (uint64, error) {
+	tail := *j.tail.Load()
+	first, err := j.raftDisk.FirstIndex()
+	if err != nil || len(tail) == 0 {
+		return first, err
+	}
+	return min(cmp.Or(first, tail[0].Index), tail[0].Index), nil
+}
+
+// LastIndex implements raft.LogStore.
+func (j *journaledLog) LastIndex() (uint64, error) {
+	tail := *j.tail.Load()
+	last, err := j.raftDisk.LastIndex()
+	if err != nil || len(tail) == 0 {
+		return last, err
+	}
+	return max(last, tail[len(tail)-1].Index), nil
+}
+
+// Close implements io.Closer. It leaves the journal as it is.
+func (j *journaledLog) Close() error {
+	defer j.lock()()
+	var err error
+	if j.file != nil {
+		err = j.file.Close()
+		j.file = nil
+	}
+	return errors.Join(err, j.raftDisk.Close())
+}
+
+// StartJournal makes appends to the log take one flush. The caller must have made sure that every version which
+// can open the data directory knows the journal. It repeats the call from time to time, because the journal
+// waits for free space, and [Raft.Purge] stops it.
+func (r *Raft) StartJournal() {
+	if r.log.journal.inUse.Load() || !r.holdLog() {
+		return
+	}
+	defer r.releaseLog()
+
+	bytes := cmp.Or(r.opts.Tuning.JournalBytes, journalBytes)
+	if space, err := r.opts.Retention.Space(); err == nil && space.Spare < int64(bytes) {
+		return
+	}
+	if err := r.log.journal.start(bytes); err != nil {
+		r.warnings.Warn("the Raft log has no journal yet, so writes take longer", "error", err)
+	}
+}
