@@ -144,6 +144,7 @@ type tailNode struct {
 	logFull atomic.Bool   // its log can't delete entries, like bbolt on a full disk
 	logMax  atomic.Uint64 // its log refuses entries after this index; 0: none
 	logHeld atomic.Bool   // its log does not finish a write
+	logSync atomic.Int64  // how long each write to its log takes
 
 	logReads atomic.Int64 // entries that were read from its log
 }
@@ -162,6 +163,7 @@ func (l faultyLog) GetLog(index uint64, e *raft.Log) error {
 
 // StoreLogs implements raft.LogStore.
 func (l faultyLog) StoreLogs(logs []*raft.Log) error {
+	time.Sleep(time.Duration(l.node.logSync.Load()))
 	for l.node.logHeld.Load() {
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -142,7 +142,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	hlog := newHCLog(o.Logger, "raft")
 	r.compactor, r.warnings = newCompactor(r), hlog
 	r.transport = newReplicationTransport(r, hlog)
-	entries := &truncationWatch{LogStore: r.log.entries, stuck: o.OnStuck}
+	entries := &truncationWatch{LogStore: newEarlyCopier(r), stuck: o.OnStuck}
 	rf, err := raft.NewRaft(r.raftConfig(hlog), installer{o.FSM, r}, entries, r.log.stable, r.log.snapshots, r.transport)
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, r.transport.Close(), r.log.Close()))

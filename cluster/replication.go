@@ -364,6 +364,13 @@ func (c *contacts) recordAckedIndex(id storage.NodeID, index uint64) {
 	c.lastContact[id], c.lastIndex[id] = time.Now(), index
 }
 
+// ackedIndex returns the last log index that a node has acknowledged, or 0.
+func (c *contacts) ackedIndex(id storage.NodeID) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastIndex[id]
+}
+
 // mostUpToDate returns the node with the highest acknowledged log index, among the given nodes that were
 // in contact at time t or later and have caught up since the last offer of leadership. It returns ""
 // if there is no such node.
