@@ -56,6 +56,12 @@ func (c *Cluster) BlockWritesAfter(i, n int) (reached <-chan struct{}) {
 	return c.nodes[i].mounts.BlockWritesAfter(n)
 }
 
+// IsSyncingLog reports whether node i has written to its Raft log's journal, and has not synced that yet.
+func (s *Sim) IsSyncingLog(i int) bool { return s.machine(i).torn.Load().IsPending() }
+
+// FailLog makes the appends to the journal of node i fail, or ends that.
+func (s *Sim) FailLog(i int, fails bool) { s.machine(i).noLog.Store(fails) }
+
 // PowerLossOf is like [Cluster.PowerLoss] for several machines at the same moment.
 func (c *Cluster) PowerLossOf(nodes ...int) {
 	c.tb.Helper()

@@ -29,6 +29,7 @@ import (
 	"ringbin/node/datadir"
 	"ringbin/testcluster/internal/leaks"
 	"ringbin/testcluster/internal/links"
+	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/internal/simnet"
 	"ringbin/testcluster/testenv"
 )
@@ -136,7 +137,9 @@ type machine struct {
 
 	host  *simnet.Host // the machine's network endpoint since its last boot
 	mem   *vfs.MemFS
+	torn  atomic.Pointer[simdisk.Overwrites] // of mem since the last boot
 	full  atomic.Bool
+	noLog atomic.Bool  // appends to the Raft log's journal fail, as on a full copy-on-write file system
 	clock atomic.Int64 // how far the machine's clock is ahead, in nanoseconds
 }
 
@@ -309,6 +312,7 @@ func (s *Sim) readdress(_ int, c *node.Config) {
 func (s *Sim) beforeOpen(i int, c *node.Config) {
 	m := s.machine(i)
 	m.host = s.net.Start(i)
+	m.torn.Store(new(simdisk.Overwrites))
 	m.updateFreeSpace()
 	if log := filepath.Join(c.DataDir, datadir.Raft); c.RaftLog == cluster.LogBolt && exists(log) {
 		if err := m.mem.MkdirAll(log, 0o700); err != nil { // the node looks for its log on the simulated disk
@@ -354,7 +358,12 @@ func (s *Sim) crashMachine(i int, how stopMode, kept int) {
 	rng := rand.New(rand.NewPCG(s.rng.Uint64(), 3))
 	s.mu.Unlock()
 	m.host.Disconnect(how == powerLost)
-	m.mem = m.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: rng})
+	mem, err := m.torn.Swap(new(simdisk.Overwrites)).AfterPowerLoss(m.mem, kept, rng)
+	if err != nil {
+		s.tb.Error(err)
+		return
+	}
+	m.mem = mem
 	m.slow.Store(0)
 	m.full.Store(false)
 }
@@ -429,9 +438,12 @@ func isInFolders(path string, folders []string) bool {
 
 // disk returns the machine's file system with its faults.
 func (m *machine) disk() vfs.FS {
-	return errorfs.Wrap(m.mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	return errorfs.Wrap(m.torn.Load().Track(m.mem), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		m.delay(op)
 		if m.full.Load() && slices.Contains(fullDiskOps, op.Kind) && isInFolders(op.Path, fullDiskPaths) {
+			return syscall.ENOSPC
+		}
+		if m.noLog.Load() && op.Kind == errorfs.OpFileWriteAt && strings.HasSuffix(op.Path, ".journal") {
 			return syscall.ENOSPC
 		}
 		return nil
