@@ -163,7 +163,7 @@ mutants: ## deliberate bugs, enabled one by one: a test must catch each
 POWER_CUTS ?= 100
 UNDO_RACES ?= 20
 
-sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; at least POWER_CUTS cuts during erasure coding, and UNDO_RACES undos
+sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; at least POWER_CUTS cuts each during erasure coding and appends to the log, and UNDO_RACES undos
 	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_UNDO_RACES=$(UNDO_RACES) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster $(STANDBY_SIMS)
 
 HISTORIES ?= 1000

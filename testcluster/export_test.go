@@ -9,6 +9,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 	"ringbin/storage"
 	"ringbin/testcluster/internal/links"
 )
@@ -61,6 +62,13 @@ func (s *Sim) IsSyncingLog(i int) bool { return s.machine(i).torn.Load().IsPendi
 
 // FailLog makes the appends to the journal of node i fail, or ends that.
 func (s *Sim) FailLog(i int, fails bool) { s.machine(i).noLog.Store(fails) }
+
+// LogFormat returns the format in the node.json of node i, and whether its Raft log has a journal.
+func (c *Cluster) LogFormat(i int) (format int, hasJournal bool) {
+	fs := c.dataFS(i)
+	_, err := fs.Stat(fs.PathJoin(c.DataDir(i), datadir.Raft, "raft.journal"))
+	return datadir.PeekIdentityIn(fs, c.DataDir(i)).Format, err == nil
+}
 
 // PowerLossOf is like [Cluster.PowerLoss] for several machines at the same moment.
 func (c *Cluster) PowerLossOf(nodes ...int) {

@@ -37,6 +37,7 @@ var rots = []rot{
 	{"raft.db, entries", "raft/raft.db", -1, 1}, // place finds an entry
 	{"raft.db, term and vote", "raft/raft.db", -2, 1},
 	{"node.json", "node.json", 0.5, 1},
+	{"raft.journal, last entry", "raft/raft.journal", -1, 1},
 }
 
 // filesRot damages each kind of file of a node. No client may ever get wrong bytes or a wrong
@@ -64,7 +65,7 @@ func filesRot(t *testing.T, bin string) {
 	}
 	kinds := rots
 	if !long() {
-		kinds = []rot{rots[7], rots[8], rots[9]} // with a damaged table, Pebble searches for the flipped bit for seconds
+		kinds = rots[7:] // with a damaged table, Pebble searches for the flipped bit for seconds
 	}
 	const at = 1
 	for _, r := range kinds {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/datadir"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -163,5 +164,33 @@ func TestSimLeaderFailsAfterEarlyCopy(t *testing.T) {
 		if _, a, err := follower.PutAs("once", content(2, 500), 30); err != nil || a.Header.Get("Idempotency-Replayed") != "true" {
 			t.Errorf("the followers have not committed the upload: %d %s, %v", a.Status, a.Body, err)
 		}
+	})
+}
+
+// TestSimJournalWaitsForTheLevel checks that 1.4.0 can open each directory during a rolling upgrade, and none with a journal.
+func TestSimJournalWaitsForTheLevel(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Configure: func(i int, cfg *node.Config) {
+			if i == 0 {
+				cfg.Level = new(meta.Level7)
+			}
+		}})
+		check := func(level meta.Level, wantFormat int) {
+			time.Sleep(time.Minute)
+			for i := range c.Len() {
+				format, hasJournal := c.LogFormat(i)
+				if format != wantFormat || hasJournal != (format == datadir.FormatJournal) {
+					t.Errorf("at level %d, node %d has format %d; it has a journal: %t", level, i, format, hasJournal)
+				}
+			}
+		}
+
+		check(meta.Level7, datadir.FormatLeveled)
+		c.Stop(0)
+		c.Reconfigure(0, func(cfg *node.Config) { cfg.Level = nil })
+		c.Restart(0)
+		check(meta.Level8, datadir.FormatJournal)
 	})
 }
