@@ -205,10 +205,10 @@ func TestFollowerSendsNoCopy(t *testing.T) {
 		}
 
 		term := leader.raft.Term()
-		tt.apply(leader, 5, "command")
+		err := <-tt.applyInBackground(leader, []byte("command"))
 		time.Sleep(time.Second)
-		if !leader.raft.IsLeader() || leader.raft.Term() != term {
-			t.Error("a follower's copy has deposed the leader")
+		if err != nil || !leader.raft.IsLeader() || leader.raft.Term() != term {
+			t.Errorf("a follower's copy has deposed the leader: %v", err)
 		}
 	})
 }

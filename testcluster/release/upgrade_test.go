@@ -4,11 +4,13 @@ package release_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"ringbin/node/datadir"
 	"ringbin/node/service/operations"
 	"ringbin/storage/meta"
 	"ringbin/testcluster/processes"
@@ -98,6 +100,7 @@ func nodeByNode(t *testing.T, old, now string) {
 		l.waitOnDrive(t, path)
 	}
 	restartAll(t, p)
+	refuseJournal(t, p, old, now)
 	lost, wrong := l.audit()
 	refused := l.refusedFor()
 	t.Logf("upgrade from %s, level %d to %d: 3 nodes replaced and %d restarts in %s under load: %d reads, %d failed; %d writes, refused for %s in all, the slowest took %s; "+
@@ -155,6 +158,23 @@ func rollBack(t *testing.T, l *load, i int, old string) {
 		})
 	})
 	l.more()
+}
+
+// refuseJournal starts the release on the directory of a killed node. It must refuse before it opens any database, because
+// the level in the metadata may not have reached the disk.
+func refuseJournal(t *testing.T, p *processes.Cluster, old, now string) {
+	t.Helper()
+	p.WaitFor("the journal", func() bool { return countFiles(t, filepath.Join(p.Dir(0), datadir.Raft, "raft.journal")) == 1 })
+	p.Kill(0)
+	logged := len(p.LogText(0))
+	p.Replace(0, old)
+	exited, _ := p.EndedWithin(0, time.Minute)
+	if text := p.LogText(0)[logged:]; !exited || !strings.Contains(text, "node.json has format 5") {
+		t.Errorf("the release does not refuse a directory with a journal: %s", text)
+	}
+
+	p.Replace(0, now)
+	p.WaitReady()
 }
 
 // level returns the cluster level that a node reports, or 0 if the node does not respond.
