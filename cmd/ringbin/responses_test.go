@@ -57,7 +57,7 @@ type (
 // Thresholds of the commands for files, which tests cross.
 const (
 	daysPerMonth        = 30                // the unit of an upload's retention
-	serialTransferBytes = files.LargeFile   // a file of this size is not transferred in parallel
+	serialTransferBytes = 1 << 20           // a file of this size exceeds the first window, and so is transferred alone
 	continueBytes       = files.ExpectFrom  // an upload of this size waits for "100 Continue"
 	namesInPlan         = files.ItemsInPlan // the question of undo shows this many names for each verb
 )

@@ -10,20 +10,16 @@ import (
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/semaphore"
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/storage/errcode"
 )
 
 const (
-	parallelDefault = 8
-	parallelMax     = 64
-	// LargeFile is a size in bytes. Files of at least this size are never transferred in parallel with others.
-	// If several such files shared a slow link, they would wait in buffers until their requests time out.
-	LargeFile = 1 << 20
+	parallelMax = 64
 	// resultsAhead limits how many results can wait for an earlier file to finish. Results are reported in file order.
 	resultsAhead = 1024
 )
@@ -32,15 +28,15 @@ const (
 type batchFile interface {
 	// label names the file in messages.
 	label() string
-	// needsSerialTransfer reports whether this file must not be transferred in parallel with others.
-	needsSerialTransfer() bool
+	// transferBytes returns the most bytes that the work on this file may transfer.
+	transferBytes() int64
 }
 
 // batch works on many files, several at a time. A file that fails does not stop the others.
 type batch[F batchFile, R any] struct {
 	cmd      *cobra.Command
 	progress *cli.Progress
-	parallel int
+	window   *inflight.Window // work measures its transfers with it
 
 	work func(c *client.Client, f F) (R, error) // is called by several goroutines
 	done func(f F, result R) error              // is called in the order of the files
@@ -49,7 +45,7 @@ type batch[F batchFile, R any] struct {
 // addParallelFlag adds the option --parallel: how many files are transferred concurrently. The command checks it
 // before it runs.
 func addParallelFlag(cmd *cobra.Command) *int {
-	parallel := cmd.Flags().Int("parallel", parallelDefault, fmt.Sprintf("number of small files to transfer concurrently, 1 to %d", parallelMax))
+	parallel := cmd.Flags().Int("parallel", inflight.FilesDefault, fmt.Sprintf("maximum number of files to transfer concurrently, 1 to %d", parallelMax))
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if *parallel < 1 || *parallel > parallelMax {
 			return exitcode.Usagef("parallel: %d is not between 1 and %d", *parallel, parallelMax)
@@ -113,12 +109,9 @@ type outcome[F, R any] struct {
 func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool) <-chan *outcome[F, R] {
 	ctx := b.cmd.Context()
 	outcomes := make(chan *outcome[F, R], resultsAhead)
-	slots := semaphore.NewWeighted(int64(b.parallel))
 
-	clients := make(chan *client.Client, b.parallel) // each remembers which node has answered
-	for range b.parallel {
-		clients <- c.Clone()
-	}
+	var latest atomic.Pointer[client.Client] // remembers which node has responded; it is only cloned
+	latest.Store(c.Clone())
 
 	go func() {
 		var workers sync.WaitGroup
@@ -126,28 +119,26 @@ func (b batch[F, R]) startWorkers(c *client.Client, files []F, stop *atomic.Bool
 		defer workers.Wait()
 
 		for _, f := range files {
-			weight := int64(1)
-			if f.needsSerialTransfer() {
-				weight = int64(b.parallel)
-			}
-			if err := slots.Acquire(ctx, weight); err != nil {
+			release, err := b.window.Acquire(ctx, f.transferBytes())
+			if err != nil {
 				return
 			}
 			if stop.Load() {
+				release()
 				return
 			}
 
 			o := &outcome[F, R]{file: f, ready: make(chan struct{})}
 			outcomes <- o
 			workers.Go(func() {
-				own := <-clients
+				own := latest.Load().Clone()
 				o.result, o.err = b.work(own, f)
 				if o.err != nil && isFatalForBatch(ctx, o.err) {
 					stop.Store(true)
 				}
 
-				clients <- own
-				slots.Release(weight)
+				latest.Store(own)
+				release()
 				close(o.ready)
 			})
 		}

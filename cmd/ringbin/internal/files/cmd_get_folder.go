@@ -15,6 +15,7 @@ import (
 	"ringbin/api/web/portable"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/storage"
 )
 
@@ -51,13 +52,14 @@ func downloadFolder(o *cli.ClientOptions, t operand, dir string, parallel int) e
 		prefix:  t.prefix,
 		names:   indexNames(t.files),
 		counted: p.NewTask(formatFileCount(len(t.files)), size),
+		window:  inflight.New(1, parallel),
 	}
 
 	skipped := 0
 	downloads := batch[metadata, bool]{
 		cmd:      o.Cmd,
 		progress: p,
-		parallel: parallel,
+		window:   d.window,
 		work:     d.downloadIfChanged,
 		done: func(_ metadata, equal bool) error {
 			if equal {
@@ -121,6 +123,7 @@ type folderDownload struct {
 	prefix  string // stripped from the stored names to get paths below root
 	names   nameIndex
 	counted *cli.ProgressTask
+	window  *inflight.Window
 }
 
 // downloadIfChanged downloads one file. If the folder already has that file with the same content, it skips it and
@@ -156,7 +159,9 @@ func (d folderDownload) downloadIfChanged(c *client.Client, m metadata) (equal b
 	if err := d.root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 		return false, err
 	}
-	return false, downloadAtomically(d.o.Cmd.Context(), c, newCIDDownload(cid), d.root, name, d.counted)
+	return false, d.window.Measure(cid.Size(), func() error {
+		return downloadAtomically(d.o.Cmd.Context(), c, newCIDDownload(cid), d.root, name, d.counted)
+	})
 }
 
 // hasIdenticalFile reports whether the folder has a file with this content.

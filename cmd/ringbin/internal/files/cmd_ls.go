@@ -34,8 +34,8 @@ type metadata struct {
 	KeptWhileLost bool `json:"kept_while_lost,omitempty"`
 }
 
-func (m metadata) label() string             { return m.Filename }
-func (m metadata) needsSerialTransfer() bool { return m.Size >= LargeFile }
+func (m metadata) label() string        { return m.Filename }
+func (m metadata) transferBytes() int64 { return m.Size }
 
 func totalSize(files []metadata) (bytes int64) {
 	for _, m := range files {

@@ -22,6 +22,7 @@ import (
 	"ringbin/api/web/naming"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/storage"
@@ -116,12 +117,12 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 			}
 		}
 
-		u := &uploader{cmd: cmd, retention: kept, progress: o.Progress()}
+		u := &uploader{cmd: cmd, retention: kept, progress: o.Progress(), window: inflight.New(1, *parallel)}
 		u.sending = u.progress.NewTask(found.label(), found.bytes)
 		uploads := batch[localFile, stored]{
 			cmd:      cmd,
 			progress: u.progress,
-			parallel: *parallel,
+			window:   u.window,
 			work:     u.put,
 			done:     u.reportUploaded,
 		}
@@ -182,6 +183,7 @@ type uploader struct {
 	retention uploadRetention
 	progress  *cli.Progress
 	sending   *cli.ProgressTask
+	window    *inflight.Window
 
 	files, renamed int // uploads: all; those that took a name in use
 	renewing       int // those that took a name in use, and are renewed
@@ -221,7 +223,11 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		r.Header["Expect"] = "100-continue"
 	}
 
-	resp, err := sendWithBody(u.cmd, c, in, r, u.sending)
+	var resp *http.Response
+	err = u.window.Measure(in.cid.Size(), func() (err error) {
+		resp, err = sendWithBody(u.cmd, c, in, r, u.sending) //nolint:bodyclose // it is closed below
+		return err
+	})
 	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.MaxCostExceeded {
 		return stored{}, fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/node/service/undo"
 )
 
@@ -44,7 +45,7 @@ func (j removalJob) label() string {
 	return j.CID + j.Paste
 }
 
-func (removalJob) needsSerialTransfer() bool { return false }
+func (removalJob) transferBytes() int64 { return 0 }
 
 // RmCommand returns the command "rm".
 func RmCommand() *cobra.Command {
@@ -95,7 +96,7 @@ that. Short links, and pastes that you remove by their delete URL, do not come b
 		removals := batch[removalJob, removal]{
 			cmd:      cmd,
 			progress: o.Progress(),
-			parallel: *parallel,
+			window:   inflight.New(1, *parallel),
 			work:     func(c *client.Client, j removalJob) (removal, error) { return j.send(cmd, c) },
 			done:     func(_ removalJob, r removal) error { return cli.PrintResult(cmd, r, r.print) },
 		}

@@ -15,6 +15,7 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/storage"
 )
 
@@ -53,10 +54,11 @@ func openAndHashInput(cmd *cobra.Command, name string, p *cli.Progress) (*input,
 	return in, nil
 }
 
-// hashProgressWriter returns a writer that shows the progress of hashing a large file.
+// hashProgressWriter returns a writer that shows the progress of hashing a file that is too large to be
+// transferred with others.
 func hashProgressWriter(name string, p *cli.Progress) io.Writer {
 	info, err := os.Stat(name)
-	if err != nil || info.Size() < LargeFile {
+	if err != nil || info.Size() < inflight.BytesMax {
 		return io.Discard
 	}
 	return &attempt{task: p.NewTask("hashing "+inputLabel(name), info.Size())}

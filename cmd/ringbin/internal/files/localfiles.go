@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -31,8 +32,14 @@ type localFile struct {
 	err      error // why it can't be uploaded
 }
 
-func (f localFile) label() string             { return f.path }
-func (f localFile) needsSerialTransfer() bool { return f.stream || f.size >= LargeFile }
+func (f localFile) label() string { return f.path }
+
+func (f localFile) transferBytes() int64 {
+	if f.stream {
+		return math.MaxInt64
+	}
+	return f.size
+}
 
 // read returns the content of the file.
 func (f localFile) read(cmd *cobra.Command, p *cli.Progress) (*input, error) {

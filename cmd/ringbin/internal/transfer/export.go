@@ -136,7 +136,7 @@ func (r *run) exportFiles(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	return forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
+	return forEachInWindow(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 		if e.CID.Size() == 0 && strings.HasSuffix(e.Name, "/") {
 			return r.exportFolder(e)
 		}
@@ -150,7 +150,7 @@ func (r *run) exportItems(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return err
 		}
-		err = forEachParallel(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
+		err = forEachInWindow(ctx, r, c, all, func(ctx context.Context, c *client.Client, e entry) error {
 			switch {
 			case e.Withheld != "":
 				return r.recordOutcome(e, false, skipItemError("%s", e.Withheld))

@@ -78,7 +78,7 @@ func (x bucketExport) exportBucket(ctx context.Context, s3 *client.Client, b ent
 	if err != nil {
 		return err
 	}
-	return forEachParallel(ctx, x.run, s3, versions, x.exportObject)
+	return forEachInWindow(ctx, x.run, s3, versions, x.exportObject)
 }
 
 // remarkQuotasAndMembers names the buckets that have a quota or are shared, because an export omits quotas and members.

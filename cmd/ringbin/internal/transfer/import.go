@@ -352,24 +352,29 @@ func (im *importer) importItems(ctx context.Context, c *client.Client, tasks []t
 	// Import pastes, bins and the like before files. They need the operator's token and cost nothing,
 	// so a wrong token ends the import before any money is spent.
 	for _, kind := range transfer.Kinds {
-		err := forEachParallel(ctx, im.run, operator, tasksOfKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
-			return im.putVersions(t, func(e entry, had *entry) (bool, error) {
+		err := forEachInWindow(ctx, im.run, operator, tasksOfKind(tasks, kind), func(ctx context.Context, c *client.Client, t task) error {
+			return im.putVersions(t, func(e entry, had *entry) (created bool, err error) {
 				if had != nil && e.matchesExistingItem(*had) {
 					return false, checkExpiryNotEarlier(e, *had)
 				}
-				return im.putItem(ctx, c, e)
+
+				err = im.window.Measure(e.contentBytes(), func() (err error) {
+					created, err = im.putItem(ctx, c, e)
+					return err
+				})
+				return created, err
 			})
 		})
 		if err != nil {
 			return err
 		}
 	}
-	return forEachParallel(ctx, im.run, c, tasksOfKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
+	return forEachInWindow(ctx, im.run, c, tasksOfKind(tasks, kindFile), func(ctx context.Context, c *client.Client, t task) error {
 		return im.putVersions(t, func(e entry, had *entry) (bool, error) {
 			if had != nil {
 				return false, checkFileMatches(e, *had)
 			}
-			return true, im.putFile(ctx, c, e)
+			return true, im.window.Measure(e.contentBytes(), func() error { return im.putFile(ctx, c, e) })
 		})
 	})
 }

@@ -14,13 +14,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/api/client"
+	"ringbin/cmd/ringbin/internal/inflight"
 	"ringbin/node/service/transfer"
 	"ringbin/storage/errcode"
 )
 
 // Limits of an export, fetch or import.
 const (
-	workersMax    = 8   // items under way at a time
+	workersMax    = 8   // items under way at a time, whatever their size
 	perWorker     = 600 // requests a minute that the rate limit must allow for each extra worker
 	attemptsMax   = 3   // for an item whose download breaks off or is wrong
 	progressEvery = 10 * time.Second
@@ -129,6 +130,7 @@ type run struct {
 
 	dir     *directory
 	pace    *pacer
+	window  *inflight.Window
 	partial bool // the source could not list all items
 	// overflow, if not nil, gets the items that are left out beyond leftOutMax, so that the report does not grow with them.
 	overflow func(label string, l LeftOut)
@@ -142,6 +144,7 @@ type run struct {
 
 func newRun(o Options) *run {
 	r := &run{Options: o, pace: &pacer{}, counts: map[transfer.Kind]*Count{}, reported: time.Now(), report: Report{Kinds: []Count{}, LeftOut: []LeftOut{}, Remarks: []string{}}}
+	r.window = inflight.New(workersMax, inflight.FilesDefault)
 	if o.PerMinute > 0 {
 		r.pace.gap = time.Minute / time.Duration(o.PerMinute)
 	}
@@ -169,6 +172,35 @@ func forEachParallel[T any](ctx context.Context, r *run, c *client.Client, all [
 	return forEachOf(ctx, r.workers(workersMax), withoutErrors(all), func() func(context.Context, T) error {
 		own := c.Clone()
 		return func(ctx context.Context, item T) error { return do(ctx, own, item) }
+	})
+}
+
+// sized is an item whose content has a known size.
+type sized interface{ contentBytes() int64 }
+
+func (e entry) contentBytes() int64 { return max(e.Size, e.CID.Size()) }
+
+func (t task) contentBytes() (largest int64) {
+	for _, e := range t.entries {
+		largest = max(largest, e.contentBytes())
+	}
+	return largest
+}
+
+// forEachInWindow is like forEachParallel, but works on more items at a time if they fit into the run's window. It is
+// for the items of a ringbin cluster, because other services may refuse that many requests.
+func forEachInWindow[T sized](ctx context.Context, r *run, c *client.Client, all []T, do func(context.Context, *client.Client, T) error) error {
+	return forEachOf(ctx, r.workers(inflight.FilesDefault), withoutErrors(all), func() func(context.Context, T) error {
+		own := c.Clone()
+		return func(ctx context.Context, item T) error {
+			release, err := r.window.Acquire(ctx, item.contentBytes())
+			if err != nil {
+				return err
+			}
+			defer release()
+
+			return do(ctx, own, item)
+		}
 	})
 }
 
@@ -315,7 +347,8 @@ func (r *run) saveItem(e entry, current func(was entry) bool, download func() er
 		return r.recordOutcome(e, false, r.dir.addEntry(e))
 	}
 
-	if err := retryItem(download); err != nil {
+	err := r.window.Measure(e.contentBytes(), func() error { return retryItem(download) })
+	if err != nil {
 		return r.recordUnreadable(e, err)
 	}
 	now, _ := r.dir.previousEntry(e)
