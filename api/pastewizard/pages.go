@@ -109,7 +109,11 @@ func (p *pages) showNote(w http.ResponseWriter, r *http.Request, f site.Page, pa
 		page.RightToLeft = page.Language == plainText || page.Language == "markdown"
 	}
 	if !plain && page.Prose == "" {
-		page.Listing = p.code.RenderListing(r.Context(), highlight.NormalizeText(content), highlight.Hint{Language: page.Language})
+		hint := highlight.Hint{Language: page.Language}
+		if !page.Burned { // it has no later view
+			hint.Source = page.Hash
+		}
+		page.Listing = p.code.RenderListing(r.Context(), highlight.NormalizeText(content), hint)
 	}
 	f.Name, f.Wide, f.Body = "note", true, page
 	f.Text = func(out io.Writer) error {

@@ -46,7 +46,8 @@ func (p *Pages) renderView(ctx context.Context, page Paste) viewPage {
 			return v
 		}
 	}
-	v.Listing = p.code.RenderListing(ctx, text, highlight.Hint{Filename: page.Filename, Extension: page.Extension, MediaType: page.MediaType})
+	hint := highlight.Hint{Filename: page.Filename, Extension: page.Extension, MediaType: page.MediaType, Source: page.ID}
+	v.Listing = p.code.RenderListing(ctx, text, hint)
 	return v
 }
 

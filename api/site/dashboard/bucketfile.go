@@ -89,7 +89,8 @@ func (d *Dashboard) showFilePreview(v *forms.Visit, signed, life string) error {
 			}
 			page.Kind, page.Truncated = "text", truncated
 			page.IsCharsetGuessed = naming.IsGuessed(start, declared, truncated)
-			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), highlight.Hint{Filename: name, MediaType: o.Header.ContentType})
+			hint := highlight.Hint{Filename: name, MediaType: o.Header.ContentType, Source: b.Name + "/" + o.Key}
+			page.Listing = d.code.RenderListing(ctx, highlight.NormalizeText(text), hint)
 		}
 	}
 	page.controls = controlsIn(v, b, o.Key)

@@ -37,12 +37,13 @@ const (
 type Highlighter struct {
 	slots  chan struct{}
 	budget time.Duration
+	cache  *tokenCache
 }
 
 // New returns a Highlighter that spends at most the duration `budget` on one text.
 func New(budget time.Duration) *Highlighter {
 	slots := max(1, runtime.GOMAXPROCS(0)/2)
-	return &Highlighter{slots: make(chan struct{}, slots), budget: budget}
+	return &Highlighter{slots: make(chan struct{}, slots), budget: budget, cache: newTokenCache()}
 }
 
 // RunWithBudget calls the function `work` with a context that ends when the time budget is used up. It
@@ -85,7 +86,7 @@ func (h *Highlighter) RenderListing(ctx context.Context, text string, hint Hint)
 		if lexer := chooseLexer(hint, text); lexer != nil {
 			l.Language = lexer.Config().Name
 			coloured := highlightablePrefix(text)
-			tokens = h.tokenize(ctx, lexer, coloured)
+			tokens = h.tokenize(ctx, lexer, coloured, hint.Source)
 			if rest := text[len(coloured):]; rest != "" {
 				tokens = append(tokens, plainTokens(rest)...)
 			}
@@ -134,11 +135,26 @@ func NormalizeText(raw []byte) string {
 	return strings.ReplaceAll(text, "\x00", "\uFFFD")
 }
 
-// tokenize splits text with a lexer. If the server is too busy or no time is left, it returns the
-// text as one plain token.
-func (h *Highlighter) tokenize(ctx context.Context, lexer chroma.Lexer, text string) []chroma.Token {
+// tokenize splits text with a lexer, unless the cache has the result. If the server is too busy or no time is left,
+// it returns the text as one plain token.
+func (h *Highlighter) tokenize(ctx context.Context, lexer chroma.Lexer, text, source string) []chroma.Token {
+	key := newTextKey(source, lexer, text)
+	if cached, found := h.cache.get(key, text); found {
+		return cached
+	}
+
 	tokens := plainTokens(text)
-	h.RunWithBudget(ctx, func(ctx context.Context) { tokens = lex(ctx, lexer, text, tokensMax) })
+	h.RunWithBudget(ctx, func(ctx context.Context) {
+		if cached, found := h.cache.get(key, text); found { // this request may have waited for another view of the text
+			tokens = cached
+			return
+		}
+
+		tokens = lex(ctx, lexer, text, tokensMax)
+		if ctx.Err() == nil {
+			h.cache.add(key, text, tokens)
+		}
+	})
 	return tokens
 }
 

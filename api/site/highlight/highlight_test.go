@@ -71,7 +71,7 @@ func TestHighlighterIsBusy(t *testing.T) {
 	for range cap(h.slots) {
 		h.slots <- struct{}{}
 	}
-	if got := h.tokenize(t.Context(), lexers.Get("go"), "package x"); len(got) != 1 || got[0].Value != "package x" {
+	if got := h.tokenize(t.Context(), lexers.Get("go"), "package x", ""); len(got) != 1 || got[0].Value != "package x" {
 		t.Errorf("%v", got)
 	}
 }

@@ -46,10 +46,13 @@ var signatures = []struct {
 // Hint is what is known about a text besides its bytes. All fields are
 // optional.
 type Hint struct {
-	Language  string // if set, the other fields are ignored; without a lexer for it the text is plain
+	Language  string // if set, the next three fields are ignored; without a lexer for it the text is plain
 	Filename  string
 	Extension string // without its dot
 	MediaType string
+
+	// Source is the unique name of the paste or object that has the text. Later views of it are then faster.
+	Source string
 }
 
 // chooseLexer returns the lexer for a text, or nil for plain text. It decides by the first of these
