@@ -292,3 +292,37 @@ func (c *raceRig) compare(originals map[string][]byte, claimed undoResult) {
 		c.t.Fatalf("the undo reported %+v, but only %d objects are back", claimed.Tally, back)
 	}
 }
+
+// TestSimUndoSharesLogEntries counts the entries, each of which costs a flush, that restore a folder of small files.
+func TestSimUndoSharesLogEntries(t *testing.T) {
+	const (
+		files      = 512
+		entriesMax = files / 32
+	)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 1, testcluster.Options{})
+		key := newBucketKey(t, c)
+		key.put(t, c, 0, "/notes", "", nil)
+		request := undo.Request{Selection: undo.Selection{Place: undo.Objects, Bucket: "notes", Since: time.Now().Add(-time.Minute)}}
+		for i := range files {
+			path := fmt.Sprint("/notes/", i)
+			key.put(t, c, 0, path, fmt.Sprintf("%0100d", i), nil)
+			if err := key.expect(c, 0, http.MethodDelete, path, http.StatusNoContent, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		c.Sim().SlowDisk(0, 16*time.Millisecond)
+		before := c.Status(0).Applied
+		if result := undoUntilDone(c.Client(0, key.APIKey), request); result.err != nil || result.Restored != files {
+			t.Fatalf("%d files were restored: %v", result.Restored, result.err)
+		}
+
+		entries := c.Status(0).Applied - before
+		t.Logf("%d entries", entries)
+		if entries >= entriesMax {
+			t.Errorf("the undo took %d log entries, want fewer than %d", entries, entriesMax)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
@@ -104,9 +106,13 @@ func (e *Examples) Add(names ...string) {
 
 // Limits of a step.
 const (
-	stepNames   = 1000
-	stepTime    = 5 * time.Second // after which it begins no further name
-	stepWorkers = 32
+	stepNames = 1000
+	stepTime  = 5 * time.Second // after which it begins no further name
+	// stepSlots is how many small items a step restores concurrently, which then share their flushes. Others take
+	// slotsOfLarge each, because too many would time out while they wait for the node's upload slots.
+	stepSlots    = 128
+	slotsOfLarge = 4
+	smallBytes   = 64 << 10
 )
 
 var explanations = map[meta.Prospect]string{
@@ -256,7 +262,7 @@ func outcomeOf(p meta.Prospect) outcome { return outcome{string(p), explanations
 func (r restorer) restoreAll(ctx context.Context, all []meta.Restoration) ([]outcome, error) {
 	outcomes := make([]outcome, len(all))
 	workers, ctx := errgroup.WithContext(ctx)
-	workers.SetLimit(stepWorkers)
+	slots := semaphore.NewWeighted(stepSlots)
 
 	began := time.Now()
 	for i, planned := range all {
@@ -267,12 +273,25 @@ func (r restorer) restoreAll(ctx context.Context, all []meta.Restoration) ([]out
 			outcomes[i] = outcomeOf(planned.Prospect)
 			continue
 		}
+
+		taken := slotsFor(planned)
+		if err := slots.Acquire(ctx, taken); err != nil {
+			return nil, cmp.Or(workers.Wait(), context.Cause(ctx))
+		}
 		workers.Go(func() (err error) {
+			defer slots.Release(taken)
 			outcomes[i], err = classify(r.restore(ctx, planned))
 			return err
 		})
 	}
 	return outcomes, workers.Wait()
+}
+
+func slotsFor(p meta.Restoration) int64 {
+	if p.Parts > 0 || p.Content.Size() > smallBytes {
+		return slotsOfLarge
+	}
+	return 1
 }
 
 func (r restorer) wants(p meta.Restoration) bool {
