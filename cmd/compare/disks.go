@@ -84,7 +84,7 @@ func withoutImpossibleJobs(o *options, jobs []job, notes io.Writer) ([]job, erro
 		return jobs, nil
 	}
 
-	err := slowdisk.Check()
+	err := slowdisk.Check(slowdisk.Ext4)
 	if err == nil || o.jobs != nil {
 		return jobs, err
 	}
@@ -105,7 +105,7 @@ func (t *trial) mountDisks(ctx context.Context) error {
 	}
 
 	for i := range t.system.replicas {
-		d, err := slowdisk.Mount(ctx, nodeDir(t.servers, i), nodeDir(t.servers, i)+"-disk")
+		d, err := slowdisk.Mount(ctx, nodeDir(t.servers, i), nodeDir(t.servers, i)+"-disk", slowdisk.Options{FileSystem: slowdisk.Ext4})
 		if err != nil {
 			return err
 		}

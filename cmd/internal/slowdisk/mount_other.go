@@ -8,7 +8,7 @@ import (
 )
 
 // Check returns why this system cannot simulate a disk.
-func Check() error { return errors.New("simulated disks need Linux") }
+func Check(FileSystem) error { return errors.New("simulated disks need Linux") }
 
 // Mount returns the error of Check.
-func Mount(context.Context, string, string) (*Disk, error) { return nil, Check() }
+func Mount(context.Context, string, string, Options) (*Disk, error) { return nil, Check("") }
