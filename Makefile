@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -71,7 +71,7 @@ ONE_LINKER := -ldflags='-linkmode=internal -libgcc=none' $(OWN_C_CODE:%=-ldflags
 endif
 
 # These packages only measure or test ringbin, and each of their tests would link nearly all of it.
-TEST_TOOLS := /cmd/(compare|scale|internal/(bench|slowdisk))$$|/testcluster/(client|containers|dialogue|internal/box|internal/replay|soak|suites|workload)$$
+TEST_TOOLS := /cmd/(compare|scale|internal/(bench|powercuts|slowdisk))$$|/testcluster/(client|containers|dialogue|internal/box|internal/replay|soak|suites|workload)$$
 
 # go test reports packages in the order of its arguments. The small packages of storage come first, for early output.
 # The tag "quick" omits files that only long tests need, and the tests of node for which api would be compiled twice.
@@ -201,6 +201,15 @@ upgrade: ## both ways to upgrade, and the dialogues, commands and Go program of 
 		$(GO) test -vet=off -count=1 -v -timeout 30m -run "^TestUpgrade" ./testcluster/release'
 	$(WITH_RELEASE) $(LAST_RELEASE) \
 		$(GO) test -vet=off -count=1 -parallel 4 -timeout 20m $(TEST_FLAGS) -run '^TestDialogues' ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3
+
+CUTS ?= 120
+# In a mount namespace of their own, the disks of an interrupted test vanish with it.
+OWN_MOUNTS = $(shell unshare --mount true 2>/dev/null && echo unshare --mount)
+
+power-cuts: ## as root, CUTS power cuts of real processes on ext4 and XFS, also beside the last release; the seed is printed and may be given
+	@echo "seed $(SEED)"
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CUTS=$(CUTS) $(WITH_RELEASE) $(LAST_RELEASE) \
+		$(OWN_MOUNTS) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) ./cmd/internal/powercuts
 
 MINIO ?= $(shell command -v minio)
 
