@@ -21,12 +21,13 @@ const (
 	smallFolders       = 30
 )
 
-// The files of the jobs with simulated disks, which would take too long with all small files.
+// The files of the jobs on simulated hardware, which would take too long with all small files.
 const (
-	fewDir, photosDir       = "few", "photos"
-	videoDir, otherVideoDir = "video", "other-video"
-	fewFiles, photoFiles    = 500, 200
-	photoBytes, videoBytes  = 200_000, 80 << 20
+	fewDir, fewFiles                     = "few", 500
+	leaderDir, followerDir, distantFiles = "leader", "follower", 100
+	mediumDir, mediumFiles, mediumBytes  = "medium", 200, 200_000
+	photosDir, photoFiles, photoBytes    = "photos", 60, 2_000_000
+	videoDir, otherVideoDir, videoBytes  = "video", "other-video", 80 << 20
 )
 
 // fileSizes returns the sizes of the files in one of the directories.
@@ -43,6 +44,10 @@ func fileSizes(s sizes, dir string) (all []int64) {
 		return growing(s.SmallFiles)
 	case fewDir:
 		return growing(fewFiles)
+	case leaderDir, followerDir:
+		return growing(distantFiles)
+	case mediumDir:
+		return slices.Repeat([]int64{mediumBytes}, mediumFiles)
 	case photosDir:
 		return slices.Repeat([]int64{photoBytes}, photoFiles)
 	case largeDir:

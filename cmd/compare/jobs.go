@@ -30,7 +30,7 @@ type job struct {
 	onlyRingbin        bool
 	uploads            string // the directory of local files that it needs
 	// prepare, if not nil, is called first. It is not timed.
-	prepare func(*trial) error
+	prepare func(context.Context, *trial) error
 	// run does the work, and adds what only it knows to the measurement.
 	run func(context.Context, *trial, *measurement) error
 	// verify, if not nil, checks the outcome. It is not timed.
@@ -38,12 +38,8 @@ type job struct {
 }
 
 func (j job) runsOn(s system) bool {
-	isMinIO := s.name == minIO || s.name == minIO3
-	switch j.group {
-	case groupSlowDisk:
-		return s.isRingbin() || s.name == minIO
-	case groupSlowMember:
-		return s.replicas > 1 && (s.isRingbin() || isMinIO)
+	if h := j.hardware(); h.isSimulated() {
+		return h.runsOn(s)
 	}
 	return s.isRingbin() || !j.onlyRingbin && s.name != minIO3
 }
@@ -64,16 +60,20 @@ func allJobs(s sizes) []job {
 		requestJobs("s3", 1<<10, 1),
 		requestJobs("s3", 1<<10, 64),
 		requestJobs("hashbin", 1<<10, 64),
+		requestJobs("s3", 64<<10, 8)[:1],
 		requestJobs("s3", 200<<10, 8),
 		requestJobs("s3", 1<<20, 8),
 		requestJobs("hashbin", 1<<20, 8),
+		[]job{powerCutJob()},
 		slowDiskJobs(),
+		slowDriveJobs(),
 		slowMemberJobs(),
+		distantJobs(),
 	)
 }
 
 func jobNames() []string {
-	names := []string{groupRclone, groupRequests, groupSlowDisk, groupSlowMember}
+	names := append([]string{groupRclone, groupRequests}, simulatedGroups()...)
 	for _, j := range allJobs(sizes{}) {
 		names = append(names, j.name)
 	}
@@ -181,12 +181,12 @@ func (t *trial) expectListed(ctx context.Context, want int) error {
 
 func (t *trial) remote(dir string) string { return ":s3:" + t.target.S3.Bucket + "/" + dir }
 
-// rclone runs rclone with its default options against the first endpoint.
+// rclone runs rclone with its default options against one endpoint.
 func (t *trial) rclone(ctx context.Context, args ...string) (string, error) {
 	s := t.target.S3
 	env := append(bench.Environment(t.files.dir),
 		"RCLONE_S3_PROVIDER=Other",
-		"RCLONE_S3_ENDPOINT="+s.URLs[0],
+		"RCLONE_S3_ENDPOINT="+s.URLs[t.endpoint],
 		"RCLONE_S3_REGION="+s.Region,
 		"RCLONE_S3_ACCESS_KEY_ID="+s.AccessKey,
 		"RCLONE_S3_SECRET_ACCESS_KEY="+s.Secret,

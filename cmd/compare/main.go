@@ -89,14 +89,14 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	}
 
 	allPositive := o.runs > 0 && o.sizes.SmallFiles > 0 && o.sizes.LargeBytes > 0 && o.sizes.Duration > 0 && o.idle > 0
-	namesOtherJobs := slices.ContainsFunc(o.jobs, func(name string) bool { return !isSimulated(name) })
+	namesOtherJobs := slices.ContainsFunc(o.jobs, func(name string) bool { return !slices.Contains(simulatedGroups(), name) })
 	switch {
 	case f.NArg() > 0:
 		return nil, fmt.Errorf("unexpected argument %q; -help lists the flags", f.Arg(0))
 	case !allPositive:
 		return nil, errors.New("-runs, -files, -large, -duration and -idle must be greater than 0")
 	case o.page != "" && namesOtherJobs:
-		return nil, errors.New("-page needs all jobs, or only " + groupSlowDisk + " and " + groupSlowMember + "; remove the others from -jobs")
+		return nil, errors.New("-page needs all jobs, or only some of " + strings.Join(simulatedGroups(), ", ") + "; remove the others from -jobs")
 	}
 
 	if err := errors.Join(checkNames("-systems", o.systems, systemNames()), checkNames("-jobs", o.jobs, jobNames())); err != nil {
@@ -136,7 +136,7 @@ func (o *options) checkJobs() error {
 	jobs := selectJobs(o)
 	for _, j := range jobs {
 		if slices.Contains(o.jobs, j.name) && !o.mayMeasure(j.runsOn) {
-			return fmt.Errorf("-jobs: %s runs only on ringbin, and with simulated disks also on MinIO; add ringbin-3 to -systems", j.name)
+			return fmt.Errorf("-jobs: %s runs on none of the systems; add ringbin-3 to -systems", j.name)
 		}
 	}
 
@@ -186,7 +186,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err := writePage(o.page, r); err != nil {
 		return err
 	}
-	if omitted := r.omittedSystems(); omitted != nil && len(r.onRealDisks().Systems) > 0 {
+	if omitted := r.omittedSystems(); omitted != nil && len(r.on(hardware{}).Systems) > 0 {
 		_, _ = fmt.Fprintf(stderr, "Note: the tables and the chart of %s now omit %s, but its text may still discuss them. Measure all systems before you commit the page.\n",
 			o.page, strings.Join(omitted, ", "))
 	}

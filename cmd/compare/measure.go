@@ -148,27 +148,28 @@ type trial struct {
 	run      int
 	files    *files
 	progress io.Writer
-	hardware string // see [job.hardware]
+	hardware hardware
 
 	disks     disks
 	device    slowdisk.Counts // after the previous job
 	servers   *bench.Servers
 	target    bench.Options
+	endpoint  int // index of the URL that rclone uses
 	generator *bench.Generator
 	last      bench.Usage // after the previous job
 }
 
-// measureOnAllHardware runs a copy of the trial for each kind of disk that the jobs need.
+// measureOnAllHardware runs a copy of the trial for each kind of hardware that the jobs need.
 func (t *trial) measureOnAllHardware(ctx context.Context, jobs []job) (runResults, error) {
 	all := runResults{}
-	for _, hardware := range []string{"", groupSlowDisk, groupSlowMember} {
-		own := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.hardware() != hardware || !j.runsOn(t.system) })
+	for _, h := range allHardware() {
+		own := slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !h.has(j) || !j.runsOn(t.system) })
 		if len(own) == 0 {
 			continue
 		}
 
 		one := *t
-		one.hardware = hardware
+		one.hardware = h
 		measured, err := one.measure(ctx, own)
 		if err != nil {
 			return nil, err
@@ -179,6 +180,11 @@ func (t *trial) measureOnAllHardware(ctx context.Context, jobs []job) (runResult
 }
 
 func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
+	link := &bench.Link{RoundTrip: t.hardware.roundTrip}
+	defer link.Wait()
+	ctx, closeLink := context.WithCancel(ctx)
+	defer closeLink()
+
 	measured := runResults{}
 	err := bench.WithServers(t.o.dir, func(s *bench.Servers) (err error) {
 		defer func() {
@@ -191,6 +197,9 @@ func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 		t.target.Program = t.system.program
 		t.target.Nodes = t.system.replicas
 		t.target.NodeArgs = t.system.nodeArgs
+		if link.RoundTrip > 0 {
+			t.target.Link = link
+		}
 		t.generator = bench.NewGenerator(&t.target)
 		defer t.generator.Close()
 
@@ -207,7 +216,7 @@ func (t *trial) measure(ctx context.Context, jobs []job) (runResults, error) {
 				return fmt.Errorf("%s: %w", j.name, err)
 			}
 			measured[j.name] = m
-			_, _ = fmt.Fprintf(t.progress, "run %d of %d  %-10s  %-19s  %6.2f s  %6.2f s of server CPU\n", t.run, t.o.runs, t.system.name, j.name, m.Seconds, m.CPUSeconds)
+			_, _ = fmt.Fprintf(t.progress, "run %d of %d  %-10s  %-23s  %6.2f s  %6.2f s of server CPU\n", t.run, t.o.runs, t.system.name, j.name, m.Seconds, m.CPUSeconds)
 		}
 		return nil
 	})
@@ -250,13 +259,13 @@ func (t *trial) start(ctx context.Context) (err error) {
 
 func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error) {
 	if j.prepare != nil {
-		if err := j.prepare(t); err != nil {
+		if err := j.prepare(ctx, t); err != nil {
 			return m, err
 		}
 	}
 
 	stopProfiles := func() error { return nil }
-	if t.o.profiles != "" {
+	if t.o.profiles != "" && !t.hardware.losesPower {
 		stem := filepath.Join(t.o.profiles, fmt.Sprintf("%s-%s-run%d", t.system.name, j.name, t.run))
 		if stopProfiles, err = startProfiles(ctx, t.target.AdminURLs, stem); err != nil {
 			return m, err
@@ -271,6 +280,9 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 	cpuBefore := bench.CPUSeconds(pids)
 	err = j.run(ctx, t, &m)
 	m.Seconds = time.Since(began).Seconds()
+	if t.hardware.losesPower { // the processes that were measured are gone
+		return m, err
+	}
 	cpuAfter := bench.CPUSeconds(pids)
 
 	err = errors.Join(err, stopProfiles())
@@ -283,8 +295,8 @@ func (t *trial) measureJob(ctx context.Context, j job) (m measurement, err error
 
 	m.CPUSeconds = cpuAfter - cpuBefore
 	m.CPUAfterSeconds = bench.CPUSeconds(pids) - cpuAfter
-	m.MemoryBytes = t.last.Resident
-	m.PeakMemoryBytes = t.last.Peak
+	m.MemoryBytes = t.last.Proportional
+	m.PeakMemoryBytes = t.last.ProportionalPeak()
 	m.DiskBytes = t.last.Disk - before.Disk
 	m.WrittenBytes = float64(t.device.Written - deviceBefore.Written)
 	m.Flushes = float64(t.device.Flushes - deviceBefore.Flushes)
@@ -304,7 +316,7 @@ func (t *trial) settle(ctx context.Context) error {
 		}
 	}
 
-	if t.hardware != "" {
+	if t.hardware.hasDisks {
 		var err error
 		t.device, err = t.countDeviceWork()
 		return err

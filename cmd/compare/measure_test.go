@@ -64,7 +64,7 @@ func TestInvalidFlags(t *testing.T) {
 		"-from a -systems minio":                             "-systems has no effect with -from",
 		"-from a -out b":                                     "-out has no effect with -from",
 		"-from a -runs 5":                                    "-runs has no effect with -from",
-		"-systems minio -jobs hashbin-put-1KiB-64":           "runs only on ringbin",
+		"-systems minio -jobs hashbin-put-1KiB-64":           "runs on none of the systems",
 		"-systems minio,ringbin-1 -jobs hashbin-put-1KiB-64": "none of the jobs runs on minio",
 	} {
 		if err := run(t.Context(), strings.Fields(args), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), want) {

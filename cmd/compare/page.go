@@ -25,7 +25,7 @@ func checkPage(file string) error {
 
 	page := string(text)
 	// In the order of the page, a part without an end swallows the next one, which is then missed.
-	for _, part := range []string{"setup", "jobs", "requests", "resources", groupSlowDisk, groupSlowMember} {
+	for _, part := range append([]string{"setup", "jobs", "requests", "resources"}, simulatedGroups()...) {
 		if page, err = replacePart(page, part, ""); err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
@@ -82,21 +82,21 @@ func writePage(file string, all *results) error {
 // pageParts returns the parts of the page for each kind of hardware that was measured. The others stay as they are.
 func (r *results) pageParts() (map[string]string, error) {
 	parts := map[string]string{}
-	for _, hardware := range []string{"", groupSlowDisk, groupSlowMember} {
-		some := r.only(func(j job) bool { return j.hardware() == hardware })
-		if err := some.checkComplete(hardware); err != nil {
+	for _, h := range allHardware() {
+		some := r.on(h)
+		if err := some.checkComplete(h); err != nil {
 			return nil, err
 		}
 
 		switch {
 		case len(some.Systems) == 0:
-		case hardware == "":
+		case !h.isSimulated():
 			parts["setup"] = "\n" + some.describe()
 			parts["jobs"] = formatTables(some.secondsTable())
 			parts["requests"] = formatTables(some.requestTables()...)
 			parts["resources"] = formatTables(some.resourceTable())
 		default:
-			parts[hardware] = formatTables(some.simulatedTables(hardware)...)
+			parts[h.group] = formatTables(some.simulatedTables(h)...)
 		}
 	}
 	return parts, nil
@@ -111,10 +111,10 @@ func formatTables(tables ...table) string {
 }
 
 // checkComplete fails unless every system has a result for each of its jobs on some hardware.
-func (r *results) checkComplete(hardware string) error {
+func (r *results) checkComplete(h hardware) error {
 	for _, s := range r.Systems {
 		for _, j := range allJobs(r.Sizes) {
-			isExpected := j.hardware() == hardware && j.runsOn(systemNamed(s.Name))
+			isExpected := h.has(j) && j.runsOn(systemNamed(s.Name))
 			if isExpected && s.values(j.name, timeOf) == nil {
 				return fmt.Errorf("-page needs all jobs, but the results of %s lack %s", s.Name, j.name)
 			}

@@ -88,10 +88,10 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 	gateway := server(o.Nodes + 2)
 	o.S3 = newS3(gateway[0])
 
-	// start starts the server NAME or NAME-NUMBER. In flags, DIR stands for its directory.
-	start := func(name string, at weedServer, flags ...string) error {
-		dir := filepath.Join(s.Dir, name)
-		if err := os.Mkdir(dir, 0o700); err != nil {
+	// start starts the server NAME or NAME-NUMBER. In flags, DIR stands for its directory on a node.
+	start := func(name string, node int, at weedServer, flags ...string) error {
+		dir := filepath.Join(nodeDir(s, node), name)
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 
@@ -106,12 +106,12 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 
 	const ip = "-ip=127.0.0.1"
 	// A single master elects itself after its election timeout.
-	if err := start("master", master, ip, "-mdir=DIR", "-telemetry=false", "-volumeSizeLimitMB=1024", "-electionTimeout=1s"); err != nil {
+	if err := start("master", 0, master, ip, "-mdir=DIR", "-telemetry=false", "-volumeSizeLimitMB=1024", "-electionTimeout=1s"); err != nil {
 		return err
 	}
 
 	for i := range o.Nodes {
-		if err := start("volume-"+strconv.Itoa(i+1), server(i), ip, "-dir=DIR", "-mserver="+master.String(), "-max=100", "-minFreeSpace=0"); err != nil {
+		if err := start("volume-"+strconv.Itoa(i+1), i, server(i), ip, "-dir=DIR", "-mserver="+master.String(), "-max=100", "-minFreeSpace=0"); err != nil {
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 		return err
 	}
 
-	err = start("filer", filer, ip, "-defaultStoreDir=DIR", "-localSocket=DIR/socket", "-master="+master.String(), "-defaultReplicaPlacement=002")
+	err = start("filer", 0, filer, ip, "-defaultStoreDir=DIR", "-localSocket=DIR/socket", "-master="+master.String(), "-defaultReplicaPlacement=002")
 	if err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func startSeaweedFS(ctx context.Context, s *bench.Servers, o *bench.Options) err
 		return err
 	}
 
-	return start("s3", gateway, "-localSocket=DIR/socket", "-filer="+filer.String(), "-port.iceberg=0")
+	return start("s3", 0, gateway, "-localSocket=DIR/socket", "-filer="+filer.String(), "-port.iceberg=0")
 }
 
 const garageConfig = `metadata_dir = %q
@@ -166,7 +166,7 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 	envs := make([][]string, o.Nodes)
 	for i := range envs {
 		name := "n" + strconv.Itoa(i+1)
-		dir := filepath.Join(s.Dir, name)
+		dir := nodeDir(s, i)
 		config := fmt.Sprintf(garageConfig, dir+"/meta", dir+"/data", addrs[o.Nodes+i], secret, o.S3.Region, addrs[i])
 		if err := os.WriteFile(dir+".toml", []byte(config), 0o600); err != nil {
 			return err
@@ -189,6 +189,7 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 	}
 
 	var steps [][]string
+	var peers []string // quoted
 	for i := range envs {
 		address, err := call(i, "node", "id", "--quiet")
 		if err != nil {
@@ -197,6 +198,7 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 		if i > 0 {
 			steps = append(steps, []string{"node", "connect", address})
 		}
+		peers = append(peers, strconv.Quote(address))
 		id, _, _ := strings.Cut(address, "@")
 		steps = append(steps, []string{"layout", "assign", "--zone", "z" + strconv.Itoa(i), "--capacity", "100G", id})
 	}
@@ -208,6 +210,22 @@ func startGarage(ctx context.Context, s *bench.Servers, o *bench.Options) error 
 
 	for _, step := range steps {
 		if _, err := call(0, step...); err != nil {
+			return err
+		}
+	}
+	return saveGaragePeers(s, peers)
+}
+
+// saveGaragePeers lets the nodes find each other after a restart. They save their peers only once a minute.
+func saveGaragePeers(s *bench.Servers, quoted []string) error {
+	line := "bootstrap_peers = [" + strings.Join(quoted, ", ") + "]\n"
+	for i := range quoted {
+		file := nodeDir(s, i) + ".toml"
+		config, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(file, append([]byte(line), config...), 0o600); err != nil {
 			return err
 		}
 	}

@@ -48,12 +48,13 @@ type measurement struct {
 	Seconds         float64    `json:"seconds"`
 	CPUSeconds      float64    `json:"cpu_seconds"`
 	CPUAfterSeconds float64    `json:"cpu_after_seconds"` // after the job, until the servers were quiet
-	MemoryBytes     float64    `json:"memory_bytes"`      // resident at that time
-	PeakMemoryBytes float64    `json:"peak_memory_bytes"` // since the servers started
+	MemoryBytes     float64    `json:"memory_bytes"`      // proportional set size at that time
+	PeakMemoryBytes float64    `json:"peak_memory_bytes"` // since the servers started; see [bench.Usage.ProportionalPeak]
 	WrittenBytes    float64    `json:"written_bytes"`     // at the simulated disks, like Flushes
 	Flushes         float64    `json:"flushes,omitempty"`
 	DiskBytes       float64    `json:"disk_bytes"` // growth of the space that their files occupy
 	UploadedBytes   float64    `json:"uploaded_bytes,omitempty"`
+	LostWrites      int        `json:"lost_writes,omitempty"`
 	Requests        *bench.Row `json:"requests,omitempty"`
 }
 
@@ -74,6 +75,16 @@ func (s systemResults) values(job string, of func(measurement) float64) []float6
 		}
 	}
 	return all
+}
+
+// on returns the results of the systems that have run any job on some hardware.
+func (r *results) on(h hardware) *results {
+	some := *r
+	some.Systems = slices.DeleteFunc(slices.Clone(r.Systems), func(s systemResults) bool {
+		hasRun := func(j job) bool { return h.has(j) && s.values(j.name, timeOf) != nil }
+		return !slices.ContainsFunc(allJobs(r.Sizes), hasRun)
+	})
+	return &some
 }
 
 // median returns the median of at least one value.

@@ -150,6 +150,7 @@ var versionPattern = regexp.MustCompile(`RELEASE\.\S+|git:[0-9a-f]+\b|\d+(\.\d+)
 func version(ctx context.Context, program, arg string) (string, error) {
 	out, err := command(ctx, bench.Environment(os.TempDir()), "", program, arg)
 	line, _, _ := strings.Cut(out, "\n")
+	line, _, _ = strings.Cut(line, " go1.") // the version of Go is not that of the program
 	if v := versionPattern.FindString(line); v != "" {
 		return v, err
 	}

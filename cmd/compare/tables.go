@@ -76,81 +76,91 @@ func (r *results) requestTables() []table {
 	}
 }
 
-func (r *results) resourceTable() table {
-	t := r.newTable("Total for all processes")
-	add := func(title, job string, of func(measurement) float64) {
-		t.add(title, r.cells(func(s systemResults) string { return formatMedian(s.values(job, of)) }))
+// figure is a row with a cost, of which less is better.
+type figure struct {
+	title  string
+	values func(systemResults) []float64 // one for each run
+}
+
+func jobFigure(title, job string, of func(measurement) float64) figure {
+	return figure{title, func(s systemResults) []float64 { return s.values(job, of) }}
+}
+
+func (r *results) medianTable(heading string, figures []figure) table {
+	t := r.newTable(heading)
+	for _, f := range figures {
+		t.add(f.title, r.cells(func(s systemResults) string { return formatMedian(f.values(s)) }))
 	}
-
-	add("Idle memory (MiB)", jobIdle, func(m measurement) float64 { return m.MemoryBytes / mib })
-	t.add("Peak memory (MiB)", r.cells(func(s systemResults) string {
-		peaks := make([]float64, len(s.Runs))
-		for i, run := range s.Runs {
-			for _, m := range run {
-				peaks[i] = max(peaks[i], m.PeakMemoryBytes/mib)
-			}
-		}
-		return formatMedian(peaks)
-	}))
-	add("Idle CPU (ms per second)", jobIdle, func(m measurement) float64 { return 1000 * m.CPUSeconds / m.Seconds })
-
-	occupied := func(m measurement) float64 { return m.DiskBytes / m.UploadedBytes }
-	add("Bytes on disk per byte stored, small files", jobUploadSmall, occupied)
-	add("Bytes on disk per byte stored, large file", jobUploadLarge, occupied)
 	return t
 }
 
-// ratioTable divides ringbin's cost of each job by that of the systems that it is compared with. It pairs the values of
-// the same run, which were measured one after the other.
-func (r *results) ratioTable(heading string, cost func(measurement) float64) table {
-	named := func(name string) systemResults {
-		if i := slices.IndexFunc(r.Systems, func(s systemResults) bool { return s.Name == name }); i >= 0 {
-			return r.Systems[i]
+func (r *results) resourceTable() table {
+	return r.medianTable("Total for all processes", r.resourceFigures())
+}
+
+func (r *results) resourceFigures() []figure {
+	jobs := allJobs(r.Sizes)
+	peaks := func(s systemResults) []float64 {
+		all := make([]float64, len(s.Runs))
+		for i, run := range s.Runs {
+			for _, j := range jobs {
+				if !j.hardware().isSimulated() {
+					all[i] = max(all[i], run[j.name].PeakMemoryBytes/mib)
+				}
+			}
 		}
-		return systemResults{}
+		return all
+	}
+	occupied := func(m measurement) float64 { return m.DiskBytes / m.UploadedBytes }
+
+	return []figure{
+		jobFigure("Idle memory (MiB)", jobIdle, func(m measurement) float64 { return m.MemoryBytes / mib }),
+		{"Peak memory (MiB)", peaks},
+		jobFigure("Idle CPU (ms per second)", jobIdle, func(m measurement) float64 { return 1000 * m.CPUSeconds / m.Seconds }),
+		jobFigure("Bytes on disk per byte stored, small files", jobUploadSmall, occupied),
+		jobFigure("Bytes on disk per byte stored, large file", jobUploadLarge, occupied),
+	}
+}
+
+func deviceFigures() []figure {
+	written := func(m measurement) float64 { return m.WrittenBytes / m.UploadedBytes }
+	return []figure{
+		jobFigure("Bytes written per byte stored, small files", jobSlowSmall, written),
+		jobFigure("Bytes written per byte stored, 200 KB", jobSlowMedium, written),
+		jobFigure("Bytes written per byte stored, 2 MB", jobSlowPhotos, written),
+		jobFigure("Bytes written per byte stored, large file", jobSlowVideo, written),
+		jobFigure("Flushes per small file", jobSlowSmall, func(m measurement) float64 { return m.Flushes / fewFiles }),
+		jobFigure("Flushes per file of 2 MB", jobSlowPhotos, func(m measurement) float64 { return m.Flushes / photoFiles }),
+	}
+}
+
+// simulatedTables returns the tables of the jobs on some simulated hardware.
+func (r *results) simulatedTables(h hardware) []table {
+	if h.losesPower {
+		return []table{r.jobTable(h.heading, h.group, formatLosses)}
 	}
 
-	pairs := [][2]string{
-		{ringbin1, minIO},
-		{ringbin3, minIO3},
-		{ringbin3, seaweedFS},
-		{ringbin1, baseline1},
-		{ringbin3, baseline3},
+	tables := []table{r.jobTable(h.heading, h.group, withSpread(timeOf))}
+	if h.group == groupSlowDisk {
+		tables = append(tables, r.medianTable("At the devices", deviceFigures()))
 	}
-	lacksRuns := func(p [2]string) bool { return named(p[0]).Runs == nil || named(p[1]).Runs == nil }
-	pairs = slices.DeleteFunc(pairs, lacksRuns)
-
-	t := table{{heading}}
-	for _, p := range pairs {
-		t[0] = append(t[0], p[0]+" / "+p[1])
-	}
-
-	for _, j := range allJobs(r.Sizes) {
-		if j.name == jobIdle {
-			continue
-		}
-		cells := make([]string, len(pairs))
-		for i, p := range pairs {
-			cells[i] = formatRatios(named(p[0]).values(j.name, cost), named(p[1]).values(j.name, cost))
-		}
-		t.add(strings.TrimPrefix(j.hardware()+": "+j.title, ": "), cells)
-	}
-	return t
+	return tables
 }
 
 // printResults prints all tables that have rows.
 func printResults(w io.Writer, r *results) {
 	_, _ = fmt.Fprint(w, "\n", r.describe())
 
-	plain := r.onRealDisks()
+	plain := r.on(hardware{})
 	tables := slices.Concat(
 		[]table{plain.secondsTable(), plain.jobTable("Server CPU seconds", groupRclone, withSpread(cpuOf))},
 		plain.requestTables(),
 		[]table{plain.resourceTable()},
-		r.simulatedTables(groupSlowDisk),
-		r.simulatedTables(groupSlowMember),
-		[]table{r.ratioTable("Ratio of times (range)", timeOf), r.ratioTable("Ratio of server CPU (range)", cpuOf)},
 	)
+	for _, h := range simulatedHardware() {
+		tables = append(tables, r.on(h).simulatedTables(h)...)
+	}
+	tables = append(tables, r.ratioTables()...)
 
 	for _, t := range tables {
 		if len(t) == 1 {
@@ -211,20 +221,6 @@ func formatSpread(values []float64) string {
 
 	percent := 100 * (slices.Max(values) - slices.Min(values)) / 2 / math.Abs(median(values))
 	return fmt.Sprintf("%s ±%.0f%%", text, percent)
-}
-
-// formatRatios formats the median and the range of a[i]/b[i].
-func formatRatios(a, b []float64) string {
-	var ratios []float64
-	for i := range min(len(a), len(b)) {
-		if b[i] > 0 {
-			ratios = append(ratios, a[i]/b[i])
-		}
-	}
-	if ratios == nil {
-		return ""
-	}
-	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(ratios), slices.Min(ratios), slices.Max(ratios))
 }
 
 // formatNumber formats a measurement with three significant digits, but with at most two decimals.

@@ -103,6 +103,35 @@ func TestRatiosPairTheRuns(t *testing.T) {
 	)
 }
 
+func TestOnlyRegressionsBeyondTheSpreadAreListed(t *testing.T) {
+	t.Parallel()
+	const heading = "Worse than the baseline beyond the spread | Systems | Ratio (range)\n"
+	for want, seconds := range map[string][]float64{
+		"none": {8, 12, 12},
+		"times: slow-disk: Upload 60 files of 2 MB | ringbin-1 / baseline-1 | 1.50 (1.25 to 1.50)": {10, 12, 12},
+	} {
+		output, _, err := runOnSample(t, func(r *results) {
+			for i, run := range r.Systems[1].Runs {
+				m := run[jobSlowPhotos]
+				m.Seconds = seconds[i]
+				run[jobSlowPhotos] = m
+			}
+		})
+		if err != nil || !strings.Contains(output, heading+want+"\n") || strings.Contains(output, "WORSE") == (want == "none") {
+			t.Errorf("want %s, got %v and:\n%s", want, err, output)
+		}
+	}
+}
+
+func TestLossInOneRunIsOnThePage(t *testing.T) {
+	t.Parallel()
+	_, page, err := runOnSample(t, func(r *results) { r.Systems[2].Runs[0][jobPowerCut] = measurement{Seconds: 1, LostWrites: 1} })
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectLines(t, page, "| Acknowledged PUTs lost | 0 of 60 | 1 of 60 |")
+}
+
 func TestIncompleteResultsLeaveThePage(t *testing.T) {
 	t.Parallel()
 	_, page, err := runOnSample(t, func(r *results) {

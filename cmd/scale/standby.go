@@ -19,11 +19,13 @@ import (
 	"ringbin/node/optionfile"
 )
 
+const standbyRoundTrip = 50 * time.Millisecond
+
 // standbyTrial has a cluster and its standby. After a promotion, the second site serves as node number `nodes`.
 type standbyTrial struct {
 	*trial
 
-	link    distantLink
+	link    bench.Link
 	journal journal
 	addrs   []string // the second site's public, RPC and gossip addresses, and that of a standby's status
 	urls    []string // of each node, across the link
@@ -31,8 +33,8 @@ type standbyTrial struct {
 }
 
 func (t *trial) measureStandby(ctx context.Context) error {
-	s := &standbyTrial{trial: t}
-	defer s.link.wg.Wait()
+	s := &standbyTrial{trial: t, link: bench.Link{RoundTrip: standbyRoundTrip}}
+	defer s.link.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 
@@ -55,10 +57,11 @@ func (s *standbyTrial) connect(ctx context.Context) (err error) {
 	both.URLs = s.target.URLs
 
 	for _, url := range both.URLs {
-		if url, err = s.link.relay(ctx, strings.TrimPrefix(url, "http://")); err != nil {
+		addr, err := s.link.Relay(ctx, "127.0.0.1:0", strings.TrimPrefix(url, "http://"))
+		if err != nil {
 			return err
 		}
-		s.urls = append(s.urls, url)
+		s.urls = append(s.urls, "http://"+addr)
 	}
 
 	s.journal.client, err = newClient(both, s.objects)
@@ -238,7 +241,7 @@ func (s *standbyTrial) measureSwitches(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	before := s.link.received.Load()
+	before := s.link.Received()
 	missing := (s.journal.acknowledged.Load() - shared) * journalBytes
 
 	if err := s.killPrimary(); err != nil {
@@ -247,7 +250,7 @@ func (s *standbyTrial) measureSwitches(ctx context.Context) error {
 	if err := s.follow(ctx, 0, s.urls[nodes:], "--reuse"); err != nil {
 		return err
 	}
-	transferred := s.link.received.Load() - before - snapshot
+	transferred := s.link.Received() - before - snapshot
 	s.results.add("Way back: transfer besides one snapshot, relative to the missing content", fmt.Sprintf("%.3f", float64(transferred)/float64(missing)))
 
 	back, err := s.switchSites(ctx, nodes, 0, func() error {

@@ -65,6 +65,10 @@ type Options struct {
 	Self     bool
 	Nodes    int
 	NodeArgs []string
+	// Drives, if not nil, has a prepared drive for each node that StartCluster starts.
+	Drives []string
+	// Link, if not nil, carries the RPCs between those nodes.
+	Link *Link
 	// S3, if it has URLs, is measured instead of a ringbin cluster.
 	S3 S3
 	// Roots are the certificates to trust at URLs and S3.URLs; nil: those of the system.

@@ -32,7 +32,7 @@ func (b *Generator) measureEndpoint(ctx context.Context) error {
 		}
 	}
 
-	return s.withClient(s.URLs[0], func(c *minio.Client) error {
+	return s.WithClient(s.URLs[0], func(c *minio.Client) error {
 		own := &ownObjects{client: c, bucket: s.Bucket, prefix: b.prefix}
 		cleanup := context.WithoutCancel(ctx)
 		err := own.probe(cleanup, s)
@@ -108,7 +108,7 @@ func (o *ownObjects) probe(ctx context.Context, s *S3) error {
 	o.versioned = info.VersionID != "" && info.VersionID != "null"
 
 	for _, address := range s.URLs[1:] {
-		err := s.withClient(address, func(c *minio.Client) error {
+		err := s.WithClient(address, func(c *minio.Client) error {
 			_, err := c.StatObject(ctx, o.bucket, o.prefix+text, minio.StatObjectOptions{})
 			return err
 		})

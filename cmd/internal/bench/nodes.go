@@ -206,6 +206,20 @@ func (n *nodes) nonLeaderIndex(ctx context.Context) (int, error) {
 	return max(0, follower), nil
 }
 
+// LeaderIndex returns the index of the admin URL whose node leads the cluster.
+func LeaderIndex(ctx context.Context, adminURLs []string) (int, error) {
+	s, err := (&nodes{urls: adminURLs}).sampleMetrics(ctx)
+	if err != nil {
+		return 0, err
+	}
+
+	leader := slices.IndexFunc(s, func(m map[string]float64) bool { return m[metricLeads] == 1 })
+	if leader < 0 {
+		return 0, errors.New("the cluster has no leader")
+	}
+	return leader, nil
+}
+
 // httpGet sends a GET request and returns the response body, which the caller must close.
 func httpGet(ctx context.Context, url string) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)

@@ -64,8 +64,8 @@ func (s *S3) check() error {
 // randomName returns a name for a bucket or a prefix that nothing else has.
 func randomName() string { return "ringbin-bench-" + strings.ToLower(rand.Text()) }
 
-// withClient calls use with a client of one URL, for the requests that are not measured.
-func (s *S3) withClient(address string, use func(*minio.Client) error) error {
+// WithClient calls use with a client of one URL, for the requests that are not measured.
+func (s *S3) WithClient(address string, use func(*minio.Client) error) error {
 	u, err := url.Parse(address)
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (s *S3) withClient(address string, use func(*minio.Client) error) error {
 // CreateBucket creates a bucket with a random name, and sets s.Bucket.
 func (s *S3) CreateBucket(ctx context.Context) error {
 	name := randomName()
-	return s.withClient(s.URLs[0], func(c *minio.Client) error {
+	return s.WithClient(s.URLs[0], func(c *minio.Client) error {
 		if err := c.MakeBucket(ctx, name, minio.MakeBucketOptions{Region: s.Region}); err != nil {
 			return fmt.Errorf("create a bucket at %s: %w", s.URLs[0], err)
 		}

@@ -71,6 +71,11 @@ func StartCluster(ctx context.Context, s *Servers, o *Options) error {
 	return createAccount(ctx, op, o)
 }
 
+// relayHost is the loopback address of the relays between nodes. A node can advertise another host, but no other port.
+const relayHost = "127.0.0.2"
+
+func onRelayHost(addr string) string { return strings.Replace(addr, "127.0.0.1", relayHost, 1) }
+
 func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) error {
 	addrs, err := FreeAddresses(ctx, portsOfNode*o.Nodes)
 	if err != nil {
@@ -78,10 +83,17 @@ func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) 
 	}
 	nodes := slices.Collect(slices.Chunk(addrs, portsOfNode))
 
-	var founders []string // RPC addresses of the voters, which the others join
-	for _, a := range nodes[:layout.VoterTarget(len(nodes))] {
-		founders = append(founders, a[1])
+	var rpcs []string // at which the others reach each node
+	for _, a := range nodes {
+		rpc := a[1]
+		if o.Link != nil {
+			if rpc, err = o.Link.Relay(ctx, onRelayHost(rpc), rpc); err != nil {
+				return err
+			}
+		}
+		rpcs = append(rpcs, rpc)
 	}
+	founders := rpcs[:layout.VoterTarget(len(nodes))] // the voters, which the others join
 
 	o.URLs = nil
 	o.AdminURLs = nil
@@ -97,6 +109,12 @@ func startNodes(ctx context.Context, s *Servers, o *Options, secretFile string) 
 		}
 		if i < len(founders) {
 			args = append(args, "--bootstrap-expect", strconv.Itoa(len(founders)))
+		}
+		if o.Drives != nil {
+			args = append(args, "--drive", o.Drives[i])
+		}
+		if o.Link != nil { // gossip also uses UDP, and no request waits for it, so it bypasses the relay
+			args = append(args, "--advertise-host", relayHost, "--gossip", onRelayHost(a[2]))
 		}
 		if o.Profile != "" {
 			args = append(args, "--profile-waits")

@@ -33,6 +33,7 @@ type Servers struct {
 // process is one server.
 type process struct {
 	name   string
+	env    []string // in addition to [Environment]
 	cmd    *exec.Cmd
 	log    string        // path of the log file
 	exited chan struct{} // closed once cmd has exited and err is set
@@ -62,6 +63,7 @@ func WithServers(parent string, use func(*Servers) error) error {
 func (s *Servers) Start(ctx context.Context, name string, env []string, args ...string) error {
 	p := &process{
 		name:   name,
+		env:    env,
 		log:    filepath.Join(s.Dir, strings.ReplaceAll(name, " ", "-")+".log"),
 		exited: make(chan struct{}),
 	}
@@ -103,7 +105,7 @@ func (s *Servers) Stop(i int, signal os.Signal) error {
 
 // Restart starts a stopped server again, with further arguments. It keeps its index.
 func (s *Servers) Restart(ctx context.Context, i int, more ...string) error {
-	if err := s.Start(ctx, s.procs[i].name, nil, append(s.procs[i].cmd.Args, more...)...); err != nil {
+	if err := s.Start(ctx, s.procs[i].name, s.procs[i].env, append(s.procs[i].cmd.Args, more...)...); err != nil {
 		return err
 	}
 
@@ -114,7 +116,17 @@ func (s *Servers) Restart(ctx context.Context, i int, more ...string) error {
 }
 
 // Usage is what servers use, in bytes. All values are 0 on other systems than Linux.
-type Usage struct{ Resident, Peak, Written, Disk float64 }
+type Usage struct {
+	Resident float64 // a page counts once for each process that maps it
+	Peak     float64 // the sum of each process's highest Resident
+	// Proportional is the proportional set size (PSS), in which a page is divided among the processes that map it.
+	Proportional  float64
+	Written, Disk float64
+}
+
+// ProportionalPeak is Peak without the repeated counts of the pages that are shared now. Linux keeps no peak of the PSS,
+// and sampling it would stall the servers.
+func (u Usage) ProportionalPeak() float64 { return u.Peak - (u.Resident - u.Proportional) }
 
 // RuntimeVariables returns the names of the Go runtime's environment variables that child processes inherit.
 func RuntimeVariables() []string { return []string{"GOGC", "GOMEMLIMIT", "GODEBUG", "GOMAXPROCS"} }

@@ -34,6 +34,7 @@ func ReadUsage(pids []int, dir string) Usage {
 		proc := fmt.Sprintf("/proc/%d/", pid)
 		u.Resident += 1024 * procNumber(proc+"status", "VmRSS")
 		u.Peak += 1024 * procNumber(proc+"status", "VmHWM")
+		u.Proportional += 1024 * procNumber(proc+"smaps_rollup", "Pss")
 		u.Written += procNumber(proc+"io", "write_bytes") - procNumber(proc+"io", "cancelled_write_bytes")
 	}
 

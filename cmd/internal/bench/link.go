@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"context"
@@ -10,20 +10,27 @@ import (
 )
 
 const (
-	oneWayDelay   = 25 * time.Millisecond
 	packetBytes   = 64 << 10
 	packetsQueued = 64 // so a connection has at most 4 MiB under way, like one of TCP
 )
 
-// distantLink relays connections with the delay between two sites. Not every kernel can delay packets itself.
-type distantLink struct {
+// Link relays connections with the delay between two sites. Not every kernel can delay packets itself.
+type Link struct {
+	RoundTrip time.Duration
+
 	received atomic.Int64 // bytes of responses
 	wg       sync.WaitGroup
 }
 
-// relay returns a URL that leads to an address until ctx ends.
-func (l *distantLink) relay(ctx context.Context, to string) (string, error) {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+// Received returns the bytes of all responses so far.
+func (l *Link) Received() int64 { return l.received.Load() }
+
+// Wait waits until the relays, whose contexts must have ended, have closed their connections.
+func (l *Link) Wait() { l.wg.Wait() }
+
+// Relay listens at one address, and leads to another until ctx ends. It returns the first one with its actual port.
+func (l *Link) Relay(ctx context.Context, at, to string) (string, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
 	if err != nil {
 		return "", err
 	}
@@ -49,10 +56,10 @@ func (l *distantLink) relay(ctx context.Context, to string) (string, error) {
 			l.forward(far, near, &l.received)
 		}
 	})
-	return "http://" + listener.Addr().String(), nil
+	return listener.Addr().String(), nil
 }
 
-func (l *distantLink) forward(from, to net.Conn, count *atomic.Int64) {
+func (l *Link) forward(from, to net.Conn, count *atomic.Int64) {
 	type packet struct {
 		data []byte
 		due  time.Time
@@ -68,7 +75,7 @@ func (l *distantLink) forward(from, to net.Conn, count *atomic.Int64) {
 				return
 			}
 			count.Add(int64(n))
-			queue <- packet{data: slices.Clone(buffer[:n]), due: time.Now().Add(oneWayDelay)}
+			queue <- packet{data: slices.Clone(buffer[:n]), due: time.Now().Add(l.RoundTrip / 2)}
 		}
 	})
 
