@@ -96,7 +96,7 @@ func TestPowerCuts(t *testing.T) {
 	setups = setups[:min(len(setups), max(1, cuts/cutsOfSetupMin))]
 
 	var total counts
-	for i, s := range setups {
+	for i, s := range setups { //nolint:paralleltest // concurrent clusters would starve each other
 		t.Run(s.String(), func(t *testing.T) {
 			r := &rig{t: t, setup: s, current: current, release: release, total: &total}
 			r.random = rand.New(rand.NewPCG(seed, uint64(i)))
