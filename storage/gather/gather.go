@@ -15,18 +15,25 @@ import (
 // come round again, and it is the more patient one. Otherwise two groups would wait for each other at different gates.
 type Stage struct {
 	patience       time.Duration // longest wait, as a multiple of the last flush's time
+	waitMax        time.Duration // longest wait, whatever that time was
 	countsFlushing bool          // a write that is being flushed counts as having joined
+	oneAtATime     bool          // a group stays open until the previous one is flushed, and its wait begins only then
 }
 
 // The stages of a write, in their order.
 var (
-	Content = Stage{patience: 1, countsFlushing: true}
-	Log     = Stage{patience: 2}
+	Content = Stage{patience: 1, waitMax: waitMax, countsFlushing: true}
+	Log     = Stage{patience: 2, waitMax: waitMax}
 )
+
+// Files takes the place of Content for writes with a file of their own. These need several flushes in a row, which is
+// longer than Log waits, so their groups must merge here. Their bodies take long to arrive, hence the patience.
+var Files = Stage{patience: 2, waitMax: filesWaitMax, oneAtATime: true}
 
 // Limits of waiting.
 const (
-	waitMax = 50 * time.Millisecond
+	waitMax      = 50 * time.Millisecond
+	filesWaitMax = 5 * waitMax // their flush is up to five of the disk's
 
 	// Both are multiples of the last flush's time.
 	stalledAfter = 2  // a write that takes longer no longer counts as in progress
@@ -35,13 +42,17 @@ const (
 
 // Gate collects writes of type T into groups.
 type Gate[T any] struct {
+	turn chan struct{} // with oneAtATime, has an element from a group's wait to the end of its flush
+
 	mu    sync.Mutex // protects the fields below, and those of the groups
 	items []T        // of the group that is forming
 	rule
 }
 
 // New returns a Gate.
-func New[T any](s Stage) *Gate[T] { return &Gate[T]{rule: rule{stage: s}} }
+func New[T any](s Stage) *Gate[T] {
+	return &Gate[T]{turn: make(chan struct{}, 1), rule: rule{stage: s}}
+}
 
 // Join adds a write to the next group. Nothing but the flush may remain to be done for it: in particular, its client has
 // nothing more to send.
@@ -59,11 +70,19 @@ func (g *Gate[T]) Join(item T) (items []T, done func()) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.finish(joined, isFirst)
+		if isFirst && g.stage.oneAtATime {
+			<-g.turn
+		}
 	}
 	if !isFirst {
 		return nil, done
 	}
 
+	if g.stage.oneAtATime {
+		g.mu.Unlock()
+		g.turn <- struct{}{}
+		g.mu.Lock()
+	}
 	if limit := g.beginWait(); limit > 0 {
 		complete := joined.complete
 		g.mu.Unlock()
@@ -130,7 +149,7 @@ func (r *rule) isComplete() bool {
 
 // beginWait returns how long the forming group may wait for its missing writes; 0 means not at all.
 func (r *rule) beginWait() time.Duration {
-	limit := min(r.stage.patience*r.took, waitMax)
+	limit := min(r.stage.patience*r.took, r.stage.waitMax)
 	if limit == 0 || r.isComplete() || !r.forecast.isWorthWaiting(limit) {
 		return 0
 	}
