@@ -3,7 +3,6 @@ package blob
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"hash/crc32"
 
 	"ringbin/storage"
@@ -126,9 +125,8 @@ func appendBlockTrailerFromCRC(b []byte, begun uint32, n int) []byte {
 	return binary.LittleEndian.AppendUint32(b, (crc>>15|crc<<17)+0xa282ead8) // Pebble's mask
 }
 
-// finish writes the index and everything after it, and returns after the fsync. It closes the file even
-// if it fails.
-func (t *blobTable) finish() error {
+// writeEnd writes the index and everything after it. The file stays open, and is not synced.
+func (t *blobTable) writeEnd() error {
 	data := t.off
 	index := t.index.encodeBlock()
 	indexAt := t.nextBlockHandle(len(index))
@@ -168,10 +166,10 @@ func (t *blobTable) finish() error {
 	footer = append(binary.LittleEndian.AppendUint32(footer, tableVersion), tableMagic...)
 	for _, b := range [][]byte{index, properties, metaindex, footer} {
 		if _, err := t.out.Write(b); err != nil {
-			return errors.Join(err, t.out.Close())
+			return err
 		}
 	}
-	return t.out.Finish()
+	return t.out.WriteRest()
 }
 
 // rowBlock builds a block of rows in memory. Keys must be added in ascending order. Each row omits

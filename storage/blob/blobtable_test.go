@@ -29,7 +29,7 @@ func writeBlobTable(t *testing.T, s *Store, path string, values [][]byte) {
 			t.Fatal(err)
 		}
 	}
-	if err := table.finish(); err != nil {
+	if err := errors.Join(table.writeEnd(), f.SyncAndClose()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -58,7 +58,7 @@ func TestBlobTable(t *testing.T) {
 	}
 }
 
-// fullFS creates files that refuse every write, and counts those that are open.
+// fullFS creates staged files that refuse every write, and counts those that are open.
 type fullFS struct {
 	vfs.FS
 	open int
@@ -66,6 +66,9 @@ type fullFS struct {
 
 func (fs *fullFS) Create(path string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := fs.FS.Create(path, c)
+	if !isStaged(path) {
+		return f, err
+	}
 	fs.open++
 	return &fullFile{File: f, fs: fs}, err
 }
@@ -86,17 +89,11 @@ func (f *fullFile) Close() error {
 // its disk space.
 func TestFullDiskAtTheEndOfATable(t *testing.T) {
 	t.Parallel()
-	const buffered = 1 << 20 // the next write after so many bytes reaches the disk
 	fs := &fullFS{FS: vfs.NewMem()}
-	f, err := directfile.Create(fs, "table", valueOverhead+buffered)
-	if err != nil {
-		t.Fatal(err)
-	}
-	table := blobTable{out: f}
-	if err := table.writeValue([]byte("key"), make([]byte, buffered)); err != nil {
-		t.Fatal(err)
-	}
-	if err := table.finish(); !errors.Is(err, syscall.ENOSPC) || fs.open != 0 {
+	s := openTest(t, testOptions(fs))
+	b := content(1, 1000) // it is all in the buffer until the table's end
+	_, err := s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{})
+	if !errors.Is(err, syscall.ENOSPC) || fs.open != 0 {
 		t.Errorf("%d files are open after %v", fs.open, err)
 	}
 }
@@ -168,7 +165,7 @@ func TestTableWithoutLead(t *testing.T) {
 	if err := table.writeValue(s.encodeHeaderRow(cid, Mark{Generation: 1, Time: 1})); err != nil {
 		t.Fatal(err)
 	}
-	if err := table.finish(); err != nil {
+	if err := errors.Join(table.writeEnd(), f.SyncAndClose()); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.db.Ingest(t.Context(), []string{s.fs.PathJoin(s.staging, "old.sst")}); err != nil {

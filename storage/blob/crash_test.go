@@ -76,6 +76,7 @@ type crashed struct {
 	disk     *crashDisk
 	promises map[storage.CID]promise
 	drives   []string
+	more     [][]byte
 
 	movesMedium bool
 }
@@ -90,7 +91,8 @@ type crasher struct {
 	percents []int // of the unsynced data that survives, one for each power loss at a write
 	scanning atomic.Bool
 
-	movesMedium bool // also after each power loss
+	more        [][]byte // blobs of the workload besides crashBlobs
+	movesMedium bool     // also after each power loss
 
 	mu       sync.Mutex // protects the fields below; held during a clone, so that no promise is added then
 	promises map[storage.CID]promise
@@ -124,7 +126,7 @@ func (c *crasher) crash(before string) {
 	defer c.mu.Unlock()
 	for _, percent := range c.percents {
 		c.crashes = append(c.crashes, crashed{
-			before: before, unsynced: percent, promises: maps.Clone(c.promises), drives: c.drives, movesMedium: c.movesMedium,
+			before: before, unsynced: percent, promises: maps.Clone(c.promises), drives: c.drives, more: c.more, movesMedium: c.movesMedium,
 			disk: c.disk.losePower(percent, c.rng),
 		})
 	}
@@ -328,7 +330,7 @@ func (c crashed) check(t *testing.T) (lost int) {
 		return 1
 	}
 	tiny, small, large := crashBlobs()
-	contents := slices.Concat(tiny[:], small[:], large[:])
+	contents := slices.Concat(tiny[:], small[:], large[:], c.more)
 	held := 0
 	for _, b := range contents {
 		cid := storage.SumCID(b)
@@ -363,6 +365,7 @@ func (c crashed) check(t *testing.T) (lost int) {
 	}
 	if len(c.drives) == 0 { // otherwise a move may be in progress
 		mustStageNothing(t, s)
+		mustListEveryTable(t, s)
 	} else if lost == 0 {
 		s.MoveMediumBlobs(c.movesMedium)
 		attach(t, s)
@@ -394,6 +397,18 @@ func (c crashed) check(t *testing.T) (lost int) {
 		t.Errorf("power loss made copies corrupt: %v", cids)
 	}
 	return lost
+}
+
+// mustListEveryTable fails the test if the database has the table of a blob that is not listed, which nothing would erase.
+func mustListEveryTable(t *testing.T, s *Store) {
+	t.Helper()
+	tables, err := s.listSizeClass(s.db, classLarge, span{}, 1000)
+	must(t, err)
+	for _, table := range tables {
+		if _, ok, err := s.Stat(table.CID); !ok {
+			t.Errorf("a table has no index row: %v", err)
+		}
+	}
 }
 
 // TestPowerLossCatchesMutant: without fsync, acknowledged blobs are lost. So the test

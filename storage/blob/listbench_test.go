@@ -64,7 +64,7 @@ func fillStore(b *testing.B, dir string, o Options, blobs, size int) {
 	attach(b, s)
 	completeIndex(b, s)
 	var g errgroup.Group
-	g.SetLimit(ingestedMax)
+	g.SetLimit(groupTablesMax)
 	for i := range blobs {
 		g.Go(func() error {
 			c := make([]byte, size)

@@ -288,7 +288,8 @@ func TestStampAfterWrite(t *testing.T) {
 				before := d.Marker().Stamp
 				if !tt.idle {
 					must(t, durable.WriteFile(g.mem, d.PartialPath(rigBlob), nil))
-					must(t, d.CommitStagedFile(d.PartialPath(rigBlob), rigBlob))
+					must(t, d.RenameStaged(d.PartialPath(rigBlob), rigBlob))
+					must(t, d.SyncName(rigBlob))
 				}
 				step()
 				if stamped := d.Marker().Stamp != before; stamped != tt.want {

@@ -159,7 +159,7 @@ func TestTakenDriveIsNotChanged(t *testing.T) {
 	cid := storage.SumCID(make([]byte, 100))
 	for name, op := range map[string]func(*Drive) error{
 		"create": func(d *Drive) error { _, _, err := d.CreateStaged(); return err },
-		"commit": func(d *Drive) error { return d.CommitStagedFile(d.BlobPath(cid), storage.SumCID(make([]byte, 101))) },
+		"commit": func(d *Drive) error { return d.RenameStaged(d.BlobPath(cid), storage.SumCID(make([]byte, 101))) },
 		"remove": func(d *Drive) error { return d.Remove(d.BlobPath(cid)) },
 	} {
 		t.Run(name, func(t *testing.T) {

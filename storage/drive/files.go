@@ -40,7 +40,7 @@ func (d *Drive) newStagingPath() string {
 }
 
 // CreateStaged creates a file in the staging directory. The caller syncs and closes it, and passes
-// its path to CommitStagedFile or Remove. After a failed write, the caller must not reuse the buffer.
+// its path to RenameStaged or Remove. After a failed write, the caller must not reuse the buffer.
 func (d *Drive) CreateStaged() (vfs.File, string, error) {
 	path := d.newStagingPath()
 	f, err := d.openStaged(func() (vfs.File, error) { return d.fs.Create(path, vfs.WriteCategoryUnspecified) })
@@ -141,23 +141,27 @@ func (d *Drive) LinkStaged(from string) (string, error) {
 	return path, err
 }
 
-// CommitStagedFile gives a staged file the name of its blob, and returns once that name survives power loss.
-func (d *Drive) CommitStagedFile(staged string, cid storage.CID) error {
+// RenameStaged gives a synced, staged file the name of its blob. The caller continues with SyncName.
+func (d *Drive) RenameStaged(staged string, cid storage.CID) error {
 	if err := d.confirmOwner(); err != nil {
 		return err
 	}
 	d.written.Store(true)
-	err := d.runOperation(func() error {
-		if err := d.fs.Rename(staged, d.BlobPath(cid)); err != nil {
-			return err
-		}
-		return durable.SyncDir(d.fs, d.shardPath(shardOf(cid)))
-	})
+	err := d.runOperation(func() error { return d.fs.Rename(staged, d.BlobPath(cid)) })
+	return d.classifyShardError(shardOf(cid), err)
+}
+
+// SyncName returns once the name of a blob's new file survives power loss.
+func (d *Drive) SyncName(cid storage.CID) error {
+	err := d.runOperation(func() error { return durable.SyncDir(d.fs, d.shardPath(shardOf(cid))) })
 	if err == nil {
 		d.ForgetBadFile(cid)
 	}
 	return d.classifyShardError(shardOf(cid), err)
 }
+
+// WriteStaged subjects a write that uses a staged file's descriptor to the drive's timeout.
+func (d *Drive) WriteStaged(write func() error) error { return d.runWriteOperation(write) }
 
 // TakeWritten reports whether a blob was added since the last call.
 func (d *Drive) TakeWritten() bool { return d.written.Swap(false) }

@@ -125,32 +125,53 @@ func (d *File) writeOut(p []byte) error {
 	return nil
 }
 
-// Finish writes the rest, syncs the file and closes it. Direct I/O does not replace the fsync: the
+// WriteRest writes the buffered bytes, after which the file can be read, but not extended. Unless it fails, the caller
+// continues with SyncAndClose.
+func (d *File) WriteRest() error {
+	if err := d.flush(max(0, d.n-cachedEnd)); err != nil {
+		return err
+	}
+	if d.direct && !setDirectIO(d.f.Fd(), false) {
+		return errors.New("direct I/O can't be turned off")
+	}
+	d.direct = false
+	if err := d.writeOut(d.buf[:d.n]); err != nil {
+		return err
+	}
+
+	d.releaseBuffer()
+	return nil
+}
+
+// WriteBack writes the file's cached pages to the disk, without a flush, so it makes nothing durable. The file system
+// allocates their blocks only then, and the syncs of several files share one commit of its journal only if that has
+// happened before. After an error the file must be discarded, because its sync may not report that error again.
+func (d *File) WriteBack() error {
+	if err := writeBack(d.f.Fd()); err != nil {
+		return fmt.Errorf("write back: %w", err)
+	}
+	return nil
+}
+
+// SyncAndClose syncs the file and closes it. Direct I/O does not replace the fsync: the
 // disk may have a cache of its own, and the file's size is metadata.
-func (d *File) Finish() error {
-	err := d.flush(max(0, d.n-cachedEnd))
-	if err == nil && d.n > 0 {
-		if d.direct && !setDirectIO(d.f.Fd(), false) {
-			err = errors.New("direct I/O can't be turned off")
-		} else {
-			err = d.writeOut(d.buf[:d.n])
-		}
-	}
-	if err == nil {
-		err = d.f.Sync()
-	}
+func (d *File) SyncAndClose() error {
+	err := d.f.Sync()
 	return errors.Join(err, d.Close())
 }
 
-// Close closes the file and returns its buffer to the pool. A file that is closed without Finish is
-// incomplete.
+// Close closes the file. A file that is closed without WriteRest is incomplete.
 func (d *File) Close() error {
-	if buf := d.buf; !d.failed {
-		directBuffers.Put(&buf)
-	}
-	d.buf = nil
+	d.releaseBuffer()
 	if err := d.f.Close(); err != nil {
 		return fmt.Errorf("close: %w", err)
 	}
 	return nil
+}
+
+func (d *File) releaseBuffer() {
+	if buf := d.buf; buf != nil && !d.failed {
+		directBuffers.Put(&buf)
+	}
+	d.buf = nil
 }

@@ -99,7 +99,7 @@ func TestDirectFileCaches(t *testing.T) {
 		if _, err := f.Write(content(1, n)); err != nil {
 			t.Fatal(err)
 		}
-		if err := f.Finish(); err != nil {
+		if err := finish(f); err != nil {
 			t.Fatal(err)
 		}
 		if fs.past == 0 {
@@ -134,7 +134,7 @@ func TestDirectFile(t *testing.T) {
 			if wrote, err := f.Write(want); err != nil || wrote != n {
 				t.Fatalf("%s: %d of %d are written: %v", name, wrote, n, err)
 			}
-			if err := f.Finish(); err != nil {
+			if err := finish(f); err != nil {
 				t.Fatalf("%s: %d bytes: %v", name, n, err)
 			}
 			if got := readFile(t, fs, path); !bytes.Equal(got, want) {
@@ -144,7 +144,7 @@ func TestDirectFile(t *testing.T) {
 	}
 }
 
-// TestDirectFileSyncs: a file survives power loss once Finish has returned.
+// TestDirectFileSyncs: a file survives power loss once SyncAndClose has returned.
 func TestDirectFileSyncs(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
@@ -156,7 +156,7 @@ func TestDirectFileSyncs(t *testing.T) {
 	if _, err := f.Write(want); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Finish(); err != nil {
+	if err := finish(f); err != nil {
 		t.Fatal(err)
 	}
 	dir, err := fs.OpenDir("")
@@ -169,4 +169,14 @@ func TestDirectFileSyncs(t *testing.T) {
 	if got := readFile(t, fs.CrashClone(vfs.CrashCloneCfg{}), "file"); !bytes.Equal(got, want) {
 		t.Fatalf("%d bytes of %d survive", len(got), len(want))
 	}
+}
+
+func finish(f *File) error {
+	if err := f.WriteRest(); err != nil {
+		return err
+	}
+	if err := f.WriteBack(); err != nil {
+		return err
+	}
+	return f.SyncAndClose()
 }

@@ -6,3 +6,5 @@ package directfile
 func setDirectIO(_ uintptr, on bool) bool { return !on }
 
 func isDirectIOUnsupported(error) bool { return false }
+
+func writeBack(uintptr) error { return nil }
