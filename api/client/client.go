@@ -253,7 +253,17 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
+// errEarlierAttempt is added to a refusal that says nothing about the attempts before it.
+var errEarlierAttempt = errors.New("an earlier attempt may have been carried out")
+
+func (c *Client) retry(ctx context.Context, r Request) (_ *http.Response, failure error) {
+	wasUnclear := false
+	defer func() {
+		if r.Write && wasUnclear && hadNoEffect(failure) {
+			failure = fmt.Errorf("%w; %w", failure, errEarlierAttempt)
+		}
+	}()
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
 	defer limit.stop() // the timeout does not cover reading the response's body
@@ -271,6 +281,7 @@ func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
 		}
+		wasUnclear = wasUnclear || Unclear(err)
 		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
 		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {
 			last = err
@@ -398,6 +409,9 @@ func hadNoEffect(err error) bool {
 
 // Unclear reports whether a node may have carried out a request that failed.
 func Unclear(err error) bool {
+	if errors.Is(err, errEarlierAttempt) {
+		return true
+	}
 	e, responded := errors.AsType[*Error](err)
 	return err != nil && !hadNoEffect(err) && (!responded || e.Status >= http.StatusInternalServerError)
 }
