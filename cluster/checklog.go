@@ -151,6 +151,9 @@ func (c *logCheck) checkEntries(db raftDisk) error {
 	if err != nil {
 		return err
 	}
+	if disk.damage != nil {
+		return disk.damage
+	}
 
 	stable := checkedStable{disk}
 	for _, fault := range checkStoredVote(stable) {

@@ -22,8 +22,8 @@ import (
 const (
 	// earlyCopyFrom is the duration of a write to the log from which the second request pays.
 	earlyCopyFrom = 2 * time.Millisecond
-	// earlyCopyBytesMax limits the entries that are sent twice. A larger one could take longer on a slow link than on the disk.
-	earlyCopyBytesMax = 64 << 10
+	// earlyCopyBytesMax limits the entries that are sent twice. At 100 Mbit/s, this size takes less than earlyCopyFrom.
+	earlyCopyBytesMax = 16 << 10
 	// earlyCopiesMax limits the copies in flight to one voter. The next entry can begin before the last response arrives.
 	earlyCopiesMax = 2
 )

@@ -195,6 +195,45 @@ func TestNoEarlyCopy(t *testing.T) {
 	}
 }
 
+// TestOnlyVotersGetACopy demotes a member, which leaves two voters.
+func TestOnlyVotersGetACopy(t *testing.T) {
+	t.Parallel()
+	onSlowDisks(t, func(t *testing.T, tt *tailTest, leader *tailNode) {
+		t.Helper()
+		demoted := tt.nodes[2]
+		mustSucceed(t, leader.raft.DemoteVoter(t.Context(), demoted.id))
+		tt.checkAgreement()
+		time.Sleep(time.Second)
+
+		leader.logHeld.Store(true)
+		result := tt.applyInBackground(leader, []byte("early"))
+		time.Sleep(5 * slowSync)
+		if ahead := tt.countAhead(leader); ahead != 1 {
+			t.Errorf("%d members have the copy, but only one of them votes", ahead)
+		}
+		leader.logHeld.Store(false)
+		mustSucceed(t, <-result)
+		tt.checkAgreement()
+	})
+}
+
+func TestEarlyCopiesDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	c := &earlyCopier{inFlight: map[storage.NodeID]int{}}
+	for range earlyCopiesMax {
+		if !c.begin("frozen") {
+			t.Error("a copy within the limit is refused")
+		}
+	}
+	if c.begin("frozen") || !c.begin("other") {
+		t.Error("the limit does not apply to the frozen voter alone")
+	}
+	c.finish("frozen")
+	if !c.begin("frozen") {
+		t.Error("a response frees no place")
+	}
+}
+
 // TestFollowerSendsNoCopy gives a follower the acknowledgements that it would remember from an earlier term as the leader.
 func TestFollowerSendsNoCopy(t *testing.T) {
 	t.Parallel()

@@ -24,7 +24,7 @@ import (
 //
 //   - The database stores the salt. If it has one, the file must be intact; if it records none, the file means nothing.
 //   - The salt changes only after the database has the journal's entries.
-//   - Entries that the file may contain change in the database only after the salt has, so no replay revives one.
+//   - Entries that Raft replaces change in the database only after the salt has, so no replay revives one.
 //   - A node that stops cleanly leaves no journal.
 
 const (
@@ -43,11 +43,15 @@ type journalState struct {
 
 // journaledLog is a log's database together with its journal.
 type journaledLog struct {
-	raftDisk // the database
+	raftDisk // the database, with its writes guarded
 
-	fs    vfs.FS
-	path  string
-	guard *writeGuard
+	stable checkedStable // the same database, unguarded
+	fs     vfs.FS
+	path   string
+	guard  *writeGuard
+
+	// covered is an index up to which a snapshot or the archive has replaced the entries.
+	covered atomic.Uint64
 
 	// writeLock protects the fields below, and is held while entries change. It is a channel, because the virtual clock
 	// of tests stands still while a goroutine waits for a mutex.
@@ -57,16 +61,24 @@ type journaledLog struct {
 	end             int // the block at which the next record begins; state.blocks if a checkpoint must come first
 	payload, record []byte
 	retryAt         time.Time
+	damage          error // KindCorrupt; nil: the journal is intact
 
 	// These change only under writeLock.
 	inUse atomic.Bool
 	tail  atomic.Pointer[[]*raft.Log] // the entries in the journal, by ascending index
 }
 
-// readJournal returns a log with the entries of the database and of its journal, if it has one. It changes no file. The
-// error is KindCorrupt if the journal may have lost an entry.
+// readJournal returns a log with the entries of the database and of its journal, if it has one. It changes no file. If
+// the journal may have lost an entry, the log has those before it, and its field damage is set.
 func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journaledLog, error) {
-	j := &journaledLog{raftDisk: db, fs: fs, path: fs.PathJoin(dir, journalFile), guard: guard, writeLock: make(chan struct{}, 1)}
+	j := &journaledLog{
+		raftDisk:  guardedDisk{db, guard},
+		stable:    checkedStable{db},
+		fs:        fs,
+		path:      fs.PathJoin(dir, journalFile),
+		guard:     guard,
+		writeLock: make(chan struct{}, 1),
+	}
 	j.tail.Store(new([]*raft.Log))
 	if err := j.readState(); err != nil {
 		return nil, err
@@ -79,27 +91,33 @@ func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journa
 	if err != nil {
 		return nil, err
 	}
-	tail, end, err := image.readEntries(j.state.salt)
-	if err != nil {
-		return nil, j.damageError(err)
+	records, damage := image.readRecords(j.state.salt)
+	if size := j.state.blocks * blockBytes; len(image) != size {
+		damage = fmt.Errorf("it has %d of its %d bytes", len(image), size)
 	}
-	j.tail.Store(&tail)
-	j.end = end
+	if damage != nil {
+		j.damage = j.damageError(damage)
+	}
+	j.tail.Store(&records.entries)
+	j.end = records.end
+	j.record = slices.Clone(image[records.last*blockBytes : records.end*blockBytes])
 	return j, nil
 }
 
-// openJournal is like readJournal, and returns a log that accepts writes.
+// openJournal is like readJournal, and returns a log that accepts writes. If the journal is damaged, only
+// [journaledLog.storeForRecovery] may write.
 func openJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journaledLog, error) {
 	j, err := readJournal(fs, dir, db, guard)
-	if err != nil || j.state.salt == 0 {
+	if err != nil || j.state.salt == 0 || j.damage != nil {
 		return j, err
 	}
 
 	if j.file, err = fs.OpenReadWrite(j.path, vfs.WriteCategoryUnspecified); err != nil {
 		return nil, err
 	}
-	// A process that was killed may not have synced its last record, and Raft acknowledges whatever it finds in the log.
-	if err := j.file.SyncData(); err != nil {
+	// Raft acknowledges whatever it finds in the log, but the last record may be in the page cache only: the process may
+	// have been killed before its sync, or that may have failed, after which the kernel writes the pages no more.
+	if err := j.writeAndSync(j.end*blockBytes - len(j.record)); err != nil {
 		return nil, errors.Join(err, j.file.Close())
 	}
 	j.inUse.Store(true)
@@ -110,12 +128,12 @@ func (j *journaledLog) damageError(cause error) error {
 	return &storage.Error{
 		Op: "cluster.damageError", Kind: storage.KindCorrupt, Err: cause,
 		Text: j.path + " is missing or damaged, and had the newest entries of the Raft log: " +
-			`run "ringbin cluster rejoin" on this node, or restore a single node from its backup (docs/operate/troubleshooting.md#damaged-journal)`,
+			`run "ringbin cluster rejoin" on this node, or "ringbin cluster recover" if it is the only one (docs/operate/troubleshooting.md#damaged-journal)`,
 	}
 }
 
 func (j *journaledLog) readState() error {
-	b, err := checkedStable{j.raftDisk}.Get([]byte(keyJournal))
+	b, err := j.stable.Get([]byte(keyJournal))
 	switch {
 	case err != nil && err.Error() == errNotFound.Error():
 		return j.requireNoFile()
@@ -141,28 +159,25 @@ func (j *journaledLog) requireNoFile() error {
 	return j.damageError(errors.New("the database beside it has no record of it"))
 }
 
+// readImage returns a shorter image if the file is missing or cut off.
 func (j *journaledLog) readImage() (journalImage, error) {
 	f, err := j.fs.Open(j.path)
 	if errors.Is(err, iofs.ErrNotExist) {
-		return nil, j.damageError(errors.New("there is no such file"))
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // an error does not matter after reading
 
-	image := make(journalImage, j.state.blocks*blockBytes)
-	if _, err := io.ReadFull(f, image); err != nil {
-		return nil, j.damageError(err)
-	}
-	return image, nil
+	image, err := io.ReadAll(io.LimitReader(f, int64(j.state.blocks)*blockBytes))
+	return image, errors.Join(err, f.Close())
 }
 
 // storeState durably replaces the value of keyJournal.
 func (j *journaledLog) storeState(s journalState) error {
 	b := binary.BigEndian.AppendUint64(nil, s.salt)
 	b = binary.BigEndian.AppendUint32(b, uint32(s.blocks))
-	return checkedStable{j.raftDisk}.Set([]byte(keyJournal), b)
+	return j.guard.runAppend(func() error { return j.stable.Set([]byte(keyJournal), b) })
 }
 
 func (j *journaledLog) lock() (unlock func()) {
@@ -215,6 +230,23 @@ func (j *journaledLog) stopUnlessDiskFull() error {
 		return err
 	}
 	return nil
+}
+
+// storeForRecovery appends entries even if the journal is damaged, which it then gives up. Until the last step, the damage
+// keeps the node from starting, so it never runs with a shorter log but without those entries.
+func (j *journaledLog) storeForRecovery(logs []*raft.Log) error {
+	if j.damage == nil {
+		return j.StoreLogs(logs)
+	}
+
+	defer j.lock()()
+	whole := slices.Concat(*j.tail.Load(), logs)
+	j.tail.Store(&whole)
+	if err := j.checkpoint(journalState{}); err != nil {
+		return err
+	}
+	j.damage = nil
+	return j.removeFile()
 }
 
 // removeFile may be called only while the database records that the journal is not in use.
@@ -285,23 +317,47 @@ func (j *journaledLog) StoreLogs(logs []*raft.Log) error {
 
 func (j *journaledLog) writeRecord() error {
 	j.record = appendRecord(j.record[:0], j.state.salt, j.end, j.payload)
-	if _, err := j.file.WriteAt(j.record, int64(j.end)*blockBytes); err != nil {
+	return j.writeAndSync(j.end * blockBytes)
+}
+
+// writeAndSync writes j.record at an offset.
+func (j *journaledLog) writeAndSync(offset int) error {
+	if _, err := j.file.WriteAt(j.record, int64(offset)); err != nil {
 		return err
 	}
 	return j.file.SyncData()
 }
 
-// DeleteRange implements raft.LogStore. Deleting entries from before the journal needs no checkpoint, and so no space.
+// DeleteRange implements raft.LogStore. Deleting old entries needs no space for a checkpoint.
 func (j *journaledLog) DeleteRange(first, last uint64) error {
 	defer j.lock()()
 	tail := *j.tail.Load()
 	precedesJournal := len(tail) > 0 && last < tail[0].Index
-	if j.file != nil && !precedesJournal {
-		if err := j.empty(); err != nil {
-			return err
-		}
+	if j.file == nil || precedesJournal {
+		return j.raftDisk.DeleteRange(first, last)
+	}
+	if last <= j.covered.Load() {
+		return j.deleteCovered(first, last)
+	}
+
+	if err := j.empty(); err != nil {
+		return err
 	}
 	return j.raftDisk.DeleteRange(first, last)
+}
+
+// deleteCovered leaves the entries in the file until the next append. If a crash revives them before that, they are either
+// committed, or obsolete in a way that [logRange] recognizes. The caller holds writeLock.
+func (j *journaledLog) deleteCovered(first, last uint64) error {
+	if err := j.raftDisk.DeleteRange(first, last); err != nil {
+		return err
+	}
+
+	isDeleted := func(e *raft.Log) bool { return e.Index >= first && e.Index <= last }
+	rest := slices.DeleteFunc(slices.Clone(*j.tail.Load()), isDeleted)
+	j.tail.Store(&rest)
+	j.end = j.state.blocks // the next append begins with a checkpoint
+	return nil
 }
 
 // GetLog implements raft.LogStore. Like the two methods below, it looks in the order in which entries move, so it misses none.
@@ -309,6 +365,7 @@ func (j *journaledLog) GetLog(index uint64, l *raft.Log) error {
 	tail := *j.tail.Load()
 	i, found := slices.BinarySearchFunc(tail, index, func(e *raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
 	if !found {
+		*l = raft.Log{} // bbolt would decode into its data, which may be that of an entry in the journal
 		return j.raftDisk.GetLog(index, l)
 	}
 	*l = *tail[i]

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -179,8 +180,10 @@ func (r *journalRig) open() (err error) {
 		}
 		return callIfSet(r.beforeWrite)
 	}))
-	r.log, err = openJournal(fs, "/", r.db, new(writeGuard))
-	return err
+	if r.log, err = openJournal(fs, "/", r.db, new(writeGuard)); err != nil {
+		return err
+	}
+	return r.log.damage
 }
 
 func (r *journalRig) start() error { return r.log.start(testJournalBlocks * blockBytes) }
@@ -384,8 +387,8 @@ func TestTornRecordsDoNotMix(t *testing.T) {
 	first := appendRecord(nil, 1, 0, encodePayload(nil, []*raft.Log{{Index: 1, Data: bytes.Repeat([]byte("a"), 3000)}}))
 	second := appendRecord(nil, 1, 0, encodePayload(nil, []*raft.Log{{Index: 1, Data: bytes.Repeat([]byte("b"), 3000)}}))
 	copy(first, second[:sectorBytes])
-	if entries, _, err := journalImage(first).readEntries(1); len(entries) > 0 || err != nil {
-		t.Errorf("two torn records make %d entries, %v", len(entries), err)
+	if records, err := journalImage(first).readRecords(1); len(records.entries) > 0 || err != nil {
+		t.Errorf("two torn records make %d entries, %v", len(records.entries), err)
 	}
 }
 
@@ -471,6 +474,99 @@ func TestJournalOnFullDisk(t *testing.T) {
 	}
 }
 
+// TestDeletingCoveredEntriesNeedsNoSpace installs a snapshot on a full disk. The old entries must not return after newer ones.
+func TestDeletingCoveredEntriesNeedsNoSpace(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	mustSucceed(t, r.log.StoreLogs(r.entries(1, 8)), r.start(), r.log.StoreLogs(r.entries(2, 8, 8)))
+
+	r.commits = 0
+	r.log.covered.Store(3)
+	mustSucceed(t, r.log.DeleteRange(1, 3))
+	if got := contentOf(t, r.log); len(got) > 0 || len(r.db.entries) > 0 || r.commits != 1 {
+		t.Errorf("%d entries are left after %d commits", len(got), r.commits)
+	}
+
+	mustSucceed(t, r.log.StoreLogs(r.entries(4, 8)))
+	r = r.afterPowerCut(0)
+	mustSucceed(t, r.open())
+	if got := contentOf(t, r.log); len(got) != 1 {
+		t.Errorf("deleted entries have returned: %v", slices.Sorted(maps.Keys(got)))
+	}
+}
+
+// writtenFS forgets what a file had when it was opened, like a page cache whose pages are clean after a failed sync.
+type writtenFS struct {
+	vfs.FS
+
+	disk []byte // what later writes have stored
+}
+
+type writtenFile struct {
+	vfs.File
+
+	disk []byte
+}
+
+func (fs writtenFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.OpenReadWrite(name, c)
+	return writtenFile{f, fs.disk}, err
+}
+
+func (f writtenFile) WriteAt(p []byte, offset int64) (int, error) {
+	copy(f.disk[offset:], p)
+	return f.File.WriteAt(p, offset)
+}
+
+// TestRecordOfAFailedSyncIsWrittenAgain restarts the process while only the page cache has the last record.
+func TestRecordOfAFailedSyncIsWrittenAgain(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(1, 8)))
+	disk := readImage(t, r.mem)
+	mustSucceed(t, r.log.StoreLogs(r.entries(2, 9000)))
+
+	_, err := openJournal(writtenFS{r.mem, disk}, "/", r.db, new(writeGuard))
+	mustSucceed(t, err)
+	if records, err := journalImage(disk).readRecords(r.log.state.salt); len(records.entries) != 2 || err != nil {
+		t.Errorf("the log has 2 entries, and the disk %d: %v", len(records.entries), err)
+	}
+}
+
+// TestReadingDoesNotChangeTheJournal reuses a variable for an entry of the journal and one of bbolt.
+func TestReadingDoesNotChangeTheJournal(t *testing.T) {
+	t.Parallel()
+	l, err := OpenOfflineLog(writeKilledLog(t, LogBolt).Dir, slog.New(slog.DiscardHandler))
+	mustSucceed(t, err)
+	var e, again raft.Log
+	mustSucceed(t, l.log.disk.GetLog(3, &e), l.log.disk.GetLog(2, &e), l.log.disk.GetLog(3, &again), l.Close())
+	if string(again.Data) != "3" {
+		t.Errorf("entry 3 has become %q", again.Data)
+	}
+}
+
+// TestJournalWaitsForSpace checks that the journal does not take the minimum free space.
+func TestJournalWaitsForSpace(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		tt := newTailTestOn(t, LogPebble)
+		defer tt.stopAll()
+		node := tt.nodes[0]
+		tt.archives = true
+		tt.volume.Store(&LogSpace{Total: 1 << 30})
+		tt.restart(node)
+		if node.raft.log.journal.inUse.Load() {
+			t.Error("the journal was created without spare space")
+		}
+
+		tt.volume.Store(nil)
+		node.raft.StartJournal()
+		if !node.raft.log.journal.inUse.Load() {
+			t.Error("there is space, but no journal")
+		}
+	})
+}
+
 // TestJournalWithoutSpace fails to create the file. The log then works without it, and waits before it tries again.
 func TestJournalWithoutSpace(t *testing.T) {
 	t.Parallel()
@@ -534,8 +630,8 @@ func TestToolsReadTheJournal(t *testing.T) {
 	}
 }
 
-// TestToolsRefuseADamagedJournal checks that each names the file, and leaves it as it is.
-func TestToolsRefuseADamagedJournal(t *testing.T) {
+// TestToolsAndADamagedJournal checks that each names the file and leaves it as it is, until a recovery keeps what is intact.
+func TestToolsAndADamagedJournal(t *testing.T) {
 	t.Parallel()
 	o := writeKilledLog(t, LogBolt)
 	path := filepath.Join(o.Dir, journalFile)
@@ -550,14 +646,27 @@ func TestToolsRefuseADamagedJournal(t *testing.T) {
 		t.Errorf("fsck reports %q", problems)
 	}
 	_, startErr := OpenLog(o)
-	_, recoveryErr := OpenOfflineLog(o.Dir, o.Logger)
-	for _, err := range []error{startErr, recoveryErr} {
+	_, readErr := OpenOfflineLogIn(vfs.Default, o.Dir, o.Logger)
+	for _, err := range []error{startErr, readErr} {
 		if storage.KindOf(err) != storage.KindCorrupt || !strings.Contains(err.Error(), path) {
 			t.Errorf("opening returns %v", err)
 		}
 	}
+	if applied, err := replayAll(o); err != nil || !slices.Equal(applied, []string{"3", "4", "5", "6", "7"}) {
+		t.Errorf("a dry run applies %q: %v", applied, err)
+	}
 	if after, err := os.ReadFile(path); err != nil || !bytes.Equal(after, image) {
 		t.Errorf("the file has changed: %v", err)
+	}
+
+	offline, err := OpenOfflineLog(o.Dir, o.Logger)
+	mustSucceed(t, err)
+	damage := offline.JournalDamage()
+	index, err := offline.ForceSingleVoter("a", []byte("9"))
+	mustSucceed(t, err, offline.Close())
+	sum := CheckLog(o.Dir, nil, func(problem string) { t.Error(problem) })
+	if index != 9 || sum.Last != 9 || damage != "the sector at byte 20480 fails its checksum" {
+		t.Errorf("the recovery ends at %d and the log at %d, after the damage %q", index, sum.Last, damage)
 	}
 }
 

@@ -154,13 +154,19 @@ func (m journalImage) sector(number int) (_ recordHead, data []byte, intact bool
 	return h, b[sectorHeadBytes:], binary.BigEndian.Uint32(b) == sectorChecksum(number, b)
 }
 
-// readEntries returns the entries in the records with the given salt, and the block after the last record. It fails
-// unless it can prove that no append that finished is missing.
-func (m journalImage) readEntries(salt uint64) (entries []*raft.Log, end int, _ error) {
-	for end < len(m)/blockBytes {
-		payload, finished, err := m.readRecord(salt, end)
+// journalRecords describes the consecutive records at the start of a journal.
+type journalRecords struct {
+	entries   []*raft.Log
+	last, end int // the first block of the last record, and the block after it
+}
+
+// readRecords reads the records with the given salt. Unless it can prove that no append that finished is missing, it
+// returns an error, along with the records before the damage.
+func (m journalImage) readRecords(salt uint64) (r journalRecords, _ error) {
+	for r.end < len(m)/blockBytes {
+		payload, finished, err := m.readRecord(salt, r.end)
 		if err != nil {
-			return nil, 0, err
+			return r, err
 		}
 		if !finished {
 			break
@@ -168,16 +174,17 @@ func (m journalImage) readEntries(salt uint64) (entries []*raft.Log, end int, _ 
 
 		logs, err := decodePayload(payload)
 		if err != nil {
-			return nil, 0, fmt.Errorf("the record at byte %d: %w", end*blockBytes, err)
+			return r, fmt.Errorf("the record at byte %d: %w", r.end*blockBytes, err)
 		}
-		entries = append(entries, logs...)
-		end += blocksFor(len(payload))
+		r.entries = append(r.entries, logs...)
+		r.last = r.end
+		r.end += blocksFor(len(payload))
 	}
 
-	if m.hasRecordAfter(salt, end) {
-		return nil, 0, fmt.Errorf("the record at byte %d is missing, but a later one is present", end*blockBytes)
+	if m.hasRecordAfter(salt, r.end) {
+		return r, fmt.Errorf("the record at byte %d is missing, but a later one is present", r.end*blockBytes)
 	}
-	return entries, end, nil
+	return r, nil
 }
 
 // readRecord returns the payload of the record that begins at a block. No append has finished there if one of the

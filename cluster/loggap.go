@@ -65,6 +65,7 @@ func (l *Log) deleteObsolete() error {
 
 // deleteThrough deletes the database's entries up to and including index. A snapshot or the archive must have them.
 func (l *Log) deleteThrough(index uint64) error {
+	l.journal.covered.Store(index)
 	first, err := l.disk.FirstIndex()
 	if err == nil && first != 0 && first <= index {
 		err = l.entries.DeleteRange(first, index)

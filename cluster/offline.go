@@ -36,14 +36,31 @@ type LogEnd struct {
 	Members  []Server  // of the newest configuration in the log or the snapshot
 }
 
-// OpenOfflineLog opens the Raft log in dir. The error is KindNotFound if there is no log.
+// OpenOfflineLog opens the Raft log in dir for a recovery. The error is KindNotFound if there is no log. If its journal is
+// damaged, the log ends before the damage; see [OfflineLog.JournalDamage].
 func OpenOfflineLog(dir string, logger *slog.Logger) (*OfflineLog, error) {
-	return OpenOfflineLogIn(vfs.Default, dir, logger)
+	return openOffline(vfs.Default, dir, logger)
 }
 
-// OpenOfflineLogIn is [OpenOfflineLog] for any file system.
+// OpenOfflineLogIn opens the Raft log in dir on any file system. It refuses one with a damaged journal.
 func OpenOfflineLogIn(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error) {
-	const op = "cluster.OpenOfflineLogIn"
+	l, err := openOffline(fs, dir, logger)
+	if err == nil && l.log.journal.damage != nil {
+		return nil, errors.Join(l.log.journal.damage, l.Close())
+	}
+	return l, err
+}
+
+// JournalDamage describes the damage to the journal, or returns "" if there is none.
+func (l *OfflineLog) JournalDamage() string {
+	if l.log.journal.damage == nil {
+		return ""
+	}
+	return errors.Unwrap(l.log.journal.damage).Error()
+}
+
+func openOffline(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error) {
+	const op = "cluster.openOffline"
 	kind, err := detectLogKind(fs, dir)
 	if err == nil && kind == "" {
 		return nil, storage.E(op, storage.KindNotFound, errNoLog)
@@ -165,7 +182,7 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
 		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
 	}
-	if err := l.log.disk.StoreLogs(entries); err != nil {
+	if err := l.log.journal.storeForRecovery(entries); err != nil {
 		return 0, storage.E(op, storage.KindInternal, fmt.Errorf("write log: %w", err))
 	}
 	return end.Index + 2, nil

@@ -128,6 +128,9 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindOf(err), err)
 	}
+	if damage := l.journal.damage; damage != nil {
+		return nil, errors.Join(damage, l.Close())
+	}
 	snapshot, err := l.newestSnapshot()
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
@@ -136,7 +139,7 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
 	}
-	// After a failed sync, the journal's last record may be in the page cache only, and no later sync would write it.
+	// Reading has put the file into large pages of the cache, which a new one avoids.
 	if err := l.journal.stopUnlessDiskFull(); err != nil {
 		return nil, storage.E(op, storage.KindInternal, errors.Join(err, l.Close()))
 	}
@@ -162,7 +165,7 @@ func openStores(o LogOptions) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	journal, err := openJournal(o.FS, o.Dir, guardedDisk{db, guard}, guard)
+	journal, err := openJournal(o.FS, o.Dir, db, guard)
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}

@@ -55,6 +55,8 @@ type RecoverReport struct {
 	LastTerm  uint64    `json:"last_term"`
 	LastTime  time.Time `json:"last_time"`              // date of that entry
 	Appended  time.Time `json:"last_appended,omitzero"` // when the leader appended it
+	// JournalDamage describes damage to the log's journal, which may have had later entries.
+	JournalDamage string `json:"journal_damage,omitempty"`
 	// Unapplied is the number of log entries that this node did not know to be
 	// committed. The recovery commits them.
 	Unapplied  uint64          `json:"not_known_committed"`
@@ -209,6 +211,7 @@ func (r *recovery) replayLogOnCopy() error {
 	}
 	rep := &r.report
 	rep.LastIndex, rep.LastTerm, rep.Appended = r.end.Index, r.end.Term, r.end.Appended
+	rep.JournalDamage = r.log.JournalDamage()
 	rep.LastTime = time.UnixMilli(r.ahead.Now()).UTC()
 	rep.Unapplied = r.end.Index - min(applied, r.end.Index)
 	counts := r.ahead.RecordCounts()

@@ -11,7 +11,7 @@ import (
 
 const sectorBytes = 512
 
-// Overwrites tracks the unsynced writes to the Raft log's journal, the only file whose live blocks are written in place.
+// Overwrites tracks the unsynced writes to the Raft log's journal, which relies on whole sectors to recognize them.
 // A MemFS loses whole blocks of 4 KiB, but a disk can stop after any sector. The zero value is ready for use.
 type Overwrites struct {
 	mu      sync.Mutex // held during each write and sync of the journal, and during a power loss

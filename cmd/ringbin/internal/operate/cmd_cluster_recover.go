@@ -75,6 +75,9 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("            appended by a leader at %s", r.Appended.UTC().Format(time.RFC3339))
 	}
 	line("            any later changes are lost, and this node has no record of them")
+	if r.JournalDamage != "" {
+		line("            the Raft log's journal is damaged, and may have had later ones: %s", r.JournalDamage)
+	}
 	if r.Unapplied > 0 {
 		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
 	}
