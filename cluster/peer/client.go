@@ -32,7 +32,7 @@ type ClientOptions struct {
 // Client calls other nodes. It calls a node by its id, which the node's certificate must contain,
 // or by its address if the id is not known yet.
 type Client struct {
-	byID, byAddr *http.Client
+	byID, byAddr *http.Transport
 }
 
 // errUnsent marks dial errors, after which the request was certainly not sent.
@@ -52,7 +52,7 @@ func NewClient(o ClientOptions) *Client {
 		c, err := o.DialAddr(ctx, addr)
 		return c, markUnsent(err)
 	}
-	return &Client{byID: newHTTPClient(dialID), byAddr: newHTTPClient(dialAddr)}
+	return &Client{byID: newTransport(dialID), byAddr: newTransport(dialAddr)}
 }
 
 func markUnsent(err error) error {
@@ -62,14 +62,11 @@ func markUnsent(err error) error {
 	return fmt.Errorf("%w: %w", errUnsent, err)
 }
 
-func newHTTPClient(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
-	return &http.Client{
-		Transport: &http.Transport{
-			DialTLSContext: dial, MaxIdleConnsPerHost: idlePerPeer, IdleConnTimeout: idleTimeout,
-			ExpectContinueTimeout: continueTimeout, DisableCompression: true,
-			WriteBufferSize: 64 << 10, ReadBufferSize: 64 << 10,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+func newTransport(dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Transport {
+	return &http.Transport{
+		DialTLSContext: dial, MaxIdleConnsPerHost: idlePerPeer, IdleConnTimeout: idleTimeout,
+		ExpectContinueTimeout: continueTimeout, DisableCompression: true,
+		WriteBufferSize: 64 << 10, ReadBufferSize: 64 << 10,
 	}
 }
 
@@ -90,8 +87,8 @@ func (c *Client) CloseIdleByID() { c.byID.CloseIdleConnections() }
 func rpcURL(host, path string) string { return "https://" + host + path }
 
 // sendRequest sends one request. It returns the response of a successful call, or the error in the response.
-func sendRequest(h *http.Client, op string, req *http.Request) (*http.Response, error) {
-	resp, err := h.Do(req)
+func sendRequest(h *http.Transport, op string, req *http.Request) (*http.Response, error) {
+	resp, err := h.RoundTrip(req)
 	if err != nil {
 		return nil, classifySendError(op, err)
 	}
@@ -113,9 +110,6 @@ func sendRequest(h *http.Client, op string, req *http.Request) (*http.Response, 
 // KindUnknown (outcome_unknown). It wraps err, so that errors.Is finds an error of the request's
 // body.
 func classifySendError(op string, err error) error {
-	if about, ok := errors.AsType[*url.Error](err); ok {
-		err = about.Err // without the URL, which may contain a CID
-	}
 	if errors.Is(err, errUnsent) {
 		return &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.Unreachable, Err: err}
 	}
@@ -124,7 +118,7 @@ func classifySendError(op string, err error) error {
 
 // callControlRPC makes a control call, which is any call that does not transfer content. It sends q in
 // CBOR and decodes the response.
-func callControlRPC[A any](ctx context.Context, h *http.Client, host, path string, timeout time.Duration, q any) (A, error) {
+func callControlRPC[A any](ctx context.Context, h *http.Transport, host, path string, timeout time.Duration, q any) (A, error) {
 	var a A
 	name, _, _ := strings.Cut(path[1:], "/") // the path may end in a CID
 	op := "peer/" + name
@@ -145,7 +139,7 @@ func callControlRPC[A any](ctx context.Context, h *http.Client, host, path strin
 }
 
 // sendAndDecode sends a request and decodes the response.
-func sendAndDecode[A any](h *http.Client, op string, req *http.Request) (A, error) {
+func sendAndDecode[A any](h *http.Transport, op string, req *http.Request) (A, error) {
 	var a A
 	resp, err := sendRequest(h, op, req)
 	if err != nil {

@@ -49,7 +49,7 @@ const (
 )
 
 // upload is sendAndDecode for a request with content.
-func upload[A any](h *http.Client, op string, req *http.Request) (A, error) {
+func upload[A any](h *http.Transport, op string, req *http.Request) (A, error) {
 	for dial := 1; ; dial++ {
 		attempt, began := requestProgress(req), time.Now()
 		if req.GetBody != nil { // otherwise net/http has read nothing unless it had a connection

@@ -212,9 +212,7 @@ func (r *rpcTest) client(t *testing.T, id storage.NodeID) *Client {
 		DialAddr: func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, addr, "") },
 		Logger:   quiet,
 	})
-	if tr, ok := c.byID.Transport.(*http.Transport); ok {
-		tr.ExpectContinueTimeout = time.Minute // a slow machine may answer later than continueTimeout
-	}
+	c.byID.ExpectContinueTimeout = time.Minute // a slow machine may answer later than continueTimeout
 	t.Cleanup(c.CloseIdle)
 	return c
 }
