@@ -14,6 +14,7 @@ type inbound struct {
 	r        *Raft
 	ctx      context.Context // cancelled once Raft's main loop takes no more requests
 	mainLoop chan raft.RPC
+	commits  *learnedCommits
 
 	handling sync.RWMutex // held for reading while a heartbeat is handled outside the main loop
 	closed   bool         // protected by handling
@@ -24,19 +25,28 @@ func (in *inbound) forwardRequests(requests <-chan raft.RPC) {
 	for {
 		select {
 		case rpc := <-requests:
-			switch request := rpc.Command.(type) {
-			case *raft.AppendEntriesRequest:
-				clampCommitIndex(request)
-				in.trimCompactedEntries(request)
-			case *raft.InstallSnapshotRequest:
-				in.installSnapshot(rpc, request.Size)
-				continue
+			in.forward(rpc)
+		case <-in.commits.arrived:
+			if a := in.commits.nextAppend(); a != nil {
+				in.forward(raft.RPC{Command: a, RespChan: make(chan raft.RPCResponse, 1)})
 			}
-			in.enqueue(rpc)
 		case <-in.ctx.Done():
 			return
 		}
 	}
+}
+
+func (in *inbound) forward(rpc raft.RPC) {
+	switch request := rpc.Command.(type) {
+	case *raft.AppendEntriesRequest:
+		in.commits.addToAppend(request)
+		clampCommitIndex(request)
+		in.trimCompactedEntries(request)
+	case *raft.InstallSnapshotRequest:
+		in.installSnapshot(rpc, request.Size)
+		return
+	}
+	in.enqueue(rpc)
 }
 
 func (in *inbound) enqueue(rpc raft.RPC) {

@@ -25,17 +25,17 @@ const (
 )
 
 // appendDelays is the leader's state for delaying appends to followers, so that they get entries in batches. It records
-// which followers are being delayed, and which commit index each follower needs without delay.
+// which followers are being delayed, and which entry each follower needs without delay.
 type appendDelays struct {
 	mu     sync.Mutex                // protects the fields below
-	needed map[storage.NodeID]uint64 // a request on this follower waits until it knows this index to be committed
+	needed map[storage.NodeID]uint64 // a request on this follower waits for the entry at this index
 	paused map[storage.NodeID]*lagging
 }
 
 // lagging describes a follower whose next append the leader is delaying, to send more entries in one batch.
 type lagging struct {
-	has, committed uint64        // the follower's last log index, and the last one that it knows to be committed
-	resume         chan struct{} // closed to end the pause early
+	has    uint64        // the follower's last log index
+	resume chan struct{} // closed to end the pause early
 }
 
 func newAppendDelays() *appendDelays {
@@ -43,11 +43,8 @@ func newAppendDelays() *appendDelays {
 }
 
 // ExpediteEntry makes the leader send entries to a follower without the usual batching delay, until the follower
-// knows that the entry at index is committed. Call it when a client request on that follower waits for this entry.
-func (r *Raft) ExpediteEntry(id storage.NodeID, index uint64) {
-	r.lags.expedite(id, index)
-	r.announcements.expedite(id, index)
-}
+// has the entry at index. Call it when a client request on that follower waits for this entry.
+func (r *Raft) ExpediteEntry(id storage.NodeID, index uint64) { r.lags.expedite(id, index) }
 
 // ExpediteNextEntry makes the leader send its next log entry to a follower without a batching delay. See
 // [Raft.ExpediteEntry].
@@ -80,12 +77,12 @@ func canDelayPeer(id storage.NodeID, sent *raft.AppendEntriesRequest, voters []s
 }
 
 // pause delays the next append to a follower by lagPause. It returns early if a client request on the follower
-// waits for a higher commit index than the one in `sent`, the previous append.
+// waits for an entry after those in `sent`, the previous append.
 func (l *appendDelays) pause(ctx context.Context, id storage.NodeID, sent *raft.AppendEntriesRequest) {
 	has := sent.Entries[len(sent.Entries)-1].Index
-	p := &lagging{has: has, committed: min(sent.LeaderCommitIndex, has), resume: make(chan struct{})}
+	p := &lagging{has: has, resume: make(chan struct{})}
 	l.mu.Lock()
-	if l.needed[id] > p.committed {
+	if l.needed[id] > has {
 		l.mu.Unlock()
 		return
 	}
@@ -111,7 +108,7 @@ func (l *appendDelays) expedite(id storage.NodeID, index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.needed[id] = max(l.needed[id], index)
-	if p := l.paused[id]; p != nil && p.committed < index {
+	if p := l.paused[id]; p != nil && p.has < index {
 		l.resume(id)
 	}
 }
@@ -122,13 +119,6 @@ func (l *appendDelays) resume(id storage.NodeID) {
 		close(p.resume)
 		delete(l.paused, id)
 	}
-}
-
-// isAwaited reports whether a request on a follower waits until it knows that the entry at index is committed.
-func (l *appendDelays) isAwaited(id storage.NodeID, index uint64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.needed[id] >= index
 }
 
 // isDelayingEntry reports whether the leader is delaying appends to a follower that does not have the entry at index

@@ -41,7 +41,7 @@ func TestWhoMayLag(t *testing.T) {
 	}
 }
 
-// TestPauseEnds measures the pause of a follower that has entry 5, and knows that entry 4 is committed.
+// TestPauseEnds measures the pause of a follower that has entry 5.
 func TestPauseEnds(t *testing.T) {
 	t.Parallel()
 	const later = lagPause / 10
@@ -51,10 +51,10 @@ func TestPauseEnds(t *testing.T) {
 		want           time.Duration
 	}{
 		"nobody waits":                {nothing, nothing, lagPause},
-		"a request waits already":     {func(l *appendDelays) { l.expedite("x", 5) }, nothing, 0},
-		"a request begins to wait":    {nothing, func(l *appendDelays) { l.expedite("x", 5) }, later},
-		"a request needs nothing new": {func(l *appendDelays) { l.expedite("x", 4) }, func(l *appendDelays) { l.expedite("x", 4) }, lagPause},
-		"a request on another node":   {nothing, func(l *appendDelays) { l.expedite("y", 5) }, lagPause},
+		"a request waits already":     {func(l *appendDelays) { l.expedite("x", 6) }, nothing, 0},
+		"a request begins to wait":    {nothing, func(l *appendDelays) { l.expedite("x", 6) }, later},
+		"a request needs nothing new": {func(l *appendDelays) { l.expedite("x", 5) }, func(l *appendDelays) { l.expedite("x", 5) }, lagPause},
+		"a request on another node":   {nothing, func(l *appendDelays) { l.expedite("y", 6) }, lagPause},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newAppendDelays()

@@ -27,7 +27,7 @@ const (
 	leaseTimeout     = 250 * time.Millisecond
 	rpcTimeout       = 5 * time.Second
 	// commitTimeout is how long Raft waits before it sends followers a new commit index on its own.
-	// Usually the next entry or AnnounceCommit delivers the index sooner. Raft's default of 50 ms
+	// Usually the next entry, LearnCommit or AnnounceCommit delivers the index sooner. Raft's default of 50 ms
 	// caused 15 % of the work of idle nodes.
 	commitTimeout = 250 * time.Millisecond
 	poolMax       = 3 // idle connections to each member

@@ -73,7 +73,7 @@ func newReplicationTransport(r *Raft, log hclog.Logger) *replicationTransport {
 		resigned: r.hasResigned, abstains: r.isAbstaining, stalls: &r.stalls,
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.inbound = &inbound{r: r, ctx: t.ctx, mainLoop: make(chan raft.RPC)}
+	t.inbound = &inbound{r: r, ctx: t.ctx, mainLoop: make(chan raft.RPC), commits: newLearnedCommits()}
 	stream := &streamLayer{Listener: r.opts.Listener, o: r.opts, ctx: t.ctx, onOpen: t.contacts.recordContact, onClose: r.onPeerDisconnect, votes: r.mayVote}
 	transport := func(s raft.StreamLayer, pool int, timeout time.Duration) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{

@@ -104,7 +104,14 @@ func (s rpcServer) Propose(ctx context.Context, p peer.ProposalBatch) (peer.Prop
 		return s.n.peers.Propose(ctx, leader, p)
 	}
 	index, err := s.n.proposer.AcceptBatch(ctx, p)
-	return peer.ProposalReply{Index: index}, err
+	if err != nil {
+		return peer.ProposalReply{}, err
+	}
+	reply := peer.ProposalReply{Index: index}
+	if raft, ok := s.n.view.Raft(); ok {
+		reply.Term = raft.Term()
+	}
+	return reply, nil
 }
 
 func (s rpcServer) ReadIndex(ctx context.Context, q peer.ReadIndexRequest) (peer.ReadIndexReply, error) {

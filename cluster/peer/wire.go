@@ -141,6 +141,7 @@ type ProposalBatch struct {
 // ProposalReply has the log index at which a batch of commands was committed.
 type ProposalReply struct {
 	Index uint64 `cbor:"1,keyasint"`
+	Term  uint64 `cbor:"2,keyasint,omitempty"` // of the leader, after the commit; 1.4.0 sends none
 }
 
 // ReadIndexRequest asks the leader for the index that a node must have applied before it answers a

@@ -128,7 +128,11 @@ func (b *ReadBarrier) requestReadIndex(ctx context.Context) (uint64, error) {
 		return b.peers.ReadIndex(ctx, to, peer.ReadIndexRequest{Term: raft.Term(), Forward: forward})
 	}
 	r, err := sendToLeader(ctx, b.relay, leader, cluster.ReadRequest, ask)
-	return r.Index, err
+	if err != nil {
+		return 0, err
+	}
+	raft.LearnCommit(r.Index, r.Term)
+	return r.Index, nil
 }
 
 // ServeReadIndex answers another node's request for the read index, the index of the newest committed

@@ -94,7 +94,11 @@ func (r *Relay) Propose(ctx context.Context, leader storage.NodeID, p peer.Propo
 		p.Forward = forward
 		return r.peers.Propose(ctx, to, p)
 	}
-	return sendToLeader(ctx, r, leader, cluster.WriteRequest, send)
+	reply, err := sendToLeader(ctx, r, leader, cluster.WriteRequest, send)
+	if raft, ok := r.view.Raft(); ok && err == nil {
+		raft.LearnCommit(reply.Index, reply.Term)
+	}
+	return reply, err
 }
 
 // sendToLeader sends a request to the leader, or has another member forward it.
