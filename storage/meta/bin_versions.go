@@ -215,8 +215,11 @@ func readBinVersion(r table.Reader, id string, n int64) (v BinVersion, found boo
 	return v, true
 }
 
-// isTakenDown reports whether content is taken down.
+// isTakenDown reports whether content is taken down. Most clusters have no takedowns, which saves the read.
 func isTakenDown(r table.Reader, cid storage.CID) bool {
+	if table.IsUnused(r, tableTakedowns) {
+		return false
+	}
 	b, _ := readBlobRecord(r, cid)
 	return b.Blocked
 }

@@ -83,8 +83,9 @@ type DB struct {
 	// The lock `life` keeps db open. Users of db hold it for reading; Restore and Close hold it for writing.
 	life sync.RWMutex
 	db   pebbledb.DB
-	name string    // name of the database's folder in dir
-	gaps *gapCache // of db
+	name string      // name of the database's folder in dir
+	gaps *gapCache   // of db
+	used *usedTables // of db
 
 	snapshots openSnapshots
 
@@ -159,6 +160,7 @@ func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 // load checks a newly opened database, builds its derived index, and initializes the in-memory state from it.
 func (d *DB) load() error {
 	d.gaps = &gapCache{minSteps: gapSteps}
+	d.used = &usedTables{}
 	r := NewReader(d.db)
 	if err := d.opts.Readable(r); err != nil {
 		return err
@@ -176,6 +178,7 @@ func (d *DB) load() error {
 		}
 		b, _ := Value(r, hashesKey)
 		d.hashes.decode(b)
+		d.used.add(&d.hashes)
 	})
 	if err != nil {
 		return err
@@ -196,7 +199,7 @@ func (d *DB) HoldOpen() (release func()) {
 // returns that error. The reads are not isolated: log entries can be applied between two of them.
 func (d *DB) View(read func(Reader)) error {
 	defer d.HoldOpen()()
-	return Try(func() { read(view{Reader: d.db, cache: d.gaps}) })
+	return Try(func() { read(view{Reader: d.db, cache: d.gaps, used: d.used}) })
 }
 
 // ViewSnapshot is like View, but all reads see the same state.
@@ -204,7 +207,7 @@ func (d *DB) ViewSnapshot(read func(Reader)) error {
 	defer d.HoldOpen()()
 	var snap pebbledb.Reader
 	known := d.gaps.openAndGetGaps(func() { snap = d.db.NewSnapshot() })
-	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known}) }), snap.Close())
+	return errors.Join(Try(func() { read(view{Reader: snap, cache: d.gaps, fixed: &known, used: d.used}) }), snap.Close())
 }
 
 // Begin starts a batch of changes. The caller must keep the database open with [DB.HoldOpen] until the batch is closed.
@@ -247,6 +250,7 @@ func (d *DB) Commit(t *Tx, at Position) (hash [32]byte, err error) {
 		})
 	}
 	if err == nil {
+		d.used.add(t.hashes) // before any reader can see the rows
 		err = t.b.Commit(pebble.NoSync)
 	}
 	if err != nil {

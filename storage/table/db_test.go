@@ -256,3 +256,45 @@ func TestTryReturnsOnlyItsOwn(t *testing.T) {
 	}()
 	_ = Try(func() { panic("a fault") })
 }
+
+// TestUnusedTables checks that a table with rows never counts as unused: in an older snapshot, or after a restart.
+func TestUnusedTables(t *testing.T) {
+	t.Parallel()
+	fs := vfs.NewMem()
+	d, err := Open("db", testOptions(fs))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit := func(index uint64, change func(x *Tx)) {
+		x := d.Begin()
+		change(x)
+		_, err := d.Commit(x, Position{Index: index, Term: 1})
+		if err = errors.Join(err, x.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check := func(r Reader) {
+		if IsUnused(r, testTable) || IsUnused(r, Local) {
+			t.Error("a table with rows counts as unused")
+		}
+		if !IsUnused(r, testTable+1) {
+			t.Error("an empty table is not known to be unused")
+		}
+	}
+
+	commit(1, func(x *Tx) { x.Set([]byte{testTable}, nil) })
+	if err := errors.Join(d.View(check), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+
+	if d, err = Open("db", testOptions(fs)); err != nil {
+		t.Fatal(err)
+	}
+	err = d.ViewSnapshot(func(r Reader) {
+		commit(2, func(x *Tx) { x.Del([]byte{testTable}) })
+		check(r)
+	})
+	if err = errors.Join(err, d.Close()); err != nil {
+		t.Fatal(err)
+	}
+}

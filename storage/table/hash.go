@@ -3,6 +3,7 @@ package table
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"sync/atomic"
 )
 
 // lanes is the hash of a table. It is the sum of the SHA-256 of all its key-value
@@ -76,3 +77,15 @@ func (h *hashes) decode(b []byte) {
 
 // combine returns one hash over the hashes of all tables.
 func (h *hashes) combine() [32]byte { return sha256.Sum256(h.encode()) }
+
+// usedTables records which hashed tables have had a row since the database was opened. It forgets none, so it also
+// holds for the older snapshots that are still open.
+type usedTables [len(hashes{})]atomic.Bool
+
+func (u *usedTables) add(h *hashes) {
+	for t := range h {
+		if h[t] != (lanes{}) && !u[t].Load() {
+			u[t].Store(true)
+		}
+	}
+}

@@ -20,8 +20,9 @@ type Reader interface {
 type view struct {
 	pebbledb.Reader
 
-	cache *gapCache  // nil: iterators read every entry
-	fixed *knownGaps // the gaps of a snapshot; nil for a database, whose state changes
+	cache *gapCache   // nil: iterators read every entry
+	fixed *knownGaps  // the gaps of a snapshot; nil for a database, whose state changes
+	used  *usedTables // nil: unknown
 }
 
 // NewReader returns a Reader for a Pebble database or snapshot.
@@ -64,6 +65,13 @@ func Value(r Reader, key []byte) (v []byte, found bool) { return r.value(key) }
 func Has(r Reader, key []byte) bool {
 	_, found := r.value(key)
 	return found
+}
+
+// IsUnused reports whether a table is known to be empty, without a read. False proves nothing, and is always the result
+// for a [Tx].
+func IsUnused(r Reader, table byte) bool {
+	v, ok := r.(view)
+	return ok && v.used != nil && table != Local && !v.used[table].Load()
 }
 
 // Get returns the record under a key.
